@@ -10,24 +10,53 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// ReadFile reads a file that people write, and returns its text as [Text] does.
+// FileBytesMax is the size of the largest file that people write.
+const FileBytesMax = 16 << 20
+
+// ReadFile reads a file that people write, and returns its text as [Text] does. It returns [ErrLimit] if the file is
+// over [FileBytesMax].
 func ReadFile(name string) ([]byte, error) {
-	b, err := os.ReadFile(name)
+	b, err := ReadBytes(name, FileBytesMax)
+	return Text(b), err
+}
+
+// ReadBytes returns the content of a file unchanged. It returns [ErrLimit] if the file is over bytesMax, also if it is
+// a pipe or a device without an end.
+func ReadBytes(name string, bytesMax int) ([]byte, error) {
+	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
-	return Text(b), nil
+	defer f.Close()
+	return ReadAll(f, name, bytesMax)
+}
+
+// ReadAll reads r to its end. If r has more than bytesMax, ReadAll stops and returns [ErrLimit], with name as the
+// subject of the message.
+func ReadAll(r io.Reader, name string, bytesMax int) ([]byte, error) {
+	b, err := io.ReadAll(io.LimitReader(r, int64(bytesMax)+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(b) > bytesMax {
+		return nil, Limitf("%s is over the limit of %s", name, Bytes(bytesMax))
+	}
+	return b, nil
 }
 
 // Text returns b as UTF-8 without a byte order mark. Editors and shells on Windows write such marks, and
 // UTF-16. Text without a mark is UTF-16 if one of its first two bytes is zero, as YAML 1.2 has it in section
 // 5.2. If carriage returns alone end its lines, Text replaces them. Everything else stays as it is.
+// The result may share its memory with b.
 func Text(b []byte) []byte {
-	text, err := io.ReadAll(Reader(bytes.NewReader(b)))
-	if err != nil { // a decoder puts U+FFFD in the place of what it cannot read
-		return b
+	text := b
+	if len(b) >= 2 && (b[0] == 0 || b[1] == 0 || b[0] >= 0xef) { // other text needs no copy
+		var err error
+		if text, err = io.ReadAll(Reader(bytes.NewReader(b))); err != nil {
+			return b // a decoder puts U+FFFD in the place of what it cannot read
+		}
 	}
-	if bytes.IndexByte(text, '\n') < 0 {
+	if bytes.IndexByte(text, '\n') < 0 && bytes.IndexByte(text, '\r') >= 0 {
 		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
 	return text

@@ -1,0 +1,173 @@
+package plain
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"regexp"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Limits of what a text of YAML or JSON becomes.
+const (
+	// EntriesMax counts fields and items of lists. A parser of YAML needs up to 350 bytes for each.
+	EntriesMax = 200_000
+	// DepthMax counts lists and mappings inside of each other.
+	DepthMax = 100
+
+	aliasBytesMax = 4 << 20 // that aliases and merge keys repeat
+	tagBytesMax   = 256     // of all %TAG directives, because the parser copies a prefix for each use
+)
+
+var tagDirective = regexp.MustCompile(`%TAG[ \t]+![\w!-]*[ \t]+\S+`)
+
+// CheckYAML returns [ErrLimit] if the documents in text, YAML or JSON, would become too large or too deep when they
+// are decoded. If text is not YAML, it returns the error of the parser. Every reader of YAML must call it first, and
+// must have limited the length of text.
+func CheckYAML(text []byte) error { return new(Tally).YAML(text) }
+
+// CheckJSON is [CheckYAML] for a reader that accepts only JSON. It leaves mistakes of syntax to that reader.
+func CheckJSON(text []byte) error { return new(Tally).JSON(text) }
+
+// A Tally holds several texts to the limits of one, for example the documents of a file. The zero value is ready.
+type Tally struct {
+	entries, aliasBytes int
+}
+
+// JSON is [CheckJSON] for one more text.
+func (t *Tally) JSON(text []byte) error {
+	depth, quoted, opened := 0, false, false
+	for i := 0; i < len(text); i++ {
+		c := text[i]
+		if quoted {
+			if quoted = c != '"'; c == '\\' {
+				i++
+			}
+			continue
+		}
+		if c <= ' ' {
+			continue
+		}
+		closes := c == ']' || c == '}'
+		if c == ',' || opened && !closes {
+			t.entries++
+		}
+		quoted, opened = c == '"', c == '[' || c == '{'
+		if opened {
+			depth++
+		} else if closes {
+			depth--
+		}
+		if depth > DepthMax {
+			break
+		}
+	}
+	return t.check(depth)
+}
+
+// YAML is [CheckYAML] for one more text.
+func (t *Tally) YAML(text []byte) error {
+	if json.Valid(text) {
+		return t.JSON(text)
+	}
+	if err := t.beforeParser(Text(text)); err != nil {
+		return err
+	}
+	x := expansion{Tally: t, anchors: map[*yaml.Node]extent{}}
+	for in := yaml.NewDecoder(bytes.NewReader(text)); ; {
+		var doc yaml.Node // a node has its aliases as pointers
+		if err := in.Decode(&doc); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if _, err := x.measure(doc.Content[0], 0); err != nil {
+			return err
+		}
+	}
+}
+
+// beforeParser bounds the memory of the parser itself. It counts each character that can begin an entry, also in
+// strings and comments, because only a parser can tell those apart.
+func (t *Tally) beforeParser(text []byte) error {
+	word := func(i int) bool {
+		return i >= 0 && i < len(text) && text[i] >= '/' && text[i] <= 'z' && text[i] != ':' && text[i] != ']'
+	}
+	for i, c := range text {
+		switch c {
+		case ',', '[', '{', '?':
+			t.entries++
+		case ':':
+			if !word(i-1) || !word(i+1) {
+				t.entries++
+			}
+		case '-':
+			if i+1 == len(text) || text[i+1] <= ' ' || text[i+1] > '~' {
+				t.entries++
+			}
+		}
+	}
+	tagBytes := 0
+	for _, at := range tagDirective.FindAllIndex(text, tagBytesMax) {
+		if tagBytes += at[1] - at[0]; tagBytes > tagBytesMax {
+			return Limitf("the %%TAG directives are over the limit of %s: remove them", Bytes(tagBytesMax))
+		}
+	}
+	return t.check(0)
+}
+
+func (t *Tally) check(depth int) error {
+	switch {
+	case depth > DepthMax:
+		return Limitf("lists and fields are nested deeper than the limit of %d levels", DepthMax)
+	case t.aliasBytes > aliasBytesMax:
+		return Limitf("aliases (*name) repeat more text than the limit of %s", Bytes(aliasBytesMax))
+	case t.entries > EntriesMax:
+		return Limitf("there are more fields and list items than the limit of %d", EntriesMax)
+	}
+	return nil
+}
+
+// An extent is the size of a value, with copies in the place of its aliases.
+type extent struct{ entries, bytes, depth int }
+
+// An expansion adds the copies that aliases stand for to a tally, and does not make them.
+type expansion struct {
+	*Tally
+	anchors map[*yaml.Node]extent // of the values that have ended
+}
+
+// measure returns the extent of n, which is inside of so many lists and mappings.
+func (x expansion) measure(n *yaml.Node, depth int) (extent, error) {
+	if n.Kind == yaml.AliasNode {
+		e, ended := x.anchors[n.Alias]
+		if !ended {
+			return e, Limitf("the alias *%.64s is inside of its own anchor, so the value has no end", n.Value)
+		}
+		x.entries, x.aliasBytes = x.entries+e.entries, x.aliasBytes+e.bytes
+		return e, x.check(depth + e.depth)
+	}
+	e := extent{entries: len(n.Content), bytes: len(n.Value)}
+	if n.Kind == yaml.MappingNode {
+		e.entries /= 2
+	}
+	if n.Kind != yaml.ScalarNode {
+		e.depth = 1
+	}
+	if err := x.check(depth + e.depth); err != nil {
+		return e, err
+	}
+	for _, child := range n.Content {
+		inner, err := x.measure(child, depth+1)
+		if err != nil {
+			return e, err
+		}
+		e = extent{e.entries + inner.entries, e.bytes + inner.bytes, max(e.depth, inner.depth+1)}
+	}
+	if n.Anchor != "" {
+		x.anchors[n] = e
+	}
+	return e, nil
+}
