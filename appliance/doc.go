@@ -22,7 +22,7 @@
 //	datadir         has the files of a node
 //
 //	registry · api · peer             the protocols for clients, operators and other nodes
-//	auth · trust · mirror · replicate · rally · bundle
+//	auth · trust · mirror · replicate · rally · bundle · naming
 //	blobstore · meta · raft · tls     the foundations; they do not import each other
 //
 // A package imports only packages below it. test/ladder_test.go has the whole table. If a part needs a later one at run

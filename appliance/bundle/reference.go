@@ -10,6 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/naming"
 )
 
 // A reference names images: those of a tag, or of all tags that fit a pattern, or one manifest.
@@ -23,9 +24,6 @@ type reference struct {
 	platforms []Platform // that are wanted, if the request does not say it for all
 	or        *reference // where the image is if it is not there; nil: nowhere
 }
-
-// dockerHub is what everybody calls the registry that the library calls otherwise.
-const dockerHub, dockerHubHost = "docker.io", "index.docker.io"
 
 // parseReference reads host/path:tag, host/path@digest and host/path:tag@digest. Without a host, or with a slash at the
 // beginning, the repository is one of this registry: /quay.io/team/app is what it has of that one.
@@ -42,7 +40,7 @@ func parseReference(text string) (r reference, err error) {
 		return r, fmt.Errorf("image %s: tag %q: %w", text, r.tag, err)
 	}
 	host, _, below := strings.Cut(rest, "/")
-	if !below || !strings.ContainsAny(host, ".:") && host != "localhost" {
+	if !below || !naming.IsHost(host) {
 		r.name = strings.TrimPrefix(rest, "/")
 		if r.name == "" {
 			return r, fmt.Errorf("image %q: it names no repository", text)
@@ -52,11 +50,8 @@ func parseReference(text string) (r reference, err error) {
 	if r.from, err = mirror.Parse(rest); err != nil {
 		return r, fmt.Errorf("image %s: %w", text, err)
 	}
-	if p, is := strings.CutPrefix(r.from, dockerHubHost+"/"); is {
-		r.from = dockerHub + "/" + p
-	}
 	host, p, _ := strings.Cut(r.from, "/")
-	r.name = mirror.Place(host) + "/" + p
+	r.from, r.name = mirror.Called(host)+"/"+p, mirror.Place(host)+"/"+p
 	return r, nil
 }
 

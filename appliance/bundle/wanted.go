@@ -1,6 +1,10 @@
 package bundle
 
-import "strings"
+import (
+	"strings"
+
+	"skerry.dev/skerry/appliance/naming"
+)
 
 // Wanted are the images that a file asks for.
 type Wanted struct {
@@ -33,7 +37,7 @@ func (w Wanted) reference(image string) (r reference, err error) {
 	}
 	r.platforms = w.Platforms[image]
 	if w.Hub && r.from == "" && !strings.HasPrefix(image, "/") {
-		there, err := parseReference(dockerHub + "/" + image)
+		there, err := parseReference(naming.Hub + "/" + image)
 		if err != nil {
 			return r, err
 		}

@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/bundle"
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/appliance/nodeconfig"
 	"skerry.dev/skerry/appliance/plain"
 )
@@ -116,18 +117,19 @@ func foreignCAs(host string) (ca []byte, err error) {
 	for _, dir := range []string{
 		filepath.Join(homeDir(), ".config/containers/certs.d"), "/etc/containers/certs.d", "/etc/docker/certs.d",
 	} {
-		for _, name := range mirror.Names(host) {
-			files, err := filepath.Glob(filepath.Join(dir, name, "*.crt"))
+		files, err := filepath.Glob(filepath.Join(dir, "*", "*.crt"))
+		if err != nil {
+			return nil, err
+		}
+		for _, file := range files {
+			if !naming.SameHost(filepath.Base(filepath.Dir(file)), host) {
+				continue
+			}
+			text, err := plain.ReadFile(file)
 			if err != nil {
-				return nil, err
+				return nil, fmt.Errorf("read CA certificate: %w", err)
 			}
-			for _, file := range files {
-				text, err := plain.ReadFile(file)
-				if err != nil {
-					return nil, fmt.Errorf("read CA certificate: %w", err)
-				}
-				ca = append(append(ca, text...), '\n')
-			}
+			ca = append(append(ca, text...), '\n')
 		}
 	}
 	return ca, nil

@@ -17,6 +17,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -246,7 +247,7 @@ func valueImage(values map[string]any, version string) string {
 func full(image string) string {
 	image = strings.TrimPrefix(image, "docker://")
 	host, path, more := strings.Cut(image, "/")
-	if more && (strings.ContainsAny(host, ".:") || host == "localhost") {
+	if more && naming.IsHost(host) {
 		return image
 	}
 	if !more {

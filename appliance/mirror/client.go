@@ -123,9 +123,9 @@ type Repository struct {
 	Logins   Keyring
 }
 
-// Parse checks the name of a repository, and returns its full form.
+// Parse checks the name of a repository, and returns its full form with a cleaned host.
 func Parse(repository string) (string, error) {
-	r, err := name.NewRepository(hubAsOne(repository))
+	r, err := parse(repository)
 	if err != nil {
 		return "", fmt.Errorf("repository %.300q: %w", repository, err)
 	}
@@ -278,7 +278,7 @@ func (c *Client) find(r Repository) (name.Repository, error) {
 	if r.Insecure {
 		options = append(options, name.Insecure)
 	}
-	at, err := name.NewRepository(hubAsOne(r.Name), options...)
+	at, err := parse(r.Name, options...)
 	if err != nil {
 		return at, &Error{From: r.Name, Err: err}
 	}

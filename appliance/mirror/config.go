@@ -11,7 +11,8 @@ import (
 	"github.com/docker/docker-credential-helpers/client"
 	"github.com/docker/docker-credential-helpers/credentials"
 	"github.com/google/go-containerregistry/pkg/authn"
-	"github.com/google/go-containerregistry/pkg/name"
+
+	"skerry.dev/skerry/appliance/naming"
 )
 
 // identityUser is the name under which credential helpers keep an identity token instead of a password.
@@ -75,7 +76,7 @@ func askHelper(file, helper string) func(host string) Login {
 			return login
 		}
 		server := host
-		if host == name.DefaultRegistry {
+		if naming.Host(host) == naming.Hub {
 			server = authn.DefaultAuthKey
 		}
 		switch c, err := client.Get(program, server); {

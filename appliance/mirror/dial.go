@@ -230,7 +230,9 @@ func forBlob(r *http.Request) bool {
 }
 
 // hostname returns host[:port] without the port, and without the brackets of an IPv6 address.
-func hostname(host string) string { return strings.ToLower((&url.URL{Host: host}).Hostname()) }
+func hostname(host string) string {
+	return strings.TrimSuffix(strings.ToLower((&url.URL{Host: host}).Hostname()), ".")
+}
 
 // proxies returns the addresses of the proxies that the environment names, in the form in which they are dialed.
 func proxies() (all []string) {

@@ -187,7 +187,7 @@ func TestARegistryThatWasPublicStaysSo(t *testing.T) {
 
 // Firewalls let through the names that docker, containerd and podman ask.
 func TestDockerHubIsAskedWhereFirewallsLetItThrough(t *testing.T) {
-	for _, name := range Names("docker.io") {
+	for _, name := range []string{"index.docker.io", "Docker.io", hubServer, "registry.hub.docker.com"} {
 		r := newRecorder(t, map[string]string{"registry-1.docker.io": "203.0.113.5"})
 		_ = r.get(t, "", "https://"+name+"/v2/")
 		if !slices.Equal(r.dialled, []string{"registry-1.docker.io:443"}) {

@@ -12,7 +12,10 @@ import (
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/authn"
+	"github.com/google/go-containerregistry/pkg/name"
 	"golang.org/x/net/publicsuffix"
+
+	"skerry.dev/skerry/appliance/naming"
 )
 
 // A Login is a user name with a password, or a token, for a registry or some of its repositories. The zero Login is
@@ -121,12 +124,19 @@ func newKey(at string, auth authn.AuthConfig) key {
 	if rest == "v1" || rest == "v2" {
 		rest = ""
 	}
-	return key{host: hub(host), path: rest, login: Login{auth: auth}}
+	return key{host: keyHost(host), path: rest, login: Login{auth: auth}}
+}
+
+// keyHost cleans the host of an entry. A pattern keeps its port, because the name alone could match any port.
+func keyHost(host string) string {
+	if strings.Contains(host, "*") {
+		return naming.Address(host)
+	}
+	return naming.Host(host)
 }
 
 // Of returns the logins for a repository, given as host and path. The login with the longest path comes first.
 func (k Keyring) Of(host, repository string) (logins []Login) {
-	host = hub(host)
 	var fit []key
 	for _, key := range k {
 		if key.fits(host, repository) {
@@ -152,7 +162,7 @@ func (k Keyring) Of(host, repository string) (logins []Login) {
 // registry could send its logins anywhere.
 func (k Keyring) shown(l Login, registry, host string) bool {
 	same := func(key key) bool {
-		return key.sameAs != "" && SameHost(key.sameAs, registry) && key.fits(hub(host), key.path)
+		return key.sameAs != "" && naming.SameHost(key.sameAs, registry) && key.fits(host, key.path)
 	}
 	return sameDomain(registry, host) || slices.ContainsFunc(k.Of(host, ""), l.same) || slices.ContainsFunc(k, same)
 }
@@ -213,7 +223,14 @@ func (k key) fits(host, repository string) bool {
 	if k.host == "" {
 		return true
 	}
-	want, have := strings.Split(k.host, "."), strings.Split(host, ".")
+	clean := naming.Host(host)
+	return clean == k.host || matchLabels(k.host, clean) || matchLabels(k.host, naming.Address(host)) ||
+		clean == naming.Hub && matchLabels(k.host, name.DefaultRegistry)
+}
+
+// matchLabels reports whether each label of host matches the same label of pattern.
+func matchLabels(pattern, host string) bool {
+	want, have := strings.Split(pattern, "."), strings.Split(host, ".")
 	if len(want) != len(have) {
 		return false
 	}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"net"
 	"slices"
+	"strings"
 
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -14,13 +16,12 @@ func (o *Objects) Ours(host string) bool {
 	if err != nil {
 		return false
 	}
-	name, at, err := net.SplitHostPort(host)
-	if err != nil {
-		name, at = host, "443"
-	}
-	if ip := net.ParseIP(name); at == port && (name == "localhost" || ip != nil && ip.IsLoopback()) {
+	name, at := naming.Split(host)
+	if cmp.Or(at, "443") == port && (name == "localhost" || net.ParseIP(strings.Trim(name, "[]")).IsLoopback()) {
 		return true
 	}
+	host = naming.Host(host)
+	same := func(ours string) bool { return naming.Host(ours) == host }
 	if o.Settings.Front().Has(host) {
 		return true
 	}
@@ -29,15 +30,15 @@ func (o *Objects) Ours(host string) bool {
 		names = append(names, r.Hostname)
 	}
 	for _, n := range names {
-		if n != "" && (host == o.Published(n) || host == n) {
+		if n != "" && (same(o.Published(n)) || same(n)) {
 			return true
 		}
 	}
-	if external, err := o.externalHostnames(); host == o.ImageHost() || err == nil && slices.Contains(external, host) {
+	if external, err := o.externalHostnames(); same(o.ImageHost()) || err == nil && slices.ContainsFunc(external, same) {
 		return true
 	}
 	for _, n := range o.Meta.Nodes() {
-		if n.Address == host {
+		if same(n.Address) {
 			return true
 		}
 	}

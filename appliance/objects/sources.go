@@ -3,9 +3,11 @@ package objects
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 
-	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -112,8 +114,8 @@ func (o *Objects) ForeignCA(host string) ([]byte, error) {
 		return nil, nil // the status of the object reports it
 	}
 	var ca []byte
-	for _, called := range mirror.Names(host) {
-		if text := data[strings.Replace(called, ":", "..", 1)]; len(text) > 0 {
+	for _, key := range slices.Sorted(maps.Keys(data)) {
+		if text := data[key]; len(text) > 0 && naming.SameHost(strings.Replace(key, "..", ":", 1), host) {
 			ca = append(append(ca, text...), '\n')
 		}
 	}

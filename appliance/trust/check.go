@@ -9,6 +9,8 @@ import (
 
 	"github.com/distribution/reference"
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/naming"
 )
 
 // An Image is a manifest in a registry.
@@ -84,7 +86,7 @@ func (p *Policy) Check(i Image, all []Signature, now time.Time) (Verdict, error)
 
 // reference returns the name of the image with its tag, or with its digest if there is no tag.
 func (i Image) reference() (reference.Named, error) {
-	name, err := reference.ParseNormalizedNamed(i.Repository)
+	name, err := parseName(i.Repository)
 	if err != nil {
 		return nil, err
 	}
@@ -92,6 +94,11 @@ func (i Image) reference() (reference.Named, error) {
 		return reference.WithTag(reference.TrimNamed(name), i.Tag)
 	}
 	return reference.WithDigest(reference.TrimNamed(name), i.Digest)
+}
+
+// parseName parses the name of an image or a repository, and cleans it.
+func parseName(name string) (reference.Named, error) {
+	return reference.ParseNormalizedNamed(naming.Name(name))
 }
 
 // origin returns the name of the image in the registry that it came from, or an error if that is unknown.
@@ -108,7 +115,7 @@ func (p *Policy) rulesFor(image reference.Named) rules {
 	for names = append(names, name); strings.Contains(name, "/"); names = append(names, name) {
 		name = name[:strings.LastIndexByte(name, '/')]
 	}
-	host, _, _ := strings.Cut(name, ":")
+	host, _ := naming.Split(name)
 	for _, domain, more := strings.Cut(host, "."); more; _, domain, more = strings.Cut(domain, ".") {
 		names = append(names, "*."+domain)
 	}

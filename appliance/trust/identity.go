@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/distribution/reference"
+
+	"skerry.dev/skerry/appliance/naming"
 )
 
 // identityDocument is the field signedIdentity, which determines the name of the image that a signature must have.
@@ -33,13 +35,13 @@ func (d *identityDocument) parse() (identity, error) {
 	case "matchRepository":
 		return sameRepository, nil
 	case "exactReference":
-		want, err := reference.ParseNormalizedNamed(d.DockerReference)
+		want, err := parseName(d.DockerReference)
 		if err != nil || reference.IsNameOnly(want) {
 			return nil, fmt.Errorf("dockerReference: %q must be a repository with a tag or digest", d.DockerReference)
 		}
 		return func(_, signed reference.Named) bool { return same(want, signed) }, nil
 	case "exactRepository":
-		want, err := reference.ParseNormalizedNamed(d.DockerRepository)
+		want, err := parseName(d.DockerRepository)
 		if err != nil || !reference.IsNameOnly(want) {
 			return nil, fmt.Errorf("dockerRepository: %q must be a repository without tag and digest", d.DockerRepository)
 		}
@@ -48,6 +50,7 @@ func (d *identityDocument) parse() (identity, error) {
 		if d.Prefix == "" || d.SignedPrefix == "" {
 			return nil, fmt.Errorf("prefix: prefix and signedPrefix are both required")
 		}
+		d.Prefix = naming.Scope(d.Prefix)
 		return d.remapped, nil
 	}
 	return nil, fmt.Errorf("type: %q is unknown; use matchExact, matchRepoDigestOrExact, matchRepository, "+
@@ -78,7 +81,7 @@ func (d *identityDocument) remapped(image, signed reference.Named) bool {
 	rest, is := strings.CutPrefix(image.String(), d.Prefix)
 	if name := image.Name(); is && (name == d.Prefix || strings.HasPrefix(name, d.Prefix+"/")) {
 		var err error
-		if image, err = reference.ParseNormalizedNamed(d.SignedPrefix + rest); err != nil {
+		if image, err = parseName(d.SignedPrefix + rest); err != nil {
 			return false
 		}
 	}

@@ -11,12 +11,14 @@ import (
 
 	"github.com/distribution/reference"
 	"sigs.k8s.io/yaml"
+
+	"skerry.dev/skerry/appliance/naming"
 )
 
 // A Policy determines who must have signed an image. It is immutable.
 type Policy struct {
 	otherwise rules            // the default
-	scopes    map[string]rules // of transports.docker, by name
+	scopes    map[string]rules // of transports.docker, by cleaned name
 }
 
 // rules are the requirements for the images in one scope. An image must meet all of them.
@@ -50,18 +52,28 @@ func Parse(text []byte, file File) (*Policy, error) {
 	docker := doc.Transports["docker"]
 	for _, name := range slices.Sorted(maps.Keys(docker)) {
 		r := parseRules(fmt.Sprintf("transports.docker[%q]", name), docker[name], file)
-		p.scopes[name] = r
+		p.add(name, r)
 		wrong = append(wrong, r.err, checkScope(name))
 	}
 	return p, errors.Join(wrong...)
 }
 
+// add adds the rules of a scope. If two scopes are spellings of one name, an image must meet the rules of both.
+func (p *Policy) add(scope string, r rules) {
+	scope = naming.Scope(scope)
+	if other, is := p.scopes[scope]; is {
+		r = rules{other.scope + " and " + r.scope, append(other.all, r.all...), errors.Join(other.err, r.err)}
+	}
+	p.scopes[scope] = r
+}
+
 // checkScope returns an error if no image can be in the scope.
 func checkScope(name string) error {
 	at := fmt.Sprintf("transports.docker[%q]: ", name)
+	name = naming.Scope(name)
 	host, _, repository := strings.Cut(name, "/")
 	if !repository {
-		if name == "" || host == "localhost" || strings.ContainsAny(host, ".:") {
+		if name == "" || naming.IsHost(host) {
 			return nil
 		}
 		return fmt.Errorf("%suse the host of a registry, such as quay.io, or a full repository, such as docker.io/library/%s",

@@ -226,6 +226,12 @@ func (r signed) isFor(s subject, c claim) error {
 	if !c.covers(s.digest) {
 		return reasonf("Signature for digest %s does not match", c.digests)
 	}
+	if c.named != nil {
+		var err error
+		if c.named, err = parseName(c.named.String()); err != nil {
+			return reasonf("Signature has an invalid identity: %v", err)
+		}
+	}
 	if r.identity(s.named, c.named) {
 		return nil
 	}

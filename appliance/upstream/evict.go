@@ -263,7 +263,7 @@ func makeRoom(rooms map[meta.NodeID]peer.Excess, b meta.Evictable) (needed bool)
 // upstream, the upstream must be allowed to be asked, and the repo must not be mirrored ahead of pulls.
 func (e *eviction) evictable(repo meta.RepoName, from meta.Origin) bool {
 	c, is := e.upstreams.Caches.Of(repo)
-	if !is || c.At.Name != from.Name || e.upstreams.Links.refuses(from.Name) != nil || e.unresponsive[from.Name] {
+	if !is || !sameRepository(c.At, from) || e.upstreams.Links.refuses(from.Name) != nil || e.unresponsive[from.Name] {
 		return false
 	}
 	_, path, _ := strings.Cut(string(repo), "/")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -39,7 +40,7 @@ const zonePrefix = "zone/"
 func (l *links) OfHost(host string) (found resource.Upstream, is bool) {
 	all := l.upstreams.Objects.Effective().Upstreams
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if u := all[name]; mirror.SameHost(u.Registry, host) && (!is || found.Link == nil && u.Link != nil) {
+		if u := all[name]; naming.SameHost(u.Registry, host) && (!is || found.Link == nil && u.Link != nil) {
 			found, is = u, true
 		}
 	}
@@ -104,7 +105,7 @@ func LimitsOf(l *resource.Link) (is mirror.Limits) {
 func (l *links) refuses(repository string) error {
 	host, _, _ := strings.Cut(repository, "/")
 	for _, u := range l.upstreams.Objects.Effective().Upstreams {
-		if u.Offline && mirror.SameHost(u.Registry, host) {
+		if u.Offline && naming.SameHost(u.Registry, host) {
 			return mirror.ErrOffline
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -121,6 +122,11 @@ func (u *Upstreams) askEach(
 func elsewhere(err error) bool {
 	var said *mirror.Error
 	return errors.As(err, &said) || errors.Is(err, meta.ErrNotFound)
+}
+
+// sameRepository reports whether two origins name one repository. A stored origin may have any spelling of its host.
+func sameRepository(a, b meta.Origin) bool {
+	return a.Name == b.Name || naming.Name(a.Name) == naming.Name(b.Name)
 }
 
 // here returns the local repository that a name with a host means, or "" if it belongs to another registry.

@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
 const (
-	hub         = "docker.io"
+	hub         = naming.Hub
 	hubOfficial = "library/" // has the official images of Docker Hub
 )
 
@@ -43,8 +44,8 @@ func (u *Upstreams) Places(host string, repo meta.RepoName) []meta.RepoName {
 			all.add(cache.Name + "/" + hubOfficial + string(repo))
 		}
 	case cache || strings.Contains(first, "."): // podman and CRI-O ask a mirror in this way
-		if name := mirror.Place(of.Registry); cache && u.inhabited(name) {
-			all.add(name + "/" + path)
+		if cache {
+			u.addBelow(&all, of.Registry, path)
 		}
 		all.add(path)
 	default: // docker asks a mirror of Docker Hub in this way
@@ -60,13 +61,20 @@ func (u *Upstreams) placesOf(host, path string) (all places) {
 	if cache, is := u.cacheOf(host); is {
 		all.add(cache.Name + "/" + path)
 	}
-	if name := mirror.Place(host); u.inhabited(name) { // the cache may have another name
-		all.add(name + "/" + path)
-	}
+	u.addBelow(&all, host, path) // the cache may have another name
 	if first, _, below := strings.Cut(path, "/"); !below || u.inhabited(first) {
 		all.add(path)
 	}
 	return all
+}
+
+// addBelow adds the repositories in which imports and bundles put the images of a registry.
+func (u *Upstreams) addBelow(all *places, host, path string) {
+	for _, name := range mirror.Places(host) {
+		if u.inhabited(name) {
+			all.add(name + "/" + path)
+		}
+	}
 }
 
 // shortNamed returns the local names of the registries whose images clients may pull as repo, without a registry.
@@ -97,20 +105,12 @@ func (u *Upstreams) Asks(repo meta.RepoName) bool {
 func (u *Upstreams) cacheOf(host string) (cache resource.Upstream, is bool) {
 	all := u.Objects.Effective().Upstreams
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if mirror.SameHost(all[name].Registry, host) {
+		if naming.SameHost(all[name].Registry, host) {
 			return all[name], true
 		}
 	}
-	cache, is = all[hubName(host)]
+	cache, is = all[naming.Host(host)]
 	return cache, is
-}
-
-// hubName returns the name of a registry as image names have it. Docker Hub has several hosts.
-func hubName(host string) string {
-	if mirror.SameHost(host, hub) {
-		return hub
-	}
-	return host
 }
 
 // inhabited reports whether there is a repository below namespace. If there is none, a request for an image there gets

@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/meta"
 )
 
@@ -23,7 +24,7 @@ func (u *Upstreams) Search(ctx context.Context, source string) (name string, als
 		return "", nil, fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
 	host, _, path := strings.Cut(source, "/")
-	if path && (strings.ContainsAny(host, ".:") || host == "localhost") {
+	if path && naming.IsHost(host) {
 		return source, nil, nil
 	}
 	if repo, _, _, err := mirror.Cut(source); err == nil {

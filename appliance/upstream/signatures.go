@@ -24,7 +24,7 @@ func (u *Upstreams) trusted(ctx context.Context, i meta.Import) (trust.Verdict, 
 		return trust.Verdict{}, nil
 	}
 	image := trust.Image{Repository: i.Origin.Name, Digest: i.Digest}
-	if c, is := u.Caches.Of(i.Repo); is && c.At.Name == i.Origin.Name { // otherwise the tags may differ
+	if c, is := u.Caches.Of(i.Repo); is && sameRepository(c.At, i.Origin) { // otherwise the tags may differ
 		image.Tag = string(i.Tag)
 	}
 	if i.Tag == "" {

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	configv1 "github.com/openshift/api/config/v1"
+
+	"skerry.dev/skerry/appliance/naming"
 )
 
 func digestMirrorFields() []Field {
@@ -79,7 +81,7 @@ func ReadMirrors(docs ...[]byte) (all Mirrors, err error) {
 		all = slices.Concat(all, o.Spec.Digests, o.Spec.Old, o.Spec.Tags)
 	}
 	for i := range all {
-		all[i].Source = hubAsOne(all[i].Source)
+		all[i].Source = naming.Scope(all[i].Source)
 	}
 	return all, nil
 }
@@ -89,7 +91,7 @@ func ReadMirrors(docs ...[]byte) (all Mirrors, err error) {
 // is not to be asked. For a tag those are left out that have but its images; it may have nowhere to
 // come from then, as the closest source counts for both.
 func (m Mirrors) Of(repository string, tag bool) (all []string) {
-	called := hubAsOne(repository)
+	called := naming.Name(repository)
 	closest := 0
 	for _, rule := range m {
 		mirrors := rule.others(called)
@@ -128,7 +130,7 @@ func (m Mirrors) never(called string) (never bool) {
 func (m mirrored) others(called string) (all []string) {
 	rest, fits := m.cut(called)
 	for _, to := range m.Mirrors {
-		if fits && to+rest != called {
+		if fits && naming.Name(to+rest) != called {
 			all = append(all, to+rest)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	configv1 "github.com/openshift/api/config/v1"
 
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/meta"
 )
 
@@ -29,15 +30,15 @@ func ReadSources(doc []byte) (Sources, error) {
 	}
 	s := o.Spec.RegistrySources
 	return Sources{
-		insecure: underOneName(s.InsecureRegistries), blocked: underOneName(s.BlockedRegistries),
-		allowed: underOneName(s.AllowedRegistries), search: s.ContainerRuntimeSearchRegistries,
+		insecure: s.InsecureRegistries, blocked: s.BlockedRegistries,
+		allowed: s.AllowedRegistries, search: s.ContainerRuntimeSearchRegistries,
 		forImport: hostsOf(o.Spec.AllowedRegistriesForImport), importMode: o.Spec.ImageStreamImportMode,
 	}, nil
 }
 
 func hostsOf(all []configv1.RegistryLocation) (hosts []string) {
 	for _, r := range all {
-		hosts = append(hosts, hubAsOne(r.DomainName))
+		hosts = append(hosts, naming.Address(r.DomainName))
 	}
 	return hosts
 }
@@ -45,29 +46,18 @@ func hostsOf(all []configv1.RegistryLocation) (hosts []string) {
 // MayImport reports whether users who are no administrators may import a repository, given as host[:port]/path, into
 // image streams.
 func (s Sources) MayImport(repository string) bool {
-	host, _, _ := strings.Cut(hubAsOne(repository), "/")
-	return slices.ContainsFunc(s.forImport, func(pattern string) bool { return meta.MatchGlob(pattern, host) })
+	host, _, below := strings.Cut(repository, "/")
+	if !below || !naming.IsHost(host) { // the search list, or an Upstream, decides about the registry
+		return slices.Contains(s.forImport, "*")
+	}
+	name, port := naming.Split(host)
+	return slices.ContainsFunc(s.forImport, func(pattern string) bool {
+		return meta.MatchGlob(pattern, naming.Host(host)) || meta.MatchGlob(pattern, name+":"+cmp.Or(port, "443"))
+	})
 }
 
 // ImportMode returns the import mode of tags for which a client gives none: Legacy or PreserveOriginal.
 func (s Sources) ImportMode() string { return string(cmp.Or(s.importMode, configv1.ImportModeLegacy)) }
-
-func underOneName(list []string) (all []string) {
-	for _, entry := range list {
-		all = append(all, hubAsOne(entry))
-	}
-	return all
-}
-
-// hubAsOne returns the name of a registry, or of something in it, with docker.io for any name of Docker Hub.
-func hubAsOne(name string) string {
-	host, _, _ := strings.Cut(name, "/")
-	switch host {
-	case "index.docker.io", "registry-1.docker.io", "registry.hub.docker.com":
-		return "docker.io" + name[len(host):]
-	}
-	return name
-}
 
 // Block reports whether nothing may come from a repository, given as host[:port]/path.
 func (s Sources) Block(repository string) bool {
@@ -80,15 +70,19 @@ func (s Sources) Insecure(repository string) bool { return among(s.insecure, rep
 // Search lists the registries in which images are looked for that are named without one, in order.
 func (s Sources) Search() []string { return s.search }
 
+// among reports whether an entry of list covers a repository. An entry with only a host covers all its ports.
 func among(list []string, repository string) bool {
-	repository = hubAsOne(repository)
+	if len(list) == 0 {
+		return false
+	}
+	repository = naming.Name(repository)
+	host, _, _ := strings.Cut(repository, "/")
+	host, _ = naming.Split(host)
 	return slices.ContainsFunc(list, func(entry string) bool {
-		if below, wild := strings.CutPrefix(entry, "*"); wild {
-			host, _, _ := strings.Cut(repository, "/")
-			host, _, _ = strings.Cut(host, ":")
-			return strings.HasSuffix(host, below)
+		if name, port := naming.Split(entry); port == "" && !strings.Contains(entry, "/") {
+			below, wild := strings.CutPrefix(name, "*")
+			return name == host || wild && strings.HasSuffix(host, below)
 		}
-		rest, is := strings.CutPrefix(repository, entry)
-		return is && (rest == "" || rest[0] == '/' || rest[0] == ':')
+		return strings.HasPrefix(repository+"/", naming.Scope(entry)+"/") || repository == naming.Name(entry)
 	})
 }
