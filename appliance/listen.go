@@ -47,7 +47,7 @@ func (a *Appliance) public() http.Handler {
 		Changeable: a.server.UnderLeader, Control: control,
 		Cluster: registryCluster{a}, Jobs: a.jobs, Live: &a.live, Activities: a.access.Activities,
 	}, http.HandlerFunc(a.server.ServeProbe))
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return a.server.Guarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path := r.URL.Path
 		switch {
 		case path == "/v2" || strings.HasPrefix(path, "/v2/"):
@@ -68,7 +68,7 @@ func (a *Appliance) public() http.Handler {
 		default:
 			rest.ServeHTTP(w, r)
 		}
-	})
+	}))
 }
 
 // local returns the handler of the local socket. A user who may open the socket administers the registry, and pulls and
@@ -131,7 +131,7 @@ func (a *Appliance) listen(ctx context.Context) (err error) {
 // the drain timeout is over.
 func (a *Appliance) serve(ctx context.Context) error {
 	public := a.httpServer(a.server.Counted(a.public()))
-	local := a.httpServer(a.local())
+	local := a.httpServer(a.server.Guarded(a.local()))
 	stopScrapers := a.serveScrapers()
 	g, ctx := errgroup.WithContext(ctx)
 	listeners, servers := []net.Listener{a.publicListener, a.socketListener}, []*http.Server{public, local}

@@ -84,6 +84,7 @@ type Authority struct {
 	limits   *limiter
 	signing  keys
 	sealer   cipher.AEAD // of sessions
+	sites    http.CrossOriginProtection
 
 	refusals refusals
 	uses     uses

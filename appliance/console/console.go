@@ -70,11 +70,10 @@ const (
 
 type console struct {
 	Config
-	next   http.Handler
-	pages  func() *template.Template // made for the first visitor, so that a registry without visitors pays nothing
-	files  func() *files             // the same
-	origin *http.CrossOriginProtection
-	turns  chan struct{} // holds a token for each page that is being made
+	next  http.Handler
+	pages func() *template.Template // made for the first visitor, so that a registry without visitors pays nothing
+	files func() *files             // the same
+	turns chan struct{}             // holds a token for each page that is being made
 }
 
 // Handler returns a handler that serves the console, and leaves all other requests to next.
@@ -84,7 +83,7 @@ func Handler(cfg Config, next http.Handler) http.Handler {
 	}
 	return &console{
 		Config: cfg, next: next, pages: sync.OnceValue(parsePages), files: sync.OnceValue(readFiles),
-		origin: http.NewCrossOriginProtection(), turns: make(chan struct{}, pagesMax),
+		turns: make(chan struct{}, pagesMax),
 	}
 }
 
@@ -137,7 +136,9 @@ func (c *console) visit(w http.ResponseWriter, r *http.Request) {
 	at, known := c.Authority.Address(r)
 	v.at, v.secure = at, known && at.Scheme == "https"
 	err := v.resume()
-	if err == nil || v.public() {
+	if refused := c.Authority.CheckSender(r); refused != nil {
+		err = refused
+	} else if err == nil || v.public() {
 		err = v.serve()
 	}
 	if err != nil {

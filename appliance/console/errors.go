@@ -18,7 +18,6 @@ var (
 	errBusy   = errors.New("too many pages are being made")
 	errForm   = errors.New("the form cannot be read")
 	errMethod = errors.New("method not allowed")
-	errOrigin = errors.New("the form was sent by another site")
 )
 
 // A problem is a page that says what is wrong, and what to do.
@@ -42,8 +41,10 @@ func (v *visit) fail(err error) {
 		return
 	case meta.Absent(err), errors.Is(err, meta.ErrName):
 		status, p = http.StatusNotFound, v.absent()
-	case errors.Is(err, errOrigin):
+	case errors.Is(err, auth.ErrOtherSite):
 		status, p.Text = http.StatusForbidden, "Another site has sent this form. Nothing was changed."
+	case errors.Is(err, auth.ErrImpersonation):
+		status, p.Text = http.StatusForbidden, inWords(err)
 	case errors.Is(err, api.ErrForbidden):
 		status, p.Icon, p.SignIn = http.StatusForbidden, "lock", true
 		p.Title, p.Text = "You may not see this page", "An administrator of the registry can give you the role for it."

@@ -74,9 +74,6 @@ func (v *visit) forget() {
 
 // post answers to a form.
 func (v *visit) post(path string) error {
-	if err := v.sameOrigin(); err != nil {
-		return err
-	}
 	v.r.Body = http.MaxBytesReader(v.w, v.r.Body, formMax)
 	if err := v.r.ParseForm(); err != nil {
 		return errForm
@@ -100,20 +97,6 @@ func (v *visit) post(path string) error {
 			return meta.ErrUnavailable
 		}
 		return s.post(v, rest)
-	}
-	return nil
-}
-
-// sameOrigin returns an error if another site has sent the form. A proxy may have changed the host of the request, so
-// the address that the browser uses counts, too.
-func (v *visit) sameOrigin() error {
-	if v.origin.Check(v.r) == nil {
-		return nil
-	}
-	r := v.r.Clone(v.r.Context())
-	r.Host = v.at.Host
-	if v.origin.Check(r) != nil {
-		return errOrigin
 	}
 	return nil
 }

@@ -1,5 +1,6 @@
 // Package server controls which requests the registry accepts. It applies the limits of the Config object, reads the
-// addresses that trusted proxies report, and refuses new requests when the node stops. It also answers the probes.
+// addresses that trusted proxies report, refuses changes that other web sites ask for, and refuses new requests when
+// the node stops. It also answers the probes.
 //
 // The packages registry and api handle the accepted requests.
 package server
