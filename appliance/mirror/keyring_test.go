@@ -21,7 +21,7 @@ func TestWhichLoginsAreMeantForARepository(t *testing.T) {
 		{"quay.io/team", "quay.io", "team/app", true},
 		{"quay.io/team/app", "quay.io", "team/app", true},
 		{"quay.io/tea", "quay.io", "team/app", false},
-		{"quay.io:443", "quay.io", "team/app", false},
+		{"quay.io:443", "quay.io", "team/app", true},
 		{"registry.example:5000", "registry.example:5000", "team/app", true},
 		{"registry.example", "registry.example:5000", "team/app", false},
 		{"*.example", "registry.example", "team/app", true},
