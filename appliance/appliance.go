@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/access"
@@ -26,7 +25,6 @@ import (
 	"skerry.dev/skerry/appliance/kubernetes"
 	"skerry.dev/skerry/appliance/membership"
 	"skerry.dev/skerry/appliance/objects"
-	"skerry.dev/skerry/appliance/replicate"
 	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/appliance/storage"
 	"skerry.dev/skerry/appliance/upstream"
@@ -160,7 +158,7 @@ func openStores(
 	}
 	a.storage, err = storage.New(storage.Config{
 		Settings: cfg, Live: &a.live, Dir: a.dir, Log: log, Offline: offline, Next: from.location(),
-		Upstream: a.lostUpstream, Reopen: a.prepareReopen,
+		Upstreams: a.otherRegistries, Reopen: a.prepareReopen,
 	})
 	if err != nil {
 		return nil, err
@@ -238,12 +236,12 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	return nil
 }
 
-// lostUpstream returns an upstream that may have a blob that no node has, or nil.
-func (a *Appliance) lostUpstream(ctx context.Context, d digest.Digest, waited bool) *replicate.Upstream {
-	if a.upstreams == nil { // until openRegistry
+// otherRegistries returns the other registries, or nil until openRegistry.
+func (a *Appliance) otherRegistries() storage.Upstreams {
+	if a.upstreams == nil {
 		return nil
 	}
-	return a.upstreams.Lost(ctx, d, waited)
+	return a.upstreams
 }
 
 // importTag imports a tag of an image stream from its upstream.

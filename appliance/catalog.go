@@ -12,7 +12,7 @@ import (
 // newCatalog makes the part that answers what the registry holds.
 func (a *Appliance) newCatalog() *catalog.Catalog {
 	return catalog.New(catalog.Config{
-		Log: a.log, Meta: a.meta, Anywhere: a.storage.OpenOnce, Disk: a.diskUse,
+		Log: a.log, Meta: a.meta, Blob: a.storage.ReadBlob, Disk: a.diskUse,
 		InUse: func(ctx context.Context) (meta.InUse, error) {
 			u, _, err := a.kubernetes.InUse(ctx, 0)
 			return u, err

@@ -14,7 +14,9 @@ const module = "skerry.dev/skerry"
 const tags = "acme,alerts,bundle,clients,conformance,console,crash,crashpoints,bench,kube,packaging,storage"
 
 // everywhere is what any package of ours may import.
-var everywhere = []string{"appliance/plain", "appliance/trace", "appliance/wait", "test/crash/point"}
+var everywhere = []string{
+	"appliance/manifest", "appliance/naming", "appliance/plain", "appliance/trace", "appliance/wait", "test/crash/point",
+}
 
 // ladder says which packages of ours a package may import. A missing row is a
 // package nobody has placed yet, which is an error too.
@@ -24,6 +26,7 @@ var ladder = map[string][]string{
 		"appliance", "appliance/api", "appliance/archive", "appliance/bundle", "appliance/config",
 		"appliance/diagnose", "appliance/imageset", "appliance/mirror", "appliance/nodeconfig", "appliance/setting",
 		"appliance/access", "appliance/backup", "appliance/cluster", "appliance/datadir", // what works without a server
+		"appliance/patch",
 		"meta", // whose nouns are the control API's
 	},
 	// The root joins the parts, which stand here in the order in which it opens them.
@@ -129,9 +132,9 @@ var ladder = map[string][]string{
 		"appliance/api", "appliance/auth", "appliance/catalog", "appliance/config", "kube/resource", "meta",
 	},
 	"appliance/mirror": {"appliance/auth", "blobstore", "meta"},
-	"kube":             {}, // the connection; those below do something with it
-	"kube/apiserver":   {}, // the API of Kubernetes, for any resource
-	"kube/podimages":   {}, // short names of images in pods
+	"kube":             {},                  // the connection; those below do something with it
+	"kube/apiserver":   {"appliance/patch"}, // the API of Kubernetes, for any resource
+	"kube/podimages":   {},                  // short names of images in pods
 	// image streams as a view of the metadata
 	"kube/imageapi":    {"kube/apiserver", "kube/imagestream", "kube/podimages", "meta"},
 	"kube/imagestream": {"kube", "meta"},
@@ -146,6 +149,9 @@ var ladder = map[string][]string{
 	"raft":             {},
 	"tls":              {},
 
+	"appliance/manifest":      {},                    // the one parser of manifests
+	"appliance/naming":        {},                    // the spellings of one registry
+	"appliance/patch":         {},                    // patches of JSON, within limits
 	"appliance/nodeconfig":    {},                    // files of other programs; it asks nobody
 	"appliance/replicate":     {"blobstore", "meta"}, // copies of the one, recorded in the other
 	"blobstore/object":        {"blobstore"},         // an object store in the disk's place
@@ -210,9 +216,9 @@ var doors = map[string][]string{
 	"go.uber.org/zap":                {"tls"},
 	"golang.org/x/oauth2":            {"appliance/auth"},
 	"go.yaml.in/yaml/v3": {
-		"appliance/imageset", "appliance/nodeconfig", "appliance/setting", "kube/resource",
+		"appliance/imageset", "appliance/nodeconfig", "appliance/plain", "appliance/setting", "kube/resource",
 	},
-	"gopkg.in/evanphx/json-patch.v4": {"appliance/cli", "kube/apiserver"},
+	"gopkg.in/evanphx/json-patch.v4": {"appliance/cli", "appliance/patch", "kube/apiserver"},
 	"k8s.io/": {
 		"kube", "kube/apiserver", "kube/imageapi", "kube/imagestream", "kube/operator", "kube/podimages", "kube/resource",
 		"kube/trigger", "kube/usage", "kube/userapi",

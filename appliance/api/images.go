@@ -33,6 +33,8 @@ type ImagesOperator interface {
 type Viewer struct {
 	// Admin is set if the viewer administers the registry. Only administrators see its nodes.
 	Admin bool
+	// Anonymous is set if the viewer has not logged in. Such a viewer gets no names of accounts.
+	Anonymous bool
 	// MayPull reports whether the viewer may pull from a repository. If nil, the viewer may pull from all of them.
 	MayPull func(ctx context.Context, repo meta.RepoName) (bool, error)
 }
@@ -93,10 +95,12 @@ type Repository struct {
 	Name      meta.RepoName `json:"repository"`
 	Tags      int64         `json:"tags"`
 	Manifests int64         `json:"manifests"`
-	Bytes     int64         `json:"bytes"`    // of all blobs that it can read, each once
-	OwnBytes  int64         `json:"ownBytes"` // of the blobs that no other repository needs
-	Pushed    time.Time     `json:"pushed,omitzero"`
-	PushedBy  string        `json:"pushedBy,omitempty"`
+	Bytes     int64         `json:"bytes"` // of all blobs that it can read, each once
+	// OwnBytes are those of the blobs that no other repository needs. It is 0 for viewers who do not administer the
+	// registry, because it would tell them what hidden repositories have.
+	OwnBytes int64     `json:"ownBytes"`
+	Pushed   time.Time `json:"pushed,omitzero"`
+	PushedBy string    `json:"pushedBy,omitempty"`
 	// LastPulled is the time of the last pull, and Pulls their number. Both are a few minutes late.
 	LastPulled time.Time `json:"lastPulled,omitzero"`
 	Pulls      int64     `json:"pulls"`

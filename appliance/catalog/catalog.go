@@ -3,7 +3,6 @@ package catalog
 import (
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -13,16 +12,13 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// An Opener opens a blob.
-type Opener func(ctx context.Context, d digest.Digest) (io.ReadSeekCloser, error)
-
 // Config is what a [Catalog] needs.
 type Config struct {
 	Meta *meta.Store
 	Log  *slog.Logger
 
-	// Anywhere opens blobs of this node, and those that only other nodes or other registries have.
-	Anywhere Opener
+	// Blob reads a blob of at most bytesMax, if the repository has it.
+	Blob func(ctx context.Context, repo meta.RepoName, d digest.Digest, bytesMax int) ([]byte, error)
 
 	// InUse returns the images that the Kubernetes cluster uses, or nil without a cluster.
 	InUse func(ctx context.Context) (meta.InUse, error)
@@ -80,6 +76,14 @@ func mayPull(ctx context.Context, v api.Viewer, repo meta.RepoName) (bool, error
 		return true, nil
 	}
 	return v.MayPull(ctx, repo)
+}
+
+// actor returns the name of an account as the viewer may see it. Viewers without a login see no names.
+func actor(v api.Viewer, name string) string {
+	if v.Anonymous {
+		return ""
+	}
+	return name
 }
 
 // unknown returns the error for a repository that does not exist, or that the viewer may not pull from.

@@ -1,11 +1,9 @@
 package catalog_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"slices"
 	"strings"
@@ -40,14 +38,11 @@ func newWorld(t *testing.T) *world {
 	w := &world{T: t, db: db, now: time.Unix(1_800_000_000, 0), blobs: map[digest.Digest][]byte{}}
 	w.store = meta.NewStore(db, w, meta.StoreConfig{Now: func() time.Time { return w.now }})
 	w.inUse = func() (meta.InUse, error) { return nil, nil } //nolint:nilnil // there is no cluster
-	open := func(_ context.Context, d digest.Digest) (io.ReadSeekCloser, error) {
-		return struct {
-			*bytes.Reader
-			io.Closer
-		}{bytes.NewReader(w.blobs[d]), io.NopCloser(nil)}, nil
+	read := func(_ context.Context, _ meta.RepoName, d digest.Digest, _ int) ([]byte, error) {
+		return w.blobs[d], nil
 	}
 	w.Catalog = catalog.New(catalog.Config{
-		Meta: w.store, Log: slog.New(slog.DiscardHandler), Anywhere: open,
+		Meta: w.store, Log: slog.New(slog.DiscardHandler), Blob: read,
 		InUse:  func(context.Context) (meta.InUse, error) { return w.inUse() },
 		Shared: func() bool { return false },
 	})

@@ -2,13 +2,12 @@ package catalog
 
 import (
 	"context"
-	"encoding/json"
-	"io"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/meta"
 )
 
@@ -37,10 +36,7 @@ func (c *Catalog) Detail(
 		return detail, err
 	}
 	detail.Manifest = m.Payload
-	var in content
-	if json.Unmarshal(m.Payload, &in) != nil {
-		return detail, nil // of a type that is not known here
-	}
+	in := manifest.Stored(m.Payload)
 	for _, l := range append(in.Layers, in.Blobs...) {
 		n, err := c.others(ctx, v, repo, l.Digest)
 		if err != nil {
@@ -48,16 +44,17 @@ func (c *Catalog) Detail(
 		}
 		detail.Others = append(detail.Others, n)
 	}
-	if in.Config == nil || !isImageConfig(in.Config.MediaType) {
+	if in.Config == nil || !manifest.IsImageConfig(in.Config.MediaType) {
 		return detail, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	if detail.Config, err = c.read(ctx, in.Config.Digest); err != nil {
+	image, text, err := c.readConfig(ctx, repo, in.Config.Digest)
+	if detail.Config = text; err != nil {
 		c.Log.WarnContext(ctx, "cannot read image configuration", "digest", in.Config.Digest, "err", err)
 		return detail, nil // the rest is still useful
 	}
-	detail.Commands = commands(detail.Config, len(detail.Others))
+	detail.Commands = commands(image, len(detail.Others))
 	return detail, nil
 }
 
@@ -79,21 +76,8 @@ func (c *Catalog) others(ctx context.Context, v api.Viewer, repo meta.RepoName, 
 	return n, nil
 }
 
-func (c *Catalog) read(ctx context.Context, d digest.Digest) ([]byte, error) {
-	f, err := c.Anywhere(ctx, d)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }() // it was only read
-	return io.ReadAll(io.LimitReader(f, configMax))
-}
-
 // commands returns the commands that have made the layers, or nil if their number is another.
-func commands(config []byte, layers int) (all []string) {
-	var image ocispec.Image
-	if json.Unmarshal(config, &image) != nil {
-		return nil
-	}
+func commands(image ocispec.Image, layers int) (all []string) {
 	for _, h := range image.History {
 		if !h.EmptyLayer {
 			all = append(all, h.CreatedBy)

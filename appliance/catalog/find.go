@@ -78,7 +78,10 @@ func (c *Catalog) Find(ctx context.Context, v api.Viewer, text string, limit int
 	}
 	err = c.eachRepository(limited, v, api.RepositoriesQuery{}, rank{}, func(repo meta.RepoName) (bool, error) {
 		here, err := look(limited, repo, text, limit+1-len(found))
-		found = append(found, here...)
+		for _, i := range here {
+			i.PushedBy = actor(v, i.PushedBy)
+			found = append(found, i)
+		}
 		if meta.Absent(err) { // deleted meanwhile
 			err = nil
 		}

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/meta"
 )
 
@@ -21,6 +21,8 @@ const (
 	referrersMax = 100
 	// configPatience is how long an image may wait for the configurations of its platforms.
 	configPatience = 5 * time.Second
+	// configsBytesMax is how many bytes of configurations are read for all platforms of an image.
+	configsBytesMax = 2 * manifest.ConfigBytesMax
 )
 
 // What [api.Image.InUse] may be.
@@ -53,15 +55,15 @@ func (c *Catalog) Image(ctx context.Context, v api.Viewer, repo meta.RepoName, r
 	if err != nil {
 		return i, fmt.Errorf("read image %s in %s: %w", m.Digest, repo, err)
 	}
-	i.Digest, i.MediaType, i.Pushed, i.PushedBy = m.Digest, m.MediaType, m.Pushed, m.Actor
+	i.Digest, i.MediaType, i.Pushed, i.PushedBy = m.Digest, m.MediaType, m.Pushed, actor(v, m.Actor)
 	i.Type, i.Bytes, i.Platforms = o.kind, o.bytes(), o.platforms
 	p, err := c.Meta.ImagePulls(repo, i.Tag, i.Digest)
 	if err != nil {
 		return i, err
 	}
 	i.LastPulled, i.Pulls = p.Last, p.Count
-	c.configure(ctx, i.Platforms, o.configs)
-	if err := c.addTagged(&i); err != nil {
+	c.configure(ctx, repo, i.Platforms, o.configs)
+	if err := c.addTagged(v, &i); err != nil {
 		return i, err
 	}
 	if i.Referrers, err = c.referrers(repo, m.Digest); err != nil {
@@ -87,20 +89,26 @@ func (c *Catalog) History(
 	if errors.Is(err, meta.ErrRepositoryUnknown) {
 		err = unknown(v, repo)
 	}
+	for i := range events {
+		events[i].Actor = actor(v, events[i].Actor)
+	}
 	return events, err
 }
 
 // configure reads the configurations of images. If one cannot be read, the rest of the answer is still useful.
-func (c *Catalog) configure(ctx context.Context, platforms []api.Platform, configs []ocispec.Descriptor) {
+func (c *Catalog) configure(
+	ctx context.Context, repo meta.RepoName, platforms []api.Platform, configs []digest.Digest,
+) {
 	ctx, cancel := context.WithTimeout(ctx, configPatience)
 	defer cancel()
+	left := configsBytesMax
 	for i := range platforms {
-		if !isImageConfig(configs[i].MediaType) {
+		if configs[i] == "" || left <= 0 || ctx.Err() != nil {
 			continue
 		}
-		image, err := c.readConfig(ctx, configs[i])
-		if err != nil {
-			c.Log.WarnContext(ctx, "cannot read image configuration", "digest", configs[i].Digest, "err", err)
+		image, text, err := c.readConfig(ctx, repo, configs[i])
+		if left -= len(text); err != nil {
+			c.Log.WarnContext(ctx, "cannot read image configuration", "digest", configs[i], "err", err)
 			continue
 		}
 		if platforms[i].Platform == "" {
@@ -120,7 +128,7 @@ func (c *Catalog) configure(ctx context.Context, platforms []api.Platform, confi
 
 // addTagged adds what is known of the tag: its history, when and by whom it was pushed, and whether its
 // image stream refuses it.
-func (c *Catalog) addTagged(i *api.Image) error {
+func (c *Catalog) addTagged(v api.Viewer, i *api.Image) error {
 	i.History = []api.TagChange{}
 	if i.Tag == "" {
 		return nil
@@ -133,10 +141,11 @@ func (c *Catalog) addTagged(i *api.Image) error {
 		return err
 	}
 	for _, e := range events {
-		i.History = append(i.History, api.TagChange{Change: e.Change, Digest: e.Digest, Time: e.Time, By: e.Actor})
+		by := actor(v, e.Actor)
+		i.History = append(i.History, api.TagChange{Change: e.Change, Digest: e.Digest, Time: e.Time, By: by})
 	}
 	if len(events) > 0 {
-		i.Pushed, i.PushedBy = events[0].Time, events[0].Actor
+		i.Pushed, i.PushedBy = i.History[0].Time, i.History[0].By
 	}
 	return nil
 }

@@ -3,10 +3,7 @@ package catalog
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -14,35 +11,54 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/meta"
 )
 
 const (
-	typeDockerConfig = "application/vnd.docker.container.image.v1+json"
 	// nestedMax is how deep an index within an index is read.
 	nestedMax = 4
-	// configMax is how much of an image configuration is read, in bytes.
-	configMax = 4 << 20
+	// partsMax and partsBytesMax limit the manifests that are read for one image. A few small indexes that list each
+	// other many times have billions of parts.
+	partsMax      = 10_000
+	partsBytesMax = 16 << 20
+	// briefMax is how many platforms of an image a list shows.
+	briefMax = 100
+	// nameMax is the length at which the name of a platform or of a type is cut, in bytes.
+	nameMax = 255
 	// osUnknown is the operating system of attestations in an index, which are no images.
 	osUnknown = "unknown"
 )
-
-// content is what a manifest refers to. The fields have the names of all types of manifests.
-type content struct {
-	ArtifactType string               `json:"artifactType"`
-	Config       *ocispec.Descriptor  `json:"config"`
-	Layers       []ocispec.Descriptor `json:"layers"`
-	Blobs        []ocispec.Descriptor `json:"blobs"`
-	Manifests    []ocispec.Descriptor `json:"manifests"`
-}
 
 // An outline is a manifest with everything below it.
 type outline struct {
 	kind      string // of an artifact that is no image, else ""
 	platforms []api.Platform
-	configs   []ocispec.Descriptor // of the platforms; zero without one
+	configs   []digest.Digest // of the platforms; "" if there is no configuration of an image
 	blobs     map[digest.Digest]int64
 	manifests []digest.Digest // of the platforms, and of indexes between
+
+	parts, partsBytes int // that were read so far
+}
+
+// A platform is known by its name, or else by the configuration of its image.
+type platform struct {
+	name   string
+	config digest.Digest
+}
+
+// brief returns the platforms of an image that the registry holds. A page keeps only these for each of its images.
+func (o *outline) brief() (all []platform) {
+	for i, p := range o.platforms {
+		one := platform{name: p.Platform}
+		if one.name == "" {
+			one.config = o.configs[i]
+		}
+		if !p.Missing && len(all) < briefMax && !slices.Contains(all, one) {
+			all = append(all, one)
+		}
+	}
+	return all
 }
 
 func (o *outline) bytes() (sum int64) {
@@ -58,22 +74,20 @@ func (c *Catalog) outline(ctx context.Context, repo meta.RepoName, m meta.Manife
 	return o, c.add(ctx, o, repo, m, nil, nestedMax)
 }
 
-// add adds manifest m to o. Platform is what the index says about m, or nil.
+// add adds manifest m to o. listed is what the index says about m, or nil.
 func (c *Catalog) add(
-	ctx context.Context, o *outline, repo meta.RepoName, m meta.Manifest, platform *ocispec.Platform, depth int,
+	ctx context.Context, o *outline, repo meta.RepoName, m meta.Manifest, listed *ocispec.Platform, depth int,
 ) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	var in content
-	if err := json.Unmarshal(m.Payload, &in); err != nil {
-		return nil // of a type that is not known here, so it has no parts
-	}
+	in := manifest.Stored(m.Payload)
+	o.partsBytes += len(m.Payload)
 	o.manifests = append(o.manifests, m.Digest)
 	if in.Manifests != nil {
 		return c.addIndex(ctx, o, repo, in.Manifests, depth)
 	}
-	p := api.Platform{Platform: platformText(platform), Digest: m.Digest, Layers: []api.Layer{}}
+	p := api.Platform{Platform: platformText(listed), Digest: m.Digest, Layers: []api.Layer{}}
 	count := func(d ocispec.Descriptor) {
 		if _, known := o.blobs[d.Digest]; !known {
 			o.blobs[d.Digest] = d.Size
@@ -89,13 +103,13 @@ func (c *Catalog) add(
 		count(l)
 		p.Layers = append(p.Layers, api.Layer{Digest: l.Digest, MediaType: l.MediaType, Bytes: l.Size})
 	}
-	if platform != nil && platform.OS == osUnknown {
+	if listed != nil && listed.OS == osUnknown {
 		return nil // an attestation takes space, but is no platform
 	}
-	if !isImageConfig(config.MediaType) && o.kind == "" {
-		o.kind = cmp.Or(m.ArtifactType, in.ArtifactType, config.MediaType)
+	if !manifest.IsImageConfig(config.MediaType) {
+		o.kind, config.Digest = cmp.Or(o.kind, cut(cmp.Or(m.ArtifactType, in.ArtifactType, config.MediaType))), ""
 	}
-	o.platforms, o.configs = append(o.platforms, p), append(o.configs, config)
+	o.platforms, o.configs = append(o.platforms, p), append(o.configs, config.Digest)
 	return nil
 }
 
@@ -103,12 +117,15 @@ func (c *Catalog) addIndex(
 	ctx context.Context, o *outline, repo meta.RepoName, children []ocispec.Descriptor, depth int,
 ) error {
 	for _, d := range children {
+		if o.parts++; o.parts > partsMax || o.partsBytes > partsBytesMax {
+			return nil
+		}
 		child, err := c.Meta.Manifest(repo, d.Digest)
 		switch {
-		case meta.Absent(err) || errors.Is(err, meta.ErrName):
+		case meta.Absent(err):
 			if d.Platform == nil || d.Platform.OS != osUnknown {
 				missing := api.Platform{Platform: platformText(d.Platform), Digest: d.Digest, Missing: true}
-				o.platforms, o.configs = append(o.platforms, missing), append(o.configs, ocispec.Descriptor{})
+				o.platforms, o.configs = append(o.platforms, missing), append(o.configs, "")
 			}
 		case err != nil:
 			return err
@@ -121,8 +138,12 @@ func (c *Catalog) addIndex(
 	return nil
 }
 
-func isImageConfig(mediaType string) bool {
-	return mediaType == ocispec.MediaTypeImageConfig || mediaType == typeDockerConfig
+// cut returns the beginning of a name. The result does not keep a longer name in memory.
+func cut(name string) string {
+	if len(name) <= nameMax {
+		return name
+	}
+	return strings.ToValidUTF8(name[:nameMax], "") + "…"
 }
 
 // platformText writes a platform as in linux/arm64/v8.
@@ -130,25 +151,19 @@ func platformText(p *ocispec.Platform) string {
 	if p == nil || p.OS == "" && p.Architecture == "" {
 		return ""
 	}
-	return strings.TrimSuffix(p.OS+"/"+p.Architecture+"/"+p.Variant, "/")
+	return cut(strings.TrimSuffix(p.OS+"/"+p.Architecture+"/"+p.Variant, "/"))
 }
 
-// names returns the platforms of an image that the registry holds. It opens the configuration of an image only if no
-// index names the platform. If the configuration cannot be read, its platform is left out.
-func (c *Catalog) names(ctx context.Context, o *outline) []string {
+// names returns the names of platforms. It opens the configuration of an image only if no index names the platform. If
+// the configuration cannot be read, its platform is left out.
+func (c *Catalog) names(ctx context.Context, repo meta.RepoName, platforms []platform) []string {
 	names := []string{}
-	if o == nil {
-		return names
-	}
-	for i, p := range o.platforms {
-		if p.Missing {
-			continue
+	for _, p := range platforms {
+		if p.config != "" {
+			p.name = c.platformOf(ctx, repo, p.config)
 		}
-		if p.Platform == "" {
-			p.Platform = c.platformOf(ctx, o.configs[i])
-		}
-		if p.Platform != "" && !slices.Contains(names, p.Platform) {
-			names = append(names, p.Platform)
+		if p.name != "" && !slices.Contains(names, p.name) {
+			names = append(names, p.name)
 		}
 	}
 	return names
@@ -156,35 +171,32 @@ func (c *Catalog) names(ctx context.Context, o *outline) []string {
 
 // platformOf returns the platform of an image, or "" if it is unknown. It asks no other registry, because lists of a
 // cache would then do so for each image that lost its blobs.
-func (c *Catalog) platformOf(ctx context.Context, config ocispec.Descriptor) string {
-	if !isImageConfig(config.MediaType) {
+func (c *Catalog) platformOf(ctx context.Context, repo meta.RepoName, config digest.Digest) string {
+	if b, err := c.Meta.Blob(repo, config); err != nil || b.Remote { // first, because all repositories share the cache
 		return ""
 	}
-	if known, ok := c.platforms.Get(config.Digest); ok {
+	if known, ok := c.platforms.Get(config); ok || ctx.Err() != nil {
 		return known
 	}
-	if copies, err := c.Meta.Copies(config.Digest); err != nil || len(copies) == 0 || copies[0].Elsewhere {
-		return ""
-	}
-	image, err := c.readConfig(ctx, config)
+	image, _, err := c.readConfig(ctx, repo, config)
 	if err != nil {
-		c.Log.DebugContext(ctx, "platform of an image is unknown", "digest", config.Digest, "err", err)
+		c.Log.DebugContext(ctx, "platform of an image is unknown", "digest", config, "err", err)
 		return ""
 	}
 	name := platformText(&image.Platform)
-	c.platforms.Add(config.Digest, name)
+	c.platforms.Add(config, name)
 	return name
 }
 
-// readConfig reads an image configuration.
-func (c *Catalog) readConfig(ctx context.Context, config ocispec.Descriptor) (image ocispec.Image, err error) {
-	f, err := c.Anywhere(ctx, config.Digest)
-	if err != nil {
-		return image, err
+// readConfig reads an image configuration. It also returns the text if that cannot be decoded.
+func (c *Catalog) readConfig(
+	ctx context.Context, repo meta.RepoName, d digest.Digest,
+) (image ocispec.Image, text []byte, err error) {
+	if text, err = c.Blob(ctx, repo, d, manifest.ConfigBytesMax); err != nil {
+		return image, nil, err
 	}
-	defer func() { _ = f.Close() }() // it was only read
-	if err := json.NewDecoder(io.LimitReader(f, configMax)).Decode(&image); err != nil {
-		return image, fmt.Errorf("read image configuration %s: %w", config.Digest, err)
+	if err := manifest.Decode(text, &image); err != nil {
+		return image, text, fmt.Errorf("read image configuration %s: %w", d, err)
 	}
-	return image, nil
+	return image, text, nil
 }

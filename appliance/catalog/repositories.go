@@ -55,17 +55,22 @@ func (c *Catalog) addRepositories(
 		}
 		may, err := shows(ctx, v, q, meta.RepoName(u.Name))
 		if may {
-			p.add(r, repositoryOf(u))
+			p.add(r, repositoryOf(v, u))
 		}
 		return q.Sort == api.ByPushed || !p.full(), err
 	})
 }
 
-func repositoryOf(u meta.Usage) *api.Repository {
-	return &api.Repository{
-		Name: meta.RepoName(u.Name), Tags: u.Tags, Manifests: u.Manifests, Bytes: u.Bytes, OwnBytes: u.Own,
-		Pushed: u.Pushed, PushedBy: u.Pusher, LastPulled: u.Pulls.Last, Pulls: u.Pulls.Count,
+// repositoryOf returns what the viewer may know of a repository.
+func repositoryOf(v api.Viewer, u meta.Usage) *api.Repository {
+	r := &api.Repository{
+		Name: meta.RepoName(u.Name), Tags: u.Tags, Manifests: u.Manifests, Bytes: u.Bytes,
+		Pushed: u.Pushed, PushedBy: actor(v, u.Pusher), LastPulled: u.Pulls.Last, Pulls: u.Pulls.Count,
 	}
+	if v.Admin {
+		r.OwnBytes = u.Own
+	}
+	return r
 }
 
 // has reports whether a query is about a repository, by what the repository has.

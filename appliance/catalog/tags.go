@@ -47,12 +47,12 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 	}
 	all, next := p.result()
 	answer := api.TagPage{Items: make([]api.TaggedImage, 0, len(all)), Continue: next}
-	outlines := make([]*outline, 0, len(all))
+	platforms := make([][]platform, 0, len(all))
 	for _, f := range all {
 		i := api.TaggedImage{Repository: q.Repository, Tag: f.tag, Digest: f.digest, Pushed: f.pushed, Platforms: []string{}}
-		var o *outline
+		var of []platform
 		if q.Prefix == "" {
-			o, err = c.describe(ctx, &i)
+			of, err = c.describe(ctx, &i)
 		}
 		if errors.Is(err, meta.ErrNotFound) { // deleted meanwhile
 			continue
@@ -60,14 +60,15 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 		if err != nil {
 			return api.TagPage{}, err
 		}
-		answer.Items, outlines = append(answer.Items, i), append(outlines, o)
+		i.PushedBy = actor(v, i.PushedBy)
+		answer.Items, platforms = append(answer.Items, i), append(platforms, of)
 	}
-	c.addPlatforms(ctx, answer.Items, outlines)
+	c.addPlatforms(ctx, answer.Items, platforms)
 	return answer, nil
 }
 
-// describe adds what a list shows of an image, except the platforms.
-func (c *Catalog) describe(ctx context.Context, i *api.TaggedImage) (*outline, error) {
+// describe adds what a list shows of an image, except the platforms, which it returns for addPlatforms.
+func (c *Catalog) describe(ctx context.Context, i *api.TaggedImage) ([]platform, error) {
 	if i.Tag != "" {
 		info, err := c.Meta.ResolveTag(i.Repository, i.Tag)
 		if err != nil {
@@ -86,19 +87,19 @@ func (c *Catalog) describe(ctx context.Context, i *api.TaggedImage) (*outline, e
 	p, err := c.Meta.ImagePulls(i.Repository, i.Tag, i.Digest)
 	i.Type, i.Bytes, i.LastPulled, i.Pulls = o.kind, o.bytes(), p.Last, p.Count
 	i.PushedBy = cmp.Or(i.PushedBy, m.Actor)
-	return o, err
+	return o.brief(), err
 }
 
 // addPlatforms adds the platforms of the images on a page. The configuration of an image may be on another node, so
 // several are read at the same time. After [patience], the platforms that are not known yet are left out.
-func (c *Catalog) addPlatforms(ctx context.Context, items []api.TaggedImage, outlines []*outline) {
+func (c *Catalog) addPlatforms(ctx context.Context, items []api.TaggedImage, platforms [][]platform) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var reads errgroup.Group
 	reads.SetLimit(readsMax)
 	for i := range items {
 		reads.Go(func() error {
-			items[i].Platforms = c.names(ctx, outlines[i])
+			items[i].Platforms = c.names(ctx, items[i].Repository, platforms[i])
 			return nil
 		})
 	}

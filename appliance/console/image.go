@@ -192,10 +192,11 @@ func documents(detail catalog.Detail) (all []document) {
 			continue
 		}
 		var b bytes.Buffer
-		if json.Indent(&b, d.text, "", "  ") != nil {
-			b.Write(d.text)
+		text := d.text
+		// Each level of nesting makes all lines in it longer, so a small text can become gigabytes.
+		if plain.CheckJSON(text) == nil && json.Indent(&b, text, "", "  ") == nil {
+			text = b.Bytes()
 		}
-		text := b.Bytes()
 		all = append(all, document{
 			d.name, plain.Visible(strings.ToValidUTF8(string(text[:min(len(text), jsonMax)]), "")), len(text) > jsonMax,
 		})

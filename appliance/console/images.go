@@ -32,6 +32,7 @@ type imagesPage struct {
 	Next         string // of the next page; "" on the last one
 	Anonymous    bool   // who has pushed is not for everybody
 	Push         string // a namespace for the first push, if there is nothing yet
+	Admin        bool   // sees what only one repository has
 	MayCreate    bool   // a repository
 }
 
@@ -51,7 +52,7 @@ func (v *visit) images(namespace string) error {
 	}
 	p := imagesPage{
 		Namespace: namespace, Query: v.searched(q.Get("q")), Sort: order(q.Get("sort"), api.ByName),
-		Anonymous: v.who.Anonymous(), Push: "team",
+		Anonymous: v.who.Anonymous(), Admin: v.viewer.Admin, Push: "team",
 	}
 	spaces, err := v.Catalog.Namespaces(v.r.Context(), v.viewer)
 	if err != nil {

@@ -70,11 +70,13 @@ func (p imagesPage) Order() string { return orderText(p.Sort) }
 
 // Columns returns the number of columns of the list.
 func (p imagesPage) Columns() int {
-	const all = 7
-	if p.Anonymous {
-		return all - 1
+	switch {
+	case p.Admin:
+		return 7
+	case p.Anonymous:
+		return 5
 	}
-	return all
+	return 6
 }
 
 // Has says how much the namespace has, also on other pages.
@@ -112,7 +114,11 @@ func (p overviewPage) Terminal(host string) (all []command) {
 
 // About says how much the repository has.
 func (p repositoryPage) About() string {
-	return fmt.Sprintf("%s · %s, of which %s only here", many(p.Tags, "tag", "tags"), size(p.Bytes), size(p.OwnBytes))
+	about := fmt.Sprintf("%s · %s", many(p.Tags, "tag", "tags"), size(p.Bytes))
+	if p.Admin {
+		about += ", of which " + size(p.OwnBytes) + " only here"
+	}
+	return about
 }
 
 // Search returns the field that filters the list.

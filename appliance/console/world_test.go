@@ -1,7 +1,6 @@
 package console_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -66,17 +65,14 @@ func (w *world) restart() {
 	if err != nil {
 		w.Fatal(err)
 	}
-	open := func(_ context.Context, d digest.Digest) (io.ReadSeekCloser, error) {
-		return struct {
-			*bytes.Reader
-			io.Closer
-		}{bytes.NewReader(w.blobs[d]), io.NopCloser(nil)}, nil
+	read := func(_ context.Context, _ meta.RepoName, d digest.Digest, _ int) ([]byte, error) {
+		return w.blobs[d], nil
 	}
 	w.Handler = console.Handler(console.Config{
 		Off: w.off, CA: true, Log: log, Operator: w, Authority: authority, Pushable: func() error { return nil },
 		Changeable: func() error { return w.stuck },
 		Catalog: catalog.New(catalog.Config{
-			Meta: w.store, Log: log, Anywhere: open, Shared: func() bool { return false },
+			Meta: w.store, Log: log, Blob: read, Shared: func() bool { return false },
 			InUse:     func(context.Context) (meta.InUse, error) { return nil, nil }, //nolint:nilnil // there is no cluster
 			FewCopies: func() []digest.Digest { return nil },
 			Disk:      func() (catalog.Disk, error) { return catalog.Disk{Node: "a", Total: 100, Free: 40}, nil },
@@ -98,7 +94,7 @@ func view(a *auth.Authority, r *http.Request) (api.Viewer, error) {
 		return api.Viewer{}, errors.Join(api.ErrUnauthorized, err)
 	}
 	return api.Viewer{
-		Admin: p.Allow(r.Context(), auth.Administer, "") == nil,
+		Admin: p.Allow(r.Context(), auth.Administer, "") == nil, Anonymous: p.Anonymous(),
 		MayPull: func(ctx context.Context, repo meta.RepoName) (bool, error) {
 			return p.Allow(ctx, auth.Pull, string(repo)) == nil, nil
 		},

@@ -3,7 +3,6 @@ package importer
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,8 +17,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/appliance/mirror"
-	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/upstream"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -266,7 +265,7 @@ func (i *transfer) children(ctx context.Context, d digest.Digest) ([]ocispec.Des
 	if err != nil {
 		return nil, err
 	}
-	return childrenOf(m.Payload)
+	return manifest.Stored(m.Payload).Manifests, nil
 }
 
 // read returns a manifest, from the origin if necessary. It keeps the last one, because Docker Hub limits how many
@@ -287,15 +286,6 @@ func (i *transfer) read(ctx context.Context, d digest.Digest) (m meta.Manifest, 
 		i.last = m
 	}
 	return m, err
-}
-
-// childrenOf returns the manifests that an index lists.
-func childrenOf(payload []byte) ([]ocispec.Descriptor, error) {
-	var index ocispec.Index
-	if err := json.Unmarshal(payload, &index); err != nil {
-		return nil, fmt.Errorf("read manifest: %w", err)
-	}
-	return index.Manifests, nil
 }
 
 // isFor reports whether the entry c of an index is for one of the platforms. An entry without a platform is for all.
@@ -337,17 +327,15 @@ func (i *transfer) importWhole(ctx context.Context, d digest.Digest, refers int)
 	if err != nil {
 		return err
 	}
-	parsed, err := registry.ParseManifest(m.MediaType, m.Payload)
-	if err != nil {
-		return err
-	}
+	content := manifest.Stored(m.Payload)
+	parsed := content.References()
 	if len(parsed.Manifests) > 0 {
-		if err := i.listed(ctx, m.Payload, refers); err != nil {
+		if err := i.listed(ctx, content.Manifests, refers); err != nil {
 			return err
 		}
 	}
 	if i.plan != nil {
-		err = i.reckon(m.Payload, parsed.Blobs)
+		err = i.reckon(content.Sizes(), parsed.Blobs)
 	} else {
 		err = i.blobs(ctx, parsed.Blobs)
 	}

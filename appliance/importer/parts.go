@@ -14,11 +14,7 @@ const attests = "vnd.docker.reference.digest"
 
 // listed imports the manifests of an index that are for the requested platforms. If the registry has only some of them,
 // it adds the others to the report. That is so for a mirror that has only one platform.
-func (i *transfer) listed(ctx context.Context, index []byte, refers int) error {
-	children, err := childrenOf(index)
-	if err != nil {
-		return err
-	}
+func (i *transfer) listed(ctx context.Context, children []ocispec.Descriptor, refers int) (err error) {
 	var came bool
 	absent := map[string]error{} // by digest
 	for _, c := range children {

@@ -12,8 +12,8 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/appliance/mirror"
-	"skerry.dev/skerry/appliance/upstream"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -55,16 +55,15 @@ func (i *transfer) manifest(ctx context.Context, d digest.Digest) (meta.Manifest
 	if !strings.HasPrefix(m.MediaType, "application/vnd.") {
 		m.MediaType = "" // as in upstream.Upstreams, which takes the type from the payload
 	}
+	if err == nil {
+		_, err = manifest.Parse(m.MediaType, m.Payload) // the import would refuse it, too
+	}
 	i.count(0, int64(len(m.Payload)))
 	return m, err
 }
 
 // reckon counts the blobs of a manifest that would have to be fetched. It must agree with [upstream.Upstreams.Claim].
-func (i *transfer) reckon(payload []byte, all []digest.Digest) error {
-	sizes, err := upstream.SizesIn(payload)
-	if err != nil {
-		return err
-	}
+func (i *transfer) reckon(sizes map[digest.Digest]int64, all []digest.Digest) error {
 	for _, d := range all {
 		b, err := i.Meta.Blob(i.repo, d)
 		if err == nil && !b.Remote {

@@ -2,7 +2,6 @@ package kubernetes
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -12,6 +11,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/meta"
 )
 
@@ -20,6 +20,8 @@ const (
 	catalogPage = 1000
 	// catalogConfigMax limits the size of an image configuration, in bytes. Those of catalogs are much smaller.
 	catalogConfigMax = 1 << 20
+	// catalogNestedMax is how deep an index within an index is read.
+	catalogNestedMax = 4
 )
 
 // Catalogs implements [api.CatalogsOperator]. It only reads images in repositories with index or catalog in their
@@ -62,7 +64,7 @@ func (i *Integration) catalogTags(ctx context.Context, repo meta.RepoName) (foun
 			if err != nil {
 				return nil, err
 			}
-			if i.hasCatalog(ctx, repo, m) {
+			if i.hasCatalog(ctx, repo, m, catalogNestedMax) {
 				found = append(found, api.Catalog{Repository: repo, Tag: tag})
 			}
 		}
@@ -72,25 +74,19 @@ func (i *Integration) catalogTags(ctx context.Context, repo meta.RepoName) (foun
 
 // hasCatalog reports whether the labels of an image mark an operator catalog. For an index, it reads the first image
 // that is here. An image without its configuration is useless for a cluster, so it does not count.
-func (i *Integration) hasCatalog(ctx context.Context, repo meta.RepoName, m meta.Manifest) bool {
-	var doc struct {
-		Config    ocispec.Descriptor
-		Manifests []ocispec.Descriptor
-	}
-	if json.Unmarshal(m.Payload, &doc) != nil {
-		return false
-	}
+func (i *Integration) hasCatalog(ctx context.Context, repo meta.RepoName, m meta.Manifest, depth int) bool {
+	doc := manifest.Stored(m.Payload)
 	for _, child := range doc.Manifests {
 		if m, err := i.Meta.Manifest(repo, child.Digest); err == nil {
-			return len(m.Payload) > 0 && i.hasCatalog(ctx, repo, m)
+			return depth > 0 && i.hasCatalog(ctx, repo, m, depth-1)
 		}
 	}
-	if doc.Config.Digest == "" || doc.Config.Size > catalogConfigMax {
+	if doc.Config == nil {
 		return false
 	}
-	content, err := i.Storage.SmallBlob(ctx, doc.Config.Digest)
+	content, err := i.Storage.ReadBlob(ctx, repo, doc.Config.Digest, catalogConfigMax)
 	var image ocispec.Image
-	if err != nil || json.Unmarshal(content, &image) != nil {
+	if err != nil || manifest.Decode(content, &image) != nil {
 		return false
 	}
 	return slices.ContainsFunc([]string{

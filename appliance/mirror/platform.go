@@ -3,17 +3,15 @@ package mirror
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
-)
 
-// configBytesMax is much more than the configuration of any image has.
-const configBytesMax = 4 << 20
+	"skerry.dev/skerry/appliance/manifest"
+)
 
 // A Platform is what an image runs on, in the terms of Go, which images use, too.
 type Platform struct{ OS, Architecture, Variant string }
@@ -103,17 +101,9 @@ func Lacks(index []ocispec.Descriptor, platforms []Platform) (has []string) {
 // Listed returns the images that a manifest has, for [Lacks]. These are the entries of an index. For any other image,
 // it is the image itself, with the platform in its configuration. Signatures, charts and other artifacts have no
 // platform, so it returns none for them.
-func (c *Client) Listed(ctx context.Context, r Repository, manifest []byte) ([]ocispec.Descriptor, error) {
-	var m struct {
-		Config    ocispec.Descriptor   `json:"config"`
-		Manifests []ocispec.Descriptor `json:"manifests"`
-	}
-	if err := json.Unmarshal(manifest, &m); err != nil {
-		return nil, &Error{From: r.Name, Err: fmt.Errorf("read manifest: %w", err)}
-	}
-	image := m.Config.MediaType == ocispec.MediaTypeImageConfig ||
-		m.Config.MediaType == "application/vnd.docker.container.image.v1+json"
-	if len(m.Manifests) > 0 || !image || m.Config.Digest.Validate() != nil {
+func (c *Client) Listed(ctx context.Context, r Repository, payload []byte) ([]ocispec.Descriptor, error) {
+	m := manifest.Stored(payload) // the caller refuses an invalid one when it copies the image
+	if len(m.Manifests) > 0 || m.Config == nil || !manifest.IsImageConfig(m.Config.MediaType) {
 		return m.Manifests, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestMax)
@@ -123,14 +113,14 @@ func (c *Client) Listed(ctx context.Context, r Repository, manifest []byte) ([]o
 		return nil, err
 	}
 	defer body.Close()
-	text, err := io.ReadAll(io.LimitReader(body, configBytesMax))
+	text, err := io.ReadAll(io.LimitReader(body, manifest.ConfigBytesMax))
 	if err != nil {
 		return nil, &Error{From: r.Name, Err: fmt.Errorf("read configuration %s: %w", m.Config.Digest, err)}
 	}
 	var p ocispec.Platform
-	if json.Unmarshal(text, &p) != nil || p.OS == "" || p.Architecture == "" {
+	if manifest.Decode(text, &p) != nil || p.OS == "" || p.Architecture == "" {
 		return nil, nil
 	}
 	m.Config.Platform = &p
-	return []ocispec.Descriptor{m.Config}, nil
+	return []ocispec.Descriptor{*m.Config}, nil
 }

@@ -6,7 +6,6 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/registry"
@@ -132,24 +131,5 @@ func BenchmarkPushImage(b *testing.B) {
 	for b.Loop() {
 		w.pushImage("library/app", fmt.Sprint("v", n))
 		n++
-	}
-}
-
-// BenchmarkParseManifest is a manifest of 12 layers.
-func BenchmarkParseManifest(b *testing.B) {
-	m := ocispec.Manifest{MediaType: ocispec.MediaTypeImageManifest}
-	m.SchemaVersion, m.Config.Digest = 2, digest.FromString("c")
-	for i := range 12 {
-		m.Layers = append(m.Layers, ocispec.Descriptor{
-			MediaType: ocispec.MediaTypeImageLayerGzip, Digest: digest.FromString(fmt.Sprint(i)), Size: 1 << 20,
-		})
-	}
-	data := asJSON(b, m)
-	b.SetBytes(int64(len(data)))
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := registry.ParseManifest(m.MediaType, data); err != nil {
-			b.Fatal(err)
-		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/appliance/mirror"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/blobstore"
@@ -32,7 +33,7 @@ var (
 	// ErrUnsure means that the caller or its permissions cannot be determined now: 503.
 	ErrUnsure = errors.New("permissions unknown")
 	// ErrManifest means that a payload is no manifest that this registry accepts. The text after it is for the client.
-	ErrManifest = errors.New("manifest invalid")
+	ErrManifest = manifest.ErrInvalid
 )
 
 // A ChallengeError is an [ErrUnauthorized] with the value of the header WWW-Authenticate.

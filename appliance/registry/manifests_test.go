@@ -2,7 +2,6 @@ package registry_test
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -442,44 +441,4 @@ func TestATruncatedManifestIsRefused(t *testing.T) {
 	m := w.image("a", "x")
 	w.truncated("PUT", "/v2/a/manifests/v1", string(m), int64(len(m))+1).want(400, "SIZE_INVALID")
 	w.do("GET", "/v2/a/manifests/v1", nil).want(404)
-}
-
-// Whatever the payload, the answer is ErrManifest or references that are digests.
-func FuzzManifest(f *testing.F) {
-	d := digest.FromString("x").String()
-	for _, s := range []string{
-		`{}`, `{"schemaVersion":2,"config":{"digest":"` + d + `","size":1},"layers":[{"digest":"` + d + `"}]}`,
-		`{"schemaVersion":2,"manifests":[{"mediaType":"` + ocispec.MediaTypeImageManifest + `","digest":"` + d + `"}]}`,
-		`{"schemaVersion":1}`, `{"subject":{"digest":"` + d + `"},"annotations":{"a":"b"},"blobs":[{"digest":"` + d + `"}]}`,
-		`{"Layers":[{"digest":"x"}]}`, `{"layers":null,"config":null}`, `[]`, `{"mediaType":7}`,
-	} {
-		for _, mediaType := range []string{"", ocispec.MediaTypeImageManifest, ocispec.MediaTypeImageIndex, "application/x"} {
-			f.Add(mediaType, []byte(s))
-		}
-	}
-	f.Fuzz(func(t *testing.T, mediaType string, data []byte) {
-		m, err := registry.ParseManifest(mediaType, data)
-		if err != nil {
-			if !errorsIsManifest(err) {
-				t.Fatalf("error %v is not ErrManifest", err)
-			}
-			return
-		}
-		all := slices.Concat(m.Blobs, m.Foreign, m.Manifests)
-		for _, e := range m.Either {
-			all = append(all, e.Digest)
-		}
-		if m.Subject != "" {
-			all = append(all, m.Subject)
-		}
-		for _, d := range all {
-			if err := d.Validate(); err != nil {
-				t.Fatalf("reference %q: %v", d, err)
-			}
-		}
-		var object map[string]json.RawMessage
-		if json.Unmarshal(data, &object) != nil || !strings.HasPrefix(m.MediaType, "application/") {
-			t.Fatalf("%q passed as %q", data, m.MediaType)
-		}
-	})
 }

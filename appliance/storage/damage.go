@@ -9,7 +9,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
@@ -17,8 +17,6 @@ import (
 const (
 	// sourcesMax limits the repositories that are searched for images with a damaged blob.
 	sourcesMax = 100
-	// nestedMax limits the depth of nested indexes.
-	nestedMax = 4
 	// tagsPage is the number of tags that are read at a time.
 	tagsPage = 1000
 )
@@ -69,8 +67,7 @@ func lackingIn(db *meta.DB, repo meta.RepoName, ds map[digest.Digest]bool) (all 
 			if err != nil {
 				return nil, err
 			}
-			lacks := map[digest.Digest]bool{}
-			findLacks(db, repo, m, ds, lacks, nestedMax)
+			lacks := findLacks(db, repo, m, ds)
 			if len(lacks) > 0 {
 				all = append(all, api.Lack{Image: string(repo) + ":" + last, Blobs: slices.Sorted(maps.Keys(lacks))})
 			}
@@ -104,11 +101,7 @@ func keepNeeded(db *meta.DB, repo meta.RepoName, ds map[digest.Digest]bool) erro
 		if err != nil {
 			return err
 		}
-		parsed, err := registry.ParseManifest(m.MediaType, m.Payload)
-		if err != nil {
-			return nil //nolint:nilerr // this manifest may need all of them
-		}
-		for _, d := range parsed.Blobs {
+		for _, d := range manifest.Stored(m.Payload).References().Blobs {
 			needed[d] = true
 		}
 	}
@@ -116,22 +109,27 @@ func keepNeeded(db *meta.DB, repo meta.RepoName, ds map[digest.Digest]bool) erro
 	return nil
 }
 
-// findLacks adds the blobs of ds to lacks that m needs. If m is an index, it also searches its images.
-func findLacks(db *meta.DB, repo meta.RepoName, m meta.Manifest, ds, lacks map[digest.Digest]bool, depth int) {
-	parsed, err := registry.ParseManifest(m.MediaType, m.Payload)
-	if err != nil {
-		return // lackingIn lists the blobs for the repository
-	}
-	for _, d := range parsed.Blobs {
-		if ds[d] {
-			lacks[d] = true
+// findLacks returns the blobs of ds that m needs. If m is an index, it also searches its images, each once.
+func findLacks(db *meta.DB, repo meta.RepoName, m meta.Manifest, ds map[digest.Digest]bool) map[digest.Digest]bool {
+	lacks, seen := map[digest.Digest]bool{}, map[digest.Digest]bool{}
+	for next := []digest.Digest{m.Digest}; len(next) > 0; next = next[1:] {
+		part, err := db.Manifest(repo, next[0])
+		if err != nil {
+			continue // some may be absent
+		}
+		parsed := manifest.Stored(part.Payload).References()
+		for _, d := range parsed.Blobs {
+			if ds[d] {
+				lacks[d] = true
+			}
+		}
+		for _, d := range parsed.Manifests {
+			if !seen[d] {
+				seen[d], next = true, append(next, d)
+			}
 		}
 	}
-	for _, d := range parsed.Manifests {
-		if child, err := db.Manifest(repo, d); err == nil && depth > 0 { // some may be absent
-			findLacks(db, repo, child, ds, lacks, depth-1)
-		}
-	}
+	return lacks
 }
 
 // Missed reports whether the blob d is missing. The caller must know that d is not on this node. It is missing if this

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/cluster"
@@ -34,8 +33,8 @@ type Config struct {
 	Offline  bool      // only read the data
 	Next     *Location // the new location after [ErrReopen]; nil otherwise
 
-	// Upstream returns an upstream that may have a blob that no node has, or nil.
-	Upstream func(ctx context.Context, d digest.Digest, waited bool) *replicate.Upstream
+	// Upstreams returns the other registries, or nil until they are open.
+	Upstreams func() Upstreams
 	// Reopen prepares the node for blobs in another location. If it returns nil, Run returns [ErrReopen].
 	Reopen func(ctx context.Context, next Location) error
 }

@@ -2,9 +2,6 @@ package storage
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"iter"
 	"time"
 
@@ -15,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/object"
+	"skerry.dev/skerry/meta"
 )
 
 // A BytesStore has the bytes of the blobs. It is a [blobstore.Store] or an [object.Store].
@@ -82,13 +80,8 @@ func (s *Store) Bytes() registry.Blobs {
 }
 
 // SmallBlob returns the content of a blob. The caller must know that the blob is small.
-func (s *Store) SmallBlob(ctx context.Context, d digest.Digest) (content []byte, err error) {
-	blob, err := s.Bytes().Open(ctx, d)
-	if err != nil {
-		return nil, fmt.Errorf("open blob %s: %w", d, err)
-	}
-	defer func() { err = errors.Join(err, blob.Close()) }()
-	return io.ReadAll(blob)
+func (s *Store) SmallBlob(ctx context.Context, repo meta.RepoName, d digest.Digest, bytesMax int) ([]byte, error) {
+	return s.ReadBlob(ctx, repo, d, bytesMax)
 }
 
 var (

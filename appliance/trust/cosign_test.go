@@ -64,9 +64,10 @@ func TestCosignsSignatures(t *testing.T) {
 }
 
 func TestWhatOnlyBelongsToAnImage(t *testing.T) {
-	const subject = `"subject": {"digest": "sha256:aa"}, `
-	const runs = `"config": {"mediaType": "application/vnd.oci.image.config.v1+json"}`
-	const plain = `"config": {"mediaType": "text/plain"}`
+	some := `"digest": "` + digest.FromString("some").String() + `"`
+	subject := `"subject": {` + some + `}, `
+	runs := `"config": {"mediaType": "application/vnd.oci.image.config.v1+json", ` + some + `}`
+	plain := `"config": {"mediaType": "text/plain", ` + some + `}`
 	for _, c := range []struct {
 		tag, manifest string
 		want          bool
@@ -74,6 +75,7 @@ func TestWhatOnlyBelongsToAnImage(t *testing.T) {
 		{"", subject + plain, true},
 		{"", subject + runs, false},
 		{"", plain, false},
+		{"", subject + runs + `, "Config": {"mediaType": "text/plain"}`, false}, // it runs for an exact parser
 		{"", subject + `"manifests": []`, false},
 		{"latest", subject + plain, false},
 		{"sha256-short.sig", plain, false},

@@ -3,7 +3,6 @@ package trust
 import (
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/json"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -13,6 +12,8 @@ import (
 	"github.com/distribution/reference"
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/manifest"
 )
 
 const (
@@ -83,26 +84,25 @@ func Signs(mediaType string) bool {
 // Attached reports whether a manifest only belongs to an image and cannot run, as signatures, attestations and SBOMs.
 // Such manifests need no signature, because clients verify them when they read them. With a tag, the tag must be one
 // that cosign derives from a digest. Without a tag, the manifest must refer to an image.
-func Attached(tag string, manifest []byte) bool {
+func Attached(tag string, payload []byte) bool {
 	if tag != "" {
 		of, kind, _ := strings.Cut(tag, ".")
 		_, err := digest.Parse(strings.Replace(of, "-", ":", 1))
 		return err == nil && slices.Contains([]string{"sig", "att", "sbom"}, kind)
 	}
-	var m ocispec.Manifest
-	if json.Unmarshal(manifest, &m) != nil || m.Subject == nil {
-		return false
-	}
-	runs := []string{"", ocispec.MediaTypeImageConfig, "application/vnd.docker.container.image.v1+json"}
-	return !slices.Contains(runs, m.Config.MediaType)
+	m, err := manifest.Read(payload)
+	return err == nil && m.Subject != nil && m.Config != nil && m.Config.MediaType != "" &&
+		!manifest.IsImageConfig(m.Config.MediaType)
 }
 
 // Read returns the signatures in a manifest. It calls blob for their contents, which need not be verified. A signature
 // that cannot be parsed is returned all the same, and never verifies. Read fails only if blob does.
-func Read(manifest []byte, blob func(ocispec.Descriptor) ([]byte, error)) (all []Signature, err error) {
-	var m ocispec.Manifest
-	if err := json.Unmarshal(manifest, &m); err != nil {
-		return []Signature{{err: fmt.Errorf("read signatures: %w", err)}}, nil
+func Read(payload []byte, blob func(ocispec.Descriptor) ([]byte, error)) (all []Signature, err error) {
+	m := manifest.Stored(payload) // a signature proves itself, whichever layer has it
+	if m.Layers == nil {
+		if _, err := manifest.Read(payload); err != nil {
+			return []Signature{{err: fmt.Errorf("read signatures: %w", err)}}, nil
+		}
 	}
 	for _, l := range m.Layers[:min(len(m.Layers), signaturesMax)] {
 		if !Signs(l.MediaType) {
@@ -169,7 +169,7 @@ func readPayload(payload []byte) (c claim, err error) {
 			} `json:"identity"`
 		} `json:"critical"`
 	}
-	if err := json.Unmarshal(payload, &p); err != nil {
+	if err := manifest.Decode(payload, &p); err != nil {
 		return c, fmt.Errorf("read signature: %w", err)
 	}
 	if p.Critical.Type != "cosign container image signature" {

@@ -2,7 +2,6 @@ package upstream
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -10,9 +9,9 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/appliance/mirror"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/trust"
@@ -255,10 +254,16 @@ func (u *Upstreams) put(ctx context.Context, i meta.Import) error {
 	if !strings.HasPrefix(i.MediaType, "application/vnd.") {
 		i.MediaType = "" // a plain file server may send any type; then the payload decides
 	}
-	m, err := registry.ParseManifest(i.MediaType, i.Payload)
+	parsed, err := manifest.Parse(i.MediaType, i.Payload)
+	if errors.Is(err, manifest.ErrUnclear) {
+		if _, _, absent := u.Meta.StatManifest(i.Repo, i.Digest); absent == nil {
+			err = nil // only new ones are refused
+		}
+	}
 	if err != nil {
 		return fmt.Errorf("import manifest from %s: %w", i.Origin.Name, err)
 	}
+	m, sizes := parsed.References(), parsed.Sizes()
 	i.MediaType, i.Manifests = m.MediaType, m.Manifests
 	i.Subject, i.ArtifactType, i.Annotations = m.Subject, m.ArtifactType, m.Annotations
 	for _, e := range m.Either {
@@ -267,10 +272,6 @@ func (u *Upstreams) put(ctx context.Context, i meta.Import) error {
 		} else {
 			m.Blobs = append(m.Blobs, e.Digest)
 		}
-	}
-	sizes, err := SizesIn(i.Payload)
-	if err != nil {
-		return &mirror.Error{From: i.Origin.Name, Err: err}
 	}
 	for _, d := range m.Blobs {
 		i.Blobs = append(i.Blobs, meta.ImportedBlob{Digest: d, Size: sizes[d]})
@@ -284,26 +285,6 @@ func (u *Upstreams) put(ctx context.Context, i meta.Import) error {
 	}
 	u.Access.Audit.RecordImport(ctx, i, signed, err)
 	return err
-}
-
-// SizesIn returns the sizes of blobs and manifests by digest, as the given manifest declares them.
-func SizesIn(payload []byte) (map[digest.Digest]int64, error) {
-	var m struct {
-		Config    ocispec.Descriptor   `json:"config"`
-		Layers    []ocispec.Descriptor `json:"layers"`
-		Blobs     []ocispec.Descriptor `json:"blobs"`
-		Manifests []ocispec.Descriptor `json:"manifests"`
-	}
-	if err := json.Unmarshal(payload, &m); err != nil {
-		return nil, fmt.Errorf("read sizes of blobs: %w", err)
-	}
-	sizes := map[digest.Digest]int64{m.Config.Digest: m.Config.Size}
-	for _, all := range [][]ocispec.Descriptor{m.Layers, m.Blobs, m.Manifests} {
-		for _, d := range all {
-			sizes[d.Digest] = d.Size
-		}
-	}
-	return sizes, nil
 }
 
 // ImportTag imports the image that a tag names in the image stream repo, from the registry that has it.

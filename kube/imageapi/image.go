@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"github.com/openshift/api/image/docker10"
 	imagev1 "github.com/openshift/api/image/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
 )
@@ -32,11 +32,11 @@ func (a *API) image(ctx context.Context, repo meta.RepoName, d digest.Digest, wh
 func (a *API) describe(ctx context.Context, repo meta.RepoName, m meta.Manifest, whole bool) *imagev1.Image {
 	blob := a.Blob
 	if !whole {
-		blob = func(context.Context, digest.Digest) ([]byte, error) { return nil, nil }
+		blob = func(context.Context, meta.RepoName, digest.Digest, int) ([]byte, error) { return nil, nil }
 	}
-	i, err := imagestream.NewImage(ctx, a.host(), blob, repo, m)
+	i, content, err := imagestream.NewImage(ctx, a.host(), blob, repo, m)
 	if err == nil {
-		err = addMetadata(&i, m.Payload)
+		err = addMetadata(&i, content)
 	}
 	if err != nil {
 		a.Log.DebugContext(ctx, "image has no metadata", "repo", repo, "digest", m.Digest, "err", err)
@@ -49,15 +49,8 @@ func (a *API) describe(ctx context.Context, repo meta.RepoName, m meta.Manifest,
 }
 
 // addMetadata adds to an image what OpenShift's API server reads from the manifest and from the configuration.
-func addMetadata(i *imagev1.Image, payload []byte) error {
-	var m struct {
-		Config    *ocispec.Descriptor
-		Manifests []ocispec.Descriptor
-	}
-	if err := json.Unmarshal(payload, &m); err != nil {
-		return fmt.Errorf("read manifest: %w", err)
-	}
-	if len(i.DockerImageManifests) == 0 {
+func addMetadata(i *imagev1.Image, m manifest.Manifest) error {
+	if len(i.DockerImageManifests) == 0 { // then each entry has a platform
 		for _, d := range m.Manifests {
 			i.DockerImageManifests = append(i.DockerImageManifests, imagev1.ImageManifest{
 				Digest: d.Digest.String(), MediaType: d.MediaType, ManifestSize: d.Size,
@@ -95,7 +88,7 @@ func configure(about *docker10.DockerImage, config string) error {
 		ContainerConfig                                  docker10.DockerConfig `json:"container_config"`
 		Config                                           *docker10.DockerConfig
 	}
-	if err := json.Unmarshal([]byte(config), &c); err != nil {
+	if err := manifest.Decode([]byte(config), &c); err != nil {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	*about = docker10.DockerImage{

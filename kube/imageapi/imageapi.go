@@ -8,13 +8,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/opencontainers/go-digest"
 	imagev1 "github.com/openshift/api/image/v1"
 	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"skerry.dev/skerry/kube/apiserver"
+	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
 )
 
@@ -25,7 +25,7 @@ type Config struct {
 	// Host returns the name of this registry for clients, with a port unless that is 443.
 	Host func() string
 	// Blob reads a small blob, such as the configuration of an image.
-	Blob func(ctx context.Context, d digest.Digest) ([]byte, error)
+	Blob imagestream.BlobReader
 	// Confirm returns nil when this node knows all changes that were made before the call.
 	Confirm func(ctx context.Context) error
 	// Lead runs jobs each time this node leads the cluster, until ctx ends.

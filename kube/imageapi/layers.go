@@ -2,14 +2,13 @@ package imageapi
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	imagev1 "github.com/openshift/api/image/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/kube/apiserver"
 	"skerry.dev/skerry/meta"
 )
@@ -65,13 +64,7 @@ func (l layerList) add(d digest.Digest) error {
 	if err != nil {
 		return err
 	}
-	var parts struct {
-		Config            *ocispec.Descriptor
-		Layers, Manifests []ocispec.Descriptor
-	}
-	if err := json.Unmarshal(m.Payload, &parts); err != nil {
-		return fmt.Errorf("read manifest %s: %w", d, err)
-	}
+	parts := manifest.Stored(m.Payload)
 	l.out.Blobs[d.String()] = imagev1.ImageLayerData{MediaType: m.MediaType, LayerSize: new(int64(len(m.Payload)))}
 	blob := func(b ocispec.Descriptor) string {
 		l.out.Blobs[b.Digest.String()] = imagev1.ImageLayerData{MediaType: b.MediaType, LayerSize: &b.Size}

@@ -115,7 +115,7 @@ func (w *world) now() time.Time {
 	return w.clock
 }
 
-func (w *world) blob(_ context.Context, d digest.Digest) ([]byte, error) {
+func (w *world) blob(_ context.Context, _ meta.RepoName, d digest.Digest, _ int) ([]byte, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	b, ok := w.blobs[d]

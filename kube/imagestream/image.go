@@ -3,7 +3,7 @@ package imagestream
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -14,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"skerry.dev/skerry/appliance/manifest"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -24,30 +26,24 @@ const (
 	annotationStored  = "image.openshift.io/manifestBlobStored"
 )
 
-// content has the fields of a manifest that an Image has, too.
-type content struct {
-	Config    *ocispec.Descriptor  `json:"config"`
-	Layers    []ocispec.Descriptor `json:"layers"`
-	Manifests []ocispec.Descriptor `json:"manifests"`
-}
+// A BlobReader reads a small blob of a repository. It returns [meta.ErrNotFound] if the repository does not have the
+// blob, and [plain.ErrLimit] if the blob has more than bytesMax.
+type BlobReader func(ctx context.Context, repo meta.RepoName, d digest.Digest, bytesMax int) ([]byte, error)
 
-// NewImage returns the Image for a manifest of a repository, with the fields that OpenShift's registry sets. host is
-// the name of this registry, and blob reads the configuration of an image.
+// NewImage returns the Image for a manifest of a repository, with the fields that OpenShift's registry sets, and the
+// parsed manifest. host is the name of this registry, and blob reads the configuration of an image.
 func NewImage(
-	ctx context.Context, host string, blob func(context.Context, digest.Digest) ([]byte, error), repo meta.RepoName,
-	m meta.Manifest,
-) (imagev1.Image, error) {
-	i, _, err := Config{Host: func() string { return host }, Blob: blob}.image(ctx, repo, m)
-	return i, err
+	ctx context.Context, host string, blob BlobReader, repo meta.RepoName, m meta.Manifest,
+) (imagev1.Image, manifest.Manifest, error) {
+	return Config{Host: func() string { return host }, Blob: blob}.image(ctx, repo, m)
 }
 
 // image returns the Image for a manifest, with the fields that OpenShift's registry sets. The API server reads metadata
 // from the manifest and the configuration, and stores neither.
-func (c Config) image(ctx context.Context, repo meta.RepoName, m meta.Manifest) (imagev1.Image, content, error) {
-	var in content
-	if err := json.Unmarshal(m.Payload, &in); err != nil {
-		return imagev1.Image{}, in, fmt.Errorf("%w: manifest %s: %w", errUnreadable, m.Digest, err)
-	}
+func (c Config) image(
+	ctx context.Context, repo meta.RepoName, m meta.Manifest,
+) (imagev1.Image, manifest.Manifest, error) {
+	in := manifest.Stored(m.Payload)
 	i := imagev1.Image{
 		ObjectMeta: metav1.ObjectMeta{
 			Name:        m.Digest.String(),
@@ -69,7 +65,10 @@ func (c Config) image(ctx context.Context, repo meta.RepoName, m meta.Manifest) 
 	if in.Config.Size > configMax {
 		return i, in, nil
 	}
-	config, err := c.Blob(ctx, in.Config.Digest)
+	config, err := c.Blob(ctx, repo, in.Config.Digest, configMax)
+	if errors.Is(err, plain.ErrLimit) || errors.Is(err, meta.ErrNotFound) || plain.CheckJSON(config) != nil {
+		return i, in, nil // another attempt would have the same result
+	}
 	if err != nil {
 		return i, in, fmt.Errorf("%w: configuration of %s: %w", errUnreadable, m.Digest, err)
 	}

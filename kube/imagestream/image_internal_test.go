@@ -19,7 +19,7 @@ func TestImagesAreFilledAsOpenShiftsRegistryFillsThem(t *testing.T) {
 	const config = `{"architecture": "arm64"}`
 	s := &Syncer{Config: Config{
 		Host: func() string { return "registry.test:5000" },
-		Blob: func(_ context.Context, d digest.Digest) ([]byte, error) {
+		Blob: func(_ context.Context, _ meta.RepoName, d digest.Digest, _ int) ([]byte, error) {
 			if d != digest.FromString(config) {
 				t.Errorf("asked for blob %s", d)
 			}

@@ -29,7 +29,7 @@ type Config struct {
 	Cluster *kube.Cluster
 	Meta    *meta.Store
 	// Blob reads a small blob, such as the configuration of an image.
-	Blob func(ctx context.Context, d digest.Digest) ([]byte, error)
+	Blob BlobReader
 	// Import imports the image that a tag of a stream names from another registry, and sets the tag here. If nil, such
 	// images are not imported.
 	Import func(ctx context.Context, repo meta.RepoName, tag meta.Tag) error

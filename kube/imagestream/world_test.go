@@ -101,7 +101,7 @@ func (w *world) run() (stop func()) {
 	s := imagestream.New(imagestream.Config{
 		Cluster: cluster, Meta: w.Store, Host: func() string { return "registry.test" },
 		Log: slog.New(slog.DiscardHandler), Metrics: imagestream.NewMetrics(),
-		Blob: func(context.Context, digest.Digest) ([]byte, error) { return []byte("{}"), nil },
+		Blob: func(context.Context, meta.RepoName, digest.Digest, int) ([]byte, error) { return []byte("{}"), nil },
 	})
 	if w.probe > 0 {
 		s.ProbeEvery(w.probe)

@@ -1,0 +1,31 @@
+package upstream
+
+import (
+	"context"
+	"io"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/storage"
+	"skerry.dev/skerry/meta"
+)
+
+var _ storage.Upstreams = (*Upstreams)(nil)
+
+// OpenClaimed implements [storage.Upstreams].
+func (u *Upstreams) OpenClaimed(ctx context.Context, repo meta.RepoName, d digest.Digest) (io.ReadSeekCloser, error) {
+	c, here, err := u.Claim(ctx, repo, d)
+	if err != nil {
+		return nil, err
+	}
+	if !here {
+		f, err := u.Storage.Copies.Store().OpenFrom(ctx, c.Blob, u.Source(c, mirror.ForClient))
+		return f, Blame(c.Origin, err)
+	}
+	// Claim also reports a blob as here if its claim has just gone.
+	if b, err := u.Meta.Blob(repo, d); err != nil || b.Remote && c.Repo == "" {
+		return nil, meta.ErrNotFound
+	}
+	return u.Storage.Bytes().Open(ctx, d)
+}
