@@ -31,6 +31,12 @@ func CheckYAML(text []byte) error { return new(Tally).YAML(text) }
 // CheckJSON is [CheckYAML] for a reader that accepts only JSON. It leaves mistakes of syntax to that reader.
 func CheckJSON(text []byte) error { return new(Tally).JSON(text) }
 
+// TooDeep reports whether JSON has more levels than [DepthMax].
+func TooDeep(text []byte) bool {
+	_, depth := measureJSON(text)
+	return depth > DepthMax
+}
+
 // A Tally holds several texts to the limits of one, for example the documents of a file. The zero value is ready.
 type Tally struct {
 	entries, aliasBytes int
@@ -38,6 +44,12 @@ type Tally struct {
 
 // JSON is [CheckJSON] for one more text.
 func (t *Tally) JSON(text []byte) error {
+	entries, depth := measureJSON(text)
+	t.entries += entries
+	return t.check(depth)
+}
+
+func measureJSON(text []byte) (entries, deepest int) {
 	depth, quoted, opened := 0, false, false
 	for i := 0; i < len(text); i++ {
 		c := text[i]
@@ -52,7 +64,7 @@ func (t *Tally) JSON(text []byte) error {
 		}
 		closes := c == ']' || c == '}'
 		if c == ',' || opened && !closes {
-			t.entries++
+			entries++
 		}
 		quoted, opened = c == '"', c == '[' || c == '{'
 		if opened {
@@ -60,11 +72,9 @@ func (t *Tally) JSON(text []byte) error {
 		} else if closes {
 			depth--
 		}
-		if depth > DepthMax {
-			break
-		}
+		deepest = max(deepest, depth)
 	}
-	return t.check(depth)
+	return entries, deepest
 }
 
 // YAML is [CheckYAML] for one more text.

@@ -94,7 +94,7 @@ func (o object) document() (*unstructured.Unstructured, error) {
 func read(o *unstructured.Unstructured, into any) error {
 	b, err := o.MarshalJSON()
 	if err == nil {
-		err = json.Unmarshal(b, into)
+		err = resource.Unmarshal(b, into)
 	}
 	if err != nil {
 		return fmt.Errorf("read %s %s: %w", o.GetKind(), o.GetName(), err)

@@ -88,7 +88,7 @@ func (o *Operator) inForce() (registryv1.ImageRegistrySpec, error) {
 		return registryv1.ImageRegistrySpec{}, err
 	}
 	var c registryv1.Config
-	if err := json.Unmarshal(doc, &c); err != nil {
+	if err := resource.Unmarshal(doc, &c); err != nil {
 		return c.Spec, fmt.Errorf("read %s: %w", k.Short, err)
 	}
 	c.Spec.ManagementState = cmp.Or(c.Spec.ManagementState, "Managed")

@@ -3,7 +3,6 @@ package resource
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -80,6 +79,7 @@ func Warnings(doc []byte) (lines []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	seen := map[string]bool{}
 	for _, c := range conditions {
 		bad := operatorv1.ConditionFalse
 		switch {
@@ -90,8 +90,8 @@ func Warnings(doc []byte) (lines []string, err error) {
 		}
 		if c.Status == string(bad) {
 			for line := range strings.SplitSeq(c.Message, "\n") {
-				if !slices.Contains(lines, line) { // two conditions may have one reason
-					lines = append(lines, line)
+				if !seen[line] { // two conditions may have one reason
+					lines, seen[line] = append(lines, line), true
 				}
 			}
 		}

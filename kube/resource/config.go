@@ -1,7 +1,6 @@
 package resource
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -85,7 +84,7 @@ func defaultConfig(ephemeral bool) ([]byte, error) {
 // ReadConfig is what a stored Config means.
 func ReadConfig(doc []byte) (Config, error) {
 	var o registryv1.Config
-	if err := json.Unmarshal(doc, &o); err != nil {
+	if err := Unmarshal(doc, &o); err != nil {
 		return Config{}, fmt.Errorf("read stored %s: %w", ConfigKind, err)
 	}
 	spec := o.Spec

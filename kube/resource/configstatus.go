@@ -2,7 +2,6 @@ package resource
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,7 +43,7 @@ type ConfigFacts struct {
 // OpenShift's operator would give it.
 func ConfigWithStatus(doc []byte, f ConfigFacts) ([]byte, error) {
 	var o registryv1.Config
-	if err := json.Unmarshal(doc, &o); err != nil {
+	if err := Unmarshal(doc, &o); err != nil {
 		return nil, fmt.Errorf("read stored %s: %w", ConfigKind, err)
 	}
 	c, err := ReadConfig(doc)

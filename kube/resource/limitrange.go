@@ -1,7 +1,6 @@
 package resource
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -27,7 +26,7 @@ const (
 // ReadLimitRange reads a stored object. If several of its items limit the same, the lowest limit applies.
 func ReadLimitRange(doc []byte) (meta.Quota, error) {
 	var o corev1.LimitRange
-	if err := json.Unmarshal(doc, &o); err != nil {
+	if err := Unmarshal(doc, &o); err != nil {
 		return meta.Quota{}, fmt.Errorf("read stored %s: %w", LimitRangeKind, err)
 	}
 	q := meta.Quota{Name: o.Name, Namespace: o.Namespace, Contact: o.Annotations[contactNote]}
@@ -58,7 +57,7 @@ func LimitsImages(doc []byte) bool {
 // not in force yet, if waiting is not empty. Kubernetes has no status for the kind.
 func LimitRangeWithStatus(doc []byte, waiting string) ([]byte, error) {
 	var o corev1.LimitRange
-	if err := json.Unmarshal(doc, &o); err != nil {
+	if err := Unmarshal(doc, &o); err != nil {
 		return nil, fmt.Errorf("read stored %s: %w", LimitRangeKind, err)
 	}
 	var lines []string

@@ -141,9 +141,11 @@ func amount(q *resource.Quantity) int64 {
 	return q.Value()
 }
 
+var clockPattern = regexp.MustCompile(`^(\d\d):(\d\d)$`)
+
 // clock reads a time of the day, in minutes since it began.
 func clock(s string) (int, error) {
-	parts := regexp.MustCompile(`^(\d\d):(\d\d)$`).FindStringSubmatch(s)
+	parts := clockPattern.FindStringSubmatch(s)
 	if parts == nil {
 		return 0, fmt.Errorf("%q: want a time of the day, as 22:00", s)
 	}
@@ -171,6 +173,10 @@ func validateLink(l *UpstreamLink, p *problems) {
 func validateLinkLimits(l LinkLimits, p *problems) {
 	validateRate(l.BytesPerSecond, "spec.link.bytesPerSecond", p)
 	validateAmount(l.MonthlyBytes, "spec.link.monthlyBytes", p)
+	if len(l.Windows) > windowsMax {
+		p.add("spec.link.windows", "%d windows: the limit is %d", len(l.Windows), windowsMax)
+		return
+	}
 	for i, w := range l.Windows {
 		at := "spec.link.windows[" + itoa(i) + "]."
 		validateRate(w.BytesPerSecond, at+"bytesPerSecond", p)

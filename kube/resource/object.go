@@ -2,12 +2,15 @@ package resource
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/yaml"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // Hidden stands where a secret value is not shown. Where it comes back with an
@@ -32,13 +35,15 @@ type Object struct {
 }
 
 // Identify reads which object doc (YAML or JSON) is, without looking at the
-// rest of it.
+// rest of it. It returns [plain.ErrLimit] if doc is past the limits for YAML.
 func Identify(doc []byte) (Object, error) {
 	var o Object
-	var tree any
-	err := yaml.Unmarshal(doc, &tree)
-	if _, ok := tree.(map[string]any); ok {
+	err := plain.CheckYAML(doc)
+	if err == nil {
 		err = yaml.Unmarshal(doc, &o)
+	}
+	if wrong := new(json.UnmarshalTypeError); errors.As(err, &wrong) && wrong.Field == "" {
+		err = nil // doc is a list or a single value
 	}
 	if err != nil {
 		return o, fmt.Errorf("read object: %w", err)
@@ -47,6 +52,16 @@ func Identify(doc []byte) (Object, error) {
 		return o, fmt.Errorf("not a configuration object: apiVersion and kind must be given")
 	}
 	return o, nil
+}
+
+// storedKind returns the kind of an object that is stored here or in a Kubernetes cluster. No limit applies, because
+// such an object must open.
+func storedKind(doc []byte) (Kind, error) {
+	var o Object
+	if err := json.Unmarshal(doc, &o); err != nil {
+		return Kind{}, fmt.Errorf("read object: %w", err)
+	}
+	return o.kind()
 }
 
 // kind is the one that o says it is of.
@@ -81,6 +96,11 @@ type Document struct {
 // once, each mistake with the field's path, unknown fields with the known one
 // that is nearest. A status in it is ignored.
 func Decode(doc []byte) (Document, error) {
+	if parts, err := Objects(doc); errors.Is(err, plain.ErrLimit) {
+		return Document{}, err
+	} else if len(parts) > 1 {
+		return Document{}, fmt.Errorf("there are %d objects in one document: apply each by itself", len(parts))
+	}
 	o, err := Identify(doc)
 	if err != nil {
 		return Document{}, err
@@ -88,9 +108,6 @@ func Decode(doc []byte) (Document, error) {
 	k, err := o.kind()
 	if err != nil {
 		return Document{}, err
-	}
-	if parts, err := Objects(doc); err == nil && len(parts) > 1 {
-		return Document{}, fmt.Errorf("there are %d objects in one document: apply each by itself", len(parts))
 	}
 	d := Document{Kind: k, object: k.empty()}
 	var p problems

@@ -2,9 +2,9 @@ package resource
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"reflect"
+	"strings"
 	"time"
 
 	"github.com/robfig/cron/v3"
@@ -65,7 +65,7 @@ func defaultPrunerSpec(suspend bool) registryv1.ImagePrunerSpec {
 // Earlier versions did not mark their default. It is the first generation, and has OpenShift's values.
 func UnsetPruner(doc []byte, cluster bool) (inForce []byte, unset bool, err error) {
 	var o registryv1.ImagePruner
-	if err := json.Unmarshal(doc, &o); err != nil {
+	if err := Unmarshal(doc, &o); err != nil {
 		return nil, false, fmt.Errorf("read stored %s: %w", PrunerKind, err)
 	}
 	if _, marked := o.Annotations[defaultNote]; !marked {
@@ -84,7 +84,7 @@ func UnsetPruner(doc []byte, cluster bool) (inForce []byte, unset bool, err erro
 // ReadPruner is what a stored ImagePruner means.
 func ReadPruner(doc []byte) (Pruner, error) {
 	var o registryv1.ImagePruner
-	if err := json.Unmarshal(doc, &o); err != nil {
+	if err := Unmarshal(doc, &o); err != nil {
 		return Pruner{}, fmt.Errorf("read stored %s: %w", PrunerKind, err)
 	}
 	spec := o.Spec
@@ -122,10 +122,19 @@ func validatePruner(spec registryv1.ImagePrunerSpec, p *problems) {
 	if d := spec.KeepYoungerThanDuration; d != nil && d.Duration < 0 {
 		p.add("spec.keepYoungerThanDuration", "%s: must not be negative", d.Duration)
 	}
-	if _, err := cron.ParseStandard(cmp.Or(spec.Schedule, prunerSchedule)); err != nil {
-		p.add("spec.schedule", "%q: %v", spec.Schedule, err)
-	}
+	validateSchedule(cmp.Or(spec.Schedule, prunerSchedule), p)
 	logLevel(p, "spec.logLevel", spec.LogLevel)
+}
+
+func validateSchedule(schedule string, p *problems) {
+	zoned := strings.HasPrefix(schedule, "TZ=") || strings.HasPrefix(schedule, "CRON_TZ=")
+	if len(schedule) > scheduleBytesMax {
+		p.add("spec.schedule", "%d bytes: the limit is %d", len(schedule), scheduleBytesMax)
+	} else if zoned && !strings.Contains(schedule, " ") { // the parser would panic
+		p.add("spec.schedule", "%q: want times after the zone, as in TZ=UTC 0 0 * * *", schedule)
+	} else if _, err := cron.ParseStandard(schedule); err != nil {
+		p.add("spec.schedule", "%q: %v", schedule, err)
+	}
 }
 
 // prunerDefaults are values that every ImagePruner of OpenShift has: they ask
@@ -159,7 +168,7 @@ type PrunerFacts struct {
 // Degraded.
 func PrunerWithStatus(doc []byte, f PrunerFacts) ([]byte, error) {
 	var o registryv1.ImagePruner
-	if err := json.Unmarshal(doc, &o); err != nil {
+	if err := Unmarshal(doc, &o); err != nil {
 		return nil, fmt.Errorf("read stored %s: %w", PrunerKind, err)
 	}
 	tree, err := treeOf(doc)

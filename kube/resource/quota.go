@@ -1,7 +1,6 @@
 package resource
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -83,7 +82,7 @@ func (QuotaStatus) SwaggerDoc() map[string]string {
 // ReadQuota reads a stored object.
 func ReadQuota(doc []byte) (meta.Quota, error) {
 	var o QuotaObject
-	if err := json.Unmarshal(doc, &o); err != nil {
+	if err := Unmarshal(doc, &o); err != nil {
 		return meta.Quota{}, fmt.Errorf("read stored %s: %w", QuotaKind, err)
 	}
 	return meta.Quota{
@@ -98,7 +97,7 @@ func ReadQuota(doc []byte) (meta.Quota, error) {
 // QuotaWithStatus returns a stored document with its status. If the quota is not in force yet, waiting is the reason.
 func QuotaWithStatus(doc []byte, used meta.Usage, waiting string) ([]byte, error) {
 	var o QuotaObject
-	if err := json.Unmarshal(doc, &o); err != nil {
+	if err := Unmarshal(doc, &o); err != nil {
 		return nil, fmt.Errorf("read stored %s: %w", QuotaKind, err)
 	}
 	o.Status = &QuotaStatus{Hard: o.Spec.Hard, Used: corev1.ResourceList{}, Waiting: waiting}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // A Stamp is what a change brings along that cannot be computed.
@@ -36,11 +39,11 @@ func Unsets(changes []Change) bool {
 // Revise returns the document to store when d is applied over old, which is
 // nil when there is none, and what it changes; without a change that is old
 // itself. What d does not say gets its default, except hidden values, which
-// stay. The document is JSON and has no status.
+// stay. The document is JSON and has no status. Revise returns [plain.ErrLimit] if it is too large to store.
 func (d Document) Revise(old []byte, stamp Stamp) ([]byte, []Change, error) {
 	before := d.Kind.empty()
 	if old != nil {
-		if err := json.Unmarshal(old, before); err != nil {
+		if err := Unmarshal(old, before); err != nil {
 			return nil, nil, fmt.Errorf("read stored object: %w", err)
 		}
 	}
@@ -69,7 +72,10 @@ func (d Document) Revise(old []byte, stamp Stamp) ([]byte, []Change, error) {
 	if generation && d.Kind.Namespace == "" {
 		d.object.SetGeneration(d.object.GetGeneration() + 1)
 	}
-	next, err = encode(d.object)
+	if next, err = encode(d.object); len(next) > objectBytesMax {
+		return nil, nil, plain.Limitf("the object has %d bytes as JSON, and the limit is %s", len(next),
+			plain.Bytes(objectBytesMax))
+	}
 	return next, changes, err
 }
 
@@ -130,14 +136,18 @@ func compare(old, next []byte) (changes []Change, generation bool, err error) {
 		return nil, false, fmt.Errorf("read object: %w", err)
 	}
 	secret := after["kind"] == SecretKind
-	from, to := leaves(before), leaves(after)
+	from, to := map[string]string{}, map[string]string{}
+	leaves(before, "", from)
+	leaves(after, "", to)
 	for path := range from {
 		if _, ok := to[path]; !ok {
 			to[path] = ""
 		}
 	}
-	for _, path := range sortedKeys(to) {
-		silent := silence(from[path]) && silence(to[path]) || opened(path, from, to) || opened(path, to, from)
+	fromPaths, toPaths := sortedKeys(from), sortedKeys(to)
+	for _, path := range toPaths {
+		silent := silence(from[path]) && silence(to[path]) ||
+			from[path] == "{}" && opened(path, toPaths) || to[path] == "{}" && opened(path, fromPaths)
 		if from[path] == to[path] || silent || identity(path) {
 			continue
 		}
@@ -156,17 +166,10 @@ func compare(old, next []byte) (changes []Change, generation bool, err error) {
 // told; neither is an empty string, which a label may have.
 func silence(leaf string) bool { return leaf == "" || leaf == "false" || leaf == `"0s"` }
 
-// opened reports whether a path that is empty in one tree has fields in other.
-func opened(path string, one, other map[string]string) bool {
-	if one[path] != "{}" {
-		return false
-	}
-	for p := range other {
-		if strings.HasPrefix(p, path+".") {
-			return true
-		}
-	}
-	return false
+// opened reports whether a path has fields in a tree with the given paths, which are sorted.
+func opened(path string, paths []string) bool {
+	i, _ := slices.BinarySearch(paths, path+".")
+	return i < len(paths) && strings.HasPrefix(paths[i], path+".")
 }
 
 // identity reports whether a path is what the registry says of an object itself.
@@ -183,15 +186,13 @@ func hide(s string) string {
 	return Hidden
 }
 
-// leaves is every value of a tree as JSON, by its path. Lists are one value.
-func leaves(tree map[string]any) map[string]string {
-	all := map[string]string{}
+// leaves adds every value of a tree to all, as JSON, by its path. A list is one value. So are the fields below a long
+// path, because each of them would repeat the path.
+func leaves(tree map[string]any, prefix string, all map[string]string) {
 	for name, v := range tree {
 		inner, ok := v.(map[string]any)
-		if ok && len(inner) > 0 {
-			for path, leaf := range leaves(inner) {
-				all[name+"."+path] = leaf
-			}
+		if ok && len(inner) > 0 && len(prefix)+len(name) < pathBytesMax {
+			leaves(inner, prefix+name+".", all)
 			continue
 		}
 		if v == nil {
@@ -201,9 +202,8 @@ func leaves(tree map[string]any) map[string]string {
 		enc := json.NewEncoder(&b)
 		enc.SetEscapeHTML(false)
 		_ = enc.Encode(v) // it came from JSON
-		all[name] = strings.TrimSpace(b.String())
+		all[prefix+name] = strings.TrimSpace(b.String())
 	}
-	return all
 }
 
 // unhide puts values that were shown as hidden back into o.
@@ -241,16 +241,12 @@ func unhideSecret(o, before *corev1.Secret) error {
 // Show returns a stored document as it is shown: with its version, and secret
 // values hidden unless reveal is set.
 func Show(doc []byte, version uint64, reveal bool) ([]byte, error) {
-	o, err := Identify(doc)
-	if err != nil {
-		return nil, err
-	}
-	k, err := o.kind()
+	k, err := storedKind(doc)
 	if err != nil {
 		return nil, err
 	}
 	v := k.empty()
-	if err := json.Unmarshal(doc, v); err != nil {
+	if err := Unmarshal(doc, v); err != nil {
 		return nil, fmt.Errorf("read stored object: %w", err)
 	}
 	if version > 0 {

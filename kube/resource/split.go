@@ -2,6 +2,7 @@ package resource
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,7 +23,8 @@ type Part struct {
 }
 
 // Objects returns the objects in a file: its YAML documents, JSON values that follow one another, and the items of
-// lists. It leaves out documents without content. An error names the line.
+// lists. It leaves out documents without content. An error names the line. Objects returns [plain.ErrLimit] if the
+// file is past the limits for YAML, or has too many objects.
 func Objects(file []byte) (all []Part, err error) {
 	file = plain.Text(file)
 	number := 0
@@ -31,15 +33,35 @@ func Objects(file []byte) (all []Part, err error) {
 			return nil, fmt.Errorf("line %d: %q is not UTF-8: save the file as UTF-8", number, bytes.TrimSpace(line))
 		}
 	}
-	for _, d := range documents(file) {
-		parts, err := d.parts()
+	// All limits that need no parser come first, and then those of YAML. So a refusal takes little time.
+	docs, err := documents(file)
+	if err != nil {
+		return nil, err
+	}
+	var values []Part
+	var tally plain.Tally
+	for _, d := range docs {
+		more, err := d.values(&tally)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, parts...)
+		if values = append(values, more...); len(values) > objectsMax {
+			return nil, errObjects
+		}
+	}
+	for _, v := range values {
+		js, err := yaml.YAMLToJSON(v.Text)
+		if err != nil {
+			return nil, fmt.Errorf("%s: read document: %w", v.Place, err)
+		}
+		if all, err = appendItems(all, v, js, 0); err != nil {
+			return nil, err
+		}
 	}
 	return all, nil
 }
+
+var errObjects = plain.Limitf("there are more objects than the limit of %d: split the file", objectsMax)
 
 // A document is one of YAML. It may be several values of JSON.
 type document struct {
@@ -49,27 +71,32 @@ type document struct {
 
 // documents cuts a file at the markers --- and ..., which end a document wherever they begin a line (YAML 1.2,
 // section 9.1.2). Comments and directives before a marker belong to the document after it.
-func documents(file []byte) (all []document) {
-	now, number, begun := document{line: 1}, 1, false
-	end := func() {
-		all = append(all, now)
-		now, begun = document{line: number}, false
+// It leaves out documents without content.
+func documents(file []byte) (all []document, err error) {
+	from, to, first, number := 0, 0, 1, 1 // the document so far is file[from:to], and begins in the line first
+	begun, filled := false, false
+	end := func(next int) {
+		if filled {
+			all = append(all, document{file[from:to], first})
+		}
+		from, to, first, begun, filled = next, next, number, false, false
 	}
 	for line := range bytes.Lines(file) {
 		mark, head := marker(line)
 		if mark == "---" && begun {
-			end()
+			end(to)
 		}
-		number++
-		if mark == "..." {
-			end()
-			continue
+		if number++; mark == "..." {
+			end(to + len(line))
+		} else {
+			to, begun, filled = to+len(line), begun || mark != "" || !head, filled || !head
 		}
-		now.text = append(now.text, line...)
-		begun = begun || mark != "" || !head
+		if len(all) > objectsMax {
+			return nil, errObjects
+		}
 	}
-	end()
-	return all
+	end(to)
+	return all, nil
 }
 
 // marker returns the marker that begins a line, if there is one, and whether the rest of the line is none of the
@@ -86,8 +113,8 @@ func marker(line []byte) (mark string, head bool) {
 	return mark, len(line) == 0 || line[0] == '#' || mark == "" && line[0] == '%'
 }
 
-// parts are the objects of a document.
-func (d document) parts() (all []Part, err error) {
+// values returns the values in a document, and adds them to the tally of the file.
+func (d document) values(tally *plain.Tally) (all []Part, err error) {
 	body := d
 	for line := range bytes.Lines(d.text) {
 		mark, head := marker(line)
@@ -98,27 +125,36 @@ func (d document) parts() (all []Part, err error) {
 		body.text = body.text[len(line):]
 		body.line++
 	}
-	if len(body.text) == 0 {
-		return nil, nil
-	}
+	place := fmt.Sprintf("line %d", body.line)
 	var broken error
 	if first := bytes.TrimSpace(body.text)[0]; first == '{' || first == '[' {
-		if all, broken = body.values(); broken == nil {
+		asJSON := *tally
+		if broken = asJSON.JSON(body.text); broken == nil {
+			all, broken = body.valuesOfJSON()
+		}
+		if broken == nil {
+			*tally = asJSON
 			return all, nil
 		}
-	}
-	if err := d.whole(0); err != nil {
-		if len(all) > 0 { // the first values were JSON
-			return nil, broken
+		if errors.Is(broken, plain.ErrLimit) {
+			return nil, fmt.Errorf("%s: %w", place, broken)
 		}
-		return nil, fmt.Errorf("read document: %w", d.whole(d.line-1))
 	}
-	return items(d.text, fmt.Sprintf("line %d", body.line))
+	switch err := tally.YAML(d.text); {
+	case err == nil:
+		return []Part{{d.text, place}}, nil
+	case errors.Is(err, plain.ErrLimit):
+		return nil, fmt.Errorf("%s: %w", place, err)
+	case len(all) > 0: // the first values were JSON
+		return nil, broken
+	default:
+		return nil, fmt.Errorf("read document: %w", cmp.Or(d.mistake(), err))
+	}
 }
 
-// values are the objects of a document that is JSON, one value after the other as jq writes them. With an error they
+// valuesOfJSON returns the values of a document that is JSON, one after the other as jq writes them. With an error they
 // are those before the mistake.
-func (d document) values() (all []Part, err error) {
+func (d document) valuesOfJSON() (all []Part, err error) {
 	in := json.NewDecoder(bytes.NewReader(d.text))
 	for line, from := d.line, 0; ; {
 		to := len(d.text) - len(bytes.TrimLeft(d.text[in.InputOffset():], " \t\r\n"))
@@ -131,18 +167,16 @@ func (d document) values() (all []Part, err error) {
 		if err != nil {
 			return all, fmt.Errorf("read the JSON that begins in line %d: %w", line, err)
 		}
-		parts, err := items(value, fmt.Sprintf("line %d", line))
-		if err != nil {
-			return all, err
+		if all = append(all, Part{value, fmt.Sprintf("line %d", line)}); len(all) > objectsMax {
+			return all, errObjects
 		}
-		all = append(all, parts...)
 	}
 }
 
-// whole returns an error unless the document is one value, to its end: the parser that reads objects ends with the
-// first one. Lines counts those before the document, which messages of the parser do not know.
-func (d document) whole(lines int) error {
-	in := yamlv3.NewDecoder(io.MultiReader(strings.NewReader(strings.Repeat("\n", lines)), bytes.NewReader(d.text)))
+// mistake returns the error of the parser for a document, with the number of the line in the file.
+func (d document) mistake() error {
+	before := strings.NewReader(strings.Repeat("\n", d.line-1))
+	in := yamlv3.NewDecoder(io.MultiReader(before, bytes.NewReader(d.text)))
 	var value yamlv3.Node
 	err := in.Decode(&value)
 	if err == nil {
@@ -154,44 +188,58 @@ func (d document) whole(lines int) error {
 	return err
 }
 
-// items are the object doc, or what it lists. Items of a typed list, as the API server has them, do not say their kind.
-func items(doc []byte, place string) (all []Part, err error) {
-	js, err := yaml.YAMLToJSON(doc)
-	if err != nil {
-		return nil, fmt.Errorf("%s: read document: %w", place, err)
-	}
-	var list struct {
-		APIVersion string            `json:"apiVersion"`
-		Kind       string            `json:"kind"`
-		Items      []json.RawMessage `json:"items"`
-	}
+// A list is a document that has objects as its items.
+type list struct {
+	APIVersion string            `json:"apiVersion"`
+	Kind       string            `json:"kind"`
+	Items      []json.RawMessage `json:"items"`
+}
+
+// appendItems appends an object to all, or the objects that it lists. js is the object as JSON, and depth counts the
+// lists around it.
+func appendItems(all []Part, o Part, js []byte, depth int) (_ []Part, err error) {
+	var l list
 	at := ", items[%d]"
 	if bytes.HasPrefix(js, []byte("[")) {
-		err, at = json.Unmarshal(js, &list.Items), ", [%d]"
-	} else if json.Unmarshal(js, &list) != nil || !strings.HasSuffix(list.Kind, "List") {
-		newer, err := successors(js)
-		for _, doc := range newer {
-			all = append(all, Part{doc, place})
-		}
-		if newer == nil {
-			all = []Part{{doc, place}} // what is wrong with it is told with its name
-		}
-		return all, err
+		err, at = json.Unmarshal(js, &l.Items), ", [%d]"
+	} else if json.Unmarshal(js, &l) != nil || !strings.HasSuffix(l.Kind, "List") {
+		return appendObject(all, o, js)
 	}
-	kind := strings.TrimSuffix(list.Kind, "List")
-	for i, item := range list.Items {
-		var fields map[string]any
-		if kind != "" && json.Unmarshal(item, &fields) == nil && fields["kind"] == nil {
-			fields["kind"], fields["apiVersion"] = kind, list.APIVersion
-			if item, err = json.Marshal(fields); err != nil {
-				return nil, err
-			}
+	if depth == listsMax {
+		return nil, plain.Limitf("%s: lists of objects are nested deeper than the limit of %d levels", o.Place, listsMax)
+	}
+	for i := 0; i < len(l.Items) && err == nil; i++ {
+		item := Part{Place: o.Place + fmt.Sprintf(at, i)}
+		if item.Text, err = l.item(i); err == nil {
+			all, err = appendItems(all, item, item.Text, depth+1)
 		}
-		parts, err := items(item, place+fmt.Sprintf(at, i))
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, parts...)
+	}
+	return all, err
+}
+
+// item returns an item with its kind. Items of a typed list, as the API server has them, do not say their kind.
+func (l list) item(i int) ([]byte, error) {
+	kind := strings.TrimSuffix(l.Kind, "List")
+	var fields map[string]any
+	if kind == "" || len(kind)+len(l.APIVersion) > pathBytesMax || // no such kind exists, and each item would repeat it
+		json.Unmarshal(l.Items[i], &fields) != nil || fields == nil || fields["kind"] != nil {
+		return l.Items[i], nil
+	}
+	fields["kind"], fields["apiVersion"] = kind, l.APIVersion
+	return json.Marshal(fields)
+}
+
+// appendObject appends an object to all, or the objects that have replaced its kind.
+func appendObject(all []Part, o Part, js []byte) ([]Part, error) {
+	if len(all) >= objectsMax {
+		return nil, errObjects
+	}
+	newer, err := successors(js)
+	if newer == nil {
+		return append(all, o), err // what is wrong with it is told with its name
+	}
+	for _, doc := range newer {
+		all = append(all, Part{doc, o.Place})
 	}
 	return all, err
 }
@@ -199,6 +247,9 @@ func items(doc []byte, place string) (all []Part, err error) {
 // Read reads YAML or JSON of another kind into a pointer to a struct. Its error names every unknown field and every
 // value of a wrong type by its path, and the known field that is nearest.
 func Read(doc []byte, into any) error {
+	if err := plain.CheckYAML(doc); err != nil {
+		return fmt.Errorf("read object: %w", err)
+	}
 	var p problems
 	if err := decode(doc, into, &p); err != nil {
 		return err

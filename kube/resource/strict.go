@@ -1,6 +1,7 @@
 package resource
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,19 +16,27 @@ import (
 
 // problems collects what is wrong with an object.
 type problems struct {
-	found []error
+	found []error // the first ones
+	count int
 	later *[]string // nil: an unknown field is wrong, too; else it is left out, and named there
 }
 
 func (p *problems) add(path, format string, args ...any) {
-	p.found = append(p.found, fmt.Errorf("%s: "+format, append([]any{path}, args...)...))
+	if p.count++; p.count <= problemsMax {
+		p.found = append(p.found, fmt.Errorf("%s: "+format, append([]any{path}, args...)...))
+	}
 }
 
-func (p *problems) err() error { return errors.Join(p.found...) }
+func (p *problems) err() error {
+	if p.count > problemsMax {
+		return fmt.Errorf("%w\nand %d more mistakes", errors.Join(p.found...), p.count-problemsMax)
+	}
+	return errors.Join(p.found...)
+}
 
 // decode reads YAML or JSON into v, a pointer to an object, as far as it can be
 // read; p is told of unknown fields and of values that are none. What the object
-// says of its status is not read.
+// says of its status is not read. The caller must have checked doc with [plain.CheckYAML].
 func decode(doc []byte, v any, p *problems) error {
 	js, err := yaml.YAMLToJSONStrict(doc)
 	if err != nil {
@@ -53,11 +62,7 @@ func decode(doc []byte, v any, p *problems) error {
 
 // Known returns an object, JSON, without the fields that this version does not know, and their paths.
 func Known(doc []byte) (known []byte, unknownPaths []string, err error) {
-	o, err := Identify(doc)
-	if err != nil {
-		return nil, nil, err
-	}
-	k, err := o.kind()
+	k, err := storedKind(doc)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -93,6 +98,11 @@ func unknown(tree any, t reflect.Type, path string, p *problems) {
 		t = t.Elem()
 	}
 	if reads(t) {
+		if t == reflect.TypeFor[resource.Quantity]() && extreme(tree) {
+			p.add(path, "a quantity is limited to %d characters, and its exponent to 2 digits; "+
+				"want a quantity such as 10Gi or 500", quantityBytesMax)
+			return
+		}
 		js, err := json.Marshal(tree)
 		if err == nil {
 			err = json.Unmarshal(js, reflect.New(t).Interface())
@@ -132,16 +142,21 @@ func unknownIn(node map[string]any, t reflect.Type, path string, p *problems) {
 		}
 		switch {
 		case ok:
-			before := len(p.found)
+			before := p.count
 			unknown(node[name], field, at, p)
-			if len(p.found) > before && reads(field) && p.later == nil {
+			if p.count > before && reads(field) && p.later == nil {
 				delete(node, name) // or the decoder would end here
 			}
 		case t.Kind() == reflect.Struct && p.later != nil:
 			*p.later = append(*p.later, at)
 			delete(node, name)
 		case t.Kind() == reflect.Struct:
-			p.add(at, "unknown field%s", meant(name, sortedKeys(known)))
+			hint := ""
+			if p.count < problemsMax {
+				hint = meant(name, sortedKeys(known))
+			}
+			p.add(at, "unknown field%s", hint)
+			delete(node, name) // or the decoder would take it for a field in other letter case, unchecked
 		}
 	}
 }
@@ -161,13 +176,13 @@ func fieldsOf(t reflect.Type) map[string]reflect.Type {
 		f := t.Field(i)
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		switch {
-		case name == "-":
+		case name == "-", !f.IsExported() && !f.Anonymous:
 		case f.Anonymous && (name == "" || strings.Contains(options, "inline")):
 			for n, inner := range fieldsOf(f.Type) {
 				all[n] = inner
 			}
 		default:
-			all[name] = f.Type
+			all[cmp.Or(name, f.Name)] = f.Type
 		}
 	}
 	return all

@@ -10,9 +10,13 @@ import (
 )
 
 // YAML renders a JSON document as YAML. It escapes characters that have no glyph, so that a terminal shows them and
-// a parser reads them.
+// a parser reads them. A document that is too deep stays JSON, which is YAML too, because its
+// indentation could be a thousand times its size.
 func YAML(doc []byte) ([]byte, error) {
 	shown := plain.Visible(string(doc)) // JSON is YAML, and these escape sequences are YAML's
+	if plain.TooDeep(doc) {
+		return []byte(shown + "\n"), nil
+	}
 	text, err := yaml.JSONToYAML([]byte(shown))
 	if err != nil || plain.Visible(string(text)) == string(text) {
 		return text, err

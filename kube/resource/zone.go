@@ -1,7 +1,6 @@
 package resource
 
 import (
-	"encoding/json"
 	"fmt"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -39,7 +38,7 @@ func (ZoneSpec) SwaggerDoc() map[string]string {
 // ReadZone reads a stored object.
 func ReadZone(doc []byte) (name string, link *Link, err error) {
 	var o ZoneObject
-	if err := json.Unmarshal(doc, &o); err != nil {
+	if err := Unmarshal(doc, &o); err != nil {
 		return "", nil, fmt.Errorf("read stored %s: %w", ZoneKind, err)
 	}
 	return o.Name, o.Spec.Link.limits(), nil

@@ -1,0 +1,91 @@
+package resource
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math"
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+)
+
+var (
+	longExponent = regexp.MustCompile(`[eE][+-]?0*[1-9]\d\d`)
+	// maybeExtreme matches all JSON that has an extreme quantity, and little else.
+	maybeExtreme = regexp.MustCompile(`[eE][+-]?\d{3,}[^\w]|[\d.]{30}`)
+)
+
+// extreme reports whether a value from JSON is too long or has too large an exponent for a quantity. Kubernetes' type
+// writes out all digits to read or compare a quantity, which takes hours for 1e999999999 or 1e-999999999.
+func extreme(value any) bool {
+	switch value.(type) {
+	case string, json.Number, float64:
+		text := fmt.Sprint(value)
+		return len(text) > quantityBytesMax || longExponent.MatchString(text)
+	}
+	return false
+}
+
+// Unmarshal is [json.Unmarshal] for objects that are stored here or in a Kubernetes cluster. Such objects must open,
+// and may have quantities that [Decode] refuses. Unmarshal reads these as the largest or the smallest amount.
+func Unmarshal(doc []byte, into any) error {
+	if !maybeExtreme.Match(doc) {
+		return json.Unmarshal(doc, into)
+	}
+	var tree any
+	in := json.NewDecoder(bytes.NewReader(doc))
+	in.UseNumber()
+	if err := in.Decode(&tree); err != nil {
+		return err
+	}
+	doc, err := json.Marshal(tamed(tree, reflect.TypeOf(into)))
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(doc, into)
+}
+
+// tamed replaces the extreme quantities in the JSON of a type.
+func tamed(tree any, t reflect.Type) any {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t == reflect.TypeFor[resource.Quantity]() && extreme(tree) {
+		if strings.Contains(strings.ToLower(fmt.Sprint(tree)), "e-") {
+			return "1n"
+		}
+		return strconv.FormatInt(math.MaxInt64, 10)
+	}
+	switch node := tree.(type) {
+	case []any:
+		for i := 0; i < len(node) && t.Kind() == reflect.Slice; i++ {
+			node[i] = tamed(node[i], t.Elem())
+		}
+	case map[string]any:
+		for name, value := range node {
+			if field := fieldType(t, name); field != nil {
+				node[name] = tamed(value, field)
+			}
+		}
+	}
+	return tree
+}
+
+// fieldType returns the type into which [json.Unmarshal] reads a field of t, in any letter case. It may return nil.
+func fieldType(t reflect.Type, name string) reflect.Type {
+	if t.Kind() == reflect.Map {
+		return t.Elem()
+	}
+	if t.Kind() == reflect.Struct {
+		for known, field := range fieldsOf(t) {
+			if strings.EqualFold(known, name) {
+				return field
+			}
+		}
+	}
+	return nil
+}
