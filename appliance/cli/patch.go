@@ -6,15 +6,20 @@ import (
 	"net/http"
 
 	"github.com/urfave/cli/v2"
-	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	"sigs.k8s.io/yaml"
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/patch"
+	"skerry.dev/skerry/appliance/plain"
 )
 
-// patchTries is how often a patch is tried if the object changes at the same time.
-const patchTries = 5
+const (
+	// patchTries is how often a patch is tried if the object changes at the same time.
+	patchTries = 5
+	// patchBytesMax is the limit for patches in Kubernetes.
+	patchBytesMax = 3 << 20
+)
 
 func patchCommand() *cli.Command {
 	return &cli.Command{
@@ -33,11 +38,11 @@ func patchCommand() *cli.Command {
 			dryRunFlag(), outputFlag(),
 		),
 		BashComplete: completeObjects(),
-		Action:       patch,
+		Action:       patchObject,
 	}
 }
 
-func patch(c *cli.Context) error {
+func patchObject(c *cli.Context) error {
 	o, err := oneObject(c)
 	if err != nil {
 		return err
@@ -61,7 +66,7 @@ func patch(c *cli.Context) error {
 }
 
 func patchOnce(
-	c *cli.Context, client *api.Client, o object, change func(doc []byte) ([]byte, error),
+	c *cli.Context, client *api.Client, o object, change patch.Func,
 ) ([]api.Applied, error) {
 	doc, err := client.Object(c.Context, o.kind, o.name)
 	if err != nil {
@@ -75,7 +80,7 @@ func patchOnce(
 }
 
 // readPatch returns the function that applies the patch of the command line.
-func readPatch(c *cli.Context) (change func(doc []byte) ([]byte, error), err error) {
+func readPatch(c *cli.Context) (change patch.Func, err error) {
 	text := []byte(c.String("patch"))
 	if file := c.String("patch-file"); file != "" {
 		if len(text) > 0 {
@@ -88,22 +93,27 @@ func readPatch(c *cli.Context) (change func(doc []byte) ([]byte, error), err err
 	if len(text) == 0 {
 		return nil, usagef(`give the patch, for example -p '{"spec": {"readOnly": true}}'`)
 	}
-	asJSON, err := yaml.YAMLToJSONStrict(text)
-	if err != nil {
-		return nil, usageError{fmt.Errorf("read patch: %w", err)}
-	}
+	read := patch.Merge
 	switch format := c.String("type"); format {
 	case "merge", "strategic":
-		return func(doc []byte) ([]byte, error) { return jsonpatch.MergePatch(doc, asJSON) }, nil
 	case "json":
-		steps, err := jsonpatch.DecodePatch(asJSON)
-		if err != nil {
-			return nil, usageError{fmt.Errorf("read patch: %w", err)}
-		}
-		return steps.Apply, nil
+		read = patch.JSON
 	default:
 		return nil, usagef("--type %q: want merge or json", format)
 	}
+	if len(text) > patchBytesMax {
+		return nil, usagef("the patch is over the limit of %s", plain.Bytes(patchBytesMax))
+	}
+	if err = plain.CheckYAML(text); err == nil {
+		text, err = yaml.YAMLToJSONStrict(text)
+	}
+	if err == nil {
+		change, err = read(text)
+	}
+	if err != nil {
+		return nil, usageError{fmt.Errorf("read patch: %w", err)}
+	}
+	return change, nil
 }
 
 // oneObject reads KIND NAME or KIND/NAME. Of some kinds there is only one object, which needs no name.

@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -82,16 +83,15 @@ func (a answer) kind() schema.GroupVersionKind {
 	return schema.GroupVersionKind{Group: a.res.Group, Version: a.res.Version, Kind: a.res.Kind}
 }
 
-// read returns the object in the body of the request. It belongs into the namespace.
-func (a answer) read(k Key) (runtime.Object, metav1.Object, error) {
-	body, mediaType, err := readBody(a.w, a.r)
-	if err != nil {
-		return nil, nil, err
+// read returns the object in the body of a request. It belongs into the namespace.
+func (a answer) read(body []byte, mediaType string, k Key) (runtime.Object, metav1.Object, error) {
+	if err := checkBody(body, mediaType, a.res.New()); err != nil {
+		return nil, nil, refused(err, "a valid "+a.res.Kind)
 	}
 	return a.parse(body, mediaType, k)
 }
 
-// parse reads an object, and reports unknown fields as the client wants it.
+// parse reads an object that is within the limits, and reports unknown fields as the client wants it.
 func (a answer) parse(body []byte, mediaType string, k Key) (runtime.Object, metav1.Object, error) {
 	obj, warnings, err := a.codec.decode(body, mediaType, a.kind(), a.res.New())
 	if err != nil {
@@ -132,7 +132,7 @@ func (a answer) validated(problems []error) error {
 		}
 	case metav1.FieldValidationWarn, "":
 		for _, p := range problems {
-			if header, err := net.NewWarningHeader(299, "-", p.Error()); err == nil {
+			if header, err := net.NewWarningHeader(299, "-", fmt.Sprintf("%.*s", warningMax, p)); err == nil {
 				a.w.Header().Add("Warning", header)
 			}
 		}
@@ -147,7 +147,15 @@ func (a answer) create(namespace string) error {
 	if err != nil {
 		return err
 	}
-	obj, m, err := a.read(Key{Namespace: namespace})
+	bytesMax := bodyMax
+	if !a.res.Namespaced {
+		bytesMax = smallBodyMax
+	}
+	body, mediaType, err := readBody(a.r, bytesMax)
+	if denied := a.permit(VerbCreate, Key{namespace, nameIn(body, mediaType)}); denied != nil || err != nil {
+		return cmp.Or(denied, err)
+	}
+	obj, m, err := a.read(body, mediaType, Key{Namespace: namespace})
 	if err != nil {
 		return err
 	}
@@ -162,7 +170,14 @@ func (a answer) create(namespace string) error {
 
 // update replaces an object, or creates it if the client does not expect a version of it.
 func (a answer) update(k Key) error {
-	obj, m, err := a.read(k)
+	if err := a.permit(VerbUpdate, k); err != nil {
+		return err
+	}
+	body, mediaType, err := readBody(a.r, bodyMax)
+	if err != nil {
+		return err
+	}
+	obj, m, err := a.read(body, mediaType, k)
 	if err != nil {
 		return err
 	}
@@ -218,9 +233,12 @@ func (a answer) deleteOptions() (WriteOptions, error) {
 	if err != nil {
 		return o, err
 	}
-	body, mediaType, err := readBody(a.w, a.r)
+	body, mediaType, err := readBody(a.r, smallBodyMax)
 	if err != nil || len(body) == 0 {
 		return o, err
+	}
+	if err := checkBody(body, mediaType, new(metav1.DeleteOptions)); err != nil {
+		return o, refused(err, "a valid DeleteOptions")
 	}
 	kind := schema.GroupVersionKind{Group: a.res.Group, Version: a.res.Version, Kind: "DeleteOptions"}
 	obj, _, err := a.codec.decode(body, mediaType, kind, new(metav1.DeleteOptions))
@@ -241,6 +259,9 @@ func (a answer) deleteOptions() (WriteOptions, error) {
 }
 
 func (a answer) delete(k Key) error {
+	if err := a.permit(VerbDelete, k); err != nil {
+		return err
+	}
 	o, err := a.deleteOptions()
 	if err != nil {
 		return err
@@ -281,4 +302,23 @@ func (a answer) deleteAll(namespace string) error {
 		return err
 	}
 	return a.send(http.StatusOK, list)
+}
+
+// review answers the request for an admission webhook.
+func (a answer) review() error {
+	body, _, err := readBody(a.r, bodyMax)
+	if err != nil {
+		return err
+	}
+	if err := a.permitReview(body); err != nil {
+		return err
+	}
+	if err := checkBody(body, contentJSON, nil); err != nil {
+		return refused(err, "an AdmissionReview")
+	}
+	result, err := a.res.Review(a.r.Context(), body)
+	if err != nil {
+		return err
+	}
+	return writeJSON(a.w, contentJSON, http.StatusOK, result)
 }

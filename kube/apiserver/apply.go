@@ -51,9 +51,12 @@ func (a answer) apply(k Key, body []byte) error {
 			return apierrors.NewBadRequest(fmt.Sprintf("force is %q; it can be true or false", s))
 		}
 	}
+	if err := checkBody(body, contentYAML, nil); err != nil {
+		return refused(err, "YAML")
+	}
 	text, err := yaml.YAMLToJSON(body)
 	if err != nil {
-		return apierrors.NewBadRequest(fmt.Sprintf("the body is not YAML: %v", err))
+		return refused(err, "YAML")
 	}
 	if _, _, err := a.parse(text, contentJSON, k); err != nil { // checks the names and the fields
 		return err

@@ -1,8 +1,8 @@
 package apiserver
 
 import (
+	"errors"
 	"fmt"
-	"io"
 	"mime"
 	"net/http"
 	"reflect"
@@ -14,13 +14,13 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer/json"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 const (
 	contentYAML     = "application/yaml"
 	contentProtobuf = "application/vnd.kubernetes.protobuf"
-
-	bodyMax = 3 << 20 // bytes of a request, as in Kubernetes
 )
 
 // A codec reads and writes the objects of all resources.
@@ -40,17 +40,31 @@ func newCodec(resources []Resource) codec {
 		}
 	}
 	serializer := func(yaml bool) runtime.Serializer {
-		return json.NewSerializerWithOptions(json.DefaultMetaFactory, scheme, scheme,
+		return json.NewSerializerWithOptions(json.DefaultMetaFactory, noOtherKind{}, scheme,
 			json.SerializerOptions{Yaml: yaml, Strict: true})
 	}
-	return codec{scheme, serializer(false), serializer(true), protobuf.NewSerializer(scheme, scheme)}
+	return codec{scheme, serializer(false), serializer(true), protobuf.NewSerializer(noOtherKind{}, scheme)}
+}
+
+// noOtherKind keeps a serializer from decoding a body whose kind the path does not accept. The limits are checked for
+// the accepted kind only, and a Pod can have quantities that take hours to read.
+type noOtherKind struct{}
+
+// New implements [runtime.ObjectCreater].
+func (noOtherKind) New(kind schema.GroupVersionKind) (runtime.Object, error) {
+	return nil, otherKindError(kind)
+}
+
+type otherKindError schema.GroupVersionKind
+
+func (e otherKindError) Error() string {
+	return fmt.Sprintf("the body has the kind %s", e.Kind)
 }
 
 // readBody returns the body of a request and its media type.
-func readBody(w http.ResponseWriter, r *http.Request) (body []byte, mediaType string, err error) {
-	body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, bodyMax))
-	if err != nil {
-		return nil, "", apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("read body: %v", err))
+func readBody(r *http.Request, bytesMax int) (body []byte, mediaType string, err error) {
+	if body, err = plain.ReadAll(r.Body, "the body", bytesMax); err != nil {
+		return nil, "", refused(err, "complete")
 	}
 	mediaType, _, err = mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if err != nil {
@@ -59,7 +73,8 @@ func readBody(w http.ResponseWriter, r *http.Request) (body []byte, mediaType st
 	return body, mediaType, nil
 }
 
-// decode reads an object into a new value of the type of into. The warnings are about unknown and repeated fields.
+// decode reads an object into a new value of the type of into. The warnings are about unknown and repeated fields. The
+// caller must have checked the limits, see [checkBody].
 func (c codec) decode(body []byte, mediaType string, kind schema.GroupVersionKind, into runtime.Object) (
 	obj runtime.Object, warnings []error, err error,
 ) {
@@ -78,12 +93,12 @@ func (c codec) decode(body []byte, mediaType string, kind schema.GroupVersionKin
 	if strict, is := runtime.AsStrictDecodingError(err); is && obj != nil {
 		warnings, err = strict.Errors(), nil
 	}
-	if err != nil {
-		return nil, nil, apierrors.NewBadRequest(fmt.Sprintf("the body is not a valid %s: %v", kind.Kind, err))
+	if errors.As(err, new(otherKindError)) {
+		return nil, nil, apierrors.NewBadRequest(fmt.Sprintf("%v; this path accepts only %s of %s",
+			err, kind.Kind, kind.GroupVersion()))
 	}
-	if reflect.TypeOf(obj) != reflect.TypeOf(into) {
-		return nil, nil, apierrors.NewBadRequest(fmt.Sprintf("the body has the kind %s; this path accepts only %s",
-			obj.GetObjectKind().GroupVersionKind().Kind, kind.Kind))
+	if err != nil {
+		return nil, nil, refused(err, "a valid "+kind.Kind)
 	}
 	return obj, warnings, nil
 }

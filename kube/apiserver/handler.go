@@ -158,15 +158,7 @@ func (h *handler) find(gv schema.GroupVersion, parts []string) (*Resource, Key) 
 // namespace or, to read them, of all namespaces.
 func (h *handler) resource(w http.ResponseWriter, r *http.Request, res *Resource, k Key) error {
 	if res.Review != nil && r.Method == http.MethodPost && k == (Key{}) {
-		body, _, err := readBody(w, r)
-		if err != nil {
-			return err
-		}
-		result, err := res.Review(r.Context(), body)
-		if err != nil {
-			return err
-		}
-		return writeJSON(w, contentJSON, http.StatusOK, result)
+		return answer{handler: h, w: w, r: r, res: res}.review()
 	}
 	f, err := h.negotiate(r, res)
 	if err != nil {

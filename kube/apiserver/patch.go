@@ -2,41 +2,46 @@ package apiserver
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"net/http"
 
-	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
+
+	"skerry.dev/skerry/appliance/patch"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // patch changes an object as the body says.
 func (a answer) patch(k Key) error {
-	body, mediaType, err := readBody(a.w, a.r)
+	if err := a.permit(VerbUpdate, k); err != nil {
+		return err
+	}
+	body, mediaType, err := readBody(a.r, bodyMax)
 	if err != nil {
 		return err
 	}
-	var change func(old []byte) ([]byte, error)
+	var change patch.Func
 	switch types.PatchType(mediaType) {
 	case types.JSONPatchType:
-		patch, err := jsonpatch.DecodePatch(body)
-		if err != nil {
-			return apierrors.NewBadRequest(fmt.Sprintf("the body is not a JSON patch: %v", err))
-		}
-		change = patch.Apply
+		change, err = patch.JSON(body)
 	case types.MergePatchType:
-		change = func(old []byte) ([]byte, error) { return jsonpatch.MergePatch(old, body) }
+		change, err = patch.Merge(body)
 	case types.StrategicMergePatchType:
-		change = func(old []byte) ([]byte, error) {
-			return strategicpatch.StrategicMergePatch(old, body, a.res.New())
-		}
+		change, err = patch.With(body, func(old, text []byte) ([]byte, error) {
+			return strategicpatch.StrategicMergePatch(old, text, a.res.New())
+		})
 	case types.ApplyPatchType:
 		return a.apply(k, body)
 	default:
 		return unsupported(mediaType, string(types.JSONPatchType), string(types.MergePatchType),
 			string(types.StrategicMergePatchType), string(types.ApplyPatchType))
+	}
+	if err != nil {
+		return refused(err, "a JSON patch")
 	}
 	return a.store(k, func(old runtime.Object) (runtime.Object, error) {
 		if old == nil {
@@ -47,6 +52,9 @@ func (a answer) patch(k Key) error {
 			return nil, err
 		}
 		after, err := change(before.Bytes())
+		if errors.Is(err, plain.ErrLimit) {
+			return nil, refused(err, "a patch")
+		}
 		if err != nil {
 			return nil, Refuse(http.StatusUnprocessableEntity, fmt.Sprintf("the patch does not fit %s: %v", k.Name, err), 0)
 		}

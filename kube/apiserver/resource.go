@@ -30,6 +30,11 @@ type Resource struct {
 	Columns []metav1.TableColumnDefinition
 	Row     func(runtime.Object) []any
 
+	// Permit, if not nil, is asked before the body of a request is decoded. It returns an error if the user may not use
+	// the verb on the object. If the name is empty, the question is about all objects of the namespace. The functions
+	// below must still check the permission, because a body can have another name than it seems to have.
+	Permit func(ctx context.Context, verb Verb, k Key) error
+
 	Get func(ctx context.Context, k Key) (runtime.Object, error)
 	// List returns a list kind with the objects that match o and that the user may read, sorted by namespace and name.
 	// An empty namespace means all namespaces. The list has a resourceVersion from which Watch can continue.
@@ -37,7 +42,8 @@ type Resource struct {
 	// Watch returns the changes after o.ResourceVersion. If that version is too old, it returns a ResourceExpired error.
 	// If o.ResourceVersion is "" or "0", the watch begins with an Added event for each object.
 	Watch func(ctx context.Context, namespace string, o ListOptions) (watch.Interface, error)
-	// Create stores a new object. It returns an AlreadyExists error if there is one with this name.
+	// Create stores a new object. It returns an AlreadyExists error if there is one with this name. Objects without a
+	// namespace must be small, because they are questions that every user may ask.
 	Create func(ctx context.Context, namespace string, obj runtime.Object, o WriteOptions) (runtime.Object, error)
 	// Update calls change with the current object, or with nil if there is none, and stores the result. PUT and all
 	// patches use it. If change returns an error, Update returns that error and stores nothing. Update may call change

@@ -3,6 +3,7 @@ package apiserver
 import (
 	"bufio"
 	"context"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"time"
@@ -21,7 +22,7 @@ const watchTime = 30 * time.Minute
 // watchLimit returns how long a watch takes.
 func watchLimit(o metav1.ListOptions) time.Duration {
 	if o.TimeoutSeconds != nil && *o.TimeoutSeconds > 0 {
-		return time.Duration(*o.TimeoutSeconds) * time.Second
+		return time.Duration(min(*o.TimeoutSeconds, math.MaxInt32)) * time.Second // more could overflow
 	}
 	return watchTime + rand.N(watchTime) //nolint:gosec // not a secret
 }

@@ -12,6 +12,9 @@ import (
 // container must stay as it is, and a Forbidden error if the caller may not read the image stream.
 type Resolver func(ctx context.Context, t Tag) (image string, err error)
 
+// lookupsMax limits the different image stream tags in one review, because each can need a request to the cluster.
+const lookupsMax = 1000
+
 // A review is an AdmissionReview of admission.k8s.io/v1, with the fields that this package uses.
 type review struct {
 	APIVersion string    `json:"apiVersion"`
@@ -46,8 +49,8 @@ type change struct {
 }
 
 // Review answers an AdmissionReview. It allows all objects. If an image stream cannot be read now, the image stays, and
-// the client gets a warning. Review returns an error if body is not an AdmissionReview, or if the caller may not read
-// an image stream.
+// the client gets a warning. Review returns an error if body is not an AdmissionReview, if it has too many images, or
+// if the caller may not read an image stream.
 func Review(ctx context.Context, body []byte, resolve Resolver) (any, error) {
 	var r review
 	if err := json.Unmarshal(body, &r); err != nil || r.Request == nil || r.APIVersion != "admission.k8s.io/v1" {
@@ -66,6 +69,10 @@ func Review(ctx context.Context, body []byte, resolve Resolver) (any, error) {
 			continue
 		}
 		image, known := images[t]
+		if !known && len(images) == lookupsMax {
+			return nil, apierrors.NewRequestEntityTooLargeError(
+				fmt.Sprintf("the pod has more short names of images than the limit of %d", lookupsMax))
+		}
 		if !known {
 			if image, err = resolve(ctx, t); apierrors.IsForbidden(err) {
 				return nil, err

@@ -1,0 +1,65 @@
+package imageapi
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	imagev1 "github.com/openshift/api/image/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/kube/apiserver"
+)
+
+const (
+	streamBytesMax  = 1 << 20 // of a stream without the status, because package meta stores no more
+	importImagesMax = 10_000
+	problemsMax     = 20 // in one answer, because the time to join their messages grows with the square
+)
+
+// permit returns the function [apiserver.Resource.Permit] of a resource. Every object belongs to the stream with which
+// its name begins.
+func permit(plural string) func(context.Context, apiserver.Verb, apiserver.Key) error {
+	return func(ctx context.Context, verb apiserver.Verb, k apiserver.Key) error {
+		stream, _, _ := strings.Cut(k.Name, ":")
+		if stream == "" {
+			stream = "*" // only a role for the whole namespace allows this name
+		}
+		r, repo := resource(plural), string(repository(k.Namespace, stream))
+		if plural == "imagestreamimports" {
+			if err := apiserver.Authorize(ctx, VerbImport, repo, r, k); !apierrors.IsForbidden(err) {
+				return err
+			}
+		}
+		if verb == apiserver.VerbCreate {
+			verb = apiserver.VerbUpdate // as in [API.write]
+		}
+		return apiserver.Authorize(ctx, verb, repo, r, k)
+	}
+}
+
+// checkStreamSize returns an error if the document of a stream is too large to store.
+func checkStreamSize(doc []byte) error {
+	if len(doc) <= streamBytesMax {
+		return nil
+	}
+	return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the image stream has %d bytes without its status, and "+
+		"the limit is %s; remove tags or annotations", len(doc), plain.Bytes(streamBytesMax)))
+}
+
+// checkImportSize returns an error if a client asks for too many images at once.
+func checkImportSize(i *imagev1.ImageStreamImport) error {
+	if len(i.Spec.Images) <= importImagesMax {
+		return nil
+	}
+	return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("spec.images has %d images, and the limit is %d; "+
+		"import them in several requests", len(i.Spec.Images), importImagesMax))
+}
+
+// invalidObject returns the answer for an object with problems. It names only the first ones.
+func invalidObject(kind, name string, problems field.ErrorList) error {
+	return apierrors.NewInvalid(imagev1.GroupVersion.WithKind(kind).GroupKind(), name,
+		problems[:min(len(problems), problemsMax)])
+}
