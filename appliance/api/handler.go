@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"reflect"
 
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -186,12 +187,12 @@ func readJSON(r *http.Request, v any) error {
 }
 
 func readBody(r *http.Request) ([]byte, error) {
-	body, err := io.ReadAll(io.LimitReader(r.Body, bodyMax+1))
-	if err != nil {
-		return nil, fmt.Errorf("%w: read body: %w", errBadRequest, err)
+	body, err := plain.ReadAll(r.Body, "the body", bodyMax)
+	if err == nil {
+		err = plain.CheckJSON(body)
 	}
-	if len(body) > bodyMax {
-		return nil, fmt.Errorf("%w: body is over %d bytes", errBadRequest, bodyMax)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errBadRequest, err)
 	}
 	return body, nil
 }

@@ -21,6 +21,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/datadir"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/storage"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/object"
@@ -73,17 +74,33 @@ func Inspect(archive io.Reader) (*Report, error) {
 			continue
 		}
 		var tail archiveInfo
-		if err := json.NewDecoder(tr).Decode(&tail); err != nil {
+		if err := readJSON(tr, tailBytesMax, &tail); err != nil {
 			return nil, fmt.Errorf("read the archive's tail: %w", err)
 		}
 		return tail.report(), nil
 	}
 }
 
+// Limits of the members that are JSON. The tail has about 300 bytes for each image with a damaged blob.
+const (
+	headBytesMax = 1 << 20
+	tailBytesMax = 256 << 20
+)
+
+// readJSON reads the first value in a member. The rest may be missing, see reasonSize.
+func readJSON(member io.Reader, bytesMax int, into any) error {
+	limited := &io.LimitedReader{R: member, N: int64(bytesMax)}
+	err := json.NewDecoder(limited).Decode(into)
+	if err != nil && limited.N == 0 {
+		return plain.Limitf("the description is over the limit of %s", plain.Bytes(bytesMax))
+	}
+	return err
+}
+
 // readReason returns [ErrIncomplete] with the reason in the last member of an archive.
 func readReason(member io.Reader) error {
 	var end incomplete
-	if err := json.NewDecoder(member).Decode(&end); err != nil {
+	if err := readJSON(member, headBytesMax, &end); err != nil {
 		return fmt.Errorf("%w: %w", ErrIncomplete, err)
 	}
 	return fmt.Errorf("%w: %s", ErrIncomplete, end.Reason)
@@ -264,7 +281,7 @@ func (r *restorer) blob(ctx context.Context, d digest.Digest, size int64) error 
 // good, and the report names the damaged ones, too.
 func (r *restorer) finish() error {
 	var tail archiveInfo
-	if err := json.NewDecoder(r.tr).Decode(&tail); err != nil {
+	if err := readJSON(r.tr, tailBytesMax, &tail); err != nil {
 		return fmt.Errorf("read the archive's tail: %w", err)
 	}
 	for _, d := range tail.Damaged {
@@ -293,7 +310,7 @@ func (r *restorer) info(name string) (info archiveInfo, err error) {
 	if h.Name != name {
 		return info, fmt.Errorf("the first member is %q", h.Name)
 	}
-	return info, json.NewDecoder(r.tr).Decode(&info)
+	return info, readJSON(r.tr, headBytesMax, &info)
 }
 
 // found turns the unpacked database into the state of a new cluster with one node.

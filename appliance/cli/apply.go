@@ -66,7 +66,7 @@ func applyAll(
 	c *cli.Context, client *api.Client, docs []appliance.ObjectPart, dryRun bool,
 ) (all []api.Applied, err error) {
 	for _, doc := range docs {
-		a, failed := client.ApplyObject(c.Context, api.ApplyRequest{Document: string(doc.Text), DryRun: dryRun})
+		a, failed := applyOne(c, client, doc.Text, dryRun)
 		if failed == nil {
 			all = append(all, a)
 			continue
@@ -83,6 +83,17 @@ func applyAll(
 		return nil, fmt.Errorf("nothing was applied:\n%w", err)
 	}
 	return all, nil
+}
+
+// objectBytesMax is the limit of the registry for the text of an object.
+const objectBytesMax = 1 << 20
+
+func applyOne(c *cli.Context, client *api.Client, text []byte, dryRun bool) (api.Applied, error) {
+	if len(text) > objectBytesMax { // the registry would close the connection while the text is still being sent
+		return api.Applied{}, plain.Limitf("the object has %d bytes, and the limit is %s", len(text),
+			plain.Bytes(objectBytesMax))
+	}
+	return client.ApplyObject(c.Context, api.ApplyRequest{Document: string(text), DryRun: dryRun})
 }
 
 // referredFirst orders documents, of which it is known what they are, so that
@@ -179,7 +190,8 @@ func or(s, instead string) string {
 // readFile reads a file that people write; - is standard input.
 func readFile(c *cli.Context, name string) ([]byte, error) {
 	if name == "-" {
-		return io.ReadAll(plain.Reader(c.App.Reader))
+		text, err := plain.ReadAll(c.App.Reader, "standard input", plain.FileBytesMax)
+		return plain.Text(text), err
 	}
 	return plain.ReadFile(name)
 }

@@ -63,6 +63,9 @@ func readContexts() (*contexts, error) {
 		return all, nil
 	}
 	if err == nil {
+		err = plain.CheckYAML(text)
+	}
+	if err == nil {
 		err = yaml.UnmarshalStrict(text, all)
 	}
 	if err != nil {

@@ -106,7 +106,7 @@ func fromData(c *cli.Context) (map[string][]byte, error) {
 		if !named {
 			key, file = filepath.Base(text), text
 		}
-		value, err := os.ReadFile(file)
+		value, err := plain.ReadBytes(file, objectBytesMax)
 		if err == nil {
 			err = add(key, value)
 		}
@@ -142,9 +142,15 @@ func fromPair(c *cli.Context) (map[string][]byte, error) {
 	return map[string][]byte{"tls.crt": cert, "tls.key": key}, err
 }
 
+// readValue reads a text that becomes a value in an object.
+func readValue(file string) ([]byte, error) {
+	b, err := plain.ReadBytes(file, objectBytesMax)
+	return plain.Text(b), err
+}
+
 // readPEM reads a file that has a PEM block whose type ends with suffix.
 func readPEM(file, suffix string) ([]byte, error) {
-	text, err := plain.ReadFile(file)
+	text, err := readValue(file)
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +170,7 @@ func fromLogin(c *cli.Context) (map[string][]byte, error) {
 		if server != "" || name != "" {
 			return nil, usagef("--from-file has the logins already; leave out --docker-server and --docker-username")
 		}
-		text, err := plain.ReadFile(strings.TrimPrefix(file, key+"="))
+		text, err := readValue(strings.TrimPrefix(file, key+"="))
 		if err != nil {
 			return nil, err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 func editCommand() *cli.Command {
@@ -91,6 +92,6 @@ func inEditor(c *cli.Context, text []byte) (file string, after []byte, err error
 	if err := cmd.Run(); err != nil {
 		return "", nil, errors.Join(fmt.Errorf("run the editor %s: %w", editor, err), os.Remove(f.Name()))
 	}
-	after, err = os.ReadFile(f.Name())
+	after, err = plain.ReadBytes(f.Name(), plain.FileBytesMax)
 	return f.Name(), after, err
 }

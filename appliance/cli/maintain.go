@@ -156,7 +156,7 @@ func scrub(c *cli.Context) error {
 	var q api.ScrubRequest
 	if rate := c.String("rate"); rate != "" {
 		n, err := humanize.ParseBytes(rate)
-		if err != nil {
+		if err != nil || n > 1<<60 {
 			return usagef("rate %q: want a number of bytes, as in 20MB", rate)
 		}
 		q.BytesPerSecond = int64(n)

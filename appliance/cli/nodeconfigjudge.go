@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 
 	"skerry.dev/skerry/appliance/nodeconfig"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // judge has a runtime's own program look at the files that were written, where there
@@ -61,7 +61,7 @@ func dockerdArgs(proc string) []string {
 
 // readText returns what is in a file, or "" if it cannot be read.
 func readText(file string) string {
-	text, _ := os.ReadFile(file) // nothing is said about it then
+	text, _ := plain.ReadBytes(file, plain.FileBytesMax) // nothing is said about it then
 	return string(text)
 }
 

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // places are where the clients of a machine look for CAs.
@@ -128,7 +130,7 @@ func (p places) system() (dir string, update []string) {
 // the next run goes on from there.
 func (p places) add(ctx context.Context, w io.Writer, hosts []string, ca []byte) error {
 	return p.each(ctx, w, hosts, ca, func(f trustFile) (string, error) {
-		have, err := os.ReadFile(f.path)
+		have, err := plain.ReadBytes(f.path, plain.FileBytesMax)
 		switch {
 		case err == nil && bytes.Equal(have, f.content):
 			return "unchanged", nil
@@ -145,7 +147,7 @@ func (p places) add(ctx context.Context, w io.Writer, hosts []string, ca []byte)
 // remove deletes what add writes, and directories that are empty then.
 func (p places) remove(ctx context.Context, w io.Writer, hosts []string) error {
 	return p.each(ctx, w, hosts, nil, func(f trustFile) (string, error) {
-		have, err := os.ReadFile(f.path)
+		have, err := plain.ReadBytes(f.path, plain.FileBytesMax)
 		if errors.Is(err, fs.ErrNotExist) {
 			return "unchanged", nil
 		}

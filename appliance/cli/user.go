@@ -95,11 +95,14 @@ func newPassword(c *cli.Context) (string, error) {
 
 // readSecret reads a password or a token, which is the first line.
 func readSecret(from io.Reader) (string, error) {
-	line, err := bufio.NewReader(io.LimitReader(plain.Reader(from), secretMax)).ReadString('\n')
+	line, err := bufio.NewReader(io.LimitReader(plain.Reader(from), secretMax+1)).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "", fmt.Errorf("read password: %w", err)
 	}
 	password := strings.TrimRight(line, "\r\n")
+	if len(password) > secretMax {
+		return "", plain.Limitf("read password: the first line is over the limit of %s", plain.Bytes(secretMax))
+	}
 	if password == "" {
 		return "", errors.New("read password: the first line is empty")
 	}

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // A Machine is where files are written. For each one it keeps in its records
@@ -242,9 +244,12 @@ func (m Machine) do(w *writer, r Runtime, j job) error {
 	return nil
 }
 
+// fileBytesMax limits the files of runtimes. A mirror needs about 150 bytes in them.
+const fileBytesMax = 4 << 20
+
 // read returns nil for a file that is not there.
 func read(name string) ([]byte, error) {
-	b, err := os.ReadFile(name)
+	b, err := plain.ReadBytes(name, fileBytesMax)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil

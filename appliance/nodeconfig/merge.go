@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v3"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // Files that others write, too, are trees of mappings, lists and values. Ours is
@@ -68,7 +70,7 @@ func (f File) change(have []byte, do func(theirs, ours *yaml.Node)) ([]byte, err
 // parse returns a document whose root is a mapping.
 func parse(text []byte) (*yaml.Node, error) {
 	doc := new(yaml.Node)
-	if err := yaml.Unmarshal(text, doc); err != nil {
+	if err := decode(text, doc); err != nil {
 		return nil, err
 	}
 	if len(doc.Content) == 0 { // nothing, or comments
@@ -78,6 +80,14 @@ func parse(text []byte) (*yaml.Node, error) {
 		return nil, errors.New("it has no keys at its top")
 	}
 	return doc, nil
+}
+
+// decode reads YAML or JSON, within the limits that all YAML has.
+func decode(text []byte, into any) error {
+	if err := plain.CheckYAML(text); err != nil {
+		return err
+	}
+	return yaml.Unmarshal(text, into)
 }
 
 // add makes a node hold what ours does.

@@ -9,8 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"go.yaml.in/yaml/v3"
 )
 
 // registriesFile is read first, then the files in the directory beside it, by name.
@@ -66,10 +64,10 @@ func (m Machine) ownMirrors(r Runtime, file string) (notes []string) {
 	}
 	var ours, all config
 	text, _ := read(m.record(r, "ours", file))
-	wrong := yaml.Unmarshal(text, &ours)
+	wrong := decode(text, &ours)
 	file = filepath.Join("/", m.Root, file)
 	text, _ = read(file)
-	if yaml.Unmarshal(text, &all) != nil || wrong != nil {
+	if decode(text, &all) != nil || wrong != nil {
 		return nil
 	}
 	for _, registry := range slices.Sorted(maps.Keys(all.Mirrors)) {

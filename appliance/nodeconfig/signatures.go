@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"go.yaml.in/yaml/v3"
 )
 
 // A policy is what is read of containers-policy.json(5).
@@ -46,7 +44,7 @@ func (m Machine) unsigned() (notes []string) {
 	dir := filepath.Join("/", m.Root, "/etc/containers")
 	var p policy
 	text, _ := read(filepath.Join(dir, "policy.json"))
-	if yaml.Unmarshal(text, &p) != nil { // podman says what is wrong with it
+	if decode(text, &p) != nil { // podman says what is wrong with it
 		return nil
 	}
 	conf := filepath.Join(dir, "registries.conf.d", "skerry.conf")
@@ -90,7 +88,7 @@ func attachments(dir, host string) bool {
 			Docker  map[string]namespace `yaml:"docker"`
 		}
 		text, _ := read(file)
-		if yaml.Unmarshal(text, &config) != nil {
+		if decode(text, &config) != nil {
 			continue
 		}
 		for _, name := range slices.Sorted(maps.Keys(config.Docker)) {

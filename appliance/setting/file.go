@@ -9,7 +9,12 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"skerry.dev/skerry/appliance/plain"
 )
+
+// keysMax is far more than a table has. Each unknown key is compared with all known ones.
+const keysMax = 500
 
 // file reads the keys of a file into the table.
 type file struct {
@@ -27,6 +32,10 @@ func (f file) place(line, column int) Origin {
 
 // read is one flat mapping, or nothing.
 func (f file) read(content []byte) {
+	if err := plain.CheckYAML(content); errors.Is(err, plain.ErrLimit) { // the parser below reports other mistakes
+		f.mistake(Origin{Source: File, Where: f.name}, "", err.Error())
+		return
+	}
 	dec := yaml.NewDecoder(bytes.NewReader(content))
 	var doc yaml.Node
 	err := dec.Decode(&doc)
@@ -67,6 +76,10 @@ func (f file) mapping(n *yaml.Node) {
 	}
 	if n.Kind != yaml.MappingNode {
 		f.mistake(f.at(n), "", "want lines of the form \"key: value\"")
+		return
+	}
+	if len(n.Content) > 2*keysMax {
+		f.mistake(f.at(n), "", fmt.Sprintf("there are more keys than the limit of %d: that is no configuration", keysMax))
 		return
 	}
 	for i := 0; i < len(n.Content); i += 2 {

@@ -78,15 +78,18 @@ func (m Mistakes) All(s Source) bool {
 func nearest(s string, names []string) string {
 	best, at := "", max(2, len(s)/3)+1
 	for _, name := range names {
-		if d := distance(plain(s), plain(name)); d < at {
+		if len(s) > 3*len(name) { // so that comparing costs little, whatever s is
+			continue
+		}
+		if d := distance(bare(s), bare(name)); d < at {
 			best, at = name, d
 		}
 	}
 	return best
 }
 
-// plain is a name without what people write differently.
-func plain(s string) string { return strings.ToLower(strings.NewReplacer("-", "", "_", "").Replace(s)) }
+// bare is a name without what people write differently.
+func bare(s string) string { return strings.ToLower(strings.NewReplacer("-", "", "_", "").Replace(s)) }
 
 // distance is how many letters must be changed, left out, put in, or exchanged
 // with the next, to make b of a.
