@@ -2,11 +2,13 @@ package imageapi
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 
 	imagev1 "github.com/openshift/api/image/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"skerry.dev/skerry/appliance/plain"
@@ -40,13 +42,21 @@ func permit(plural string) func(context.Context, apiserver.Verb, apiserver.Key) 
 	}
 }
 
-// checkStreamSize returns an error if the document of a stream is too large to store.
-func checkStreamSize(doc []byte) error {
-	if len(doc) <= streamBytesMax {
-		return nil
+// document returns the part of a stream that is stored, as JSON. It returns an error if that part is too large.
+func document(s *imagev1.ImageStream) ([]byte, error) {
+	kept := *s
+	kept.TypeMeta, kept.Namespace, kept.Name, kept.ResourceVersion = metav1.TypeMeta{}, "", "", ""
+	kept.Status = imagev1.ImageStreamStatus{Tags: ownStatus(s)}
+	doc, err := json.Marshal(&kept)
+	if err != nil {
+		return nil, fmt.Errorf("write image stream %s/%s: %w", s.Namespace, s.Name, err)
 	}
-	return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the image stream has %d bytes without its status, and "+
-		"the limit is %s; remove tags or annotations", len(doc), plain.Bytes(streamBytesMax)))
+	if len(doc) <= streamBytesMax {
+		return doc, nil
+	}
+	return nil, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf(
+		"the image stream has %d bytes without its status, and the limit is %s; remove tags or annotations",
+		len(doc), plain.Bytes(streamBytesMax)))
 }
 
 // checkImportSize returns an error if a client asks for too many images at once.
