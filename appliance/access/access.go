@@ -65,6 +65,7 @@ func (a *Control) Open(ctx context.Context) (err error) {
 	cfg := auth.Config{
 		Source: a.Meta.DB, Key: key, OIDC: a.oidc, Failed: a.Audit.loginFailed, Log: a.Log, Now: a.Cluster.Clock.Now,
 		Kubernetes: a.Kubernetes, Front: a.Settings.Front(), TokenPath: a.tokenPath, Proofs: a.readProofs(ctx),
+		Records: a.Meta,
 	}
 	a.Authority, err = auth.New(cfg)
 	return err
@@ -83,11 +84,12 @@ func (a *Control) Close() error {
 	return a.Audit.close()
 }
 
-// Run keeps the keys of the OIDC issuer current, and saves verified logins and activities, until ctx ends.
+// Run keeps the keys of the OIDC issuer current, and saves verified logins, activities and sign-outs, until ctx ends.
 func (a *Control) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return a.proofsLoop(ctx) })
 	g.Go(func() error { return a.activityLoop(ctx) })
+	g.Go(func() error { return a.signOutLoop(ctx) })
 	if a.oidc != nil {
 		g.Go(func() error { return a.oidc.Run(ctx) })
 	}
@@ -134,6 +136,19 @@ func (a *Control) proofsLoop(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// signOutAgain is the pause before a sign-out is saved that a majority of the nodes did not accept.
+const signOutAgain = 10 * time.Second
+
+// signOutLoop saves such sign-outs until ctx ends.
+func (a *Control) signOutLoop(ctx context.Context) error {
+	for wait.For(ctx, signOutAgain) {
+		if err := a.Authority.SaveSignOuts(ctx); err != nil {
+			a.Log.DebugContext(ctx, "sign-outs not saved yet", "err", err)
+		}
+	}
+	return nil
 }
 
 // tokenPathLevel is the level from which on all programs have the token service below /v2/.

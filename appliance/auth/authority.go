@@ -43,6 +43,8 @@ type Source interface {
 // Config says what an Authority decides by.
 type Config struct {
 	Source Source
+	// Records keeps sign-outs. If nil, only this process knows them.
+	Records Records
 	// Key signs the tokens of /token: 32 bytes or more, the same on every node.
 	Key []byte
 	// OIDC verifies the tokens of another issuer; nil knows none.
@@ -88,6 +90,7 @@ type Authority struct {
 
 	refusals refusals
 	uses     uses
+	unsaved  unsaved
 	guesses  atomic.Bool // the address of clients is guessed; it was logged
 
 	compiling sync.Mutex // one policy is compiled at a time
@@ -203,16 +206,20 @@ func (a *Authority) Authenticate(r *http.Request) (*Principal, error) {
 	if isGiven(r.Context()) { // the same token is worth less if a client shows it
 		id = a.identify(useSession + " " + header[0])
 	}
-	if l := a.recall(p, id); l != nil && (!l.chosen || a.heeded(r, id, header[0])) {
-		a.uses.note(l.principal, a.cfg.Now())
-		return l.principal, nil
+	l := a.recall(p, id)
+	if l == nil || l.chosen && !a.heeded(r, id, header[0]) {
+		if l, err = a.verify(r, p, id, header[0]); err != nil {
+			return nil, err
+		}
+		a.remember(id, l)
 	}
-	l, err := a.verify(r, p, id, header[0])
-	if err != nil {
-		return nil, err
+	// Resume has checked the session of a page. A job that the page has started goes on after a sign-out.
+	if o := l.principal.origin; o != nil && r.Context().Value(resumedKey{}) == nil {
+		if err := a.checkOrigin(o); err != nil {
+			return nil, err
+		}
 	}
 	a.uses.note(l.principal, a.cfg.Now())
-	a.remember(id, l)
 	return l.principal, nil
 }
 

@@ -47,6 +47,7 @@ func boundTo(t meta.Token) string {
 // account with the same name.
 func (p *policy) robot(t meta.Token, method Method) *Principal {
 	who := p.principal(meta.SubjectToken, t.Name, nil, method)
+	who.Since = t.Created
 	owner := OwnerOf(t)
 	if owner == "" {
 		return who

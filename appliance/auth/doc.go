@@ -26,6 +26,9 @@
 // The tokens of /token follow the distribution token specification. They only
 // ever narrow: what one allows is also asked of the policy, at each use (ADR 11).
 //
+// A session of a browser, or of oc, is a token, too. The only records that an Authority
+// writes are those of sessions that their users have ended (ADR 53).
+//
 // The package knows HTTP's credentials, accounts and roles. It knows nothing of
 // repositories' contents and nothing of the registry's errors.
 package auth

@@ -73,6 +73,8 @@ type claims struct {
 	Method Method           `json:"method"`
 	Bound  string           `json:"bound,omitempty"` // fingerprint of the secret it was got with
 	Access []Scope          `json:"access"`
+	// Sessions has the IDs of the sessions that the token was got with. It ends with each of them.
+	Sessions []string `json:"sessions,omitempty"`
 }
 
 // issue signs a token for who. It lives for life, but no longer than what it was
@@ -89,6 +91,9 @@ func (a *Authority) issue(who *Principal, use, audience string, life time.Durati
 	}
 	if c.Bound == "" {
 		c.Groups = who.Groups // no account tells them
+	}
+	if o := who.origin; o != nil && use != useAccess { // pulls do not pay for a check of tokens that end within minutes
+		c.Sessions = o.sessions[:min(len(o.sessions), originsMax)]
 	}
 	raw, err := jwt.Signed(a.signing.signer).Claims(c).Serialize()
 	if err != nil {
@@ -139,7 +144,7 @@ func (a *Authority) bearer(p *policy, c proof) (*login, error) {
 	l, err := a.accept(p, func(p *policy) *Principal {
 		who := a.holder(p, token)
 		if who != nil {
-			who.scope, who.until = narrow, token.Expiry.Time()
+			who.scope, who.until, who.origin = narrow, token.Expiry.Time(), originOf(token)
 		}
 		return who
 	})

@@ -223,6 +223,7 @@ func (p *policy) grantsOf(subjects []subject) (all []*grants) {
 // account makes the principal of an account.
 func (p *policy) account(a meta.Account, groups []string, method Method) *Principal {
 	who := p.principal(meta.SubjectUser, a.Name, append(slices.Clone(a.Groups), groups...), method)
+	who.Since = a.Created
 	if a.Admin {
 		who.grants = append([]*grants{administrators()}, who.grants...)
 	}

@@ -39,6 +39,9 @@ type Principal struct {
 	Name   string
 	Groups []string
 	Method Method
+	// Since is when the account or the robot was created. Older records with its name are those of another one. It is
+	// zero for users without an account here.
+	Since time.Time
 
 	actor  string
 	grants []*grants
@@ -46,6 +49,7 @@ type Principal struct {
 	scope  *scope     // what the token shown is limited to; nil: nothing shown limits it
 	bound  string     // to which secret its tokens are bound; "" to none
 	until  time.Time  // when the proof shown ends; zero: never
+	origin *origin    // the sessions with which the proof ends; nil: none
 	// may asks the cluster about what is not granted here; nil without one.
 	may func(ctx context.Context, actions Action, repo string) error
 }

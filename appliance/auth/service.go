@@ -137,6 +137,11 @@ func (a *Authority) refreshed(r *http.Request, raw string) (*Principal, error) {
 		if err != nil {
 			return nil, err
 		}
+		if o := originOf(c); o != nil {
+			if err := a.checkOrigin(o); err != nil {
+				return nil, err
+			}
+		}
 		l, err := a.accept(p, func(p *policy) *Principal { return a.holder(p, c) })
 		if err != nil {
 			return nil, errors.Join(err, ErrExpired)

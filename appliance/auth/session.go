@@ -26,8 +26,8 @@ const (
 // ErrTooLong is returned for a login that does not fit into the cookie of a browser.
 var ErrTooLong = errors.New("the token is too long for a browser")
 
-// A session is the login of a browser, which keeps it in a cookie. All nodes have the key, so any node accepts it and
-// none keeps a list. It says who the user is. The policy says at each request what the user may do.
+// A session is the login of a browser, which keeps it in a cookie. All nodes have the key, so any node accepts it until
+// the user signs out. It says who the user is. The policy says at each request what the user may do.
 type session struct {
 	Began time.Time `json:"began"`
 	Used  time.Time `json:"used"` // the last request, at most sessionRenew late
@@ -37,21 +37,21 @@ type session struct {
 	Given bool `json:"given,omitempty"`
 }
 
-// givenKey marks the context of a request from a session whose field Given is set.
-type givenKey struct{}
+// resumedKey marks the context of a request from a session. Its value is the field Given.
+type resumedKey struct{}
 
 // isGiven reports whether the token of a request was given to this registry by the cluster, and not shown by a client.
 // Such a token has only the scope to ask what its user may do. So the registry may ask this, while a client with the
 // same token may do nothing.
-func isGiven(ctx context.Context) bool { return ctx.Value(givenKey{}) != nil }
+func isGiven(ctx context.Context) bool {
+	given, _ := ctx.Value(resumedKey{}).(bool)
+	return given
+}
 
 // resumed returns r with the login of a session.
 func resumed(r *http.Request, s session) *http.Request {
 	r.Header.Set("Authorization", "Bearer "+s.Bearer)
-	if s.Given {
-		r = r.WithContext(context.WithValue(r.Context(), givenKey{}, true))
-	}
-	return r
+	return r.WithContext(context.WithValue(r.Context(), resumedKey{}, s.Given))
 }
 
 // newSealer returns what encrypts sessions. Its key is derived from the key that signs tokens.
@@ -70,6 +70,7 @@ func newSealer(key []byte) (cipher.AEAD, error) {
 // SignIn checks a login as [Authority.Authenticate] does, and returns a session for the browser that sent r. A token
 // needs no name. Errors are those of Authenticate, and [ErrTooLong].
 func (a *Authority) SignIn(r *http.Request, name, secret string) (sealed string, err error) {
+	r = r.WithContext(context.WithValue(r.Context(), resumedKey{}, nil)) // the browser may have another session
 	bearer, _, err := a.SessionToken(withBasic(r, url.Values{"username": {name}, "password": {secret}}))
 	if errors.Is(err, ErrNoCredentials) {
 		err = ErrBadCredentials // the form was empty
@@ -81,7 +82,8 @@ func (a *Authority) SignIn(r *http.Request, name, secret string) (sealed string,
 }
 
 // SessionToken returns a bearer token with all permissions of the user who sent r. It is valid for life, and ends
-// earlier if the password changes or the account is deleted. Errors are those of [Authority.Authenticate].
+// earlier if the password changes, if the account is deleted, or by [Authority.EndToken]. Errors are those of
+// [Authority.Authenticate].
 func (a *Authority) SessionToken(r *http.Request) (token string, life time.Duration, err error) {
 	who, err := a.Authenticate(r)
 	switch {
@@ -130,20 +132,27 @@ func (a *Authority) Unseal(use, sealed string) ([]byte, error) {
 func (a *Authority) Resume(r *http.Request, sealed string) (in *http.Request, renewed string, err error) {
 	in = r.Clone(r.Context())
 	in.Header.Del("Authorization")
-	var s session
-	plain, err := a.Unseal(useSession, sealed)
-	if err != nil || json.Unmarshal(plain, &s) != nil {
+	s, ok := a.unsealSession(sealed)
+	now := a.cfg.Now()
+	if !ok || now.Sub(s.Used) >= sessionIdle || now.Before(s.Began.Add(-clockSkew)) {
 		return in, "", ErrExpired
 	}
-	now := a.cfg.Now()
-	if now.Sub(s.Began) >= sessionLife || now.Sub(s.Used) >= sessionIdle || now.Before(s.Began.Add(-clockSkew)) {
-		return in, "", ErrExpired
+	if err := a.checkOrigin(a.originOfSession(s)); err != nil {
+		return in, "", err
 	}
 	in = resumed(in, s)
 	if now.Sub(s.Used) >= sessionRenew {
 		renewed, _ = a.seal(s) // it fitted before
 	}
 	return in, renewed, nil
+}
+
+// unsealSession returns the session in a cookie. It returns false if the session was not made here, or if its life is
+// over. An idle session is returned, because a copy of the cookie may be in use.
+func (a *Authority) unsealSession(sealed string) (s session, ok bool) {
+	plain, err := a.Unseal(useSession, sealed)
+	ok = err == nil && json.Unmarshal(plain, &s) == nil && a.cfg.Now().Sub(s.Began) < sessionLife
+	return s, ok
 }
 
 // Address returns the URL at which the client of r reaches this registry. If known is false, the scheme is a guess.

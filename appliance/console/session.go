@@ -82,8 +82,7 @@ func (v *visit) post(path string) error {
 	case "signin":
 		return v.login()
 	case "signout":
-		v.forget()
-		v.leadTo(signInPath)
+		return v.signOut()
 	case "theme":
 		v.setTheme()
 	default:
@@ -178,6 +177,23 @@ func (v *visit) notSignedIn(p signInPage, err error) error {
 		return err
 	}
 	return v.signIn(status, p)
+}
+
+// signOut ends the session, so that copies of its cookie stop working, too.
+func (v *visit) signOut() error {
+	_, sealed := v.session()
+	err := v.Authority.SignOut(v.r.Context(), sealed)
+	v.forget()
+	if err == nil {
+		v.leadTo(signInPath)
+		return nil
+	}
+	v.Log.WarnContext(v.r.Context(), "sign-out not saved yet", "err", err)
+	return v.signIn(http.StatusServiceUnavailable, signInPage{
+		To: root,
+		Error: "You are signed out in this browser, but the registry cannot save this now. It tries again. " +
+			"Until then, a copy of your session may still work.",
+	})
 }
 
 // theme returns the class of the colours that the user has chosen, or "".

@@ -2,10 +2,12 @@ package kubeapi
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
 
 	"skerry.dev/skerry/kube/apiserver"
+	"skerry.dev/skerry/meta"
 )
 
 // The paths of the OAuth 2 server for oc. The redirect path is only a name: oc reads the code from the URL, and does
@@ -15,6 +17,7 @@ const (
 	authorizePath = "/oauth/authorize"
 	tokenPath     = "/oauth/token"
 	redirectPath  = "/oauth/token/implicit"
+	logoutPath    = "/apis/oauth.openshift.io/v1/oauthaccesstokens/{token}"
 )
 
 // consolePath is the page of the web console that asks whether oc may log in.
@@ -36,6 +39,7 @@ type oauth struct{ Config }
 func (o oauth) register(mux *http.ServeMux) {
 	for pattern, f := range map[string]func(http.ResponseWriter, *http.Request) error{
 		"GET " + metadataPath: o.metadata, "GET " + authorizePath: o.authorize, "POST " + tokenPath: o.exchange,
+		"DELETE " + logoutPath: o.logout,
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			err := o.elsewhere()
@@ -102,6 +106,19 @@ func (o oauth) exchange(w http.ResponseWriter, r *http.Request) error {
 	return answer(w, http.StatusOK, map[string]any{
 		"access_token": token, "token_type": "Bearer", "expires_in": int(life.Seconds()),
 	})
+}
+
+// logout ends the token of oc logout. The client needs no other login, because it has the token.
+func (o oauth) logout(w http.ResponseWriter, r *http.Request) error {
+	switch err := o.Access.Authority.EndToken(r.Context(), r.PathValue("token")); {
+	case errors.Is(err, meta.ErrNotFound):
+		return apiserver.Refuse(http.StatusNotFound, "the token has expired, or is not from oc login", 0)
+	case err != nil:
+		o.Log.WarnContext(r.Context(), "sign-out not saved yet", "err", err)
+		return apiserver.Refuse(http.StatusServiceUnavailable,
+			"the registry cannot save the end of the token now, and tries again; until then the token may still work", 0)
+	}
+	return answer(w, http.StatusOK, map[string]any{"kind": "Status", "apiVersion": "v1", "status": "Success"})
 }
 
 func answer(w http.ResponseWriter, code int, v any) error {

@@ -1,0 +1,229 @@
+package auth
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"skerry.dev/skerry/meta"
+)
+
+// Each sign-out is an empty record in the metadata. Its name is signout/USER/TIME/SESSION (ADR 53).
+const (
+	signOutName = "signout/"
+	allSessions = "all" // in place of SESSION: all sessions of the user that began until TIME
+
+	signOutsKept   = 2 * sessionLife // so that a clock that is some hours ahead removes no record too early
+	signOutsMax    = 100             // records of a user; a further sign-out ends all sessions of the user
+	signOutsTidied = 4               // old records that one sign-out removes
+	signOutWait    = 3 * time.Second // for the other nodes
+	unsavedMax     = 1000            // sign-outs that wait for a majority of the nodes
+	originsMax     = 4               // sessions with which a token ends
+)
+
+// ErrNotSaved is returned for a sign-out that other nodes do not know yet. See [Authority.SaveSignOuts].
+var ErrNotSaved = errors.New("the sign-out is not saved yet")
+
+// Records keeps sign-outs for all nodes. It is [meta.Store].
+type Records interface {
+	Secrets(prefix string) (names []string, err error)
+	PutSecret(ctx context.Context, name string, value []byte) error
+	DeleteSecret(ctx context.Context, name string) error
+}
+
+// An origin names the sessions with which a login ends. It is immutable.
+type origin struct {
+	user     string // a hash, because names can have slashes
+	began    time.Time
+	sessions []string // the last one is the login itself, if that is a session
+}
+
+// originOf returns the origin of a token of ours, or nil if no sign-out ends the token.
+func originOf(c claims) *origin {
+	sessions := c.Sessions
+	if c.Use == useSession {
+		sessions = append(slices.Clone(sessions), c.ID)
+	}
+	if len(sessions) == 0 {
+		return nil
+	}
+	return &origin{hashed(string(c.Kind) + " " + c.Subject), c.IssuedAt.Time(), sessions}
+}
+
+// originOfSession returns the origin of the session in a cookie. It stays the same when the cookie is renewed.
+func (a *Authority) originOfSession(s session) *origin {
+	if c, err := a.open(s.Bearer, useSession); err == nil {
+		return originOf(c)
+	}
+	return &origin{hashed(s.Bearer), s.Began, []string{strconv.FormatInt(s.Began.UnixNano(), 10)}} // of a cluster
+}
+
+func hashed(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return base64.RawURLEncoding.EncodeToString(sum[:16])
+}
+
+// A signOut is the end of one session of a user, or of all.
+type signOut struct {
+	user    string
+	at      int64 // in Unix seconds
+	session string
+}
+
+func (s signOut) name() string {
+	return fmt.Sprintf("%s%s/%d/%s", signOutName, s.user, s.at, s.session)
+}
+
+// unsaved has the sign-outs of this node that are not in the metadata yet.
+type unsaved struct {
+	mu  sync.Mutex // guards all
+	all []signOut
+}
+
+func (u *unsaved) list() []signOut {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return slices.Clone(u.all)
+}
+
+func (u *unsaved) add(s signOut) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.all = append(u.all[max(0, len(u.all)+1-unsavedMax):], s)
+}
+
+func (u *unsaved) remove(s signOut) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.all = slices.DeleteFunc(u.all, func(other signOut) bool { return other == s })
+}
+
+// savedSignOuts returns the sign-outs in the metadata whose names go on with prefix.
+func (a *Authority) savedSignOuts(prefix string) (all []signOut, err error) {
+	if a.cfg.Records == nil {
+		return nil, nil
+	}
+	names, err := a.cfg.Records.Secrets(signOutName + prefix)
+	if err != nil {
+		return nil, fmt.Errorf("read sign-outs: %w", err)
+	}
+	for _, name := range names {
+		user, rest, _ := strings.Cut(strings.TrimPrefix(name, signOutName), "/")
+		seconds, session, _ := strings.Cut(rest, "/")
+		if at, err := strconv.ParseInt(seconds, 10, 64); err == nil {
+			all = append(all, signOut{user, at, session})
+		}
+	}
+	return all, nil
+}
+
+// signOutsOf returns all sign-outs of a user that this node knows.
+func (a *Authority) signOutsOf(user string) ([]signOut, error) {
+	// The unsaved ones come first, so that none is missed while it is being saved.
+	waiting := slices.DeleteFunc(a.unsaved.list(), func(s signOut) bool { return s.user != user })
+	saved, err := a.savedSignOuts(user + "/")
+	return append(waiting, saved...), err
+}
+
+// checkOrigin returns [ErrBadCredentials] with [ErrExpired] if the user has signed out of a session of o.
+func (a *Authority) checkOrigin(o *origin) error {
+	all, err := a.signOutsOf(o.user)
+	if err != nil {
+		return err
+	}
+	latest := a.cfg.Now().Add(clockSkew).Unix() // a later record is from a wrong clock, and must not lock the user out
+	for _, s := range all {
+		if slices.Contains(o.sessions, s.session) || s.session == allSessions && o.began.Unix() <= s.at && s.at <= latest {
+			return errors.Join(ErrBadCredentials, ErrExpired)
+		}
+	}
+	return nil
+}
+
+// SignOut ends the session in a cookie, and the tokens that were made with it. It does nothing if the session has ended
+// already. If it returns [ErrNotSaved], the session has ended only on this node.
+func (a *Authority) SignOut(ctx context.Context, sealed string) error {
+	s, ok := a.unsealSession(sealed)
+	if !ok {
+		return nil
+	}
+	return a.end(ctx, a.originOfSession(s))
+}
+
+// EndToken is [Authority.SignOut] for a token of [Authority.SessionToken]. For all other tokens it returns
+// [meta.ErrNotFound].
+func (a *Authority) EndToken(ctx context.Context, token string) error {
+	c, err := a.open(token, useSession)
+	if err != nil {
+		return meta.ErrNotFound
+	}
+	return a.end(ctx, originOf(c))
+}
+
+func (a *Authority) end(ctx context.Context, o *origin) error {
+	if errors.Is(a.checkOrigin(o), ErrExpired) {
+		return nil
+	}
+	earlier, err := a.signOutsOf(o.user)
+	if err != nil {
+		return err
+	}
+	s := signOut{o.user, a.cfg.Now().Unix(), o.sessions[len(o.sessions)-1]}
+	if len(earlier) >= signOutsMax {
+		s.at, s.session = max(s.at, o.began.Unix()), allSessions // the clock of another node may be ahead
+	}
+	a.unsaved.add(s)
+	// The sign-out must be saved even if the browser goes away.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), signOutWait)
+	defer cancel()
+	return a.save(ctx, s)
+}
+
+// SaveSignOuts saves the sign-outs for which [Authority.SignOut] has returned [ErrNotSaved]. The caller must call it
+// from time to time.
+func (a *Authority) SaveSignOuts(ctx context.Context) error {
+	for _, s := range a.unsaved.list() {
+		if err := a.save(ctx, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// save writes the record of a sign-out, and removes some records that are no longer needed.
+func (a *Authority) save(ctx context.Context, s signOut) error {
+	if a.cfg.Records == nil {
+		return nil
+	}
+	if err := a.cfg.Records.PutSecret(ctx, s.name(), nil); err != nil {
+		return fmt.Errorf("%w: %w", ErrNotSaved, err)
+	}
+	a.unsaved.remove(s)
+	all, _ := a.savedSignOuts("") // the next sign-out removes what stays now
+	all = needless(all, a.cfg.Now())
+	for _, old := range all[:min(len(all), signOutsTidied)] {
+		_ = a.cfg.Records.DeleteSecret(ctx, old.name()) // the same
+	}
+	return nil
+}
+
+// needless returns the sign-outs whose sessions have expired, or have ended with all sessions of their user.
+func needless(all []signOut, now time.Time) []signOut {
+	ended := map[string]int64{}
+	for _, s := range all {
+		if s.session == allSessions && s.at <= now.Unix() {
+			ended[s.user] = max(ended[s.user], s.at)
+		}
+	}
+	return slices.DeleteFunc(all, func(s signOut) bool {
+		// A session can begin a little after its sign-out, by the clock of another node.
+		return s.at >= now.Add(-signOutsKept).Unix() && s.at+int64(clockSkew.Seconds()) >= ended[s.user]
+	})
+}
