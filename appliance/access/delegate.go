@@ -76,7 +76,8 @@ func (d delegate) SetPassword(
 // that has roles elsewhere belongs to the administrators of the registry.
 func (d delegate) sees(t meta.Token, bindings []meta.Binding) bool {
 	if owner := auth.OwnerOf(t); owner != "" {
-		return d.who.HasAccount() && owner == d.who.Name
+		// A deleted account with the same name may have left a token.
+		return d.who.HasAccount() && owner == d.who.Name && !t.Created.Before(d.who.Since)
 	}
 	namespace, _, ok := strings.Cut(t.Name, "/")
 	return ok && auth.CheckPattern(namespace) == nil && d.who.Delegates(namespace) &&

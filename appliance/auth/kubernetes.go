@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -70,8 +71,7 @@ func WithKubernetesUser(ctx context.Context, u KubernetesUser) context.Context {
 }
 
 const (
-	// openshiftToken begins the tokens that OpenShift's login gives. Other tokens are
-	// longer than any password can be.
+	// openshiftToken begins the tokens that OpenShift's login gives.
 	openshiftToken = "sha256~"
 	// bearerOfNobody is what OpenShift's registry gives to who says nothing.
 	bearerOfNobody = "Bearer anonymous"
@@ -80,15 +80,24 @@ const (
 	guests = "kubernetes:"
 )
 
-// foreign says whether c is a token for the cluster to judge. As the password of a Basic
-// login, of whatever name, it is only what no account can have: a password is never shown
-// to the cluster.
-func (a *Authority) foreign(c proof) bool {
-	if a.cfg.Kubernetes == nil || a.cfg.OIDC.issued(c.secret) || looksSigned(c.secret) && ours(c.secret) {
+// foreign reports whether c is a token for the cluster to judge. The password of a Basic login must have the form of a
+// token, because the cluster must never see what a person has typed as a password.
+func (a *Authority) foreign(c proof, bearer bool) bool {
+	if a.cfg.Kubernetes == nil || strings.HasPrefix(c.secret, TokenPrefix) || a.cfg.OIDC.issued(c.secret) ||
+		looksSigned(c.secret) && ours(c.secret) {
 		return false
 	}
-	return c.name == "" && !strings.HasPrefix(c.secret, TokenPrefix) ||
-		len(c.secret) > bcryptMax || strings.HasPrefix(c.secret, openshiftToken)
+	return bearer || ofACluster(c.secret)
+}
+
+// ofACluster reports whether a secret has the form of a token of a cluster. [HashPassword] accepts no such secret.
+func ofACluster(secret string) bool {
+	if len(secret) <= bcryptMax {
+		return strings.HasPrefix(secret, openshiftToken)
+	}
+	// The other prefixes are those of EKS, GKE and Rancher.
+	prefixes := []string{openshiftToken, "k8s-aws-v1.", "ya29.", "kubeconfig-u"}
+	return looksSigned(secret) || slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(secret, p) })
 }
 
 // guest asks the cluster whom a token names.

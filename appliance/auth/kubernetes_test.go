@@ -178,7 +178,7 @@ func TestWrongTokensHoldUpNeitherPasswordsNorOtherAddresses(t *testing.T) {
 	w, _ := withNeighbour(t)
 	const password = "correct horse"
 	w.made("admin", func(a *meta.Account) { a.Secret = auth.Cheap(password) })
-	wrong := func(n int) string { return fmt.Sprintf("%099d", n) }
+	wrong := func(n int) string { return fmt.Sprintf("eyJ.%099d.x", n) }
 	for n := range auth.FailuresHere {
 		w.out(w.login("admin", wrong(n)))
 	}
@@ -215,7 +215,7 @@ func TestOpenShiftsTokenEndpoint(t *testing.T) {
 	}{
 		{"nobody", "", "", 200, `{"access_token":"anonymous","token":"anonymous"}`},
 		{"ann", basic("x", tokenOf("ann")), "repository:a/b:pull", 200, `{"access_token":"sha256~ann","token":"sha256~ann"}`},
-		{"a guess", basic("x", strings.Repeat("x", 99)), "", 401, ""},
+		{"a guess", basic("x", "eyJ.x."+strings.Repeat("x", 99)), "", 401, ""},
 		{"a long name", "", "repository:a/b/c:pull", 401, `{"details":"invalid repository name a/b/c: ` +
 			`it must be of the form \u003cproject\u003e/\u003cname\u003e"}`},
 	} {

@@ -74,16 +74,21 @@ func (c OAuthClient) config(back string) *oauth2.Config {
 	return o
 }
 
-// exchange returns the token for the code in the answer of the server.
+// exchange returns the token for the code in the answer of the server. Its error is [ErrRefused] or [ErrUnavailable].
 func (c OAuthClient) exchange(ctx context.Context, t attemptAtServer, code string) (*oauth2.Token, error) {
 	const patience = 10 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	token, err := c.config(t.Back).Exchange(
 		context.WithValue(ctx, oauth2.HTTPClient, c.HTTP), code, oauth2.VerifierOption(t.Verifier))
+	var answer *oauth2.RetrieveError
 	switch {
-	case errors.As(err, new(*oauth2.RetrieveError)):
-		return nil, fmt.Errorf("the sign-in was refused by %s: %w", c.TokenURL, err)
+	case errors.As(err, &answer) && answer.Response.StatusCode < http.StatusInternalServerError:
+		// The rest of the answer can repeat the secret of this registry.
+		return nil, fmt.Errorf("%w: %s answers %s, %.100q", ErrRefused, c.TokenURL, answer.Response.Status, answer.ErrorCode)
+	case answer != nil:
+		err = fmt.Errorf("%s answers %s", c.TokenURL, answer.Response.Status)
+		fallthrough
 	case err != nil:
 		return nil, &UnavailableError{Err: err, Sentence: c.TokenURL + " does not answer; try again"}
 	}

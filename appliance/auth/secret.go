@@ -45,10 +45,16 @@ func NewSecret() (plain, hash string) {
 
 // HashPassword returns the hash to keep of a password that a person chose. It
 // takes tens of milliseconds of CPU, on purpose. Passwords of more than 72
-// bytes are refused, as bcrypt would ignore the rest.
+// bytes are refused, as bcrypt would ignore the rest. So are passwords that a
+// login would take for a token.
 func HashPassword(plain string) (string, error) {
 	if plain == "" {
 		return "", errors.New("password is empty: choose one")
+	}
+	for _, prefix := range []string{TokenPrefix, openshiftToken} {
+		if strings.HasPrefix(plain, prefix) {
+			return "", fmt.Errorf("password begins with %s, as tokens do: choose another one", prefix)
+		}
 	}
 	h, err := bcrypt.GenerateFromPassword([]byte(plain), bcrypt.DefaultCost)
 	if errors.Is(err, bcrypt.ErrPasswordTooLong) {

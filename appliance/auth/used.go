@@ -17,7 +17,7 @@ func (u *uses) note(who *Principal, now time.Time) {
 	if who.Kind != meta.SubjectToken {
 		return
 	}
-	if now.Sub(u.last(who.Name)).Abs() >= usedEvery {
+	if last := u.last(who.Name); now.Sub(last).Abs() >= usedEvery || last.Before(who.Since) && !now.Before(who.Since) {
 		u.times.Store(who.Name, now)
 	}
 }

@@ -121,8 +121,9 @@ const ocUser = "user"
 // read takes a header apart. ok is false when it is none of ours.
 func (a *Authority) read(header string) (c proof, ok bool) {
 	scheme, rest, _ := strings.Cut(header, " ")
+	bearer := strings.EqualFold(scheme, "Bearer")
 	switch {
-	case strings.EqualFold(scheme, "Bearer"):
+	case bearer:
 		c.secret = strings.TrimSpace(rest)
 		ok = c.secret != ""
 	case strings.EqualFold(scheme, "Basic"):
@@ -133,14 +134,14 @@ func (a *Authority) read(header string) (c proof, ok bool) {
 			c.name = "" // the token tells whose it is
 		}
 	}
-	c.method = a.methodOf(c)
+	c.method = a.methodOf(c, bearer)
 	return c, ok
 }
 
 // methodOf tells by its form what a secret is.
-func (a *Authority) methodOf(c proof) Method {
+func (a *Authority) methodOf(c proof, bearer bool) Method {
 	switch {
-	case a.foreign(c):
+	case a.foreign(c, bearer):
 		return MethodKubernetes
 	case strings.HasPrefix(c.secret, TokenPrefix):
 		return MethodToken

@@ -117,7 +117,7 @@ func (v *visit) seesActivity(a api.Activity, pushes map[meta.RepoName]bool) (boo
 		return true, nil
 	case a.Act == "login": // anybody can try any name
 		return false, nil
-	case a.Who == v.who.String():
+	case a.Who == v.who.String() && !a.Time.Before(v.who.Since): // a deleted account may have had the name
 		return true, nil
 	case a.Repository == "" || !a.Done() && !v.who.Delegates(a.Repository.Namespace()):
 		return false, nil

@@ -170,7 +170,10 @@ func (v *visit) ownRobots() (all []robot, err error) {
 	}
 	grants, err := access.Grants(v.r.Context())
 	for _, t := range tokens {
-		r := robot{Token: t, Used: v.Authority.LastUsed(t.Name)}
+		r := robot{Token: t}
+		if used := v.Authority.LastUsed(t.Name); !used.Before(t.Created) { // a deleted robot may have had the name
+			r.Used = used
+		}
 		for _, g := range grants {
 			if g.Kind == meta.SubjectToken && g.Subject == t.Name {
 				r.Roles = append(r.Roles, g)

@@ -52,6 +52,9 @@ func (u *user) now() (*auth.Principal, error) {
 
 // Groups implements [apiserver.User].
 func (u *user) Groups() []string {
+	if u.Anonymous() {
+		return []string{auth.GroupUnauthenticated}
+	}
 	return append([]string{auth.GroupAuthenticated}, u.Principal.Groups...)
 }
 
