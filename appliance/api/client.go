@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -247,7 +248,7 @@ func unreached(at *url.URL, err error) error {
 	server := at.Scheme + "://" + at.Host
 	if untrusted := new(x509.UnknownAuthorityError); errors.As(err, untrusted) {
 		return fmt.Errorf("the certificate of %s is not trusted: get its CA certificate with "+
-			"skerry trust --server %[1]s --print > ca.crt, and name it with --ca ca.crt: %w", server, err)
+			"skerry trust --server %s --print > ca.crt, and name it with --ca ca.crt: %w", server, plain.Command(server), err)
 	}
 	if server == Socket {
 		return err

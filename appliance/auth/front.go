@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // A Front is what stands between clients and this registry: the addresses that
@@ -207,13 +208,14 @@ func hostname(host string) string {
 	return strings.ToLower(strings.Trim(host, "[]"))
 }
 
-// quotable leaves out what would end a quoted string.
+// quotable leaves out the characters that no host has. They could end a quoted string in a challenge, or a command on a
+// page of the console.
 func quotable(s string) string {
 	return strings.Map(func(c rune) rune {
-		if c == '"' || c == '\\' || c < ' ' {
-			return -1
+		if unicode.IsLetter(c) || unicode.IsDigit(c) || strings.ContainsRune(".-_:[]%", c) {
+			return c
 		}
-		return c
+		return -1
 	}, s)
 }
 

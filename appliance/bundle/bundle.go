@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // A Bundle is one on disk, for reading. It is safe for concurrent use.
@@ -163,7 +165,7 @@ func (b *Bundle) damage(blob Blob) error {
 		names = fmt.Sprintf("%s to %s", names, partName(int(last)))
 	}
 	return fmt.Errorf("blob %s is damaged, in %s: skerry bundle verify %s tells which parts to copy again",
-		blob.Digest, names, b.dir)
+		blob.Digest, names, plain.Command(b.dir))
 }
 
 // A section reads a piece of the archive, over the borders of parts.

@@ -14,6 +14,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/backup"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 func backupCommand() *cli.Command {
@@ -190,7 +191,7 @@ func giveTo(before fs.FileInfo, data string) error {
 	})
 	if err != nil {
 		return fmt.Errorf("the backup is restored, but its files belong to root: run chown -R %d:%d %s: %w",
-			owner.Uid, owner.Gid, data, err)
+			owner.Uid, owner.Gid, plain.Command(data), err)
 	}
 	return nil
 }

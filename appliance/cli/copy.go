@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 func copyCommand() *cli.Command {
@@ -93,7 +94,7 @@ func addTags(c *cli.Context, source string, targets []string) error {
 		all = append(all, i)
 	}
 	if err != nil && len(all) == 0 {
-		return unknown(err, "image", source, "ls "+repo)
+		return unknown(err, "image", source, plain.Command("ls", repo))
 	}
 	return errors.Join(show(c, all, func(w io.Writer) { taggedRows(w, all...) }), err)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -27,7 +28,7 @@ func wholeDigest(ctx context.Context, client *api.Client, name string) (string, 
 	}
 	image, err := client.Image(ctx, repo, reference)
 	if err != nil {
-		return "", listed(err, "ls "+repo)
+		return "", listed(err, plain.Command("ls", repo))
 	}
 	return repo + "@" + image.Digest.String(), nil
 }

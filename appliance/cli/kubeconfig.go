@@ -5,6 +5,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 	"sigs.k8s.io/yaml"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 func kubeconfigCommand() *cli.Command {
@@ -47,7 +49,7 @@ func kubeconfig(c *cli.Context) error {
 		return err
 	}
 	if client.Password == "" {
-		return usagef("there is no login for %s; run skerry login %[1]s first", server.Host)
+		return usagef("there is no login for %s; run skerry login %s first", server.Host, plain.Command(server.Host))
 	}
 	cluster := map[string]any{"server": client.Base}
 	ca, err := trustedCA(server.Host, c.String("ca"))

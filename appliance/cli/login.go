@@ -15,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 func loginCommand() *cli.Command {
@@ -112,7 +113,7 @@ func login(c *cli.Context) error {
 	_, _ = fmt.Fprintf(c.App.ErrWriter, "Logged in to %s.\n", server.Host)
 	if current != r.Name {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Commands use this registry now. To go back, run skerry context use %s.\n",
-			(&contexts{Current: current}).current())
+			plain.Command((&contexts{Current: current}).current()))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -91,8 +92,8 @@ func roleGrant(c *cli.Context) error {
 	}
 	users, err := client.Users(c.Context)
 	if err == nil && !slices.ContainsFunc(users, func(u api.User) bool { return u.Name == g.Subject }) {
-		_, _ = fmt.Fprintf(c.App.ErrWriter, "There is no account %[1]s. The role is for a client certificate or an OIDC "+
-			"user with this name.\nTo create the account, run skerry user add %[1]s\n", g.Subject)
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "There is no account %s. The role is for a client certificate or an OIDC "+
+			"user with this name.\nTo create the account, run skerry user add %s\n", g.Subject, plain.Command(g.Subject))
 	}
 	return nil // the role is granted, even if the accounts cannot be listed
 }

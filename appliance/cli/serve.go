@@ -132,8 +132,8 @@ func greet(w io.Writer, a *appliance.Appliance, data, certificate string) {
   pull     podman pull%s %s/NAMESPACE/NAME:TAG
   look     skerry status --data %s
 %s
-`, appliance.Version(), scheme, host, trust, host, password,
-		trust, host, trust, host, data, trustLine(a, clientHost(a.Addr())))
+`, appliance.Version(), scheme, host, trust, host, plain.Command(password),
+		trust, host, trust, host, plain.Command(data), trustLine(a, clientHost(a.Addr())))
 }
 
 // trustLine tells how other machines come to trust this one.

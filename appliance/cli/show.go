@@ -14,6 +14,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -55,7 +56,7 @@ func showImage(c *cli.Context) error {
 	if isAbsent(err) {
 		tags, err2 := client.Tags(c.Context, api.TagsQuery{Filter: api.Filter{Limit: 1}, Repository: meta.RepoName(repo)})
 		if err2 == nil && len(tags.Items) > 0 {
-			return listed(err, "ls "+repo)
+			return listed(err, plain.Command("ls", repo))
 		}
 		return listed(err, "ls")
 	}

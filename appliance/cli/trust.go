@@ -17,6 +17,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 func trustCommand() *cli.Command {
@@ -156,7 +157,7 @@ func readCA(c *cli.Context) ([]byte, error) {
 		other := "name another with --data, or a registry elsewhere with --server"
 		if all, err := readContexts(); err == nil && all.Current != "" {
 			if r, err := all.find(all.Current); err == nil && strings.HasPrefix(r.Server, "https://") {
-				other = "to trust the registry of the current context, run skerry trust --server " + r.Server
+				other = "to trust the registry of the current context, run skerry trust --server " + plain.Command(r.Server)
 			}
 		}
 		return nil, fmt.Errorf("%s has no CA of its own: %s", data, other)

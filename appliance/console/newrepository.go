@@ -45,9 +45,12 @@ func (p newRepositoryPage) Repository() string {
 	return cmp.Or(p.Team, "TEAM") + "/" + cmp.Or(p.Name, "NAME")
 }
 
-// Push returns the commands for the first push.
+// Push returns the commands for the first push. A link can fill in the form, so they have only a valid name.
 func (p newRepositoryPage) Push(host string) []command {
-	image := host + "/" + p.Repository() + ":TAG"
+	if _, err := meta.ParseRepoName(cmp.Or(p.Team, "team") + "/" + cmp.Or(p.Name, "name")); err != nil {
+		p.Team, p.Name = "", ""
+	}
+	image := plain.Command(host + "/" + p.Repository() + ":TAG")
 	return []command{
 		{"Push with podman", "podman push IMAGE " + image},
 		{"Push with docker", "docker tag IMAGE " + image + " && docker push " + image},

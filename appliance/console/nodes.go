@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/catalog"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -296,6 +297,7 @@ func (v *visit) invite() error {
 	v.w.Header().Set("Cache-Control", "no-store")
 	return v.show(http.StatusOK, "invitation.html", "Add a node", "nodes", invitationPage{
 		Crumbs: []crumb{{"Nodes and copies", nodesRoot}, {"Add a node", nodesRoot + "add"}}, Until: until,
-		Command: command{"the command", "skerry serve --data DIR --zone ZONE --join https://" + at + " --token " + token},
+		Command: command{"the command", plain.Command(
+			"skerry", "serve", "--data", "DIR", "--zone", "ZONE", "--join", "https://"+at, "--token", token)},
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -30,7 +31,8 @@ func (p tokensPage) NameField() textField {
 
 // FromCluster returns the command for users of a cluster.
 func (p tokensPage) FromCluster(host string) command {
-	return command{"Log in with your OpenShift token", "oc whoami -t | podman login -u unused --password-stdin " + host}
+	login := plain.Command("podman", "login", "-u", "unused", "--password-stdin", host)
+	return command{"Log in with your OpenShift token", "oc whoami -t | " + login}
 }
 
 func (v *visit) tokensSection(rest string) error {

@@ -39,7 +39,7 @@ func (e *OwnerError) User() string {
 // Start returns the command that starts the registry as the owner.
 func (e *OwnerError) Start() string {
 	if name := e.User(); name != serviceUser {
-		return fmt.Sprintf("sudo -u %s skerry serve --data %s", name, plain.Command(e.Dir))
+		return plain.Command("sudo", "-u", name, "skerry", "serve", "--data", e.Dir)
 	}
 	return "systemctl start skerry"
 }

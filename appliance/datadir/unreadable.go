@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // unreadableMax limits the number of files in the list. One command repairs all of them.
@@ -67,5 +69,5 @@ func Unreadable(ctx context.Context, data string, found func(path string) bool) 
 
 // GiveBack returns the instruction to make the files readable again.
 func GiveBack(data string) string {
-	return fmt.Sprintf("run, as root, chown -R --reference=%s %s", filepath.Join(data, nodeID), data)
+	return "run, as root, " + plain.Command("chown", "-R", "--reference="+filepath.Join(data, nodeID), data)
 }

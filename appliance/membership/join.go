@@ -7,6 +7,7 @@ import (
 
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/peer"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/raft"
 )
@@ -56,7 +57,7 @@ func (j joins) Register(ctx context.Context, m peer.Member, by string) (uint16, 
 	for _, other := range j.Meta.Nodes() {
 		if !other.Gone() && other.Server != m.Server && (other.Name == m.Name || other.Address == m.Address) {
 			return 0, fmt.Errorf("%w: there is already a node %s at %s; if its disk is lost, remove it with "+
-				"skerry cluster remove %s", raft.ErrAddressInUse, other.Name, other.Address, other.Name)
+				"skerry cluster remove %s", raft.ErrAddressInUse, other.Name, other.Address, plain.Command(other.Name))
 		}
 	}
 	id, err := j.Meta.PutNode(ctx, n, by)

@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/peer"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/raft"
 )
@@ -172,7 +173,7 @@ func (m *Manager) removable(n meta.Node) error {
 			if slices.Contains(c.Holders, n.ID) && len(c.Holders) == 1 {
 				return fmt.Errorf("%w: node %s has the only copy of blob %s, and perhaps of others; run skerry cluster "+
 					"drain %s first and wait, or remove the node with --force if its disk is lost",
-					api.ErrConflict, n.Name, c.Digest, n.Name)
+					api.ErrConflict, n.Name, c.Digest, plain.Command(n.Name))
 			}
 			after = c.ID
 		}

@@ -3,6 +3,8 @@ package nodeconfig
 import (
 	"encoding/json"
 	"slices"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // dockerDir is where docker looks for certificates and, with the image store of
@@ -26,7 +28,7 @@ func (s Site) docker() Plan {
 		Notes: []string{
 			"docker's classic image store can mirror docker.io only; other registries need the store of containerd " +
 				`(docker info says "driver-type: io.containerd.snapshotter.v1"), or names that begin with ` + s.Endpoints[0].Host,
-			"logins are made by docker login " + s.Endpoints[0].Host,
+			"logins are made by docker login " + plain.Command(s.Endpoints[0].Host),
 		},
 	}
 	at := slices.IndexFunc(s.Upstreams, func(u Upstream) bool { return u.Registry == hub })
@@ -35,7 +37,7 @@ func (s Site) docker() Plan {
 	case s.HubClosed:
 		p.Notes = append(p.Notes, "no mirror is written for docker's classic image store: docker shows a mirror no "+
 			"login for it, and images of docker.io need one here. Let everybody pull them, and run this again: "+
-			"skerry role grant system:image-puller --group system:unauthenticated --on "+s.Hub())
+			"skerry role grant system:image-puller --group system:unauthenticated --on "+plain.Command(s.Hub()))
 	default:
 		text, _ := json.MarshalIndent(daemon, "", "  ") // strings always can be
 		p.Files = append(p.Files, File{Path: "/etc/docker/daemon.json", Content: append(text, '\n')})

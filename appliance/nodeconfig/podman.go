@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // podman, buildah, skopeo and CRI-O share containers-registries.conf(5) and
@@ -25,7 +27,7 @@ func (s Site) podman() Plan {
 		Files:   files,
 		Notes: []string{
 			"run this again when the registry has images of another registry: there is no entry for all registries",
-			"logins are made by podman login " + s.Endpoints[0].Host + "; CRI-O's are in its global_auth_file",
+			"logins are made by podman login " + plain.Command(s.Endpoints[0].Host) + "; CRI-O's are in its global_auth_file",
 		},
 	}
 }

@@ -9,6 +9,8 @@ import (
 	operatorv1 "github.com/openshift/api/operator/v1"
 
 	registryv1 "github.com/openshift/api/imageregistry/v1"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // Kubernetes is what came of the objects by which a cluster configures the registry, as of
@@ -81,7 +83,7 @@ func (k Kubernetes) Owns(kind string) bool { return slices.Contains(k.Kinds, kin
 
 // Edit is the command that changes an object which a cluster has.
 func (k Kind) Edit(name string) string {
-	command := "kubectl edit " + strings.TrimSuffix(k.Plural+"."+k.Group, ".") + " " + name
+	command := plain.Command("kubectl", "edit", strings.TrimSuffix(k.Plural+"."+k.Group, "."), name)
 	if k.Namespace != "" {
 		command += " --namespace " + k.Namespace
 	}
