@@ -73,7 +73,8 @@ func TestOtherSitesAndImpersonationChangeNothing(t *testing.T) {
 
 func TestOwnPagesPassBehindAProxy(t *testing.T) {
 	t.Parallel()
-	public := start(t, appliance.Config{Data: t.TempDir(), PublicURLs: []string{"http://a.example", "http://b.example:81"}})
+	urls := []string{"http://a.example", "http://b.example:81"}
+	public := start(t, appliance.Config{Data: t.TempDir(), PublicURLs: urls})
 	trusting := start(t, appliance.Config{Data: t.TempDir(), TrustedProxies: []string{"127.0.0.1"}})
 	for _, c := range []struct {
 		n      *node

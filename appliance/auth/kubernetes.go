@@ -97,7 +97,8 @@ func ofACluster(secret string) bool {
 	}
 	// The other prefixes are those of EKS, GKE and Rancher.
 	prefixes := []string{openshiftToken, "k8s-aws-v1.", "ya29.", "kubeconfig-u"}
-	return looksSigned(secret) || slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(secret, p) })
+	begins := func(prefix string) bool { return strings.HasPrefix(secret, prefix) }
+	return looksSigned(secret) || slices.ContainsFunc(prefixes, begins)
 }
 
 // guest asks the cluster whom a token names.

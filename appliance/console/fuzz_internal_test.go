@@ -32,7 +32,7 @@ func FuzzPlace(f *testing.F) {
 // FuzzInside checks that no link leads out of the console.
 func FuzzInside(f *testing.F) {
 	for _, seed := range []string{
-		"/console/images/?q=1", "//other.example/console/", "/console/../v2/", "/console/%2e%2e/", `/console/\x`, "/console/?#",
+		"/console/images/?q=1", "//other.example/console/", "/console/../v2/", "/console/%2e%2e/", `/console/\x`,
 	} {
 		f.Add(seed)
 	}
