@@ -57,7 +57,7 @@ func newContents() *contents {
 
 // leave records that an image cannot be loaded.
 func (c *contents) leave(name string, err error) {
-	c.left = append(c.left, bundle.Refusal{Name: name, Why: err.Error()})
+	c.left = append(c.left, bundle.Refusal{Name: name, Why: fmt.Sprintf("%.1000s", err.Error())})
 }
 
 // Open opens the images at some paths. A path may be an archive, a piece of an archive, or a directory of archives. The
@@ -97,7 +97,7 @@ func OpenAs(repository string, paths ...string) (*Archive, error) {
 	})
 	if len(a.repositories) == 0 && len(a.recalled) == 0 {
 		var why []string
-		for _, r := range a.flaws {
+		for _, r := range a.flaws[:min(len(a.flaws), flawsNamed)] {
 			why = append(why, r.Name+": "+r.Why)
 		}
 		return nil, errors.Join(

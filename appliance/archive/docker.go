@@ -12,6 +12,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/bundle"
+	"skerry.dev/skerry/appliance/manifest"
 )
 
 // dockerList is the list of images in a docker-archive.
@@ -31,9 +32,9 @@ func (t *tree) docker() (*contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	var images []dockerImage
-	if err := json.Unmarshal(text, &images); err != nil {
-		return nil, fmt.Errorf("read %s: %w", dockerList, err)
+	var images imageList[dockerImage]
+	if err := decodeList(dockerList, text, &images); err != nil {
+		return nil, err
 	}
 	c := newContents()
 	for _, i := range images {
@@ -92,7 +93,7 @@ func (t *tree) manifest(c *contents, i dockerImage) (m ocispec.Manifest, err err
 		return m, fmt.Errorf("read the image's configuration: %w", err)
 	}
 	var config ocispec.Image
-	if err := json.Unmarshal(text, &config); err != nil {
+	if err := manifest.Decode(text, &config); err != nil {
 		return m, fmt.Errorf("read %s: %w", i.Config, err)
 	}
 	if len(config.RootFS.DiffIDs) != len(i.Layers) {
@@ -109,7 +110,7 @@ func (t *tree) manifest(c *contents, i dockerImage) (m ocispec.Manifest, err err
 		if f == nil {
 			return m, fmt.Errorf("layer %s: %w", name, fs.ErrNotExist)
 		}
-		kind, d, err := f.layer(config.RootFS.DiffIDs[n])
+		kind, d, err := t.layer(f, config.RootFS.DiffIDs[n])
 		if err == nil {
 			err = d.Validate()
 		}
@@ -129,23 +130,35 @@ func (c *contents) describe(mediaType string, d digest.Digest, f *file) ocispec.
 
 // layer returns the media type and the digest of a layer. plain is its digest without compression. Docker and podman
 // write uncompressed layers, which need not be read for that. Crane and Bazel write compressed ones.
-func (f *file) layer(plain digest.Digest) (string, digest.Digest, error) {
-	if f.kept != nil {
-		if f.kept.packed != "" {
-			return ocispec.MediaTypeImageLayerGzip, f.kept.packed, nil
+func (t *tree) layer(f *file, plain digest.Digest) (string, digest.Digest, error) {
+	packed, known := t.layers[f]
+	if !known {
+		var err error
+		if packed, err = f.packed(); err != nil {
+			return "", "", err
 		}
+		t.layers[f] = packed
+	}
+	if packed == "" {
 		return ocispec.MediaTypeImageLayer, plain, nil
+	}
+	return ocispec.MediaTypeImageLayerGzip, packed, nil
+}
+
+// packed returns the digest of a file that is compressed with gzip, or "" for another file.
+func (f *file) packed() (digest.Digest, error) {
+	if f.kept != nil {
+		return f.kept.packed, nil
 	}
 	r, err := f.open()
 	if err != nil {
-		return "", "", err
+		return "", err
 	}
 	defer r.Close()
 	b := bufio.NewReaderSize(r, 1<<20)
 	magic, _ := b.Peek(len(gzipMagic)) // a shorter file is not compressed
 	if string(magic) != gzipMagic {
-		return ocispec.MediaTypeImageLayer, plain, nil
+		return "", nil
 	}
-	d, err := digest.FromReader(b)
-	return ocispec.MediaTypeImageLayerGzip, d, err
+	return digest.FromReader(b)
 }

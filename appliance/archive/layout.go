@@ -2,8 +2,6 @@ package archive
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -12,6 +10,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/bundle"
+	"skerry.dev/skerry/appliance/manifest"
 )
 
 const (
@@ -37,21 +36,24 @@ func (t *tree) layout() (*contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	var list ocispec.Index
-	if err := json.Unmarshal(text, &list); err != nil {
-		return nil, fmt.Errorf("read %s: %w", layoutIndex, err)
+	var list struct{ Manifests imageList[ocispec.Descriptor] }
+	if err := decodeList(layoutIndex, text, &list); err != nil {
+		return nil, err
 	}
 	c := newContents()
 	c.files = t.layoutBlobs()
-	c.list(list.Manifests)
-	c.unnamed = slices.DeleteFunc(c.unnamed, func(u unnamed) bool { // containerd also lists each image by its ID
-		return slices.ContainsFunc(c.named, func(n bundle.Named) bool { return n.Digest == u.Digest })
-	})
+	t.list(c, list.Manifests)
+	named := map[digest.Digest]bool{}
+	for _, n := range c.named {
+		named[n.Digest] = true
+	}
+	// containerd also lists each image by its ID.
+	c.unnamed = slices.DeleteFunc(c.unnamed, func(u unnamed) bool { return named[u.Digest] })
 	return c, nil
 }
 
-// list adds the entries in the index of a layout.
-func (c *contents) list(all []ocispec.Descriptor) {
+// list adds the entries in the index of a layout to c.
+func (t *tree) list(c *contents, all []ocispec.Descriptor) {
 	images := map[string]digest.Digest{} // by name
 	count := 0
 	for _, m := range all {
@@ -77,7 +79,7 @@ func (c *contents) list(all []ocispec.Descriptor) {
 			}
 		} else if n.Repository == "" && n.Tag == "" {
 			// cosign save and skopeo copy write images without a name, which clients could not find.
-			if id := c.identify(m.Digest); id != "" || count == 1 {
+			if id := t.identify(c.files[m.Digest], m.Digest); id != "" || count == 1 {
 				c.unnamed = append(c.unnamed, unnamed{n, cmp.Or(id, m.Digest)})
 				continue
 			}
@@ -87,17 +89,13 @@ func (c *contents) list(all []ocispec.Descriptor) {
 }
 
 // identify returns the ID of an image, as docker shows it. It returns "" for a manifest that only belongs to an image.
-func (c *contents) identify(d digest.Digest) digest.Digest {
-	f := c.files[d]
+func (t *tree) identify(f *file, d digest.Digest) digest.Digest {
 	if f == nil {
 		return ""
 	}
-	text, err := f.document(documentBytesMax)
-	var m struct {
-		ocispec.Manifest
-		Manifests []ocispec.Descriptor `json:"manifests"`
-	}
-	if err != nil || json.Unmarshal(text, &m) != nil || m.Subject != nil || m.ArtifactType != "" {
+	text, err := t.document(f, documentBytesMax)
+	m := manifest.Stored(text) // an invalid one is reported later
+	if err != nil || m.Subject != nil || m.ArtifactType != "" {
 		return ""
 	}
 	if len(m.Manifests) > 0 {
@@ -108,7 +106,7 @@ func (c *contents) identify(d digest.Digest) digest.Digest {
 			return ""
 		}
 	}
-	if m.Config.Digest.Validate() != nil {
+	if m.Config == nil {
 		return ""
 	}
 	return m.Config.Digest

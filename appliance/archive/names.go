@@ -12,6 +12,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/bundle"
+	"skerry.dev/skerry/appliance/naming"
 )
 
 // An unnamed image has no name in its archive.
@@ -94,7 +95,7 @@ func parseName(name string) (bundle.Named, error) {
 		host, rest = dockerHub, "library/"+name
 	case !strings.ContainsAny(host, ".:"):
 		host, rest = dockerHub, name
-	case host == dockerHub, host == "index."+dockerHub, host == "registry-1."+dockerHub:
+	case naming.SameHost(host, dockerHub):
 		host = dockerHub
 		if !strings.Contains(rest, "/") {
 			rest = "library/" + rest

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/bundle"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // archiveName reports whether the name of a file ends like that of an archive.
@@ -183,7 +184,7 @@ func explain(err error, paths []string) error {
 			c.name(c.number(c.mark)+1), err)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return fmt.Errorf("the archive ends too soon, because a copy or download was interrupted: copy it again (%w)", err)
-	case errors.As(err, &no), err == nil:
+	case errors.As(err, &no), errors.Is(err, plain.ErrLimit), err == nil:
 		return err
 	}
 	return fmt.Errorf("the archive cannot be read: %w", err)

@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"encoding/json"
 	"io"
 	"maps"
 	"path"
@@ -10,9 +9,9 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/bundle"
+	"skerry.dev/skerry/appliance/manifest"
 )
 
 // quayDatabase returns the path of the database of a mirror registry, which is a Quay with SQLite. It returns "" if
@@ -101,8 +100,7 @@ type quayManifest struct {
 func (c *contents) beside(all []quayManifest) {
 	referrers := map[quayManifest][]quayManifest{} // by subject
 	for _, m := range all {
-		var refers ocispec.Manifest
-		if json.Unmarshal(c.made[m.digest], &refers) == nil && refers.Subject != nil { // invalid manifests are reported later
+		if refers := manifest.Stored(c.made[m.digest]); refers.Subject != nil { // invalid manifests are reported later
 			subject := quayManifest{m.repository, refers.Subject.Digest}
 			referrers[subject] = append(referrers[subject], m)
 		}
@@ -122,11 +120,8 @@ func (c *contents) beside(all []quayManifest) {
 			c.named = append(c.named, bundle.Named{Repository: r.repository, Digest: r.digest})
 			next = append(next, r)
 		}
-		var list ocispec.Index
-		if json.Unmarshal(c.made[m.digest], &list) == nil {
-			for _, child := range list.Manifests {
-				next = append(next, quayManifest{m.repository, child.Digest})
-			}
+		for _, child := range manifest.Stored(c.made[m.digest]).Manifests {
+			next = append(next, quayManifest{m.repository, child.Digest})
 		}
 	}
 }

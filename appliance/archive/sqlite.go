@@ -16,6 +16,8 @@ const (
 	sqliteDepthMax = 10
 	// sqliteRowMax is the size of the largest row that is read, in bytes.
 	sqliteRowMax = 2 * documentBytesMax
+	// sqliteHeadMax is the size of the largest list of the types in a row. Each byte may become a value.
+	sqliteHeadMax = 4096
 )
 
 // errSQLite is returned if the database does not follow the format.
@@ -27,6 +29,7 @@ type database struct {
 	file   *os.File
 	page   int64            // the size of a page in bytes
 	left   int64            // how many pages a walk may still read, because a damaged tree may have loops
+	bytes  int64            // how many bytes of rows a walk may still read, because damaged rows may share their bytes
 	usable int              // how many bytes of a page are for rows
 	tables map[string]table // by name
 }
@@ -104,8 +107,7 @@ func columnsOf(made string) (names []string) {
 	return names
 }
 
-// each calls f for all rows of a table, with the values of some columns. A value is an int64, a string, a []byte, or
-// nil.
+// each calls f for all rows of a table, with the values of some columns. A value is an int64, a string, or nil.
 func (d *database) each(name string, columns []string, f func(row []any) error) error {
 	t, is := d.tables[name]
 	if !is {
@@ -143,7 +145,7 @@ func (d *database) walk(root uint32, f func(int64, []any) error) error {
 	if err != nil {
 		return err
 	}
-	d.left = info.Size() / d.page
+	d.left, d.bytes = info.Size()/d.page, info.Size()
 	return d.rows(root, 0, f)
 }
 
@@ -195,7 +197,7 @@ func (d *database) rows(number uint32, depth int, f func(int64, []any) error) er
 func (d *database) row(b []byte, f func(int64, []any) error) error {
 	size, b := number(b)
 	id, b := number(b)
-	if size < 0 || size > sqliteRowMax {
+	if d.bytes -= size; size < 0 || size > sqliteRowMax || d.bytes < 0 {
 		return errSQLite
 	}
 	here, least := int(size), (d.usable-12)*32/255-23
@@ -223,10 +225,11 @@ func (d *database) row(b []byte, f func(int64, []any) error) error {
 	return f(id, values)
 }
 
-// record parses the values of a row. Floating-point numbers become nil, because no column of interest has them.
+// record parses the values of a row. Floating-point numbers and blobs become nil, because no column of interest has
+// them.
 func record(b []byte) (values []any, err error) {
 	size, kinds := number(b)
-	if size < 1 || size > int64(len(b)) {
+	if size < 1 || size > int64(len(b)) || size > sqliteHeadMax {
 		return nil, errSQLite
 	}
 	kinds, b = kinds[:max(0, len(kinds)-(len(b)-int(size)))], b[size:]
@@ -251,9 +254,7 @@ func record(b []byte) (values []any, err error) {
 			values = append(values, n)
 		case kind == 8, kind == 9:
 			values = append(values, kind-8)
-		case kind >= 12 && kind%2 == 0:
-			values = append(values, value)
-		case kind >= 12:
+		case kind >= 12 && kind%2 == 1:
 			values = append(values, string(value))
 		default:
 			values = append(values, nil)

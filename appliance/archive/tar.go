@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bufio"
 	"errors"
-	"fmt"
 	"io"
 	"path"
 	"strings"
@@ -15,8 +14,6 @@ import (
 )
 
 const (
-	// keptBytesMax is how much JSON of a compressed archive is kept in memory.
-	keptBytesMax = 512 << 20
 	// linkBytesMax is the size below which files are kept whatever they contain, such as the links of a registry.
 	linkBytesMax = 512
 	// headBytes is how many bytes are read to identify a file.
@@ -100,41 +97,42 @@ func (t *tree) skim(s *stream) error {
 	if err := readable(head); err != nil {
 		return err
 	}
-	sum, buffer := 0, bufio.NewReader(nil)
+	t.room = int(min(int64(t.taken)+roomMin+roomFactor*s.of.size, keptBytesMax))
+	defer func() { t.room = keptBytesMax }() // for the other files of the tree
+	buffer := bufio.NewReader(nil)
 	return t.each(s.tar, func(head *tar.Header, content io.Reader) error {
 		one := &file{
 			name: clean(head.Name), size: head.Size, mtime: head.ModTime.Unix(), offset: s.count, from: s, kept: &kept{},
 		}
 		s.count++
+		if err := t.add(one); err != nil || t.files[one.name] != one {
+			return err
+		}
 		buffer.Reset(content)
-		if err := one.keep(buffer); err != nil {
-			return err
-		}
-		if err := t.add(one); err != nil {
-			return err
-		}
-		if t.files[one.name] == one {
-			sum += len(one.kept.text)
-		}
-		if sum > keptBytesMax {
-			return fmt.Errorf("the manifests in the archive have more than %d bytes: unpack it, and load the directory",
-				keptBytesMax)
-		}
-		return nil
+		return t.keep(one, buffer, head)
 	})
 }
 
 // keep keeps a file if it may be needed to determine the contents of the archive. Manifests and lists are JSON.
-func (f *file) keep(r *bufio.Reader) (err error) {
+func (t *tree) keep(f *file, r *bufio.Reader, head *tar.Header) (err error) {
 	magic, _ := r.Peek(len(gzipMagic)) // a shorter file is not compressed
 	switch {
-	case string(magic) == gzipMagic && path.Ext(f.name) != "":
+	case string(magic) == gzipMagic && path.Ext(f.name) != "" && !sparse(head):
 		f.kept.packed, err = digest.FromReader(r)
-	case useOf(f.name) == useless || f.size > documentMax(f.name):
+	case f.size > documentMax(f.name):
 	case f.size < linkBytesMax || len(magic) > 0 && strings.IndexByte("{[", magic[0]) >= 0:
-		f.kept.text, err = io.ReadAll(r)
+		if err := t.take(int(f.size), f.name); err != nil {
+			return err
+		}
+		f.kept.text = make([]byte, f.size)
+		_, err = io.ReadFull(r, f.kept.text)
 	}
 	return err
+}
+
+// sparse reports whether a file has holes. These take no room in the archive, so reading them may never end.
+func sparse(head *tar.Header) bool {
+	return head.PAXRecords["GNU.sparse.size"] != "" || head.PAXRecords["GNU.sparse.realsize"] != ""
 }
 
 // A turn knows which of several compressed archives is open. The others use no memory.

@@ -13,6 +13,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/bundle"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 const (
@@ -22,9 +23,9 @@ const (
 	listBytesMax = 64 << 20
 	// othersMax is how many files with unknown names are remembered. Layers of a docker-archive may have such names.
 	othersMax = 100_000
-	// namesBytesMax is how much memory the names of files may take. The data of a registry with a million files takes
-	// about half of it.
-	namesBytesMax = 512 << 20
+	// keptBytesMax is how much memory the names of files, and the JSON of a compressed archive, may take. The names in
+	// the data of a registry with a million files take about a quarter of it.
+	keptBytesMax = 1 << 30
 	// fileBytes is about how much memory a file takes in addition to its name.
 	fileBytes = 160
 )
@@ -44,6 +45,7 @@ type file struct {
 	place  int   // its position in the order in which files are read fastest
 	offset int64 // in the archive; in a compressed archive, the number of the file
 	from   holder
+	read   bool  // whether the tree has read it as a document
 	kept   *kept // only for files in a compressed archive, and for links of a registry
 }
 
@@ -58,14 +60,20 @@ type kept struct {
 // A tree has files by their names. Names have slashes, but none at the beginning.
 type tree struct {
 	files  map[string]*file
-	links  map[string]string // from a name to the name that it links to; nil after resolve
-	places int               // how many files were read so far, including those of other trees
-	others int               // how many files have unknown names
-	names  int               // how much memory the names take, in bytes
+	links  map[string]string       // from a name to the name that it links to; nil after resolve
+	places int                     // how many files were read so far, including those of other trees
+	others int                     // how many files have unknown names
+	taken  int                     // how much memory names and kept files take, in bytes
+	room   int                     // how much they may take
+	again  int64                   // how many bytes of documents were read more than once
+	layers map[*file]digest.Digest // the digests of compressed layers that were read; "" for other layers
 }
 
 func newTree(places int) *tree {
-	return &tree{files: map[string]*file{}, links: map[string]string{}, places: places}
+	return &tree{
+		files: map[string]*file{}, links: map[string]string{}, layers: map[*file]digest.Digest{}, places: places,
+		room: keptBytesMax,
+	}
 }
 
 // add adds a file, unless its name shows that it is useless.
@@ -80,7 +88,7 @@ func (t *tree) add(f *file) error {
 	f.place = t.places
 	t.places++
 	t.files[f.name] = f
-	return t.count(f.name)
+	return t.take(len(f.name)+fileBytes, f.name)
 }
 
 // link records that a name links to another one.
@@ -89,13 +97,14 @@ func (t *tree) link(name, to string) error {
 		return nil
 	}
 	t.links[name] = to
-	return t.count(name + to)
+	return t.take(len(name)+len(to)+fileBytes, name)
 }
 
-// count adds the memory for a name. It returns an error if there are too many files.
-func (t *tree) count(name string) error {
-	if t.names += len(name) + fileBytes; t.names > namesBytesMax {
-		return fmt.Errorf("too many files: %d up to %.100q; load the directories one by one", len(t.files), name)
+// take counts bytes of memory for the file with a name. It returns an error if there is no room for them.
+func (t *tree) take(bytes int, name string) error {
+	if t.taken += bytes; t.taken > t.room {
+		return plain.Limitf("the names and manifests of %d files, up to %.100q, are over the limit of %d MiB: "+
+			"unpack the archive, or load the directories one by one", len(t.files), name, t.room>>20)
 	}
 	return nil
 }
@@ -225,7 +234,7 @@ func (t *tree) read(name string) ([]byte, error) {
 	if !is {
 		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	}
-	return f.document(documentMax(name))
+	return t.document(f, documentMax(name))
 }
 
 // documentMax returns the largest size at which a file is read as a whole.

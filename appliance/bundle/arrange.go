@@ -34,12 +34,13 @@ func Arrange(
 ) (repositories []Repository, left, partial []Refusal) {
 	known := map[string]*arranger{}
 	var order []*arranger
+	from := &outlines{read: read, known: map[digest.Digest]outline{}}
 	for _, n := range all {
 		a := known[n.Repository]
 		if a == nil {
 			a = &arranger{
-				read: read, Repository: Repository{Name: n.Repository, From: n.From},
-				at: map[digest.Digest]int{}, listed: map[digest.Digest]bool{},
+				outlines: from, Repository: Repository{Name: n.Repository, From: n.From},
+				at: map[digest.Digest]int{}, listed: map[digest.Digest]bool{}, tagged: map[Named]bool{},
 			}
 			known[n.Repository], order = a, append(order, a)
 		}
@@ -49,7 +50,10 @@ func Arrange(
 		}
 		name := m.names(n.Repository)[0]
 		a.damaged, a.absent = nil, nil
-		if err := a.add(m, 0); err != nil {
+		if err := a.add(m, 0); from.again > againMax {
+			return nil, []Refusal{{Name: name, Why: fmt.Sprintf("indexes list the same manifests over and over, "+
+				"past the limit of %d times; load the repositories one by one", againMax)}}, nil
+		} else if err != nil {
 			left = append(left, Refusal{Name: name, Why: err.Error()})
 			continue
 		}
@@ -71,55 +75,99 @@ func Arrange(
 	return repositories, left, partial
 }
 
+const (
+	// againMax limits how often indexes may list a manifest that is known already. Otherwise one large index under many
+	// names would fill the memory.
+	againMax = 500_000
+	// partsNamed is how many manifests that an index lacks are named.
+	partsNamed = 20
+)
+
 // without describes an index that is loaded without some of the manifests that it lists.
-func without(parts []string) string { return "it comes without " + strings.Join(parts, "; ") }
+func without(parts []string) string {
+	if len(parts) > partsNamed {
+		parts = append(parts[:partsNamed], "and more")
+	}
+	return "it comes without " + strings.Join(parts, "; ")
+}
+
+// An outline is what [Arrange] keeps of a manifest.
+type outline struct {
+	references // without blobs
+	err        error
+}
+
+// outlines reads each manifest once, for all repositories.
+type outlines struct {
+	read  func(digest.Digest) ([]byte, error)
+	known map[digest.Digest]outline
+	again int // how often an index has listed a manifest that was known
+}
+
+func (o *outlines) of(d digest.Digest) outline {
+	one, known := o.known[d]
+	if !known {
+		var payload []byte
+		if payload, one.err = o.read(d); one.err == nil {
+			one.references, one.err = parseManifest(payload)
+		}
+		one.blobs = nil
+		o.known[d] = one
+	}
+	return one
+}
 
 // An arranger fills one repository.
 type arranger struct {
 	Repository
-	read   func(digest.Digest) ([]byte, error)
+	*outlines
 	at     map[digest.Digest]int  // in Manifests
 	listed map[digest.Digest]bool // by indexes
+	tagged map[Named]bool         // by digest and tag
 
 	damaged, absent []string // what the manifest that is being added lists in vain
 }
 
 func (a *arranger) add(m Manifest, depth int) error {
-	if at, known := a.at[m.Digest]; known {
-		have := &a.Manifests[at]
-		for _, tag := range m.Tags {
-			if !slices.Contains(have.Tags, tag) {
-				have.Tags = append(have.Tags, tag)
-			}
+	if _, known := a.at[m.Digest]; !known {
+		if depth > depthMax {
+			return fmt.Errorf("indexes are nested deeper than %d", depthMax)
 		}
-		return nil
+		one := a.of(m.Digest)
+		if one.err != nil {
+			return one.err
+		}
+		a.addChildren(one.manifests, depth+1)
+		a.at[m.Digest] = len(a.Manifests)
+		a.Manifests = append(a.Manifests, Manifest{Digest: m.Digest, MediaType: one.typeOf(m.MediaType)})
 	}
-	if depth > depthMax {
-		return fmt.Errorf("indexes are nested deeper than %d", depthMax)
-	}
-	payload, err := a.read(m.Digest)
-	if err != nil {
-		return err
-	}
-	refs, err := parseManifest(payload)
-	if err != nil {
-		return err
-	}
-	for _, child := range refs.manifests {
-		a.listed[child.Digest] = true
-		err := a.add(Manifest{Digest: child.Digest, MediaType: child.MediaType}, depth+1)
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
-			a.absent = append(a.absent, part(child)+": its manifest is not there")
-		case err != nil:
-			a.damaged = append(a.damaged, part(child)+": "+err.Error())
+	have := &a.Manifests[a.at[m.Digest]]
+	for _, tag := range m.Tags {
+		if name := (Named{Digest: m.Digest, Tag: tag}); !a.tagged[name] {
+			a.tagged[name], have.Tags = true, append(have.Tags, tag)
 		}
 	}
-	m.MediaType = refs.typeOf(m.MediaType)
-	m.Tags = slices.Clone(m.Tags)
-	a.at[m.Digest] = len(a.Manifests)
-	a.Manifests = append(a.Manifests, m)
 	return nil
+}
+
+// addChildren adds the manifests that an index lists, and notes those that cannot be read.
+func (a *arranger) addChildren(all []ocispec.Descriptor, depth int) {
+	for _, child := range all {
+		if _, known := a.known[child.Digest]; known {
+			a.again++
+		}
+		if a.again > againMax {
+			return
+		}
+		a.listed[child.Digest] = true
+		err := a.add(Manifest{Digest: child.Digest, MediaType: child.MediaType}, depth)
+		switch absent := errors.Is(err, fs.ErrNotExist); {
+		case absent && len(a.absent) <= partsNamed:
+			a.absent = append(a.absent, fmt.Sprintf("%.200s: its manifest is not there", part(child)))
+		case err != nil && !absent && len(a.damaged) <= partsNamed:
+			a.damaged = append(a.damaged, fmt.Sprintf("%.200s: %v", part(child), err))
+		}
+	}
 }
 
 // part is what an index calls a manifest: its platform, if it has one.

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/naming"
 )
 
 const (
@@ -43,7 +44,8 @@ func (r Registries) repository(from, name string) mirror.Repository {
 		return mirror.Repository{Name: r.Here + "/" + name}
 	}
 	host, _, _ := strings.Cut(from, "/")
-	return mirror.Repository{Name: from, Insecure: slices.Contains(r.Insecure, host), Logins: r.Logins}
+	insecure := slices.ContainsFunc(r.Insecure, func(named string) bool { return naming.SameHost(named, host) })
+	return mirror.Repository{Name: from, Insecure: insecure, Logins: r.Logins}
 }
 
 // A found repository is what is to go into the bundle of one.

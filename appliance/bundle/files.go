@@ -15,6 +15,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // Files reads the files of an image that are below dir, as they are in a container of it. Of an index it
@@ -101,12 +102,12 @@ func (r Registries) unpack(
 		_ = in.Close() // never fails
 		<-done
 	}()
-	plain, err := Decompress(in)
+	content, err := Decompress(in)
 	if err != nil {
 		return err
 	}
-	defer plain.Close()
-	return read(tar.NewReader(plain))
+	defer content.Close()
+	return read(tar.NewReader(content))
 }
 
 // A view is of a directory over several layers, from the topmost on.
@@ -119,8 +120,12 @@ type view struct {
 // The names by which a layer takes away what is below it (OCI image specification, layer.md, Whiteouts).
 const whiteout, whiteoutAll = ".wh.", ".wh..wh..opq"
 
+// nameBytesMax is the longest path on Linux. namesBytesMax limits the names that are remembered of a layer.
+const nameBytesMax, namesBytesMax = 4 << 10, 16 << 20
+
 func (v view) layer(t *tar.Reader) error {
 	var hides []string
+	names := 0 // bytes in hides
 	for {
 		head, err := t.Next()
 		if errors.Is(err, io.EOF) {
@@ -129,8 +134,13 @@ func (v view) layer(t *tar.Reader) error {
 		if err != nil {
 			return err
 		}
+		if len(head.Name) > nameBytesMax || names > namesBytesMax {
+			return plain.Limitf("the names of files in a layer are over the limit of %s each, or %s together",
+				plain.Bytes(nameBytesMax), plain.Bytes(namesBytesMax))
+		}
 		name := strings.TrimPrefix(path.Clean("/"+head.Name), "/")
 		if dir, file := path.Split(name); strings.HasPrefix(file, whiteout) {
+			names += len(name)
 			if file == whiteoutAll {
 				hides = append(hides, strings.TrimSuffix(dir, "/"))
 			} else {
@@ -141,7 +151,7 @@ func (v view) layer(t *tar.Reader) error {
 		if head.Typeflag != tar.TypeReg || !strings.HasPrefix(name, v.dir+"/") || v.hides(name) {
 			continue
 		}
-		hides = append(hides, name)
+		hides, names = append(hides, name), names+len(name)
 		if err := v.each(name, t); err != nil {
 			return err
 		}

@@ -8,13 +8,15 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/manifest"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // A Have says which blobs a registry has: a bundle for it can leave them out. Manifests are small,
@@ -101,10 +103,7 @@ func (s *search) manifest(ctx context.Context, repository string, d digest.Diges
 	if err != nil {
 		return err
 	}
-	refs, err := parseManifest(payload)
-	if err != nil {
-		return fmt.Errorf("manifest %s of %s: %w", d, repository, err)
-	}
+	refs := referencesOf(manifest.Stored(payload))
 	for _, b := range refs.blobs {
 		if s.blobs[b.Digest] {
 			continue
@@ -160,7 +159,7 @@ func (t Target) page(r *http.Request, key string) (names []string, more bool, er
 		return nil, false, refusal("list "+key, answer)
 	}
 	var fields map[string]json.RawMessage
-	if err := json.NewDecoder(answer.Body).Decode(&fields); err != nil {
+	if err := json.NewDecoder(io.LimitReader(answer.Body, manifestBytesMax)).Decode(&fields); err != nil {
 		return nil, false, fmt.Errorf("list %s: %w", key, err)
 	}
 	return names, strings.Contains(answer.Header.Get("Link"), "next"), json.Unmarshal(fields[key], &names)
@@ -177,7 +176,7 @@ func (h Have) Write(file string, key crypto.Signer) error {
 
 // ReadHave reads a list that one of the keys signed, or any without keys.
 func ReadHave(file string, trusted Keys) (h Have, b Base, err error) {
-	text, err := os.ReadFile(file)
+	text, err := plain.ReadBytes(file, indexBytesMax)
 	if err != nil {
 		return h, b, err
 	}

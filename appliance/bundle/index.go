@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"bytes"
 	"crypto"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,8 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 const (
@@ -20,6 +23,11 @@ const (
 	IndexName = "bundle.json"
 	// version is that of the format.
 	version = 1
+	// indexBytesMax is the size of the largest index, and of the largest list of what a registry has. Each has room for
+	// more than a million blobs.
+	indexBytesMax = 256 << 20
+	// entryBytesMin is less than the entries of every real index take on average. Shorter ones grow when they are decoded.
+	entryBytesMin = 8
 )
 
 // An Index says what a bundle holds, and where it lies.
@@ -115,7 +123,7 @@ func (x *Index) Bytes() (n int64) {
 
 // readIndex reads the index of a bundle, if one of the keys has signed it, or if there are none.
 func readIndex(dir string, trusted Keys) (x Index, err error) {
-	text, err := os.ReadFile(filepath.Join(dir, IndexName))
+	text, err := plain.ReadBytes(filepath.Join(dir, IndexName), indexBytesMax)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Stat(filepath.Join(dir, stateName)); err == nil {
 			return x, fmt.Errorf("the bundle in %s is not complete: run the command that began it again", dir)
@@ -133,6 +141,9 @@ func readIndex(dir string, trusted Keys) (x Index, err error) {
 	}
 	if err := trusted.check(dir, IndexName, text); err != nil {
 		return x, err
+	}
+	if bytes.Count(text, []byte(",")) > len(text)/entryBytesMin {
+		return x, fmt.Errorf("%s is damaged: copy it again: it has empty entries", filepath.Join(dir, IndexName))
 	}
 	if err := json.Unmarshal(text, &x); err != nil {
 		return x, fmt.Errorf("%s is damaged: copy it again: %w", filepath.Join(dir, IndexName), err)
@@ -155,11 +166,12 @@ func (x *Index) check() error {
 			return fmt.Errorf("%s: part %d is not as it should be", IndexName, i+1)
 		}
 	}
+	size := x.Bytes()
 	for _, b := range x.Blobs {
 		if err := b.Digest.Validate(); err != nil {
 			return fmt.Errorf("%s: blob %q: %w", IndexName, b.Digest, err)
 		}
-		if b.Offset < 0 || b.Size < 0 || b.Size > x.Bytes()-b.Offset {
+		if b.Offset < 0 || b.Size < 0 || b.Offset > size || b.Size > size-b.Offset {
 			return fmt.Errorf("%s: blob %s lies outside of the parts", IndexName, b.Digest)
 		}
 	}

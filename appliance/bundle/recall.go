@@ -2,15 +2,15 @@ package bundle
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/manifest"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/trust"
 )
 
@@ -92,7 +92,7 @@ func (t Target) read(ctx context.Context, repository, what string) (text []byte,
 	defer answer.Body.Close()
 	switch answer.StatusCode {
 	case http.StatusOK:
-		text, err = io.ReadAll(answer.Body)
+		text, err = plain.ReadAll(answer.Body, what, manifestBytesMax)
 		return text, answer.Header.Get("Content-Type"), err
 	case http.StatusNotFound:
 		return nil, "", nil
@@ -109,7 +109,7 @@ func (t Target) signatures(ctx context.Context, repository string, of digest.Dig
 	}
 	var beside ocispec.Index
 	if list != nil {
-		if err := json.Unmarshal(list, &beside); err != nil {
+		if err := manifest.Decode(list, &beside); err != nil {
 			return nil, fmt.Errorf("read what refers to %s: %w", of, err)
 		}
 	}
@@ -137,19 +137,18 @@ func (t Target) signatures(ctx context.Context, repository string, of digest.Dig
 }
 
 // signature reads the blobs of one that sign, as long as bytes are left.
-func (t Target) signature(ctx context.Context, repository string, manifest []byte, left *int64) (Signature, error) {
-	s := Signature{Manifest: manifest, Blobs: map[digest.Digest][]byte{}}
-	refs, err := parseManifest(manifest)
-	if err != nil {
-		return s, err
-	}
-	for _, b := range refs.blobs {
+func (t Target) signature(ctx context.Context, repository string, payload []byte, left *int64) (Signature, error) {
+	s := Signature{Manifest: payload, Blobs: map[digest.Digest][]byte{}}
+	for _, b := range manifest.Stored(payload).Layers {
 		if !trust.Signs(b.MediaType) || b.Size > *left {
 			continue
 		}
-		*left -= b.Size
-		if s.Blobs[b.Digest], _, err = t.read(ctx, repository, "blobs/"+b.Digest.String()); err != nil {
+		text, _, err := t.read(ctx, repository, "blobs/"+b.Digest.String())
+		if err != nil {
 			return s, err
+		}
+		if *left -= int64(len(text)); *left >= 0 { // the size in the manifest may be wrong
+			s.Blobs[b.Digest] = text
 		}
 	}
 	return s, nil

@@ -13,10 +13,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/trust"
 )
 
@@ -139,13 +139,16 @@ func sign(key crypto.Signer, text []byte) ([]byte, error) {
 // ErrSignature says that nobody who may have has signed.
 var ErrSignature = errors.New("no signature from a trusted key")
 
+// proofBytesMax is the size of the largest file with a signature or with certificates.
+const proofBytesMax = 1 << 20
+
 // check compares a file's text with the signature beside it. Without keys everything is good.
 func (k Keys) check(dir, name string, text []byte) error {
 	if len(k) == 0 {
 		return nil
 	}
 	file := filepath.Join(dir, name)
-	encoded, err := os.ReadFile(file + signatureSuffix)
+	encoded, err := plain.ReadBytes(file+signatureSuffix, proofBytesMax)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s: %w: there is no %s", file, ErrSignature, name+signatureSuffix)
 	}
@@ -173,7 +176,7 @@ func (k Keys) check(dir, name string, text []byte) error {
 
 // certified returns the key in a certificate, if an authority believes in it today.
 func certified(authority *x509.Certificate, file string) (crypto.PublicKey, error) {
-	text, err := os.ReadFile(file)
+	text, err := plain.ReadBytes(file, proofBytesMax)
 	if err != nil {
 		return nil, err
 	}
