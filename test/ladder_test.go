@@ -218,7 +218,7 @@ var doors = map[string][]string{
 	"go.yaml.in/yaml/v3": {
 		"appliance/imageset", "appliance/nodeconfig", "appliance/plain", "appliance/setting", "kube/resource",
 	},
-	"gopkg.in/evanphx/json-patch.v4": {"appliance/cli", "appliance/patch", "kube/apiserver"},
+	"gopkg.in/evanphx/json-patch.v4": {"appliance/patch"},
 	"k8s.io/": {
 		"kube", "kube/apiserver", "kube/imageapi", "kube/imagestream", "kube/operator", "kube/podimages", "kube/resource",
 		"kube/trigger", "kube/usage", "kube/userapi",

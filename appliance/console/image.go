@@ -95,18 +95,18 @@ func (v *visit) pulls(i api.Image, name string) []command {
 	switch kind := artifact(i.Type); {
 	case i.Type == "":
 		return []command{
-			{"podman", "podman pull " + reference},
-			{"docker", "docker pull " + reference},
+			{"podman", plain.Command("podman", "pull", reference)},
+			{"docker", plain.Command("docker", "pull", reference)},
 			{"Kubernetes: by digest, so that it never changes", "image: " + exact},
 			{"Reference alone", reference},
 		}
 	case kind == "Helm chart" && i.Tag != "":
 		return []command{
-			{"helm", "helm pull oci://" + v.at.Host + "/" + string(i.Repository) + " --version " + string(i.Tag)},
+			{"helm", plain.Command("helm", "pull", "oci://"+v.at.Host+"/"+string(i.Repository), "--version", string(i.Tag))},
 			{"Reference alone", reference},
 		}
 	}
-	return []command{{"oras", "oras pull " + reference}, {"Reference alone", reference}}
+	return []command{{"oras", plain.Command("oras", "pull", reference)}, {"Reference alone", reference}}
 }
 
 // choose returns the platform that the reader wants, or linux/amd64, or the first one that the registry holds.

@@ -8,6 +8,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -87,7 +88,7 @@ func pushCommand(host, namespace string) *command {
 	if namespace == "" {
 		return nil
 	}
-	return &command{"Push", "podman push IMAGE " + host + "/" + namespace + "/NAME:TAG"}
+	return &command{"Push", plain.Command("podman", "push", "IMAGE", host+"/"+namespace+"/NAME:TAG")}
 }
 
 // FirstPush returns the command that pushes the first image.
@@ -98,16 +99,16 @@ func (p overviewPage) FirstPush(host string) *command { return pushCommand(host,
 
 // Terminal returns the commands for every day.
 func (p overviewPage) Terminal(host string) (all []command) {
-	login := "podman login " + host
+	login := plain.Command("podman", "login", host)
 	if p.Login != "" {
-		login = "podman login -u " + p.Login + " " + host
+		login = plain.Command("podman", "login", "-u", p.Login, host)
 	}
 	all = append(all, command{"Log in", login})
 	if push := pushCommand(host, p.Push); push != nil {
 		all = append(all, *push)
 	}
 	if len(p.Recent) > 0 {
-		all = append(all, command{"Pull", "podman pull " + host + "/" + string(p.Recent[0].Name) + ":TAG"})
+		all = append(all, command{"Pull", plain.Command("podman", "pull", host+"/"+string(p.Recent[0].Name)+":TAG")})
 	}
 	return all
 }

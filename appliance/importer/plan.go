@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -194,7 +195,7 @@ func (im *Importer) planned(ctx context.Context, q api.MirrorPlanRequest) (all [
 			return nil, fmt.Errorf("%w: %w", api.ErrInvalid, err)
 		}
 		registry := i.at.Registry()
-		at := slices.IndexFunc(all, func(p *planned) bool { return mirror.SameHost(p.Registry, registry) })
+		at := slices.IndexFunc(all, func(p *planned) bool { return naming.SameHost(p.Registry, registry) })
 		if at < 0 {
 			u, _ := im.Links.OfHost(registry)
 			at, all = len(all), append(all, &planned{

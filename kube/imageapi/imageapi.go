@@ -93,6 +93,7 @@ func (a *API) Resources() []apiserver.Resource {
 	}
 	for i := range all {
 		all[i].Group, all[i].Version = imagev1.GroupName, imagev1.GroupVersion.Version
+		all[i].Permit = permit(all[i].Name)
 	}
 	return all
 }

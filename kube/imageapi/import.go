@@ -68,8 +68,11 @@ func (a *API) createImport(
 	i := obj.(*imagev1.ImageStreamImport)
 	r, k := resource("imagestreamimports"), apiserver.Key{Namespace: namespace, Name: i.Name}
 	repo := repository(namespace, i.Name)
+	if err := checkImportSize(i); err != nil {
+		return nil, err
+	}
 	if errs := validateImport(i); len(errs) > 0 {
-		return nil, apierrors.NewInvalid(imagev1.GroupVersion.WithKind("ImageStreamImport").GroupKind(), i.Name, errs)
+		return nil, invalidObject("ImageStreamImport", i.Name, errs)
 	}
 	if err := a.mayImport(ctx, k, sourcesOf(i)); err != nil {
 		return nil, err

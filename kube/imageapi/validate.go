@@ -6,6 +6,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
 )
@@ -22,8 +23,8 @@ func validateStream(s *imagev1.ImageStream) field.ErrorList {
 	}
 	if s.Spec.DockerImageRepository != "" {
 		errs = append(errs, field.Forbidden(field.NewPath("spec", "dockerImageRepository"),
-			"this registry does not support the field; run: oc import-image "+s.Name+" --all --from="+
-				s.Spec.DockerImageRepository))
+			"this registry does not support the field; run: "+
+				plain.Command("oc", "import-image", s.Name, "--all", "--from="+s.Spec.DockerImageRepository)))
 	}
 	for i, t := range s.Spec.Tags {
 		at := field.NewPath("spec", "tags").Key(t.Name)

@@ -2,9 +2,7 @@ package imageapi
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -68,7 +66,10 @@ func (a *API) replace(
 	}
 	moved := prepare(old, next, imagev1.ImportModeType(a.Upstreams.ImportMode()))
 	if errs := validateStream(next); len(errs) > 0 {
-		return nil, apierrors.NewInvalid(imagev1.GroupVersion.WithKind("ImageStream").GroupKind(), next.Name, errs)
+		return nil, invalidObject("ImageStream", next.Name, errs)
+	}
+	if _, err := document(next); err != nil { // before tags are set, and also in a dry run
+		return nil, err
 	}
 	if dryRun {
 		return next, nil
@@ -145,12 +146,9 @@ func prepare(old, next *imagev1.ImageStream, mode imagev1.ImportModeType) (moved
 // store writes the object of a stream. version is that of the object that it replaces, or 0 if there was none. store
 // returns [meta.ErrConflict] if another one is there.
 func (a *API) store(ctx context.Context, repo meta.RepoName, s *imagev1.ImageStream, version uint64) error {
-	kept := s.DeepCopy()
-	kept.TypeMeta, kept.Namespace, kept.Name, kept.ResourceVersion = metav1.TypeMeta{}, "", "", ""
-	kept.Status = imagev1.ImageStreamStatus{Tags: ownStatus(s)}
-	doc, err := json.Marshal(kept)
+	doc, err := document(s)
 	if err != nil {
-		return fmt.Errorf("write image stream %s: %w", repo, err)
+		return err
 	}
 	put := func(ctx context.Context) error {
 		r := meta.Resource{Kind: meta.StreamKind, Name: string(repo), Version: version, Doc: doc}
