@@ -23,6 +23,8 @@ const (
 	dialMax = 10 * time.Second
 	// answerMax is how long a registry may take to begin its answer, unless the request is for a blob.
 	answerMax = 15 * time.Second
+	// headerBytesMax is the size of the largest header of an answer.
+	headerBytesMax = 256 << 10
 )
 
 // BlobMax is how long a registry may take to begin its answer to a request for a blob. Registries that are caches
@@ -51,40 +53,12 @@ func NewNetwork() (*Network, error) {
 	return &Network{scopes, (*net.Dialer).DialContext}, err
 }
 
-// A scope tells from where an address can be reached.
-type scope int
-
-const (
-	public  scope = iota // from everywhere
-	private              // from this site
-	own                  // from this machine
-)
-
-// scopeOf returns the scope of an address.
-func scopeOf(ip netip.Addr) scope {
-	switch {
-	case ip.IsLoopback(), ip.IsUnspecified():
-		return own
-	case ip.IsPrivate(), netip.MustParsePrefix("100.64.0.0/10").Contains(ip): // the latter belong to overlay networks
-		return private
-	}
-	return public
-}
-
-// closed reports whether an address never has a registry, because it is link-local or belongs to a metadata service.
-// The listed addresses are the services of Amazon, Google, Scaleway, Alibaba, Azure and Oracle that are not link-local.
-func closed(ip netip.Addr) bool {
-	return ip.IsLinkLocalUnicast() || ip.IsMulticast() || slices.ContainsFunc([]string{
-		"fd00:ec2::/32", "fd20:ce::/32", "fd00:42::42/128", "100.100.100.200/32", "168.63.129.16/32", "192.0.0.192/32",
-	}, func(services string) bool { return netip.MustParsePrefix(services).Contains(ip) })
-}
-
 // of returns the scope of the address by which a registry was last reached. If the address is unknown, for example
 // behind a proxy, the registry counts as public.
 func (n *Network) of(registry string) scope {
 	host := hostname(server(registry))
 	if ip, err := netip.ParseAddr(host); err == nil {
-		return scopeOf(ip.Unmap())
+		return scopeOf(ip)
 	}
 	s, _ := n.scopes.Get(host)
 	return s
@@ -97,7 +71,7 @@ func (n *Network) note(registry string, at net.Addr) {
 	if !is {
 		return
 	}
-	now := scopeOf(tcp.AddrPort().Addr().Unmap())
+	now := scopeOf(tcp.AddrPort().Addr())
 	if before, known := n.scopes.Get(hostname(registry)); !known || now < before {
 		n.scopes.Add(hostname(registry), now)
 	}
@@ -118,7 +92,6 @@ type route struct {
 // the site if it proves a name of the registry's own domain. Its storage may have one, because clouds give private
 // addresses to the names of their object stores.
 func (n *Network) refuse(r route, host string, ip netip.Addr) error {
-	ip = ip.WithZone("").Unmap()
 	if closed(ip) {
 		return errHidden
 	}
@@ -174,6 +147,7 @@ type Transport struct {
 func (n *Network) Over(t *http.Transport, by string) *Transport {
 	r := route{by: by, insecure: t.TLSClientConfig != nil && t.TLSClientConfig.InsecureSkipVerify}
 	t.DialContext, t.ResponseHeaderTimeout = n.dialer(r), answerMax
+	t.MaxResponseHeaderBytes = headerBytesMax
 	late := t.Clone()
 	late.DialContext, late.ResponseHeaderTimeout = n.dialer(route{by: r.by, insecure: r.insecure, blobs: true}), BlobMax
 	return &Transport{network: n, route: r, soon: t, late: late}

@@ -29,6 +29,7 @@ func (n *Network) Within(t *http.Transport, reach Reach) *Transport {
 	limit := scope(reach)
 	r := route{within: &limit}
 	t.DialContext, t.ResponseHeaderTimeout = n.dialer(r), answerMax
+	t.MaxResponseHeaderBytes = headerBytesMax
 	return &Transport{network: n, route: r, soon: t, late: t}
 }
 
