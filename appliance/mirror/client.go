@@ -68,6 +68,7 @@ type sessionKey struct {
 // A session is an HTTP client that has logged in.
 type session struct {
 	http  *http.Client
+	guard *guard
 	began time.Time
 }
 
@@ -238,16 +239,15 @@ func (c *Client) ask(
 		if login == (Login{}) && worst != nil && worst.Status == http.StatusNotFound {
 			break
 		}
-		answer, err := c.askAs(ctx, at, r, login, method, what, head)
-		if err == nil {
+		answer, e := c.askAs(ctx, at, r, login, method, what, head)
+		if e == nil {
 			c.admitted.Add(at.Name(), login)
 			return answer, nil
 		}
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		errors.As(err, &withheld)
-		e := asError(r.Name, err)
+		errors.As(e, &withheld)
 		worst = e.orBetter(worst)
 		if !e.refused() || c.lacks(at, login, e) {
 			break
@@ -297,41 +297,41 @@ func (c *Client) find(r Repository) (name.Repository, error) {
 // askAs sends a request with one login.
 func (c *Client) askAs(
 	ctx context.Context, at name.Repository, r Repository, login Login, method, what string, head http.Header,
-) (*http.Response, error) {
+) (*http.Response, *Error) {
 	s, err := c.session(ctx, at, r, login)
 	if err != nil {
-		return nil, err
+		return nil, asError(r.Name, err, login.secrets()...)
 	}
 	url := fmt.Sprintf("https://%s/v2/%s/%s", at.RegistryStr(), at.RepositoryStr(), what)
 	req, err := http.NewRequestWithContext(ctx, method, url, nil)
 	if err != nil {
-		return nil, err
+		return nil, asError(r.Name, err)
 	}
 	req.Header = head.Clone()
-	answer, err := s.Do(req)
+	answer, err := s.http.Do(req)
 	if err != nil {
-		return nil, err
+		return nil, asError(r.Name, err, s.guard.secrets()...)
 	}
 	if err := transport.CheckError(answer, http.StatusOK, http.StatusPartialContent); err != nil {
-		return nil, errors.Join(err, answer.Body.Close())
+		return nil, asError(r.Name, errors.Join(err, answer.Body.Close()), s.guard.secrets()...)
 	}
 	return answer, nil
 }
 
 // session returns an HTTP client that is logged in. It reuses an open session if there is one.
-func (c *Client) session(ctx context.Context, at name.Repository, r Repository, login Login) (*http.Client, error) {
+func (c *Client) session(ctx context.Context, at name.Repository, r Repository, login Login) (session, error) {
 	key := sessionKey{at.Name(), r.Insecure, login}
 	if s, known := c.sessions.Get(key); known && time.Since(s.began) < sessionMax {
-		return s.http, nil
+		return s, nil
 	}
 	host := at.RegistryStr()
 	next, err := c.cfg.Transport(host, r.Insecure, false)
 	if err != nil {
-		return nil, err
+		return session{}, err
 	}
 	sent, err := c.cfg.Transport(host, r.Insecure, true)
 	if err != nil {
-		return nil, err
+		return session{}, err
 	}
 	auth := authn.Anonymous
 	if login != (Login{}) {
@@ -345,9 +345,9 @@ func (c *Client) session(ctx context.Context, at name.Repository, r Repository, 
 	guarded := transport.NewUserAgent(g, c.cfg.Agent)
 	logged, err := transport.NewWithContext(ctx, at.Registry, auth, guarded, []string{at.Scope(transport.PullScope)})
 	if err != nil {
-		return nil, err
+		return session{}, err
 	}
-	s := session{&http.Client{Transport: logged}, time.Now()}
+	s := session{&http.Client{Transport: logged}, g, time.Now()}
 	c.sessions.Add(key, s)
-	return s.http, nil
+	return s, nil
 }

@@ -106,42 +106,50 @@ func (r refusal) Error() string { return r.said.Error() }
 // Unwrap returns the Error.
 func (r refusal) Unwrap() error { return r.said }
 
-// asError returns err as an Error about the repository from.
-func asError(from string, err error) *Error {
+// asError returns err as an Error about the repository from. Its text does not have the secrets.
+func asError(from string, err error, secrets ...string) *Error {
 	known, refused := (*Error)(nil), refusal{}
 	if errors.As(err, &refused) {
 		err = refused.said
 	}
 	if errors.As(err, &known) {
 		e := *known
-		e.From = from
+		if e.From = from; e.Err != nil && !errors.As(e.Err, new(*withheldError)) {
+			e.Err = published(e.Err, secrets)
+		}
 		return &e
 	}
 	var answer *transport.Error
 	if !errors.As(err, &answer) {
-		return &Error{From: from, Err: publicError{err}}
+		return &Error{From: from, Err: published(err, secrets)}
 	}
 	e := &Error{From: from, Status: answer.StatusCode}
 	if len(answer.Errors) > 0 { // otherwise the answer is not from a registry
 		said := answer.Errors[0]
 		said.Detail = nil // usually the name of the repository again
-		e.Err = publicError{errors.New(said.String())}
+		e.Err = published(errors.New(said.String()), secrets)
 	}
 	return e
 }
 
 // publicError is an error in the form that clients may see. It has only the first line. The library puts the answer of
 // the server into the others. That server may be no registry, and may be reachable by this machine alone.
-type publicError struct{ error }
+type publicError struct {
+	text string
+	err  error
+}
 
 // shownMax limits how much of an error clients see, in bytes.
 const shownMax = 512
 
-// Error implements error.
-func (t publicError) Error() string {
-	line, _, _ := strings.Cut(t.error.Error(), "\n")
-	return strings.ToValidUTF8(line[:min(len(line), shownMax)], "")
+// published returns err in the form that clients may see. A registry may repeat the secrets that it was sent.
+func published(err error, secrets []string) error {
+	line, _, _ := strings.Cut(Hide(err.Error(), secrets...), "\n")
+	return publicError{strings.ToValidUTF8(line[:min(len(line), shownMax)], ""), err}
 }
 
-// Unwrap returns the whole error.
-func (t publicError) Unwrap() error { return t.error }
+// Error implements error.
+func (t publicError) Error() string { return t.text }
+
+// Unwrap returns the whole error, whose text must not be shown.
+func (t publicError) Unwrap() error { return t.err }

@@ -122,7 +122,11 @@ type guard struct {
 	sent     http.RoundTripper      // to the hosts that it redirects to
 	link     func() *Link           // returns the link that counts the bytes, or nil
 	knows    func(host string) bool // reports whether the login may be sent to this token service
+	tokens   tokens
 }
+
+// secrets returns the secrets that the hosts have seen, and that their answers may repeat.
+func (g *guard) secrets() []string { return append(g.login.secrets(), g.tokens.all()...) }
 
 // RoundTrip implements [http.RoundTripper]. It returns an [Error] if the host is busy or fails.
 func (g *guard) RoundTrip(r *http.Request) (*http.Response, error) { return withNames(r, g.pass) }
@@ -140,6 +144,7 @@ func (g *guard) pass(r *http.Request) (*http.Response, error) {
 	if wait, last := g.patience.wait(q); wait > 0 {
 		return nil, &Error{From: r.URL.Host, Status: last.status, RetryAfter: wait, Err: last.err}
 	}
+	g.tokens.note(r)
 	r = r.Clone(r.Context())
 	r.Header.Add("Via", g.via)
 	r.Header.Set("Accept-Encoding", "identity") // otherwise the length of the answer is not that of the blob
@@ -152,6 +157,7 @@ func (g *guard) pass(r *http.Request) (*http.Response, error) {
 		if r.Context().Err() != nil { // the caller has given up, which says nothing about the host
 			return nil, err
 		}
+		err = published(err, g.secrets()) // during the pause, requests with other logins get this error, too
 		return nil, &Error{From: r.URL.Host, RetryAfter: g.patience.failed(q, 0, 0, err), Err: err}
 	}
 	if link := g.link(); link != nil {

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +16,9 @@ import (
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/manifest"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 const (
@@ -23,6 +27,9 @@ const (
 	listPage     = 1000
 	listPages    = 1000
 	listBytesMax = 32 << 20
+	// tagsMax and referrersMax limit the entries of a list, because an entry needs more memory than its text.
+	tagsMax      = 1_000_000
+	referrersMax = 10_000
 )
 
 // schema1 is the beginning of the media types of manifests in the format Docker schema 1, signed or not.
@@ -86,14 +93,23 @@ func readManifest(r Repository, body io.Reader) ([]byte, error) {
 
 // Tags returns the tags of a repository, in the order of the registry.
 func (c *Client) Tags(ctx context.Context, r Repository) (all []string, err error) {
-	return all, c.list(ctx, r, "tags/list?n="+strconv.Itoa(listPage), func(text []byte) error {
+	err = c.list(ctx, r, "tags/list?n="+strconv.Itoa(listPage), func(text []byte) error {
 		var page struct {
-			Tags []string `json:"tags"`
+			Tags json.RawMessage `json:"tags"`
 		}
-		err := json.Unmarshal(text, &page)
-		all = append(all, page.Tags...)
+		if err := json.Unmarshal(text, &page); err != nil || page.Tags == nil {
+			return err
+		}
+		n := bytes.Count(page.Tags, []byte(",")) + 1 // a tag has no comma
+		if len(all)+n > tagsMax {
+			return plain.Limitf("the list is over the limit of %d tags", tagsMax)
+		}
+		tags := make([]string, 0, n)
+		err := json.Unmarshal(page.Tags, &tags)
+		all = append(all, tags...)
 		return err
 	})
+	return all, err
 }
 
 // Referrers returns the manifests whose subject is d. If the registry has no API for referrers, they come from a tag
@@ -101,9 +117,13 @@ func (c *Client) Tags(ctx context.Context, r Repository) (all []string, err erro
 func (c *Client) Referrers(ctx context.Context, r Repository, d digest.Digest) (all []ocispec.Descriptor, err error) {
 	take := func(text []byte) error {
 		var index ocispec.Index
-		err := json.Unmarshal(text, &index)
-		all = append(all, index.Manifests...)
-		return err
+		if err := manifest.Decode(text, &index); err != nil {
+			return err
+		}
+		if all = append(all, index.Manifests...); len(all) > referrersMax {
+			return plain.Limitf("the list is over the limit of %d referrers", referrersMax)
+		}
+		return nil
 	}
 	if err = c.list(ctx, r, "referrers/"+d.String(), take); !noReferrers(err) {
 		return all, err
@@ -132,7 +152,7 @@ func noReferrers(err error) bool {
 // ones.
 func (c *Client) list(ctx context.Context, r Repository, what string, take func(text []byte) error) error {
 	path, query, _ := strings.Cut(what, "?")
-	for page, bytes := 0, 0; page < listPages && bytes < listBytesMax; page++ {
+	for page, size := 0, 0; page < listPages && size < listBytesMax; page++ {
 		text, next, err := c.page(ctx, r, path+"?"+query)
 		if err != nil {
 			return err
@@ -147,7 +167,7 @@ func (c *Client) list(ctx context.Context, r Repository, what string, take func(
 			break
 		}
 		query = next.RawQuery // the path stays, so that the registry cannot direct the request elsewhere
-		bytes += len(text)
+		size += len(text)
 	}
 	return &Error{From: r.Name, Err: fmt.Errorf("the list %s has no end", path)}
 }
@@ -165,9 +185,11 @@ func (c *Client) page(ctx context.Context, r Repository, what string) (text []by
 		return nil, nil, err
 	}
 	if link := nextPage(answer.Header); link != "" {
-		next, err = url.Parse(link)
+		if next, err = url.Parse(link); err != nil {
+			return nil, nil, &Error{From: r.Name, Err: errors.New("the link to the next page of a list is no URL")}
+		}
 	}
-	return text, next, err
+	return text, next, nil
 }
 
 // nextPage returns the target of the link to the next page, or "" if there is none (RFC 8288). A registry, or a proxy

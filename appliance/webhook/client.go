@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"skerry.dev/skerry/appliance/config"
@@ -26,6 +27,8 @@ const (
 	sendMax    = 20 * time.Second // for one request with its answer
 	sendLast   = 2 * time.Second  // for the request that is under way when the node stops
 	answerMax  = 200              // bytes of an answer that are shown
+	answerRead = 16 << 10         // bytes of an answer that are searched for secrets
+	secretMin  = 12               // bytes of a part of a URL that counts as a secret
 	signHeader = "X-Hub-Signature-256"
 )
 
@@ -86,13 +89,29 @@ func (c *client) send(ctx context.Context, s *Sender, hook resource.Webhook, e e
 	}
 	r.Header.Set("Content-Type", mediaType)
 	r.Header.Set("User-Agent", "skerry/"+s.Version)
+	secrets := secretsIn(r.URL)
 	if hook.SecretName != "" {
 		key, err := signingKey(s, hook.SecretName)
 		if err != nil {
 			return err
 		}
 		r.Header.Set(signHeader, sign(key, body))
+		secrets = append(secrets, string(bytes.TrimSpace(key)))
 	}
+	return c.post(r, secrets)
+}
+
+// secretsIn returns the long parts of the path and the query of a URL. Many programs take such a part as a password.
+func secretsIn(u *url.URL) []string {
+	all := strings.Split(u.Path, "/")
+	for _, values := range u.Query() {
+		all = append(all, values...)
+	}
+	return slices.DeleteFunc(all, func(part string) bool { return len(part) < secretMin })
+}
+
+// post sends a request. Its error goes into the status and the log, so it does not have the secrets.
+func (c *client) post(r *http.Request, secrets []string) error {
 	direct := &http.Client{Transport: c.over, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse // another host would get events that are not for it
 	}}
@@ -106,14 +125,20 @@ func (c *client) send(ctx context.Context, s *Sender, hook resource.Webhook, e e
 	case errors.Is(err, mirror.ErrOwn):
 		return fmt.Errorf("%w; to allow it, set spec.addresses to Loopback", err)
 	case err != nil:
-		return err
+		return errors.New(shown(err.Error(), secrets)) // it quotes an answer that is no HTTP
 	}
 	defer func() { _ = answer.Body.Close() }()
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, answerMax)) // only for the message
+	text, _ := io.ReadAll(io.LimitReader(answer.Body, answerRead)) // only for the message
 	if answer.StatusCode < 200 || answer.StatusCode > 299 {
-		return &statusError{answer.StatusCode, plain.Line(string(bytes.ToValidUTF8(bytes.TrimSpace(text), nil)))}
+		return &statusError{answer.StatusCode, shown(string(text), secrets)}
 	}
 	return nil
+}
+
+// shown returns the beginning of a text that the program sent, as one line and without the secrets.
+func shown(text string, secrets []string) string {
+	text = strings.TrimSpace(mirror.Hide(text, secrets...))
+	return plain.Line(strings.ToValidUTF8(text[:min(len(text), answerMax)], ""))
 }
 
 // prepare opens the transport if the settings for it have changed.
