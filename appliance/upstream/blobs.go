@@ -71,8 +71,10 @@ func (u *Upstreams) Claim(
 	ctx context.Context, repo meta.RepoName, d digest.Digest,
 ) (c meta.RemoteBlob, here bool, err error) {
 	c, others, err := u.Meta.RemoteBlob(repo, d)
-	if errors.Is(err, meta.ErrNotFound) { // pushed or mounted in the meantime
-		return c, true, nil
+	if errors.Is(err, meta.ErrNotFound) { // pushed or mounted in the meantime, or else repo may not read it
+		if b, err := u.Meta.Blob(repo, d); err == nil && !b.Remote {
+			return c, true, nil
+		}
 	}
 	if err != nil || !c.Remote {
 		return c, err == nil, err
