@@ -3,7 +3,10 @@ package admission
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -51,7 +54,37 @@ func parse(data map[string][]byte) (*trust.Policy, error) {
 	if err != nil {
 		err = fmt.Errorf("ConfigMap %s/%s, key %s: %w", resource.ConfigMapNamespace, resource.ImagePolicy, policyKey, err)
 	}
+	for _, key := range slices.Sorted(maps.Keys(data)) {
+		if wrong := checkKey(key, string(data[key])); wrong != nil && taken[key] == "" {
+			err = errors.Join(err, fmt.Errorf("ConfigMap %s/%s, key %s: %w",
+				resource.ConfigMapNamespace, resource.ImagePolicy, key, wrong))
+		}
+	}
 	return p, err
+}
+
+// checkKey returns an error if a key of the ConfigMap looks like a setting or a policy, and is not read as one. Other
+// keys may be files that the policy does not name now, such as the next public key.
+func checkKey(key, value string) error {
+	lower := strings.ToLower(key)
+	_, isSwitch := parseSwitch(value)
+	switch {
+	case key == policyKey, key == pushesKey && (value == "true" || value == "false"):
+		return nil
+	case key == pushesKey:
+		return errors.New(`the value must be "true" or "false"`)
+	case isSwitch, strings.Contains(lower, "push") && !strings.Contains(key, "."),
+		slices.Contains([]string{"policy", policyKey, "policy.yaml", "policy.yml"}, lower):
+		return fmt.Errorf("the key is unknown; use %s, %s, or the name of a file that the policy names", policyKey, pushesKey)
+	}
+	return nil
+}
+
+// parseSwitch reads a value that people write to turn something on or off. ok is false for any other value.
+func parseSwitch(value string) (on, ok bool) {
+	value = strings.ToLower(strings.Trim(value, " \t\r\n\"'"))
+	on = slices.Contains([]string{"true", "yes", "on", "1"}, value)
+	return on, on || slices.Contains([]string{"false", "no", "off", "0"}, value)
 }
 
 // Admit evaluates the policy for an incoming image. It returns who signed the image, or a [*trust.RefusedError] if the
@@ -80,11 +113,10 @@ func (p *Policy) Admit(
 	return v, err
 }
 
-// Check returns an error if doc is the ConfigMap of the image policy and is invalid. It accepts all other objects.
-func Check(doc []byte) error {
-	d, err := resource.Decode(doc)
-	if err != nil || d.Kind.Name != resource.ConfigMapKind || d.Name != resource.ImagePolicy {
-		return nil //nolint:nilerr // storing the object reports what is wrong with it
+// Check returns an error if d is the ConfigMap of the image policy and is invalid. It accepts all other objects.
+func Check(d resource.Document) error {
+	if d.Kind.Name != resource.ConfigMapKind || d.Name != resource.ImagePolicy {
+		return nil
 	}
 	stored, _, err := d.Revise(nil, resource.Stamp{})
 	if err != nil {
@@ -96,9 +128,6 @@ func Check(doc []byte) error {
 	}
 	if _, err := parse(data); err != nil {
 		return fmt.Errorf("%w: %w", api.ErrInvalid, err)
-	}
-	if v, is := data[pushesKey]; is && string(v) != "true" && string(v) != "false" {
-		return fmt.Errorf("%w: key %s: the value must be \"true\" or \"false\"", api.ErrInvalid, pushesKey)
 	}
 	return nil
 }

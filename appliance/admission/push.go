@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
+	"strings"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/bundle"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -31,7 +32,7 @@ const signaturesMax = 16
 // local client asks the policy itself before it pushes. The policy applies to local copies and new tags.
 func (p *Policy) MayTag(r *http.Request, repo meta.RepoName, tags []meta.Tag, d digest.Digest, text []byte) error {
 	data, err := p.Objects.ConfigMap(resource.ImagePolicy)
-	if errors.Is(err, meta.ErrNotFound) || err == nil && string(data[pushesKey]) != "true" ||
+	if errors.Is(err, meta.ErrNotFound) || err == nil && !forPushes(data) ||
 		auth.IsLocal(r) && !auth.IsEdit(r) {
 		return nil
 	}
@@ -63,6 +64,19 @@ func (p *Policy) MayTag(r *http.Request, repo meta.RepoName, tags []meta.Tag, d 
 	return nil
 }
 
+// forPushes reports whether the policy applies to pushes. A stored ConfigMap may have a mistake in the key or in its
+// value, which the status reports. The policy applies then, too, because the mistake must not let images in.
+func forPushes(data map[string][]byte) bool {
+	for key, value := range data {
+		if strings.Contains(strings.ToLower(key), "push") {
+			if on, _ := parseSwitch(string(value)); on {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // signatures returns the signatures of an image that its repository here has.
 func (p *Policy) signatures(ctx context.Context, repo meta.RepoName, of digest.Digest) (
 	all []trust.Signature, err error,
@@ -85,7 +99,7 @@ func (p *Policy) signatures(ctx context.Context, repo meta.RepoName, of digest.D
 		if err != nil {
 			return nil, err
 		}
-		found, err := trust.Read(m.Payload, func(b ocispec.Descriptor) ([]byte, error) { return p.readSigned(ctx, b) })
+		found, err := trust.Read(m.Payload, func(b ocispec.Descriptor) ([]byte, error) { return p.readSigned(ctx, repo, b) })
 		if err != nil {
 			return nil, err
 		}
@@ -94,12 +108,12 @@ func (p *Policy) signatures(ctx context.Context, repo meta.RepoName, of digest.D
 	return all, nil
 }
 
-// readSigned reads a blob, up to the size that its manifest declares, because a client may have declared a wrong size.
-func (p *Policy) readSigned(ctx context.Context, b ocispec.Descriptor) ([]byte, error) {
-	f, err := p.Storage.Bytes().Open(ctx, b.Digest)
-	if err != nil {
+// readSigned reads a blob of a signature. If the repository does not have the blob, or the blob is larger than its
+// manifest declares, the result is empty, so that the signature is not valid.
+func (p *Policy) readSigned(ctx context.Context, repo meta.RepoName, b ocispec.Descriptor) ([]byte, error) {
+	text, err := p.Storage.ReadBlob(ctx, repo, b.Digest, int(b.Size))
+	if err != nil && !errors.Is(err, meta.ErrNotFound) && !errors.Is(err, plain.ErrLimit) {
 		return nil, fmt.Errorf("read signature: %w", err)
 	}
-	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, b.Size))
+	return text, nil
 }

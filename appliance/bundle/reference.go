@@ -23,6 +23,8 @@ type reference struct {
 
 	platforms []Platform // that are wanted, if the request does not say it for all
 	or        *reference // where the image is if it is not there; nil: nowhere
+
+	blocked func(image string) bool // see [Wanted]; may be nil
 }
 
 // parseReference reads host/path:tag, host/path@digest and host/path:tag@digest. Without a host, or with a slash at the
@@ -38,6 +40,9 @@ func parseReference(text string) (r reference, err error) {
 	}
 	if _, err := path.Match(r.tag, ""); err != nil {
 		return r, fmt.Errorf("image %s: tag %q: %w", text, r.tag, err)
+	}
+	if err := naming.CheckTagGlob(r.tag); err != nil && r.tag != "" {
+		return r, fmt.Errorf("image %s: %w", text, err)
 	}
 	host, _, below := strings.Cut(rest, "/")
 	if !below || !naming.IsHost(host) {
@@ -79,6 +84,12 @@ func matching(pattern string, tags []string) []string {
 		ok, err := path.Match(pattern, tag)
 		return !ok || err != nil || isAttached(tag)
 	})
+}
+
+// unblocked returns the tags of the repository that the list of images does not block.
+func (r reference) unblocked(tags []string) []string {
+	repository, _, _, _ := mirror.Cut(r.text) // parseReference has checked the text
+	return slices.DeleteFunc(tags, func(tag string) bool { return r.blocked != nil && r.blocked(repository+":"+tag) })
 }
 
 // isAttached says whether a tag is one that cosign gives to what belongs to another image, or one

@@ -13,6 +13,8 @@ type Wanted struct {
 	Platforms map[string][]Platform
 	// Hub says that an image without a registry is one of Docker Hub if this registry does not have it.
 	Hub bool
+	// Blocked reports whether an image is left out although a pattern for tags matches it. If nil, none is.
+	Blocked func(image string) bool
 }
 
 // Add takes an image, of which only some platforms are wanted, or all if there are none.
@@ -35,7 +37,7 @@ func (w Wanted) reference(image string) (r reference, err error) {
 	if r, err = parseReference(image); err != nil {
 		return r, err
 	}
-	r.platforms = w.Platforms[image]
+	r.platforms, r.blocked = w.Platforms[image], w.Blocked
 	if w.Hub && r.from == "" && !strings.HasPrefix(image, "/") {
 		there, err := parseReference(naming.Hub + "/" + image)
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 func statusCommand() *cli.Command {
@@ -95,7 +96,7 @@ func webhookRows(w io.Writer, all []api.WebhookStatus) {
 		}
 		if hook.DeadLetters > 0 {
 			row(w, "Webhook", hook.Name, fmt.Sprintf("%s given up: see skerry get webhook %s -o yaml",
-				count(hook.DeadLetters, "event"), hook.Name))
+				count(hook.DeadLetters, "event"), plain.Command(hook.Name)))
 		}
 	}
 }
@@ -197,7 +198,7 @@ func policyRows(w io.Writer, p *api.ImagePolicyStatus) {
 	}
 	state := "in force"
 	if p.Error != "" {
-		state = "cannot be read, so new images are refused: " + strings.ReplaceAll(p.Error, "\n", "; ")
+		state = "has a mistake, so it may refuse or admit the wrong images: " + strings.ReplaceAll(p.Error, "\n", "; ")
 	}
 	row(w, "Image policy", state)
 	for _, c := range p.Ending {

@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
@@ -62,7 +63,7 @@ func tagHistory(c *cli.Context) error {
 	}
 	history, err := client.History(c.Context, repo, tag)
 	if err != nil {
-		return unknown(err, "tag", repo+":"+tag, "ls "+repo)
+		return unknown(err, "tag", repo+":"+tag, plain.Command("ls", repo))
 	}
 	return show(c, history, func(w io.Writer) {
 		row(w, "GENERATION", "CHANGE", "DIGEST", "WHEN", "WHO")
@@ -94,13 +95,8 @@ func tagProtect(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	// A rule that can never match would look like protection.
-	anyName := strings.NewReplacer("*", "a", "?", "a")
-	if _, err := meta.ParseRepoName(anyName.Replace(args[0])); err != nil {
-		return usagef("%q can match no repository: want patterns such as 'prod/*' 'v*'", args[0])
-	}
-	if _, err := meta.ParseTag(anyName.Replace(args[1])); err != nil {
-		return usagef("%q can match no tag: want patterns such as 'prod/*' 'v*'", args[1])
+	if err := naming.CheckTagRule(args[0], args[1], c.String("except")); err != nil {
+		return usagef("%v", err)
 	}
 	err = changeRules(c, func(rules []meta.TagRule, repos, tags string) ([]meta.TagRule, error) {
 		rules = slices.DeleteFunc(rules, sameRule(repos, tags))

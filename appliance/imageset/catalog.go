@@ -13,7 +13,18 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/mod/semver"
+
+	"skerry.dev/skerry/appliance/plain"
 )
+
+const (
+	// documentBytesMax limits one document of a catalog. A bundle may contain its manifests, of some megabytes.
+	documentBytesMax = 32 << 20
+	// catalogBytesMax limits the names that are kept of a catalog.
+	catalogBytesMax = 128 << 20
+)
+
+var errDocument = plain.Limitf("a document is over the limit of %s", plain.Bytes(documentBytesMax))
 
 // A catalog is what the file-based catalog in an image says, by the names of packages.
 type catalog map[string]*operatorPackage
@@ -55,14 +66,14 @@ type document struct {
 
 // readCatalog reads the catalog in an image, which has it at /configs.
 func readCatalog(ctx context.Context, files Files, image string) (catalog, error) {
-	c := catalog{}
+	c, left := catalog{}, catalogBytesMax
 	err := files(ctx, image, nil, "configs", func(name string, r io.Reader) error {
 		switch path.Ext(name) {
 		case ".json", ".yaml", ".yml":
 		default:
 			return nil
 		}
-		if err := c.read(r); err != nil {
+		if err := c.read(r, &left); err != nil {
 			return fmt.Errorf("read %s: %w", name, err)
 		}
 		return nil
@@ -73,23 +84,88 @@ func readCatalog(ctx context.Context, files Files, image string) (catalog, error
 	return c, err
 }
 
-// read reads documents of JSON or YAML, one after the other.
-func (c catalog) read(r io.Reader) error {
+// read reads documents of JSON or YAML, one after the other. It subtracts the size of the names in them from left.
+func (c catalog) read(r io.Reader, left *int) error {
 	b := bufio.NewReader(r)
 	first, _ := b.Peek(b.Size()) // an error comes again
-	var next interface{ Decode(into any) error } = yaml.NewDecoder(b)
+	split, check, decode := splitYAML, plain.CheckYAML, yaml.Unmarshal
 	if bytes.HasPrefix(bytes.TrimSpace(first), []byte("{")) {
-		next = json.NewDecoder(b)
+		split, check, decode = splitJSON, plain.CheckJSON, json.Unmarshal
 	}
-	for {
+	return split(b, func(text []byte) error {
 		var d document
-		if err := next.Decode(&d); errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
+		if err := check(text); err != nil {
 			return err
 		}
+		if err := decode(text, &d); err != nil {
+			return err
+		}
+		if *left -= d.size(); *left < 0 {
+			return plain.Limitf("the names in the catalog are over the limit of %s", plain.Bytes(catalogBytesMax))
+		}
 		c.add(d)
+		return nil
+	})
+}
+
+// splitJSON calls each with the documents of a stream of JSON.
+func splitJSON(r *bufio.Reader, each func(text []byte) error) error {
+	limited := &io.LimitedReader{R: r}
+	for next := json.NewDecoder(limited); ; {
+		limited.N = documentBytesMax
+		var text json.RawMessage
+		err := next.Decode(&text)
+		switch {
+		case err != nil && limited.N == 0:
+			return errDocument
+		case errors.Is(err, io.EOF):
+			return nil
+		case err == nil:
+			err = each(text)
+		}
+		if err != nil {
+			return err
+		}
 	}
+}
+
+// splitYAML calls each with the documents of a stream of YAML. The text is valid only during the call.
+func splitYAML(r *bufio.Reader, each func(text []byte) error) error {
+	var text []byte
+	for begins := true; ; {
+		piece, err := r.ReadSlice('\n')
+		if begins && bytes.HasPrefix(piece, []byte("---")) {
+			if err := each(text); err != nil {
+				return err
+			}
+			text = text[:0]
+		}
+		text, begins = append(text, piece...), err == nil
+		switch {
+		case len(text) > documentBytesMax:
+			return errDocument
+		case errors.Is(err, io.EOF):
+			return each(text)
+		case err != nil && !errors.Is(err, bufio.ErrBufferFull):
+			return err
+		}
+	}
+}
+
+// size estimates the memory that a catalog needs for the document, in bytes.
+func (d document) size() int {
+	const overhead = 64
+	n := overhead + len(d.Name) + len(d.Package) + len(d.DefaultChannel) + len(d.Image)
+	for _, e := range d.Entries {
+		n += overhead + len(e.Name) + len(e.Replaces)
+		for _, skipped := range e.Skips {
+			n += overhead + len(skipped)
+		}
+	}
+	for _, i := range d.RelatedImages {
+		n += overhead + len(i.Image)
+	}
+	return n
 }
 
 func (c catalog) add(d document) {

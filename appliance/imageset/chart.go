@@ -2,7 +2,6 @@ package imageset
 
 import (
 	"archive/tar"
-	"bytes"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -45,8 +44,8 @@ type chart struct {
 func (h helm) resolve(s *Set) error {
 	for _, r := range h.Repositories {
 		for _, c := range r.Charts {
-			return fmt.Errorf("chart %s: run helm pull %s --repo %s --version %s, and name the file in mirror.helm.local",
-				c.Name, c.Name, r.URL, c.Version)
+			return fmt.Errorf("chart %s: run %s, and name the file in mirror.helm.local",
+				c.Name, plain.Command("helm", "pull", c.Name, "--repo", r.URL, "--version", c.Version))
 		}
 	}
 	for _, c := range h.Local {
@@ -69,8 +68,11 @@ func (h helm) resolve(s *Set) error {
 
 const (
 	chartFile, valuesFile = "Chart.yaml", "values.yaml"
-	// chartBytesMax is the largest of these files that is read.
+	// chartBytesMax and chartFilesMax limit these files of a chart together, with those of the charts in it.
 	chartBytesMax = 16 << 20
+	chartFilesMax = 2000
+	// chartPathMax limits the path of a file, and so how deep archives are nested.
+	chartPathMax = 1024
 )
 
 // chartFiles reads Chart.yaml and values.yaml of a chart and of those in it, from a directory or an archive.
@@ -81,11 +83,12 @@ func chartFiles(name string) (map[string][]byte, error) {
 		return nil, err
 	}
 	if !info.IsDir() {
-		text, err := os.ReadFile(name)
+		f, err := os.Open(name)
 		if err != nil {
 			return nil, err
 		}
-		return files, unpackChart(files, "", bytes.NewReader(text))
+		defer f.Close()
+		return files, unpackChart(files, "", f)
 	}
 	return files, filepath.WalkDir(name, func(file string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
@@ -128,9 +131,18 @@ func unpackChart(files map[string][]byte, dir string, r io.Reader) error {
 func keepChartFile(files map[string][]byte, name string, r io.Reader) error {
 	dir, file := path.Split(name)
 	switch {
+	case len(name) > chartPathMax:
+		return plain.Limitf("the path %.100q… is over the limit of %d bytes", name, chartPathMax)
 	case file == chartFile, file == valuesFile:
-		text, err := io.ReadAll(io.LimitReader(plain.Reader(r), chartBytesMax))
-		files[name] = text
+		left := int64(chartBytesMax)
+		for _, text := range files {
+			left -= int64(len(text))
+		}
+		text, err := io.ReadAll(io.LimitReader(plain.Reader(r), left+1))
+		if files[name] = text; int64(len(text)) > left || len(files) > chartFilesMax {
+			return plain.Limitf("its files %s and %s are over the limit of %s in %d files",
+				chartFile, valuesFile, plain.Bytes(chartBytesMax), chartFilesMax)
+		}
 		return err
 	case path.Base(dir) == "charts" && path.Ext(file) == ".tgz":
 		return unpackChart(files, strings.TrimSuffix(name, ".tgz"), r)
@@ -155,9 +167,9 @@ func chartImages(files map[string][]byte, with map[string]any) (images []string,
 		var listed []struct{ Image string }
 		var values map[string]any
 		err := errors.Join(
-			yaml.Unmarshal(files[name], &about),
-			yaml.Unmarshal([]byte(about.Annotations[annotationImages]), &listed),
-			yaml.Unmarshal(files[path.Join(path.Dir(name), valuesFile)], &values),
+			readYAML(files[name], &about),
+			readYAML([]byte(about.Annotations[annotationImages]), &listed),
+			readYAML(files[path.Join(path.Dir(name), valuesFile)], &values),
 		)
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", name, err)
@@ -174,6 +186,14 @@ func chartImages(files map[string][]byte, with map[string]any) (images []string,
 		}
 	}
 	return images, nil
+}
+
+// readYAML reads YAML that is within the limits of [plain.CheckYAML].
+func readYAML(text []byte, into any) error {
+	if err := plain.CheckYAML(text); err != nil {
+		return err
+	}
+	return yaml.Unmarshal(text, into)
 }
 
 // override puts values in the place of others, as Helm does.

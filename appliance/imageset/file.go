@@ -1,11 +1,11 @@
 package imageset
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,6 +17,9 @@ import (
 	"skerry.dev/skerry/kube/resource"
 )
 
+// ImagesMax is how many images a file may name, with those of its catalogs and charts.
+const ImagesMax = 50_000
+
 // A File says which images are wanted.
 type File struct {
 	Platforms []bundle.Platform // that are wanted of images for several; none: all
@@ -24,7 +27,7 @@ type File struct {
 
 	images    []string
 	lines     bool // images has one for each line of the file
-	blocked   []func(image string) bool
+	blocked   blocked
 	openshift *configuration // nil for a list
 }
 
@@ -53,8 +56,13 @@ func Parse(text []byte) (*File, error) {
 	if strange == nil {
 		return &File{images: images, lines: true}, nil
 	}
+	if errors.Is(strange, plain.ErrLimit) {
+		return nil, strange
+	}
 	parts, err := resource.Objects(text)
 	switch {
+	case errors.Is(err, plain.ErrLimit):
+		return nil, err
 	case err != nil && len(images) > 0:
 		return nil, strange
 	case err != nil:
@@ -78,11 +86,9 @@ func Parse(text []byte) (*File, error) {
 		}
 		f.PartSize = f.openshift.ArchiveSize << 30
 		for _, b := range f.openshift.Mirror.BlockedImages {
-			expression, err := regexp.Compile(strings.TrimPrefix(b.Name, "docker://"))
-			if err != nil {
-				return nil, fmt.Errorf("mirror.blockedImages: %q: %w", b.Name, err)
+			if err := f.blocked.addExpression(b.Name); err != nil {
+				return nil, fmt.Errorf("mirror.blockedImages: %.300q: %w", b.Name, err)
 			}
-			f.blocked = append(f.blocked, expression.MatchString)
 		}
 		return f, nil
 	}
@@ -94,27 +100,35 @@ func Parse(text []byte) (*File, error) {
 // something else.
 func namesIn(text []byte) (images []string, err error) {
 	number := 0
-	for line := range strings.Lines(string(text)) {
+	for line := range bytes.Lines(text) {
 		number++
-		fields := strings.Fields(line)
-		if i := slices.IndexFunc(fields, func(f string) bool { return f[0] == '#' }); i >= 0 {
-			fields = fields[:i]
+		var fields []string
+		for field := range bytes.FieldsSeq(line) {
+			if field[0] == '#' || len(fields) == 2 {
+				break
+			}
+			fields = append(fields, string(field))
 		}
 		if len(fields) == 0 {
 			continue
 		}
 		name := fields[0]
 		if len(fields) > 1 || strings.HasSuffix(name, ":") || strings.ContainsRune("{[-.%", rune(name[0])) {
-			return images, fmt.Errorf("line %d: %q: want the name of one image", number, strings.TrimSpace(line))
+			return images, fmt.Errorf("line %d: %.300q: want the name of one image", number, bytes.TrimSpace(line))
 		}
 		image, err := mirror.Clean(name)
 		if err != nil {
 			return images, fmt.Errorf("line %d: %w", number, err)
 		}
-		images = append(images, image)
+		if images = append(images, image); len(images) > ImagesMax {
+			return nil, errTooMany
+		}
 	}
 	return images, nil
 }
+
+var errTooMany = plain.Limitf("it is over the limit of %d images; make several bundles, or use patterns for tags, "+
+	"such as team/app:v*", ImagesMax)
 
 func (f *File) list(text []byte) error {
 	var l list
@@ -128,27 +142,37 @@ func (f *File) list(text []byte) error {
 		}
 		f.Platforms = append(f.Platforms, p)
 	}
-	f.images = l.Images
+	if f.images = l.Images; len(l.Images) > ImagesMax {
+		return errTooMany
+	}
 	for _, b := range l.Blocked {
-		f.blocked = append(f.blocked, func(image string) bool { return covers(b, image) })
+		if err := f.blocked.addName(b); err != nil {
+			return fmt.Errorf("blocked: %w", err)
+		}
 	}
 	return nil
 }
 
 // Images finds out which images are wanted, by what is in those that the file names.
 func (f *File) Images(ctx context.Context, files Files) (*Set, error) {
-	s := &Set{Wanted: bundle.Wanted{Images: slices.Clone(f.images), Hub: f.lines}}
+	s := &Set{Wanted: bundle.Wanted{Images: slices.Clone(f.images), Hub: f.lines, Blocked: f.blocked.covers}}
 	if f.openshift != nil {
 		if err := f.openshift.resolve(ctx, s, files); err != nil {
 			return nil, err
 		}
 	}
+	for _, entry := range f.blocked.unused(s.Images) {
+		s.note("nothing for %s under blocked, which matches no image of the list", entry)
+	}
 	named, seen := len(s.Images), map[string]bool{}
 	s.Images = slices.DeleteFunc(s.Images, func(image string) bool {
 		twice := seen[image]
 		seen[image] = true
-		return twice || slices.ContainsFunc(f.blocked, func(blocked func(string) bool) bool { return blocked(image) })
+		return twice || f.blocked.covers(image)
 	})
+	if len(s.Images) > ImagesMax {
+		return nil, errTooMany
+	}
 	if len(s.Images) == 0 && named > 0 {
 		return nil, fmt.Errorf("it blocks all %d images that it names", named)
 	}
@@ -157,11 +181,3 @@ func (f *File) Images(ctx context.Context, files Files) (*Set, error) {
 	}
 	return s, nil
 }
-
-// covers says whether an image is the one that is blocked, or of the repository, if that is all it says.
-func covers(blocked, image string) bool {
-	rest, is := strings.CutPrefix(image, blocked)
-	return is && (rest == "" || !strings.ContainsAny(lastElement(blocked), ":@") && (rest[0] == ':' || rest[0] == '@'))
-}
-
-func lastElement(name string) string { return name[strings.LastIndexByte(name, '/')+1:] }

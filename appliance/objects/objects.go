@@ -28,8 +28,8 @@ type Config struct {
 	Addr     net.Addr // of the public listener; nil offline
 
 	Facts   Facts
-	Changed func(before, now *Effective) // is called after each reading of the objects
-	Check   func(doc []byte) error       // returns an error to refuse an object that a user applies
+	Changed func(before, now *Effective)  // is called after each reading of the objects
+	Check   func(resource.Document) error // returns an error to refuse an object that a user applies
 }
 
 // Facts reports the state of the node for the status of the objects. It must be safe for concurrent use.

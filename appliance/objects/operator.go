@@ -81,7 +81,7 @@ func (o operator) ApplyObject(ctx context.Context, q api.ApplyRequest, actor str
 			return api.Applied{}, err
 		}
 	}
-	if err := o.objects.Check([]byte(q.Document)); err != nil {
+	if err := o.check([]byte(q.Document)); err != nil {
 		return api.Applied{}, err
 	}
 	applied, err := o.objects.Apply(ctx, []byte(q.Document), q.DryRun)
@@ -90,6 +90,17 @@ func (o operator) ApplyObject(ctx context.Context, q api.ApplyRequest, actor str
 	}
 	applied.DryRun = q.DryRun
 	return applied, err
+}
+
+// check returns an error if users must not apply a valid object, although a Kubernetes cluster may have it.
+func (o operator) check(doc []byte) error {
+	if d, err := resource.Decode(doc); err == nil { // Apply reports the error
+		if err := d.Mistakes(); err != nil {
+			return fmt.Errorf("%w:\n%w", api.ErrInvalid, err)
+		}
+		return o.objects.Check(d)
+	}
+	return nil
 }
 
 // DeleteObject implements [api.ObjectOperator].

@@ -1,9 +1,15 @@
 package objects
 
-import "skerry.dev/skerry/kube/resource"
+import (
+	"fmt"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube/resource"
+)
 
 // RetentionRules returns the rules of all RetentionPolicy objects, in the order in which they are compared with a tag.
-// If one object cannot be read, it returns an error, because the other rules could delete what that object keeps.
+// If one object cannot be read or has a rule that can match nothing, it returns an error. Otherwise the other rules
+// could delete the tags that this object is meant to keep.
 func (o *Objects) RetentionRules() (all []resource.RetentionRule, err error) {
 	stored, err := o.Meta.Resources(resource.RetentionKind)
 	if err != nil {
@@ -12,7 +18,7 @@ func (o *Objects) RetentionRules() (all []resource.RetentionRule, err error) {
 	for _, r := range stored {
 		rules, err := resource.ReadRetention(r.Doc)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%w: %w", api.ErrConflict, err)
 		}
 		all = append(all, rules...)
 	}

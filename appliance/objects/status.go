@@ -17,6 +17,11 @@ func (o *Objects) WithStatus(r meta.Resource, v View) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if k, known := resource.KindOf(r.Kind); known {
+		if doc, err = resource.WithMistakes(k, doc, o.hasRepository); err != nil {
+			return nil, err
+		}
+	}
 	since := v.since
 	if since == nil {
 		since = o.transitions.of
@@ -52,6 +57,12 @@ func (o *Objects) WithStatus(r meta.Resource, v View) ([]byte, error) {
 		return resource.WebhookWithStatus(doc, facts)
 	}
 	return doc, nil
+}
+
+// hasRepository reports whether a repository exists. If that cannot be read, it returns true.
+func (o *Objects) hasRepository(name meta.RepoName) bool {
+	_, _, err := o.Meta.Tags(name, "", 1)
+	return !meta.Absent(err)
 }
 
 // Conditions returns the conditions of the Config object.

@@ -3,8 +3,10 @@ package objects
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/meta"
 )
 
@@ -26,6 +28,11 @@ func (o *Objects) SetTagRules(ctx context.Context, was string, rules []meta.TagR
 		}
 		if was != "" && was != api.TagRulesVersion(now) {
 			return fmt.Errorf("%w: the rules were changed meanwhile; try again", api.ErrConflict)
+		}
+		for _, r := range rules {
+			if err := naming.CheckTagRule(r.Repositories, r.Tags, r.Except); err != nil && !slices.Contains(now, r) { // a stored rule must not block changes
+				return fmt.Errorf("%w: %w", api.ErrInvalid, err)
+			}
 		}
 		return o.Meta.SetTagRules(ctx, rules, actor)
 	})

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"skerry.dev/skerry/appliance/naming"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // A Policy determines who must have signed an image. It is immutable.
@@ -38,25 +39,48 @@ type policyDocument struct {
 	Transports map[string]map[string]json.RawMessage `json:"transports"`
 }
 
-// Parse parses a policy.json. It ignores all transports except docker, because only that one is about registries.
+// Parse parses a policy.json. It uses only the transport docker, because only that one is about registries.
 //
-// Parse returns a Policy even together with an error. Scopes that cannot be parsed refuse all their images.
+// Parse returns a Policy even together with an error. Scopes that cannot be parsed refuse all their images. A key in
+// the wrong letter case is an error, as it is for podman, but the Policy takes it for the right key.
 func Parse(text []byte, file File) (*Policy, error) {
 	var doc policyDocument
-	if err := yaml.UnmarshalStrict(text, &doc); err != nil { // JSON is YAML, and this parser detects duplicate keys
+	err := plain.CheckYAML(text)
+	if err == nil {
+		text, err = yaml.YAMLToJSONStrict(text) // JSON is YAML, and this parser detects duplicate keys
+	}
+	if err == nil {
+		err = strictly(text, &doc)
+	}
+	if err != nil {
 		err = fmt.Errorf("read policy: %w", err)
 		return &Policy{otherwise: rules{scope: "default", err: err}}, err
 	}
 	p := &Policy{otherwise: parseRules("default", doc.Default, file), scopes: map[string]rules{}}
-	wrong := []error{p.otherwise.err}
-	docker := doc.Transports["docker"]
-	for _, name := range slices.Sorted(maps.Keys(docker)) {
-		r := parseRules(fmt.Sprintf("transports.docker[%q]", name), docker[name], file)
-		p.add(name, r)
-		wrong = append(wrong, r.err, checkScope(name))
+	wrong := []error{p.otherwise.err, checkCase(text)}
+	for _, transport := range slices.Sorted(maps.Keys(doc.Transports)) {
+		if !slices.Contains(strings.Fields(transports), transport) {
+			wrong = append(wrong, fmt.Errorf("transports: %.300q is unknown; use docker for registries", transport))
+		}
+		if !strings.EqualFold(transport, "docker") {
+			continue
+		}
+		scopes := doc.Transports[transport]
+		for _, name := range slices.Sorted(maps.Keys(scopes)) {
+			r := parseRules(fmt.Sprintf("transports.docker[%q]", name), scopes[name], file)
+			p.add(name, r)
+			wrong = append(wrong, r.err)
+			if err := checkScope(naming.Scope(name)); err != nil {
+				wrong = append(wrong, fmt.Errorf("%s: %w", r.scope, err))
+			}
+		}
 	}
 	return p, errors.Join(wrong...)
 }
+
+// transports are those that podman knows.
+const transports = `atomic containers-storage dir docker docker-archive docker-daemon oci oci-archive ostree sif
+	tarball`
 
 // add adds the rules of a scope. If two scopes are spellings of one name, an image must meet the rules of both.
 func (p *Policy) add(scope string, r rules) {
@@ -67,24 +91,27 @@ func (p *Policy) add(scope string, r rules) {
 	p.scopes[scope] = r
 }
 
-// checkScope returns an error if no image can be in the scope.
+// checkScope returns an error if no image can be in a cleaned scope.
 func checkScope(name string) error {
-	at := fmt.Sprintf("transports.docker[%q]: ", name)
-	name = naming.Scope(name)
-	host, _, repository := strings.Cut(name, "/")
-	if !repository {
-		if name == "" || naming.IsHost(host) {
-			return nil
-		}
-		return fmt.Errorf("%suse the host of a registry, such as quay.io, or a full repository, such as docker.io/library/%s",
-			at, name)
+	switch {
+	case name == "":
+		return nil
+	case !strings.Contains(name, "/") && naming.IsHost(name):
+		return naming.CheckScope(name)
+	case !strings.Contains(name, "/"):
+		return errors.New("use the host of a registry, such as quay.io, or a full repository, such as docker.io/library/" +
+			name)
 	}
 	full, err := reference.ParseNormalizedNamed(name)
 	if err != nil {
-		return fmt.Errorf("%s%w", at, err)
+		return err
 	}
 	if full.String() != name {
-		return errors.New(at + "use the full name, " + full.String())
+		return errors.New("use the full name, " + full.String())
+	}
+	_, tagged := full.(reference.Tagged)
+	if _, pinned := full.(reference.Digested); tagged && pinned {
+		return errors.New("name a tag or a digest, not both")
 	}
 	return nil
 }

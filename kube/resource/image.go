@@ -86,6 +86,9 @@ func ImageWithStatus(doc []byte, f ImageFacts) ([]byte, error) {
 	if f.Trust != "" {
 		lines = append(lines, f.Trust)
 	}
+	if note := o.Annotations[notApplicableNote]; note != "" { // of WithMistakes
+		lines = append(lines, note)
+	}
 	if len(lines) > 0 {
 		if o.Annotations == nil {
 			o.Annotations = map[string]string{}
@@ -117,14 +120,16 @@ func validateImage(spec configv1.ImageSpec, p *problems) {
 	validateSources(p, "blockedRegistries", sources.BlockedRegistries)
 	validateSources(p, "allowedRegistries", sources.AllowedRegistries)
 	search := sources.ContainerRuntimeSearchRegistries
+	seen := map[string]bool{}
 	for i, h := range search {
 		path := "spec.registrySources.containerRuntimeSearchRegistries[" + itoa(i) + "]"
 		if !isAddress(h) {
 			p.add(path, "%q: want hostname[:port]", h)
 		}
-		if slices.Contains(search[:i], h) {
+		if seen[h] {
 			p.add(path, "%q: is there twice", h)
 		}
+		seen[h] = true
 	}
 }
 

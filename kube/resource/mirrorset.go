@@ -38,14 +38,16 @@ func validateMirrors(
 	if !isSource(source) {
 		p.add(path+".source", "%q: want hostname[:port][/path] or *.hostname, without tag or digest", source)
 	}
+	seen := map[configv1.ImageMirror]bool{}
 	for i, m := range mirrors {
 		at := path + ".mirrors[" + itoa(i) + "]"
 		if strings.HasPrefix(string(m), "*") || !isSource(string(m)) {
 			p.add(at, "%q: want hostname[:port][/path], without tag or digest", m)
 		}
-		if slices.Contains(mirrors[:i], m) {
+		if seen[m] {
 			p.add(at, "%q: is there twice", m)
 		}
+		seen[m] = true
 	}
 	oneOf(p, path+".mirrorSourcePolicy", policy, "", configv1.NeverContactSource, configv1.AllowContactingSource)
 }

@@ -8,6 +8,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/meta"
 )
 
@@ -92,15 +93,25 @@ type RetentionRule struct {
 // KeepsAll reports whether the rule has no condition, so that all tags that it matches stay.
 func (r RetentionRule) KeepsAll() bool { return r.Newest == 0 && r.Within == 0 && r.Pulled == 0 }
 
-// ReadRetention returns the rules of a stored policy.
+// retentionStopped is the consequence of a rule that can match nothing. Such a rule may be meant to keep tags from a
+// later rule of any policy. So it is not enough to leave out the rule, or its policy.
+const retentionStopped = "no RetentionPolicy deletes tags until this one is corrected or deleted"
+
+// ReadRetention returns the rules of a stored policy. It returns an error if a rule can match nothing. Then the caller
+// must not delete tags by any policy.
 func ReadRetention(doc []byte) (rules []RetentionRule, err error) {
 	var o RetentionObject
 	if err := json.Unmarshal(doc, &o); err != nil {
 		return nil, fmt.Errorf("read stored %s: %w", RetentionKind, err)
 	}
+	var p problems
+	if mistakes(&o, &p); p.err() != nil {
+		return nil, fmt.Errorf("retentionpolicy/%s: %w; %s", o.Name, p.found[0], retentionStopped)
+	}
+	var b naming.Budget
 	for i, spec := range o.Spec.Rules {
 		r := RetentionRule{Name: fmt.Sprintf("%s, rule %d", o.Name, i+1), Suspend: o.Spec.Suspend}
-		if r.Tag, err = spec.Compile(); err != nil {
+		if r.Tag, err = spec.compile(&b); err != nil {
 			return nil, fmt.Errorf("read stored %s %s: %w", RetentionKind, r.Name, err)
 		}
 		r.Repo = func(name meta.RepoName) bool {
@@ -130,21 +141,14 @@ func validateRetention(spec RetentionSpec, p *problems) {
 		p.add("spec.rules", "%d rules: want at most %d", len(spec.Rules), RetentionRulesMax)
 		return
 	}
+	var b naming.Budget
 	for i, r := range spec.Rules {
 		at := "spec.rules[" + itoa(i) + "]."
 		if len(r.Repositories) == 0 {
 			p.add(at+"repositories", `name at least one pattern; "*" means all repositories`)
 		}
-		for n, pattern := range r.Repositories {
-			path := at + "repositories[" + itoa(n) + "]"
-			matches(p, path, pattern, `^[a-z0-9._/*?-]+$`, "a pattern, such as team/*")
-			if pattern == "" {
-				p.add(path, "must not be empty")
-			}
-		}
-		if _, err := r.Compile(); err != nil {
-			p.add("spec.rules["+itoa(i)+"]", "%v", err)
-		}
+		checkEach(p, at+"repositories", r.Repositories, naming.CheckRepositories)
+		r.validate(p, "spec.rules["+itoa(i)+"]", &b)
 		if n := r.Keep.MostRecentlyPushedCount; n != nil && *n < 1 {
 			p.add(at+"keep.mostRecentlyPushedCount", "%d: must be greater than 0", *n)
 		}

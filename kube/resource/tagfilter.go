@@ -1,11 +1,14 @@
 package resource
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"regexp"
 
 	"github.com/Masterminds/semver/v3"
+
+	"skerry.dev/skerry/appliance/naming"
 )
 
 // TagFilter says which tags are meant: those that everything that it says fits. The zero TagFilter
@@ -25,22 +28,59 @@ func (TagFilter) SwaggerDoc() map[string]string {
 	}
 }
 
-// Compile returns a function that says whether a tag is meant. The error names the field.
+// Limits of a filter, because each tag is compared with all of it.
+const (
+	patternsMax    = 10_000
+	semverBytesMax = 512
+)
+
+// Compile returns a function that reports whether a tag is meant. It returns an error, which names the field, if a part
+// of the filter is invalid, is too large, or can match no tag.
 func (f TagFilter) Compile() (func(tag string) bool, error) {
-	for _, glob := range f.Tags {
-		if _, err := path.Match(glob, ""); err != nil {
-			return nil, fmt.Errorf("tags: %q: want a pattern as v1.*", glob)
+	if wrong := f.mistakes(new(naming.Budget)); len(wrong) > 0 {
+		return nil, errors.Join(wrong...)
+	}
+	return f.compile(new(naming.Budget))
+}
+
+// mistakes returns an error for each part of the filter that is invalid, is too large, or can match no tag. b is the
+// budget of the object.
+func (f TagFilter) mistakes(b *naming.Budget) []error {
+	var p problems
+	if len(f.Tags) > patternsMax {
+		p.add("tags", "%d patterns: want at most %d", len(f.Tags), patternsMax)
+	} else {
+		checkEach(&p, "tags", f.Tags, naming.CheckTagGlob)
+	}
+	if f.TagRegex != "" {
+		if err := b.CheckTags(f.TagRegex); err != nil {
+			p.add("tagRegex", "%v", err)
 		}
 	}
-	expression, err := regexp.Compile("^(?:" + f.TagRegex + ")$")
+	if _, err := f.versions(); err != nil {
+		p.add("semver", "%v", err)
+	}
+	return p.found
+}
+
+// validate reports the mistakes of the filter at path.
+func (f TagFilter) validate(p *problems, path string, b *naming.Budget) {
+	for _, err := range f.mistakes(b) {
+		p.add(path, "%v", err)
+	}
+}
+
+// compile is like Compile, but accepts parts that can match no tag. b is the budget of the object.
+func (f TagFilter) compile(b *naming.Budget) (_ func(tag string) bool, err error) {
+	var expression *regexp.Regexp
+	if f.TagRegex != "" {
+		if expression, err = b.Tags(f.TagRegex); err != nil {
+			return nil, fmt.Errorf("tagRegex: %w", err)
+		}
+	}
+	versions, err := f.versions()
 	if err != nil {
-		return nil, fmt.Errorf("tagRegex: %w", err)
-	}
-	var versions *semver.Constraints
-	if f.Semver != "" {
-		if versions, err = semver.NewConstraint(f.Semver); err != nil {
-			return nil, fmt.Errorf("semver: %q: want a range as '>=1.2 <2'", f.Semver)
-		}
+		return nil, fmt.Errorf("semver: %w", err)
 	}
 	return func(tag string) bool {
 		fits := len(f.Tags) == 0
@@ -57,4 +97,17 @@ func (f TagFilter) Compile() (func(tag string) bool, error) {
 		v, err := semver.NewVersion(tag)
 		return err == nil && versions.Check(v)
 	}, nil
+}
+
+// versions returns the range of versions, or nil if the filter has none.
+func (f TagFilter) versions() (versions *semver.Constraints, err error) {
+	if len(f.Semver) > semverBytesMax {
+		return nil, fmt.Errorf("%d bytes: want at most %d", len(f.Semver), semverBytesMax)
+	}
+	if f.Semver != "" {
+		if versions, err = semver.NewConstraint(f.Semver); err != nil {
+			return nil, fmt.Errorf("%q: want a range as '>=1.2 <2'", f.Semver)
+		}
+	}
+	return versions, nil
 }

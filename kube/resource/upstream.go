@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/meta"
 )
 
@@ -117,10 +118,11 @@ func ReadUpstream(doc []byte) (Upstream, error) {
 	if o.Spec.FreshFor != nil {
 		u.FreshFor = o.Spec.FreshFor.Duration
 	}
+	var b naming.Budget
 	for _, m := range o.Spec.Mirror {
-		tags, err := m.Compile()
-		if err != nil {
-			return u, fmt.Errorf("read stored %s: %w", UpstreamKind, err)
+		tags, err := m.compile(&b)
+		if err != nil { // the filter is past a limit, which the object shows; the cache must go on working
+			tags = func(string) bool { return false }
 		}
 		every := mirrorEvery
 		if m.Every != nil {
@@ -156,18 +158,17 @@ func validateUpstream(o *UpstreamObject, p *problems) {
 		p.add("spec.freshFor", "%s: must not be negative", o.Spec.FreshFor.Duration)
 	}
 	validateLink(o.Spec.Link, p)
+	var b naming.Budget
 	for i, m := range o.Spec.Mirror {
-		validateMirror(m, "spec.mirror["+itoa(i)+"].", p)
+		validateMirror(m, "spec.mirror["+itoa(i)+"].", p, &b)
 	}
 }
 
-func validateMirror(m UpstreamMirror, at string, p *problems) {
+func validateMirror(m UpstreamMirror, at string, p *problems, b *naming.Budget) {
 	if _, err := meta.ParseRepoName(m.Repository); err != nil {
 		p.add(at+"repository", "%q: want a repository without its host, as team/app", m.Repository)
 	}
-	if _, err := m.Compile(); err != nil {
-		p.add(strings.TrimSuffix(at, "."), "%v", err)
-	}
+	m.validate(p, strings.TrimSuffix(at, "."), b)
 	for i, platform := range m.Platforms {
 		if !IsPlatform(platform) {
 			p.add(at+"platforms["+itoa(i)+"]", "%q: want os/architecture[/variant], as linux/arm64", platform)
@@ -179,6 +180,6 @@ func validateMirror(m UpstreamMirror, at string, p *problems) {
 }
 
 // IsPlatform reports whether s is os/architecture[/variant].
-func IsPlatform(s string) bool {
-	return regexp.MustCompile(`^[a-z0-9]+/[a-z0-9_]+(/[a-z0-9.]+)?$`).MatchString(s)
-}
+func IsPlatform(s string) bool { return platformName.MatchString(s) }
+
+var platformName = regexp.MustCompile(`^[a-z0-9]+/[a-z0-9_]+(/[a-z0-9.]+)?$`)

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/meta"
 )
 
@@ -216,12 +217,7 @@ func validateWebhook(spec WebhookSpec, p *problems) {
 		oneOf(p, "spec.events["+itoa(i)+"]", event, PushEvent, TagMovedEvent, DeleteEvent, ImportEvent,
 			DegradedEvent, PullEvent)
 	}
-	for i, pattern := range spec.Repositories {
-		matches(p, "spec.repositories["+itoa(i)+"]", pattern, `^[a-z0-9._/*?-]+$`, "a pattern, such as team/*")
-		if pattern == "" {
-			p.add("spec.repositories["+itoa(i)+"]", "must not be empty")
-		}
-	}
+	checkEach(p, "spec.repositories", spec.Repositories, naming.CheckRepositories)
 	oneOf(p, "spec.format", spec.Format, "", CloudEvents, Distribution)
 	oneOf(p, "spec.addresses", spec.Addresses, "", PublicAddresses, PrivateAddresses, LoopbackAddresses)
 	if spec.SecretName != "" && len(validation.IsDNS1123Subdomain(spec.SecretName)) > 0 {

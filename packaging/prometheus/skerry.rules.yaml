@@ -235,7 +235,7 @@ groups:
         annotations:
           summary: "Skerry cannot read who has to have signed images."
           runbook: >-
-            Images that the policy may be about do not come in; what is here is served. skerry status says what is wrong with
+            The policy may refuse or admit the wrong images; what is here is served. skerry status says what is wrong with
             the ConfigMap image-policy: mend it, and apply it again.
 
       - alert: SkerryImagePolicyEnding

@@ -1,0 +1,90 @@
+package appliance_test
+
+import (
+	"crypto/rand"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+const sourcesHead = "apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n"
+
+func TestAStoredRuleThatCanMatchNothingStopsAllRetention(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	for _, tag := range []string{"v1", "build-1"} {
+		n.push("team/app", tag, []byte(rand.Text()))
+	}
+	const broken = `{"apiVersion": "skerry.dev/v1", "kind": "RetentionPolicy", "metadata": {"name": "cluster"},
+		"spec": {"rules": [{"repositories": ["*"], "tags": ["“v*”"]}]}}`
+	if err := n.a.PutObject(t.Context(), resource.RetentionKind, broken); err != nil {
+		t.Fatal(err)
+	}
+	n.apply(strings.Replace(retentionHead, "builds", "others", 1) +
+		`  - {repositories: ["*"], keep: {mostRecentlyPushedCount: 1}}`)
+
+	const cause = "can match no tag"
+	if _, err := n.client().Retain(t.Context(), api.RetentionRequest{}); err == nil ||
+		!strings.Contains(err.Error(), cause) {
+		t.Errorf("retention: %v, want the cause", err)
+	}
+	n.want(http.StatusOK, http.MethodGet, "/v2/team/app/manifests/v1", "", nil)
+	k, _ := resource.KindOf(resource.RetentionKind)
+	doc, err := n.client().Object(t.Context(), k, "cluster")
+	if err != nil || !strings.Contains(string(doc), cause) || !strings.Contains(n.status(), cause) {
+		t.Fatalf("the object and the status must name the cause: %s, %v", doc, err)
+	}
+
+	if a := n.apply(strings.Replace(string(doc), `["“v*”"]`, `["v*"]`, 1)); len(a.Warnings) > 0 {
+		t.Errorf("the corrected policy says %q", a.Warnings)
+	}
+	if got := decided(n.retain(true), false); !slices.Equal(got, []string{"team/app:build-1", "team/app:v1"}) {
+		t.Errorf("after the correction, %q stay", got)
+	}
+}
+
+func TestTheAPIRefusesRulesThatCanMatchNothing(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	status, _, answer := n.tryApply(sourcesHead+"spec: {registrySources: {blockedRegistries: [up.test/*]}}", false)
+	if status == http.StatusOK || !strings.Contains(answer, "can match no image") {
+		t.Errorf("blockedRegistries: status %d: %s", status, answer)
+	}
+	err := n.client().ChangeTagRules(t.Context(), func([]meta.TagRule) ([]meta.TagRule, error) {
+		return []meta.TagRule{{Repositories: "*", Tags: "^v.*"}}, nil
+	})
+	if err == nil || !strings.Contains(err.Error(), "can match no tag") {
+		t.Errorf("a rule for protected tags: %v", err)
+	}
+	n.push("team/app", "v1", []byte("x"))
+	n.push("app", "v1", []byte("x"))
+	a := n.apply(retentionHead + "  - {repositories: [team, app]}")
+	if len(a.Warnings) != 1 || !strings.Contains(a.Warnings[0], "team/*") {
+		t.Errorf("a namespace in the place of a repository: %q", a.Warnings)
+	}
+}
+
+func TestAMirrorAnswersForAllSpellingsOfARegistry(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	n.apply(sourcesHead + "spec: {externalRegistryHostnames: [Ours.test]}")
+	for _, repo := range []string{"up.test/a", "up.test-443/b", "up.test-05000/c", "ours.test/d"} {
+		n.push(repo, "1", []byte(repo))
+	}
+	for path, status := range map[string]int{
+		"a/manifests/1?ns=Up.test.":      http.StatusOK,
+		"a/manifests/1?ns=up.test:443":   http.StatusOK,
+		"b/manifests/1?ns=up.test:443":   http.StatusOK,
+		"c/manifests/1?ns=up.test:05000": http.StatusOK,
+		"a/manifests/1?ns=up.test:5000":  http.StatusNotFound,
+		"d/manifests/1?ns=ours.test:443": http.StatusNotFound, // no other registry
+	} {
+		n.want(status, http.MethodGet, "/v2/"+path, "", nil)
+	}
+}
