@@ -35,18 +35,18 @@ func Open(dir string, trusted Keys) (*Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
+	var lacking []error
 	for _, p := range x.Parts {
-		info, stat := os.Stat(filepath.Join(dir, p.Name))
+		info, err := os.Stat(filepath.Join(dir, p.Name))
 		switch {
-		case errors.Is(stat, fs.ErrNotExist):
-			err = errors.Join(err, fmt.Errorf("%s is missing: copy it into %s", p.Name, dir))
-		case stat != nil:
-			err = errors.Join(err, stat)
-		case info.Size() != p.Size:
-			err = errors.Join(err, fmt.Errorf("%s has %d bytes instead of %d: copy it again", p.Name, info.Size(), p.Size))
+		case errors.Is(err, fs.ErrNotExist):
+			err = fmt.Errorf("%s is missing: copy it into %s", p.Name, dir)
+		case err == nil && info.Size() != p.Size:
+			err = fmt.Errorf("%s has %d bytes instead of %d: copy it again", p.Name, info.Size(), p.Size)
 		}
+		lacking = append(lacking, err)
 	}
-	if err != nil {
+	if err := errors.Join(lacking...); err != nil {
 		return nil, err
 	}
 	return newBundle(dir, x), nil
