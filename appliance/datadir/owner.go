@@ -33,7 +33,7 @@ func (e *OwnerError) User() string {
 	if u, err := user.LookupId(strconv.Itoa(e.UID)); err == nil {
 		return u.Username
 	}
-	return "'#" + strconv.Itoa(e.UID) + "'" // quoted for the shell
+	return "#" + strconv.Itoa(e.UID)
 }
 
 // Start returns the command that starts the registry as the owner.
