@@ -27,7 +27,7 @@ func (a *Control) Views(r *http.Request) (api.Viewer, error) {
 // Viewer returns what a principal may see.
 func Viewer(ctx context.Context, p *auth.Principal) api.Viewer {
 	return api.Viewer{
-		Admin: p.Allow(ctx, auth.Administer, "") == nil,
+		Admin: p.Allow(ctx, auth.Administer, "") == nil, Anonymous: p.Anonymous(),
 		MayPull: func(ctx context.Context, repo meta.RepoName) (bool, error) {
 			err := p.Allow(ctx, auth.Pull, string(repo))
 			switch {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -18,6 +19,9 @@ var (
 	errBusy   = errors.New("too many pages are being made")
 	errForm   = errors.New("the form cannot be read")
 	errMethod = errors.New("method not allowed")
+
+	errLargeForm = fmt.Errorf("the form is over the limit of %d KiB, so nothing was changed; send less at a time",
+		formMax>>10)
 )
 
 // A problem is a page that says what is wrong, and what to do.
@@ -51,6 +55,8 @@ func (v *visit) fail(err error) {
 		if v.r.Method == http.MethodPost {
 			p.Title, p.Text = "You may not do this", "Nothing was changed. An administrator can give you the role for it."
 		}
+	case errors.Is(err, errLargeForm):
+		status, p.Text = http.StatusRequestEntityTooLarge, inWords(err)
 	case errors.Is(err, errMethod):
 		status, p.Text = http.StatusMethodNotAllowed, "This page does not take forms. Nothing was changed."
 	case errors.Is(err, api.ErrInvalid), errors.Is(err, errForm):

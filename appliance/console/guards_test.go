@@ -1,7 +1,10 @@
 package console_test
 
 import (
+	"context"
 	"html"
+	"log/slog"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -9,6 +12,9 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/console"
+	"skerry.dev/skerry/meta"
 )
 
 // commands returns the texts of a page that have a copy button.
@@ -35,6 +41,54 @@ func TestLinksPutOnlyValidNamesIntoCommands(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandsQuoteTheNameOfTheAccount(t *testing.T) {
+	r := startRegistry(t)
+	_, page := r.account("x;id", "").get("/console/")
+	if all := commands(page); len(all) == 0 || !strings.HasPrefix(all[0], "podman login -u 'x;id' ") {
+		t.Errorf("%q", all)
+	}
+}
+
+func TestFormsHaveLimits(t *testing.T) {
+	r := startRegistry(t)
+	large := url.Values{"name": {strings.Repeat("x", 256<<10)}}
+	root := r.visitor(r.admin.User, r.admin.Password)
+	status, text, _ := root.post("/console/accounts/-/new", large)
+	if status != http.StatusRequestEntityTooLarge || !strings.Contains(text, "limit of 256 KiB") {
+		t.Errorf("a large form: %d\n%s", status, content(text))
+	}
+	if status, _, _ := r.account("joe", "").post("/console/accounts/-/new", large); status != http.StatusForbidden {
+		t.Errorf("a large form without the permission: %d", status)
+	}
+	if status, _, _ := root.post("/console/robots/-/new", url.Values{"name": {"ci"}, "days": {"36501"}}); status != 400 {
+		t.Errorf("a robot for more than 100 years: %d", status)
+	}
+}
+
+func TestSignOutWithoutAMajoritySaysSo(t *testing.T) {
+	w := newWorld(t)
+	authority, err := auth.New(auth.Config{Source: w.db, Records: stuck{w.store}, Key: make([]byte, 32)})
+	w.must(err)
+	w.Handler = console.Handler(console.Config{
+		Log: slog.New(slog.DiscardHandler), Authority: authority, Changeable: func() error { return meta.ErrUnavailable },
+		View: func(r *http.Request) (api.Viewer, error) { return view(authority, r) },
+	}, nil)
+	b := w.browser().signIn("ann", w.account("ann", false))
+	thief := &browser{w, maps.Clone(b.cookies)}
+	status, text, _ := b.post("/console/signout", nil)
+	if status != http.StatusServiceUnavailable || !strings.Contains(text, "cannot save this now") || len(b.cookies) > 0 {
+		t.Errorf("%d, cookies %v\n%s", status, b.cookies, text)
+	}
+	if status, _, _ := thief.get("/console/"); status != http.StatusSeeOther {
+		t.Errorf("a copy of the cookie gets %d", status)
+	}
+}
+
+// stuck is metadata without a majority of the nodes.
+type stuck struct{ *meta.Store }
+
+func (stuck) PutSecret(context.Context, string, []byte) error { return meta.ErrUnavailable }
 
 func TestANewAccountSeesNothingOfADeletedOne(t *testing.T) {
 	r := startRegistry(t)

@@ -14,6 +14,9 @@ import (
 
 const robotsRoot = root + "robots/"
 
+// daysMax limits the life of a secret that ends. A much larger number would overflow the time.
+const daysMax = 36500
+
 // A robotsPage lists the names and secrets for machines.
 type robotsPage struct {
 	Robots []robot
@@ -208,7 +211,7 @@ func (v *visit) robotAsked() (form robotForm, q api.TokenRequest, err error) {
 	q = api.TokenRequest{Role: form.Role, On: words(form.On)}
 	if form.Days != "never" { // a missing time must not make a secret that never ends
 		days, err := strconv.Atoi(form.Days)
-		if err != nil {
+		if err != nil || days < 1 || days > daysMax {
 			return form, q, errForm
 		}
 		q.Expires = time.Now().AddDate(0, 0, days)

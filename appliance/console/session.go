@@ -72,19 +72,16 @@ func (v *visit) forget() {
 	}
 }
 
-// post answers to a form.
+// post answers to a form. It reads the form of a section only if the reader may open the section.
 func (v *visit) post(path string) error {
-	v.r.Body = http.MaxBytesReader(v.w, v.r.Body, formMax)
-	if err := v.r.ParseForm(); err != nil {
-		return errForm
-	}
+	var answer func() error
 	switch path {
 	case "signin":
-		return v.login()
+		answer = v.login
 	case "signout":
-		return v.signOut()
+		answer = v.signOut
 	case "theme":
-		v.setTheme()
+		answer = v.setTheme
 	default:
 		s, rest, err := v.section(path)
 		switch {
@@ -95,9 +92,16 @@ func (v *visit) post(path string) error {
 		case v.Changeable() != nil: // the form would only wait
 			return meta.ErrUnavailable
 		}
-		return s.post(v, rest)
+		answer = func() error { return s.post(v, rest) }
 	}
-	return nil
+	v.r.Body = http.MaxBytesReader(v.w, v.r.Body, formMax)
+	switch err := v.r.ParseForm(); {
+	case errors.As(err, new(*http.MaxBytesError)):
+		return errLargeForm
+	case err != nil:
+		return errForm
+	}
+	return answer()
 }
 
 // back returns the page of the form that was sent. The field to has its address. Without this field, the page has the
@@ -205,7 +209,7 @@ func (v *visit) theme() string {
 }
 
 // setTheme notes the colours that the user wants, and leads back to the page.
-func (v *visit) setTheme() {
+func (v *visit) setTheme() error {
 	theme := themeLight
 	if v.r.PostForm.Get("theme") == "dark" {
 		theme = themeDark
@@ -214,4 +218,5 @@ func (v *visit) setTheme() {
 		Name: cookieTheme, Value: theme, Path: root, MaxAge: yearSeconds, SameSite: http.SameSiteLaxMode,
 	})
 	v.leadTo(inside(v.r.PostForm.Get("to")))
+	return nil
 }

@@ -61,7 +61,7 @@ type API struct {
 // New returns an API.
 func New(cfg Config) *API {
 	return &API{cfg, imageapi.New(imageapi.Config{
-		Meta: cfg.Meta, Log: cfg.Log, Host: cfg.Objects.ImageHost, Blob: cfg.Storage.SmallBlob,
+		Meta: cfg.Meta, Log: cfg.Log, Host: cfg.Objects.ImageHost, Blob: cfg.Storage.ReadBlob,
 		Confirm: cfg.Cluster.Confirm, Lead: cfg.Cluster.WhileLeading, ReadOnly: cfg.Objects.ReadOnly,
 		Images: images{cfg.Edit}, Upstreams: upstreams{cfg.Importer},
 	})}
