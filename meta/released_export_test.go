@@ -1,0 +1,47 @@
+package meta
+
+import (
+	"encoding/hex"
+	"errors"
+	"slices"
+
+	"github.com/fxamacker/cbor/v2"
+)
+
+// ResultCodes is how many codes of results there are.
+const ResultCodes = int(resultQuota) + 1
+
+// ResultCode returns the code of a result in hexadecimal.
+func ResultCode(text string) int {
+	var res result
+	b, err := hex.DecodeString(text)
+	if err != nil || len(b) > 0 && decode(b, &res) != nil {
+		panic("no result: " + text)
+	}
+	return int(res.Code)
+}
+
+// LevelOf returns the level of a type of command.
+func LevelOf(t int) int { return int(levelOf(commandType(t))) }
+
+// AsOfLevel returns the commands of a log that a program of this level knows.
+func AsOfLevel(log [][]byte, level int) (known [][]byte) {
+	for _, command := range log {
+		t, _, _ := splitCommand(command)
+		if LevelOf(int(t)) <= level {
+			known = append(known, command)
+		}
+	}
+	return known
+}
+
+// WithTime returns a command with another time.
+func WithTime(command []byte, ms int64) []byte {
+	var fields map[int64]cbor.RawMessage
+	_, body, err := splitCommand(command)
+	if err := errors.Join(err, decode(body, &fields)); err != nil {
+		panic(err)
+	}
+	fields[1] = encode(ms)
+	return slices.Concat(command[:envelopeSize], encode(fields))
+}
