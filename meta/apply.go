@@ -51,6 +51,7 @@ type change struct {
 	followed bool          // it happened elsewhere: nobody is told
 	again    bool          // what was deleted may come back
 	hasty    bool          // graces and leases do not count
+	revised  bool          // the command is a revision
 }
 
 // guards are the checks that stand between a race and a lost image. Production
@@ -207,6 +208,10 @@ func (c *change) dispatchLater(t commandType, body []byte) (reply any, err error
 		return run(c, body, c.setQuotas)
 	case typeCountPulls:
 		return run(c, body, c.countPulls)
+	}
+	if t.released() != t {
+		c.revised = true
+		return c.dispatch(t.released(), body)
 	}
 	return nil, ErrCommand
 }

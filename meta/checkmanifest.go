@@ -112,7 +112,7 @@ func (c *checker) checkTag(k, v []byte) {
 	}
 	event, generation, ok := c.newest(r, t)
 	if !ok || generation != rec.generation || event.Change == changeDelete ||
-		!bytes.Equal(event.Digest, manifest.packed) || event.Time != rec.time || event.Actor != rec.actor {
+		!bytes.Equal(event.Digest, manifest.packed) || event.Change == changePush && rec.time < event.Time {
 		c.problem("history", bucketTags, k, "is at generation %d of %s, but its history at %d of %s",
 			rec.generation, unpackDigest(manifest.packed), generation, unpackDigest(event.Digest))
 	}

@@ -74,6 +74,7 @@ func everyCommand(t testing.TB) [][]byte {
 	if w.evict("evicted") != 1 {
 		w.t.Error("nothing was evicted")
 	}
+	w.everyRevision()
 	w.must(w.SetPlace(ctx, images))
 	w.must(w.in(meta.FirstNode, images).LinkBlob(ctx, "a", digest.FromString("in a bucket"), 1, "alice"))
 	w.must(w.OpenOutbox(ctx, "cluster"))

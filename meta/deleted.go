@@ -74,7 +74,7 @@ func (g tombstone) deleted(repo RepoName) (Deleted, error) {
 func (s *Store) Deleted(repo RepoName) (all []Deleted, err error) {
 	names := []RepoName{repo}
 	if repo == "" {
-		if names, err = s.withDeleted(); err != nil {
+		if names, err = s.RepositoriesWithDeleted(); err != nil {
 			return nil, err
 		}
 	}
@@ -190,7 +190,7 @@ type deleteTag struct {
 // repository, and [*ImmutableError] if a rule protects the tag.
 func (s *Store) DeleteTag(ctx context.Context, repo RepoName, tag Tag, actor string) error {
 	c := deleteTag{s.stamp(actor), string(repo), string(tag)}
-	if err := s.propose(ctx, typeDeleteTag, c, nil); err != nil {
+	if err := s.proposeTagChange(ctx, typeDeleteTag, c); err != nil {
 		return fmt.Errorf("delete tag %s:%s: %w", repo, tag, err)
 	}
 	return nil
@@ -255,7 +255,8 @@ type deleteManifest struct {
 }
 
 // DeleteManifest deletes a manifest and all its tags. Within the grace, both can be undeleted; tags beyond the first
-// 10,000 only one by one. An index that lists the manifest becomes sparse.
+// 10,000 only one by one. An index that lists the manifest becomes sparse. Requests of users must go through package
+// deletion, which prevents that.
 //
 // DeleteManifest returns [ErrNotFound] if there is no such manifest, and [ErrRepositoryUnknown] if there is no such
 // repository. If a rule protects one of the tags, it deletes nothing and returns [*ImmutableError].
@@ -265,7 +266,7 @@ func (s *Store) DeleteManifest(ctx context.Context, repo RepoName, d digest.Dige
 		return err
 	}
 	c := deleteManifest{s.stamp(actor), string(repo), packed}
-	if err := s.propose(ctx, typeDeleteManifest, c, nil); err != nil {
+	if err := s.proposeTagChange(ctx, typeDeleteManifest, c); err != nil {
 		return fmt.Errorf("delete manifest %s in %s: %w", d, repo, err)
 	}
 	return nil

@@ -20,6 +20,8 @@ type FollowTag struct {
 	// Was is the manifest that a deleted tag must have here. If it has another one, the tag stays.
 	Was   digest.Digest
 	Actor string
+	// Limited applies the quotas as to a push, so that FollowTag may return a [*QuotaError].
+	Limited bool
 }
 
 // followTag is the command behind [Store.FollowTag].
@@ -44,8 +46,11 @@ func (s *Store) FollowTag(ctx context.Context, f FollowTag) (err error) {
 	} else {
 		c.Was, err = appendDigest(nil, f.Was)
 	}
-	if err == nil {
-		err = s.propose(ctx, typeFollowTag, c, nil)
+	propose := func() error { return s.proposeTagChange(ctx, typeFollowTag, c) }
+	if err == nil && f.Limited && f.Digest != "" {
+		err = s.withinQuotas(f.Repo, c.addition, propose)
+	} else if err == nil {
+		err = propose()
 	}
 	if err != nil {
 		return fmt.Errorf("follow tag %s:%s: %w", f.Repo, f.Tag, err)

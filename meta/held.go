@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -17,6 +18,7 @@ type HeldManifest struct {
 	Subject   digest.Digest   // "" without
 	Put       time.Time       // the last push
 	Deleted   bool            // it can still be undeleted
+	Loose     bool            // it was deleted because nothing needed it, by the pruner or by [Store.DeleteLoose]
 }
 
 // HeldManifests lists the manifests of a repository. If deleted is set, it also lists the deleted manifests that can
@@ -28,12 +30,11 @@ func (db *DB) HeldManifests(repo RepoName, deleted bool) (all []HeldManifest, er
 			return err
 		}
 		for k, v := range under(bucket(tx, bucketManifests), keyRepo(r)) {
-			m, err := heldManifest(v)
+			i, _ := parseID(k)
+			m, err := heldWithTags(tx, r, i, v)
 			if err != nil {
 				return err
 			}
-			i, _ := parseID(k)
-			m.Tags = tagsOn(tx, r, i)
 			all = append(all, m)
 		}
 		if !deleted {
@@ -44,19 +45,58 @@ func (db *DB) HeldManifests(repo RepoName, deleted bool) (all []HeldManifest, er
 			if err := decode(v, &g); err != nil {
 				return err
 			}
-			m, err := heldManifest(g.Manifest)
+			m, err := g.held()
 			if err != nil {
 				return err
 			}
-			for _, t := range g.Tags {
-				m.Tags = append(m.Tags, Tag(t))
-			}
-			m.Deleted = true
 			all = append(all, m)
 		}
 		return nil
 	})
 	return all, err
+}
+
+// DeletedManifest returns a deleted manifest that was not collected yet. It returns [ErrNotFound] if there is none,
+// and [ErrRepositoryUnknown] if there is no such repository.
+func (db *DB) DeletedManifest(repo RepoName, d digest.Digest) (m HeldManifest, err error) {
+	packed, err := appendDigest(nil, d)
+	if err != nil {
+		return m, err
+	}
+	err = db.view(func(tx *txn) error {
+		r, err := findRepo(tx, repo)
+		if err != nil {
+			return err
+		}
+		i, _ := findID(tx, kindManifest, packed) // 0 if it is unknown
+		m, err = deletedManifest(tx, r, i)
+		return err
+	})
+	return m, err
+}
+
+func deletedManifest(tx *txn, r repoID, i id) (HeldManifest, error) {
+	g, found, err := getTombstone(tx, r, i)
+	if err != nil || !found {
+		return HeldManifest{}, cmp.Or(err, ErrNotFound)
+	}
+	return g.held()
+}
+
+func (g tombstone) held() (HeldManifest, error) {
+	m, err := heldManifest(g.Manifest)
+	for _, t := range g.Tags {
+		m.Tags = append(m.Tags, Tag(t))
+	}
+	m.Deleted, m.Loose = true, g.Reason == reasonPrune
+	return m, err
+}
+
+// heldWithTags returns manifest i, whose record is v.
+func heldWithTags(tx *txn, r repoID, i id, v []byte) (HeldManifest, error) {
+	m, err := heldManifest(v)
+	m.Tags = tagsOn(tx, r, i)
+	return m, err
 }
 
 func heldManifest(v []byte) (m HeldManifest, err error) {
@@ -91,98 +131,6 @@ func (db *DB) TagsOn(repo RepoName, d digest.Digest) (tags []Tag, err error) {
 		return nil
 	})
 	return tags, err
-}
-
-// Protects reports whether the rule makes a tag immutable.
-func (r TagRule) Protects(repo RepoName, t Tag) bool { return r.matches(repo, t) }
-
-// FreedWith returns how many bytes of blobs become free when these manifests are gone for good. Blobs that other
-// manifests refer to do not count. It reads the manifests of every repository that has one of the blobs.
-func (db *DB) FreedWith(gone map[RepoName][]digest.Digest) (size int64, err error) {
-	err = db.view(func(tx *txn) error {
-		going, blobs, err := refsOf(tx, gone)
-		if err != nil {
-			return err
-		}
-		for r := range reposWith(tx, blobs) {
-			if err := dropNeeded(tx, r, going, blobs); err != nil {
-				return err
-			}
-		}
-		for i := range blobs {
-			rec, err := getBlob(tx, i)
-			if err != nil {
-				return err
-			}
-			if len(rec.holders) > 0 { // else its bytes are not here
-				size += rec.size
-			}
-		}
-		return nil
-	})
-	return size, err
-}
-
-// reposWith returns the repositories that may read one of the blobs.
-func reposWith(tx *txn, blobs map[id]bool) map[repoID]bool {
-	repos := map[repoID]bool{}
-	for i := range blobs {
-		for rest := range under(bucket(tx, bucketLinks), keyID(i)) {
-			if r, ok := parseRepo(rest); ok {
-				repos[r] = true
-			}
-		}
-	}
-	return repos
-}
-
-// dropNeeded takes the blobs out of blobs to which a manifest of r refers that does not go.
-func dropNeeded(tx *txn, r repoID, going map[string]bool, blobs map[id]bool) error {
-	var refs []id
-	for k, v := range under(bucket(tx, bucketManifests), keyRepo(r)) {
-		i, _ := parseID(k)
-		if going[string(keyRepoID(r, i))] {
-			continue
-		}
-		var err error
-		if refs, err = unpackRefs(v, refs[:0]); err != nil {
-			return err
-		}
-		for _, ref := range refs {
-			delete(blobs, ref)
-		}
-	}
-	return nil
-}
-
-// refsOf returns the keys of these manifests, and the blobs to which they refer.
-func refsOf(tx *txn, all map[RepoName][]digest.Digest) (keys map[string]bool, blobs map[id]bool, err error) {
-	keys, blobs = map[string]bool{}, map[id]bool{}
-	for repo, digests := range all {
-		r, err := findRepo(tx, repo)
-		if err != nil {
-			continue // it is gone already
-		}
-		for _, d := range digests {
-			packed, err := appendDigest(nil, d)
-			if err != nil {
-				return nil, nil, err
-			}
-			i, v, found := findManifest(tx, r, packed)
-			if !found {
-				continue
-			}
-			refs, err := unpackRefs(v, nil)
-			if err != nil {
-				return nil, nil, err
-			}
-			keys[string(keyRepoID(r, i))] = true
-			for _, ref := range refs {
-				blobs[ref] = true
-			}
-		}
-	}
-	return keys, blobs, nil
 }
 
 // DeleteLoose deletes manifests that no tag, no index and no subject needs any more, many in one command. The caller

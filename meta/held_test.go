@@ -23,7 +23,7 @@ func TestOnlyBlobsThatNoOtherImageNeedsBecomeFree(t *testing.T) {
 		{map[meta.RepoName][]digest.Digest{"a": {one}, "b": {two}}, 30},
 		{map[meta.RepoName][]digest.Digest{"none": {one}, "b": {one}}, 0},
 	} {
-		got, err := w.FreedWith(c.gone)
+		got, err := w.FreedWith(c.gone, func(meta.RepoName) bool { return true })
 		w.must(err)
 		if got != c.want {
 			t.Errorf("%v: %d bytes become free, want %d", c.gone, got, c.want)

@@ -1,7 +1,6 @@
 package meta
 
 import (
-	"bytes"
 	"fmt"
 	"time"
 
@@ -84,31 +83,6 @@ func (db *DB) History(repo RepoName, tag Tag) (events []TagEvent, err error) {
 		return nil
 	})
 	return events, err
-}
-
-// LastChanges returns the newest event of every tag in a repository. It returns [ErrRepositoryUnknown] if the
-// repository does not exist.
-func (db *DB) LastChanges(repo RepoName) (last map[Tag]TagEvent, err error) {
-	last = map[Tag]TagEvent{}
-	err = db.view(func(tx *txn) error {
-		r, err := findRepo(tx, repo)
-		if err != nil {
-			return err
-		}
-		for k := range under(bucket(tx, bucketTags), keyRepo(r)) {
-			t := Tag(bytes.Clone(k))
-			rec, err := lastEvent(tx, r, t)
-			if err != nil {
-				return err
-			}
-			last[t] = TagEvent{
-				Digest: unpackDigest(rec.Digest), Time: time.UnixMilli(rec.Time), Actor: rec.Actor,
-				Change: rec.Change.change(),
-			}
-		}
-		return nil
-	})
-	return last, err
 }
 
 // history iterates over the generations and records of a tag's events, newest first.

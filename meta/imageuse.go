@@ -36,11 +36,15 @@ func (db *DB) EachTag(repo RepoName, last string, want Wanted, f func(ImageUse) 
 			return err
 		}
 		var pulls *follower
+		var parts partPulls
 		if want.Pulls {
 			pulls = newFollower(tx, bucketPulls, keyPulledTag(r, ""))
+			if parts, err = allPartPulls(tx, r); err != nil {
+				return err
+			}
 		}
 		for tag, v := range following(bucket(tx, bucketTags), keyRepo(r), []byte(last)) {
-			u, err := tagUse(tag, v, facts, pulls)
+			u, err := tagUse(tag, v, facts, pulls, parts)
 			if err != nil {
 				return err
 			}
@@ -53,7 +57,7 @@ func (db *DB) EachTag(repo RepoName, last string, want Wanted, f func(ImageUse) 
 }
 
 // tagUse unpacks a tag and adds the facts of its image, if they were read. pulls is nil if pulls are not wanted.
-func tagUse(tag, v []byte, facts []imageFacts, pulls *follower) (ImageUse, error) {
+func tagUse(tag, v []byte, facts []imageFacts, pulls *follower, parts partPulls) (ImageUse, error) {
 	i, pushed, err := unpackTagHead(v)
 	u := ImageUse{Tag: Tag(tag), Pushed: pushed}
 	var byDigest pullRecord
@@ -64,7 +68,7 @@ func tagUse(tag, v []byte, facts []imageFacts, pulls *follower) (ImageUse, error
 		return u, err
 	}
 	byTag, err := pulls.pulls(tag)
-	u.Pulls = byTag.with(byDigest).pulls()
+	u.Pulls = byTag.with(byDigest).atLeast(parts[i]).pulls()
 	return u, err
 }
 
@@ -76,6 +80,10 @@ func (db *DB) EachUntagged(repo RepoName, f func(ImageUse)) error {
 	}
 	return db.view(func(tx *txn) error {
 		r, err := findRepo(tx, repo)
+		if err != nil {
+			return err
+		}
+		parts, err := allPartPulls(tx, r)
 		if err != nil {
 			return err
 		}
@@ -94,7 +102,8 @@ func (db *DB) EachUntagged(repo RepoName, f func(ImageUse)) error {
 			}
 			if !needed(tx, r, rec) {
 				f(ImageUse{
-					Digest: unpackDigest(rec.packed), Pushed: time.UnixMilli(rec.put), Bytes: m.bytes, Pulls: m.pulls.pulls(),
+					Digest: unpackDigest(rec.packed), Pushed: time.UnixMilli(rec.put), Bytes: m.bytes,
+					Pulls: m.pulls.atLeast(parts[m.id]).pulls(),
 				})
 			}
 		}

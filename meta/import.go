@@ -27,6 +27,8 @@ type Import struct {
 	Actor  string
 	// Again imports the manifest even if it was deleted here. With a tag, this is always the case.
 	Again bool
+	// Limited applies the quotas as to a push, so that Import may return a [*QuotaError].
+	Limited bool
 }
 
 // An ImportedBlob is a blob that a manifest refers to.
@@ -63,15 +65,22 @@ func (s *Store) Import(ctx context.Context, i Import) error {
 		p.Blobs = append(p.Blobs, b.Digest)
 		c.Sizes = append(c.Sizes, b.Size)
 	}
-	var err error
-	if c.putManifest, err = p.command(s.stamp(i.Actor)); err == nil {
-		c.Grace = 0 // no client relies on these blobs
-		err = s.propose(ctx, typeImport, c, nil)
-	}
-	if i.Again && errors.Is(err, ErrNotFound) { // after this command, no node can go back to an older program
-		if again := s.propose(ctx, typeImportAgain, c, nil); !errors.Is(again, ErrLevel) {
-			err = again
+	propose := func() error {
+		err := s.proposeTagChange(ctx, typeImport, c)
+		if i.Again && errors.Is(err, ErrNotFound) { // after this command, no node can go back to an older program
+			if again := s.propose(ctx, typeImportAgain, c, nil); !errors.Is(again, ErrLevel) {
+				return again
+			}
 		}
+		return err
+	}
+	var err error
+	c.putManifest, err = p.command(s.stamp(i.Actor))
+	c.Grace = 0 // no client relies on these blobs
+	if err == nil && i.Limited {
+		err = s.withinQuotas(i.Repo, c.addition, propose)
+	} else if err == nil {
+		err = propose()
 	}
 	if err != nil {
 		return fmt.Errorf("import manifest %s from %s into %s: %w", i.Digest, i.Origin.Name, i.Repo, err)

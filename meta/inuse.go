@@ -110,7 +110,7 @@ func (c *collection) hold(ctx context.Context) error {
 	if c.want.InUse == nil || c.want.Unsure != nil {
 		return nil
 	}
-	names, err := c.store.withDeleted()
+	names, err := c.store.RepositoriesWithDeleted()
 	if err != nil {
 		return err
 	}
@@ -146,8 +146,8 @@ func (h held) add(sh *repoView, u InUse) {
 	}
 }
 
-// withDeleted returns the repositories that have something to undelete.
-func (s *Store) withDeleted() (names []RepoName, err error) {
+// RepositoriesWithDeleted returns the repositories that have something to undelete.
+func (s *Store) RepositoriesWithDeleted() (names []RepoName, err error) {
 	err = s.view(func(tx *txn) error {
 		seen := map[repoID]bool{}
 		for _, name := range []bucketName{bucketGraves, bucketDropped} {

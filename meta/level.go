@@ -7,7 +7,7 @@ import (
 
 // Level is the highest level of commands that this program can apply. Each type of command has the level of the
 // version that introduced it. It is not proposed before all nodes of the cluster can apply it.
-const Level = 8
+const Level = 9
 
 // levelOf returns the level of a type of command.
 func levelOf(t commandType) uint16 {
@@ -28,6 +28,8 @@ func levelOf(t commandType) uint16 {
 		return 7
 	case t < 120:
 		return 8
+	case t < 130:
+		return 9
 	}
 	return Level + 1 // introduced by a newer program
 }

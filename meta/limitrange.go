@@ -31,12 +31,12 @@ func (s *sums) newImage(own *sum, i id, refs []id) (bytes int64) {
 
 // fitsImages returns a [*QuotaError] if a tag on manifest i would give repository r too many images. As in an image
 // stream of OpenShift, the images are those in the history of the tags. Deleted images do not count.
-func (c *change) fitsImages(q quotaRecord, r repoID, i id, packed []byte) error {
-	if q.RepositoryImages == 0 || i != 0 && hasPrefix(bucket(c.tx, bucketTagged), keyRepoID(r, i)) {
+func fitsImages(tx *txn, q quotaRecord, r repoID, i id, packed []byte) error {
+	if q.RepositoryImages == 0 || i != 0 && hasPrefix(bucket(tx, bucketTagged), keyRepoID(r, i)) {
 		return nil
 	}
 	images := map[string]bool{string(packed): true}
-	for _, v := range under(bucket(c.tx, bucketHistory), keyRepo(r)) {
+	for _, v := range under(bucket(tx, bucketHistory), keyRepo(r)) {
 		var event eventRecord
 		if err := decode(v, &event); err != nil {
 			return err
@@ -44,7 +44,7 @@ func (c *change) fitsImages(q quotaRecord, r repoID, i id, packed []byte) error 
 		if images[string(event.Digest)] {
 			continue
 		}
-		if _, _, found := findManifest(c.tx, r, event.Digest); found {
+		if _, _, found := findManifest(tx, r, event.Digest); found {
 			images[string(event.Digest)] = true
 		}
 		if int64(len(images)) > q.RepositoryImages { // the rest of the history changes nothing

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -24,12 +23,6 @@ const (
 	// pullsTimeout limits how long the notes wait for a leader, and pullsTimeoutLast does so at the end.
 	pullsTimeout     = 30 * time.Second
 	pullsTimeoutLast = 2 * time.Second
-	// goBackTime is how long all nodes must have had this level before pulls are counted. Until then, the older version
-	// of the program can be started again.
-	goBackTime = 24 * time.Hour
-	// upgradedSecret is the name of the secret with the time from which all nodes have had this level, in Unix
-	// milliseconds. It is a secret because older programs can read those.
-	upgradedSecret = "upgraded"
 )
 
 // pullNotes are the pulls of this node's clients that are not in the database yet.
@@ -128,30 +121,6 @@ func (s *Store) beginCounting(ctx context.Context) error {
 	return s.propose(ctx, typeCountPulls, countPulls{stamp: s.stamp("")}, nil)
 }
 
-// mayCountPulls returns [ErrLevel] as long as an older version of the program may have to read the database again.
-func (s *Store) mayCountPulls(ctx context.Context) error {
-	var cl clusterRecord
-	err := s.view(func(tx *txn) (err error) {
-		cl, err = getCluster(tx)
-		return err
-	})
-	if err != nil || cl.level >= levelOf(typeCountPulls) {
-		return err
-	}
-	if err := s.allowed(typeCountPulls, countPulls{}); err != nil {
-		return err
-	}
-	v, err := s.InitSecret(ctx, upgradedSecret, strconv.AppendInt(nil, s.now().UnixMilli(), 10))
-	if err != nil {
-		return err
-	}
-	since, err := strconv.ParseInt(string(v), 10, 64)
-	if err == nil && s.now().Sub(time.UnixMilli(since)) < goBackTime {
-		err = ErrLevel
-	}
-	return err
-}
-
 // Run is [DB.Run]. Besides, it counts the sums of repositories if needed, and writes the noted pulls every few minutes
 // and when ctx ends.
 func (s *Store) Run(ctx context.Context) error {
@@ -180,7 +149,8 @@ func (s *Store) Run(ctx context.Context) error {
 func (s *Store) tryPulls(ctx context.Context, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	err := s.mayCountPulls(ctx)
+	_ = s.upgradeFinal(ctx, typePutManifest2) // starts the time for going back, also where pulls are counted already
+	err := s.upgradeFinal(ctx, typeCountPulls)
 	if err == nil {
 		err = s.beginCounting(ctx)
 	}

@@ -39,6 +39,11 @@ func (r pullRecord) with(s pullRecord) pullRecord {
 	return pullRecord{max(r.last, s.last), r.count + min(s.count, math.MaxInt64-r.count)}
 }
 
+// atLeast joins two records that may count the same pulls, such as those of an index and of a platform.
+func (r pullRecord) atLeast(s pullRecord) pullRecord {
+	return pullRecord{max(r.last, s.last), max(r.count, s.count)}
+}
+
 func (r pullRecord) pulls() (p Pulls) {
 	if r.last > 0 {
 		p = Pulls{time.UnixMilli(r.last), r.count}
@@ -71,8 +76,8 @@ func getPulls(tx *txn, key []byte) (r pullRecord, err error) {
 }
 
 // ImagePulls returns the pulls of manifest d by its digest and by any tag. With a tag, it returns the pulls by this tag
-// and by the digest, because many clients first ask for the digest of a tag, and then pull by digest. It returns
-// [ErrRepositoryUnknown] if there is no such repository.
+// and by the digest, because many clients first ask for the digest of a tag, and then pull by digest. A pull of a
+// manifest that d lists is a pull of d. It returns [ErrRepositoryUnknown] if there is no such repository.
 func (db *DB) ImagePulls(repo RepoName, tag Tag, d digest.Digest) (p Pulls, err error) {
 	packed, err := appendDigest(nil, d)
 	if err != nil {
@@ -92,13 +97,56 @@ func (db *DB) ImagePulls(repo RepoName, tag Tag, d digest.Digest) (p Pulls, err 
 
 // pullsOf is [DB.ImagePulls] for manifest i.
 func pullsOf(tx *txn, r repoID, tag Tag, i id) (Pulls, error) {
+	parts, err := partPulls{}.of(tx, r, i)
+	if err != nil {
+		return Pulls{}, err
+	}
 	if tag == "" {
 		rec, err := getPulls(tx, keyPulled(r, pullManifest, i))
-		return rec.pulls(), err
+		return rec.atLeast(parts).pulls(), err
 	}
 	byTag, err := getPulls(tx, keyPulledTag(r, tag))
 	byDigest, err2 := getPulls(tx, keyPulled(r, pullDigest, i))
-	return byTag.with(byDigest).pulls(), errors.Join(err, err2)
+	return byTag.with(byDigest).atLeast(parts).pulls(), errors.Join(err, err2)
+}
+
+// partPulls has the pulls of the parts of indexes in one repository, by the id of the index.
+type partPulls map[id]pullRecord
+
+// of returns the pulls of the manifests below manifest i. It reads each index once, because indexes may list each
+// other in very many ways.
+func (known partPulls) of(tx *txn, r repoID, i id) (all pullRecord, err error) {
+	v := getManifest(tx, r, i)
+	if all, is := known[i]; is || v == nil {
+		return all, nil
+	}
+	rec, err := unpackManifest(v)
+	if err != nil || len(rec.children) == 0 {
+		return all, err
+	}
+	for _, child := range rec.children {
+		part, _ := findID(tx, kindManifest, child) // 0 if it is unknown, and then nothing was counted
+		own, err := getPulls(tx, keyPulled(r, pullManifest, part))
+		below, err2 := known.of(tx, r, part)
+		if err := errors.Join(err, err2); err != nil {
+			return all, err
+		}
+		all = all.atLeast(own).atLeast(below)
+	}
+	known[i] = all
+	return all, nil
+}
+
+// allPartPulls returns the pulls of the parts of all indexes in a repository.
+func allPartPulls(tx *txn, r repoID) (partPulls, error) {
+	all := partPulls{}
+	for k := range under(bucket(tx, bucketChildren), keyRepo(r)) {
+		index, _ := parseID(k[max(0, len(k)-8):])
+		if _, err := all.of(tx, r, index); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
 }
 
 // PullsCounted returns the time at which the registry began to count pulls, or the zero time if it has not yet. Nothing

@@ -48,7 +48,7 @@ func TestPullsAreCountedForTagManifestAndRepository(t *testing.T) {
 	w.must(w.WritePulls(ctx))
 	w.wantPulls("v1", index.Digest, meta.Pulls{Last: second, Count: 2})
 	w.wantPulls("", index.Digest, meta.Pulls{Last: second, Count: 2})
-	w.wantPulls("latest", index.Digest, meta.Pulls{})
+	w.wantPulls("latest", index.Digest, meta.Pulls{Last: second, Count: 2}) // by its part
 	w.wantPulls("", child, meta.Pulls{Last: second, Count: 2})
 	w.wantPulls("", "", meta.Pulls{Last: second, Count: 2})
 	if since, err := w.PullsCounted(); err != nil || since.Before(first) {
@@ -58,7 +58,7 @@ func TestPullsAreCountedForTagManifestAndRepository(t *testing.T) {
 	third := w.now() // a client that has asked for the digest of a tag
 	w.Pulled("a", "", index.Digest)
 	w.must(w.WritePulls(ctx))
-	w.wantPulls("latest", index.Digest, meta.Pulls{Last: third, Count: 1})
+	w.wantPulls("latest", index.Digest, meta.Pulls{Last: third, Count: 2})
 	w.wantPulls("v1", index.Digest, meta.Pulls{Last: third, Count: 3})
 
 	commands := len(w.log)
@@ -198,5 +198,33 @@ func TestNotedPullsAreBounded(t *testing.T) {
 	w.Pulled("a", "", d)
 	if n := testing.AllocsPerRun(100, func() { w.Pulled("a", "", d) }); n != 0 {
 		t.Errorf("a pull that is noted already allocates %v times", n)
+	}
+}
+
+func TestAPullOfAPartIsAPullOfTheImage(t *testing.T) {
+	w := newWorld(t)
+	part := w.push(manifest("a", "part", nil))
+	inner, outer := manifest("a", "inner", nil), manifest("a", "outer", []meta.Tag{"v1"})
+	untagged := manifest("a", "untagged", nil)
+	inner.Manifests, untagged.Manifests = []digest.Digest{part}, []digest.Digest{part}
+	outer.Manifests = []digest.Digest{w.push(inner), digest.FromString("sparse")}
+	w.push(outer)
+	w.push(untagged)
+	w.Pulled("a", "v1", outer.Digest) // a client pulls the image, and later another one only its platform
+	w.Pulled("a", "", part)
+	w.pass(time.Hour)
+	w.Pulled("a", "", part)
+	w.must(w.WritePulls(t.Context()))
+	want := meta.Pulls{Last: w.now(), Count: 2}
+	w.wantPulls("v1", outer.Digest, want)
+	w.wantPulls("", untagged.Digest, want)
+	var listed []meta.Pulls
+	w.must(w.EachUntagged("a", func(u meta.ImageUse) { listed = append(listed, u.Pulls) }))
+	w.must(w.EachTag("a", "", meta.Wanted{Pulls: true}, func(u meta.ImageUse) bool {
+		listed = append(listed, u.Pulls)
+		return true
+	}))
+	if len(listed) != 2 || listed[0] != want || listed[1] != want {
+		t.Errorf("lists have %v, want %v twice", listed, want)
 	}
 }

@@ -17,7 +17,7 @@ type PutManifest struct {
 	Tags      []Tag
 	Actor     string
 
-	// What the payload says, parsed by the caller (registry.ParseManifest):
+	// What the payload says, parsed by the caller (package manifest):
 	Blobs        []digest.Digest // config and layers that must be linked in Repo
 	Manifests    []digest.Digest // children of an index
 	Subject      digest.Digest
@@ -66,7 +66,7 @@ func (p PutManifest) command(s stamp) (c putManifest, err error) {
 
 // PutManifest stores the manifest and moves its tags, in one agreed step: after
 // it all tags point at the manifest, or nothing was written. Pushing what is
-// there already changes no time, no actor and no history. Children of an index
+// there already changes no history, only the last push of the tags. Children of an index
 // that the repository does not hold are allowed (sparse index) and remembered as
 // such; so is a subject that is not there. It undeletes nothing: a deleted
 // manifest pushed again is a new push.
@@ -77,7 +77,11 @@ func (p PutManifest) command(s stamp) (c putManifest, err error) {
 func (s *Store) PutManifest(ctx context.Context, c PutManifest) error {
 	cmd, err := c.command(s.stamp(c.Actor))
 	if err == nil {
-		err = s.propose(ctx, typePutManifest, cmd, nil)
+		t := typePutManifest
+		if s.repeats(cmd) {
+			t = s.preferRevised(ctx, t)
+		}
+		err = s.proposeTagChange(ctx, t, cmd)
 	}
 	if err != nil {
 		return fmt.Errorf("put manifest %s in %s: %w", c.Digest, c.Repo, err)

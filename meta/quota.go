@@ -99,7 +99,7 @@ type setQuotas struct {
 }
 
 // SetQuotas replaces all quotas. They limit what clients push, mount and undelete. Images from upstream registries
-// and from other clusters count, but are never refused. If a repository already has more than a new quota allows,
+// and from other clusters count, but are refused only if they are Limited. If a repository already has more than a new quota allows,
 // nothing is removed, and it can have nothing more.
 //
 // SetQuotas returns [ErrName] for more than 1000 quotas, or an invalid one, and [ErrLevel] while the cluster has an
@@ -250,32 +250,47 @@ func (c *change) fits(repo RepoName, packed []byte, size int64, refs []id, tags 
 	if len(quotas) == 0 {
 		return nil
 	}
-	r, _ := findRepo(c.tx, repo) // 0 if it is new
+	return c.withSums(func(s *sums) error {
+		return s.fit(c.tx, quotas, repo, addition{packed: packed, size: size, refs: refs, tags: tags})
+	})
+}
+
+// An addition is a manifest with tags that a repository is to get.
+type addition struct {
+	packed []byte
+	size   int64 // of the manifest
+	refs   []id  // its blobs
+	claims int64 // bytes of further blobs, whose sizes only the manifest has
+	parts  []id  // the manifests below it that come with it, and their blobs
+	tags   []string
+}
+
+// fit returns a [*QuotaError] if one of the quotas does not allow repo to have a.
+func (s *sums) fit(tx *txn, quotas []quotaRecord, repo RepoName, a addition) error {
+	r, _ := findRepo(tx, repo) // 0 if it is new
 	added := map[string]bool{}
-	for _, t := range tags {
-		if getTag(c.tx, r, Tag(t)) == nil {
+	for _, t := range a.tags {
+		if getTag(tx, r, Tag(t)) == nil {
 			added[t] = true
 		}
 	}
-	i, _ := findID(c.tx, kindManifest, packed) // 0 if it is new
-	return c.withSums(func(s *sums) error {
-		own := s.repos[r]
-		more := growth{tags: int64(len(added)), repositories: fresh(own), image: s.newImage(own, i, refs)}
-		for _, q := range quotas {
-			u := q.of(s, r)
-			more.bytes = s.missing(u, i, size, refs)
-			if err := q.allows(u, own, more); err != nil {
-				return err
-			}
-			if len(tags) == 0 || own == nil || own.manifests < q.RepositoryImages {
-				continue
-			}
-			if err := c.fitsImages(q, r, i, packed); err != nil {
-				return err
-			}
+	i, _ := findID(tx, kindManifest, a.packed) // 0 if it is new
+	own := s.repos[r]
+	more := growth{tags: int64(len(added)), repositories: fresh(own), image: s.newImage(own, i, a.refs) + a.claims}
+	for _, q := range quotas {
+		u := q.of(s, r)
+		more.bytes = s.missing(u, i, a.size, append(a.parts, a.refs...)) + a.claims
+		if err := q.allows(u, own, more); err != nil {
+			return err
 		}
-		return nil
-	})
+		if len(a.tags) == 0 || own == nil || own.manifests < q.RepositoryImages {
+			continue
+		}
+		if err := fitsImages(tx, q, r, i, a.packed); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // fitsAgain is fits for a deleted manifest and tags that come back with it.

@@ -24,12 +24,16 @@ func ResultCode(text string) int {
 // LevelOf returns the level of a type of command.
 func LevelOf(t int) int { return int(levelOf(commandType(t))) }
 
-// AsOfLevel returns the commands of a log that a program of this level knows.
+// AsOfLevel returns the commands of a log that a program of this level knows. In the place of a revision that
+// it does not know, it gets the released command.
 func AsOfLevel(log [][]byte, level int) (known [][]byte) {
 	for _, command := range log {
-		t, _, _ := splitCommand(command)
+		t, body, _ := splitCommand(command)
+		if LevelOf(int(t)) > level {
+			t = t.released()
+		}
 		if LevelOf(int(t)) <= level {
-			known = append(known, command)
+			known = append(known, slices.Concat(command[:2], []byte{byte(t >> 8), byte(t)}, body))
 		}
 	}
 	return known

@@ -14,7 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -30,7 +29,7 @@ func TestReleasedCommandsDoWhatTheyDid(t *testing.T) {
 		t.Fatal(err)
 	}
 	done, refusals := map[int]bool{}, map[int]bool{}
-	for n, log := range [][][]byte{everyCommand(t), everyRefusal(t), tagsOfImages(t)} {
+	for n, log := range [][][]byte{everyCommand(t), everyRefusal(t)} {
 		log = withRepetitions(meta.AsOfLevel(log, level), uint64(n))
 		want, got := then(log)[1:], now(log)[1:]
 		for i, command := range log {
@@ -127,43 +126,5 @@ func everyRefusal(t *testing.T) [][]byte {
 			t.Error("a command was not refused")
 		}
 	}
-	return w.log
-}
-
-// tagsOfImages is a log of changes for which a later level has other rules: protected signatures, parts of images,
-// repeated pushes and restored tags.
-func tagsOfImages(t *testing.T) [][]byte {
-	w := newWorld(t)
-	ctx := t.Context()
-	part := w.push(image("a", "part", nil, "layer"))
-	index := manifest("a", "index", []meta.Tag{"v1"})
-	index.Manifests = []digest.Digest{part}
-	w.push(index)
-	w.pass(time.Minute)
-	index.Actor = "bob"
-	w.push(index)
-	w.Pulled("a", "", part)
-	w.must(w.WritePulls(ctx))
-	w.must(w.DeleteManifest(ctx, "a", part, "ann"))
-	w.must(w.DeleteTag(ctx, "a", "v1", "ann"))
-	w.pass(time.Minute)
-	_, err := w.UndeleteTag(ctx, "a", "v1", "cy")
-	w.must(err)
-	w.must(w.DeleteManifest(ctx, "a", index.Digest, "ann"))
-	w.pass(time.Minute)
-	_, err = w.UndeleteManifest(ctx, "a", index.Digest, "cy")
-	w.must(err)
-
-	w.must(w.SetTagRules(ctx, []meta.TagRule{{Repositories: "*", Tags: "*"}}, "root"))
-	tag := meta.Tag("sha256-" + index.Digest.Encoded() + ".sig")
-	first := w.push(manifest("a", "first signature", []meta.Tag{tag}))
-	// The results do not matter here.
-	_ = w.PutManifest(ctx, manifest("a", "second signature", []meta.Tag{tag}))
-	_ = w.Import(ctx, foreign("a", "third signature", tag))
-	_ = w.FollowTag(ctx, meta.FollowTag{Repo: "a", Tag: tag, Digest: first})
-	_ = w.DeleteTag(ctx, "a", tag, "ann")
-	w.push(manifest("a", "first signature", []meta.Tag{tag}))
-	_ = w.DeleteManifest(ctx, "a", first, "ann")
-	w.must(w.FollowTag(ctx, meta.FollowTag{Repo: "b", Tag: "v1", Digest: index.Digest, From: "a"}))
 	return w.log
 }

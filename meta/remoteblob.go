@@ -19,15 +19,27 @@ type RemoteBlob struct {
 // RemoteBlob returns the origin of d in repo. others are the repositories that have fetched d from the same registry.
 // It returns [ErrNotFound] if d has no origin in repo.
 func (db *DB) RemoteBlob(repo RepoName, d digest.Digest) (c RemoteBlob, others []RemoteBlob, err error) {
+	packed, err := appendDigest(nil, d)
+	if err != nil {
+		return c, nil, err
+	}
+	err = db.view(func(tx *txn) error {
+		r, _ := findRepo(tx, repo)           // 0 if it is unknown
+		i, _ := findID(tx, kindBlob, packed) // likewise
+		link := bucket(tx, bucketLinks).Get(keyLink(i, r))
+		if len(link) == 0 {
+			return ErrNotFound
+		}
+		c, err = readClaim(tx, r, i, link)
+		return err
+	})
+	if err != nil {
+		return c, nil, err
+	}
 	all, err := db.RemoteBlobs(d)
 	if err != nil {
 		return c, nil, err
 	}
-	at := slices.IndexFunc(all, func(c RemoteBlob) bool { return c.Repo == repo })
-	if at < 0 {
-		return c, nil, ErrNotFound
-	}
-	c = all[at]
 	return c, slices.DeleteFunc(all, func(o RemoteBlob) bool {
 		return o.Remote || o.Repo == repo || o.Origin.Insecure != c.Origin.Insecure ||
 			o.Origin.Registry() != c.Origin.Registry()

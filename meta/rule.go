@@ -4,6 +4,10 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
 )
 
 // Limits of tag rules, because each rule is matched at each change of a tag.
@@ -26,7 +30,20 @@ type ruleRecord struct {
 	Except       string `cbor:"3,keyasint,omitempty"`
 }
 
-// matches reports whether the rule makes the tag immutable.
+// Protects reports whether the rule makes tag t immutable, which has manifest d. A tag that is attached to an image is
+// no release: cosign moves it for each further signature. Only a rule that names such tags protects them.
+func (r TagRule) Protects(repo RepoName, t Tag, d digest.Digest) bool {
+	return r.matches(repo, t) && (t.About(d) == "" || r.namesAttached())
+}
+
+// namesAttached reports whether the rule is about attached tags, as sha256-* and *.sig are.
+func (r TagRule) namesAttached() bool {
+	return strings.HasPrefix(r.Tags, "sha256-") || slices.ContainsFunc(attachedSuffixes(), func(suffix string) bool {
+		return suffix != "" && strings.HasSuffix(r.Tags, suffix)
+	})
+}
+
+// matches reports whether the patterns of the rule match the tag.
 func (r TagRule) matches(repo RepoName, t Tag) bool {
 	return MatchGlob(r.Repositories, string(repo)) && MatchGlob(r.Tags, string(t)) &&
 		(r.Except == "" || !MatchGlob(r.Except, string(t)))
@@ -77,14 +94,20 @@ func tagRules(tx *txn) (rules []TagRule, err error) {
 	return rules, nil
 }
 
-// mutable returns an [*ImmutableError] if a rule protects the tag.
+// mutable returns an [*ImmutableError] if a rule protects the tag, which must exist.
 func (c *change) mutable(repo RepoName, t Tag) error {
 	rules, err := tagRules(c.tx)
 	if err != nil {
 		return err
 	}
+	var now TagInfo
+	if c.revised {
+		if now, err = tagInfo(c.tx, repo, t); err != nil {
+			return err
+		}
+	}
 	for _, rule := range rules {
-		if rule.matches(repo, t) {
+		if c.revised && rule.Protects(repo, t, now.Digest) || !c.revised && rule.matches(repo, t) {
 			return &ImmutableError{Repo: repo, Tag: t, Rule: rule}
 		}
 	}

@@ -134,6 +134,7 @@ func TestReservationCoversWhatCommandsTake(t *testing.T) {
 	s.collectNow(meta.Collect{})
 	s.sweep()
 	s.evictAll()
+	s.everyRevision()
 	s.share(ctx)
 	s.tell(ctx)
 	s.fetch(ctx)

@@ -48,6 +48,7 @@ type Store struct {
 	spread   func(ctx context.Context) // may be nil
 
 	collecting sync.Mutex // one collection at a time; held during the collection
+	limiting   sync.Mutex // held from the check of an import or a copy against the quotas until it is applied
 	touched    touches
 	pulls      pullNotes
 }

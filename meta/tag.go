@@ -13,13 +13,13 @@ type TagInfo struct {
 	Tag        Tag
 	Digest     digest.Digest
 	MediaType  string
-	Size       int64 // size of the manifest in bytes
-	Generation int64 // number of changes of the tag, beginning with 1
-	Time       time.Time
-	Actor      string
+	Size       int64     // size of the manifest in bytes
+	Generation int64     // number of changes of the tag, beginning with 1
+	Time       time.Time // of the last push
+	Actor      string    // of the last push
 }
 
-// A tagRecord has the manifest of a tag and the last change.
+// A tagRecord has the manifest of a tag and its last push. Released commands write the last change instead.
 type tagRecord struct {
 	id         id
 	generation int64
@@ -45,7 +45,7 @@ func unpackTag(v []byte) (r tagRecord, err error) {
 	return r, nil
 }
 
-// unpackTagHead decodes only the id of the manifest and the time of the last change.
+// unpackTagHead decodes only the id of the manifest and the time of the last push.
 func unpackTagHead(v []byte) (i id, pushed time.Time, err error) {
 	u := unpacker{b: v}
 	i, _, pushed = id(u.uint()), u.uint(), time.UnixMilli(u.time())
@@ -171,6 +171,9 @@ func (c *change) setTag(r repoID, t Tag, i id, packed []byte, how changeCode, ac
 	generation := c.lastGeneration(r, t) + 1
 	if v := getTag(c.tx, r, t); v != nil {
 		old := unpackTagID(v)
+		if old == i && c.revised && !c.followed {
+			return c.pushAgain(r, t, v, actor)
+		}
 		if old == i {
 			return nil
 		}
@@ -184,16 +187,27 @@ func (c *change) setTag(r repoID, t Tag, i id, packed []byte, how changeCode, ac
 		}
 	}
 	rec := tagRecord{id: i, generation: generation, time: c.now, actor: actor}
-	if err := c.countTag(r, getTag(c.tx, r, t), &rec); err != nil {
-		return err
+	if c.revised && how == changeUndelete {
+		var err error
+		if rec.time, rec.actor, err = pushedBefore(c.tx, r, t, i); err != nil {
+			return err
+		}
 	}
-	if err := bucket(c.tx, bucketTags).Put(keyTag(r, t), rec.pack()); err != nil {
+	if err := c.putTag(r, t, rec); err != nil {
 		return err
 	}
 	if err := bucket(c.tx, bucketTagged).Put(keyTagged(r, i, t), nothing()); err != nil {
 		return err
 	}
 	return c.addEvent(r, t, generation, eventRecord{Change: how, Digest: packed, Time: c.now, Actor: actor})
+}
+
+// putTag writes the record of a tag, and counts it.
+func (c *change) putTag(r repoID, t Tag, rec tagRecord) error {
+	if err := c.countTag(r, getTag(c.tx, r, t), &rec); err != nil {
+		return err
+	}
+	return bucket(c.tx, bucketTags).Put(keyTag(r, t), rec.pack())
 }
 
 // tagsOn returns the tags of manifest i.

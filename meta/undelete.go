@@ -27,7 +27,7 @@ func (s *Store) UndeleteManifest(
 	}
 	var g tombstone
 	c := undeleteManifest{s.stamp(actor), string(repo), packed}
-	if err := s.propose(ctx, typeUndelete, c, &g); err != nil {
+	if err := s.propose(ctx, s.preferRevised(ctx, typeUndelete), c, &g); err != nil {
 		return Deleted{}, fmt.Errorf("undelete manifest %s in %s: %w", d, repo, err)
 	}
 	return g.deleted(repo)
@@ -120,11 +120,11 @@ type undeleteTagReply struct {
 
 // UndeleteTag restores a deleted tag. If its manifest was deleted, UndeleteTag restores it too, but not its other
 // tags. It returns [ErrNotFound] if the grace has ended, [ErrConflict] if the tag exists, and [ErrRepositoryUnknown]
-// if the repository does not exist.
+// if the repository does not exist. The result has the time and the actor of the restoration.
 func (s *Store) UndeleteTag(ctx context.Context, repo RepoName, tag Tag, actor string) (TagInfo, error) {
 	var reply undeleteTagReply
 	c := undeleteTag{s.stamp(actor), string(repo), string(tag)}
-	if err := s.propose(ctx, typeUndeleteTag, c, &reply); err != nil {
+	if err := s.propose(ctx, s.preferRevised(ctx, typeUndeleteTag), c, &reply); err != nil {
 		return TagInfo{}, fmt.Errorf("undelete tag %s:%s: %w", repo, tag, err)
 	}
 	return TagInfo{

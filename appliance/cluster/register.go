@@ -74,6 +74,9 @@ func (c *Cluster) Introduce(ctx context.Context) {
 	case nodes == 0: // the founder, at its first start
 		_, err := c.Meta.InitSecret(ctx, clusterIDName, []byte(strings.ToLower(rand.Text())))
 		if err == nil {
+			err = c.Meta.Founded(ctx)
+		}
+		if err == nil {
 			err = c.Register(ctx)
 		}
 		if err != nil { // for example because the disk is full; package storage tries again

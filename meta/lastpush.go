@@ -1,0 +1,118 @@
+package meta
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+)
+
+// A LastPush is the last push of a tag, whether it has moved the tag or not.
+type LastPush struct {
+	Digest   digest.Digest
+	Time     time.Time
+	Moved    time.Time // when the tag got this image, or was restored
+	Restored bool      // the tag was undeleted, and has not moved since
+}
+
+// LastPushes returns the last push of every tag in a repository. It returns [ErrRepositoryUnknown] if the repository
+// does not exist.
+//
+// Released commands record a repeated push only with the manifest. If no tag of the manifest has the time of such a
+// push, the push counts for all its tags.
+func (db *DB) LastPushes(repo RepoName) (all map[Tag]LastPush, err error) {
+	exactFrom, exact := db.goBackEnd()
+	all = map[Tag]LastPush{}
+	err = db.view(func(tx *txn) error {
+		r, err := findRepo(tx, repo)
+		if err != nil {
+			return err
+		}
+		for k, v := range under(bucket(tx, bucketManifests), keyRepo(r)) {
+			rec, _, err := unpackManifestHead(v)
+			if err != nil {
+				return err
+			}
+			i, _ := parseID(k)
+			tags, put := tagsOn(tx, r, i), time.UnixMilli(rec.put)
+			explained := exact && !put.Before(exactFrom)
+			for _, t := range tags {
+				if all[t], err = lastPush(tx, r, t); err != nil {
+					return err
+				}
+				explained = explained || !all[t].Time.Before(put) || !all[t].Moved.Before(put)
+			}
+			if !explained {
+				redate(all, tags, put)
+			}
+		}
+		return nil
+	})
+	return all, err
+}
+
+func redate(all map[Tag]LastPush, tags []Tag, at time.Time) {
+	for _, t := range tags {
+		p := all[t]
+		p.Time = at
+		all[t] = p
+	}
+}
+
+func lastPush(tx *txn, r repoID, t Tag) (LastPush, error) {
+	_, pushed, err := unpackTagHead(getTag(tx, r, t))
+	if err != nil {
+		return LastPush{}, err
+	}
+	last, err := lastEvent(tx, r, t)
+	return LastPush{unpackDigest(last.Digest), pushed, time.UnixMilli(last.Time), last.Change == changeUndelete}, err
+}
+
+// repeats reports whether one of the tags of a push has its image already.
+func (db *DB) repeats(cmd putManifest) (is bool) {
+	if len(cmd.Tags) == 0 {
+		return false
+	}
+	_ = db.view(func(tx *txn) error { // if the database cannot be read, the push fails by itself
+		i, known := findID(tx, kindManifest, cmd.Digest)
+		if !known {
+			return nil
+		}
+		r, _ := findRepo(tx, RepoName(cmd.Repo)) // 0 if it is new
+		for _, t := range cmd.Tags {
+			is = is || unpackTagID(getTag(tx, r, Tag(t))) == i
+		}
+		return nil
+	})
+	return is
+}
+
+// pushAgain records a push of the image that a tag has already. v is the record of the tag. The history has only
+// changes, so it gets no event.
+func (c *change) pushAgain(r repoID, t Tag, v []byte, actor string) error {
+	rec, err := unpackTag(v)
+	if err != nil {
+		return err
+	}
+	rec.time, rec.actor = c.now, actor
+	return c.putTag(r, t, rec)
+}
+
+// pushedBefore returns when and by whom a tag was pushed with manifest i. If the history does not have that any more,
+// it returns the first push of the manifest.
+func pushedBefore(tx *txn, r repoID, t Tag, i id) (at int64, actor string, err error) {
+	m, _, err := unpackManifestHead(getManifest(tx, r, i))
+	if err != nil {
+		return 0, "", err
+	}
+	for _, v := range history(tx, r, t) {
+		var e eventRecord
+		if err := decode(v, &e); err != nil {
+			return 0, "", err
+		}
+		if e.Change == changePush && bytes.Equal(e.Digest, m.packed) {
+			return e.Time, e.Actor, nil
+		}
+	}
+	return m.pushed, m.actor, nil
+}
