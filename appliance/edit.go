@@ -15,10 +15,12 @@ func (a *Appliance) editor() *edit.Editor {
 		Meta: a.meta, Log: a.log, Registry: registry.Own(a.server.WatchPushes(a.registry)), Auth: a.access.Registry(),
 		Audit: a.access.RecordRegistry, Confirm: a.cluster.Confirm, Now: a.cluster.Clock.Now, ReadOnly: a.objects.ReadOnly,
 		Grace: func() time.Duration { return a.live.Now().Grace },
-		InUse: func(ctx context.Context) (meta.InUse, error) {
-			u, _, err := a.kubernetes.InUse(ctx, 0)
-			return u, err
-		},
-		Rules: a.objects.RetentionRules, Guard: a.kubernetes.PruneGuard, Stream: a.kubernetes.CreateStream,
+		InUse: a.inUse, Rules: a.objects.RetentionRules, Guard: a.kubernetes.PruneGuard, Stream: a.kubernetes.CreateStream,
 	})
+}
+
+// inUse returns the images that the Kubernetes cluster uses now, or nil without a cluster.
+func (a *Appliance) inUse(ctx context.Context) (meta.InUse, error) {
+	u, _, err := a.kubernetes.InUse(ctx, 0)
+	return u, err
 }

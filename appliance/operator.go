@@ -3,7 +3,6 @@ package appliance
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 
@@ -99,29 +98,6 @@ func (o operator) Backup(ctx context.Context, w io.Writer) error {
 		Version: Version(), Node: o.a.cfg.Node, Dir: o.a.dir, Log: o.a.log, Cluster: o.a.cluster, Storage: o.a.storage,
 		Meta: o.a.meta,
 	}.Write(ctx, w)
-}
-
-func (o operator) Undelete(ctx context.Context, q api.UndeleteRequest, actor string) error {
-	repo, err := meta.ParseRepoName(string(q.Repository))
-	if err != nil {
-		return err
-	}
-	if (q.Tag == "") == (q.Digest == "") {
-		return fmt.Errorf("%w: name a tag or a digest to undelete", api.ErrInvalid)
-	}
-	if q.Digest != "" {
-		if err := q.Digest.Validate(); err != nil {
-			return fmt.Errorf("%w: digest %q: %w", api.ErrInvalid, q.Digest, err)
-		}
-		_, err := o.a.meta.UndeleteManifest(ctx, repo, q.Digest, actor)
-		return err
-	}
-	tag, err := meta.ParseTag(string(q.Tag))
-	if err != nil {
-		return err
-	}
-	_, err = o.a.meta.UndeleteTag(ctx, repo, tag, actor)
-	return err
 }
 
 func (o operator) TagRules(context.Context) ([]meta.TagRule, error) { return o.a.meta.TagRules() }

@@ -59,6 +59,7 @@ func (a *Appliance) openRegistry(ctx context.Context) error {
 		WriteState: a.storage.TakesWrites,
 		Changeable: func() error { return a.server.UnderLeader() },
 		MayTag:     a.policy.MayTag,
+		InUse:      a.inUse,
 		Secret:     string(secret),
 		Metrics:    a.metrics.registry,
 	})

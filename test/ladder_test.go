@@ -68,7 +68,10 @@ var ladder = map[string][]string{
 	},
 	"appliance/catalog": {"appliance/api", "meta"}, // what the registry holds, in pages
 	// changes what the registry holds, as a client of it
-	"appliance/edit": {"appliance/api", "appliance/mirror", "appliance/registry", "kube/resource", "meta"},
+	"appliance/edit": {
+		"appliance/api", "appliance/deletion", "appliance/mirror", "appliance/registry", "kube/resource", "meta",
+	},
+	"appliance/deletion": {"meta"}, // what goes with an image, and what must stay
 	"appliance/access": {
 		"appliance/api", "appliance/auth", "appliance/bundle", "appliance/cluster", "appliance/config",
 		"appliance/datadir", "appliance/registry", "appliance/trust", "meta",
@@ -114,7 +117,9 @@ var ladder = map[string][]string{
 		"blobstore/object", "meta", "raft",
 	},
 
-	"appliance/registry": {"appliance/auth", "appliance/mirror", "appliance/trust", "blobstore", "meta", "tls"},
+	"appliance/registry": {
+		"appliance/auth", "appliance/deletion", "appliance/mirror", "appliance/trust", "blobstore", "meta", "tls",
+	},
 	// which images a file asks for
 	"appliance/imageset": {"appliance/bundle", "appliance/mirror", "kube/resource"},
 	// reads registries as mirror does, and pushes to ours as any client; trust knows signatures from images

@@ -22,6 +22,8 @@ type EditOperator interface {
 	DeleteImages(r *http.Request, q ImagesRequest, progress func(ImagesReport)) (ImagesReport, error)
 	// UndeleteImages restores deleted images in the same way.
 	UndeleteImages(r *http.Request, q ImagesRequest, progress func(ImagesReport)) (ImagesReport, error)
+	// Undelete restores one tag or manifest, with everything that belongs to its image. Only administrators may ask.
+	Undelete(ctx context.Context, q UndeleteRequest, actor string) error
 	// DeletedImages lists what can still be restored, in one repository or, with "", in all from which the caller may
 	// pull.
 	DeletedImages(r *http.Request, repo meta.RepoName) ([]meta.Deleted, error)

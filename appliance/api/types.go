@@ -40,8 +40,6 @@ type Operator interface {
 	// Backup writes one archive of everything that the registry holds.
 	Backup(ctx context.Context, w io.Writer) error
 
-	// Undelete brings a tag or, without one, a manifest back.
-	Undelete(ctx context.Context, r UndeleteRequest, actor string) error
 	// TagRules and SetTagRules read and replace the rules for immutable tags. If was is not "", and the rules have another
 	// [TagRulesVersion] now, SetTagRules returns [ErrConflict].
 	TagRules(ctx context.Context) ([]meta.TagRule, error)

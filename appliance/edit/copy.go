@@ -10,6 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/manifest"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/meta"
 )
@@ -100,10 +101,7 @@ func (c *copying) all(m meta.Manifest, depth int) error {
 			api.ErrConflict, m.Digest, nestedMax)
 	}
 	c.seen[m.Digest] = true
-	says, err := registry.ParseManifest(m.MediaType, m.Payload)
-	if err != nil {
-		return err
-	}
+	says := manifest.Stored(m.Payload).References()
 	blobs := append(says.Blobs, says.Foreign...)
 	for _, either := range says.Either {
 		if _, _, err := c.Meta.StatManifest(c.from, either.Digest); err == nil {
@@ -122,7 +120,7 @@ func (c *copying) all(m meta.Manifest, depth int) error {
 			return err
 		}
 	}
-	_, err = c.ask(c.r, question{
+	_, err := c.ask(c.r, question{
 		method: http.MethodPut, path: string(c.to) + "/manifests/" + m.Digest.String(), kind: m.MediaType, body: m.Payload,
 	})
 	if err != nil {
@@ -168,8 +166,7 @@ func (c *copying) referrers(of digest.Digest, depth int) error {
 		}
 		more = rest
 	}
-	for _, kind := range []string{"", ".sig", ".att", ".sbom"} {
-		t := meta.Tag(strings.Replace(of.String(), ":", "-", 1) + kind)
+	for _, t := range meta.AttachedTags(of) {
 		m, err := c.Meta.TagManifest(c.from, t)
 		if meta.Absent(err) {
 			continue

@@ -8,24 +8,18 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/opencontainers/go-digest"
-	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/deletion"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/meta"
 )
 
-const (
-	// atOnce is how many images are deleted at the same time. Their commands share a write to the log, and pushes get
-	// their turn between them.
-	atOnce = 8
-	// progressEvery is after how many images the caller is told how far it is.
-	progressEvery = 100
-)
+// progressEvery is after how many images the caller is told how far it is.
+const progressEvery = 100
 
 // DeleteImages implements [api.EditOperator].
 func (e *Editor) DeleteImages(
@@ -45,29 +39,27 @@ func (e *Editor) DeleteImages(
 	}
 	gone := map[meta.RepoName][]digest.Digest{}
 	for _, p := range plans {
-		gone[p.repo] = p.gone()
+		gone[p.Repo] = p.Gone()
+		report.Total += size(p)
 	}
-	if report.FreedBytes, err = e.Meta.FreedWith(gone); err != nil {
+	report.FreedBytes, err = e.Meta.FreedWith(gone, func(repo meta.RepoName) bool { return e.sees(r, repo) })
+	if err != nil {
 		return report, err
 	}
-	d := &deletion{Editor: e, r: r, report: report, progress: progress}
 	for _, p := range plans {
-		d.report.Total += p.size()
-	}
-	for _, p := range plans {
-		if err := d.run(r.Context(), p); err != nil {
-			return d.report, fmt.Errorf("%d of %d images were deleted: %w", d.report.Done, d.report.Total, err)
+		if err := e.delete(r, p, &report, progress); err != nil {
+			return report, fmt.Errorf("%d of %d images were deleted: %w", report.Done, report.Total, err)
 		}
 	}
-	slices.SortFunc(d.report.Images, func(a, b api.ChangedImage) int {
+	slices.SortFunc(report.Images, func(a, b api.ChangedImage) int {
 		return cmp.Or(cmp.Compare(a.Repository, b.Repository), slices.Compare(a.Tags, b.Tags))
 	})
-	d.report.Until = e.Now().Add(e.Grace())
-	return d.report, nil
+	report.Until = e.Now().Add(e.Grace())
+	return report, nil
 }
 
 // plan decides what goes, without changing anything.
-func (e *Editor) plan(r *http.Request, all []*selection, report *api.ImagesReport) (plans []*plan, err error) {
+func (e *Editor) plan(r *http.Request, all []*selection, report *api.ImagesReport) (plans []*deletion.Plan, err error) {
 	used, err := e.InUse(r.Context())
 	if err != nil {
 		return nil, fmt.Errorf("%w: nothing was deleted, because it is not known which images the Kubernetes cluster "+
@@ -92,154 +84,93 @@ func (e *Editor) plan(r *http.Request, all []*selection, report *api.ImagesRepor
 		if err = errors.Join(err, r.Context().Err()); err != nil {
 			return nil, err
 		}
-		p := newPlan(name, held, rules, used)
-		p.decide(all)
-		report.Refused = append(report.Refused, p.refused...)
+		p := deletion.NewPlan(name, held, rules, used)
+		p.Decide(choice(all, name))
+		for _, refused := range p.Refused {
+			report.Refused = append(report.Refused, api.RefusedImage{Image: refused.Image, Reason: refused.Err.Error()})
+		}
 		plans = append(plans, p)
 	}
 	for _, s := range all {
 		if !s.found {
-			report.Refused = append(report.Refused, api.RefusedImage{Image: s.text, Reason: e.missing(s)})
+			report.Refused = append(report.Refused, api.RefusedImage{Image: s.text, Reason: e.missing(r, s)})
 		}
 	}
 	return plans, nil
 }
 
-// missing says why a name deletes nothing.
-func (e *Editor) missing(s *selection) string {
-	below, _, err := e.Meta.Repositories(s.repo+"/", 1)
-	if err == nil && s.whole() && len(below) > 0 && strings.HasPrefix(string(below[0]), s.repo+"/") {
+// choice returns what the selections choose in a repository, and notes which of them have found something.
+func choice(all []*selection, repo meta.RepoName) deletion.Choice {
+	here := slices.DeleteFunc(slices.Clone(all), func(s *selection) bool { return !s.inRepo(repo) })
+	by := func(has func(*selection) bool) (chosen, exactly bool) {
+		for _, s := range here {
+			if has(s) {
+				s.found, chosen, exactly = true, true, exactly || s.exact()
+			}
+		}
+		return chosen, exactly
+	}
+	return deletion.Choice{
+		Manifest: func(d digest.Digest) (bool, bool) { return by(func(s *selection) bool { return s.hasManifest(d) }) },
+		Tag:      func(t meta.Tag) (bool, bool) { return by(func(s *selection) bool { return s.hasTag(t) }) },
+	}
+}
+
+// missing says why a name deletes nothing. Only repositories that the caller may see change the answer.
+func (e *Editor) missing(r *http.Request, s *selection) string {
+	below, _, err := e.Meta.Repositories(s.repo+"/", repositories)
+	if err == nil && s.whole() && slices.ContainsFunc(below, func(name meta.RepoName) bool {
+		return strings.HasPrefix(string(name), s.repo+"/") && e.sees(r, name)
+	}) {
 		return "there is no such repository; for all repositories below it, name " + plain.Command(s.repo+"/*")
 	}
 	return "there is no such image"
 }
 
 // size is how many images a plan deletes, without their parts.
-func (p *plan) size() (n int) {
-	for _, i := range p.items {
-		if len(i.remove) > 0 || i.gone && !i.follows() {
+func size(p *deletion.Plan) (n int) {
+	for _, i := range p.Items {
+		if len(i.Remove) > 0 || i.Gone && !i.Follows() {
 			n++
 		}
 	}
 	return n
 }
 
-// A deletion carries plans out.
-type deletion struct {
-	*Editor
-	r        *http.Request
-	progress func(api.ImagesReport)
-
-	mu     sync.Mutex // guards report while images are deleted
-	report api.ImagesReport
-}
-
-// run carries out the plan for one repository. Images with a tag go one by one, each with its tags. The manifests that
-// then have no tag, no index and no subject go in pages.
-func (d *deletion) run(ctx context.Context, p *plan) error {
-	g, deleting := errgroup.WithContext(ctx)
-	g.SetLimit(atOnce)
-	var loose []*item
-	for _, i := range p.items {
-		switch {
-		case i.gone && len(i.Tags) == 0:
-			loose = append(loose, i)
-		case !i.gone && len(i.remove) == 0:
-		default:
-			g.Go(func() error { return d.done(p, i, d.delete(deleting, p.repo, i)) })
-		}
-	}
-	if err := g.Wait(); err != nil {
-		return err
-	}
-	slices.SortStableFunc(loose, func(a, b *item) int { return cmp.Compare(a.depth(), b.depth()) })
-	return d.deleteLoose(ctx, p, loose)
-}
-
-// done notes how the deletion of an item ended. It returns an error if no other can be deleted either.
-func (d *deletion) done(p *plan, i *item, err error) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if errors.Is(err, meta.ErrUnavailable) || errors.Is(err, context.Canceled) {
-		return err
-	}
-	if i.gone && err == nil {
-		d.report.Manifests++
-	}
-	if i.follows() {
-		return nil
-	}
+// delete carries out the plan for one repository, and adds the results to the report.
+func (e *Editor) delete(
+	r *http.Request, p *deletion.Plan, report *api.ImagesReport, progress func(api.ImagesReport),
+) error {
+	who, err := e.allow(r, p.Repo, registry.Delete)
 	if err != nil {
-		d.report.Refused = append(d.report.Refused, api.RefusedImage{Image: p.name(i), Reason: reason(err)})
-		return nil
+		return err
 	}
-	d.report.Images = append(d.report.Images, api.ChangedImage{
-		Repository: p.repo, Digest: i.Digest, Tags: i.remove, Kept: !i.gone,
-	})
-	if d.report.Done++; !d.report.DryRun && d.report.Done%progressEvery == 0 {
-		d.progress(api.ImagesReport{Done: d.report.Done, Total: d.report.Total})
+	run := deletion.Run{Meta: e.Meta, Actor: who.Name, DryRun: report.DryRun}
+	run.Via = func(ctx context.Context, repo meta.RepoName, reference string) error {
+		q := question{method: http.MethodDelete, path: string(repo) + "/manifests/" + reference}
+		_, err := e.ask(r.WithContext(ctx), q)
+		return err
 	}
-	return nil
-}
-
-// delete deletes an image with its tags, or only tags.
-func (d *deletion) delete(ctx context.Context, repo meta.RepoName, i *item) error {
-	if d.report.DryRun {
-		return nil
-	}
-	r := d.r.WithContext(ctx)
-	path := string(repo) + "/manifests/"
-	if i.gone {
-		now, err := d.Meta.TagsOn(repo, i.Digest)
-		if err != nil {
-			return err
+	run.Done = func(did deletion.Result) {
+		if did.Gone {
+			report.Manifests++
 		}
-		if slices.Equal(now, i.Tags) { // else it got another tag since, and stays
-			_, err = d.ask(r, question{method: http.MethodDelete, path: path + i.Digest.String()})
-			return err
+		if did.Gone && did.Paged && !report.DryRun {
+			e.record(r, registry.Delete, who, api.ChangedImage{Repository: p.Repo, Digest: did.Digest}, nil)
 		}
-		i.gone = false
-	}
-	for _, t := range i.remove {
-		if _, err := d.ask(r, question{method: http.MethodDelete, path: path + string(t)}); err != nil {
-			return fmt.Errorf("%w (tag %s)", err, t)
+		if did.Follows() {
+			return
+		}
+		if did.Err != nil {
+			report.Refused = append(report.Refused, api.RefusedImage{Image: p.Name(did.Item), Reason: reason(did.Err)})
+			return
+		}
+		report.Images = append(report.Images, api.ChangedImage{
+			Repository: p.Repo, Digest: did.Digest, Tags: did.Remove, Kept: !did.Gone,
+		})
+		if report.Done++; !report.DryRun && report.Done%progressEvery == 0 {
+			progress(api.ImagesReport{Done: report.Done, Total: report.Total})
 		}
 	}
-	return nil
-}
-
-// deleteLoose deletes manifests without a tag, many in one command.
-func (d *deletion) deleteLoose(ctx context.Context, p *plan, loose []*item) error {
-	if len(loose) == 0 {
-		return nil
-	}
-	by := make(map[digest.Digest]bool, len(loose))
-	all := make([]meta.HeldManifest, len(loose))
-	for n, i := range loose {
-		all[n], by[i.Digest] = i.HeldManifest, d.report.DryRun
-	}
-	if !d.report.DryRun {
-		who, err := d.allow(d.r, p.repo, registry.Delete)
-		if err != nil {
-			return err
-		}
-		deleted, err := d.Meta.DeleteLoose(ctx, p.repo, all, who.Name)
-		for _, one := range deleted {
-			by[one] = true
-			d.record(d.r, registry.Delete, who, api.ChangedImage{Repository: p.repo, Digest: one}, nil)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	for _, i := range loose {
-		var err error
-		if !by[i.Digest] {
-			err = errors.New("it was pushed or tagged again while images were deleted")
-		}
-		if err := d.done(p, i, err); err != nil {
-			return err
-		}
-	}
-	return nil
+	return run.Do(r.Context(), p)
 }

@@ -1,6 +1,6 @@
 // Package edit deletes, restores, tags and copies images for people: many at once, by name or by pattern.
 //
-//	plan     names → repositories → tags and manifests, without what is protected or in use
+//	plan     names → repositories → tags and manifests; package deletion decides what goes
 //	delete   one DELETE for each image, then the parts that no image needs any more, in pages
 //
 // An [Editor] is a client of the registry in the same process. Each image goes through the handler for /v2/ with the

@@ -74,6 +74,12 @@ func (e *Editor) allow(r *http.Request, repo meta.RepoName, actions ...registry.
 	return caller, err
 }
 
+// sees reports whether the sender of r may know what repo holds.
+func (e *Editor) sees(r *http.Request, repo meta.RepoName) bool {
+	_, err := e.allow(r, repo, registry.Pull)
+	return err == nil
+}
+
 // ready returns an error if images cannot be changed now. A dry run also works while the registry is read-only.
 func (e *Editor) ready(ctx context.Context, dryRun bool) error {
 	if !dryRun && e.ReadOnly() {

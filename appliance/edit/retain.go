@@ -3,18 +3,16 @@ package edit
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/deletion"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -33,8 +31,6 @@ type retention struct {
 	guard func(context.Context) (meta.InUse, error)
 	now   time.Time
 	since time.Time // pulls are counted since then; zero if they are not counted yet
-
-	mu sync.Mutex // guards the decisions of a repository while its tags are deleted
 }
 
 // Retain implements [api.EditOperator]. Tags that no rule matches, protected tags and images of the Kubernetes cluster
@@ -86,7 +82,7 @@ func (n *retention) foresee(ctx context.Context, report *api.RetentionReport) (c
 			deleted := count(all)
 			if deleted > 0 {
 				changing = append(changing, name)
-				gone[name] = p.gone()
+				gone[name] = p.Gone()
 			}
 			if n.q.DryRun || deleted == 0 {
 				report.Images = append(report.Images, all...)
@@ -96,19 +92,9 @@ func (n *retention) foresee(ctx context.Context, report *api.RetentionReport) (c
 	}
 	if len(changing) > 0 {
 		report.Until = n.now.Add(n.Grace())
-		report.FreedBytes, err = n.Meta.FreedWith(gone)
+		report.FreedBytes, err = n.Meta.FreedWith(gone, func(meta.RepoName) bool { return true })
 	}
 	return changing, err
-}
-
-// gone returns the manifests that go.
-func (p *plan) gone() (all []digest.Digest) {
-	for _, i := range p.items {
-		if i.gone {
-			all = append(all, i.Digest)
-		}
-	}
-	return all
 }
 
 // count returns how many tags go.
@@ -122,7 +108,7 @@ func count(all []api.RetainedTag) (deleted int) {
 }
 
 // plan decides about the tags of one repository. It returns no plan if no rule matches any of them.
-func (n *retention) plan(ctx context.Context, name meta.RepoName) (*plan, []api.RetainedTag, error) {
+func (n *retention) plan(ctx context.Context, name meta.RepoName) (*deletion.Plan, []api.RetainedTag, error) {
 	if !slices.ContainsFunc(n.rules, func(rule resource.RetentionRule) bool { return rule.Repo(name) }) {
 		return nil, nil, ctx.Err()
 	}
@@ -134,14 +120,14 @@ func (n *retention) plan(ctx context.Context, name meta.RepoName) (*plan, []api.
 	if err != nil {
 		return nil, nil, err
 	}
-	changes, err := n.Meta.LastChanges(name)
+	pushes, err := n.Meta.LastPushes(name)
 	if err == nil {
 		var held []meta.HeldManifest
 		if held, err = n.Meta.HeldManifests(name, false); err == nil {
-			p := newPlan(name, held, protected, used)
+			p := deletion.NewPlan(name, held, protected, used)
 			var all []api.RetainedTag
-			if all, err = n.judge(p, changes); err == nil {
-				return p, p.retain(all), nil
+			if all, err = n.judge(p, pushes); err == nil {
+				return p, decide(p, all), nil
 			}
 		}
 	}
@@ -154,25 +140,24 @@ func (n *retention) plan(ctx context.Context, name meta.RepoName) (*plan, []api.
 // A candidate is a tag that a rule matches.
 type candidate struct {
 	api.RetainedTag
-	change meta.TagEvent
-	pushed time.Time // the last push of the image, which may be later than the change
+	push   meta.LastPush
+	image  time.Time // the last push of its image, by any name
 	pulled time.Time // zero if there was none, or if the rule does not ask
 }
 
 // judge applies the rules to the tags of a repository.
-func (n *retention) judge(p *plan, changes map[meta.Tag]meta.TagEvent) (all []api.RetainedTag, err error) {
+func (n *retention) judge(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) (all []api.RetainedTag, err error) {
 	by := make([][]candidate, len(n.rules))
-	for _, i := range p.items {
+	for _, i := range p.Items {
 		for _, t := range i.Tags {
-			at := slices.IndexFunc(n.rules, func(r resource.RetentionRule) bool { return r.Repo(p.repo) && r.Tag(string(t)) })
-			change, known := changes[t]
-			if at < 0 || p.by[attachedTo(t)] != nil || !known || change.Digest != i.Digest {
+			at := slices.IndexFunc(n.rules, func(r resource.RetentionRule) bool { return r.Repo(p.Repo) && r.Tag(string(t)) })
+			if at < 0 || p.Attached(i, t) || pushes[t].Digest != i.Digest {
 				continue // a signature stays with its image, and a tag that changes now is new
 			}
-			c := candidate{change: change, pushed: i.Put}
-			c.Repository, c.Tag, c.Digest, c.Rule = p.repo, t, i.Digest, n.rules[at].Name
+			c := candidate{push: pushes[t], image: i.Put}
+			c.Repository, c.Tag, c.Digest, c.Rule = p.Repo, t, i.Digest, n.rules[at].Name
 			if n.rules[at].Pulled > 0 {
-				pulls, err := n.Meta.ImagePulls(p.repo, t, i.Digest)
+				pulls, err := n.Meta.ImagePulls(p.Repo, t, i.Digest)
 				if err != nil {
 					return nil, err
 				}
@@ -187,32 +172,31 @@ func (n *retention) judge(p *plan, changes map[meta.Tag]meta.TagEvent) (all []ap
 	return all, nil
 }
 
-// apply decides about the tags of one rule, newest first.
+// apply decides about the tags of one rule, the last pushed one first.
 func (n *retention) apply(rule resource.RetentionRule, tags []candidate) []api.RetainedTag {
 	slices.SortFunc(tags, func(a, b candidate) int {
-		return cmp.Or(b.change.Time.Compare(a.change.Time), len(b.Tag)-len(a.Tag), cmp.Compare(b.Tag, a.Tag))
+		return cmp.Or(b.push.Time.Compare(a.push.Time), b.push.Moved.Compare(a.push.Moved),
+			len(b.Tag)-len(a.Tag), cmp.Compare(b.Tag, a.Tag))
 	})
+	within := max(rule.Within, rule.Pulled)
 	newest, all := 0, make([]api.RetainedTag, len(tags))
 	for i, c := range tags {
-		restored := c.change.Change == meta.ChangeUndelete
-		if !restored {
+		if !c.push.Restored {
 			newest++
-		}
-		pushed := c.pushed
-		if c.change.Time.After(pushed) {
-			pushed = c.change.Time
 		}
 		switch {
 		case rule.KeepsAll():
 			c.Reason = "the rule keeps all tags that it matches"
-		case restored:
+		case c.push.Restored:
 			c.Reason = "the tag was restored"
 		case newest <= rule.Newest:
 			c.Reason = fmt.Sprintf("among the newest %d", rule.Newest)
-		case rule.Within > 0 && n.now.Sub(pushed) < rule.Within:
+		case rule.Within > 0 && n.now.Sub(c.push.Time) < rule.Within:
 			c.Reason = "pushed within " + short(rule.Within)
-		case rule.Pulled > 0 && n.now.Sub(pushed) < rule.Pulled:
+		case rule.Pulled > 0 && n.now.Sub(c.push.Time) < rule.Pulled:
 			c.Reason = "pushed within " + short(rule.Pulled)
+		case within > 0 && n.now.Sub(c.image) < within:
+			c.Reason = "its image was pushed again within " + short(within)
 		case rule.Pulled > 0 && n.now.Sub(c.pulled) < rule.Pulled:
 			c.Reason = "pulled within " + short(rule.Pulled)
 		case rule.Pulled > 0 && n.since.IsZero():
@@ -257,33 +241,21 @@ func why(r resource.RetentionRule) string {
 	return strings.Join(all, ", ")
 }
 
-// retain plans the deletion of tags. It returns the decisions with those tags that must stay for another reason.
-func (p *plan) retain(all []api.RetainedTag) []api.RetainedTag {
+// decide plans the deletion of tags. It returns the decisions with those tags that must stay for another reason.
+func decide(p *deletion.Plan, all []api.RetainedTag) []api.RetainedTag {
 	goes := map[meta.Tag]bool{}
 	for _, t := range all {
 		goes[t.Tag] = t.Delete
 	}
-	for _, i := range p.items {
-		for _, t := range i.Tags {
-			switch {
-			case p.by[attachedTo(t)] != nil:
-				i.attached = append(i.attached, t)
-			case goes[t] && p.mayGo(t):
-				i.remove = append(i.remove, t)
-			default:
-				i.stay = append(i.stay, t)
-			}
-		}
-	}
-	p.settle()
-	refused := make(map[string]string, len(p.refused))
-	for _, r := range p.refused {
-		refused[r.Image] = r.Reason
+	p.Decide(deletion.Choice{Tag: func(t meta.Tag) (chosen, exactly bool) { return goes[t], false }})
+	refused := make(map[string]error, len(p.Refused))
+	for _, r := range p.Refused {
+		refused[r.Image] = r.Err
 	}
 	for at := range all {
 		t := &all[at]
-		if why, is := refused[string(p.repo)+":"+string(t.Tag)]; is && t.Delete {
-			t.Delete, t.Reason = false, why
+		if why := refused[string(p.Repo)+":"+string(t.Tag)]; why != nil && t.Delete {
+			t.Delete, t.Reason = false, why.Error()
 		}
 	}
 	return all
@@ -295,84 +267,44 @@ func (n *retention) change(ctx context.Context, name meta.RepoName, report *api.
 	if err != nil || p == nil {
 		return err
 	}
-	at := make(map[meta.Tag]*api.RetainedTag, len(all))
+	waiting := map[meta.Tag]*api.RetainedTag{} // the tags that are to go, until they have
 	for i := range all {
-		at[all[i].Tag] = &all[i]
-	}
-	g, deleting := errgroup.WithContext(ctx)
-	g.SetLimit(atOnce)
-	var loose []*item
-	for _, i := range p.items {
-		if i.gone && len(i.Tags) == 0 {
-			loose = append(loose, i)
-		} else if len(i.remove) > 0 || i.gone {
-			g.Go(func() error { return n.delete(deleting, name, i, at) })
+		if all[i].Delete {
+			waiting[all[i].Tag] = &all[i]
 		}
 	}
-	err = g.Wait()
+	run := deletion.Run{Meta: n.Meta, Actor: n.actor, Done: func(did deletion.Result) { n.done(name, did, waiting) }}
+	err = run.Do(ctx, p)
+	for _, t := range waiting {
+		if t.Delete {
+			t.Delete, t.Reason = false, "retention stopped before the tag was deleted"
+		}
+	}
 	report.Images = append(report.Images, all...)
 	report.Deleted += count(all)
-	if err != nil || len(loose) == 0 {
-		return err
-	}
-	slices.SortStableFunc(loose, func(a, b *item) int { return cmp.Compare(a.depth(), b.depth()) })
-	held := make([]meta.HeldManifest, len(loose))
-	for at, i := range loose {
-		held[at] = i.HeldManifest
-	}
-	deleted, err := n.Meta.DeleteLoose(ctx, name, held, n.actor)
-	for _, d := range deleted {
-		n.note(api.ChangedImage{Repository: name, Digest: d}, "retention")
-	}
 	return err
 }
 
-// delete deletes an image with its tags, or only tags. A tag that was pushed again since the decision stays.
-func (n *retention) delete(
-	ctx context.Context, repo meta.RepoName, i *item, decisions map[meta.Tag]*api.RetainedTag,
-) error {
-	now, err := n.Meta.TagsOn(repo, i.Digest)
-	if err != nil {
-		return err
-	}
-	if i.gone && slices.Equal(now, i.Tags) {
-		err := n.Meta.DeleteManifest(ctx, repo, i.Digest, n.actor)
-		return n.done(api.ChangedImage{Repository: repo, Digest: i.Digest, Tags: i.Tags}, decisions, err)
-	}
-	for _, t := range i.remove {
-		err := errors.New("it was pushed again while tags were deleted")
-		if slices.Contains(now, t) {
-			err = n.Meta.DeleteTag(ctx, repo, t, n.actor)
+// done records what was deleted, and takes it out of waiting. The other tags of the image get the error as their reason.
+func (n *retention) done(repo meta.RepoName, did deletion.Result, waiting map[meta.Tag]*api.RetainedTag) {
+	rule := "retention" // for a part that goes with its image
+	for _, t := range did.Removed {
+		if decision := waiting[t]; decision != nil {
+			rule = decision.Rule
 		}
-		if err := n.done(api.ChangedImage{Repository: repo, Tags: []meta.Tag{t}}, decisions, err); err != nil {
-			return err
+		delete(waiting, t)
+		if !did.Gone {
+			n.note(api.ChangedImage{Repository: repo, Tags: []meta.Tag{t}}, rule)
 		}
 	}
-	return nil
-}
-
-// done notes how a deletion ended. It returns an error if no other tag can be deleted either.
-func (n *retention) done(i api.ChangedImage, decisions map[meta.Tag]*api.RetainedTag, err error) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	rule := "retention"
-	for _, t := range i.Tags {
-		d := decisions[t]
-		if d == nil {
-			continue // a signature that goes with its image
-		}
-		rule = d.Rule
-		if err != nil {
-			d.Delete, d.Reason = false, reason(err)
+	if did.Gone {
+		n.note(api.ChangedImage{Repository: repo, Digest: did.Digest, Tags: did.Tags}, rule)
+	}
+	for _, t := range did.Remove {
+		if decision := waiting[t]; decision != nil && did.Err != nil {
+			decision.Delete, decision.Reason = false, reason(did.Err)
 		}
 	}
-	if errors.Is(err, meta.ErrUnavailable) || errors.Is(err, context.Canceled) {
-		return err
-	}
-	if err == nil {
-		n.note(i, rule)
-	}
-	return nil
 }
 
 // note writes a deletion into the audit log, with the rule that demanded it.

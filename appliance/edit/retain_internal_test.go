@@ -16,11 +16,12 @@ func TestReasonsOfRetention(t *testing.T) {
 	tag := func(name string, hours int, change meta.Change) candidate {
 		at := now.Add(-time.Duration(hours) * time.Hour)
 		return candidate{
-			RetainedTag: api.RetainedTag{Tag: meta.Tag(name)}, change: meta.TagEvent{Time: at, Change: change}, pushed: at,
+			RetainedTag: api.RetainedTag{Tag: meta.Tag(name)}, image: at,
+			push: meta.LastPush{Time: at, Restored: change == meta.ChangeUndelete},
 		}
 	}
-	again := tag("again", 90, meta.ChangePush) // the same image was pushed again
-	again.pushed = now
+	again := tag("again", 90, meta.ChangePush) // its image was pushed under another name
+	again.image = now
 	all := []candidate{
 		tag("old", 80, meta.ChangePush), tag("restored", 1, meta.ChangeUndelete), tag("young", 20, meta.ChangePush),
 		tag("new", 2, meta.ChangePush), again,
@@ -60,8 +61,8 @@ func TestRetentionWaitsForTheCountOfPulls(t *testing.T) {
 	rule := resource.RetentionRule{Newest: 1, Pulled: 24 * time.Hour}
 	all := func() []candidate {
 		return []candidate{
-			{RetainedTag: api.RetainedTag{Tag: "newest"}, pushed: ago(50), change: meta.TagEvent{Time: ago(50)}},
-			{RetainedTag: api.RetainedTag{Tag: "again"}, pushed: ago(2)},
+			{RetainedTag: api.RetainedTag{Tag: "newest"}, push: meta.LastPush{Time: ago(50)}},
+			{RetainedTag: api.RetainedTag{Tag: "again"}, image: ago(2)},
 			{RetainedTag: api.RetainedTag{Tag: "used"}, pulled: ago(23)},
 			{RetainedTag: api.RetainedTag{Tag: "unused"}, pulled: ago(25)},
 		}
@@ -73,7 +74,8 @@ func TestRetentionWaitsForTheCountOfPulls(t *testing.T) {
 	} {
 		n := &retention{now: now, since: since}
 		reasons := map[meta.Tag]string{
-			"newest": "among the newest 1", "again": "pushed within 24h", "used": "pulled within 24h", "unused": want,
+			"newest": "among the newest 1", "again": "its image was pushed again within 24h",
+			"used": "pulled within 24h", "unused": want,
 		}
 		for _, got := range n.apply(rule, all()) {
 			if got.Reason != reasons[got.Tag] || got.Delete != (got.Tag == "unused" && since.Equal(ago(24))) {

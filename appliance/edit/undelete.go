@@ -10,6 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/deletion"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/meta"
 )
@@ -26,7 +27,7 @@ func (e *Editor) UndeleteImages(
 	if err != nil {
 		return report, err
 	}
-	repos, deleted, err := e.deletedIn(all)
+	repos, err := e.withDeleted(all)
 	if err != nil {
 		return report, err
 	}
@@ -38,8 +39,12 @@ func (e *Editor) UndeleteImages(
 		if err != nil {
 			return report, err
 		}
+		deleted, err := e.Meta.Deleted(repo)
+		if err != nil && !meta.Absent(err) {
+			return report, err
+		}
 		u := &restoration{Editor: e, r: r, who: who, repo: repo, report: &report, seen: map[meta.Tag]bool{}}
-		if err := u.restoreAll(r.Context(), all, deleted[repo], progress); err != nil {
+		if err := u.restoreAll(r.Context(), all, deleted, progress); err != nil {
 			return report, err
 		}
 	}
@@ -72,38 +77,58 @@ func (e *Editor) DeletedImages(r *http.Request, repo meta.RepoName) ([]meta.Dele
 			refused[d.Repo] = err
 		}
 	}
-	return slices.DeleteFunc(all, func(d meta.Deleted) bool { return refused[d.Repo] != nil }), nil
+	all = slices.DeleteFunc(all, func(d meta.Deleted) bool { return refused[d.Repo] != nil })
+	return append([]meta.Deleted{}, all...), nil // never nil, because null and [] would show that something is hidden
 }
 
-// deletedIn returns what can be restored, newest first, by repository.
-func (e *Editor) deletedIn(all []*selection) (names []meta.RepoName, by map[meta.RepoName][]meta.Deleted, err error) {
-	by = map[meta.RepoName][]meta.Deleted{}
-	repos := []meta.RepoName{}
+// withDeleted returns the repositories that selections name. If one has a pattern, it adds those in which something can
+// be restored. A name counts whether it exists or not, so that the answer for a hidden name shows nothing.
+func (e *Editor) withDeleted(all []*selection) (names []meta.RepoName, err error) {
+	patterns := false
 	for _, s := range all {
 		if isPattern(s.repo) {
-			repos = []meta.RepoName{""} // all
-			break
+			patterns = true
+		} else {
+			names = append(names, meta.RepoName(s.repo))
 		}
-		repos = append(repos, meta.RepoName(s.repo))
 	}
-	slices.Sort(repos)
-	for _, repo := range slices.Compact(repos) {
-		deleted, err := e.Meta.Deleted(repo)
-		if err != nil && !meta.Absent(err) {
-			return nil, nil, err
+	if patterns {
+		more, err := e.Meta.RepositoriesWithDeleted()
+		if err != nil {
+			return nil, err
 		}
-		for _, d := range deleted {
-			if by[d.Repo] == nil {
-				names = append(names, d.Repo)
-			}
-			by[d.Repo] = append(by[d.Repo], d)
-		}
+		names = append(names, more...)
 	}
 	slices.Sort(names)
-	return names, by, nil
+	return slices.Compact(names), nil
 }
 
-// notDeleted says why a name restores nothing.
+// Undelete implements [api.EditOperator].
+func (e *Editor) Undelete(ctx context.Context, q api.UndeleteRequest, actor string) error {
+	repo, err := meta.ParseRepoName(string(q.Repository))
+	if err == nil && (q.Tag == "") == (q.Digest == "") {
+		err = fmt.Errorf("%w: name a tag or a digest to undelete", api.ErrInvalid)
+	}
+	if err == nil {
+		err = e.ready(ctx, false)
+	}
+	if err != nil {
+		return err
+	}
+	if q.Digest != "" {
+		_, err = e.Meta.UndeleteManifest(ctx, repo, q.Digest, actor)
+	} else if _, err = meta.ParseTag(string(q.Tag)); err == nil {
+		var back meta.TagInfo
+		back, err = e.Meta.UndeleteTag(ctx, repo, q.Tag, actor)
+		q.Digest = back.Digest
+	}
+	if err == nil {
+		_, err = deletion.Restore(ctx, e.Meta, repo, []digest.Digest{q.Digest}, actor)
+	}
+	return err
+}
+
+// notDeleted says why a name restores nothing. The caller may pull from the repository, unless that is a pattern.
 func (e *Editor) notDeleted(s *selection) string {
 	if s.exact() && s.tag != "" {
 		if at, err := e.Meta.ResolveTag(meta.RepoName(s.repo), meta.Tag(s.tag)); err == nil {
@@ -227,43 +252,13 @@ func (u *restoration) done(i api.ChangedImage, err error) error {
 // restoreParts restores what belongs to the images that came back: the images for single platforms, signatures, and
 // other artifacts about them.
 func (u *restoration) restoreParts(ctx context.Context) error {
-	if len(u.back) == 0 || u.report.DryRun {
+	if u.report.DryRun {
 		return nil
 	}
-	held, err := u.Meta.HeldManifests(u.repo, true)
-	if err != nil {
-		return err
+	parts, err := deletion.Restore(ctx, u.Meta, u.repo, u.back, u.who.Name)
+	for _, m := range parts {
+		u.record(u.r, "undelete", u.who, api.ChangedImage{Repository: u.repo, Digest: m.Digest, Tags: m.Tags}, nil)
 	}
-	by, about := map[digest.Digest]meta.HeldManifest{}, map[digest.Digest][]digest.Digest{}
-	for _, m := range held {
-		by[m.Digest] = m
-		subjects := []digest.Digest{m.Subject}
-		for _, t := range m.Tags {
-			subjects = append(subjects, attachedTo(t))
-		}
-		for _, s := range subjects {
-			about[s] = append(about[s], m.Digest)
-		}
-	}
-	done := map[digest.Digest]bool{}
-	for rest := u.back; len(rest) > 0; {
-		d := rest[0]
-		if rest = rest[1:]; done[d] {
-			continue
-		}
-		done[d] = true
-		m := by[d]
-		rest = append(append(rest, m.Children...), about[d]...)
-		if !m.Deleted {
-			continue
-		}
-		if _, err := u.Meta.UndeleteManifest(ctx, u.repo, d, u.who.Name); errors.Is(err, meta.ErrNotFound) {
-			continue
-		} else if err != nil {
-			return err
-		}
-		u.record(u.r, "undelete", u.who, api.ChangedImage{Repository: u.repo, Digest: d, Tags: m.Tags}, nil)
-		u.report.Manifests++
-	}
-	return nil
+	u.report.Manifests += len(parts)
+	return err
 }

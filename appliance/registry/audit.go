@@ -80,6 +80,16 @@ func addTags(w http.ResponseWriter, tags []meta.Tag) {
 	}
 }
 
+// auditPart records the deletion of a manifest that went along with the one that r names. It does nothing if w is not
+// an auditWriter.
+func (h *front) auditPart(w http.ResponseWriter, r *http.Request, repo meta.RepoName, part meta.HeldManifest) {
+	if seen, ok := w.(*auditWriter); ok {
+		own := &auditWriter{ResponseWriter: w, status: http.StatusAccepted, caller: seen.caller}
+		addTags(own, part.Tags)
+		h.audit(r, own.event(r, target{kind: kindManifest, repo: repo, ref: part.Digest.String(), digest: part.Digest}))
+	}
+}
+
 // WriteHeader implements [http.ResponseWriter].
 func (w *auditWriter) WriteHeader(status int) {
 	if w.status == 0 {

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -57,6 +58,18 @@ func (n *namespace) confirm(w http.ResponseWriter, r *http.Request) {
 		w.Header()["Warning"] = valueStale
 		n.metrics.readStale.Inc()
 	}
+}
+
+// catchUp makes sure that the following reads are not stale, because a change depends on them. If it cannot, it
+// returns [meta.ErrUnavailable].
+func (n *namespace) catchUp(ctx context.Context) error {
+	if n.cluster == nil {
+		return nil
+	}
+	if err := n.cluster.Confirm(ctx); err != nil {
+		return fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
+	}
+	return nil
 }
 
 // missed reports whether a lookup by digest must be repeated, because it found nothing and this node was not up to

@@ -198,31 +198,3 @@ func digestOf(want digest.Digest, payload []byte) (digest.Digest, error) {
 	}
 	return got, nil
 }
-
-// deleteManifest deletes a tag, or a manifest with all its tags.
-func (h *front) deleteManifest(w http.ResponseWriter, r *http.Request, t target) error {
-	actor, err := h.allowDelete(w, r, t.repo)
-	if err != nil {
-		return err
-	}
-	repo := h.repository(t.repo, actor)
-	switch {
-	case t.digest != "":
-		var tags []meta.Tag
-		if tags, err = h.meta.TagsOn(t.repo, t.digest); err != nil {
-			return err
-		}
-		addTags(w, tags)
-		err = repo.deleteManifest(r.Context(), t.digest)
-	case t.tag != "":
-		err = repo.deleteTag(r.Context(), t.tag)
-	default:
-		err = unknown(t)
-	}
-	if err != nil {
-		return err
-	}
-	w.Header()["Content-Length"] = valueZero
-	w.WriteHeader(http.StatusAccepted)
-	return nil
-}

@@ -134,6 +134,9 @@ type Config struct {
 	Changeable func() error
 	// MayTag returns an error if a pushed manifest must not have these tags. If nil, it may have all.
 	MayTag func(r *http.Request, repo meta.RepoName, tags []meta.Tag, d digest.Digest, payload []byte) error
+	// InUse returns the images that the Kubernetes cluster uses. They do not go along with a deleted image. If InUse or
+	// its result is nil, no image is in use.
+	InUse func(ctx context.Context) (meta.InUse, error)
 	// Secret is distribution's HTTP.Secret. It must be the same on all nodes.
 	Secret string
 	// Metrics counts requests. If nil, they are counted but not exposed.
@@ -153,6 +156,7 @@ type front struct {
 	writeState   func() error
 	majority     func() error
 	mayTag       func(*http.Request, meta.RepoName, []meta.Tag, digest.Digest, []byte) error
+	inUse        func(context.Context) (meta.InUse, error)
 	manifestMax  int64
 	manifestRoom manifestRoom
 	app          http.Handler // of distribution
@@ -169,6 +173,9 @@ func Handler(ctx context.Context, cfg Config) (http.Handler, error) {
 	}
 	if cfg.Metrics == nil {
 		cfg.Metrics = NewMetrics()
+	}
+	if cfg.InUse == nil {
+		cfg.InUse = func(context.Context) (meta.InUse, error) { return nil, nil }
 	}
 	if cfg.ManifestBytesMax == 0 {
 		cfg.ManifestBytesMax = manifestBytesMax
@@ -194,6 +201,7 @@ func Handler(ctx context.Context, cfg Config) (http.Handler, error) {
 		writeState:   cfg.WriteState,
 		majority:     cfg.Changeable,
 		mayTag:       cfg.MayTag,
+		inUse:        cfg.InUse,
 		manifestMax:  cfg.ManifestBytesMax,
 		manifestRoom: newManifestRoom(),
 	}

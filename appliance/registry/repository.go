@@ -13,6 +13,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/deletion"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
@@ -64,7 +65,7 @@ type push struct {
 // push stores a manifest and sets its tags, with one command in the log. The command checks that everything referenced
 // is linked. push returns the parsed manifest.
 func (r repository) push(ctx context.Context, p push) (Manifest, error) {
-	m, err := ParseManifest(p.mediaType, p.payload)
+	m, err := r.parse(ctx, p)
 	if err != nil {
 		return m, err
 	}
@@ -80,6 +81,9 @@ func (r repository) push(ctx context.Context, p push) (Manifest, error) {
 	if errors.Is(err, ErrCopies) {
 		err = r.orClaimed(c.Blobs, err)
 	}
+	if err == nil {
+		err = deletion.Recall(ctx, r.meta, r.name, c.Manifests, r.actor)
+	}
 	if err != nil {
 		return m, fmt.Errorf("put manifest %s@%s: %w", r.name, p.digest, err)
 	}
@@ -92,8 +96,8 @@ func (r repository) push(ctx context.Context, p push) (Manifest, error) {
 // again when it applies the command. If a blob is unlinked in between, the push fails, and no reference is left
 // dangling.
 func (r repository) sort(ctx context.Context, m Manifest, c *meta.PutManifest) error {
-	if r.cluster != nil && len(m.Foreign)+len(m.Either) > 0 {
-		if err := r.cluster.Confirm(ctx); err != nil { // the content may have been pushed to another node
+	if len(m.Foreign)+len(m.Either) > 0 {
+		if err := r.catchUp(ctx); err != nil { // the content may have been pushed to another node
 			return err
 		}
 	}
@@ -137,26 +141,6 @@ func known(err error) (bool, error) {
 		return false, nil
 	}
 	return err == nil, err
-}
-
-// deleteManifest deletes a manifest and all its tags.
-func (r repository) deleteManifest(ctx context.Context, d digest.Digest) error {
-	if err := r.meta.DeleteManifest(ctx, r.name, d, r.actor); err != nil {
-		return fmt.Errorf("delete manifest %s@%s: %w", r.name, d, err)
-	}
-	r.metrics.manifestDeleted.Inc()
-	r.log.InfoContext(ctx, "manifest deleted", "repo", r.name, "digest", d, "actor", r.actor)
-	return nil
-}
-
-// deleteTag deletes a tag, but not its manifest.
-func (r repository) deleteTag(ctx context.Context, tag meta.Tag) error {
-	if err := r.meta.DeleteTag(ctx, r.name, tag, r.actor); err != nil {
-		return fmt.Errorf("delete tag %s:%s: %w", r.name, tag, err)
-	}
-	r.metrics.tagDeleted.Inc()
-	r.log.InfoContext(ctx, "tag deleted", "repo", r.name, "tag", tag, "actor", r.actor)
-	return nil
 }
 
 // deleteBlob removes a blob from this repository. Other repositories that link the blob keep it.

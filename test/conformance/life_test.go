@@ -179,9 +179,11 @@ func deleteStage(r *repository, b *bundle) {
 		r.delete(r.manifestPath(tag)).want(http.StatusAccepted)
 		r.head(r.manifestPath(tag)).want(http.StatusNotFound)
 	}
+	for _, m := range b.manifests { // no manifest goes with a tag; a part may go with its index
+		r.head(r.manifestPath(m.digest.String())).want(http.StatusOK)
+	}
 	for _, m := range slices.Backward(b.manifests) {
 		path := r.manifestPath(m.digest.String())
-		r.head(path).want(http.StatusOK)
 		r.delete(path).want(http.StatusAccepted)
 		r.head(path).want(http.StatusNotFound)
 		if m.subject != "" {

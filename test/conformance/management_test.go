@@ -66,7 +66,7 @@ func TestDeletingManifests(t *testing.T) {
 		sentence{"deleted with its tags", forAlgorithms(manifestIsDeleted)},
 		sentence{"missing", missingManifestDeleteIs404},
 		sentence{"again", deletedManifestCanReturn},
-		sentence{"index", indexIsDeletedAlone},
+		sentence{"index", indexIsDeletedFirst},
 		sentence{"child of an index", deletedChildIsConsistent},
 	)
 }
@@ -115,20 +115,16 @@ func deletedManifestCanReturn(r *repository) {
 	}
 }
 
-// An index is deleted before what it names, which stays.
-func indexIsDeletedAlone(r *repository) {
+// An index is deleted before what it names. The specification does not say whether that stays until then.
+func indexIsDeletedFirst(r *repository) {
 	b := newBundle(r.t, digest.SHA256)
 	b.index(ocispec.Index{Manifests: b.platforms()})
 	b.tag("latest")
 	r.push(b)
 	for i := len(b.manifests) - 1; i >= 0; i-- {
 		r.delete(r.manifestPath(b.manifests[i].digest.String())).want(http.StatusAccepted)
-		for j, m := range b.manifests {
-			want := http.StatusOK
-			if j >= i {
-				want = http.StatusNotFound
-			}
-			r.head(r.manifestPath(m.digest.String())).want(want)
+		for _, m := range b.manifests[i:] {
+			r.head(r.manifestPath(m.digest.String())).want(http.StatusNotFound)
 		}
 	}
 	for _, bl := range b.blobs {

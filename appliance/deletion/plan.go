@@ -1,0 +1,255 @@
+package deletion
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/meta"
+)
+
+var (
+	// ErrPart is wrapped by the refusal to delete a manifest that an index lists.
+	ErrPart = errors.New("it is a part")
+
+	errInUse = errors.New("the Kubernetes cluster uses the image")
+)
+
+// An Item is a manifest of a repository in which something is to be deleted.
+type Item struct {
+	meta.HeldManifest
+	Remove []meta.Tag // the chosen tags that go
+	Gone   bool       // the manifest goes, with all its tags
+
+	parents []*Item // indexes that list it
+	subject *Item   // nil if there is none here
+	about   []*Item // the images that its attached tags name
+
+	named    bool // by its digest
+	swept    bool // the whole repository was named
+	stay     []meta.Tag
+	attached []meta.Tag // they go with the images that they name
+	kept     bool       // refused
+	level    int        // the result of depth; 0 until that is known
+}
+
+// A Refusal is a tag or a manifest that was chosen, but stays.
+type Refusal struct {
+	Image string // REPOSITORY:TAG or REPOSITORY@DIGEST
+	Err   error
+}
+
+// A Choice is what a user or a rule wants to delete. Each function reports whether its argument is chosen, and whether
+// it is named exactly and not by a pattern. A nil function chooses nothing.
+type Choice struct {
+	Manifest func(digest.Digest) (chosen, exactly bool)
+	Tag      func(meta.Tag) (chosen, exactly bool)
+}
+
+// A Plan decides what goes in one repository. It belongs to one goroutine.
+type Plan struct {
+	Repo    meta.RepoName
+	Items   []*Item
+	Refused []Refusal
+
+	by    map[digest.Digest]*Item
+	rules []meta.TagRule
+	used  meta.InUse
+}
+
+// NewPlan returns a plan in which nothing goes yet. If used is nil, nothing is in use.
+func NewPlan(repo meta.RepoName, held []meta.HeldManifest, rules []meta.TagRule, used meta.InUse) *Plan {
+	p := &Plan{Repo: repo, by: make(map[digest.Digest]*Item, len(held)), rules: rules, used: used}
+	for _, m := range held {
+		i := &Item{HeldManifest: m}
+		p.Items, p.by[m.Digest] = append(p.Items, i), i
+	}
+	for _, i := range p.Items {
+		i.subject = p.by[i.Subject]
+		for _, child := range i.Children {
+			if c := p.by[child]; c != nil {
+				c.parents = append(c.parents, i)
+			}
+		}
+	}
+	return p
+}
+
+// Attached reports whether tag t of i belongs to another image of the repository.
+func (p *Plan) Attached(i *Item, t meta.Tag) bool { return p.by[t.About(i.Digest)] != nil }
+
+// Decide marks what goes, and refuses what must stay. A manifest that is deleted already takes along what belongs to
+// it. Decide must be called once.
+func (p *Plan) Decide(c Choice) {
+	for _, i := range p.Items {
+		if i.Deleted {
+			i.Gone = true
+			continue
+		}
+		p.choose(i, c)
+		i.Gone = len(i.stay)+len(i.attached) == 0 && (i.named || i.swept || len(i.Remove) > 0)
+		if i.Gone && p.uses(i) {
+			p.refuseUsed(i)
+		}
+	}
+	for p.sparing() {
+	}
+	for p.following() {
+	}
+}
+
+// choose sorts the tags of an item into those that go and those that stay.
+func (p *Plan) choose(i *Item, c Choice) {
+	if c.Manifest != nil {
+		i.swept, i.named = c.Manifest(i.Digest)
+	}
+	before := len(p.Refused)
+	for _, t := range i.Tags {
+		var chosen, exactly bool
+		if c.Tag != nil {
+			chosen, exactly = c.Tag(t)
+		}
+		switch {
+		case !exactly && !i.named && p.Attached(i, t):
+			i.attached, i.about = append(i.attached, t), append(i.about, p.by[t.About(i.Digest)])
+		case (chosen || i.named) && p.mayGo(i, t):
+			i.Remove = append(i.Remove, t)
+		default:
+			i.stay = append(i.stay, t)
+		}
+	}
+	if i.named && len(p.Refused) > before { // all of its tags go, or none
+		i.stay, i.Remove = append(i.stay, i.Remove...), nil
+	}
+}
+
+// mayGo refuses a tag that is protected, or that the Kubernetes cluster names.
+func (p *Plan) mayGo(i *Item, t meta.Tag) bool {
+	for _, rule := range p.rules {
+		if rule.Protects(p.Repo, t, i.Digest) {
+			p.refuse(t, "", errors.New("the tag is protected; to allow the change, run "+
+				plain.Command("skerry", "tag", "unprotect", rule.Repositories, rule.Tags)))
+			return false
+		}
+	}
+	if p.used != nil && p.used.Tag(p.Repo, t) {
+		p.refuse(t, "", errInUse)
+		return false
+	}
+	return true
+}
+
+func (p *Plan) refuse(t meta.Tag, d digest.Digest, why error) {
+	name := string(p.Repo) + "@" + d.String()
+	if t != "" {
+		name = string(p.Repo) + ":" + string(t)
+	}
+	p.Refused = append(p.Refused, Refusal{name, why})
+}
+
+// uses reports whether the cluster uses a manifest, or one for a single platform that an index lists.
+func (p *Plan) uses(i *Item) bool {
+	return p.used != nil && (p.used.Manifest(p.Repo, i.Digest) ||
+		slices.ContainsFunc(i.Children, func(d digest.Digest) bool { return p.used.Manifest(p.Repo, d) }))
+}
+
+func (p *Plan) refuseUsed(i *Item) {
+	for _, t := range i.Remove {
+		p.refuse(t, "", errInUse)
+	}
+	if len(i.Remove) == 0 {
+		p.refuse("", i.Digest, errInUse)
+	}
+	i.Gone, i.kept, i.stay, i.Remove = false, true, append(i.stay, i.Remove...), nil
+}
+
+// sparing spares what belongs to an image that stays. It reports whether there was anything.
+func (p *Plan) sparing() (changed bool) {
+	for _, i := range p.Items {
+		if !i.Gone || i.Deleted {
+			continue
+		}
+		at := slices.IndexFunc(i.parents, stays)
+		switch {
+		case at >= 0 && i.named:
+			p.refuse("", i.Digest, fmt.Errorf("%w of %s; delete that image instead", ErrPart, p.Name(i.parents[at])))
+			i.Remove = nil
+		case at >= 0:
+		case i.subject != nil && !i.subject.Gone && !i.named && len(i.Remove) == 0:
+		default:
+			continue
+		}
+		i.Gone, changed = false, true
+	}
+	return changed
+}
+
+func stays(i *Item) bool { return !i.Gone }
+
+// following adds the parts and the signatures of images that go. It reports whether there was anything.
+func (p *Plan) following() (changed bool) {
+	for _, i := range p.Items {
+		wholes := i.wholes()
+		if i.Gone || i.kept || len(i.stay) > 0 || len(wholes) == 0 || slices.ContainsFunc(wholes, stays) {
+			continue
+		}
+		for _, t := range i.attached {
+			if !p.mayGo(i, t) {
+				i.stay = append(i.stay, t)
+			}
+		}
+		if i.Gone = len(i.stay) == 0; i.Gone && p.uses(i) {
+			p.refuseUsed(i)
+		}
+		changed = changed || i.Gone
+	}
+	return changed
+}
+
+// wholes returns the images to which an item belongs.
+func (i *Item) wholes() []*Item {
+	if i.subject == nil && len(i.about) == 0 {
+		return i.parents
+	}
+	all := slices.Concat(i.parents, i.about)
+	if i.subject != nil {
+		all = append(all, i.subject)
+	}
+	return all
+}
+
+// Name returns how people call a manifest.
+func (p *Plan) Name(i *Item) string {
+	if len(i.Tags) > 0 {
+		return string(p.Repo) + ":" + string(i.Tags[0])
+	}
+	return string(p.Repo) + "@" + i.Digest.String()
+}
+
+// Gone returns the manifests that go.
+func (p *Plan) Gone() (all []digest.Digest) {
+	for _, i := range p.Items {
+		if i.Gone && !i.Deleted {
+			all = append(all, i.Digest)
+		}
+	}
+	return all
+}
+
+// Follows reports whether an item goes only because another one goes.
+func (i *Item) Follows() bool { return len(i.Remove) == 0 && !i.named && len(i.wholes()) > 0 }
+
+// depth is how many items, one after the other, have to go before this one, and 1. It looks at each item once, because
+// indexes may list each other in very many ways.
+func (i *Item) depth() int {
+	if i.level == 0 {
+		i.level = 1 // attached tags can form a circle
+		for _, whole := range i.wholes() {
+			i.level = max(i.level, 1+whole.depth())
+		}
+	}
+	return i.level
+}

@@ -1,0 +1,68 @@
+package deletion
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/meta"
+)
+
+// Restore restores what belongs to these images: their platforms, signatures and other artifacts. Those of the images
+// that are deleted are restored, too. It returns what it has restored, also after an error.
+func Restore(
+	ctx context.Context, store *meta.Store, repo meta.RepoName, images []digest.Digest, actor string,
+) (restored []meta.HeldManifest, err error) {
+	if len(images) == 0 {
+		return nil, nil
+	}
+	held, err := store.HeldManifests(repo, true)
+	if err != nil {
+		return nil, err
+	}
+	by, about := map[digest.Digest]meta.HeldManifest{}, map[digest.Digest][]digest.Digest{}
+	for _, m := range held {
+		by[m.Digest], about[m.Subject] = m, append(about[m.Subject], m.Digest)
+		for _, t := range m.Tags {
+			about[t.About(m.Digest)] = append(about[t.About(m.Digest)], m.Digest)
+		}
+	}
+	done := map[digest.Digest]bool{}
+	for rest := slices.Clone(images); len(rest) > 0; rest = rest[1:] {
+		d := rest[0]
+		if done[d] {
+			continue
+		}
+		done[d] = true
+		m := by[d]
+		rest = append(append(rest, m.Children...), about[d]...)
+		if !m.Deleted {
+			continue
+		}
+		if _, err := store.UndeleteManifest(ctx, repo, d, actor); err == nil {
+			restored = append(restored, m)
+		} else if !errors.Is(err, meta.ErrNotFound) {
+			return restored, err
+		}
+	}
+	return restored, nil
+}
+
+// Recall restores those parts of a pushed index that were deleted because nothing needed them. A client does not push
+// a part that it has just seen, so the index would lack a part that went along with an older image in between.
+func Recall(ctx context.Context, store *meta.Store, repo meta.RepoName, parts []digest.Digest, actor string) error {
+	var lost []digest.Digest
+	for _, d := range parts {
+		m, err := store.DeletedManifest(repo, d)
+		if err != nil && !meta.Absent(err) {
+			return err
+		}
+		if m.Loose {
+			lost = append(lost, d)
+		}
+	}
+	_, err := Restore(ctx, store, repo, lost, actor)
+	return err
+}

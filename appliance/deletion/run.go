@@ -1,0 +1,161 @@
+package deletion
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/opencontainers/go-digest"
+	"golang.org/x/sync/errgroup"
+
+	"skerry.dev/skerry/meta"
+)
+
+// atOnce is how many images are deleted at the same time. Their commands share a write to the log, and pushes get
+// their turn between them.
+const atOnce = 8
+
+var errChanged = errors.New("it was pushed or tagged again while images were deleted")
+
+// A Run carries out plans. It must not be copied.
+type Run struct {
+	Meta   *meta.Store
+	Actor  string
+	DryRun bool // report each result, but change nothing
+	// Via, if not nil, deletes a tag, or a manifest, in the place of Meta. It must check what [Manifest] checks.
+	Via func(ctx context.Context, repo meta.RepoName, reference string) error
+	// Done is called for each item that was to change, for one at a time.
+	Done func(Result)
+
+	mu sync.Mutex // held while Done runs
+}
+
+// A Result is what a [Run] has done to an item. Gone is false if the manifest stays.
+type Result struct {
+	*Item
+	Removed []meta.Tag // the tags that were deleted
+	Paged   bool       // it was deleted with others in one command, and not by Via
+	Err     error      // why the rest was not done
+}
+
+// Do carries out a plan, each image before the manifests that belong to it. Items that have changed since the plan was
+// made stay. Do returns an error only if nothing more can be deleted.
+func (r *Run) Do(ctx context.Context, p *Plan) error {
+	waves := map[int][]*Item{}
+	for _, i := range p.Items {
+		if !i.Deleted && (i.Gone || len(i.Remove) > 0) {
+			waves[i.depth()] = append(waves[i.depth()], i)
+		}
+	}
+	for _, depth := range slices.Sorted(maps.Keys(waves)) {
+		if err := r.wave(ctx, p.Repo, waves[depth]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// wave deletes items that do not belong to each other. Those with tags go one by one, and the others in pages.
+func (r *Run) wave(ctx context.Context, repo meta.RepoName, items []*Item) error {
+	var single, loose []*Item
+	for _, i := range items {
+		switch {
+		case i.Follows() && slices.ContainsFunc(i.wholes(), stays): // its image was not deleted after all
+			i.Gone = false
+		case len(i.Tags) > 0 || i.subject != nil && !i.subject.Gone: // DeleteLoose keeps the referrers of an image
+			single = append(single, i)
+		default:
+			loose = append(loose, i)
+		}
+	}
+	g, deleting := errgroup.WithContext(ctx)
+	g.SetLimit(atOnce)
+	for _, i := range single {
+		g.Go(func() error {
+			removed, err := r.deleteOne(deleting, repo, i)
+			return r.done(Result{Item: i, Removed: removed, Err: err})
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	return r.deleteLoose(ctx, repo, loose)
+}
+
+// done reports a result. It returns the error of the result if no other item can be deleted either.
+func (r *Run) done(result Result) error {
+	result.Gone = result.Gone && result.Err == nil
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.Done(result)
+	if errors.Is(result.Err, meta.ErrUnavailable) || errors.Is(result.Err, context.Canceled) {
+		return result.Err
+	}
+	return nil
+}
+
+// deleteOne deletes an image with its tags, or only tags. It returns the tags that it has deleted.
+func (r *Run) deleteOne(ctx context.Context, repo meta.RepoName, i *Item) (removed []meta.Tag, err error) {
+	now, err := r.Meta.TagsOn(repo, i.Digest)
+	if err != nil {
+		return nil, err
+	}
+	if i.Gone = i.Gone && slices.Equal(now, i.Tags); i.Gone {
+		if err := r.delete(ctx, repo, "", i.Digest); err != nil {
+			return nil, err
+		}
+		return i.Tags, nil
+	}
+	for _, t := range i.Remove {
+		err := errChanged
+		if _, found := slices.BinarySearch(now, t); found {
+			err = r.delete(ctx, repo, t, "")
+		}
+		if err != nil {
+			return removed, fmt.Errorf("%w (tag %s)", err, t)
+		}
+		removed = append(removed, t)
+	}
+	return removed, nil
+}
+
+// delete deletes tag t, or manifest d if t is empty.
+func (r *Run) delete(ctx context.Context, repo meta.RepoName, t meta.Tag, d digest.Digest) error {
+	switch {
+	case r.DryRun:
+		return nil
+	case r.Via != nil:
+		return r.Via(ctx, repo, string(t)+string(d))
+	case t != "":
+		return r.Meta.DeleteTag(ctx, repo, t, r.Actor)
+	}
+	return Manifest(ctx, r.Meta, repo, d, r.Actor)
+}
+
+// deleteLoose deletes manifests without a tag, many in one command. That command checks again that nothing needs them.
+func (r *Run) deleteLoose(ctx context.Context, repo meta.RepoName, loose []*Item) (err error) {
+	gone := make(map[digest.Digest]bool, len(loose))
+	held := make([]meta.HeldManifest, len(loose))
+	for n, i := range loose {
+		held[n], gone[i.Digest] = i.HeldManifest, r.DryRun
+	}
+	if !r.DryRun {
+		var deleted []digest.Digest
+		deleted, err = r.Meta.DeleteLoose(ctx, repo, held, r.Actor)
+		for _, d := range deleted {
+			gone[d] = true
+		}
+	}
+	for _, i := range loose {
+		result := Result{Item: i, Paged: true}
+		if !gone[i.Digest] {
+			result.Err = cmp.Or(err, errChanged)
+		}
+		_ = r.done(result) // its error is err
+	}
+	return err
+}

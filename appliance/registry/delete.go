@@ -1,0 +1,92 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/deletion"
+	"skerry.dev/skerry/meta"
+)
+
+// deleteManifest deletes a tag, or a manifest with all its tags and its parts.
+func (h *front) deleteManifest(w http.ResponseWriter, r *http.Request, t target) error {
+	actor, err := h.allowDelete(w, r, t.repo)
+	if err != nil {
+		return err
+	}
+	repo := h.repository(t.repo, actor)
+	switch {
+	case t.digest != "":
+		err = h.deleteImage(w, r, repo, t.digest)
+	case t.tag != "":
+		err = repo.deleteTag(r.Context(), t.tag)
+	default:
+		err = unknown(t)
+	}
+	if err != nil {
+		return err
+	}
+	w.Header()["Content-Length"] = valueZero
+	w.WriteHeader(http.StatusAccepted)
+	return nil
+}
+
+// deleteImage deletes a manifest, and then the parts that nothing else needs.
+func (h *front) deleteImage(w http.ResponseWriter, r *http.Request, repo repository, d digest.Digest) error {
+	tags, err := h.meta.TagsOn(repo.name, d)
+	if err != nil {
+		return err
+	}
+	addTags(w, tags)
+	err = repo.deleteManifest(r.Context(), d)
+	if errors.Is(err, meta.ErrNotFound) && deletion.WentAlong(h.meta, repo.name, d) {
+		return nil // many clients delete an index, and then each of its parts
+	}
+	if err != nil || isOwn(r) {
+		return err
+	}
+	parts := deletion.Run{Meta: h.meta, Actor: repo.actor, Done: func(did deletion.Result) {
+		if did.Gone {
+			h.metrics.manifestDeleted.Inc()
+			h.auditPart(w, r, repo.name, did.HeldManifest)
+		}
+	}}
+	// The client cannot ask for the parts again, because the image is gone. So they go even if the client does.
+	err = parts.Parts(context.WithoutCancel(r.Context()), repo.name, d, h.inUse)
+	if errors.Is(err, deletion.ErrUseUnknown) {
+		h.log.WarnContext(r.Context(), "parts of a deleted image are kept", "repo", repo.name, "digest", d, "err", err)
+		return nil
+	}
+	return err
+}
+
+// deleteManifest deletes a manifest and all its tags, unless it is a part of another image.
+func (r repository) deleteManifest(ctx context.Context, d digest.Digest) error {
+	err := r.catchUp(ctx) // an index may have been pushed to another node
+	if err == nil {
+		err = deletion.Manifest(ctx, r.meta, r.name, d, r.actor)
+	}
+	if errors.Is(err, deletion.ErrPart) {
+		return &fault{status: http.StatusForbidden, code: codeDenied, message: err.Error()}
+	}
+	if err != nil {
+		return fmt.Errorf("delete manifest %s@%s: %w", r.name, d, err)
+	}
+	r.metrics.manifestDeleted.Inc()
+	r.log.InfoContext(ctx, "manifest deleted", "repo", r.name, "digest", d, "actor", r.actor)
+	return nil
+}
+
+// deleteTag deletes a tag, but not its manifest.
+func (r repository) deleteTag(ctx context.Context, tag meta.Tag) error {
+	if err := r.meta.DeleteTag(ctx, r.name, tag, r.actor); err != nil {
+		return fmt.Errorf("delete tag %s:%s: %w", r.name, tag, err)
+	}
+	r.metrics.tagDeleted.Inc()
+	r.log.InfoContext(ctx, "tag deleted", "repo", r.name, "tag", tag, "actor", r.actor)
+	return nil
+}
