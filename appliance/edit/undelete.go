@@ -172,14 +172,13 @@ func (u *restoration) restore(ctx context.Context, all []*selection, d meta.Dele
 		if !s.inRepo(u.repo) {
 			continue
 		}
-		manifest = manifest || s.hasManifest(d.Digest)
+		if s.hasManifest(d.Digest) {
+			s.found, manifest = true, true
+		}
 		for _, t := range d.Tags {
 			if s.hasTag(t) {
-				tags = append(tags, t)
+				s.found, tags = true, append(tags, t)
 			}
-		}
-		if s.hasManifest(d.Digest) || len(tags) > 0 {
-			s.found = true
 		}
 	}
 	if manifest && d.Tag == "" {
