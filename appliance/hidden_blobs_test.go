@@ -21,10 +21,11 @@ const tellingConfig = `{"os":"linux","architecture":"telltale","config":{"Env":[
 
 // configDescriptor describes a configuration, with any size.
 func configDescriptor(config []byte, size int) string {
-	return fmt.Sprintf(`{"mediaType":%q,"digest":%q,"size":%d}`, ocispec.MediaTypeImageConfig, digest.FromBytes(config), size)
+	return fmt.Sprintf(`{"mediaType":%q,"digest":%q,"size":%d}`,
+		ocispec.MediaTypeImageConfig, digest.FromBytes(config), size)
 }
 
-// readersShowing returns the paths whose answers about the image team/index:tag show its [tellingConfig].
+// readersShowing returns the paths whose answers about the image namespace/index:tag show its [tellingConfig].
 func (n *node) readersShowing(namespace, tag string) (paths []string) {
 	n.t.Helper()
 	repo := namespace + "/index"
@@ -101,4 +102,30 @@ func TestAConfigurationIsLimitedByItsRealSize(t *testing.T) {
 			t.Errorf("%q have read the %s configuration", got, tag)
 		}
 	}
+}
+
+func TestAStoredManifestThatWouldBeRefusedStaysUsable(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	config := []byte(tellingConfig)
+	n.putBlob("team/index", config)
+	body := []byte(`{"schemaVersion":2,"schemaVersion":2,"config":` + configDescriptor(config, len(config)) + `}`)
+	err := n.a.StoreManifest(t.Context(), "team/index", "v1", manifestType, body, digest.FromBytes(config))
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.want(http.StatusCreated, http.MethodPut, "/v2/team/index/manifests/v2", manifestType, body)
+	n.putBlob("new/index", config)
+	n.want(http.StatusBadRequest, http.MethodPut, "/v2/new/index/manifests/v1", manifestType, body)
+	_, err = n.client().CopyImage(t.Context(), api.CopyRequest{Source: "team/index:v1", Target: "copy/index"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := n.readersShowing("copy", "v1"); len(got) != 4 {
+		t.Errorf("only %q show the copy", got)
+	}
+	if got := n.want(http.StatusOK, http.MethodGet, "/v2/copy/index/manifests/v1", "", nil); got != string(body) {
+		t.Errorf("the copy is %s", got)
+	}
+	n.want(http.StatusAccepted, http.MethodDelete, "/v2/team/index/manifests/"+digest.FromBytes(body).String(), "", nil)
 }

@@ -76,12 +76,12 @@ func TestASmallArchiveDoesNotBecomeLarge(t *testing.T) {
 		files []string
 		want  string
 	}{
-		"documents":         {documents, "names and manifests"},
-		"names":             {names, "names and manifests"},
-		"layout":            {[]string{"index.json", `{"manifests":` + repeated("{}", 900_000) + "}"}, "100000 images"},
-		"docker-archive":    {[]string{"manifest.json", repeated("null", 900_000)}, "100000 images"},
-		"tags":              {[]string{"manifest.json", `[{"RepoTags":` + repeated(`""`, 2_000_000) + "}]"}, "1000000 fields"},
-		"a file many times": {[]string{"manifest.json", repeated(`{"Config":"c"}`, 20), "c", spaces}, "over and over"},
+		"documents":      {documents, "names and manifests"},
+		"names":          {names, "names and manifests"},
+		"layout":         {[]string{"index.json", `{"manifests":` + repeated("{}", 900_000) + "}"}, "100000 images"},
+		"docker-archive": {[]string{"manifest.json", repeated("null", 900_000)}, "100000 images"},
+		"tags":           {[]string{"manifest.json", `[{"RepoTags":` + repeated(`""`, 2_000_000) + "}]"}, "1000000 fields"},
+		"repetitions":    {[]string{"manifest.json", repeated(`{"Config":"c"}`, 20), "c", spaces}, "over and over"},
 		"a configuration": {
 			[]string{"manifest.json", `[{"Config":"c"}]`, "c", `{"history":` + repeated("{}", 1_000_000) + "}"}, "200000",
 		},
@@ -167,7 +167,8 @@ func FuzzArchive(f *testing.F) {
 func FuzzLists(f *testing.F) {
 	d := digest.FromString("{}")
 	f.Add(`[{"Config":"c","RepoTags":["a:1","<none>"],"Layers":["c"]}]`, `{"rootfs":{"diff_ids":["`+d.String()+`"]}}`)
-	f.Add(`{"manifests":[{"digest":"`+d.String()+`","annotations":{"kind":"a/sigs","io.containerd.image.name":"a"}}]}`, "{}")
+	const notes = `{"kind":"a/sigs","io.containerd.image.name":"a"}`
+	f.Add(`{"manifests":[{"digest":"`+d.String()+`","annotations":`+notes+`}]}`, "{}")
 	f.Fuzz(func(t *testing.T, list, other string) {
 		for _, name := range []string{"manifest.json", "index.json"} {
 			dir := t.TempDir()

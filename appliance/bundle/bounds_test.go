@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -68,7 +69,8 @@ func TestOneIndexUnderManyNamesIsLimited(t *testing.T) {
 	if len(got) != 10 || len(left) > 0 || len(partial) != 10 || len(partial[0].Why) > 4000 || reads != 1001 {
 		t.Errorf("ten names: %d repositories, left %v, %d partial, %d reads", len(got), left, len(partial), reads)
 	}
-	if got, left, _ = bundle.Arrange(all, read); len(got) > 0 || len(left) != 1 || !strings.Contains(left[0].Why, "500000") {
+	got, left, _ = bundle.Arrange(all, read)
+	if len(got) > 0 || len(left) != 1 || !strings.Contains(left[0].Why, "500000") {
 		t.Errorf("600 names: %d repositories, left %v", len(got), left)
 	}
 }
@@ -99,7 +101,7 @@ func hugeWindows() [][]byte {
 		return binary.LittleEndian.AppendUint32([]byte(text), crc32.ChecksumIEEE([]byte(text)))
 	}
 	return [][]byte{
-		bytes.Join([][]byte{[]byte("\xfd7zXZ\x00"), summed("\x00\x01"), summed("\x02\x00\x21\x01\x24\x00\x00\x00"), {0}}, nil),
+		slices.Concat([]byte("\xfd7zXZ\x00"), summed("\x00\x01"), summed("\x02\x00\x21\x01\x24\x00\x00\x00"), []byte{0}),
 		[]byte("\x28\xb5\x2f\xfd\x00\xa0\x01\x00\x00"),
 	}
 }

@@ -159,7 +159,7 @@ func (c *collector) reference(ctx context.Context, r reference) error {
 			return fmt.Errorf("none of the %d tags of the repository fits", len(all))
 		}
 	}
-	for _, tag := range tags {
+	for _, tag := range r.unblocked(tags) {
 		d, err := c.resolve(ctx, tag)
 		gone := mirror.Absent(err) // registries list tags whose images they deleted
 		if err == nil {

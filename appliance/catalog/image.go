@@ -144,10 +144,12 @@ func (c *Catalog) addTagged(v api.Viewer, i *api.Image) error {
 		by := actor(v, e.Actor)
 		i.History = append(i.History, api.TagChange{Change: e.Change, Digest: e.Digest, Time: e.Time, By: by})
 	}
-	if len(events) > 0 {
-		i.Pushed, i.PushedBy = i.History[0].Time, i.History[0].By
+	last, err := c.Meta.ResolveTag(i.Repository, i.Tag) // the history lacks repeated pushes, and has undeletes
+	if meta.Absent(err) {
+		return nil // deleted meanwhile
 	}
-	return nil
+	i.Pushed, i.PushedBy = last.Time, actor(v, last.Actor)
+	return err
 }
 
 // referrers lists the artifacts that refer to d: by their subject, or by a tag as cosign makes it.

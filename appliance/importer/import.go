@@ -46,6 +46,7 @@ type transfer struct {
 	platforms []string
 	filter    resource.TagFilter // of an import of more than one tag
 	legacy    bool
+	limited   bool // the quotas apply, as to a push
 	use       mirror.Priority
 	actor     string                 // who asked for the import; empty for mirrors and plans
 	plan      *plan                  // nil if images are copied
@@ -81,6 +82,17 @@ func attachments() []string { return []string{".sig", ".att", ".sbom"} }
 func (im *Importer) Import(
 	ctx context.Context, q api.ImportRequest, actor string, progress func(api.ImportReport),
 ) (api.ImportReport, error) {
+	return im.run(ctx, q, func(i *transfer) { i.actor, i.progress = actor, progress })
+}
+
+// ImportAsPush is [Importer.Import] for image streams, whose users need not be administrators. It returns a
+// [*meta.QuotaError] if a push of the image would be refused.
+func (im *Importer) ImportAsPush(ctx context.Context, q api.ImportRequest, actor string) (api.ImportReport, error) {
+	return im.run(ctx, q, func(i *transfer) { i.actor, i.limited = actor, true })
+}
+
+// run imports what q asks for. prepare completes the transfer before it begins.
+func (im *Importer) run(ctx context.Context, q api.ImportRequest, prepare func(*transfer)) (api.ImportReport, error) {
 	source, also, err := im.Search(ctx, q.Source)
 	if err != nil {
 		return api.ImportReport{}, err
@@ -90,7 +102,8 @@ func (im *Importer) Import(
 	if err != nil {
 		return api.ImportReport{}, fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
-	i.progress, i.actor, i.report.Also = progress, actor, also
+	prepare(i)
+	i.report.Also = also
 	err = i.all(ctx, from, q.Tag)
 	return i.report, err
 }
@@ -159,12 +172,7 @@ func (i *transfer) image(ctx context.Context, as meta.Tag, d digest.Digest) erro
 			return err
 		}
 	}
-	if now, err := i.Meta.ResolveTag(i.repo, as); as == "" || err != nil || now.Digest != d {
-		if err := i.importByDigest(ctx, as, d); err != nil {
-			return err
-		}
-	}
-	if err := i.importWhole(ctx, d, 0); err != nil {
+	if err := i.importImage(ctx, as, d); err != nil {
 		return err
 	}
 	if err := i.hold(ctx, as, d); err != nil {
@@ -179,6 +187,31 @@ func (i *transfer) image(ctx context.Context, as meta.Tag, d digest.Digest) erro
 		}
 	}
 	return nil
+}
+
+// importImage imports an image with all its parts, and sets the tag to it if as is given.
+func (i *transfer) importImage(ctx context.Context, as meta.Tag, d digest.Digest) error {
+	if now, err := i.Meta.ResolveTag(i.repo, as); as != "" && err == nil && now.Digest == d {
+		return i.importWhole(ctx, d, 0)
+	}
+	first := as
+	if host, _, _ := strings.Cut(i.at.Name, "/"); i.limited && !i.Objects.Ours(host) { // a local copy is one step
+		children, err := i.children(ctx, d)
+		if err != nil {
+			return err
+		}
+		if len(children) > 0 {
+			first = "" // a quota may refuse one of them, and then the tag must stay where it is
+		}
+	}
+	err := i.importByDigest(ctx, first, d)
+	if err == nil {
+		err = i.importWhole(ctx, d, 0)
+	}
+	if err == nil && first != as {
+		err = i.importByDigest(ctx, as, d)
+	}
+	return err
 }
 
 // lacks reports whether an image has none of the requested platforms. If so, it adds the platforms that the image has
@@ -310,7 +343,7 @@ func (i *transfer) importByDigest(ctx context.Context, as meta.Tag, d digest.Dig
 	if i.plan != nil {
 		return nil
 	}
-	w := upstream.Wanted{Repo: i.repo, Tag: as, Digest: d, Named: as, Again: true, Actor: i.actor}
+	w := upstream.Wanted{Repo: i.repo, Tag: as, Digest: d, Named: as, Again: true, Actor: i.actor, Limited: i.limited}
 	if i.last.Digest == d {
 		w.Read = i.last
 	}

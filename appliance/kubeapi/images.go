@@ -56,7 +56,7 @@ func (i images) Delete(ctx context.Context, name string) error {
 // reasonsMax is how many images are named in an error.
 const reasonsMax = 5
 
-// upstreams imports images as skerry import does.
+// upstreams imports images as skerry import does, but within the quotas.
 type upstreams struct{ *importer.Importer }
 
 var _ imageapi.Upstreams = upstreams{}
@@ -92,7 +92,7 @@ func (u upstreams) Import(
 	ctx context.Context, image string, repo meta.RepoName, tag meta.Tag, mode, actor string,
 ) (digest.Digest, error) {
 	q := api.ImportRequest{Source: image, Repository: repo, Tag: tag, Mode: mode}
-	report, err := u.Importer.Import(ctx, q, actor, nil)
+	report, err := u.ImportAsPush(ctx, q, actor)
 	if err != nil {
 		return "", answerOf(err)
 	}
@@ -110,7 +110,7 @@ func answerOf(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, api.ErrForbidden):
+	case errors.Is(err, api.ErrForbidden), errors.As(err, new(*meta.QuotaError)):
 		return fmt.Errorf("%w: %w", apiserver.ErrForbidden, err)
 	case errors.Is(err, api.ErrConflict):
 		return fmt.Errorf("%w: %w", meta.ErrConflict, err)

@@ -11,12 +11,6 @@ import (
 // A Manifest is what the metadata records of a manifest.
 type Manifest = manifest.References
 
-// ParseManifest returns the references of a manifest that is pushed. Errors wrap [ErrManifest].
-func ParseManifest(mediaType string, data []byte) (Manifest, error) {
-	m, err := manifest.Parse(mediaType, data)
-	return m.References(), err
-}
-
 // parse returns the references of a manifest that is pushed. Errors wrap [ErrManifest]. An unclear manifest is refused
 // only if it is new, so that an image that is stored can still be tagged and copied.
 func (r repository) parse(ctx context.Context, p push) (Manifest, error) {

@@ -12,7 +12,6 @@ import (
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/object"
-	"skerry.dev/skerry/meta"
 )
 
 // A BytesStore has the bytes of the blobs. It is a [blobstore.Store] or an [object.Store].
@@ -77,11 +76,6 @@ func (s *Store) Bytes() registry.Blobs {
 		return s.Blobs
 	}
 	return s.Copies.Store()
-}
-
-// SmallBlob returns the content of a blob. The caller must know that the blob is small.
-func (s *Store) SmallBlob(ctx context.Context, repo meta.RepoName, d digest.Digest, bytesMax int) ([]byte, error) {
-	return s.ReadBlob(ctx, repo, d, bytesMax)
 }
 
 var (

@@ -19,13 +19,9 @@ func (u *Upstreams) OpenClaimed(ctx context.Context, repo meta.RepoName, d diges
 	if err != nil {
 		return nil, err
 	}
-	if !here {
-		f, err := u.Storage.Copies.Store().OpenFrom(ctx, c.Blob, u.Source(c, mirror.ForClient))
-		return f, Blame(c.Origin, err)
+	if here {
+		return u.Storage.Bytes().Open(ctx, d)
 	}
-	// Claim also reports a blob as here if its claim has just gone.
-	if b, err := u.Meta.Blob(repo, d); err != nil || b.Remote && c.Repo == "" {
-		return nil, meta.ErrNotFound
-	}
-	return u.Storage.Bytes().Open(ctx, d)
+	f, err := u.Storage.Copies.Store().OpenFrom(ctx, c.Blob, u.Source(c, mirror.ForClient))
+	return f, Blame(c.Origin, err)
 }

@@ -42,13 +42,14 @@ var errStreamUnread = errors.New("image stream not read")
 
 // A Wanted manifest is to be imported into a repository.
 type Wanted struct {
-	Repo   meta.RepoName
-	Tag    meta.Tag // to set to the manifest; may be empty
-	Digest digest.Digest
-	Named  meta.Tag      // the tag of the image stream that names the manifest; empty if there is none or it is unknown
-	Again  bool          // import the manifest even if it was deleted here
-	Actor  string        // who asked for the import; empty if the importer itself did
-	Read   meta.Manifest // the manifest, if it was already fetched; otherwise without a payload
+	Repo    meta.RepoName
+	Tag     meta.Tag // to set to the manifest; may be empty
+	Digest  digest.Digest
+	Named   meta.Tag      // the tag of the image stream that names the manifest; empty if there is none or it is unknown
+	Again   bool          // import the manifest even if it was deleted here
+	Limited bool          // the quotas apply, as to a push
+	Actor   string        // who asked for the import; empty if the importer itself did
+	Read    meta.Manifest // the manifest, if it was already fetched; otherwise without a payload
 }
 
 // onlyIfCached reports whether a request must be answered without asking upstreams. Either the client demands that (RFC
@@ -108,7 +109,9 @@ func (u *Upstreams) importManifest(ctx context.Context, repo meta.RepoName, tag 
 	if tag == "" {
 		at, err := u.Meta.ChildOrigin(repo, d)
 		if err == nil {
-			return u.ImportWanted(ctx, Wanted{Repo: repo, Digest: d}, at)
+			// Otherwise a pull could complete an import into an image stream that a quota has stopped.
+			_, noStream := u.Meta.Resource(meta.StreamKind, "", string(repo))
+			return u.ImportWanted(ctx, Wanted{Repo: repo, Digest: d, Limited: noStream == nil}, at)
 		}
 		if !errors.Is(err, meta.ErrNotFound) {
 			return err
@@ -203,7 +206,7 @@ func (u *Upstreams) copyLocal(ctx context.Context, w Wanted, from meta.RepoName)
 		return meta.ErrNotFound
 	}
 	return u.Meta.FollowTag(ctx, meta.FollowTag{
-		Repo: w.Repo, Tag: w.Named, Digest: w.Digest, From: from, Actor: w.by(),
+		Repo: w.Repo, Tag: w.Named, Digest: w.Digest, From: from, Actor: w.by(), Limited: w.Limited,
 	})
 }
 
@@ -236,7 +239,7 @@ func (u *Upstreams) ImportWanted(ctx context.Context, w Wanted, all ...meta.Orig
 			}
 			return u.put(ctx, meta.Import{
 				Repo: w.Repo, Tag: w.Tag, Digest: w.Digest, MediaType: m.MediaType, Payload: m.Payload, Origin: at,
-				Actor: w.by(), Again: w.Again,
+				Actor: w.by(), Again: w.Again, Limited: w.Limited,
 			})
 		})
 		if !elsewhere(err) && !trust.Refused(err) {

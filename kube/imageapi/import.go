@@ -34,7 +34,7 @@ type Upstreams interface {
 	// Find returns the manifest of an image, and stores nothing.
 	Find(ctx context.Context, image string) (meta.Manifest, error)
 	// Import copies an image into a repository, sets a tag to it, and returns its digest. With the mode Legacy, only the
-	// image for one platform is copied from an index.
+	// image for one platform is copied from an index. The quotas apply, as to a push.
 	Import(ctx context.Context, image string, repo meta.RepoName, tag meta.Tag, mode, actor string) (digest.Digest, error)
 }
 

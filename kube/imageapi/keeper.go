@@ -154,7 +154,7 @@ func (k *keeper) track(ctx context.Context, s *imagev1.ImageStream, t imagev1.Ta
 		return
 	}
 	err := k.Meta.FollowTag(ctx, meta.FollowTag{
-		Repo: repo, Tag: meta.Tag(t.Name), Digest: digest.Digest(source.Image), Actor: keeperActor,
+		Repo: repo, Tag: meta.Tag(t.Name), Digest: digest.Digest(source.Image), Actor: keeperActor, Limited: true,
 	})
 	if err != nil {
 		k.Log.WarnContext(ctx, "tag does not follow another one", "repo", repo, "tag", t.Name, "source", name, "err", err)

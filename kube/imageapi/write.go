@@ -68,13 +68,21 @@ func (a *API) replace(
 	if errs := validateStream(next); len(errs) > 0 {
 		return nil, invalidObject("ImageStream", next.Name, errs)
 	}
+	var own []*imagev1.TagReference // tags for which the repository changes; the others only add to the document
+	for _, t := range moved {
+		if t.From == nil || t.From.Kind != kindDockerImage {
+			own = append(own, t)
+		} else if err := a.resolve(ctx, next, t); err != nil {
+			return nil, err
+		}
+	}
 	if _, err := document(next); err != nil { // before tags are set, and also in a dry run
 		return nil, err
 	}
 	if dryRun {
 		return next, nil
 	}
-	for _, t := range moved {
+	for _, t := range own {
 		if err := a.resolve(ctx, next, t); err != nil {
 			return nil, err
 		}
