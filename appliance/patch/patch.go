@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
@@ -13,7 +15,7 @@ import (
 )
 
 const (
-	// itemsMax limits each list in a patch, and so the operations of a JSON patch. Kubernetes allows as many.
+	// itemsMax limits each list and mapping in a patch, and so the operations of a JSON patch. Kubernetes allows as many.
 	itemsMax = 10_000
 	// depthMax is lower than for documents, because the library copies a value once for each of its levels.
 	depthMax     = 20
@@ -37,7 +39,7 @@ func Merge(text []byte) (Func, error) { return With(text, jsonpatch.MergePatch) 
 // With is [Merge] for a format of patches that another function knows, such as the strategic merge patches of
 // Kubernetes.
 func With(text []byte, merge func(doc, patch []byte) ([]byte, error)) (Func, error) {
-	if err := check(text); err != nil {
+	if err := Check(text); err != nil {
 		return nil, err
 	}
 	return guarded(func(doc []byte) ([]byte, error) { return merge(doc, text) }), nil
@@ -45,7 +47,7 @@ func With(text []byte, merge func(doc, patch []byte) ([]byte, error)) (Func, err
 
 // JSON reads a JSON patch. It returns [plain.ErrLimit] if the patch is past a limit.
 func JSON(text []byte) (Func, error) {
-	if err := check(text); err != nil {
+	if err := Check(text); err != nil {
 		return nil, err
 	}
 	steps, err := jsonpatch.DecodePatch(text)
@@ -85,9 +87,9 @@ func guarded(f Func) Func {
 	}
 }
 
-// check returns [plain.ErrLimit] if a patch of any format has too many entries, too many levels or too long a list. It
+// Check returns [plain.ErrLimit] if a patch of any format has too many entries, too many levels or too long a list. It
 // leaves mistakes of syntax to the reader of the format.
-func check(text []byte) error {
+func Check(text []byte) error {
 	if err := plain.CheckJSON(text); err != nil {
 		return fmt.Errorf("in the patch, %w", err)
 	}
@@ -100,21 +102,16 @@ func checkValue(value any, depth int) error {
 	if depth > depthMax {
 		return plain.Limitf("the patch is nested deeper than the limit of %d levels", depthMax)
 	}
-	switch value := value.(type) {
-	case []any:
-		if len(value) > itemsMax {
-			return plain.Limitf("a list in the patch has %d items, and the limit is %d", len(value), itemsMax)
-		}
-		for _, item := range value {
-			if err := checkValue(item, depth+1); err != nil {
-				return err
-			}
-		}
-	case map[string]any:
-		for _, field := range value {
-			if err := checkValue(field, depth+1); err != nil {
-				return err
-			}
+	items, _ := value.([]any)
+	if fields, is := value.(map[string]any); is {
+		items = slices.Collect(maps.Values(fields))
+	}
+	if len(items) > itemsMax {
+		return plain.Limitf("a list or mapping in the patch has %d items, and the limit is %d", len(items), itemsMax)
+	}
+	for _, item := range items {
+		if err := checkValue(item, depth+1); err != nil {
+			return err
 		}
 	}
 	return nil

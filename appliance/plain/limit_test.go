@@ -59,6 +59,7 @@ func TestYAMLIsLimitedByWhatItBecomes(t *testing.T) {
 		"a longer list in UTF-16":   {wide, "200000"},
 		"the longest list in JSON":  {"[" + strings.Repeat("{},", plain.EntriesMax-1) + "{}]", ""},
 		"a longer list in JSON":     {"[" + strings.Repeat("{},", plain.EntriesMax) + "{}]", "200000"},
+		"many comments":             {strings.Repeat("- a # b\n", plain.EntriesMax/2+1), "200000"},
 		"empty documents":           {strings.Repeat("---\n", plain.EntriesMax+1), "200000"},
 		"a prefix for tags":         {"%TAG !e! tag:example.com,2000:\n---\n!e!a b", ""},
 		"a long prefix for tags":    {"%TAG !e! " + strings.Repeat("x", 300) + "\n---\n!e!a b", "256 bytes"},

@@ -28,6 +28,13 @@ func ReadBytes(name string, bytesMax int) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if info.Size() > int64(bytesMax) {
+		return nil, tooLarge(name, bytesMax)
+	}
 	return ReadAll(f, name, bytesMax)
 }
 
@@ -39,9 +46,13 @@ func ReadAll(r io.Reader, name string, bytesMax int) ([]byte, error) {
 		return nil, err
 	}
 	if len(b) > bytesMax {
-		return nil, Limitf("%s is over the limit of %s", name, Bytes(bytesMax))
+		return nil, tooLarge(name, bytesMax)
 	}
 	return b, nil
+}
+
+func tooLarge(name string, bytesMax int) error {
+	return Limitf("%s is over the limit of %s", name, Bytes(bytesMax))
 }
 
 // Text returns b as UTF-8 without a byte order mark. Editors and shells on Windows write such marks, and

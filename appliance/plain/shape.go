@@ -2,6 +2,7 @@ package plain
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -33,48 +34,66 @@ func CheckJSON(text []byte) error { return new(Tally).JSON(text) }
 
 // TooDeep reports whether JSON has more levels than [DepthMax].
 func TooDeep(text []byte) bool {
-	_, depth := measureJSON(text)
-	return depth > DepthMax
+	return measureJSON(text).depth > DepthMax
+}
+
+// Limits are lower limits for a kind of text. 0 means the limit of all YAML.
+type Limits struct {
+	Entries    int // fields and items of lists
+	Items      int // of all lists; a reader that makes a large struct of each item needs this limit
+	AliasBytes int
 }
 
 // A Tally holds several texts to the limits of one, for example the documents of a file. The zero value is ready.
 type Tally struct {
-	entries, aliasBytes int
+	Max Limits
+
+	entries, items, aliasBytes int
 }
 
 // JSON is [CheckJSON] for one more text.
 func (t *Tally) JSON(text []byte) error {
-	entries, depth := measureJSON(text)
-	t.entries += entries
-	return t.check(depth)
+	e := measureJSON(text)
+	t.entries, t.items = t.entries+e.entries, t.items+e.items
+	return t.check(e.depth)
 }
 
-func measureJSON(text []byte) (entries, deepest int) {
-	depth, quoted, opened := 0, false, false
-	for i := 0; i < len(text); i++ {
+// measureJSON returns the extent of JSON without its bytes. It ends at the first level past the limit.
+func measureJSON(text []byte) (e extent) {
+	var isList [DepthMax + 2]bool // by level
+	depth, opened := 0, false
+	for i := 0; i < len(text) && depth >= 0 && depth <= DepthMax; i++ {
 		c := text[i]
-		if quoted {
-			if quoted = c != '"'; c == '\\' {
-				i++
-			}
-			continue
-		}
 		if c <= ' ' {
 			continue
 		}
-		closes := c == ']' || c == '}'
-		if c == ',' || opened && !closes {
-			entries++
+		if c == ',' || opened && c != ']' && c != '}' {
+			if e.entries++; isList[depth] {
+				e.items++
+			}
 		}
-		quoted, opened = c == '"', c == '[' || c == '{'
-		if opened {
+		opened = c == '[' || c == '{'
+		switch c {
+		case '[', '{':
 			depth++
-		} else if closes {
+			isList[depth], e.depth = c == '[', max(e.depth, depth)
+		case ']', '}':
 			depth--
+		case '"':
+			i = stringEnd(text, i)
 		}
-		deepest = max(deepest, depth)
 	}
-	return entries, deepest
+	return e
+}
+
+// stringEnd returns the place of the quote that ends the string whose first quote is at i.
+func stringEnd(text []byte, i int) int {
+	for i++; i < len(text) && text[i] != '"'; i++ {
+		if text[i] == '\\' {
+			i++
+		}
+	}
+	return i
 }
 
 // YAML is [CheckYAML] for one more text.
@@ -99,8 +118,8 @@ func (t *Tally) YAML(text []byte) error {
 	}
 }
 
-// beforeParser bounds the memory of the parser itself. It counts each character that can begin an entry, also in
-// strings and comments, because only a parser can tell those apart.
+// beforeParser bounds the memory of the parser itself. It counts each character that can begin an entry or a
+// comment, also in strings, because only a parser can tell those apart.
 func (t *Tally) beforeParser(text []byte) error {
 	word := func(i int) bool {
 		return i >= 0 && i < len(text) && text[i] >= '/' && text[i] <= 'z' && text[i] != ':' && text[i] != ']'
@@ -109,6 +128,10 @@ func (t *Tally) beforeParser(text []byte) error {
 		switch c {
 		case ',', '[', '{', '?':
 			t.entries++
+		case '#': // the parser keeps comments
+			if !word(i-1) && (i == 0 || text[i-1] != '#') {
+				t.entries++
+			}
 		case ':':
 			if !word(i-1) || !word(i+1) {
 				t.entries++
@@ -129,19 +152,22 @@ func (t *Tally) beforeParser(text []byte) error {
 }
 
 func (t *Tally) check(depth int) error {
+	entries, repeated := cmp.Or(t.Max.Entries, EntriesMax), cmp.Or(t.Max.AliasBytes, aliasBytesMax)
 	switch {
 	case depth > DepthMax:
 		return Limitf("lists and fields are nested deeper than the limit of %d levels", DepthMax)
-	case t.aliasBytes > aliasBytesMax:
-		return Limitf("aliases (*name) repeat more text than the limit of %s", Bytes(aliasBytesMax))
-	case t.entries > EntriesMax:
-		return Limitf("there are more fields and list items than the limit of %d", EntriesMax)
+	case t.aliasBytes > repeated:
+		return Limitf("aliases (*name) repeat more text than the limit of %s", Bytes(repeated))
+	case t.entries > entries:
+		return Limitf("there are more fields and list items than the limit of %d", entries)
+	case t.items > cmp.Or(t.Max.Items, entries):
+		return Limitf("there are more list items than the limit of %d", cmp.Or(t.Max.Items, entries))
 	}
 	return nil
 }
 
 // An extent is the size of a value, with copies in the place of its aliases.
-type extent struct{ entries, bytes, depth int }
+type extent struct{ entries, items, bytes, depth int }
 
 // An expansion adds the copies that aliases stand for to a tally, and does not make them.
 type expansion struct {
@@ -156,12 +182,14 @@ func (x expansion) measure(n *yaml.Node, depth int) (extent, error) {
 		if !ended {
 			return e, Limitf("the alias *%.64s is inside of its own anchor, so the value has no end", n.Value)
 		}
-		x.entries, x.aliasBytes = x.entries+e.entries, x.aliasBytes+e.bytes
+		x.entries, x.items, x.aliasBytes = x.entries+e.entries, x.items+e.items, x.aliasBytes+e.bytes
 		return e, x.check(depth + e.depth)
 	}
 	e := extent{entries: len(n.Content), bytes: len(n.Value)}
 	if n.Kind == yaml.MappingNode {
 		e.entries /= 2
+	} else {
+		e.items, x.items = len(n.Content), x.items+len(n.Content)
 	}
 	if n.Kind != yaml.ScalarNode {
 		e.depth = 1
@@ -174,7 +202,7 @@ func (x expansion) measure(n *yaml.Node, depth int) (extent, error) {
 		if err != nil {
 			return e, err
 		}
-		e = extent{e.entries + inner.entries, e.bytes + inner.bytes, max(e.depth, inner.depth+1)}
+		e = extent{e.entries + inner.entries, e.items + inner.items, e.bytes + inner.bytes, max(e.depth, inner.depth+1)}
 	}
 	if n.Anchor != "" {
 		x.anchors[n] = e

@@ -13,8 +13,10 @@ import (
 	"skerry.dev/skerry/appliance/plain"
 )
 
-// keysMax is far more than a table has. Each unknown key is compared with all known ones.
-const keysMax = 500
+const (
+	keysMax    = 500 // far more than a table has; each unknown key is compared with all known ones
+	entriesMax = 20_000
+)
 
 // file reads the keys of a file into the table.
 type file struct {
@@ -32,7 +34,8 @@ func (f file) place(line, column int) Origin {
 
 // read is one flat mapping, or nothing.
 func (f file) read(content []byte) {
-	if err := plain.CheckYAML(content); errors.Is(err, plain.ErrLimit) { // the parser below reports other mistakes
+	tally := plain.Tally{Max: plain.Limits{Entries: entriesMax}}
+	if err := tally.YAML(content); errors.Is(err, plain.ErrLimit) { // the parser below reports other mistakes
 		f.mistake(Origin{Source: File, Where: f.name}, "", err.Error())
 		return
 	}

@@ -83,9 +83,17 @@ func (a answer) kind() schema.GroupVersionKind {
 	return schema.GroupVersionKind{Group: a.res.Group, Version: a.res.Version, Kind: a.res.Kind}
 }
 
+// bytesMax returns the size of the largest object that the resource accepts.
+func (a answer) bytesMax() int {
+	if a.res.Namespaced {
+		return bodyMax
+	}
+	return smallBodyMax
+}
+
 // read returns the object in the body of a request. It belongs into the namespace.
 func (a answer) read(body []byte, mediaType string, k Key) (runtime.Object, metav1.Object, error) {
-	if err := checkBody(body, mediaType, a.res.New()); err != nil {
+	if err := checkBody(body, mediaType, a.bytesMax(), a.res.New()); err != nil {
 		return nil, nil, refused(err, "a valid "+a.res.Kind)
 	}
 	return a.parse(body, mediaType, k)
@@ -147,11 +155,7 @@ func (a answer) create(namespace string) error {
 	if err != nil {
 		return err
 	}
-	bytesMax := bodyMax
-	if !a.res.Namespaced {
-		bytesMax = smallBodyMax
-	}
-	body, mediaType, err := readBody(a.r, bytesMax)
+	body, mediaType, err := readBody(a.r, a.bytesMax())
 	if denied := a.permit(VerbCreate, Key{namespace, nameIn(body, mediaType)}); denied != nil || err != nil {
 		return cmp.Or(denied, err)
 	}
@@ -173,7 +177,7 @@ func (a answer) update(k Key) error {
 	if err := a.permit(VerbUpdate, k); err != nil {
 		return err
 	}
-	body, mediaType, err := readBody(a.r, bodyMax)
+	body, mediaType, err := readBody(a.r, a.bytesMax())
 	if err != nil {
 		return err
 	}
@@ -237,7 +241,7 @@ func (a answer) deleteOptions() (WriteOptions, error) {
 	if err != nil || len(body) == 0 {
 		return o, err
 	}
-	if err := checkBody(body, mediaType, new(metav1.DeleteOptions)); err != nil {
+	if err := checkBody(body, mediaType, smallBodyMax, new(metav1.DeleteOptions)); err != nil {
 		return o, refused(err, "a valid DeleteOptions")
 	}
 	kind := schema.GroupVersionKind{Group: a.res.Group, Version: a.res.Version, Kind: "DeleteOptions"}
@@ -313,7 +317,7 @@ func (a answer) review() error {
 	if err := a.permitReview(body); err != nil {
 		return err
 	}
-	if err := checkBody(body, contentJSON, nil); err != nil {
+	if err := checkBody(body, contentJSON, bodyMax, nil); err != nil {
 		return refused(err, "an AdmissionReview")
 	}
 	result, err := a.res.Review(a.r.Context(), body)

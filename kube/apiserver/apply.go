@@ -12,6 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/managedfields"
 	"k8s.io/kube-openapi/pkg/validation/spec"
 	"sigs.k8s.io/yaml"
+
+	"skerry.dev/skerry/appliance/patch"
 )
 
 // newMerger returns what knows how to merge the lists in the objects of a group version. Without schemas, an apply
@@ -51,18 +53,21 @@ func (a answer) apply(k Key, body []byte) error {
 			return apierrors.NewBadRequest(fmt.Sprintf("force is %q; it can be true or false", s))
 		}
 	}
-	if err := checkBody(body, contentYAML, nil); err != nil {
+	if err := checkBody(body, contentYAML, bodyMax, nil); err != nil {
 		return refused(err, "YAML")
 	}
 	text, err := yaml.YAMLToJSON(body)
+	if err == nil {
+		err = patch.Check(text)
+	}
 	if err != nil {
 		return refused(err, "YAML")
 	}
 	if _, _, err := a.parse(text, contentJSON, k); err != nil { // checks the names and the fields
 		return err
 	}
-	patch := new(unstructured.Unstructured)
-	if err := json.Unmarshal(text, patch); err != nil {
+	applied := new(unstructured.Unstructured)
+	if err := json.Unmarshal(text, applied); err != nil {
 		return apierrors.NewBadRequest(fmt.Sprintf("the body is not an object: %v", err))
 	}
 	fields, err := a.fields()
@@ -80,7 +85,7 @@ func (a answer) apply(k Key, body []byte) error {
 			m.SetNamespace(k.Namespace)
 			m.SetName(k.Name)
 		}
-		obj, err := fields.Apply(typed(a.res, live), patch, manager, force)
+		obj, err := fields.Apply(typed(a.res, live), applied, manager, force)
 		if err != nil {
 			return nil, err
 		}

@@ -20,6 +20,10 @@ const (
 	// smallBodyMax is for bodies that need no permission: questions about the user, and the options of a delete.
 	smallBodyMax = 16 << 10
 
+	// itemsMax counts the items of all lists. An empty item has two bytes in a body, and hundreds in Go. An image stream
+	// of the largest size has about 25,000.
+	itemsMax = 50_000
+
 	conditionsMax   = 100 // of a selector, because each object is compared with all of them
 	managerBytesMax = 128 // as in Kubernetes
 	warningMax      = 256 // characters, because a warning is a header
@@ -36,13 +40,23 @@ func refused(err error, format string) error {
 	return apierrors.NewBadRequest(fmt.Sprintf("the body is not %s: %v", format, err))
 }
 
-// checkBody returns [plain.ErrLimit] if a body would become too large as a value of the type of into.
-func checkBody(body []byte, mediaType string, into runtime.Object) error {
+// limitsFor returns the limits of what a body may become, if it may have so many bytes.
+func limitsFor(bytesMax int) plain.Limits {
+	if bytesMax == smallBodyMax {
+		return plain.Limits{Entries: smallBodyMax, AliasBytes: smallBodyMax}
+	}
+	return plain.Limits{Items: itemsMax}
+}
+
+// checkBody returns [plain.ErrLimit] if a body would become too large as a value of the type of into. bytesMax is the
+// limit with which the body was read.
+func checkBody(body []byte, mediaType string, bytesMax int, into runtime.Object) error {
+	tally := plain.Tally{Max: limitsFor(bytesMax)}
 	switch mediaType {
 	case contentJSON:
-		return plain.CheckJSON(body)
+		return tally.JSON(body)
 	case contentYAML:
-		return plain.CheckYAML(body)
+		return tally.YAML(body)
 	case contentProtobuf:
 		c := itemCount{fields: map[reflect.Type]map[protowire.Number]reflect.Type{}}
 		envelope := bytes.TrimPrefix(body, []byte(protobufMagic))
@@ -83,7 +97,7 @@ func eachField(message []byte, f func(number protowire.Number, value []byte) err
 	return nil
 }
 
-// An itemCount counts the items of lists and maps in protobuf. An empty item has two bytes there, and hundreds in Go.
+// An itemCount counts the items of lists and maps in protobuf.
 type itemCount struct {
 	items  int
 	fields map[reflect.Type]map[protowire.Number]reflect.Type
@@ -92,8 +106,8 @@ type itemCount struct {
 // message counts the items in a value of the type t.
 func (c *itemCount) message(value []byte, t reflect.Type) error {
 	if t.Kind() == reflect.Map || t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8 {
-		if c.items++; c.items > plain.EntriesMax {
-			return plain.Limitf("there are more fields and list items than the limit of %d", plain.EntriesMax)
+		if c.items++; c.items > itemsMax {
+			return plain.Limitf("there are more list items than the limit of %d", itemsMax)
 		}
 	}
 	if t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {

@@ -9,7 +9,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/strategicpatch"
 
 	"skerry.dev/skerry/appliance/patch"
 	"skerry.dev/skerry/appliance/plain"
@@ -32,7 +31,7 @@ func (a answer) patch(k Key) error {
 		change, err = patch.Merge(body)
 	case types.StrategicMergePatchType:
 		change, err = patch.With(body, func(old, text []byte) ([]byte, error) {
-			return strategicpatch.StrategicMergePatch(old, text, a.res.New())
+			return strategicMerge(old, text, a.res.New())
 		})
 	case types.ApplyPatchType:
 		return a.apply(k, body)

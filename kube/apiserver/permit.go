@@ -8,8 +8,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/json"
 	"sigs.k8s.io/yaml"
-
-	"skerry.dev/skerry/appliance/plain"
 )
 
 // nameBytesMax is more than any name of an object or a namespace has.
@@ -56,7 +54,7 @@ func nameIn(body []byte, mediaType string) string {
 		if len(body) > smallBodyMax {
 			body = body[:bytes.LastIndexByte(body[:smallBodyMax], '\n')+1]
 		}
-		if plain.CheckYAML(body) == nil {
+		if checkBody(body, contentYAML, smallBodyMax, nil) == nil {
 			_ = yaml.Unmarshal(body, &o)
 		}
 	case contentProtobuf:
