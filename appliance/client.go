@@ -55,7 +55,7 @@ func FindKind(word string) (Kind, error) { return resource.FindKind(word) }
 type ObjectPart = resource.Part
 
 // SplitObjects splits a file into its objects.
-func SplitObjects(file []byte) ([]ObjectPart, error) { return resource.Objects(file) }
+func SplitObjects(file []byte) ([]ObjectPart, error) { return resource.ObjectsToApply(file) }
 
 // Explain describes a field of an object, and what the registry does with it.
 func Explain(path string) (string, error) { return resource.Explain(path) }

@@ -47,6 +47,11 @@ func TestFilesAreLimited(t *testing.T) {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}
+	// The parser would report the bracket.
+	_, err := resource.ObjectsToApply([]byte(mapStart + "data: [" + strings.Repeat("x", 1<<20)))
+	if !errors.Is(err, plain.ErrLimit) {
+		t.Errorf("a large object: %.200v", err)
+	}
 	twice := []byte(aliases + numbered(30, "  c%d: *a\n"))
 	_, identified := resource.Identify(twice)
 	_, decoded := resource.Decode(twice)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"unicode/utf8"
 
@@ -25,7 +26,13 @@ type Part struct {
 // Objects returns the objects in a file: its YAML documents, JSON values that follow one another, and the items of
 // lists. It leaves out documents without content. An error names the line. Objects returns [plain.ErrLimit] if the
 // file is past the limits for YAML, or has too many objects.
-func Objects(file []byte) (all []Part, err error) {
+func Objects(file []byte) ([]Part, error) { return objects(file, math.MaxInt) }
+
+// ObjectsToApply is [Objects] for a file of configuration objects. It does not parse a document that is too large
+// for one, and cannot be a list.
+func ObjectsToApply(file []byte) ([]Part, error) { return objects(file, objectBytesMax) }
+
+func objects(file []byte, bytesMax int) (all []Part, err error) {
 	file = plain.Text(file)
 	number := 0
 	for line := range bytes.Lines(file) {
@@ -41,7 +48,7 @@ func Objects(file []byte) (all []Part, err error) {
 	var values []Part
 	var tally plain.Tally
 	for _, d := range docs {
-		more, err := d.values(&tally)
+		more, err := d.values(&tally, bytesMax)
 		if err != nil {
 			return nil, err
 		}
@@ -113,8 +120,9 @@ func marker(line []byte) (mark string, head bool) {
 	return mark, len(line) == 0 || line[0] == '#' || mark == "" && line[0] == '%'
 }
 
-// values returns the values in a document, and adds them to the tally of the file.
-func (d document) values(tally *plain.Tally) (all []Part, err error) {
+// values returns the values in a document, and adds them to the tally of the file. It refuses a single object of
+// more than bytesMax.
+func (d document) values(tally *plain.Tally, bytesMax int) (all []Part, err error) {
 	body := d
 	for line := range bytes.Lines(d.text) {
 		mark, head := marker(line)
@@ -134,11 +142,14 @@ func (d document) values(tally *plain.Tally) (all []Part, err error) {
 		}
 		if broken == nil {
 			*tally = asJSON
-			return all, nil
+			return all, checkSizes(bytesMax, all...)
 		}
 		if errors.Is(broken, plain.ErrLimit) {
 			return nil, fmt.Errorf("%s: %w", place, broken)
 		}
+	}
+	if err := checkSizes(bytesMax, Part{body.text, place}); err != nil {
+		return nil, err
 	}
 	switch err := tally.YAML(d.text); {
 	case err == nil:
@@ -150,6 +161,17 @@ func (d document) values(tally *plain.Tally) (all []Part, err error) {
 	default:
 		return nil, fmt.Errorf("read document: %w", cmp.Or(d.mistake(), err))
 	}
+}
+
+// checkSizes returns an error if a value is over bytesMax, unless it may be a list.
+func checkSizes(bytesMax int, values ...Part) error {
+	for _, v := range values {
+		if len(v.Text) > bytesMax && !bytes.Contains(v.Text, []byte("items")) &&
+			!bytes.ContainsAny(bytes.TrimSpace(v.Text)[:1], "[-") {
+			return plain.Limitf("%s: the object has %d bytes, and the limit is %s", v.Place, len(v.Text), plain.Bytes(bytesMax))
+		}
+	}
+	return nil
 }
 
 // valuesOfJSON returns the values of a document that is JSON, one after the other as jq writes them. With an error they
