@@ -55,7 +55,8 @@ func edit(c *cli.Context) error {
 	}
 	all, err := applyAll(c, client, []appliance.ObjectPart{{Text: after}}, false)
 	if err != nil {
-		return fmt.Errorf("%w\nyour changes are in %s: correct them, and run skerry apply -f %[2]s", err, file)
+		return fmt.Errorf("%w\nyour changes are in %s: correct them, and run skerry apply -f %s",
+			err, file, plain.Command(file))
 	}
 	return errors.Join(showApplied(c, all), os.Remove(file))
 }

@@ -159,8 +159,8 @@ func userPasswd(c *cli.Context) error {
 		return unknown(err, "account", args[0], "user list")
 	}
 	if client.User == args[0] {
-		_, _ = fmt.Fprintf(c.App.ErrWriter, "Log in again with the new password: skerry login %s --username %s\n",
-			strings.TrimPrefix(client.Base, "https://"), args[0])
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "Log in again with the new password: %s\n",
+			plain.Command("skerry", "login", strings.TrimPrefix(client.Base, "https://"), "--username", args[0]))
 	}
 	return tellSecret(c, made, "The new password of "+args[0])
 }
