@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	streamBytesMax  = 1 << 20 // of a stream without the status, because package meta stores no more
+	streamBytesMax  = 1 << 20 // of a stream without its pushed images, because package meta stores no more
 	importImagesMax = 10_000
 	problemsMax     = 20 // in one answer, because the time to join their messages grows with the square
 )
@@ -55,7 +55,7 @@ func document(s *imagev1.ImageStream) ([]byte, error) {
 		return doc, nil
 	}
 	return nil, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf(
-		"the image stream has %d bytes without its status, and the limit is %s; remove tags or annotations",
+		"the image stream has %d bytes without its pushed images, and the limit is %s; remove tags or annotations",
 		len(doc), plain.Bytes(streamBytesMax)))
 }
 
