@@ -48,7 +48,8 @@ func FuzzArguments(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if repo, hash, short := cutShort(text); short && (!strings.HasPrefix(text, repo+"@") || !strings.HasSuffix(text, hash)) {
+		repo, hash, short := cutShort(text)
+		if short && (!strings.HasPrefix(text, repo+"@") || !strings.HasSuffix(text, hash)) {
 			t.Errorf("the repository is %q, and the hash %q", repo, hash)
 		}
 		if repo, _, err := cutImage(text); err == nil && strings.Contains(repo, "@") {
@@ -58,7 +59,8 @@ func FuzzArguments(f *testing.F) {
 		if end, err := parseExpires(text, now); err == nil && !end.After(now) && text != "never" {
 			t.Errorf("a token ends at %s", end)
 		}
-		if secret, err := readSecret(strings.NewReader(text)); err == nil && (secret == "" || strings.Contains(secret, "\n")) {
+		secret, err := readSecret(strings.NewReader(text))
+		if err == nil && (secret == "" || strings.Contains(secret, "\n")) {
 			t.Errorf("the password is %q", secret)
 		}
 	})

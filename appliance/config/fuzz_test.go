@@ -8,7 +8,7 @@ import (
 
 // Each conflict names its settings, and a node finds itself only at an address of its peers.
 func FuzzAddresses(f *testing.F) {
-	for _, seed := range []string{"n1.example.com:5000", ":5000", "[::1]:5000", "https://r.example.com/", "10.0.0.0/8", ""} {
+	for _, seed := range []string{"n1.lan:5000", ":5000", "[::1]:5000", "https://r.example.com/", "10.0.0.0/8", ""} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

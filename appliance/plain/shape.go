@@ -34,13 +34,15 @@ func CheckJSON(text []byte) error { return new(Tally).JSON(text) }
 
 // TooDeep reports whether JSON has more levels than [DepthMax].
 func TooDeep(text []byte) bool {
-	return measureJSON(text).depth > DepthMax
+	e, _ := measureJSON(text)
+	return e.depth > DepthMax
 }
 
 // Limits are lower limits for a kind of text. 0 means the limit of all YAML.
 type Limits struct {
 	Entries    int // fields and items of lists
 	Items      int // of all lists; a reader that makes a large struct of each item needs this limit
+	Fields     int // of one mapping
 	AliasBytes int
 }
 
@@ -49,18 +51,23 @@ type Tally struct {
 	Max Limits
 
 	entries, items, aliasBytes int
+	fields                     int // of the largest mapping
 }
 
 // JSON is [CheckJSON] for one more text.
 func (t *Tally) JSON(text []byte) error {
-	e := measureJSON(text)
-	t.entries, t.items = t.entries+e.entries, t.items+e.items
+	e, fields := measureJSON(text)
+	t.entries, t.items, t.fields = t.entries+e.entries, t.items+e.items, max(t.fields, fields)
 	return t.check(e.depth)
 }
 
-// measureJSON returns the extent of JSON without its bytes. It ends at the first level past the limit.
-func measureJSON(text []byte) (e extent) {
-	var isList [DepthMax + 2]bool // by level
+// measureJSON returns the extent of JSON without its bytes, and the fields of its largest mapping. It ends at the
+// first level past the limit.
+func measureJSON(text []byte) (e extent, fields int) {
+	var levels [DepthMax + 2]struct {
+		list   bool
+		fields int
+	}
 	depth, opened := 0, false
 	for i := 0; i < len(text) && depth >= 0 && depth <= DepthMax; i++ {
 		c := text[i]
@@ -68,22 +75,25 @@ func measureJSON(text []byte) (e extent) {
 			continue
 		}
 		if c == ',' || opened && c != ']' && c != '}' {
-			if e.entries++; isList[depth] {
+			if e.entries++; levels[depth].list {
 				e.items++
+			} else {
+				levels[depth].fields++
+				fields = max(fields, levels[depth].fields)
 			}
 		}
 		opened = c == '[' || c == '{'
 		switch c {
 		case '[', '{':
 			depth++
-			isList[depth], e.depth = c == '[', max(e.depth, depth)
+			levels[depth].list, levels[depth].fields, e.depth = c == '[', 0, max(e.depth, depth)
 		case ']', '}':
 			depth--
 		case '"':
 			i = stringEnd(text, i)
 		}
 	}
-	return e
+	return e, fields
 }
 
 // stringEnd returns the place of the quote that ends the string whose first quote is at i.
@@ -160,6 +170,8 @@ func (t *Tally) check(depth int) error {
 		return Limitf("aliases (*name) repeat more text than the limit of %s", Bytes(repeated))
 	case t.entries > entries:
 		return Limitf("there are more fields and list items than the limit of %d", entries)
+	case t.fields > cmp.Or(t.Max.Fields, entries):
+		return Limitf("a mapping has more fields than the limit of %d", cmp.Or(t.Max.Fields, entries))
 	case t.items > cmp.Or(t.Max.Items, entries):
 		return Limitf("there are more list items than the limit of %d", cmp.Or(t.Max.Items, entries))
 	}
@@ -188,6 +200,7 @@ func (x expansion) measure(n *yaml.Node, depth int) (extent, error) {
 	e := extent{entries: len(n.Content), bytes: len(n.Value)}
 	if n.Kind == yaml.MappingNode {
 		e.entries /= 2
+		x.fields = max(x.fields, e.entries)
 	} else {
 		e.items, x.items = len(n.Content), x.items+len(n.Content)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"strconv"
 	"strings"
@@ -23,6 +24,8 @@ const (
 	// itemsMax counts the items of all lists. An empty item has two bytes in a body, and hundreds in Go. An image stream
 	// of the largest size has about 25,000.
 	itemsMax = 50_000
+	// fieldsMax limits one mapping, such as the labels. The time for a server-side apply grows with its square.
+	fieldsMax = 10_000
 
 	conditionsMax   = 100 // of a selector, because each object is compared with all of them
 	managerBytesMax = 128 // as in Kubernetes
@@ -45,7 +48,7 @@ func limitsFor(bytesMax int) plain.Limits {
 	if bytesMax == smallBodyMax {
 		return plain.Limits{Entries: smallBodyMax, AliasBytes: smallBodyMax}
 	}
-	return plain.Limits{Items: itemsMax}
+	return plain.Limits{Items: itemsMax, Fields: fieldsMax}
 }
 
 // checkBody returns [plain.ErrLimit] if a body would become too large as a value of the type of into. bytesMax is the
@@ -68,6 +71,13 @@ func checkBody(body []byte, mediaType string, bytesMax int, into runtime.Object)
 		})
 	}
 	return nil
+}
+
+// checkPatched returns [plain.ErrLimit] if patches have made a mapping larger than a body may have it. The object may
+// have more entries than a body, because its status has all tags of a repository.
+func checkPatched(doc []byte) error {
+	tally := plain.Tally{Max: plain.Limits{Entries: math.MaxInt, Fields: fieldsMax}}
+	return tally.JSON(doc)
 }
 
 // Numbers of fields in protobuf.

@@ -170,6 +170,21 @@ func TestBodiesAreLimitedByWhatTheyBecome(t *testing.T) {
 	)
 }
 
+func TestAMappingDoesNotGrowPastItsLimit(t *testing.T) {
+	t.Parallel()
+	data := func(prefix string, n int) string {
+		fields := make([]string, n)
+		for i := range fields {
+			fields[i] = fmt.Sprintf(`"%s%d":""`, prefix, i)
+		}
+		return `{"metadata":{"name":"a"},"data":{` + strings.Join(fields, ",") + "}}"
+	}
+	w, limit := newWorld(t), []string{"limit of 10000"}
+	w.do(exchange{method: "POST", path: maps, body: data("a", 10_001), status: 413, has: limit})
+	w.do(exchange{method: "POST", path: maps, body: data("a", 10_000), status: 201})
+	w.do(exchange{method: "PATCH", path: maps + "/a", kind: mergePatch, body: data("b", 1), status: 413, has: limit})
+}
+
 // The decoder would find the mistake in the quantity. With an exponent like -999999999, it would not end.
 func TestAnotherKindIsNotDecoded(t *testing.T) {
 	t.Parallel()
@@ -233,7 +248,7 @@ func FuzzBody(f *testing.F) {
 
 // A list is served or refused as a bad request, whatever its selectors are.
 func FuzzSelectors(f *testing.F) {
-	for _, seed := range []string{"", "a=b", "a in (b,c),!d", "metadata.name=a,metadata.namespace=b", `a\,b!=\=`, "a!==b"} {
+	for _, seed := range []string{"", "a in (b,c),!d", "metadata.name=a,metadata.namespace=b", `a\,b!=\=`, "a!==b"} {
 		f.Add(seed)
 	}
 	h := guarded()

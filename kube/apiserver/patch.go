@@ -51,6 +51,9 @@ func (a answer) patch(k Key) error {
 			return nil, err
 		}
 		after, err := change(before.Bytes())
+		if err == nil {
+			err = checkPatched(after)
+		}
 		if errors.Is(err, plain.ErrLimit) {
 			return nil, refused(err, "a patch")
 		}

@@ -5,6 +5,7 @@ const (
 	objectBytesMax   = 1 << 20 // as JSON, because package meta stores no more
 	objectsMax       = 10_000  // in a file
 	listsMax         = 4       // lists of objects inside of each other, because each level reads its items again
+	fieldsMax        = 10_000  // of one mapping, such as the data of a ConfigMap
 	problemsMax      = 100     // that an error names
 	quantityBytesMax = 64
 	scheduleBytesMax = 1 << 10

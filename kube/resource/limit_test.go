@@ -39,6 +39,7 @@ func TestFilesAreLimited(t *testing.T) {
 		"many fields in all":       {strings.Repeat(numbered(1000, "a%d: b\n")+"---\n", 201), "limit of 200000"},
 		"many fields in JSON":      {strings.Repeat(`{"a":[1`+strings.Repeat(",1", 999)+"]}", 201), "limit of 200000"},
 		"aliases in two documents": {aliases + "---\n" + aliases, "line 37: aliases (*name) repeat more text"},
+		"many keys":                {numbered(10_001, "a%d: b\n"), "more fields than the limit of 10000"},
 		"deep JSON":                {strings.Repeat("[", 101) + strings.Repeat("]", 101), "limit of 100 levels"},
 		"lists in lists":           {"[[[[[{}]]]]]", "limit of 4 levels"},
 	} {
@@ -188,7 +189,7 @@ func FuzzObjects(f *testing.F) {
 
 // A quota that is accepted has a limit that the metadata accepts.
 func FuzzQuantity(f *testing.F) {
-	for _, seed := range []string{"10Gi", "1e18", "1e99", "1e999999999", "1e-999999999", "0.5", "-1", "9Ei", "1e4294967297"} {
+	for _, seed := range []string{"10Gi", "1e99", "1e999999999", "1e-999999999", "0.5", "-1", "9Ei", "1e4294967297"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -46,7 +46,7 @@ func objects(file []byte, bytesMax int) (all []Part, err error) {
 		return nil, err
 	}
 	var values []Part
-	var tally plain.Tally
+	tally := plain.Tally{Max: plain.Limits{Fields: fieldsMax}}
 	for _, d := range docs {
 		more, err := d.values(&tally, bytesMax)
 		if err != nil {
