@@ -2,6 +2,7 @@ package appliance_test
 
 import (
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -109,5 +110,17 @@ func TestBrowsersRunNoStoredContent(t *testing.T) {
 			!strings.HasSuffix(resp.Header.Get("Content-Security-Policy"), "; sandbox") {
 			t.Errorf("%s: %d %v", path, resp.StatusCode, resp.Header)
 		}
+	}
+}
+
+func TestRolesThatMatchNothingAreRefused(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	for on, status := range map[string]int{
+		"team//app": 400, "team.": 400, "-team": 400, "team/.*": 400, "*": 200, "team-*": 200, "team/app?": 200,
+	} {
+		asked := "?expires=never&role=registry-viewer&kind=User&subject=ann&on=" + url.QueryEscape(on)
+		n.want(status, http.MethodPost, "/apis/skerry.dev/v1/grants"+asked, "", nil)
+		n.want(status, http.MethodPost, "/apis/skerry.dev/v1/tokens/"+url.PathEscape("for-"+on)+asked, "", nil)
 	}
 }

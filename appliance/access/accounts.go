@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/meta"
 )
 
@@ -141,8 +143,8 @@ func (o accounts) addToken(ctx context.Context, name string, q api.TokenRequest,
 	var grants []meta.Binding
 	for _, on := range q.On {
 		g := meta.Binding{Role: q.Role, Kind: meta.SubjectToken, Subject: name, On: on}
-		if err := auth.CheckBinding(g); err != nil {
-			return "", invalid(err)
+		if err := checkGrant(g); err != nil {
+			return "", err
 		}
 		grants = append(grants, g)
 	}
@@ -175,14 +177,23 @@ func (o accounts) Grants(context.Context) ([]api.Grant, error) {
 
 // Grant implements api.AccessOperator.
 func (o accounts) Grant(ctx context.Context, g api.Grant, actor string) error {
-	if err := auth.CheckBinding(meta.Binding(g)); err != nil {
-		return invalid(err)
+	if err := checkGrant(meta.Binding(g)); err != nil {
+		return err
 	}
 	err := o.access.Meta.Grant(ctx, meta.Binding(g), actor)
 	if errors.Is(err, meta.ErrNotFound) {
 		return noSuchToken(g.Subject)
 	}
 	return err
+}
+
+// checkGrant returns an error if a role cannot be granted. Stored roles with a pattern that matches nothing can still
+// be revoked.
+func checkGrant(b meta.Binding) error {
+	if err := cmp.Or(auth.CheckBinding(b), naming.CheckRepositories(b.On)); err != nil {
+		return invalid(err)
+	}
+	return nil
 }
 
 func noSuchToken(name string) error {
