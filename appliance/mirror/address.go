@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// destinations returns the addresses that a connection to ip may arrive at: ip itself, and the IPv4 addresses inside it.
+// destinations returns the addresses that a connection to ip may arrive at: ip, and the IPv4 addresses inside it.
 // NAT64 gateways and tunnels forward a packet to the IPv4 address that is a part of its IPv6 address.
 func destinations(ip netip.Addr) []netip.Addr {
 	ip = ip.WithZone("").Unmap()

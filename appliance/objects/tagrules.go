@@ -30,7 +30,8 @@ func (o *Objects) SetTagRules(ctx context.Context, was string, rules []meta.TagR
 			return fmt.Errorf("%w: the rules were changed meanwhile; try again", api.ErrConflict)
 		}
 		for _, r := range rules {
-			if err := naming.CheckTagRule(r.Repositories, r.Tags, r.Except); err != nil && !slices.Contains(now, r) { // a stored rule must not block changes
+			err := naming.CheckTagRule(r.Repositories, r.Tags, r.Except)
+			if err != nil && !slices.Contains(now, r) { // a stored rule must not block other changes
 				return fmt.Errorf("%w: %w", api.ErrInvalid, err)
 			}
 		}
