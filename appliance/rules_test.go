@@ -2,7 +2,10 @@ package appliance_test
 
 import (
 	"crypto/rand"
+	"encoding/pem"
+	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -87,4 +90,22 @@ func TestAMirrorAnswersForAllSpellingsOfARegistry(t *testing.T) {
 	} {
 		n.want(status, http.MethodGet, "/v2/"+path, "", nil)
 	}
+}
+
+func TestTheKeyOfACAMayHaveAnySpelling(t *testing.T) {
+	t.Parallel()
+	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
+	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
+	l := newLine(t, far)
+	s := httptest.NewTLSServer(http.HandlerFunc(l.pass))
+	t.Cleanup(s.Close)
+	l.host = strings.TrimPrefix(s.URL, "https://")
+	padded := strings.Replace(l.host, ":", ":0", 1)
+	near.giveLogin(padded, far.password)
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})
+	near.apply(fmt.Sprintf("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ours}\ndata: {%q: %q}\n",
+		strings.Replace(padded, ":", "..", 1), ca))
+	near.apply(sourcesHead + "spec: {additionalTrustedCA: {name: ours}}")
+	near.upstream(l, "freshFor: 0s")
+	near.want(http.StatusOK, http.MethodGet, "/v2/plant/org/app/manifests/1", "", nil)
 }

@@ -64,11 +64,12 @@ func TestBlockedThatMatchesNothingIsRefusedOrNamed(t *testing.T) {
 }
 
 func TestAFilePastALimitIsRefused(t *testing.T) {
-	million := []byte(strings.Repeat("team/app:1\n", 1_000_000))
-	var err error
-	allocations := testing.AllocsPerRun(1, func() { _, err = imageset.Parse(million) })
-	if !errors.Is(err, plain.ErrLimit) || allocations > 5*imageset.ImagesMax {
-		t.Errorf("a million lines: %v after %v allocations", err, allocations)
+	for _, text := range []string{strings.Repeat("a:1\n", 1_000_000), "images:\n" + strings.Repeat("- a\n", 150_000)} {
+		var err error
+		allocations := testing.AllocsPerRun(1, func() { _, err = imageset.Parse([]byte(text)) })
+		if !errors.Is(err, plain.ErrLimit) || allocations > 5*imageset.ImagesMax {
+			t.Errorf("%.20q…: %v after %v allocations", text, err, allocations)
+		}
 	}
 	chart := t.TempDir()
 	deep := "a: " + strings.Repeat("[", 200) + strings.Repeat("]", 200)

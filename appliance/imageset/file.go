@@ -59,6 +59,9 @@ func Parse(text []byte) (*File, error) {
 	if errors.Is(strange, plain.ErrLimit) {
 		return nil, strange
 	}
+	if items := bytes.Count(text, []byte("- ")) + bytes.Count(text, []byte(",")); items > ImagesMax+ImagesMax/10 {
+		return nil, errTooMany // without the seconds that the parser would need
+	}
 	parts, err := resource.Objects(text)
 	switch {
 	case errors.Is(err, plain.ErrLimit):

@@ -62,6 +62,3 @@ func server(host string) string {
 	}
 	return host
 }
-
-// SameHost is [naming.SameHost].
-func SameHost(a, b string) bool { return naming.SameHost(a, b) }

@@ -16,7 +16,7 @@ const (
 	ExpressionSizeMax = 20_000  // of one expression
 	BudgetSizeMax     = 100_000 // of all expressions of one object or file
 	// unicodeSize is added for each part that is not ASCII, because the parser may need milliseconds for it.
-	unicodeSize = 1000
+	unicodeSize = 4000
 )
 
 // tagMax is the length of the longest tag.
@@ -60,12 +60,13 @@ func (b *Budget) Images(text string) (*regexp.Regexp, error) {
 
 // parse parses an expression and charges its size. A size past a limit is a [plain.ErrLimit].
 func (b *Budget) parse(text string) (*syntax.Regexp, error) {
-	size := len(text) + unicodeSize*(strings.Count(text, `\p`)+strings.Count(text, `\P`)+strings.Count(text, `\x{`))
+	wide := strings.Count(text, `\p`) + strings.Count(text, `\P`) + strings.Count(text, `\x{`)
 	for _, r := range text {
 		if r > unicode.MaxASCII {
-			size += unicodeSize
+			wide++
 		}
 	}
+	size := len(text) + wide*unicodeSize
 	if err := b.charge(text, size, size); err != nil {
 		return nil, err
 	}

@@ -48,3 +48,12 @@ func TestTwoSpellingsOfAScopeBothHold(t *testing.T) {
 		}
 	}
 }
+
+func TestASignatureMayHaveAnySpelling(t *testing.T) {
+	s, d := newSigner(t), digest.FromString("image")
+	p := requiring(t, `{"type": "sigstoreSigned", "keyData": "`+encoded(s.public())+`"}`)
+	for _, name := range []string{"quay.io:443/team/app", "Quay.io/team/app"} {
+		_, err := p.Check(trust.Image{Repository: name, Tag: "1", Digest: d}, []trust.Signature{s.sign(name+":1", d)}, now())
+		wantRefused(t, err, "")
+	}
+}
