@@ -36,22 +36,13 @@ func (u *Upstreams) Blob(r *http.Request, repo meta.RepoName, b meta.Blob) (io.R
 	if u.onlyIfCached(r) {
 		return nil, meta.ErrNotFound
 	}
-	ctx := r.Context()
 	if b.Size >= prefetchMin {
 		select {
 		case u.prefetched <- claimed{repo, b.Digest}:
 		default: // the queue is full: the other blobs are fetched when clients read them
 		}
 	}
-	c, here, err := u.Claim(ctx, repo, b.Digest)
-	if err != nil {
-		return nil, err
-	}
-	if here {
-		return u.Storage.Bytes().Open(ctx, b.Digest)
-	}
-	f, err := u.Storage.Copies.Store().OpenFrom(ctx, c.Blob, u.Source(c, mirror.ForClient))
-	return f, Blame(c.Origin, err)
+	return u.OpenClaimed(r.Context(), repo, b.Digest)
 }
 
 // Blame attributes err to the origin of a blob, as a *mirror.Error. It returns err unchanged if err names a registry
