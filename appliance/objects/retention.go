@@ -1,8 +1,6 @@
 package objects
 
 import (
-	"fmt"
-
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -18,9 +16,15 @@ func (o *Objects) RetentionRules() (all []resource.RetentionRule, err error) {
 	for _, r := range stored {
 		rules, err := resource.ReadRetention(r.Doc)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", api.ErrConflict, err)
+			return nil, policyError{err}
 		}
 		all = append(all, rules...)
 	}
 	return all, nil
 }
+
+// A policyError is an [api.ErrConflict] with only the text of its cause, because the status shows that text.
+type policyError struct{ error }
+
+// Is reports whether target is [api.ErrConflict].
+func (policyError) Is(target error) bool { return target == api.ErrConflict }
