@@ -76,6 +76,7 @@ func TestStreamsAndImportsAreLimited(t *testing.T) {
 		want               string
 	}{
 		{"POST", "imagestreams?dryRun=All", tags(8000, tag), 413, "the limit is 1 MiB"},
+		{"POST", "imagestreams?dryRun=All", tags(4000, tag), 413, "the limit is 1 MiB"}, // only with the history of the tags
 		{"POST", "imagestreams", tags(8000, tag), 413, "the limit is 1 MiB"},
 		{"POST", "imagestreams", tags(3000, tag), 201, `"name":"v2999"`},
 		{"PATCH", "imagestreams/app?dryRun=All", note, 413, "the limit is 1 MiB"},
