@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -86,10 +87,10 @@ func (a answer) apply(k Key, body []byte) error {
 			m.SetName(k.Name)
 		}
 		obj, err := fields.Apply(typed(a.res, live), applied, manager, force)
-		if err != nil {
-			return nil, err
+		if err != nil && !errors.As(err, new(apierrors.APIStatus)) { // for example a field that the schema does not have
+			err = apierrors.NewBadRequest(err.Error())
 		}
-		return obj, nil
+		return obj, err
 	})
 }
 

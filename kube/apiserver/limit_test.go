@@ -221,7 +221,7 @@ func FuzzBody(f *testing.F) {
 		`{"metadata": {"name": "a"}, "data": {"x": "1"}}`, "apiVersion: v1\nkind: ConfigMap\ndata: {a: &a b, c: *a}",
 		`[{"op": "add", "path": "/data", "value": {}}]`, `[{"op": "replace", "path": ""}]`, "null", "k8s\x00\x12\x02\x0a\x05",
 		`{"metadata": {"$setElementOrder/finalizers": ["a"], "finalizers": ["a"]}}`, `{"$retainKeys": [{}]}`,
-		`{"metadata": {"ownerReferences": [{"uid": {}}, {"uid": {}}]}}`,
+		`{"metadata": {"ownerReferences": [{"uid": {}}, {"uid": {}}]}}`, "apiVersion: v1\nkind: ConfigMap\ntypo: 1",
 		inProtobuf(f, "ConfigMap", &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "a"}}),
 	} {
 		f.Add(seed)
