@@ -147,7 +147,7 @@ func compare(old, next []byte) (changes []Change, generation bool, err error) {
 	fromPaths, toPaths := sortedKeys(from), sortedKeys(to)
 	for _, path := range toPaths {
 		silent := silence(from[path]) && silence(to[path]) ||
-			from[path] == "{}" && opened(path, toPaths) || to[path] == "{}" && opened(path, fromPaths)
+			opened(path, from[path], toPaths) || opened(path, to[path], fromPaths)
 		if from[path] == to[path] || silent || identity(path) {
 			continue
 		}
@@ -166,8 +166,12 @@ func compare(old, next []byte) (changes []Change, generation bool, err error) {
 // told; neither is an empty string, which a label may have.
 func silence(leaf string) bool { return leaf == "" || leaf == "false" || leaf == `"0s"` }
 
-// opened reports whether a path has fields in a tree with the given paths, which are sorted.
-func opened(path string, paths []string) bool {
+// opened reports whether the leaf at a path is empty, and has fields in another tree. paths are those of that tree,
+// sorted.
+func opened(path, leaf string, paths []string) bool {
+	if leaf != "{}" {
+		return false
+	}
 	i, _ := slices.BinarySearch(paths, path+".")
 	return i < len(paths) && strings.HasPrefix(paths[i], path+".")
 }
