@@ -22,7 +22,8 @@
 //	datadir         has the files of a node
 //
 //	registry · api · peer             the protocols for clients, operators and other nodes
-//	auth · trust · mirror · replicate · rally · bundle · naming
+//	auth · trust · mirror · replicate · rally · bundle · deletion
+//	manifest · naming · plain         the parsers and checks that every way shares
 //	blobstore · meta · raft · tls     the foundations; they do not import each other
 //
 // A package imports only packages below it. test/ladder_test.go has the whole table. If a part needs a later one at run
@@ -85,5 +86,5 @@
 //	witness       a voter without blobs
 //	zone          a place whose nodes can fail together, as in the label topology.kubernetes.io/zone
 //
-// The invariants I1 to I10, which comments cite, are explained in appliance/doc/invariants.md.
+// The invariants I1 to I12, which comments cite, are explained in appliance/doc/invariants.md.
 package appliance

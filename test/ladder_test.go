@@ -15,7 +15,8 @@ const tags = "acme,alerts,bundle,clients,conformance,console,crash,crashpoints,b
 
 // everywhere is what any package of ours may import.
 var everywhere = []string{
-	"appliance/manifest", "appliance/naming", "appliance/plain", "appliance/trace", "appliance/wait", "test/crash/point",
+	"appliance/manifest", "appliance/naming", "appliance/outcome", "appliance/plain", "appliance/trace",
+	"appliance/wait", "test/crash/point",
 }
 
 // ladder says which packages of ours a package may import. A missing row is a
@@ -129,6 +130,7 @@ var ladder = map[string][]string{
 	"appliance/rally":   {"appliance/peer"},   // who founds a cluster; the decision is a function, without a network
 	"appliance/trust":   {},                   // who signed what: no network, no files, no clock
 	"appliance/plain":   {},                   // text as people write it, and as it is safe to show
+	"appliance/outcome": {},                   // how a request has ended, for the audit log
 	"appliance/wait":    {},                   // pauses
 	"appliance/trace":   {},                   // which steps a request takes
 	"appliance/setting": {},                   // tables, files and flags; it knows no setting by name

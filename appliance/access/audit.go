@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/bundle"
+	"skerry.dev/skerry/appliance/outcome"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
@@ -192,8 +194,10 @@ func (a *Control) RecordLocal(r *http.Request, actor string, err error) {
 	a.Audit.admin(r, actor, fromSocket, "owner", err)
 }
 
-// admin records a request to the control API.
+// admin records a request to the control API. A dry run is no activity, because pages make one to show a preview.
 func (a *auditLog) admin(r *http.Request, who, from, how string, err error) {
+	ended := outcome.Of(r.Context())
+	err = cmp.Or(err, ended.Err)
 	log := a.log.With("act", "admin", "who", who, "from", from, "how", how, "what", r.Method+" "+r.URL.RequestURI())
 	did := api.Activity{Who: who, From: from, Act: r.Method + " " + r.URL.RequestURI(), Result: "done"}
 	switch {
@@ -203,6 +207,9 @@ func (a *auditLog) admin(r *http.Request, who, from, how string, err error) {
 	case err != nil:
 		did.Result, did.Why = "failed", err.Error()
 		log.InfoContext(r.Context(), auditMessage, "result", did.Result, "err", err)
+	case ended.DryRun:
+		log.InfoContext(r.Context(), auditMessage, "result", "dry-run")
+		return
 	default:
 		log.InfoContext(r.Context(), auditMessage, "result", did.Result)
 	}

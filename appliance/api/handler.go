@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"reflect"
 
+	"skerry.dev/skerry/appliance/outcome"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
@@ -137,6 +138,7 @@ func (h handler) admitted(f operation) http.Handler {
 		actor, err := h.Admit(r)
 		audited := errors.Is(err, ErrForbidden)
 		if err == nil {
+			r = outcome.Track(r)
 			err = f(w, r, actor)
 			// What the policy says is recorded with the image that it is about.
 			audited = r.Method != http.MethodGet && r.URL.Path != admitPath || r.URL.Path == backupPath
@@ -183,7 +185,18 @@ func readJSON(r *http.Request, v any) error {
 	if err := dec.Decode(v); err != nil {
 		return fmt.Errorf("%w: %w", errBadRequest, err)
 	}
+	outcome.Of(r.Context()).DryRun = isDryRun(v)
 	return nil
+}
+
+// isDryRun reports whether v points to a request with the field DryRun set.
+func isDryRun(v any) bool {
+	q := reflect.ValueOf(v).Elem()
+	if q.Kind() != reflect.Struct {
+		return false
+	}
+	field := q.FieldByName("DryRun")
+	return field.IsValid() && field.Bool()
 }
 
 func readBody(r *http.Request) ([]byte, error) {
@@ -227,6 +240,7 @@ func (h handler) stream(w http.ResponseWriter, r *http.Request, f func(context.C
 		_ = flush.Flush()
 	}
 	if err := f(r.Context(), send); err != nil {
+		outcome.Of(r.Context()).Err = err
 		if r.Context().Err() == nil {
 			send(event{Failure: h.failure(err)})
 		}

@@ -2,10 +2,12 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/outcome"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -63,6 +65,9 @@ func (h handler) importImages(w http.ResponseWriter, r *http.Request, actor stri
 		report, err := h.Operator.Import(ctx, q, actor, func(p ImportReport) { send(event{Import: &p}) })
 		if err == nil {
 			send(event{Import: &report})
+		}
+		if n := len(report.Lacking); n > 0 {
+			outcome.Of(ctx).Err = fmt.Errorf("%d of the images were not imported, first %s", n, report.Lacking[0])
 		}
 		return err
 	})

@@ -16,6 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/apimachinery/pkg/util/rand"
+
+	"skerry.dev/skerry/appliance/outcome"
 )
 
 // An answer answers one request about the objects of a resource.
@@ -251,6 +253,7 @@ func (a answer) deleteOptions() (WriteOptions, error) {
 	}
 	options := obj.(*metav1.DeleteOptions) //nolint:forcetypeassert // decode has checked it
 	o.DryRun = o.DryRun || len(options.DryRun) > 0
+	outcome.Of(a.r.Context()).DryRun = o.DryRun
 	if p := options.Preconditions; p != nil {
 		if p.UID != nil {
 			o.UID = *p.UID

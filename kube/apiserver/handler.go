@@ -14,6 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/managedfields"
+
+	"skerry.dev/skerry/appliance/outcome"
 )
 
 // Config has what a handler serves.
@@ -91,6 +93,7 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	r = outcome.Track(r)
 	err = h.route(w, r.WithContext(WithUser(r.Context(), user)))
 	if h.Changed != nil && !isRead(r) && !errors.Is(err, errNotFound) {
 		result := err

@@ -12,6 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/selection"
+
+	"skerry.dev/skerry/appliance/outcome"
 )
 
 const (
@@ -101,5 +103,6 @@ func writeOptions(r *http.Request) (WriteOptions, error) {
 		}
 		o.DryRun = true
 	}
+	outcome.Of(r.Context()).DryRun = o.DryRun
 	return o, nil
 }

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"skerry.dev/skerry/appliance/outcome"
 	"skerry.dev/skerry/kube/apiserver"
 	"skerry.dev/skerry/meta"
 )
@@ -101,10 +102,24 @@ func (a *API) createImport(
 		*w.status = a.fetch(ctx, repo, w, store, apiserver.UserFrom(ctx).String())
 	}
 	sumUp(i.Status.Repository)
+	*outcome.Of(ctx) = outcome.Outcome{DryRun: !store, Err: firstFailure(i.Status)}
 	if store {
 		i.Status.Import, err = a.record(ctx, repo, all)
 	}
 	return i, answer(err, r, i.Name)
+}
+
+// firstFailure returns why an image or the repository of an import has failed, or nil.
+func firstFailure(s imagev1.ImageStreamImportStatus) error {
+	for _, image := range s.Images {
+		if image.Status.Status == metav1.StatusFailure {
+			return errors.New(image.Status.Message)
+		}
+	}
+	if r := s.Repository; r != nil && r.Status.Status == metav1.StatusFailure {
+		return errors.New(r.Status.Message)
+	}
+	return nil
 }
 
 // sourcesOf returns the names of the images and of the repository that a client wants to import.
