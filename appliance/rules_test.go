@@ -109,3 +109,21 @@ func TestTheKeyOfACAMayHaveAnySpelling(t *testing.T) {
 	near.upstream(l, "freshFor: 0s")
 	near.want(http.StatusOK, http.MethodGet, "/v2/plant/org/app/manifests/1", "", nil)
 }
+
+// Roles take team for a namespace. In a rule it is one repository, so the rule would not keep the releases.
+func TestARuleThatNamesANamespaceDeletesNothing(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	n.push("team/app", "v1", []byte("release"))
+	n.push("team/app", "build", []byte("build"))
+	const others = `, tags: ["v*"]}` + "\n" + `  - {repositories: ["*"], keep: {mostRecentlyPushedCount: 1}}`
+	n.apply(retentionHead + "  - {repositories: [team]" + others)
+	_, err := n.client().Retain(t.Context(), api.RetentionRequest{})
+	if err == nil || !strings.Contains(err.Error(), "'team/*'") || !strings.Contains(n.status(), "'team/*'") {
+		t.Errorf("retention and status do not both name the remedy: %v", err)
+	}
+	n.apply(retentionHead + `  - {repositories: [team, "team/*"]` + others)
+	if got := decided(n.retain(true), false); !slices.Contains(got, "team/app:v1") {
+		t.Errorf("%v stay, want the release", got)
+	}
+}

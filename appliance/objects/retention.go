@@ -1,8 +1,11 @@
 package objects
 
 import (
+	"fmt"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 // RetentionRules returns the rules of all RetentionPolicy objects, in the order in which they are compared with a tag.
@@ -15,12 +18,33 @@ func (o *Objects) RetentionRules() (all []resource.RetentionRule, err error) {
 	}
 	for _, r := range stored {
 		rules, err := resource.ReadRetention(r.Doc)
+		if err == nil {
+			err = o.checkNamespaces(rules)
+		}
 		if err != nil {
 			return nil, policyError{err}
 		}
 		all = append(all, rules...)
 	}
 	return all, nil
+}
+
+// checkNamespaces returns an error if a rule names a namespace, as roles do, and so misses its repositories.
+func (o *Objects) checkNamespaces(rules []resource.RetentionRule) error {
+	for _, r := range rules {
+		for _, pattern := range r.Repos {
+			below, _, err := o.Meta.Repositories(pattern+"/", 1)
+			if err != nil {
+				return err
+			}
+			if len(below) > 0 && below[0].Namespace() == pattern && !r.Repo(below[0]) &&
+				!o.hasRepository(meta.RepoName(pattern)) {
+				return fmt.Errorf("retentionpolicy/%s: there is no repository %s; for those below it, name '%[2]s/*'; %[3]s",
+					r.Name, pattern, resource.RetentionStopped)
+			}
+		}
+	}
+	return nil
 }
 
 // A policyError is an [api.ErrConflict] with only the text of its cause, because the status shows that text.

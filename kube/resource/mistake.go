@@ -112,7 +112,7 @@ func WithMistakes(k Kind, doc []byte, exists func(meta.RepoName) bool) ([]byte, 
 	switch o := o.(type) {
 	case *RetentionObject:
 		if p.err() != nil {
-			p.add("spec.rules", retentionStopped)
+			p.add("spec.rules", RetentionStopped)
 		}
 		for i, r := range o.Spec.Rules {
 			checkEach(&p, "spec.rules["+itoa(i)+"].repositories", r.Repositories, noNamespace(exists))

@@ -81,8 +81,8 @@ func (RetentionKeep) SwaggerDoc() map[string]string {
 
 // A RetentionRule is a rule of a stored policy.
 type RetentionRule struct {
-	Name    string // for people, such as "builds, rule 1"
-	Repo    func(meta.RepoName) bool
+	Name    string   // for people, such as "builds, rule 1"
+	Repos   []string // patterns
 	Tag     func(string) bool
 	Newest  int           // 0 means that the rule has no such condition
 	Within  time.Duration // 0 means that the rule has no such condition
@@ -90,12 +90,17 @@ type RetentionRule struct {
 	Suspend bool
 }
 
+// Repo reports whether the rule is about a repository.
+func (r RetentionRule) Repo(name meta.RepoName) bool {
+	return slices.ContainsFunc(r.Repos, func(p string) bool { return meta.MatchGlob(p, string(name)) })
+}
+
 // KeepsAll reports whether the rule has no condition, so that all tags that it matches stay.
 func (r RetentionRule) KeepsAll() bool { return r.Newest == 0 && r.Within == 0 && r.Pulled == 0 }
 
-// retentionStopped is the consequence of a rule that can match nothing. Such a rule may be meant to keep tags from a
+// RetentionStopped is the consequence of a rule that can match nothing. Such a rule may be meant to keep tags from a
 // later rule of any policy. So it is not enough to leave out the rule, or its policy.
-const retentionStopped = "no RetentionPolicy deletes tags until this one is corrected or deleted"
+const RetentionStopped = "no RetentionPolicy deletes tags until this one is corrected or deleted"
 
 // ReadRetention returns the rules of a stored policy. It returns an error if a rule can match nothing. Then the caller
 // must not delete tags by any policy.
@@ -106,16 +111,13 @@ func ReadRetention(doc []byte) (rules []RetentionRule, err error) {
 	}
 	var p problems
 	if mistakes(&o, &p); p.err() != nil {
-		return nil, fmt.Errorf("retentionpolicy/%s: %w; %s", o.Name, p.found[0], retentionStopped)
+		return nil, fmt.Errorf("retentionpolicy/%s: %w; %s", o.Name, p.found[0], RetentionStopped)
 	}
 	var b naming.Budget
 	for i, spec := range o.Spec.Rules {
-		r := RetentionRule{Name: fmt.Sprintf("%s, rule %d", o.Name, i+1), Suspend: o.Spec.Suspend}
+		r := RetentionRule{Name: fmt.Sprintf("%s, rule %d", o.Name, i+1), Repos: spec.Repositories, Suspend: o.Spec.Suspend}
 		if r.Tag, err = spec.compile(&b); err != nil {
 			return nil, fmt.Errorf("read stored %s %s: %w", RetentionKind, r.Name, err)
-		}
-		r.Repo = func(name meta.RepoName) bool {
-			return slices.ContainsFunc(spec.Repositories, func(p string) bool { return meta.MatchGlob(p, string(name)) })
 		}
 		if n := spec.Keep.MostRecentlyPushedCount; n != nil {
 			r.Newest = *n
