@@ -69,7 +69,7 @@ func (e *Editor) plan(r *http.Request, all []*selection, report *api.ImagesRepor
 	if err != nil {
 		return nil, err
 	}
-	names, err := e.candidates(all)
+	names, err := candidates(all, e.allRepositories)
 	if err != nil {
 		return nil, err
 	}

@@ -3,19 +3,25 @@ package edit
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror"
+	"skerry.dev/skerry/appliance/naming"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/meta"
 )
 
-// namesMax is how many names one request may have.
-const namesMax = 10_000
+// These are the limits of one request. Each pattern of repositories is compared with all repositories.
+const (
+	namesMax    = 10_000
+	patternsMax = 100
+)
 
 // A selection is what one name stands for. Without tag and digest, that is a whole repository.
 type selection struct {
@@ -34,15 +40,19 @@ func parse(text string) (s selection, err error) {
 	if s.repo, s.tag, s.digest, err = mirror.Cut(text); err != nil {
 		return s, fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
-	host, rest, _ := strings.Cut(s.repo, "/")
-	plain := strings.NewReplacer("*", "x", "?", "x")
-	_, badRepo := meta.ParseRepoName(plain.Replace(s.repo))
-	_, badTag := meta.ParseTag(plain.Replace(s.tag))
+	host, _, _ := strings.Cut(s.repo, "/")
+	badRepo := naming.CheckRepositories(s.repo)
+	if !isPattern(s.repo) {
+		_, badRepo = meta.ParseRepoName(s.repo)
+	}
+	_, badTag := meta.ParseTag(strings.NewReplacer("*", "x", "?", "x").Replace(s.tag))
 	switch {
 	case strings.Contains(host, ":"):
 		return s, fmt.Errorf("%w: image %s: leave out the address of the registry: %s", api.ErrInvalid, text,
 			strings.TrimPrefix(text, host+"/"))
-	case badRepo != nil && !isPattern(s.repo) || s.repo == "" || rest == "" && strings.HasSuffix(s.repo, "/"):
+	case badRepo != nil && isPattern(s.repo):
+		return s, fmt.Errorf("%w: %w", api.ErrInvalid, badRepo)
+	case badRepo != nil:
 		return s, fmt.Errorf("%w: image %s: want REPOSITORY, REPOSITORY:TAG or REPOSITORY@DIGEST", api.ErrInvalid, text)
 	case s.tag != "" && badTag != nil:
 		return s, fmt.Errorf("%w: image %s: %w", api.ErrInvalid, text, badTag)
@@ -72,7 +82,23 @@ func parseAll(texts []string) (all []*selection, err error) {
 		}
 		all = append(all, &s)
 	}
+	if _, patterns := byRepo(all); len(patterns) > patternsMax {
+		return nil, fmt.Errorf("%w: name at most %d patterns of repositories", api.ErrInvalid, patternsMax)
+	}
 	return all, nil
+}
+
+// byRepo sorts selections into those that name one repository, and those with a pattern of repositories.
+func byRepo(all []*selection) (named map[meta.RepoName][]*selection, patterns []*selection) {
+	named = map[meta.RepoName][]*selection{}
+	for _, s := range all {
+		if isPattern(s.repo) {
+			patterns = append(patterns, s)
+		} else {
+			named[meta.RepoName(s.repo)] = append(named[meta.RepoName(s.repo)], s)
+		}
+	}
+	return named, patterns
 }
 
 // whole reports whether the selection is a whole repository.
@@ -99,14 +125,12 @@ const repositories = 1000
 func (e *Editor) among(
 	r *http.Request, all []*selection, names []meta.RepoName, report *api.ImagesReport, actions ...registry.Action,
 ) (allowed []meta.RepoName, err error) {
+	named, patterns := byRepo(all)
 	for _, name := range names {
-		var by []*selection
-		for _, s := range all {
-			if s.inRepo(name) {
-				by = append(by, s)
-			}
+		if err := r.Context().Err(); err != nil {
+			return nil, err
 		}
-		if len(by) == 0 {
+		if named[name] == nil && !slices.ContainsFunc(patterns, func(s *selection) bool { return s.inRepo(name) }) {
 			continue
 		}
 		caller, err := e.allow(r, name, actions...)
@@ -117,10 +141,7 @@ func (e *Editor) among(
 		if !errors.Is(err, api.ErrForbidden) {
 			return nil, err
 		}
-		for _, s := range by {
-			if isPattern(s.repo) {
-				continue
-			}
+		for _, s := range named[name] {
 			s.found = true
 			asked := api.ChangedImage{Repository: name, Digest: s.digest}
 			if s.tag != "" {
@@ -130,30 +151,29 @@ func (e *Editor) among(
 			report.Refused = append(report.Refused, api.RefusedImage{Image: s.text, Reason: reason(err)})
 		}
 	}
-	return allowed, r.Context().Err()
+	return allowed, nil
 }
 
-// candidates returns the repositories that selections name, and those that hold an image and match a pattern.
-func (e *Editor) candidates(all []*selection) (names []meta.RepoName, err error) {
-	seen := map[meta.RepoName]bool{}
-	patterns := false
-	for _, s := range all {
-		if isPattern(s.repo) {
-			patterns = true
-		} else if name := meta.RepoName(s.repo); !seen[name] {
-			seen[name], names = true, append(names, name)
-		}
+// candidates returns the repositories that selections name, whether they exist or not, so that the answer for a hidden
+// name shows nothing. If a selection has a pattern, candidates adds those that list returns.
+func candidates(all []*selection, list func() ([]meta.RepoName, error)) (names []meta.RepoName, err error) {
+	named, patterns := byRepo(all)
+	if len(patterns) > 0 {
+		names, err = list()
 	}
-	for last, more := "", patterns; more; {
+	names = slices.AppendSeq(names, maps.Keys(named))
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+// allRepositories returns the repositories that hold an image.
+func (e *Editor) allRepositories() (names []meta.RepoName, err error) {
+	for last, more := "", true; more; last = string(names[len(names)-1]) {
 		var page []meta.RepoName
-		if page, more, err = e.Meta.Repositories(last, repositories); err != nil {
-			return nil, err
+		if page, more, err = e.Meta.Repositories(last, repositories); err != nil || len(page) == 0 {
+			return names, err
 		}
-		for _, name := range page {
-			if last = string(name); !seen[name] {
-				seen[name], names = true, append(names, name)
-			}
-		}
+		names = append(names, page...)
 	}
 	return names, nil
 }

@@ -68,26 +68,23 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 // a dry run, the report has all decisions. Otherwise it has those of the other repositories.
 func (n *retention) foresee(ctx context.Context, report *api.RetentionReport) (changing []meta.RepoName, err error) {
 	gone := map[meta.RepoName][]digest.Digest{}
-	for last, more := "", true; more; {
-		var names []meta.RepoName
-		if names, more, err = n.Meta.Repositories(last, repositories); err != nil {
+	names, err := n.allRepositories()
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		p, all, err := n.plan(ctx, name)
+		if err != nil {
 			return nil, err
 		}
-		for _, name := range names {
-			last = string(name)
-			p, all, err := n.plan(ctx, name)
-			if err != nil {
-				return nil, err
-			}
-			deleted := count(all)
-			if deleted > 0 {
-				changing = append(changing, name)
-				gone[name] = p.Gone()
-			}
-			if n.q.DryRun || deleted == 0 {
-				report.Images = append(report.Images, all...)
-				report.Deleted += deleted
-			}
+		deleted := count(all)
+		if deleted > 0 {
+			changing = append(changing, name)
+			gone[name] = p.Gone()
+		}
+		if n.q.DryRun || deleted == 0 {
+			report.Images = append(report.Images, all...)
+			report.Deleted += deleted
 		}
 	}
 	if len(changing) > 0 {

@@ -27,7 +27,7 @@ func (e *Editor) UndeleteImages(
 	if err != nil {
 		return report, err
 	}
-	repos, err := e.withDeleted(all)
+	repos, err := candidates(all, e.Meta.RepositoriesWithDeleted)
 	if err != nil {
 		return report, err
 	}
@@ -79,28 +79,6 @@ func (e *Editor) DeletedImages(r *http.Request, repo meta.RepoName) ([]meta.Dele
 	}
 	all = slices.DeleteFunc(all, func(d meta.Deleted) bool { return refused[d.Repo] != nil })
 	return append([]meta.Deleted{}, all...), nil // never nil, because null and [] would show that something is hidden
-}
-
-// withDeleted returns the repositories that selections name. If one has a pattern, it adds those in which something can
-// be restored. A name counts whether it exists or not, so that the answer for a hidden name shows nothing.
-func (e *Editor) withDeleted(all []*selection) (names []meta.RepoName, err error) {
-	patterns := false
-	for _, s := range all {
-		if isPattern(s.repo) {
-			patterns = true
-		} else {
-			names = append(names, meta.RepoName(s.repo))
-		}
-	}
-	if patterns {
-		more, err := e.Meta.RepositoriesWithDeleted()
-		if err != nil {
-			return nil, err
-		}
-		names = append(names, more...)
-	}
-	slices.Sort(names)
-	return slices.Compact(names), nil
 }
 
 // Undelete implements [api.EditOperator].
