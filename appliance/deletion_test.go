@@ -158,8 +158,9 @@ func TestSignaturesOfProtectedImagesMayChange(t *testing.T) {
 		release, dev := n.listing(repo, "1.0"), n.listing(repo, "dev")
 		n.signTag(repo, release, "first")
 		second, ofDev := n.signTag(repo, release, "second"), n.signTag(repo, dev, "dev")
-		if remove(release) == "" || remove(dev) != "" {
-			n.t.Error("the protected image was deleted, or the other one was not")
+		elsewhere := n.signTag(repo, digest.FromString("an image of another repository"), "elsewhere")
+		if remove(release) == "" || remove(second) == "" || remove(elsewhere) == "" || remove(dev) != "" {
+			n.t.Error("the protected image or a signature was deleted, or the other image was not")
 		}
 		n.wantManifests(http.StatusOK, repo, release, second)
 		n.wantManifests(http.StatusNotFound, repo, dev, ofDev)
@@ -172,10 +173,14 @@ func TestAnIndexGetsBackAPartThatWentWithAnotherImage(t *testing.T) {
 	eachDeleter(t, func(n *node, repo string, remove func(digest.Digest) string) {
 		same := n.part(repo, "unchanged")
 		signature := n.signTag(repo, same, "signature")
+		withdrawn := n.referTo(repo, same)
+		remove(withdrawn)
+		time.Sleep(2 * time.Millisecond) //nolint:forbidigo // times of deletions are in milliseconds
 		remove(n.listing(repo, "old", same))
 		n.wantManifests(http.StatusNotFound, repo, same)
 		n.listing(repo, "new", same)
 		n.wantManifests(http.StatusOK, repo, same, signature)
+		n.wantManifests(http.StatusNotFound, repo, withdrawn)
 	})
 }
 

@@ -30,6 +30,7 @@ func TestOnlyWhatWasDoneIsRecordedAsDone(t *testing.T) {
 		{"POST", api.Prefix + "/collect", `{}`, "done"},
 		{"POST", api.Prefix + "/prune", `{"dryRun": true}`, "dry-run"},
 		{"POST", api.Prefix + "/objects/apply", `{"dryRun": true, ` + object + `}`, "dry-run"},
+		{"POST", api.Prefix + "/mirror/plan", `{}`, "dry-run"},
 		{"POST", api.Prefix + "/import", `{"source": "` + absent + `"}`, "failed"},
 		{"POST", team + "/imagestreams?dryRun=All", `{"metadata": {"name": "new"}}`, "dry-run"},
 		{"DELETE", team + "/imagestreams/app", `{"dryRun": ["All"]}`, "dry-run"},

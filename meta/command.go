@@ -70,12 +70,11 @@ const (
 	typeCountPulls commandType = 111
 
 	typePutManifest2    commandType = 120 // from here on level 9; see revision
-	typeDeleteTag2      commandType = 121
-	typeDeleteManifest2 commandType = 122
-	typeUndelete2       commandType = 123
-	typeUndeleteTag2    commandType = 124
-	typeFollowTag2      commandType = 125
-	typeImport2         commandType = 126
+	typeDeleteManifest2 commandType = 121
+	typeUndelete2       commandType = 122
+	typeUndeleteTag2    commandType = 123
+	typeFollowTag2      commandType = 124
+	typeImport2         commandType = 125
 )
 
 // isAccess reports whether commands of this type change who may do what.

@@ -190,7 +190,7 @@ type deleteTag struct {
 // repository, and [*ImmutableError] if a rule protects the tag.
 func (s *Store) DeleteTag(ctx context.Context, repo RepoName, tag Tag, actor string) error {
 	c := deleteTag{s.stamp(actor), string(repo), string(tag)}
-	if err := s.proposeTagChange(ctx, typeDeleteTag, c); err != nil {
+	if err := s.propose(ctx, typeDeleteTag, c, nil); err != nil {
 		return fmt.Errorf("delete tag %s:%s: %w", repo, tag, err)
 	}
 	return nil
@@ -205,7 +205,7 @@ func (c *change) deleteTag(cmd deleteTag) (any, error) {
 	if v == nil {
 		return nil, ErrNotFound
 	}
-	if err := c.mutable(RepoName(cmd.Repo), Tag(cmd.Tag)); err != nil {
+	if err := c.mutable(RepoName(cmd.Repo), Tag(cmd.Tag), ""); err != nil {
 		return nil, err
 	}
 	i := unpackTagID(v)
@@ -282,7 +282,7 @@ func (c *change) deleteManifest(cmd deleteManifest) (any, error) {
 		return nil, ErrNotFound
 	}
 	for _, t := range tagsOn(c.tx, r, i) {
-		if err := c.mutable(RepoName(cmd.Repo), t); err != nil {
+		if err := c.mayDrop(r, RepoName(cmd.Repo), t, unpackDigest(cmd.Digest)); err != nil {
 			return nil, err
 		}
 	}

@@ -89,7 +89,7 @@ func (c *change) followTo(r repoID, known bool, cmd followTag) (err error) {
 		return ErrNotFound
 	}
 	if v := getTag(c.tx, r, t); known && v != nil && unpackTagID(v) != i {
-		if err := c.mutable(RepoName(cmd.Repo), t); err != nil {
+		if err := c.mayMove(RepoName(cmd.Repo), t); err != nil {
 			return err
 		}
 	}
@@ -193,7 +193,7 @@ func (c *change) followGone(r repoID, repo RepoName, t Tag, cmd followTag) error
 	if !bytes.Equal(rec.packed, cmd.Was) {
 		return ErrConflict
 	}
-	if err := c.mutable(repo, t); err != nil {
+	if err := c.mutable(repo, t, ""); err != nil {
 		return err
 	}
 	return c.dropTag(r, t, i, bytes.Clone(rec.packed), cmd.stamp)

@@ -18,6 +18,7 @@ type HeldManifest struct {
 	Subject   digest.Digest   // "" without
 	Put       time.Time       // the last push
 	Deleted   bool            // it can still be undeleted
+	DeletedAt time.Time       // zero unless it is Deleted
 	Loose     bool            // it was deleted because nothing needed it, by the pruner or by [Store.DeleteLoose]
 }
 
@@ -88,7 +89,7 @@ func (g tombstone) held() (HeldManifest, error) {
 	for _, t := range g.Tags {
 		m.Tags = append(m.Tags, Tag(t))
 	}
-	m.Deleted, m.Loose = true, g.Reason == reasonPrune
+	m.Deleted, m.DeletedAt, m.Loose = true, time.UnixMilli(g.Time), g.Reason == reasonPrune
 	return m, err
 }
 

@@ -9,17 +9,17 @@ import (
 
 // A LastPush is the last push of a tag, whether it has moved the tag or not.
 type LastPush struct {
-	Digest   digest.Digest
-	Time     time.Time
+	Digest digest.Digest
+	Time   time.Time
+	// Perhaps is a later push of the image that may have been one of this tag, or else Time. Released commands record a
+	// repeated push only with the manifest.
+	Perhaps  time.Time
 	Moved    time.Time // when the tag got this image, or was restored
 	Restored bool      // the tag was undeleted, and has not moved since
 }
 
 // LastPushes returns the last push of every tag in a repository. It returns [ErrRepositoryUnknown] if the repository
 // does not exist.
-//
-// Released commands record a repeated push only with the manifest. If no tag of the manifest has the time of such a
-// push, the push counts for all its tags.
 func (db *DB) LastPushes(repo RepoName) (all map[Tag]LastPush, err error) {
 	exactFrom, exact := db.goBackEnd()
 	all = map[Tag]LastPush{}
@@ -51,10 +51,11 @@ func (db *DB) LastPushes(repo RepoName) (all map[Tag]LastPush, err error) {
 	return all, err
 }
 
+// redate notes a push of a manifest that none of its tags explains.
 func redate(all map[Tag]LastPush, tags []Tag, at time.Time) {
 	for _, t := range tags {
 		p := all[t]
-		p.Time = at
+		p.Perhaps = at
 		all[t] = p
 	}
 }
@@ -65,7 +66,10 @@ func lastPush(tx *txn, r repoID, t Tag) (LastPush, error) {
 		return LastPush{}, err
 	}
 	last, err := lastEvent(tx, r, t)
-	return LastPush{unpackDigest(last.Digest), pushed, time.UnixMilli(last.Time), last.Change == changeUndelete}, err
+	return LastPush{
+		Digest: unpackDigest(last.Digest), Time: pushed, Perhaps: pushed, Moved: time.UnixMilli(last.Time),
+		Restored: last.Change == changeUndelete,
+	}, err
 }
 
 // repeats reports whether one of the tags of a push has its image already.

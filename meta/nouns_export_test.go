@@ -352,7 +352,7 @@ func CommandNames() map[int]string {
 		int(typeImport): "Import", int(typeFetchBlob): "FetchBlob", int(typeEvict): "Evict",
 		int(typeImportAgain): "ImportAgain", int(typeExpireNow): "ExpireNow", int(typeCondemnNow): "CondemnNow",
 		int(typeSetQuotas): "SetQuotas", int(typeCountPulls): "CountPulls",
-		int(typePutManifest2): "PutManifest2", int(typeDeleteTag2): "DeleteTag2",
+		int(typePutManifest2):    "PutManifest2",
 		int(typeDeleteManifest2): "DeleteManifest2", int(typeUndelete2): "Undelete2",
 		int(typeUndeleteTag2): "UndeleteTag2", int(typeFollowTag2): "FollowTag2", int(typeImport2): "Import2",
 	}

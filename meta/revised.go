@@ -7,17 +7,16 @@ import (
 
 // A revision is a command of level 9. It has the body of a released command, and does the same with these differences:
 //
-//   - Rules do not protect a tag that is attached to an image, unless they name such tags; see [TagRule.Protects].
+//   - Rules exempt the tags that are attached to an image; see [TagRule.Exempts].
 //   - A push of the image that a tag has already is the last push of the tag.
 //   - A restored tag has the time and the actor of its last push.
 //
 // The released commands cannot get these rules, because nodes of two versions would then differ (I10).
 type revision struct{ released, revised commandType }
 
-func revisions() [7]revision {
+func revisions() [6]revision {
 	return [...]revision{
 		{typePutManifest, typePutManifest2},
-		{typeDeleteTag, typeDeleteTag2},
 		{typeDeleteManifest, typeDeleteManifest2},
 		{typeUndelete, typeUndelete2},
 		{typeUndeleteTag, typeUndeleteTag2},
@@ -56,11 +55,15 @@ func (s *Store) preferRevised(ctx context.Context, t commandType) commandType {
 }
 
 // proposeTagChange proposes a command that may move or delete tags. If the command is refused for a tag that only the
-// released rules protect, it proposes the revision. The refusal stands while a node has an older version.
+// released rules protect, it proposes the revision. The refusal stands while a node has an older version. Only
+// the push of a client may end the time for going back, because jobs make the other changes, too.
 func (s *Store) proposeTagChange(ctx context.Context, t commandType, body stamped) error {
 	err := s.propose(ctx, t, body, nil)
 	refusal, is := errors.AsType[*ImmutableError](err)
 	if !is || t == t.revised() || refusal.Tag.AttachedTo() == "" || refusal.Rule.namesAttached() {
+		return err
+	}
+	if t != typePutManifest && s.preferRevised(ctx, t) == t {
 		return err
 	}
 	if again := s.propose(ctx, t.revised(), body, nil); !errors.Is(again, ErrLevel) {

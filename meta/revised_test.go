@@ -28,12 +28,15 @@ func (w *world) everyRevision() {
 	w.push(manifest("r", "second signature", []meta.Tag{tag}))
 	w.must(w.Import(ctx, foreign("r", "third signature", tag)))
 	w.must(w.FollowTag(ctx, meta.FollowTag{Repo: "r", Tag: tag, Digest: first}))
-	w.must(w.DeleteTag(ctx, "r", tag, "ann"))
-	w.pass(time.Minute)
-	_, err := w.UndeleteTag(ctx, "r", tag, "cy")
-	w.must(err)
+	if err := w.DeleteManifest(ctx, "r", first, "ann"); err == nil {
+		w.t.Error("the signature of a protected image was deleted")
+	}
+	w.must(w.SetTagRules(ctx, []meta.TagRule{{Repositories: "r", Tags: "*", Except: "v1"}}, "root"))
+	w.must(w.DeleteManifest(ctx, "r", index.Digest, "ann"))
 	w.must(w.DeleteManifest(ctx, "r", first, "ann"))
 	w.pass(time.Minute)
+	_, err := w.UndeleteTag(ctx, "r", "v1", "cy")
+	w.must(err)
 	_, err = w.UndeleteManifest(ctx, "r", first, "cy")
 	w.must(err)
 	index.Actor = "bob"
@@ -55,13 +58,13 @@ func (w *world) wantPushed(tag meta.Tag, at time.Time, by string) {
 	w.must(err)
 	all, err := w.LastPushes("a")
 	w.must(err)
-	if !info.Time.Equal(at) || info.Actor != by || !all[tag].Time.Equal(at) {
+	if !info.Time.Equal(at) || info.Actor != by || !all[tag].Perhaps.Equal(at) {
 		w.t.Errorf("%s was pushed at %v by %s, and for retention at %v; want %v by %s",
 			tag, info.Time, info.Actor, all[tag].Time, at, by)
 	}
 }
 
-func TestWhichTagsARuleProtects(t *testing.T) {
+func TestWhichTagsARuleKeepsFromMoving(t *testing.T) {
 	image, other := digest.FromString("image"), digest.FromString("other")
 	name := meta.Tag("sha256-" + image.Encoded())
 	for _, c := range []struct {
@@ -83,7 +86,7 @@ func TestWhichTagsARuleProtects(t *testing.T) {
 		{"sha256-*", name + ".sig", other, true},
 		{"*.att", name + ".att", other, true},
 	} {
-		if got := (meta.TagRule{Repositories: "*", Tags: c.pattern}).Protects("a", c.tag, c.on); got != c.want {
+		if got := !(meta.TagRule{Tags: c.pattern}).Exempts(c.tag, c.on); got != c.want {
 			t.Errorf("%s protects %s: %v, want %v", c.pattern, c.tag, got, c.want)
 		}
 	}
@@ -158,12 +161,19 @@ func TestRepeatedPushesLeaveTheWayBackOpen(t *testing.T) {
 	w.push(manifest("a", "one", []meta.Tag{"stable"}))
 	w.push(manifest("a", "two", []meta.Tag{"release"}))
 	all, err := w.LastPushes("a")
-	if err != nil || !all["stable"].Time.Equal(w.now()) || !all["build"].Time.Equal(first) {
+	if err != nil || !all["stable"].Perhaps.Equal(w.now()) || !all["build"].Perhaps.Equal(first) {
 		t.Errorf("last pushes %v (%v), want stable now and build before", all, err)
 	}
 	w.must(w.DeleteTag(t.Context(), "a", "release", "ann"))
 	_, err = w.UndeleteTag(t.Context(), "a", "release", "ann")
 	w.must(err)
+	signed := w.push(manifest("a", "signed", nil))
+	signature := w.push(manifest("a", "signature", meta.AttachedTags(signed)))
+	w.must(w.SetTagRules(t.Context(), []meta.TagRule{{Repositories: "*", Tags: "sha*"}}, "root"))
+	w.must(w.DeleteManifest(t.Context(), "a", signed, "retention"))
+	if err := w.DeleteManifest(t.Context(), "a", signature, "retention"); err == nil {
+		t.Error("a protected signature was deleted on the first day")
+	}
 	if known := meta.AsOfLevel(w.log, 8); !slices.EqualFunc(known, w.log, bytes.Equal) {
 		t.Error("the log has a command that the older version does not know")
 	}

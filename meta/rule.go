@@ -30,23 +30,22 @@ type ruleRecord struct {
 	Except       string `cbor:"3,keyasint,omitempty"`
 }
 
-// Protects reports whether the rule makes tag t immutable, which has manifest d. A tag that is attached to an image is
-// no release: cosign moves it for each further signature. Only a rule that names such tags protects them.
-func (r TagRule) Protects(repo RepoName, t Tag, d digest.Digest) bool {
-	return r.matches(repo, t) && (t.About(d) == "" || r.namesAttached())
+// Protects reports whether the rule makes a tag immutable. See also [TagRule.Exempts].
+func (r TagRule) Protects(repo RepoName, t Tag) bool {
+	return MatchGlob(r.Repositories, string(repo)) && MatchGlob(r.Tags, string(t)) &&
+		(r.Except == "" || !MatchGlob(r.Except, string(t)))
 }
+
+// Exempts reports whether tag t of manifest d may move although the rule protects it, and may be deleted after the
+// image that it is attached to. Such a tag is no release: cosign moves it for each further signature. A rule that names
+// attached tags exempts none.
+func (r TagRule) Exempts(t Tag, d digest.Digest) bool { return t.About(d) != "" && !r.namesAttached() }
 
 // namesAttached reports whether the rule is about attached tags, as sha256-* and *.sig are.
 func (r TagRule) namesAttached() bool {
 	return strings.HasPrefix(r.Tags, "sha256-") || slices.ContainsFunc(attachedSuffixes(), func(suffix string) bool {
 		return suffix != "" && strings.HasSuffix(r.Tags, suffix)
 	})
-}
-
-// matches reports whether the patterns of the rule match the tag.
-func (r TagRule) matches(repo RepoName, t Tag) bool {
-	return MatchGlob(r.Repositories, string(repo)) && MatchGlob(r.Tags, string(t)) &&
-		(r.Except == "" || !MatchGlob(r.Except, string(t)))
 }
 
 // MatchGlob reports whether pattern matches all of s. In the pattern, * matches any characters and ? matches one. The
@@ -94,20 +93,37 @@ func tagRules(tx *txn) (rules []TagRule, err error) {
 	return rules, nil
 }
 
-// mutable returns an [*ImmutableError] if a rule protects the tag, which must exist.
-func (c *change) mutable(repo RepoName, t Tag) error {
+// mayMove returns an [*ImmutableError] if a rule forbids to move a tag, which must exist.
+func (c *change) mayMove(repo RepoName, t Tag) error {
+	if !c.revised {
+		return c.mutable(repo, t, "")
+	}
+	now, err := tagInfo(c.tx, repo, t)
+	if err != nil {
+		return err
+	}
+	return c.mutable(repo, t, now.Digest)
+}
+
+// mayDrop returns an [*ImmutableError] if a rule forbids to delete tag t together with its manifest d.
+func (c *change) mayDrop(r repoID, repo RepoName, t Tag, d digest.Digest) error {
+	if packed, err := appendDigest(nil, t.About(d)); err == nil && c.revised {
+		if i, _ := findID(c.tx, kindManifest, packed); bucket(c.tx, bucketGraves).Get(keyRepoID(r, i)) != nil {
+			return c.mutable(repo, t, d)
+		}
+	}
+	return c.mutable(repo, t, "")
+}
+
+// mutable returns an [*ImmutableError] if a rule protects the tag. If d is the manifest of the tag, a rule may exempt
+// it. If d is empty, none does.
+func (c *change) mutable(repo RepoName, t Tag, d digest.Digest) error {
 	rules, err := tagRules(c.tx)
 	if err != nil {
 		return err
 	}
-	var now TagInfo
-	if c.revised {
-		if now, err = tagInfo(c.tx, repo, t); err != nil {
-			return err
-		}
-	}
 	for _, rule := range rules {
-		if c.revised && rule.Protects(repo, t, now.Digest) || !c.revised && rule.matches(repo, t) {
+		if rule.Protects(repo, t) && (d == "" || !rule.Exempts(t, d)) {
 			return &ImmutableError{Repo: repo, Tag: t, Rule: rule}
 		}
 	}

@@ -159,7 +159,7 @@ func (c *change) mayTag(cmd putManifest) error {
 		if v == nil || found && unpackTagID(v) == i {
 			continue
 		}
-		if err := c.mutable(RepoName(cmd.Repo), Tag(t)); err != nil {
+		if err := c.mayMove(RepoName(cmd.Repo), Tag(t)); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"time"
+
+	"skerry.dev/skerry/appliance/outcome"
 )
 
 // How a line is.
@@ -92,6 +94,7 @@ func (h handler) planMirror(w http.ResponseWriter, r *http.Request, _ string) er
 	if err := readJSON(r, &q); err != nil {
 		return err
 	}
+	outcome.Of(r.Context()).DryRun = true
 	return h.stream(w, r, func(ctx context.Context, send func(event)) error {
 		plan, err := h.Operator.PlanMirror(ctx, q, func(p MirrorPlan) { send(event{Plan: &p}) })
 		if err == nil {

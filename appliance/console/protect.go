@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/opencontainers/go-digest"
-
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
@@ -27,8 +25,8 @@ func (v *visit) rulesOf(repo meta.RepoName) ([]meta.TagRule, error) {
 }
 
 // Protected reports whether a rule protects a tag. Only administrators know the rules.
-func (p repositoryPage) Protected(tag meta.Tag, d digest.Digest) bool {
-	return slices.ContainsFunc(p.Rules, func(r meta.TagRule) bool { return r.Protects(p.Name, tag, d) })
+func (p repositoryPage) Protected(tag meta.Tag) bool {
+	return slices.ContainsFunc(p.Rules, func(r meta.TagRule) bool { return r.Protects(p.Name, tag) })
 }
 
 // protect protects the tags that were chosen in the list, or those that match a pattern.

@@ -126,10 +126,11 @@ func (p *Plan) choose(i *Item, c Choice) {
 	}
 }
 
-// mayGo refuses a tag that is protected, or that the Kubernetes cluster names.
+// mayGo refuses a tag that is protected, or that the Kubernetes cluster names. Rules may exempt the tag of a signature
+// that goes with its image.
 func (p *Plan) mayGo(i *Item, t meta.Tag) bool {
 	for _, rule := range p.rules {
-		if rule.Protects(p.Repo, t, i.Digest) {
+		if rule.Protects(p.Repo, t) && (!slices.Contains(i.attached, t) || !rule.Exempts(t, i.Digest)) {
 			p.refuse(t, "", errors.New("the tag is protected; to allow the change, run "+
 				plain.Command("skerry", "tag", "unprotect", rule.Repositories, rule.Tags)))
 			return false

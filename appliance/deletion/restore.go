@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -14,6 +15,13 @@ import (
 // that are deleted are restored, too. It returns what it has restored, also after an error.
 func Restore(
 	ctx context.Context, store *meta.Store, repo meta.RepoName, images []digest.Digest, actor string,
+) ([]meta.HeldManifest, error) {
+	return restore(ctx, store, repo, images, time.Time{}, actor)
+}
+
+// restore is [Restore] without the manifests that were deleted before since.
+func restore(
+	ctx context.Context, store *meta.Store, repo meta.RepoName, images []digest.Digest, since time.Time, actor string,
 ) (restored []meta.HeldManifest, err error) {
 	if len(images) == 0 {
 		return nil, nil
@@ -38,7 +46,7 @@ func Restore(
 		done[d] = true
 		m := by[d]
 		rest = append(append(rest, m.Children...), about[d]...)
-		if !m.Deleted {
+		if !m.Deleted || m.DeletedAt.Before(since) {
 			continue
 		}
 		if _, err := store.UndeleteManifest(ctx, repo, d, actor); err == nil {
@@ -52,17 +60,22 @@ func Restore(
 
 // Recall restores those parts of a pushed index that were deleted because nothing needed them. A client does not push
 // a part that it has just seen, so the index would lack a part that went along with an older image in between.
+// A signature that was deleted before its part stays deleted.
 func Recall(ctx context.Context, store *meta.Store, repo meta.RepoName, parts []digest.Digest, actor string) error {
 	var lost []digest.Digest
+	var since time.Time
 	for _, d := range parts {
 		m, err := store.DeletedManifest(repo, d)
 		if err != nil && !meta.Absent(err) {
 			return err
 		}
-		if m.Loose {
-			lost = append(lost, d)
+		if !m.Loose {
+			continue
+		}
+		if lost = append(lost, d); since.IsZero() || m.DeletedAt.Before(since) {
+			since = m.DeletedAt
 		}
 	}
-	_, err := Restore(ctx, store, repo, lost, actor)
+	_, err := restore(ctx, store, repo, lost, since, actor)
 	return err
 }

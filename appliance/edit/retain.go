@@ -169,25 +169,38 @@ func (n *retention) judge(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) (
 	return all, nil
 }
 
-// apply decides about the tags of one rule, the last pushed one first.
-func (n *retention) apply(rule resource.RetentionRule, tags []candidate) []api.RetainedTag {
+// newest sorts tags by a time, the latest first, and returns the first n. Restored tags take no place. Signatures
+// without their image have places of their own, so that they push out no image.
+func newest(tags []candidate, n int, by func(meta.LastPush) time.Time) map[meta.Tag]bool {
 	slices.SortFunc(tags, func(a, b candidate) int {
-		return cmp.Or(b.push.Time.Compare(a.push.Time), b.push.Moved.Compare(a.push.Moved),
+		return cmp.Or(by(b.push).Compare(by(a.push)), b.push.Moved.Compare(a.push.Moved),
 			len(b.Tag)-len(a.Tag), cmp.Compare(b.Tag, a.Tag))
 	})
-	within := max(rule.Within, rule.Pulled)
-	newest, all := 0, make([]api.RetainedTag, len(tags))
-	for i, c := range tags {
-		if !c.push.Restored {
-			newest++
+	first, taken := map[meta.Tag]bool{}, map[bool]int{}
+	for _, c := range tags {
+		if signature := c.Tag.About(c.Digest) != ""; !c.push.Restored && taken[signature] < n {
+			first[c.Tag] = true
+			taken[signature]++
 		}
+	}
+	return first
+}
+
+// apply decides about the tags of one rule, the last pushed one first.
+func (n *retention) apply(rule resource.RetentionRule, tags []candidate) []api.RetainedTag {
+	perhaps := newest(tags, rule.Newest, func(p meta.LastPush) time.Time { return p.Perhaps })
+	surely := newest(tags, rule.Newest, func(p meta.LastPush) time.Time { return p.Time })
+	within, all := max(rule.Within, rule.Pulled), make([]api.RetainedTag, len(tags))
+	for i, c := range tags {
 		switch {
 		case rule.KeepsAll():
 			c.Reason = "the rule keeps all tags that it matches"
 		case c.push.Restored:
 			c.Reason = "the tag was restored"
-		case newest <= rule.Newest:
+		case surely[c.Tag]:
 			c.Reason = fmt.Sprintf("among the newest %d", rule.Newest)
+		case perhaps[c.Tag]:
+			c.Reason = fmt.Sprintf("its image was pushed again, so it may be among the newest %d", rule.Newest)
 		case rule.Within > 0 && n.now.Sub(c.push.Time) < rule.Within:
 			c.Reason = "pushed within " + short(rule.Within)
 		case rule.Pulled > 0 && n.now.Sub(c.push.Time) < rule.Pulled:

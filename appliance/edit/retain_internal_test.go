@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -17,7 +19,7 @@ func TestReasonsOfRetention(t *testing.T) {
 		at := now.Add(-time.Duration(hours) * time.Hour)
 		return candidate{
 			RetainedTag: api.RetainedTag{Tag: meta.Tag(name)}, image: at,
-			push: meta.LastPush{Time: at, Restored: change == meta.ChangeUndelete},
+			push: meta.LastPush{Time: at, Perhaps: at, Restored: change == meta.ChangeUndelete},
 		}
 	}
 	again := tag("again", 90, meta.ChangePush) // its image was pushed under another name
@@ -61,7 +63,7 @@ func TestRetentionWaitsForTheCountOfPulls(t *testing.T) {
 	rule := resource.RetentionRule{Newest: 1, Pulled: 24 * time.Hour}
 	all := func() []candidate {
 		return []candidate{
-			{RetainedTag: api.RetainedTag{Tag: "newest"}, push: meta.LastPush{Time: ago(50)}},
+			{RetainedTag: api.RetainedTag{Tag: "newest"}, push: meta.LastPush{Time: ago(50), Perhaps: ago(50)}},
 			{RetainedTag: api.RetainedTag{Tag: "again"}, image: ago(2)},
 			{RetainedTag: api.RetainedTag{Tag: "used"}, pulled: ago(23)},
 			{RetainedTag: api.RetainedTag{Tag: "unused"}, pulled: ago(25)},
@@ -81,6 +83,22 @@ func TestRetentionWaitsForTheCountOfPulls(t *testing.T) {
 			if got.Reason != reasons[got.Tag] || got.Delete != (got.Tag == "unused" && since.Equal(ago(24))) {
 				t.Errorf("counted since %s: %s goes %v: %s", since, got.Tag, got.Delete, got.Reason)
 			}
+		}
+	}
+}
+
+// Neither a push that may have been one of an old tag, nor a signature without its image, takes the place of a build.
+func TestNothingPushesOutTheNewestBuild(t *testing.T) {
+	t.Parallel()
+	tag := func(name meta.Tag, pushed, perhaps int64) candidate {
+		push := meta.LastPush{Time: time.Unix(pushed, 0), Perhaps: time.Unix(perhaps, 0)}
+		return candidate{RetainedTag: api.RetainedTag{Tag: name}, push: push}
+	}
+	signature := meta.AttachedTags(digest.FromString("pruned"))[1]
+	all := []candidate{tag("again", 1, 5), tag("old", 2, 2), tag("new", 3, 3), tag(signature, 4, 4)}
+	for _, got := range new(retention).apply(resource.RetentionRule{Newest: 1}, all) {
+		if got.Delete != (got.Tag == "old") {
+			t.Errorf("%s goes %v: %s", got.Tag, got.Delete, got.Reason)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"regexp/syntax"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -116,6 +117,14 @@ func canMatch(tree *syntax.Regexp, first, rest string, length int) bool {
 			}
 		}
 		return true
+	}
+	if tree.Op == syntax.OpConcat { // ^(a|b)$ has alternatives, too
+		inner := slices.DeleteFunc(slices.Clone(tree.Sub), func(sub *syntax.Regexp) bool {
+			return sub.Op == syntax.OpBeginText || sub.Op == syntax.OpEndText
+		})
+		if len(inner) == 1 && !canMatch(inner[0], first, rest, length) {
+			return false
+		}
 	}
 	program, err := syntax.Compile(tree.Simplify())
 	if err != nil {

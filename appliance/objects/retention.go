@@ -2,6 +2,7 @@ package objects
 
 import (
 	"fmt"
+	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
@@ -29,7 +30,7 @@ func (o *Objects) RetentionRules() (all []resource.RetentionRule, err error) {
 	return all, nil
 }
 
-// checkNamespaces returns an error if a rule names a namespace, as roles do, and so misses its repositories.
+// checkNamespaces returns an error if a rule names only the beginning of repositories, as roles name a namespace.
 func (o *Objects) checkNamespaces(rules []resource.RetentionRule) error {
 	for _, r := range rules {
 		for _, pattern := range r.Repos {
@@ -37,7 +38,7 @@ func (o *Objects) checkNamespaces(rules []resource.RetentionRule) error {
 			if err != nil {
 				return err
 			}
-			if len(below) > 0 && below[0].Namespace() == pattern && !r.Repo(below[0]) &&
+			if len(below) > 0 && strings.HasPrefix(string(below[0]), pattern+"/") && !r.Repo(below[0]) &&
 				!o.hasRepository(meta.RepoName(pattern)) {
 				return fmt.Errorf("retentionpolicy/%s: there is no repository %s; for those below it, name '%[2]s/*'; %[3]s",
 					r.Name, pattern, resource.RetentionStopped)

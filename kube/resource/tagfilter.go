@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"strings"
 
 	"github.com/Masterminds/semver/v3"
 
@@ -57,8 +58,10 @@ func (f TagFilter) mistakes(b *naming.Budget) []error {
 			p.add("tagRegex", "%v", err)
 		}
 	}
-	if _, err := f.versions(); err != nil {
+	if versions, err := f.versions(); err != nil {
 		p.add("semver", "%v", err)
+	} else if versions != nil && !hasVersion(versions) {
+		p.add("semver", "%q can match no version; for either of two ranges, write '<1 || >=2'", f.Semver)
 	}
 	return p.found
 }
@@ -110,4 +113,24 @@ func (f TagFilter) versions() (versions *semver.Constraints, err error) {
 		}
 	}
 	return versions, nil
+}
+
+// bound matches a version in a range.
+var bound = regexp.MustCompile(`\d+(\.\d+){0,2}(-[0-9A-Za-z.-]+)?`)
+
+// hasVersion reports whether a range has any version. If it has, its lowest one is 0, a bound, or follows a bound.
+func hasVersion(versions *semver.Constraints) bool {
+	for _, text := range append(bound.FindAllString(versions.String(), -1), "0") {
+		v, err := semver.NewVersion(text)
+		if err != nil {
+			return true // the range has it in a form that only ranges have
+		}
+		for _, near := range []semver.Version{*v, v.IncPatch(), v.IncMinor(), v.IncMajor()} {
+			early, _ := near.SetPrerelease(strings.TrimPrefix(near.Prerelease()+".0", "."))
+			if versions.Check(&near) || versions.Check(&early) {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -34,3 +34,20 @@ func TestTagFilters(t *testing.T) {
 		}
 	}
 }
+
+func TestFiltersThatCanMatchNothingAreRefused(t *testing.T) {
+	for text, good := range map[string]bool{
+		">=2 <1": false, "1.x, 2.x": false, ">1.2.3 <1.2.4": false, "<0": false,
+		"*": true, "<1": true, ">1": true, ">1.2": true, ">1.2.3 <1.2.5": true, "~1.2": true, "1 - 2": true,
+		"<1 || >=2": true, ">1 !=2.0.0 !=2.0.1": true, ">1.0.0-a <1.0.0-b": true, ">=v1.2.3-0": true, "4.16.x": true,
+	} {
+		if _, err := (resource.TagFilter{Semver: text}).Compile(); (err == nil) != good {
+			t.Errorf("semver %s: %v", text, err)
+		}
+	}
+	for text, good := range map[string]bool{"^(“v.*”|latest)$": false, "^(v.*|latest)$": true, "^v(1|)$": true} {
+		if _, err := (resource.TagFilter{TagRegex: text}).Compile(); (err == nil) != good {
+			t.Errorf("tagRegex %s: %v", text, err)
+		}
+	}
+}
