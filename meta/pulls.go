@@ -78,26 +78,35 @@ func getPulls(tx *txn, key []byte) (r pullRecord, err error) {
 // ImagePulls returns the pulls of manifest d by its digest and by any tag. With a tag, it returns the pulls by this tag
 // and by the digest, because many clients first ask for the digest of a tag, and then pull by digest. A pull of a
 // manifest that d lists is a pull of d. It returns [ErrRepositoryUnknown] if there is no such repository.
-func (db *DB) ImagePulls(repo RepoName, tag Tag, d digest.Digest) (p Pulls, err error) {
-	packed, err := appendDigest(nil, d)
-	if err != nil {
+func (db *DB) ImagePulls(repo RepoName, tag Tag, d digest.Digest) (Pulls, error) {
+	return db.PullsIn(repo)(tag, d)
+}
+
+// PullsIn returns [DB.ImagePulls] for many images of a repository. The function reads the parts of each index once. It
+// is not safe for concurrent use.
+func (db *DB) PullsIn(repo RepoName) func(Tag, digest.Digest) (Pulls, error) {
+	known := partPulls{}
+	return func(tag Tag, d digest.Digest) (p Pulls, err error) {
+		packed, err := appendDigest(nil, d)
+		if err != nil {
+			return p, err
+		}
+		err = db.view(func(tx *txn) error {
+			r, err := findRepo(tx, repo)
+			if err != nil {
+				return err
+			}
+			i, _ := findID(tx, kindManifest, packed) // 0 if it is unknown, and then nothing was counted
+			p, err = pullsOf(tx, r, tag, i, known)
+			return err
+		})
 		return p, err
 	}
-	err = db.view(func(tx *txn) error {
-		r, err := findRepo(tx, repo)
-		if err != nil {
-			return err
-		}
-		i, _ := findID(tx, kindManifest, packed) // 0 if it is unknown, and then nothing was counted
-		p, err = pullsOf(tx, r, tag, i)
-		return err
-	})
-	return p, err
 }
 
 // pullsOf is [DB.ImagePulls] for manifest i.
-func pullsOf(tx *txn, r repoID, tag Tag, i id) (Pulls, error) {
-	parts, err := partPulls{}.of(tx, r, i)
+func pullsOf(tx *txn, r repoID, tag Tag, i id, known partPulls) (Pulls, error) {
+	parts, err := known.of(tx, r, i)
 	if err != nil {
 		return Pulls{}, err
 	}

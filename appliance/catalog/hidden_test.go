@@ -72,3 +72,29 @@ func TestNestedIndexesAreReadUpToALimit(t *testing.T) {
 		t.Errorf("the name of a platform has %d bytes", len(name))
 	}
 }
+
+func TestAPageReadsAnImageOnceForAllItsTags(t *testing.T) {
+	w := newWorld(t)
+	entry := fmt.Sprintf(`{"digest":%q}`, w.push("app", "", 10))
+	payload := []byte(`{"manifests":[` + strings.Repeat(entry+",", 999) + entry + `]}`)
+	allocations := func(tags int) float64 {
+		put := meta.PutManifest{
+			Repo: "app", Digest: digest.FromBytes(payload), MediaType: ocispec.MediaTypeImageIndex, Payload: payload,
+		}
+		for i := range tags {
+			put.Tags = append(put.Tags, meta.Tag(fmt.Sprint(i)))
+		}
+		if err := w.store.PutManifest(t.Context(), put); err != nil {
+			t.Fatal(err)
+		}
+		return testing.AllocsPerRun(1, func() {
+			p, err := w.Tags(t.Context(), api.Viewer{}, api.TagsQuery{Repository: "app"})
+			if err != nil || len(p.Items) < tags {
+				t.Fatalf("%d tags, %v", len(p.Items), err)
+			}
+		})
+	}
+	if one, many := allocations(1), allocations(20); many > 2*one {
+		t.Errorf("20 tags take %.0f allocations, and one takes %.0f", many, one)
+	}
+}

@@ -20,6 +20,8 @@ const (
 	patience = 2 * time.Second
 	// readsMax is the number of image configurations that a page reads at the same time.
 	readsMax = 8
+	// pageBytesMax limits the manifests that are read for one page. Further images are listed without size and platforms.
+	pageBytesMax = 3 * partsBytesMax
 )
 
 // Tags implements [api.ImagesOperator].
@@ -48,11 +50,12 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 	all, next := p.result()
 	answer := api.TagPage{Items: make([]api.TaggedImage, 0, len(all)), Continue: next}
 	platforms := make([][]platform, 0, len(all))
+	d := describer{Catalog: c, pulls: c.Meta.PullsIn(q.Repository), known: map[digest.Digest]summary{}}
 	for _, f := range all {
 		i := api.TaggedImage{Repository: q.Repository, Tag: f.tag, Digest: f.digest, Pushed: f.pushed, Platforms: []string{}}
 		var of []platform
 		if q.Prefix == "" {
-			of, err = c.describe(ctx, &i)
+			of, err = d.describe(ctx, &i)
 		}
 		if errors.Is(err, meta.ErrNotFound) { // deleted meanwhile
 			continue
@@ -67,27 +70,47 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 	return answer, nil
 }
 
+// A describer describes the images on one page. It reads each image once, however many tags it has.
+type describer struct {
+	*Catalog
+	pulls func(meta.Tag, digest.Digest) (meta.Pulls, error)
+	known map[digest.Digest]summary
+	read  int // bytes of manifests
+}
+
+// A summary is the part of an outline that a list shows.
+type summary struct {
+	kind, actor string
+	bytes       int64
+	platforms   []platform
+}
+
 // describe adds what a list shows of an image, except the platforms, which it returns for addPlatforms.
-func (c *Catalog) describe(ctx context.Context, i *api.TaggedImage) ([]platform, error) {
+func (d *describer) describe(ctx context.Context, i *api.TaggedImage) ([]platform, error) {
 	if i.Tag != "" {
-		info, err := c.Meta.ResolveTag(i.Repository, i.Tag)
+		info, err := d.Meta.ResolveTag(i.Repository, i.Tag)
 		if err != nil {
 			return nil, err
 		}
 		i.Digest, i.Pushed, i.PushedBy = info.Digest, info.Time, info.Actor
 	}
-	m, err := c.Meta.Manifest(i.Repository, i.Digest)
-	if err != nil {
-		return nil, err
+	s, known := d.known[i.Digest]
+	if !known && d.read < pageBytesMax {
+		m, err := d.Meta.Manifest(i.Repository, i.Digest)
+		if err != nil {
+			return nil, err
+		}
+		o, err := d.outline(ctx, i.Repository, m)
+		if err != nil {
+			return nil, fmt.Errorf("read image %s in %s: %w", m.Digest, i.Repository, err)
+		}
+		s = summary{o.kind, m.Actor, o.bytes(), o.brief()}
+		d.known[i.Digest], d.read = s, d.read+o.partsBytes
 	}
-	o, err := c.outline(ctx, i.Repository, m)
-	if err != nil {
-		return nil, fmt.Errorf("read image %s in %s: %w", m.Digest, i.Repository, err)
-	}
-	p, err := c.Meta.ImagePulls(i.Repository, i.Tag, i.Digest)
-	i.Type, i.Bytes, i.LastPulled, i.Pulls = o.kind, o.bytes(), p.Last, p.Count
-	i.PushedBy = cmp.Or(i.PushedBy, m.Actor)
-	return o.brief(), err
+	p, err := d.pulls(i.Tag, i.Digest)
+	i.Type, i.Bytes, i.LastPulled, i.Pulls = s.kind, s.bytes, p.Last, p.Count
+	i.PushedBy = cmp.Or(i.PushedBy, s.actor)
+	return s.platforms, err
 }
 
 // addPlatforms adds the platforms of the images on a page. The configuration of an image may be on another node, so

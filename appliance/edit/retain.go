@@ -144,7 +144,7 @@ type candidate struct {
 
 // judge applies the rules to the tags of a repository.
 func (n *retention) judge(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) (all []api.RetainedTag, err error) {
-	by := make([][]candidate, len(n.rules))
+	by, pullsOf := make([][]candidate, len(n.rules)), n.Meta.PullsIn(p.Repo)
 	for _, i := range p.Items {
 		for _, t := range i.Tags {
 			at := slices.IndexFunc(n.rules, func(r resource.RetentionRule) bool { return r.Repo(p.Repo) && r.Tag(string(t)) })
@@ -154,7 +154,7 @@ func (n *retention) judge(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) (
 			c := candidate{push: pushes[t], image: i.Put}
 			c.Repository, c.Tag, c.Digest, c.Rule = p.Repo, t, i.Digest, n.rules[at].Name
 			if n.rules[at].Pulled > 0 {
-				pulls, err := n.Meta.ImagePulls(p.Repo, t, i.Digest)
+				pulls, err := pullsOf(t, i.Digest)
 				if err != nil {
 					return nil, err
 				}

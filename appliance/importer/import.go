@@ -53,10 +53,17 @@ type transfer struct {
 	progress  func(api.ImportReport) // never called concurrently; may be nil
 	last      meta.Manifest          // the last manifest that was read from the origin
 	name      string                 // of the image that is being imported, for the report
+	parts     map[visit]error        // of that image, with the results of their imports
 
 	mu     sync.Mutex // guards the rest
 	report api.ImportReport
 	told   time.Time // when progress was last called
+}
+
+// A visit is a manifest, and the number of referrers that led to it.
+type visit struct {
+	digest digest.Digest
+	refers int
 }
 
 // A source says which images of a repository to import: a digest, one tag, or all tags for which tags returns true.
@@ -160,6 +167,7 @@ func (im *Importer) newTransfer(q api.ImportRequest) (i *transfer, from source, 
 // image imports one image, and sets the tag to it if as is given. If the image has none of the requested platforms,
 // image imports nothing and adds that to the report.
 func (i *transfer) image(ctx context.Context, as meta.Tag, d digest.Digest) error {
+	i.parts = map[visit]error{}
 	if i.name = i.at.Name + "@" + d.String(); as != "" {
 		i.name = i.at.Name + ":" + string(as)
 	}

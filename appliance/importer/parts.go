@@ -51,7 +51,12 @@ func platformOf(c ocispec.Descriptor) string {
 }
 
 // part imports a manifest that belongs to another one, and everything that belongs to it.
-func (i *transfer) part(ctx context.Context, d digest.Digest, refers int) error {
+// It does so once for each image, because a few indexes can list each other in millions of ways.
+func (i *transfer) part(ctx context.Context, d digest.Digest, refers int) (err error) {
+	if err, done := i.parts[visit{d, refers}]; done {
+		return err
+	}
+	defer func() { i.parts[visit{d, refers}] = err }()
 	if _, _, err := i.Meta.StatManifest(i.repo, d); err != nil {
 		if err := i.importByDigest(ctx, "", d); err != nil {
 			return err

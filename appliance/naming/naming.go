@@ -70,6 +70,19 @@ func Address(host string) string {
 	return Host(host)
 }
 
+// PlainTwin returns the other name that a repository has in plain HTTP: with the port 80 if it has no port, and the
+// other way round. For all other ports it returns "". Only rules that refuse may take the twin for the same registry.
+func PlainTwin(repository string) string {
+	host, _, _ := strings.Cut(repository, "/")
+	switch name, port := Split(host); port {
+	case "":
+		return name + ":80" + repository[len(host):]
+	case "80":
+		return Host(name+":"+defaultPort) + repository[len(host):]
+	}
+	return ""
+}
+
 // SameHost reports whether a and b, each host[:port], are names of one registry.
 func SameHost(a, b string) bool { return a == b || Host(a) == Host(b) }
 

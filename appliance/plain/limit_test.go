@@ -38,10 +38,13 @@ func TestYAMLIsLimitedByWhatItBecomes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct{ text, want string }{
-		"nothing":                   {"", ""},
-		"an empty document":         {"---\n---\n", ""},
-		"a bundle, 20 times":        {long + "b: [" + strings.Repeat("*a,", 20) + "]", ""},
-		"a bundle, 21 times":        {long + "b: [" + strings.Repeat("*a,", 21) + "]", "4 MiB"},
+		"nothing":            {"", ""},
+		"an empty document":  {"---\n---\n", ""},
+		"a bundle, 20 times": {long + "b: [" + strings.Repeat("*a,", 20) + "]", ""},
+		"a bundle, 21 times": {long + "b: [" + strings.Repeat("*a,", 21) + "]", "4 MiB"},
+		"aliases that JSON escapes": {
+			"a: &a '" + strings.Repeat("<", 4000) + "'\nb:\n" + strings.Repeat("- *a\n", 200), "4 MiB",
+		},
 		"aliases as keys":           {long + "b:\n" + strings.Repeat("- *a : 1\n", 21), "4 MiB"},
 		"aliases in all documents":  {strings.Repeat(long+"b: [*a, *a, *a]\n---\n", 7), "4 MiB"},
 		"a merge key":               {"a: &a {x: 1}\nb: {<<: *a, y: 2}", ""},

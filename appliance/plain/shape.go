@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"regexp"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -178,6 +179,21 @@ func (t *Tally) check(depth int) error {
 	return nil
 }
 
+// lenInJSON returns at least the length of text in JSON, which writes some characters in six bytes.
+func lenInJSON(text string) (n int) {
+	for _, c := range text {
+		switch {
+		case c == '\n', c == '"', c == '\\':
+			n += len(`\n`)
+		case c < ' ', c == '<', c == '>', c == '&', c == '\u2028', c == '\u2029':
+			n += len(`\u0000`)
+		default:
+			n += utf8.RuneLen(c)
+		}
+	}
+	return n
+}
+
 // An extent is the size of a value, with copies in the place of its aliases.
 type extent struct{ entries, items, bytes, depth int }
 
@@ -197,7 +213,7 @@ func (x expansion) measure(n *yaml.Node, depth int) (extent, error) {
 		x.entries, x.items, x.aliasBytes = x.entries+e.entries, x.items+e.items, x.aliasBytes+e.bytes
 		return e, x.check(depth + e.depth)
 	}
-	e := extent{entries: len(n.Content), bytes: len(n.Value)}
+	e := extent{entries: len(n.Content), bytes: lenInJSON(n.Value)}
 	if n.Kind == yaml.MappingNode {
 		e.entries /= 2
 		x.fields = max(x.fields, e.entries)

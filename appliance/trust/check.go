@@ -1,6 +1,7 @@
 package trust
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -109,19 +110,37 @@ func (i Image) origin() (reference.Named, error) {
 
 // rulesFor returns the rules of the most specific scope. Scopes are, in this order: the image, its repository, the
 // namespaces above it, the registry, its domains, and the default.
+//
+// If no scope names the registry with its port, a scope of its [naming.PlainTwin] applies in addition.
 func (p *Policy) rulesFor(image reference.Named) rules {
+	r, named := p.scopeOf(image)
+	if named {
+		return r
+	}
+	if other, err := parseName(naming.PlainTwin(image.String())); err == nil {
+		if twin, named := p.scopeOf(other); named {
+			twin.all, twin.err = slices.Concat(twin.all, r.all), cmp.Or(twin.err, r.err)
+			return twin
+		}
+	}
+	return r
+}
+
+// scopeOf returns the rules of the most specific scope of an image, and whether that scope names its registry.
+func (p *Policy) scopeOf(image reference.Named) (r rules, named bool) {
 	names := []string{image.String()}
 	name := image.Name()
 	for names = append(names, name); strings.Contains(name, "/"); names = append(names, name) {
 		name = name[:strings.LastIndexByte(name, '/')]
 	}
+	own := len(names)
 	host, _ := naming.Split(name)
 	for _, domain, more := strings.Cut(host, "."); more; _, domain, more = strings.Cut(domain, ".") {
 		names = append(names, "*."+domain)
 	}
 	names = append(names, "")
 	if at := slices.IndexFunc(names, func(n string) bool { _, is := p.scopes[n]; return is }); at >= 0 {
-		return p.scopes[names[at]]
+		return p.scopes[names[at]], at < own
 	}
-	return p.otherwise
+	return p.otherwise, false
 }

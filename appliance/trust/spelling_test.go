@@ -25,6 +25,8 @@ func TestAScopeHoldsForAllSpellings(t *testing.T) {
 		"quay.io/team":            "Quay.io/team/app",
 		"Quay.io":                 "quay.io:443/team/app",
 		"quay.io:443/team/app:1":  "quay.io/team/app",
+		"plain.test/team":         "plain.test:80/team/app",
+		"plain.test:80":           "plain.test/app",
 		"lab.test:5000":           "lab.test:05000/app",
 		"*.Example.com":           "a.example.com:5000/app",
 		"docker.io/library/nginx": "registry-1.docker.io/nginx",

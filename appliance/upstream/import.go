@@ -277,6 +277,10 @@ func (u *Upstreams) put(ctx context.Context, i meta.Import) error {
 		}
 	}
 	for _, d := range m.Blobs {
+		if sizes[d] == 0 && d != d.Algorithm().FromBytes(nil) { // no download could bring this blob
+			return fmt.Errorf("import manifest from %s: %w: blob %s has the size 0, but is not empty",
+				i.Origin.Name, manifest.ErrInvalid, d)
+		}
 		i.Blobs = append(i.Blobs, meta.ImportedBlob{Digest: d, Size: sizes[d]})
 	}
 	signed, err := u.trusted(ctx, i)

@@ -61,6 +61,9 @@ func (s Sources) ImportMode() string { return string(cmp.Or(s.importMode, config
 
 // Block reports whether nothing may come from a repository, given as host[:port]/path.
 func (s Sources) Block(repository string) bool {
+	if twin := naming.PlainTwin(repository); twin != "" && s.Insecure(repository) && among(s.blocked, twin) {
+		return true
+	}
 	return among(s.blocked, repository) || len(s.allowed) > 0 && !among(s.allowed, repository)
 }
 

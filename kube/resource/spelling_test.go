@@ -69,3 +69,19 @@ func TestMirrorSetsHoldForAllSpellings(t *testing.T) {
 		}
 	}
 }
+
+func TestThePort80IsNoWayPastABlock(t *testing.T) {
+	s, err := resource.ReadSources([]byte(`{"spec": {"registrySources": {"insecureRegistries": ["*.test"],
+		"blockedRegistries": ["p.test/team", "q.test:80", "tls.example:80"]}}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for repository, want := range map[string]bool{
+		"p.test:80/team/app": true, "q.test/app": true, "p.test:80/other": false, "q.test:81/app": false,
+		"tls.example/app": false,
+	} {
+		if got := s.Block(repository); got != want {
+			t.Errorf("%s is blocked: %t, want %t", repository, got, want)
+		}
+	}
+}
