@@ -108,8 +108,11 @@ func TestNoWayDeletesAPartOfAnImage(t *testing.T) {
 		n.push(repo, "5.0-amd64", []byte("tagged"))
 		inner := n.listing(repo, "inner", deep)
 		n.want(http.StatusAccepted, http.MethodDelete, "/v2/"+repo+"/manifests/inner", "", nil)
-		n.listing(repo, "5.0", plain, tagged, inner)
-		for d, whole := range map[digest.Digest]string{plain: ":5.0", tagged: ":5.0", inner: ":5.0", deep: "@sha256:"} {
+		attestation := n.referTo(repo, plain)
+		n.listing(repo, "5.0", plain, tagged, inner, attestation)
+		for d, whole := range map[digest.Digest]string{
+			plain: ":5.0", tagged: ":5.0", inner: ":5.0", attestation: ":5.0", deep: "@sha256:",
+		} {
 			if why := remove(d); !strings.Contains(why, "it is a part of "+repo+whole) {
 				n.t.Errorf("the deletion of a part of %s: %q", whole, why)
 			}
@@ -143,6 +146,7 @@ func TestEveryWayTakesAlongWhatNothingElseNeeds(t *testing.T) {
 			n.t.Fatal(err)
 		}
 		n.wantManifests(http.StatusOK, repo, goes...)
+		n.listing(repo, string(meta.AttachedTags(own)[0]), sbom) // a list of referrers is no image
 		if why := remove(sbom); why != "" {
 			n.t.Errorf("an artifact cannot be deleted without its image: %s", why)
 		}

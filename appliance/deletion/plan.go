@@ -173,7 +173,8 @@ func (p *Plan) sparing() (changed bool) {
 		if !i.Gone || i.Deleted {
 			continue
 		}
-		at := slices.IndexFunc(i.parents, stays)
+		needs := func(index *Item) bool { return stays(index) && (!i.named || !index.mentions(i)) }
+		at := slices.IndexFunc(i.parents, needs)
 		switch {
 		case at >= 0 && i.named:
 			p.refuse("", i.Digest, fmt.Errorf("%w of %s; delete that image instead", ErrPart, p.Name(i.parents[at])))
@@ -189,6 +190,13 @@ func (p *Plan) sparing() (changed bool) {
 }
 
 func stays(i *Item) bool { return !i.Gone }
+
+// mentions reports whether an index lists a manifest only as a referrer, as clients do for registries without that API. Such
+// an index is no image, and does not break without the manifest.
+func (i *Item) mentions(referrer *Item) bool {
+	return referrer.Subject != "" && !slices.Contains(i.Children, referrer.Subject) &&
+		!slices.ContainsFunc(i.Tags, func(t meta.Tag) bool { return t.AttachedTo() != referrer.Subject })
+}
 
 // following adds the parts and the signatures of images that go. It reports whether there was anything.
 func (p *Plan) following() (changed bool) {

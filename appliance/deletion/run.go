@@ -63,10 +63,11 @@ func (r *Run) Do(ctx context.Context, p *Plan) error {
 func (r *Run) wave(ctx context.Context, repo meta.RepoName, items []*Item) error {
 	var single, loose []*Item
 	for _, i := range items {
+		belongs := slices.ContainsFunc(i.wholes(), stays)
 		switch {
-		case i.Follows() && slices.ContainsFunc(i.wholes(), stays): // its image was not deleted after all
+		case belongs && i.Follows(): // its image was not deleted after all
 			i.Gone = false
-		case len(i.Tags) > 0 || i.subject != nil && !i.subject.Gone: // DeleteLoose keeps the referrers of an image
+		case belongs || len(i.Tags) > 0: // DeleteLoose would keep it
 			single = append(single, i)
 		default:
 			loose = append(loose, i)

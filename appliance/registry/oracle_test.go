@@ -312,6 +312,10 @@ func oracleScript(t *testing.T) []step {
 		{name: "delete: blob in use", method: "DELETE", path: a + "/blobs/" + d},
 		{name: "delete: tag", method: "DELETE", path: a + "/manifests/index"},
 		{name: "delete: tag again", method: "DELETE", path: a + "/manifests/index"},
+		{
+			name: "delete: index", method: "DELETE",
+			path: a + "/manifests/" + digest.FromBytes(index(t, digest.Digest(id))).String(),
+		},
 		{name: "delete: manifest", method: "DELETE", path: a + "/manifests/" + id},
 		{name: "delete: its tag went with it", method: "GET", path: a + "/manifests/v1", head: accept},
 		{name: "delete: manifest again", method: "DELETE", path: a + "/manifests/" + id},
