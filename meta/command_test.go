@@ -268,6 +268,8 @@ func FuzzCommand(f *testing.F) {
 func TestWhatCannotBeDecodedIsNeverProposed(t *testing.T) {
 	w := newWorld(t)
 	ctx := t.Context()
+	w.must(w.Founded(ctx))
+	w.log = nil
 	subject := manifest("a", "subject", nil).Digest
 	annotated := manifest("a", "annotated", nil)
 	annotated.Subject, annotated.Annotations = subject, map[string]string{}
