@@ -146,6 +146,7 @@ linters:
       - {text: '->accept->receive->|->openACME->loadAll', linters: [contextcheck]} # who comes in, and local files, are nobody's request
       - {text: '->complete(Images|Names)', linters: [contextcheck]} # a cli.Context has the context
       - {path: appliance/console/console\.go, linters: [contextcheck]} # a visit has its request, and so its context
+      - {text: '->permitReview->permit', linters: [contextcheck]} # an answer has its request, and so its context
       - {text: '->RoomForUploads', linters: [contextcheck]} # probes ask, and the answer is remembered for all of them
       - {path: _test\.go, linters: [funlen, gochecknoglobals, gocognit, bodyclose]}
 formatters:

@@ -10,10 +10,10 @@ import (
 )
 
 // withHeaders sends a request of the administrator. head has names and values of headers.
-func (n *node) withHeaders(request, body string, head ...string) (*http.Response, string) {
+func (n *node) withHeaders(request string, head ...string) (*http.Response, string) {
 	n.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
-	return n.ask(method, n.url+path, body, func(r *http.Request) {
+	return n.ask(method, n.url+path, "", func(r *http.Request) {
 		r.SetBasicAuth("admin", n.password)
 		for i := 0; i < len(head); i += 2 {
 			r.Header.Set(head[i], head[i+1])
@@ -53,7 +53,7 @@ func TestOtherSitesAndImpersonationChangeNothing(t *testing.T) {
 		{"impersonate-extra-scopes", "user:info", "act as another"},
 	} {
 		for request, format := range guarded {
-			resp, text := n.withHeaders(request, "", c.header, c.value)
+			resp, text := n.withHeaders(request, c.header, c.value)
 			if resp.StatusCode != http.StatusForbidden || !strings.Contains(text, format) || !strings.Contains(text, c.says) {
 				t.Errorf("%s with %s: %s: %d %.200q", request, c.header, c.value, resp.StatusCode, text)
 			}
@@ -64,10 +64,10 @@ func TestOtherSitesAndImpersonationChangeNothing(t *testing.T) {
 		t.Errorf("accounts: %s", all)
 	}
 	const pull = "GET /v2/team/app/manifests/1"
-	if resp, _ := n.withHeaders(pull, "", "Impersonate-User", "plain"); resp.StatusCode != http.StatusForbidden {
+	if resp, _ := n.withHeaders(pull, "Impersonate-User", "plain"); resp.StatusCode != http.StatusForbidden {
 		t.Errorf("a pull as another user: %d", resp.StatusCode)
 	}
-	if resp, _ := n.withHeaders(pull, "", "Sec-Fetch-Site", "cross-site"); resp.StatusCode != http.StatusOK {
+	if resp, _ := n.withHeaders(pull, "Sec-Fetch-Site", "cross-site"); resp.StatusCode != http.StatusOK {
 		t.Errorf("a link from another site: %d", resp.StatusCode)
 	}
 }
@@ -93,7 +93,7 @@ func TestOwnPagesPassBehindAProxy(t *testing.T) {
 		{trusting, []string{"Origin", "http://c.example", "X-Forwarded-Host", "c.example"}, http.StatusAccepted},
 		{trusting, []string{"Origin", "http://d.example", "X-Forwarded-Host", "c.example"}, http.StatusForbidden},
 	} {
-		if resp, text := c.n.withHeaders("POST /v2/team/app/blobs/uploads/", "", c.head...); resp.StatusCode != c.status {
+		if resp, text := c.n.withHeaders("POST /v2/team/app/blobs/uploads/", c.head...); resp.StatusCode != c.status {
 			t.Errorf("%q: %d %s, want %d", c.head, resp.StatusCode, text, c.status)
 		}
 	}
@@ -105,7 +105,7 @@ func TestBrowsersRunNoStoredContent(t *testing.T) {
 	page := []byte("<html><script>alert(1)</script></html>")
 	n.push("team/app", "1", page)
 	for _, path := range []string{"/v2/team/app/manifests/1", blobPath("team/app", page)} {
-		resp, _ := n.withHeaders("GET "+path, "", "User-Agent", "Mozilla/5.0")
+		resp, _ := n.withHeaders("GET "+path, "User-Agent", "Mozilla/5.0")
 		if resp.StatusCode != http.StatusOK || resp.Header.Get("X-Content-Type-Options") != "nosniff" ||
 			!strings.HasSuffix(resp.Header.Get("Content-Security-Policy"), "; sandbox") {
 			t.Errorf("%s: %d %v", path, resp.StatusCode, resp.Header)

@@ -98,7 +98,7 @@ func Transcode(command []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch t.released() {
+	switch t.released() { //nolint:exhaustive // a revision has the body of its released command
 	case typeLinkBlob:
 		return transcode[linkBlob](t, body)
 	case typeMountBlob:

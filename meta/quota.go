@@ -99,8 +99,8 @@ type setQuotas struct {
 }
 
 // SetQuotas replaces all quotas. They limit what clients push, mount and undelete. Images from upstream registries
-// and from other clusters count, but are refused only if they are Limited. If a repository already has more than a new quota allows,
-// nothing is removed, and it can have nothing more.
+// and from other clusters count, but are refused only if they are Limited. If a repository already has more than a
+// new quota allows, nothing is removed, and it can have nothing more.
 //
 // SetQuotas returns [ErrName] for more than 1000 quotas, or an invalid one, and [ErrLevel] while the cluster has an
 // older node.

@@ -138,7 +138,7 @@ func (h handler) admitted(f operation) http.Handler {
 		actor, err := h.Admit(r)
 		audited := errors.Is(err, ErrForbidden)
 		if err == nil {
-			r = outcome.Track(r)
+			r = r.WithContext(outcome.Track(r.Context()))
 			err = f(w, r, actor)
 			// What the policy says is recorded with the image that it is about.
 			audited = r.Method != http.MethodGet && r.URL.Path != admitPath || r.URL.Path == backupPath

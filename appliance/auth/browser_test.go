@@ -37,9 +37,9 @@ func (n *neighbour) withOAuth(t *testing.T) {
 }
 
 // begin begins to sign in, and returns the request with the good answer of the server.
-func (w *world) begin(server string) (answer *http.Request, sealed string) {
+func (w *world) begin() (answer *http.Request, sealed string) {
 	w.t.Helper()
-	address, sealed, err := w.BeginSignIn(w.t.Context(), server, "https://"+host+"/back", "/there")
+	address, sealed, err := w.BeginSignIn(w.t.Context(), "openshift", "https://"+host+"/back", "/there")
 	w.must(err)
 	at, err := url.Parse(address)
 	w.must(err)
@@ -57,7 +57,7 @@ func TestSignInWithOpenShift(t *testing.T) {
 	}
 	n.withOAuth(t)
 	n.may["ann team/app"] = auth.Push
-	answer, sealed := w.begin("openshift")
+	answer, sealed := w.begin()
 	session, to, err := w.FinishSignIn(answer, "openshift", sealed)
 	w.must(err)
 	if to != "/there" {
@@ -93,13 +93,13 @@ func TestSignInAtAServerNeedsItsBeginning(t *testing.T) {
 			return "openshift", sealed
 		},
 	} {
-		answer, sealed := w.begin("openshift")
+		answer, sealed := w.begin()
 		server, kept := change(answer, sealed)
 		if session, _, err := w.FinishSignIn(answer, server, kept); !errors.Is(err, auth.ErrAttempt) || session != "" {
 			t.Errorf("%s: %q, %v", what, session, err)
 		}
 	}
-	answer, sealed := w.begin("openshift")
+	answer, sealed := w.begin()
 	answer.URL.RawQuery = strings.Replace(answer.URL.RawQuery, "code+for", "another", 1)
 	if session, _, err := w.FinishSignIn(answer, "openshift", sealed); err == nil || session != "" {
 		t.Errorf("with a wrong code: %q", session)

@@ -46,7 +46,7 @@ func TestNoPasswordLooksLikeAToken(t *testing.T) {
 func TestAWrongCodeIsARefusal(t *testing.T) {
 	w, n := withNeighbour(t)
 	n.withOAuth(t)
-	answer, sealed := w.begin("openshift")
+	answer, sealed := w.begin()
 	answer.URL.RawQuery = strings.Replace(answer.URL.RawQuery, "code+for", "another", 1)
 	if _, _, err := w.FinishSignIn(answer, "openshift", sealed); !errors.Is(err, auth.ErrRefused) {
 		t.Errorf("%v, want ErrRefused", err)

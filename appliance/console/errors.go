@@ -50,11 +50,7 @@ func (v *visit) fail(err error) {
 	case errors.Is(err, auth.ErrImpersonation):
 		status, p.Text = http.StatusForbidden, inWords(err)
 	case errors.Is(err, api.ErrForbidden):
-		status, p.Icon, p.SignIn = http.StatusForbidden, "lock", true
-		p.Title, p.Text = "You may not see this page", "An administrator of the registry can give you the role for it."
-		if v.r.Method == http.MethodPost {
-			p.Title, p.Text = "You may not do this", "Nothing was changed. An administrator can give you the role for it."
-		}
+		status, p = http.StatusForbidden, v.forbidden()
 	case errors.Is(err, errLargeForm):
 		status, p.Text = http.StatusRequestEntityTooLarge, inWords(err)
 	case errors.Is(err, errMethod):
@@ -80,6 +76,11 @@ func (v *visit) fail(err error) {
 		p.Text = "The log of the registry has the reason. Nothing was changed."
 		v.Log.ErrorContext(v.r.Context(), "page failed", "path", v.r.URL.Path, "request", p.Request, "err", err)
 	}
+	v.showProblem(status, p)
+}
+
+// showProblem answers with a page about a problem, or with plain text if even that page fails.
+func (v *visit) showProblem(status int, p problem) {
 	if err := v.show(status, "problem.html", p.Title, "", p); err != nil {
 		v.Log.ErrorContext(v.r.Context(), "page failed", "path", v.r.URL.Path, "err", err)
 		http.Error(v.w, "This did not work. The log of the registry has the reason.", http.StatusInternalServerError)
@@ -90,6 +91,16 @@ func (v *visit) fail(err error) {
 func isUnauthorized(err error) bool {
 	var refused *api.Failure
 	return errors.As(err, &refused) && refused.Code == http.StatusUnauthorized
+}
+
+// forbidden describes a page or a form for which the reader has no role.
+func (v *visit) forbidden() problem {
+	p := problem{Icon: "lock", SignIn: true}
+	p.Title, p.Text = "You may not see this page", "An administrator of the registry can give you the role for it."
+	if v.r.Method == http.MethodPost {
+		p.Title, p.Text = "You may not do this", "Nothing was changed. An administrator can give you the role for it."
+	}
+	return p
 }
 
 // absent describes what is not there. The text is the same if the reader may not see it.

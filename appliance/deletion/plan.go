@@ -191,8 +191,8 @@ func (p *Plan) sparing() (changed bool) {
 
 func stays(i *Item) bool { return !i.Gone }
 
-// mentions reports whether an index lists a manifest only as a referrer, as clients do for registries without that API. Such
-// an index is no image, and does not break without the manifest.
+// mentions reports whether an index lists a manifest only as a referrer, as clients do for registries without that
+// API. Such an index is no image, and does not break without the manifest.
 func (i *Item) mentions(referrer *Item) bool {
 	return referrer.Subject != "" && !slices.Contains(i.Children, referrer.Subject) &&
 		!slices.ContainsFunc(i.Tags, func(t meta.Tag) bool { return t.AttachedTo() != referrer.Subject })

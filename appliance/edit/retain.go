@@ -295,7 +295,7 @@ func (n *retention) change(ctx context.Context, name meta.RepoName, report *api.
 	return err
 }
 
-// done records what was deleted, and takes it out of waiting. The other tags of the image get the error as their reason.
+// done records what was deleted, and takes it out of waiting. The other tags of the image stay, with the error.
 func (n *retention) done(repo meta.RepoName, did deletion.Result, waiting map[meta.Tag]*api.RetainedTag) {
 	rule := "retention" // for a part that goes with its image
 	for _, t := range did.Removed {

@@ -2,10 +2,7 @@
 // change, and a request that reports its progress gets the status 200 before it can fail.
 package outcome
 
-import (
-	"context"
-	"net/http"
-)
+import "context"
 
 // An Outcome belongs to the goroutine that answers a request. The zero value means that the status is the whole truth.
 type Outcome struct {
@@ -15,10 +12,8 @@ type Outcome struct {
 
 type key struct{}
 
-// Track returns r with an Outcome of its own.
-func Track(r *http.Request) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), key{}, new(Outcome)))
-}
+// Track returns the context of a request with an Outcome of its own.
+func Track(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, new(Outcome)) }
 
 // Of returns the Outcome of a request, which the caller may change. Without [Track], changes have no effect.
 func Of(ctx context.Context) *Outcome {

@@ -93,14 +93,14 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	r = outcome.Track(r)
-	err = h.route(w, r.WithContext(WithUser(r.Context(), user)))
+	known := r.WithContext(outcome.Track(WithUser(r.Context(), user)))
+	err = h.route(w, known)
 	if h.Changed != nil && !isRead(r) && !errors.Is(err, errNotFound) {
 		result := err
 		if apierrors.IsForbidden(err) {
 			result = fmt.Errorf("%w: %w", ErrForbidden, err)
 		}
-		h.Changed(r, user, result)
+		h.Changed(known, user, result)
 	}
 	return err
 }

@@ -69,16 +69,9 @@ func Review(ctx context.Context, body []byte, resolve Resolver) (any, error) {
 			continue
 		}
 		image, known := images[t]
-		if !known && len(images) == lookupsMax {
-			return nil, apierrors.NewRequestEntityTooLargeError(
-				fmt.Sprintf("the pod has more short names of images than the limit of %d", lookupsMax))
-		}
 		if !known {
-			if image, err = resolve(ctx, t); apierrors.IsForbidden(err) {
+			if image, err = out.lookUp(ctx, resolve, t, s.Image, len(images)); err != nil {
 				return nil, err
-			}
-			if err != nil {
-				out.Warnings = append(out.Warnings, fmt.Sprintf("image %s not looked up in image streams: %v", s.Image, err))
 			}
 			images[t] = image
 		}
@@ -94,6 +87,23 @@ func Review(ctx context.Context, body []byte, resolve Resolver) (any, error) {
 		}
 	}
 	return review{APIVersion: r.APIVersion, Kind: r.Kind, Response: out}, nil
+}
+
+// lookUp returns the image for a short name, after so many other ones. If the image stream cannot be read now, it
+// adds a warning and returns "".
+func (out *response) lookUp(ctx context.Context, resolve Resolver, t Tag, name string, before int) (string, error) {
+	if before == lookupsMax {
+		return "", apierrors.NewRequestEntityTooLargeError(
+			fmt.Sprintf("the pod has more short names of images than the limit of %d", lookupsMax))
+	}
+	image, err := resolve(ctx, t)
+	if apierrors.IsForbidden(err) {
+		return "", err
+	}
+	if err != nil {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("image %s not looked up in image streams: %v", name, err))
+	}
+	return image, nil
 }
 
 // slots returns the containers whose images must be looked up, and the path of their pod template as a JSON pointer.
