@@ -249,6 +249,12 @@ func (b *barrier) askAgain(v view, c meta.BlobCopies) {
 		return late || b.health.failed(id)
 	}
 	nodes := v.lacking(c, slow)
+	if len(nodes) == 0 { // a node that was slow for an earlier push may be well again
+		nodes = v.lacking(c, func(id meta.NodeID) bool {
+			_, asked := b.asked[question{id, c.Digest}]
+			return asked && slow(id)
+		})
+	}
 	if len(nodes) == 0 { // all were asked, so start again
 		for q := range b.asked {
 			if q.digest == c.Digest {

@@ -147,6 +147,19 @@ func TestPushesGoRoundANodeThatHangs(t *testing.T) {
 	})
 }
 
+// The node that hung first is well again, and is the only one that can take the copy.
+func TestPushesGoRoundTwoNodesThatHangInTurn(t *testing.T) {
+	c := newCluster(t, timing(), "a", "b", "c")
+	for i, hangs := range c.nodes[1:] {
+		hangs.fallBehind()
+		d := c.nodes[0].push(c.belonging(100_000+i, c.nodes[0], hangs))
+		if degraded, err := c.nodes[0].Wait(t.Context(), []digest.Digest{d}); err != nil || degraded {
+			t.Fatalf("barrier %d: degraded %t, %v", i, degraded, err)
+		}
+		hangs.catchUp()
+	}
+}
+
 func TestAConstraintRefusesOrDegrades(t *testing.T) {
 	cfg := timing()
 	cfg.Patience = 300 * time.Millisecond
