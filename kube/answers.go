@@ -4,8 +4,9 @@ import (
 	"context"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sync/singleflight"
+
+	"skerry.dev/skerry/appliance/lru"
 )
 
 // answers caches answers of the cluster, at most rememberedMax. Concurrent callers share one question. It is safe for
@@ -13,7 +14,7 @@ import (
 type answers[V any] struct {
 	cluster *Cluster
 	life    func(V) time.Duration // returns how long an answer is valid
-	known   *lru.Cache[string, answer[V]]
+	known   lru.Cache[string, answer[V]]
 	flight  singleflight.Group
 }
 
@@ -25,10 +26,7 @@ type answer[V any] struct {
 
 // newAnswers returns an empty cache.
 func newAnswers[V any](c *Cluster, life func(V) time.Duration) *answers[V] {
-	known, err := lru.New[string, answer[V]](rememberedMax)
-	if err != nil {
-		panic("rememberedMax is not positive: " + err.Error())
-	}
+	known := lru.New[string, answer[V]](rememberedMax)
 	return &answers[V]{cluster: c, life: life, known: known}
 }
 

@@ -22,13 +22,14 @@ const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash," +
 var wings = []string{
 	"cli", "", "console", "status", "server", "diagnose", "sites", "mirror", "kubernetes", "images", "access",
 	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "oci", "trace", "plain",
-	"wait", "build",
+	"wait", "lru", "build",
 }
 
 // everywhere is what any package of ours may import. These packages import only each other.
 var everywhere = []string{
-	"appliance/api/outcome", "appliance/build", "appliance/oci/fileset", "appliance/oci/manifest", "appliance/oci/naming",
-	"appliance/plain", "appliance/trace", "appliance/wait", "blobstore/durable", "test/crash/point", "tls/certfile",
+	"appliance/api/outcome", "appliance/build", "appliance/lru", "appliance/oci/fileset", "appliance/oci/manifest",
+	"appliance/oci/naming", "appliance/plain", "appliance/trace", "appliance/wait", "blobstore/durable",
+	"test/crash/point", "tls/certfile",
 }
 
 // ladder says which packages of ours a package may import. Each package outside appliance needs a row. A package inside

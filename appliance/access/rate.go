@@ -7,12 +7,12 @@ import (
 	"net/http"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/registry"
 )
 
@@ -31,7 +31,7 @@ const (
 type rates struct {
 	live    *config.Live
 	log     *slog.Logger
-	clients *lru.Cache[string, *client]
+	clients lru.Cache[string, *client]
 	refused *prometheus.CounterVec
 	// These are counters of refused.
 	accounts, addresses prometheus.Counter
@@ -48,7 +48,7 @@ func newRates(live *config.Live, log *slog.Logger) *rates {
 		Name: "skerry_access_limited_requests_total",
 		Help: "Requests refused with 429, because an account, or an address without a login, sent too many per second.",
 	}, []string{"client"})
-	clients, _ := lru.New[string, *client](clientsMax) // fails only for a size that is not positive
+	clients := lru.New[string, *client](clientsMax)
 	return &rates{
 		live: live, log: log, clients: clients, refused: refused,
 		accounts: refused.WithLabelValues("account"), addresses: refused.WithLabelValues("address"),

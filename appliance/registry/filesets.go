@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/meta"
@@ -27,7 +27,7 @@ type content struct {
 // is safe for concurrent use.
 type contents struct {
 	mu    sync.Mutex // guards known and bytes
-	known *simplelru.LRU[digest.Digest, *content]
+	known lru.Cache[digest.Digest, *content]
 	bytes int
 
 	parsing sync.Mutex // held while a manifest is read and parsed, so that a rack that starts at once parses it once
@@ -35,8 +35,7 @@ type contents struct {
 
 func newContents() *contents {
 	c := &contents{}
-	// NewLRU fails only for a size that is not positive.
-	c.known, _ = simplelru.NewLRU(contentsMax, func(_ digest.Digest, old *content) { c.bytes -= old.bytes })
+	c.known = lru.NewWithEvict(contentsMax, func(_ digest.Digest, old *content) { c.bytes -= old.bytes })
 	return c
 }
 

@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
@@ -167,9 +167,9 @@ type front struct {
 	manifestRoom manifestRoom
 	public       func(meta.RepoName) bool
 	contents     *contents
-	readings     *lru.Cache[reading, time.Time] // when each was last recorded
-	app          http.Handler                   // of distribution
-	disagree     logLimiter                     // for the warning that the cluster cannot commit changes
+	readings     lru.Cache[reading, time.Time] // when each was last recorded
+	app          http.Handler                  // of distribution
+	disagree     logLimiter                    // for the warning that the cluster cannot commit changes
 }
 
 // Handler returns the handler for /v2/, /files/ and everything below them. It needs no closing.
@@ -193,11 +193,8 @@ func Handler(ctx context.Context, cfg Config) (http.Handler, error) {
 		return nil, fmt.Errorf("registry: ManifestBytesMax is %d; it must be from 1 to %d",
 			cfg.ManifestBytesMax, manifestBytesMax)
 	}
-	sent, err := lru.New[sending, *atomic.Int64](sendingsMax)
-	if err != nil {
-		return nil, err
-	}
-	readings, _ := lru.New[reading, time.Time](sendingsMax) // fails only for a size that is not positive
+	sent := lru.New[sending, *atomic.Int64](sendingsMax)
+	readings := lru.New[reading, time.Time](sendingsMax)
 	h := &front{
 		namespace: &namespace{
 			meta: cfg.Meta, blobs: cfg.Blobs, redirect: cfg.Redirect, compare: cfg.Compare, sent: sent, cluster: cfg.Cluster,
@@ -218,6 +215,7 @@ func Handler(ctx context.Context, cfg Config) (http.Handler, error) {
 		contents:     newContents(),
 		readings:     readings,
 	}
+	var err error
 	if h.app, err = newApp(ctx, h.namespace, cfg.Secret); err != nil {
 		return nil, fmt.Errorf("create the registry handler: %w", err)
 	}

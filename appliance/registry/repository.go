@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/registry/deletion"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
@@ -31,7 +31,7 @@ type namespace struct {
 	origins  Origins                                            // nil if there are none
 	deltas   Deltas                                             // nil if all layers are sent whole
 	compare  func(context.Context, digest.Digest)               // Config.Compare
-	sent     *lru.Cache[sending, *atomic.Int64]                 // the number of sent bytes
+	sent     lru.Cache[sending, *atomic.Int64]                  // the number of sent bytes
 	log      *slog.Logger
 	metrics  *Metrics
 }

@@ -8,9 +8,9 @@ import (
 	"errors"
 	"fmt"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
@@ -93,13 +93,13 @@ func unpack(stored []byte) ([]byte, error) {
 type Revisions struct {
 	meta   *meta.Store
 	kind   string
-	parsed *lru.Cache[digest.Digest, *Revision]
+	parsed lru.Cache[digest.Digest, *Revision]
 }
 
 // NewRevisions returns the revisions that are records of one kind.
 func NewRevisions(store *meta.Store, kind string) *Revisions {
 	const parsedMax = 64
-	parsed, _ := lru.New[digest.Digest, *Revision](parsedMax) // fails only for a size below 1
+	parsed := lru.New[digest.Digest, *Revision](parsedMax)
 	return &Revisions{store, kind, parsed}
 }
 

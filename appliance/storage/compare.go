@@ -6,10 +6,10 @@ import (
 	"io"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/singleflight"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/blobstore"
 )
 
@@ -27,7 +27,7 @@ const (
 // use.
 type comparer struct {
 	store   *Store
-	good    *lru.Cache[digest.Digest, comparison]
+	good    lru.Cache[digest.Digest, comparison]
 	running singleflight.Group
 }
 
@@ -37,9 +37,8 @@ type comparison struct {
 	at   time.Time
 }
 
-func newComparer(s *Store) (*comparer, error) {
-	good, err := lru.New[digest.Digest, comparison](comparedMax)
-	return &comparer{store: s, good: good}, err
+func newComparer(s *Store) *comparer {
+	return &comparer{store: s, good: lru.New[digest.Digest, comparison](comparedMax)}
 }
 
 // Compare verifies the blob d. When it returns, the bytes are correct or in quarantine. In quarantine, the next reader

@@ -23,9 +23,7 @@ func (s *Store) openCopies() (err error) {
 	if s.Offline {
 		return nil
 	}
-	if s.Comparer, err = newComparer(s); err != nil {
-		return err
-	}
+	s.Comparer = newComparer(s)
 	s.Copies, err = replicate.New(replicate.Config{
 		Meta: s.Meta, Bytes: s.Blobs, Peers: blobPeers{s.Cluster}, Self: s.Cluster.Self, Log: s.Log,
 		Policy: s.CopyPolicy, Condition: s.condition, Confirm: s.Cluster.Node.ReadIndex,

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/meta"
 )
 
@@ -36,7 +36,7 @@ const (
 type sender struct {
 	*Syncer
 	began time.Time // the previous sender may have sent messages that are not newer than this
-	made  *lru.Cache[digest.Digest, time.Time]
+	made  lru.Cache[digest.Digest, time.Time]
 
 	mu    sync.Mutex // guards the rest
 	later map[target]retry
@@ -61,10 +61,7 @@ type retry struct {
 
 // send sends changes to the cluster as they come, until ctx ends.
 func (s *Syncer) send(ctx context.Context) error {
-	made, err := lru.New[digest.Digest, time.Time](imagesMax)
-	if err != nil {
-		return err
-	}
+	made := lru.New[digest.Digest, time.Time](imagesMax)
 	t := &sender{Syncer: s, made: made, later: map[target]retry{}, probes: map[string]int{}, probed: time.Now()}
 	defer s.Metrics.refusedAre(nil) // the next sender counts them
 	revived := time.Now()

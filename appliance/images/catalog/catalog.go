@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"log/slog"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/meta"
 )
 
@@ -33,8 +33,8 @@ type Config struct {
 // A Catalog implements [api.ImagesOperator]. It is safe for concurrent use.
 type Catalog struct {
 	Config
-	platforms *lru.Cache[digest.Digest, string] // by the digest of the image configuration
-	scans     chan struct{}                     // holds a token for each running request that reads all names
+	platforms lru.Cache[digest.Digest, string] // by the digest of the image configuration
+	scans     chan struct{}                    // holds a token for each running request that reads all names
 }
 
 var _ api.ImagesOperator = (*Catalog)(nil)
@@ -48,7 +48,7 @@ const (
 
 // New returns a Catalog.
 func New(cfg Config) *Catalog {
-	platforms, _ := lru.New[digest.Digest, string](platformsMax) // fails only for a size that is not positive
+	platforms := lru.New[digest.Digest, string](platformsMax)
 	return &Catalog{Config: cfg, platforms: platforms, scans: make(chan struct{}, scansMax)}
 }
 

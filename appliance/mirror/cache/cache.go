@@ -9,11 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/singleflight"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -31,11 +31,11 @@ type Cache struct {
 	credentials credentials
 	mirrors     mirrors
 	lookups     *lookups
-	imports     singleflight.Group            // by repository, tag and digest
-	polls       singleflight.Group            // by node ID
-	prefetched  chan claimed                  // blobs whose images are to be fetched completely
-	absent      *lru.Cache[string, time.Time] // images that no stream names, and when that was checked
-	kubeSilent  atomic.Int64                  // when the Kubernetes cluster last did not answer, in Unix nanoseconds
+	imports     singleflight.Group           // by repository, tag and digest
+	polls       singleflight.Group           // by node ID
+	prefetched  chan claimed                 // blobs whose images are to be fetched completely
+	absent      lru.Cache[string, time.Time] // images that no stream names, and when that was checked
+	kubeSilent  atomic.Int64                 // when the Kubernetes cluster last did not answer, in Unix nanoseconds
 }
 
 // New returns the Cache of this node. It starts nothing; [Cache.Run] does.
@@ -49,12 +49,8 @@ func New(cfg Config) (c *Cache, err error) {
 	if c.credentials, err = newCredentials(&c.Config); err != nil {
 		return nil, err
 	}
-	if c.absent, err = lru.New[string, time.Time](absentMax); err != nil {
-		return nil, err
-	}
-	if c.lookups, err = newLookups(); err != nil {
-		return nil, err
-	}
+	c.absent = lru.New[string, time.Time](absentMax)
+	c.lookups = newLookups()
 	if c.Client, err = c.newClient(c.credentials.transport); err != nil {
 		return nil, err
 	}

@@ -8,8 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
-
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -29,9 +28,9 @@ const (
 // credentials has the logins for other registries, and the certificates that identify those registries.
 type credentials struct {
 	cfg        *Config
-	known      *lru.Cache[meta.RepoName, streamLogins]
+	known      lru.Cache[meta.RepoName, streamLogins]
 	network    *remote.Network
-	transports *lru.Cache[transportKey, *remote.Transport]
+	transports lru.Cache[transportKey, *remote.Transport]
 	centre     *atomic.Pointer[Centre] // points to nil until [Cache.Follow]
 }
 
@@ -50,15 +49,12 @@ type transportKey struct {
 
 func newCredentials(cfg *Config) (l credentials, err error) {
 	l.cfg, l.centre = cfg, new(atomic.Pointer[Centre])
-	if l.known, err = lru.New[meta.RepoName, streamLogins](loginsMax); err != nil {
-		return l, err
-	}
+	l.known = lru.New[meta.RepoName, streamLogins](loginsMax)
 	if l.network, err = remote.NewNetwork(); err != nil {
 		return l, err
 	}
-	l.transports, err = lru.NewWithEvict(transportsMax,
-		func(_ transportKey, t *remote.Transport) { t.CloseIdleConnections() })
-	return l, err
+	l.transports = lru.NewWithEvict(transportsMax, func(_ transportKey, t *remote.Transport) { t.CloseIdleConnections() })
+	return l, nil
 }
 
 // repository returns the repository of an origin, with the logins for it.

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/singleflight"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
@@ -21,8 +21,8 @@ import (
 // upstream is asked for its current digest. If the upstream does not answer, the client gets the image that is here.
 type lookups struct {
 	running singleflight.Group
-	last    *lru.Cache[string, lookup] // by repository and tag
-	lists   *lru.Cache[meta.RepoName, tagList]
+	last    lru.Cache[string, lookup] // by repository and tag
+	lists   lru.Cache[meta.RepoName, tagList]
 }
 
 // lookup is the result of the last lookup of a tag in an upstream.
@@ -49,13 +49,8 @@ var errNoLeader = errors.New("the cluster has no leader: a majority of the nodes
 // noLeaderFor is the pause before a tag is looked up again after errNoLeader.
 const noLeaderFor = time.Second
 
-func newLookups() (l *lookups, err error) {
-	l = new(lookups)
-	if l.last, err = lru.New[string, lookup](looksMax); err != nil {
-		return nil, err
-	}
-	l.lists, err = lru.New[meta.RepoName, tagList](listsMax)
-	return l, err
+func newLookups() *lookups {
+	return &lookups{last: lru.New[string, lookup](looksMax), lists: lru.New[meta.RepoName, tagList](listsMax)}
 }
 
 // Pulled implements [registry.Origins].

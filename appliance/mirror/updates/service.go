@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
@@ -37,8 +37,8 @@ type Config struct {
 // A Service is the update service of one node. It is safe for concurrent use.
 type Service struct {
 	cfg      Config
-	facts    *lru.Cache[digest.Digest, *facts]
-	accepted *lru.Cache[[32]byte, struct{}]
+	facts    lru.Cache[digest.Digest, *facts]
+	accepted lru.Cache[[32]byte, struct{}]
 
 	dataMu sync.Mutex // guards data; held while they are parsed
 	data   *graphData // the last that were read; may be nil
@@ -50,7 +50,7 @@ type Service struct {
 // New returns a Service. It reads the object UpdateGraph for each request.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, turn: make(chan struct{}, 1)}
-	s.facts, _ = lru.New[digest.Digest, *facts](factsMax) // fails only for a size that is not positive
-	s.accepted, _ = lru.New[[32]byte, struct{}](acceptedMax)
+	s.facts = lru.New[digest.Digest, *facts](factsMax)
+	s.accepted = lru.New[[32]byte, struct{}](acceptedMax)
 	return s
 }
