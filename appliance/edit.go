@@ -17,7 +17,7 @@ func (a *Appliance) editor() *edit.Editor {
 		Now: a.cluster.Clock.Now, ClockWrong: a.cluster.Clock.Wrong, InUse: a.inUse,
 		Grace: func() time.Duration { return a.live.Now().Grace },
 		Rules: a.objects.RetentionRules, Guard: a.sites.PruneGuard, Stream: a.kubernetes.CreateStream,
-		GraphData: a.objects.GraphData, OfRollouts: a.sites.OfRollouts,
+		GraphData: a.objects.GraphData, OfRollouts: a.sites.OfRollouts, Keepers: a.sites.Keepers,
 	})
 }
 

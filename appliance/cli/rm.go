@@ -30,7 +30,7 @@ func rmCommand() *cli.Command {
 			"   skerry rm 'team/app:build-*' 'team/old/*'\n\n" +
 			"A tag goes alone if other tags point to the same image. Otherwise the image goes, too, with its\n" +
 			"signatures and the images for all platforms. Protected tags stay, and so do images that the\n" +
-			"Kubernetes cluster uses. The command names them and exits with 1.\n\n" +
+			"Kubernetes cluster uses or that a rollout sends to sites. The command names them and exits with 1.\n\n" +
 			"Until the grace period ends, skerry undelete restores the images.",
 	}, "delete", wholeDigest, (*api.Client).DeleteImages)
 }

@@ -65,6 +65,10 @@ func (e *Editor) plan(r *http.Request, all []*selection, report *api.ImagesRepor
 		return nil, fmt.Errorf("%w: nothing was deleted, because it is not known which images the Kubernetes cluster "+
 			"uses: %w", api.ErrConflict, err)
 	}
+	keepers, err := e.Keepers(r.Context())
+	if err != nil {
+		return nil, fmt.Errorf("nothing was deleted, because it is not known which images the sites need: %w", err)
+	}
 	rules, err := e.Meta.TagRules()
 	if err != nil {
 		return nil, err
@@ -84,7 +88,7 @@ func (e *Editor) plan(r *http.Request, all []*selection, report *api.ImagesRepor
 		if err = errors.Join(err, r.Context().Err()); err != nil {
 			return nil, err
 		}
-		p := deletion.NewPlan(name, held, rules, used)
+		p := deletion.NewPlan(name, held, rules, used, keepers...)
 		p.Decide(choice(all, name))
 		for _, refused := range p.Refused {
 			report.Refused = append(report.Refused, api.RefusedImage{Image: refused.Image, Reason: refused.Err.Error()})

@@ -17,6 +17,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/appliance/registry/deletion"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -47,6 +48,8 @@ type Config struct {
 	GraphData func() (meta.RepoName, digest.Digest, error)
 	// OfRollouts returns the part of the images of Guard that rollouts name, or nil.
 	OfRollouts func() (meta.InUse, error)
+	// Keepers returns further images that [Editor.DeleteImages] must refuse.
+	Keepers func(ctx context.Context) ([]deletion.Keeper, error)
 	// Stream creates an image stream in the Kubernetes cluster.
 	Stream func(ctx context.Context, repo meta.RepoName, q api.StreamRequest) error
 	// ReadOnly reports whether nothing may be changed now.

@@ -4,7 +4,7 @@
 //   - A manifest that an index lists is a part of that image, and cannot be deleted alone.
 //   - An image takes along what nothing else needs: its platforms, its referrers, and the signatures under its attached
 //     tags. They come back with the image.
-//   - Protected tags stay, and so does everything that the Kubernetes cluster uses.
+//   - Protected tags stay, and so does everything that the Kubernetes cluster uses or that a [Keeper] names.
 //
 // A [Plan] decides for the manifests of one repository, and a [Run] carries it out. [Manifest] and [Run.Parts] do the
 // same for the one manifest that a client names.

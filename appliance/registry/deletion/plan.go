@@ -50,20 +50,29 @@ type Choice struct {
 	Tag      func(meta.Tag) (chosen, exactly bool)
 }
 
+// A Keeper names images and tags that must stay.
+type Keeper struct {
+	Images meta.InUse
+	Why    error // the refusal
+}
+
 // A Plan decides what goes in one repository. It belongs to one goroutine.
 type Plan struct {
 	Repo    meta.RepoName
 	Items   []*Item
 	Refused []Refusal
 
-	by    map[digest.Digest]*Item
-	rules []meta.TagRule
-	used  meta.InUse
+	by      map[digest.Digest]*Item
+	rules   []meta.TagRule
+	keepers []Keeper
 }
 
 // NewPlan returns a plan in which nothing goes yet. If used is nil, nothing is in use.
-func NewPlan(repo meta.RepoName, held []meta.HeldManifest, rules []meta.TagRule, used meta.InUse) *Plan {
-	p := &Plan{Repo: repo, by: make(map[digest.Digest]*Item, len(held)), rules: rules, used: used}
+func NewPlan(repo meta.RepoName, held []meta.HeldManifest, rules []meta.TagRule, used meta.InUse, more ...Keeper) *Plan {
+	p := &Plan{Repo: repo, by: make(map[digest.Digest]*Item, len(held)), rules: rules, keepers: more}
+	if used != nil {
+		p.keepers = append([]Keeper{{used, ErrInUse}}, more...)
+	}
 	for _, m := range held {
 		i := &Item{HeldManifest: m}
 		p.Items, p.by[m.Digest] = append(p.Items, i), i
@@ -92,9 +101,7 @@ func (p *Plan) Decide(c Choice) {
 		}
 		p.choose(i, c)
 		i.Gone = len(i.stay)+len(i.attached) == 0 && (i.named || i.swept || len(i.Remove) > 0)
-		if i.Gone && p.uses(i) {
-			p.refuseUsed(i)
-		}
+		p.keepUsed(i)
 	}
 	for p.sparing() {
 	}
@@ -127,8 +134,8 @@ func (p *Plan) choose(i *Item, c Choice) {
 	}
 }
 
-// mayGo refuses a tag that is protected, or that the Kubernetes cluster names. Rules may exempt the tag of a signature
-// that goes with its image.
+// mayGo refuses a tag that is protected, or that a keeper names. Rules may exempt the tag of a signature that goes with
+// its image.
 func (p *Plan) mayGo(i *Item, t meta.Tag) bool {
 	for _, rule := range p.rules {
 		if rule.Protects(p.Repo, t) && (!slices.Contains(i.attached, t) || !rule.Exempts(t, i.Digest)) {
@@ -137,9 +144,11 @@ func (p *Plan) mayGo(i *Item, t meta.Tag) bool {
 			return false
 		}
 	}
-	if p.used != nil && p.used.Tag(p.Repo, t) {
-		p.refuse(t, "", ErrInUse)
-		return false
+	for _, k := range p.keepers {
+		if k.Images.Tag(p.Repo, t) {
+			p.refuse(t, "", k.Why)
+			return false
+		}
 	}
 	return true
 }
@@ -152,18 +161,20 @@ func (p *Plan) refuse(t meta.Tag, d digest.Digest, why error) {
 	p.Refused = append(p.Refused, Refusal{name, why})
 }
 
-// uses reports whether the cluster uses a manifest, or one for a single platform that an index lists.
-func (p *Plan) uses(i *Item) bool {
-	return p.used != nil && (p.used.Manifest(p.Repo, i.Digest) ||
-		slices.ContainsFunc(i.Children, func(d digest.Digest) bool { return p.used.Manifest(p.Repo, d) }))
-}
-
-func (p *Plan) refuseUsed(i *Item) {
+// keepUsed refuses a manifest that would go, if a keeper names it or a single platform that it lists.
+func (p *Plan) keepUsed(i *Item) {
+	at := slices.IndexFunc(p.keepers, func(k Keeper) bool {
+		named := func(d digest.Digest) bool { return k.Images.Manifest(p.Repo, d) }
+		return i.Gone && (named(i.Digest) || slices.ContainsFunc(i.Children, named))
+	})
+	if at < 0 {
+		return
+	}
 	for _, t := range i.Remove {
-		p.refuse(t, "", ErrInUse)
+		p.refuse(t, "", p.keepers[at].Why)
 	}
 	if len(i.Remove) == 0 {
-		p.refuse("", i.Digest, ErrInUse)
+		p.refuse("", i.Digest, p.keepers[at].Why)
 	}
 	i.Gone, i.kept, i.stay, i.Remove = false, true, append(i.stay, i.Remove...), nil
 }
@@ -211,9 +222,8 @@ func (p *Plan) following() (changed bool) {
 				i.stay = append(i.stay, t)
 			}
 		}
-		if i.Gone = len(i.stay) == 0; i.Gone && p.uses(i) {
-			p.refuseUsed(i)
-		}
+		i.Gone = len(i.stay) == 0
+		p.keepUsed(i)
 		changed = changed || i.Gone
 	}
 	return changed

@@ -99,7 +99,11 @@ func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest
 		return err
 	}
 	if h.present() == r.history.present() && why.state != api.StateDegraded {
-		why = cmp.Or(c.deleted(r), why)
+		v, err := c.view()
+		if err != nil {
+			return err
+		}
+		why = cmp.Or(c.deleted(v, r), why)
 	}
 	if h.State, h.Problem = why.state, why.problem; reflect.DeepEqual(h, r.history) {
 		return nil
@@ -114,9 +118,9 @@ func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest
 	return nil
 }
 
-// deleted returns a stall if an image of the present revision is not here any more.
-func (c *Centre) deleted(r *rollout) stall {
-	for _, i := range r.images {
+// deleted returns a stall if sites need an image of the present revision that is not here any more.
+func (c *Centre) deleted(v *view, r *rollout) stall {
+	for _, i := range v.needed(r) {
 		if _, _, err := c.Meta.StatManifest(i.Repository, i.Digest); meta.Absent(err) {
 			return stall{api.StateDegraded, fmt.Sprintf("%s was deleted here, so sites cannot fetch it; "+
 				"run skerry undelete %[1]s, or skerry rollout resume %s to go on without it", i, r.Name)}

@@ -17,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/mirror/importer"
 	"skerry.dev/skerry/appliance/objects"
+	"skerry.dev/skerry/appliance/registry/deletion"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/agent"
@@ -37,6 +38,8 @@ type Config struct {
 	Storage    *storage.Store
 	Kubernetes *kubernetes.Integration
 	CA         func() []byte // returns the registry's own CA in PEM, or nil
+	// Anchors returns the certificates in PEM that a client of this host name must trust, or nil without TLS.
+	Anchors func(name string) []byte
 	// Later returns the parts that are opened after this one. It is not called before [Sites.Run] or a request.
 	Later func() Later
 }
@@ -138,6 +141,22 @@ func (s *Sites) orProtected(used meta.InUse) (meta.InUse, error) {
 
 // OfRollouts returns the images and tags of the revisions, or nil if there are none.
 func (s *Sites) OfRollouts() (meta.InUse, error) { return s.orProtected(nil) }
+
+// Keepers returns the images that this registry sends to its sites. The leader first updates the revisions, so that an
+// image can be deleted at once after a rollout has lost it.
+func (s *Sites) Keepers(ctx context.Context) ([]deletion.Keeper, error) {
+	if all, err := s.AsCentre.Keepers(); len(all) == 0 {
+		return nil, err
+	}
+	_, err := s.Rollouts(ctx, "")
+	if err == nil {
+		err = s.Cluster.Confirm(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.AsCentre.Keepers()
+}
 
 // InUse implements [gc.Kubernetes]. The images of revisions count as used, so they are neither pruned nor evicted.
 func (s *Sites) InUse(ctx context.Context, young time.Duration) (u meta.InUse, stale, err error) {
