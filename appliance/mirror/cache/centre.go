@@ -26,15 +26,13 @@ type Centre struct {
 
 // Follow tells this node its centre, and the limits of the link to it. It returns that link.
 func (c *Cache) Follow(centre Centre, limits *resource.Link) *remote.Link {
-	c.credentials.centre.Store(&centre)
+	if before := c.credentials.centre.Swap(&centre); before != nil && before.CA != centre.CA {
+		c.Client.LogOut()
+	}
 	l := c.Links
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	link := l.all[centreLink]
-	if link == nil {
-		link = &limitedLink{Link: &remote.Link{}}
-		l.all[centreLink] = link
-	}
 	if !reflect.DeepEqual(link.spec, limits) {
 		link.spec = limits
 		link.Limit(LimitsOf(limits))

@@ -36,7 +36,8 @@ type Links struct {
 const unnamedMax = 256
 
 func newLinks(cfg *Config) (l *Links, err error) {
-	l = &Links{cfg: cfg, all: map[string]*limitedLink{}}
+	// The link to the centre exists from the start, so that it gets its usage of this month with the first recall.
+	l = &Links{cfg: cfg, all: map[string]*limitedLink{centreLink: {Link: &remote.Link{}}}}
 	l.savedBytes = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "skerry_upstream_saved_bytes_total",
 		Help: "Bytes that did not have to come from an upstream to this node, because layers came as deltas.",
