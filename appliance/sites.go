@@ -6,7 +6,13 @@ import "skerry.dev/skerry/appliance/sites/node"
 func (a *Appliance) openSites() {
 	a.sites = node.New(node.Config{
 		Log: a.log, Meta: a.meta, Cluster: a.cluster, Objects: a.objects, Storage: a.storage, Kubernetes: a.kubernetes,
-		CA:    a.CA,
+		CA: a.CA,
+		Anchors: func(name string) []byte {
+			if a.tls == nil {
+				return nil
+			}
+			return a.tls.Anchors(name)
+		},
 		Later: func() node.Later { return node.Later{GC: a.gc, Policy: a.policy, Cache: a.cache, Importer: a.importer} },
 	})
 	a.objects.Brief = a.sites.Brief

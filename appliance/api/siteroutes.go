@@ -48,6 +48,7 @@ func (h *handler) siteRoutes() []route {
 			})),
 		h.forSites("POST "+SitePath("{name}", SiteJoin), "For a site: join with a token", SiteJoin),
 		h.forSites("POST "+SitePath("{name}", SiteSync), "For a site: send the report, and get the state", SiteSync),
+		h.forSites("POST "+SitePath("{name}", SiteTrust), "For a site: get the signed CA of the centre", SiteTrust),
 		h.forSites("GET "+RevisionsPath+"{name}", "For a site: list the images of a revision", SiteRevision),
 	}
 }
@@ -64,7 +65,8 @@ func (h *handler) forSites(pattern, summary, operation string) route {
 		q.Secret, _ = strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 		var doc []byte
 		var err error
-		if operation != SiteJoin && q.Secret == "" { // a join has its signature in the body
+		// A join has its signature in the body, and certificates are public.
+		if operation != SiteJoin && operation != SiteTrust && q.Secret == "" {
 			err = fmt.Errorf("%w: this operation needs the login of a site", ErrUnauthorized)
 		} else if m.in != nil && r.ContentLength != 0 {
 			q.Body, err = readBody(r)

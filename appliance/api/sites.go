@@ -233,6 +233,7 @@ const (
 	SiteJoin     = "join"
 	SiteSync     = "sync"
 	SiteRevision = "revision"
+	SiteTrust    = "trust"
 )
 
 // A SiteCall is a request of a site to its centre.
@@ -246,5 +247,5 @@ type SiteCall struct {
 // RevisionsPath is followed by the digest of a revision.
 const RevisionsPath = Prefix + "/revisions/"
 
-// SitePath returns the path at which a site joins or syncs.
+// SitePath returns the path of an operation of a site.
 func SitePath(site, operation string) string { return Prefix + "/sites/" + site + "/" + operation }

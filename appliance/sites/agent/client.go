@@ -46,12 +46,18 @@ func (a *Agent) connect(l *Login, before *client) (*client, error) {
 		return nil, err
 	}
 	tls.ResumeSessions(t)
+	c := newClient(t, *l)
+	c.trusted = string(trusted)
+	return c, nil
+}
+
+func newClient(t http.RoundTripper, l Login) *client {
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &client{&http.Client{Transport: t, CheckRedirect: stay}, *l, string(trusted)}, nil
+	return &client{http: &http.Client{Transport: t, CheckRedirect: stay}, login: l}
 }
 
 // ask sends a request, with body as JSON unless it is nil, and returns the answer. If the centre refuses the request,
-// the error wraps an [*api.Failure].
+// the error wraps an [*api.Failure]. If the site refuses the certificate of the centre, it wraps [tls.ErrCertificate].
 func (c *client) ask(ctx context.Context, path string, body any, limit time.Duration) (answer []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -66,12 +72,16 @@ func (c *client) ask(ctx context.Context, path string, body any, limit time.Dura
 	if err != nil {
 		return nil, err
 	}
-	if _, joins := body.(sites.Join); !joins {
+	if _, joins := body.(sites.Join); !joins && c.login.Secret != "" {
 		req.Header.Set("Authorization", "Bearer "+c.login.Secret)
 	}
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := c.http.Do(req)
 	if err != nil {
+		const remedy = "add that CA to additionalTrustedCA at the site"
+		if err := tls.Explain(err, c.login.Host(), remedy); errors.Is(err, tls.ErrCertificate) {
+			return nil, fmt.Errorf("the %w", err)
+		}
 		return nil, fmt.Errorf("the centre does not answer: %w", err)
 	}
 	defer resp.Body.Close()
@@ -90,6 +100,11 @@ func (c *client) ask(ctx context.Context, path string, body any, limit time.Dura
 // sync sends the report of a pass, and takes the answer. It returns the interval of the syncs.
 func (a *Agent) sync(ctx context.Context, p *pass) (every time.Duration, failed bool) {
 	state, docs, err := a.exchange(ctx, p)
+	if errors.Is(err, tls.ErrCertificate) {
+		if err = a.learnCA(ctx, p, err); err == nil {
+			state, docs, err = a.exchange(ctx, p)
+		}
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if now, _ := a.login(loginSecret); now == nil || *now != *p.login || ctx.Err() != nil { // left, or joined again

@@ -30,7 +30,7 @@ const (
 type Login struct {
 	Site   string `json:"site"`
 	URL    string `json:"url,omitempty"` // of the centre, without a path; empty if the site has no line
-	CA     string `json:"ca,omitempty"`  // of the centre, in PEM; empty if other CAs sign its certificate
+	CA     string `json:"ca,omitempty"`  // certificates that identify the centre, in PEM; may be empty
 	Secret string `json:"secret"`
 
 	PrivateKey string `json:"privateKey"` // of the site, in PEM
@@ -172,21 +172,30 @@ func centreURL(address string, token sites.Token) (string, error) {
 	return strings.ToLower(u.String()), nil
 }
 
-// centreCA fetches the CA of the centre, and compares it with the token. It returns "" if the centre cannot prove a CA
-// of its own, as behind a proxy. Then its certificate must be one that this registry trusts anyway.
+// centreCA returns the certificates that identify the centre, or "". An older centre does not sign them, so centreCA
+// compares the own CA of that centre with the token. The site must trust the certificate of a proxy in another way.
 func centreCA(ctx context.Context, l *Login, token sites.Token) (string, error) {
-	if l.Plain() || token.CA == (sites.Hash{}) {
+	if l.Plain() {
 		return "", nil
+	}
+	switch ca, err := askCA(ctx, l); {
+	case errors.Is(err, errStranger):
+		return "", notTheCentre(l)
+	case err == nil, token.CA == (sites.Hash{}):
+		return ca, nil
 	}
 	ca, err := tls.FetchCA(ctx, l.URL)
 	if err != nil {
 		return "", nil //nolint:nilerr // if the centre cannot be reached or trusted, the join reports that
 	}
 	if fingerprint, err := tls.Fingerprint(ca); err != nil || sha256.Sum256([]byte(fingerprint)) != token.CA {
-		return "", fmt.Errorf("%w: %s is not the centre that has made the token, because it has another CA; "+
-			"check the address", api.ErrInvalid, l.URL)
+		return "", notTheCentre(l)
 	}
 	return string(ca), nil
+}
+
+func notTheCentre(l *Login) error {
+	return fmt.Errorf("%w: %s is not the centre that has made the token; check the address", api.ErrInvalid, l.URL)
 }
 
 // useToken sends the request to join.
@@ -200,12 +209,15 @@ func (a *Agent) useToken(ctx context.Context, l *Login, token sites.Token) error
 	if f, is := errors.AsType[*api.Failure](err); is && f.Code == http.StatusUnauthorized {
 		return fmt.Errorf("%w: the centre answers 401: %s", api.ErrInvalid, f.Message)
 	}
+	if errors.Is(err, tls.ErrCertificate) { // it names the remedy
+		return fmt.Errorf("%w: %w", api.ErrConflict, err)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %s; check the address, and repeat the command", api.ErrConflict, err.Error())
 	}
 	var joined sites.Joined
 	if json.Unmarshal(answer, &joined) != nil || sha256.Sum256([]byte(joined.PublicKey)) != token.Key {
-		return fmt.Errorf("%w: %s is not the centre that has made the token; check the address", api.ErrInvalid, l.URL)
+		return notTheCentre(l)
 	}
 	return nil
 }

@@ -89,6 +89,12 @@ func (s *Sites) AnswerSite(ctx context.Context, q api.SiteCall) (doc []byte, err
 			return nil, fmt.Errorf("%w: the request is not signed with a token; run skerry site join", api.ErrUnauthorized)
 		}
 		result, err = onLeader(ctx, s, "join", s.AsCentre.Join, j)
+	case q.Operation == api.SiteTrust:
+		var asked sites.TrustRequest
+		if json.Unmarshal(q.Body, &asked) != nil || asked.Nonce == "" {
+			return nil, fmt.Errorf("%w: the request has no nonce", api.ErrInvalid)
+		}
+		result, err = s.AsCentre.Trust(asked, s.Anchors(asked.Host))
 	case sites.SiteOf(q.Secret) == "":
 		return nil, fmt.Errorf("%w: this operation needs the login of a site", api.ErrUnauthorized)
 	case q.Operation == api.SiteRevision:

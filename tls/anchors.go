@@ -1,0 +1,24 @@
+package tls
+
+import (
+	cryptotls "crypto/tls"
+	"encoding/pem"
+)
+
+// Anchors returns the certificates in PEM that a client must trust to reach this node by a host name. These are the own
+// authority if clients can see it, and the last certificate of the chain of another authority.
+func (p *Public) Anchors(name string) []byte {
+	all := p.CA()
+	shown, err := p.certificate(&cryptotls.ClientHelloInfo{ServerName: name})
+	if err != nil || p.localCA != nil && shown == p.localCA.shown() {
+		return all
+	}
+	last := shown.Certificate[len(shown.Certificate)-1]
+	return append(all, pem.EncodeToMemory(&pem.Block{Type: typeCert, Bytes: last})...)
+}
+
+// Explain returns an error that wraps [ErrCertificate] and names the remedy, if err says that the certificate of host
+// was refused. It returns all other errors unchanged. remedy is for a certificate of an unknown authority.
+func Explain(err error, host, remedy string) error {
+	return (&Client{remedy: remedy}).explain(err, host)
+}
