@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -48,6 +49,8 @@ type questions struct {
 	rate question
 	// object keeps one damaged image from pausing all others. It is host if the request is for no object.
 	object question
+	// delta is whether the request asks for a delta of the object.
+	delta bool
 }
 
 // questionsOf returns the questions of a request that is sent with a login.
@@ -56,11 +59,12 @@ func questionsOf(r *http.Request, login Login) questions {
 	object := question{host: host.host, path: r.URL.Path}
 	switch kind := path.Base(path.Dir(r.URL.Path)); {
 	case slices.Contains([]string{"manifests", "blobs", "referrers", "tags"}, kind):
-		return questions{host, question{host: host.host, login: login, kind: r.Method + " " + kind}, object}
+		rate := question{host: host.host, login: login, kind: r.Method + " " + kind}
+		return questions{host, rate, object, strings.HasPrefix("?"+r.URL.RawQuery, deltaQuery)}
 	case r.Response != nil: // redirected
-		return questions{host, object, object}
+		return questions{host, object, object, false}
 	}
-	return questions{host, question{host: host.host, login: login}, host}
+	return questions{host, question{host: host.host, login: login}, host, false}
 }
 
 // hit returns the question that a failure concerns. status is 0 if there was no answer because of err.
@@ -81,6 +85,9 @@ type pausing struct {
 	since    time.Time // of the first failure
 	last     Error
 	until    time.Time // when the question may be asked again
+	// ofDelta means that the last failure was that of a delta. Then the whole layer may be asked for at once. If that
+	// fails too, the failures count together, so a short outage does not replace a delta by the whole layer.
+	ofDelta bool
 }
 
 // paused returns the failure because of which a request must not be sent yet, or nil.
@@ -89,6 +96,9 @@ func (p *backoff) paused(of questions) (e *Error) {
 	defer p.mu.Unlock()
 	for _, q := range []question{of.host, of.rate, of.object} {
 		h, _ := p.hosts.Get(q)
+		if h.ofDelta && !of.delta {
+			continue
+		}
 		if left := time.Until(h.until); left > 0 && (e == nil || left > e.RetryAfter) {
 			e = &h.last
 			e.RetryAfter = left
@@ -119,7 +129,7 @@ func (p *backoff) failed(of questions, e *Error) {
 		e.since = h.since
 	}
 	e.RetryAfter = min(e.RetryAfter, busyMax)
-	h.last, h.until = *e, now.Add(e.RetryAfter)
+	h.last, h.until, h.ofDelta = *e, now.Add(e.RetryAfter), of.delta && q == of.object
 	p.hosts.Add(q, h)
 }
 
