@@ -99,7 +99,11 @@ func (l *Links) savings(upstream string) *remote.Link {
 
 // saved counts bytes that did not have to come from a registry.
 func (l *Links) saved(host string, bytes int64) {
-	if u, is := l.OfHost(host); is {
+	u, is := l.OfHost(host)
+	if l.toCentre(host) != nil { // as in To
+		u.Name, is = centreLink, true
+	}
+	if is {
 		l.savings(u.Name).Add(bytes)
 		l.savedBytes.WithLabelValues(u.Name).Add(float64(bytes))
 	}

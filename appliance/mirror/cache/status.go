@@ -38,7 +38,7 @@ func linkStatus(name string, link *remote.Link) api.LineStatus {
 	return s
 }
 
-// UpstreamStatus returns the status of all upstreams, in the order of their names.
+// UpstreamStatus returns the status of all upstreams, in the order of their names. At a site, the centre follows them.
 func (c *Cache) UpstreamStatus() (all []api.UpstreamStatus) {
 	outages := c.outages()
 	for name, one := range c.Objects.Effective().Upstreams.All() {
@@ -54,6 +54,14 @@ func (c *Cache) UpstreamStatus() (all []api.UpstreamStatus) {
 			s.Reason = "since " + since.Format("2006-01-02 15:04 MST") + ": " + o.Error
 		}
 		all = append(all, s)
+	}
+	if centre := c.credentials.centre.Load(); centre != nil {
+		if link := c.Links.toCentre(centre.Host); link != nil { // the site itself reports the failures of this link
+			all = append(all, api.UpstreamStatus{
+				LineStatus: linkStatus(centreLink, link), Registry: centre.Host,
+				Saved: c.Links.savings(centreLink).State().Used,
+			})
+		}
 	}
 	return all
 }

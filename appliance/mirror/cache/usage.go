@@ -92,6 +92,7 @@ func (l *Links) apply(others map[string]int64) {
 		l.To(u.Registry) // creates the links that were not used yet
 		l.savings(u.Name)
 	}
+	l.savings(centreLink)
 	for name := range l.cfg.Objects.Effective().Zones.All() {
 		l.Into(name)
 	}
