@@ -5,7 +5,6 @@ package clients
 import (
 	"archive/tar"
 	"bytes"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -14,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -44,10 +44,7 @@ func newShip(t *testing.T) ship {
 	centre := skerry.Start(t, skerry.Options{Plain: true})
 	l := line.New(t, nil, centre.Client().Transport, "http://"+centre.Addr)
 	s := ship{newSite(t, l, "link: {monthlyBytes: 10G}"), centre}
-	encode := base64.StdEncoding.EncodeToString
-	logins := fmt.Appendf(nil, `{"auths": {%q: {"auth": %q}}}`, l.Addr, encode([]byte(centre.User+":"+centre.Password)))
-	s.apply("apiVersion: v1\nkind: Secret\ndata: {.dockerconfigjson: " + encode(logins) + "}\n" +
-		"metadata: {name: installation-pull-secrets, namespace: openshift-image-registry}\n")
+	s.apply(line.Login(l.Addr, centre.User, centre.Password))
 	return s
 }
 
@@ -68,24 +65,33 @@ func get(t *testing.T, from *skerry.Server, path string) (http.Header, []byte) {
 	return nil, nil
 }
 
-// pull pulls the only layer of an image through the ship. It returns its size, and the bytes on the line.
+// pull pulls the last layer of an image through the ship. It returns its size, and the bytes on the line.
 func (s ship) pull(repo string, version int) (size, crossed int64) {
 	s.t.Helper()
 	var m ocispec.Manifest
 	before := s.line.Blobs()
 	_, text := get(s.t, s.Server, fmt.Sprint("/v2/far/", repo, "/manifests/", version))
-	if err := json.Unmarshal(text, &m); err != nil || len(m.Layers) != 1 {
+	if err := json.Unmarshal(text, &m); err != nil || len(m.Layers) == 0 {
 		s.t.Fatalf("%s: %v", text, err)
 	}
-	path := fmt.Sprint("/v2/far/", repo, "/blobs/", m.Layers[0].Digest)
-	if _, layer := get(s.t, s.Server, path); digest.FromBytes(layer) != m.Layers[0].Digest {
+	last := m.Layers[len(m.Layers)-1]
+	path := fmt.Sprint("/v2/far/", repo, "/blobs/", last.Digest)
+	if _, layer := get(s.t, s.Server, path); digest.FromBytes(layer) != last.Digest {
 		s.t.Fatalf("%s has wrong bytes", path)
 	}
-	s.until("the layer is recorded", func() bool {
-		status, _, _ := s.Do(http.MethodHead, path, nil, nil)
-		return status == http.StatusOK
-	})
-	return m.Layers[0].Size, s.line.Blobs() - before
+	recorded(s.t, s.Server, path)
+	return last.Size, s.line.Blobs() - before
+}
+
+// recorded waits until a cache has recorded a blob. Only then does a client that may push find the blob.
+func recorded(t *testing.T, cache *skerry.Server, path string) {
+	t.Helper()
+	for end := time.Now().Add(starved); time.Now().Before(end); <-time.After(20 * time.Millisecond) {
+		if status, _, _, _ := cache.TryDo(http.MethodHead, path, nil, nil); status == http.StatusOK {
+			return
+		}
+	}
+	t.Errorf("%s is not recorded", path)
 }
 
 func (s ship) until(what string, is func() bool) {
@@ -104,21 +110,21 @@ func (s ship) push(version int, layer []byte) {
 	}
 }
 
-func TestUpdatesOfRealBuildersComeAsDeltas(t *testing.T) {
-	t.Parallel()
-	s := newShip(t)
+// builders returns, by their names, functions that make an image of src/file or of layer.tar, and push it.
+func (s ship) builders() map[string]func(ref string) {
+	s.t.Helper()
 	s.dockerd("etc")
 	buildx, err := exec.LookPath("docker-buildx")
 	if err == nil {
 		err = os.Symlink(buildx, filepath.Join(s.mkdir("docker/cli-plugins"), "docker-buildx"))
 	}
 	if err != nil {
-		t.Fatal(err)
+		s.t.Fatal(err)
 	}
 	s.input(s.centre.Password, "docker", "login", "-u", s.centre.User, "--password-stdin", s.centre.Addr)
 	creds := s.centre.User + ":" + s.centre.Password
 	s.write("src/Dockerfile", "FROM scratch\nCOPY file /\n")
-	builders := map[string]func(ref string){
+	return map[string]func(ref string){
 		"buildah": func(ref string) {
 			s.run("buildah", "bud", "-q", "--isolation", "chroot", "--tag", ref, "src")
 			s.run("buildah", "push", "-q", "--tls-verify=false", "--creds", creds, ref)
@@ -134,12 +140,48 @@ func TestUpdatesOfRealBuildersComeAsDeltas(t *testing.T) {
 		"buildkit": func(ref string) {
 			s.run("docker", "buildx", "build", "--provenance=false", "--push", "--tag", ref, "src")
 		},
-		"crane": func(ref string) { s.run("crane", "append", "-f", "layer.tar", "-t", ref) }, // as ko and Kaniko
+		"crane": func(ref string) { s.run("crane", "append", "-f", "layer.tar", "-t", ref) }, // as Kaniko
 		"gzip": func(ref string) {
 			s.run("gzip", "-kf", "layer.tar")
 			s.run("crane", "append", "-f", "layer.tar.gz", "-t", ref)
 		},
+		"umoci": func(ref string) {
+			dir := filepath.Join(s.t.TempDir(), "layout")
+			s.run("umoci", "init", "--layout", dir)
+			s.run("umoci", "new", "--image", dir+":latest")
+			s.run("umoci", "raw", "add-layer", "--image", dir+":latest", "layer.tar")
+			s.run("crane", "push", dir, ref)
+		},
+		"ko": s.ko(),
 	}
+}
+
+// ko returns a builder whose last layer has a Go program with src/file in it.
+func (s ship) ko() func(ref string) {
+	s.t.Helper()
+	cache, err := exec.Command("go", "env", "GOCACHE").Output() // that of the box would be empty
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	flags := strings.ReplaceAll(os.Getenv("GOFLAGS"), "\n", " ") // ko cannot read a variable with several lines
+	base := s.centre.Addr + "/team/base:1"
+	s.run("crane", "append", "-f", s.write("empty.tar", string(make([]byte, 1024))), "-t", base)
+	s.run("crane", "mutate", "--set-platform", "linux/"+runtime.GOARCH, base)
+	s.write("src/go.mod", "module example.com/app\n\ngo 1.26\n")
+	s.write("src/main.go", "package main\n\nimport _ \"embed\"\n\n//go:embed file\nvar file string\n\n"+
+		"func main() { print(file) }\n")
+	return func(ref string) {
+		at := strings.LastIndex(ref, ":")
+		s.run("env", "-C", "src", "GOCACHE="+strings.TrimSpace(string(cache)), "GOFLAGS="+flags,
+			"KO_DEFAULTBASEIMAGE="+base, "KO_DOCKER_REPO="+ref[:at],
+			"ko", "build", "--bare", "--sbom", "none", "--platform", "linux/"+runtime.GOARCH, "--tags", ref[at+1:], ".")
+	}
+}
+
+func TestUpdatesOfRealBuildersComeAsDeltas(t *testing.T) {
+	t.Parallel()
+	s := newShip(t)
+	builders := s.builders()
 	for version := 1; version <= 2; version++ {
 		content := deltatest.Content(version, 3*mib)
 		s.write("src/file", string(content))
@@ -162,7 +204,7 @@ func TestUpdatesOfRealBuildersComeAsDeltas(t *testing.T) {
 		t.Errorf("skerry mirror status:\n%s", out)
 	}
 	out = s.centre.Must("status", "--data", s.centre.Options.Data)
-	if !regexp.MustCompile(`Deltas +6 made since the start, sent 6 times; .*B on this disk`).MatchString(out) {
+	if !regexp.MustCompile(`Deltas +8 made since the start, sent 8 times; .*B on this disk`).MatchString(out) {
 		t.Errorf("skerry status:\n%s", out)
 	}
 }
