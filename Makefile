@@ -56,6 +56,9 @@ TRAEFIK  = $$(packaging/tools/conda traefik=3.7.1)
 OC       = $$(packaging/tools/conda openshift-cli=4.20.2)
 MORE     = $$(packaging/tools/conda docker-buildx=0.34.1 docker-compose=5.5.1 flux=2.8.8 trivy=0.70.0)
 TALOS    = $$(packaging/tools/conda talosctl=1.12.6)
+# Further builders, whose layers must come as deltas.
+KO       = $$(packaging/tools/conda ko=0.18.1)
+UMOCI    = umoci=umoci
 FUSE     = fusermount3=fuse3
 NETNS    = ip=iproute2 iptables=iptables $(EXT4)
 DIRECTORIES = /usr/sbin/slapd=slapd /usr/sbin/samba=samba-ad-dc /usr/share/samba/setup/provision.ldif=samba-ad-provision \
@@ -63,7 +66,7 @@ DIRECTORIES = /usr/sbin/slapd=slapd /usr/sbin/samba=samba-ad-dc /usr/share/samba
 ACME     = pebble=pebble pebble-challtestsrv=pebble /usr/sbin/knotd=knot
 PACKAGE  = debootstrap=debootstrap lintian=lintian rpm=rpm rpmlint=rpmlint systemd-analyze=systemd man=man-db \
            mandoc=mandoc zsh=zsh fish=fish skopeo=skopeo podman=podman runc=runc \
-           ip=iproute2 nsenter=util-linux qemu-aarch64=qemu-user openssl=openssl
+           ip=iproute2 nsenter=util-linux qemu-aarch64=qemu-user openssl=openssl curl=curl
 DIST     = $(SAME) $(HEAP) $(GO) run -C packaging/build . -root ../..
 # What unpacks a system must be root; everything is built before, by whoever runs make.
 ASROOT   = $(if $(filter 0,$(shell id -u)),,-exec 'sudo -E')
@@ -137,7 +140,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(ROOMY) $(JSON) -
            -vet=off -race -gcflags=golang.org/x/crypto/blowfish=-race=false
 
 .DEFAULT_GOAL := check
-.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-bundle bench-kube bench-sites bench-files boot boot-all conformance clients bundles acme sites directories storage kube kubelet alerts console crash powerloss upgrades cluster chaos dist image packaging clean
+.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files boot boot-all conformance clients bundles acme sites directories storage kube kubelet alerts console crash powerloss upgrades cluster chaos dist image packaging clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -167,7 +170,7 @@ machine: ## what this machine lacks for make test-all
 
 packages: ## the Debian packages that tests need, if they are missing
 	@packaging/tools/packages $(RACE) $(DEBIAN) $(DOCKER) $(SYSTEMCA) $(FUSE) $(ACME) $(NETNS) $(NODE) $(BROWSER) $(PACKAGE) \
-	  $(PROXIES) $(READERS) $(RACK) $(PODS) $(DIRECTORIES) openssl=openssl
+	  $(PROXIES) $(UMOCI) $(READERS) $(RACK) $(PODS) $(DIRECTORIES) openssl=openssl
 
 tools: ## the pinned programs that tests run, installed or built once and kept in ~/.cache/skerry-tools
 	@bin=$(LINTER) && bin=$(CRANE) && bin=$(PLANE) && bin=$(COREDNS) && bin=$(TRAEFIK) && bin=$(OC) && bin=$(PROMTOOL)
@@ -223,6 +226,14 @@ bench-deltas: build ## deltas between two releases of real packages, beside zstd
 	tars=$$(test/bench/delta-pairs $(PAIRS)) && TARS="$$tars" PAIRS='$(PAIRS)' COMPRESSORS='$(COMPRESSORS)' \
 	$(TAGGED),bench -run '^$$' -bench Deltas -benchtime 1x -timeout 1h ./test/bench
 
+bench-thin-line: build ## an update of Debian packages over a line of 64 KiB/s, steady and cut every 10 s
+	tars=$$(test/bench/delta-pairs debian) && TARS="$$tars" \
+	$(TAGGED),bench -run '^$$' -bench ThinLine -benchtime 1x -timeout 15m ./test/bench
+
+bench-sender: build ## the pulls at a registry while it makes a delta, and while it does not
+	tars=$$(test/bench/delta-pairs debian) && TARS="$$tars" \
+	$(TAGGED),bench -run '^$$' -bench PullsAtASender -benchtime 1x -timeout 15m ./test/bench
+
 bench-bundle: build ## images from a disk: skerry bundle load beside skopeo sync and the disk's own speed
 	@packaging/tools/packages $(DEBIAN)
 	$(GO) run -buildvcs=false ./test/bench -bundle $(BENCH)
@@ -243,10 +254,13 @@ conformance: build ## the OCI distribution specification, section by section, ag
 	$(TAGGED),conformance -timeout 15m ./test/conformance
 
 clients: build ## skopeo, podman, buildah, docker, ctr, crictl, crane, regctl, helm, cosign, oc, flux, trivy and oras-go against bin/skerry
-	@packaging/tools/packages $(DEBIAN) $(READERS) $(PROXIES) $(DOCKER) $(SYSTEMCA)
+	@packaging/tools/packages $(DEBIAN) $(READERS) $(PROXIES) $(DOCKER) $(SYSTEMCA) $(UMOCI)
 	bin=$(CRANE) && regctl=$(REGCTL) && far=$(FAR) && traefik=$(TRAEFIK) && oc=$(OC) && more=$(MORE) && \
-	talos=$(TALOS) && PATH="$$bin:$$regctl:$$far:$$traefik:$$oc:$$more:$$talos:$$PATH" \
+	talos=$(TALOS) && ko=$(KO) && PATH="$$bin:$$regctl:$$far:$$traefik:$$oc:$$more:$$talos:$$ko:$$PATH" \
 	$(TAGGED),clients -timeout 20m ./test/clients
+
+bad-deltas: build ## 1,000 damaged and hostile deltas from mock senders; make clients sends one of each kind
+	$(TAGGED),clients -v -run AfterABadDelta -timeout 1h ./test/clients -args -bad-deltas 1000
 
 upgrades: ## the programs that nodes are upgraded from and to: of UPGRADE_FROM, else test/cluster/upgraded-from
 	@test/cluster/programs env $(BUILD)
