@@ -6,9 +6,10 @@ import (
 	"net/http"
 )
 
-// The largest question and the largest answer about sites, in bytes. An answer has room for 100,000 sites.
+// The largest question and the largest answer about sites, in bytes. A question has room for the revisions of a disk,
+// and an answer for 100,000 sites.
 const (
-	sitesQuestionMax = 4 << 20
+	sitesQuestionMax = 33 << 20
 	sitesAnswerMax   = 64 << 20
 )
 
