@@ -32,6 +32,7 @@ type Signed struct {
 // SiteDiskRequest names the sites to which a disk travels.
 type SiteDiskRequest struct {
 	Sites []string `json:"sites,omitempty"`
+	All   bool     `json:"all,omitempty"` // the disk must carry all images, whatever the sites have reported
 }
 
 // A SiteDisk is what a centre writes on a disk.
@@ -41,6 +42,8 @@ type SiteDisk struct {
 	Revisions map[digest.Digest][]byte `json:"revisions,omitempty"`
 	Images    []DiskImage              `json:"images,omitempty"` // that a site lacks
 	Held      bool                     `json:"held,omitempty"`   // the centre was restored, and sends only withdrawals
+	// Without lists the layers of Images that the sites have already, in sorted order.
+	Without []digest.Digest `json:"without,omitempty"`
 }
 
 // A DiskImage is an image that must travel on a disk.
@@ -52,6 +55,8 @@ type DiskImage struct {
 	Platforms []string `json:"platforms,omitempty"`
 	// With lists further manifests that must travel, such as signatures.
 	With []digest.Digest `json:"with,omitempty"`
+	// Rollout names the rollout that needs the image. Only a site sets it.
+	Rollout string `json:"rollout,omitempty"`
 }
 
 // SiteReported is the result of a report that has come on a disk.
@@ -66,6 +71,8 @@ type CentreDiskRequest struct {
 	State     *Signed                  `json:"state,omitempty"`
 	Revisions map[digest.Digest][]byte `json:"revisions,omitempty"`
 	Failure   string                   `json:"failure,omitempty"` // why images of the disk were not loaded
+	// Blobs has the sizes of blobs that are about to be loaded. If it has any, the site only checks its room for them.
+	Blobs map[digest.Digest]int64 `json:"blobs,omitempty"`
 }
 
 // CentreDisk is the answer of a site to a disk.
@@ -74,6 +81,7 @@ type CentreDisk struct {
 	Refused string       `json:"refused,omitempty"` // why the state has changed nothing
 	Missing []DiskImage  `json:"missing,omitempty"` // the images that may be loaded now
 	Report  Signed       `json:"report"`
+	Full    string       `json:"full,omitempty"` // why the blobs of the request do not fit
 }
 
 // diskBodyMax limits a [CentreDiskRequest], in bytes. It has whole revisions.

@@ -74,7 +74,8 @@ func ownSiteCommands() []*cli.Command {
 			Name: "join", Usage: "at a site: get images from a centre from now on", ArgsUsage: "URL TOKEN",
 			Description: "skerry site add prints the token at the centre. If TOKEN is -, it is read from standard input.",
 			Flags: connectFlags(
-				&cli.BoolFlag{Name: "disk", Usage: "get the images by disk; give only TOKEN, and no URL"}, outputFlag(),
+				&cli.BoolFlag{Name: "disk", Usage: "get the images by disk; URL is optional, and only for the image policy"},
+				outputFlag(),
 			), Action: siteJoin,
 		},
 		{

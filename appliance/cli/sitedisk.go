@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/opencontainers/go-digest"
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
@@ -24,13 +26,15 @@ func diskSiteCommands() []*cli.Command {
 			Name: "write", Usage: "at the centre: write the images that sites lack to a disk", ArgsUsage: "DIR SITE...",
 			Description: "The command first reads the reports in DIR. Then it replaces the images in DIR, so name all sites\n" +
 				"of the disk at once. After an interruption, run it again to continue.",
-			Flags: connectFlags(outputFlag()), Action: siteWrite,
+			Flags: connectFlags(&cli.BoolFlag{
+				Name: "all", Usage: "also write the images and layers that the sites have by their last reports",
+			}, outputFlag()), Action: siteWrite,
 		},
 		{
 			Name: "read", Usage: "read a disk: at a site its images, at the centre the reports", ArgsUsage: "DIR",
 			Description: "A site also writes its report into DIR. After an interruption, run the command again to continue.",
 			Flags: connectFlags(&cli.StringFlag{
-				Name: "report", Usage: "for a read-only disk: the report is in `FILE` and FILE.sig, not in DIR",
+				Name: "report", Usage: "for a full or read-only disk: the report is in `FILE` and FILE.sig, not in DIR",
 			}, outputFlag()), Action: siteRead,
 		},
 	}
@@ -62,9 +66,12 @@ func siteWrite(c *cli.Context) error {
 	if result.Reports, refused = readReports(c, client, d); refused != nil {
 		result.Notes = strings.Split(refused.Error(), "\n")
 	}
-	content, err := client.SiteDisk(c.Context, api.SiteDiskRequest{Sites: result.Sites})
+	content, err := client.SiteDisk(c.Context, api.SiteDiskRequest{Sites: result.Sites, All: c.Bool("all")})
 	if err != nil {
 		return err
+	}
+	if _, err := os.Stat(string(d)); err != nil {
+		result.Notes = append(result.Notes, "the directory "+string(d)+" is new; check that it is on the disk")
 	}
 	m := newMeter(c, "write")
 	if result.Written, err = d.Write(c.Context, bundle.Creator{From: from, Progress: m.show}, content); err != nil {
@@ -164,7 +171,7 @@ func siteRead(c *cli.Context) error {
 func readAtCentre(c *cli.Context, client *api.Client, d carrier.Disk) error {
 	all, refused := readReports(c, client, d)
 	if len(all) == 0 {
-		return cmp.Or(refused, fmt.Errorf("%s has no report; run skerry site read at a site first", d))
+		return cmp.Or(refused, d.Present(), fmt.Errorf("%s has no report; run skerry site read at a site first", d))
 	}
 	var rows []api.SiteStatus
 	for _, r := range all {
@@ -182,7 +189,8 @@ type diskRead struct {
 	Report      string `json:"report,omitempty"` // the file
 }
 
-// readAtSite takes the state and loads the images. It writes the report even if that fails.
+// readAtSite takes the state and loads the images. It writes the report even if that fails, but only to
+// a disk that is there.
 func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string) error {
 	q, failed := d.State(site)
 	if failed != nil {
@@ -198,7 +206,11 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 	var loaded bundle.LoadReport
 	if failed == nil {
 		m := newMeter(c, "load")
-		loaded, failed = d.Load(c.Context, bundle.Loader{To: target(client), Progress: m.show}, got.Missing)
+		room := func(ctx context.Context, sizes map[digest.Digest]int64) (string, error) {
+			answer, err := client.CentreDisk(ctx, api.CentreDiskRequest{Blobs: sizes})
+			return answer.Full, err
+		}
+		loaded, failed = d.Load(c.Context, bundle.Loader{To: target(client), Progress: m.show}, room, got.Missing)
 		m.end()
 		if q = (api.CentreDiskRequest{}); failed != nil {
 			q.Failure = failed.Error()
@@ -208,9 +220,13 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 		}
 	}
 	result := diskRead{got.Status, loaded.Bytes, cmp.Or(c.String("report"), d.Report(site))}
+	if gone := d.Present(); gone != nil && c.String("report") == "" {
+		return cmp.Or(failed, gone)
+	}
 	if err := carrier.WriteSigned(result.Report, got.Report); err != nil {
 		result.Report = ""
-		failed = errors.Join(failed, fmt.Errorf("write the report: %w; for a read-only disk, add --report FILE", err))
+		failed = errors.Join(failed,
+			fmt.Errorf("write the report: %w; for a full or read-only disk, add --report FILE on another disk", err))
 	}
 	if failed == nil && result.State == api.StateFailed {
 		failed = errors.New(result.Problem)
@@ -218,22 +234,51 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 	return errors.Join(show(c, result, func(w io.Writer) {
 		siteDetails(w, result.CentreStatus)
 		row(w, "Loaded:", size(result.LoadedBytes))
-		if result.Report != "" {
+		switch {
+		case result.Report == "":
+		case c.String("report") != "":
+			row(w, "Report:", fmt.Sprintf("%s and %[1]s.sig; take both to the centre, and run "+
+				"skerry site read --report FILE DIR there", result.Report))
+		default:
 			row(w, "Report:", result.Report+"; take it to the centre, and run skerry site read there")
 		}
 	}), failed)
 }
 
 func siteJoinByDisk(c *cli.Context) error {
-	args, err := wantArgs(c, "TOKEN")
-	if err == nil && args[0] == "-" {
-		args[0], err = readSecret(c.App.Reader)
+	names := []string{"TOKEN"}
+	if c.NArg() == 2 {
+		names = []string{"URL", "TOKEN"}
 	}
+	args, err := wantArgs(c, names...)
 	if err != nil {
 		return err
 	}
-	q := api.CentreChange{Action: api.CentreJoin, Disk: true, Token: args[0]}
-	return changeCentre(c, q, func(s api.CentreStatus) string {
+	q := api.CentreChange{Action: api.CentreJoin, Disk: true, Token: args[len(args)-1]}
+	if len(args) == 2 {
+		q.URL = args[0]
+	}
+	if q.Token == "-" {
+		if q.Token, err = readSecret(c.App.Reader); err != nil {
+			return err
+		}
+	}
+	err = changeCentre(c, q, func(s api.CentreStatus) string {
 		return "This registry is the site " + s.Name + " now. When a disk has come, run: skerry site read DIR"
 	})
+	if err == nil && q.URL == "" && hasImagePolicy(c) {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "The image policy knows the images of disks as localhost/REPOSITORY. "+
+			"If its rules name the centre, run: skerry site join --disk URL TOKEN")
+	}
+	return err
+}
+
+// hasImagePolicy reports whether the registry is known to have an image policy.
+func hasImagePolicy(c *cli.Context) bool {
+	client, err := connect(c)
+	if err != nil {
+		return false
+	}
+	s, err := client.Status(c.Context)
+	return err == nil && s.Policy != nil
 }

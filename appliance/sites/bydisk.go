@@ -19,18 +19,38 @@ type DiskReport struct {
 	Line    bool      `json:"line,omitempty"` // the site also asks by line
 }
 
-// Lacking returns the images of a revision that a site must get, by its report on the same or on another revision.
-func (j *Judge) Lacking(wanted digest.Digest, got RolloutReport) ([]Image, error) {
+// Had returns the images that a site has by its report. wanted is its present state, with the digest state.
+func (s *Revisions) Had(r *Report, wanted *Wanted, state digest.Digest) (all []Image) {
+	skipped := map[Ref]bool{} // a site never reports a withdrawn image as missing
+	for _, w := range slices.Concat(wanted.Withdrawals, r.Withdrawals) {
+		if !w.Lifted || r.State != state { // the report may be older than the lift
+			skipped[Ref{w.Repository, w.Digest}] = true
+		}
+	}
+	for _, got := range r.Rollouts {
+		reported, err := s.Get(got.Revision)
+		if err != nil { // of an unknown revision, nothing counts
+			continue
+		}
+		for n, i := range reported.Images {
+			if !got.Missing.Has(n) && !skipped[i.Ref()] {
+				all = append(all, i)
+			}
+		}
+	}
+	return all
+}
+
+// Lacking returns the images of a revision that a site must get, if it has the images in had.
+func (j *Judge) Lacking(wanted digest.Digest, had []Image) ([]Image, error) {
 	revision, err := j.revisions.Get(wanted)
 	if err != nil {
 		return nil, err
 	}
 	key := func(i Image) string { return fmt.Sprint(i.Ref(), i.Without, i.Extras) }
-	has := map[string]bool{}
-	if reported, err := j.revisions.Get(got.Revision); err == nil { // of an unknown revision, nothing counts
-		for n, i := range reported.Images {
-			has[key(i)] = !got.Missing.Has(n)
-		}
+	has := make(map[string]bool, len(had))
+	for _, i := range had {
+		has[key(i)] = true
 	}
 	return slices.DeleteFunc(slices.Clone(revision.Images), func(i Image) bool {
 		return has[key(i)] || j.withdrawn[i.Ref()]

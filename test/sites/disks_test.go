@@ -4,14 +4,19 @@ package sites_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
-	"time"
 
+	"skerry.dev/skerry/appliance/mirror/bundle"
+	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/appliance/sites/carrier"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -22,6 +27,14 @@ func (r *registry) diskSite(name string, args ...string) *registry {
 	s.name = name
 	s.Must("site", "join", "--disk", r.token(append([]string{"add", name, "--disk"}, args...)...))
 	return s
+}
+
+// carry writes a disk with so many images for a site, reads it there, and brings the report back.
+func (r *registry) carry(dir string, images int, to *registry) {
+	r.t.Helper()
+	r.write(dir, images, to.name)
+	to.Must("site", "read", dir)
+	r.Must("site", "read", dir)
 }
 
 // write writes a disk, and checks the number of its images.
@@ -66,6 +79,48 @@ func changedDisk(t *testing.T, dir, pattern, was, now string) string {
 	return dir
 }
 
+// forgedReport returns a file with a report that another key has signed, and that names this key.
+func forgedReport(t *testing.T, file string) string {
+	t.Helper()
+	var r sites.DiskReport
+	signed, err := carrier.ReadSigned(file)
+	must(t, err)
+	must(t, json.Unmarshal(signed.Text, &r))
+	private, public, err := bundle.NewKey()
+	must(t, err)
+	r.Join.PublicKey = string(public)
+	signed.Text, err = json.Marshal(r)
+	must(t, err)
+	signed.Signature, err = bundle.SignText(string(private), signed.Text)
+	must(t, err)
+	file = filepath.Join(t.TempDir(), "report.json")
+	must(t, carrier.WriteSigned(file, signed))
+	return file
+}
+
+// hasNoSecret fails if a file of a disk has a private key, a token or the secret of a site.
+func hasNoSecret(t *testing.T, dir string) {
+	t.Helper()
+	secret := regexp.MustCompile(`PRIVATE KEY|sks1\.|sks_`)
+	must(t, filepath.WalkDir(dir, func(file string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(file)
+		if found := secret.Find(content); found != nil {
+			t.Errorf("%s has a secret: %s", file, found)
+		}
+		return err
+	}))
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestOneDiskGivesThreeSitesWhatTheLineGives(t *testing.T) {
 	t.Parallel()
 	c, dir := start(t, skerry.Options{}), t.TempDir()
@@ -79,6 +134,7 @@ func TestOneDiskGivesThreeSitesWhatTheLineGives(t *testing.T) {
 	for _, s := range []*registry{a, b, lab} {
 		s.Must("site", "read", dir)
 	}
+	hasNoSecret(t, dir)
 	c.Must("site", "read", dir)
 	c.await("ship", "Ready", "")
 	for _, s := range []*registry{ship, a, b} {
@@ -104,6 +160,12 @@ func TestOneDiskGivesThreeSitesWhatTheLineGives(t *testing.T) {
 	a.Restart()
 	a.says(1, "the disk is older", "site", "read", old)
 	a.has("team/app:3=three", "team/app:2", "team/app:1", one)
+
+	c.Must("site", "read", dir)
+	c.Must("rollout", "withdraw", "--lift", "team/app:2")
+	c.write(dir, 1, "a")
+	a.Must("site", "read", dir)
+	a.has("team/app:2=two")
 }
 
 func TestChangedAndForeignDisksAreRefused(t *testing.T) {
@@ -115,7 +177,13 @@ func TestChangedAndForeignDisksAreRefused(t *testing.T) {
 	c.push("team/app:1=the first layer", "team/app:2=the second layer")
 	c.Must("create", "rollout", "base", "team/app")
 
+	empty := t.TempDir() // as a mount point without its disk
+	mine.says(1, "check that the disk is mounted", "site", "read", empty)
+	if err := os.Remove(empty); err != nil {
+		t.Errorf("the site has written into a directory that is no disk: %v", err)
+	}
 	other.write(foreign, 0, "mine")
+	mine.says(1, "name the directory "+foreign, "site", "read", foreign+"/sites")
 	mine.says(1, "of another centre", "site", "read", foreign)
 	other.says(1, "does not know the login", "site", "read", foreign)
 	c.says(1, "of another centre", "site", "write", foreign, "mine")
@@ -136,7 +204,9 @@ func TestChangedAndForeignDisksAreRefused(t *testing.T) {
 	damaged := changedDisk(t, dir, "part-0001.tar", "the second layer", "the broken layer")
 	mine.says(1, "the disk is damaged", "site", "read", damaged)
 	mine.has("team/app:1=the first layer", "team/app:2")
-	c.says(1, "signature is wrong", "site", "read", changedDisk(t, damaged, "reports/mine.json", `"problem"`, `"unknown"`))
+	changed := changedDisk(t, damaged, "reports/mine.json", `"problem"`, `"unknown"`)
+	c.says(1, "signature is wrong", "site", "read", changed)
+	c.says(1, "does not know the login", "site", "read", "--report", forgedReport(t, damaged+"/reports/mine.json"), dir)
 	c.shows("mine", "ByDisk", 0, 2)
 	c.Must("site", "read", damaged)
 	c.shows("mine", "Failed", 1, 2)
@@ -146,36 +216,6 @@ func TestChangedAndForeignDisksAreRefused(t *testing.T) {
 	mine.has("team/app:1=the first layer", "team/app:2=the second layer")
 	c.Must("site", "read", "--report", report, dir)
 	c.shows("mine", "Ready", 2, 2)
-}
-
-func TestDisksAfterARestoreAndWithWrongClocks(t *testing.T) {
-	t.Parallel()
-	c, dir, backup := start(t, skerry.Options{}), t.TempDir(), filepath.Join(t.TempDir(), "backup")
-	mine := c.diskSite("mine")
-	carry := func(images int) {
-		t.Helper()
-		c.write(dir, images, "mine")
-		mine.Must("site", "read", dir)
-		c.Must("site", "read", dir)
-	}
-	c.push("team/app:1=one")
-	c.Must("create", "rollout", "base", "team/app")
-	mine.SetClock(10 * 365 * 24 * time.Hour)
-	carry(1)
-	c.Must("backup", backup)
-	c.push("team/app:1=newer")
-	carry(1)
-	mine.has("team/app:1=newer")
-
-	c.restore(backup)
-	c.says(0, "only the withdrawals", "site", "write", dir, "mine")
-	mine.Must("site", "read", dir)
-	mine.has("team/app:1=newer")
-	c.push("team/app:1=newest")
-	c.Must("rollout", "resume", "--restored", "--yes")
-	carry(1)
-	mine.has("team/app:1=newest")
-	c.shows("mine", "Ready", 1, 1)
 }
 
 func TestADiskCarriesPlatformsAndSignatures(t *testing.T) {

@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
@@ -11,8 +12,8 @@ import (
 
 // Unfinished reports whether dir holds a bundle that [Creator.Create] can resume.
 func Unfinished(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, stateName))
-	return err == nil
+	text, err := os.ReadFile(filepath.Join(dir, stateName))
+	return err == nil && json.Valid(text) // a disk that was pulled out may have only a part of the file
 }
 
 // Remove deletes the bundle in dir, even an incomplete one. Other files stay.

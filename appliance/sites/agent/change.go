@@ -40,7 +40,7 @@ func (a *Agent) Change(ctx context.Context, q api.CentreChange) (s api.CentreSta
 	switch q.Action {
 	case api.CentreJoin:
 		if q.Disk {
-			err = a.joinByDisk(ctx, q.Token)
+			err = a.joinByDisk(ctx, q.URL, q.Token)
 		} else {
 			err = a.join(ctx, q.URL, q.Token)
 		}

@@ -9,14 +9,20 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror/bundle"
 	"skerry.dev/skerry/appliance/sites"
 )
 
-// joinByDisk makes the registry a site without a line. The centre learns of it with the first report.
-func (a *Agent) joinByDisk(ctx context.Context, text string) error {
+// joinByDisk makes the registry a site without a line. The centre learns of it with the first report. The address
+// only names the centre for the image policy, and may be empty.
+func (a *Agent) joinByDisk(ctx context.Context, address, text string) error {
 	token, err := sites.ParseToken(text)
+	if err == nil && address != "" {
+		address, err = centreURL(address, sites.Token{})
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
@@ -26,13 +32,17 @@ func (a *Agent) joinByDisk(ctx context.Context, text string) error {
 	if err != nil {
 		return err
 	}
-	l.URL, l.CA = "", ""
+	l.URL, l.CA, l.Called = "", "", address
 	return a.begin(ctx, l)
 }
 
 // ReadDisk is [api.SiteDisksOperator.CentreDisk].
 func (a *Agent) ReadDisk(ctx context.Context, q api.CentreDiskRequest) (d api.CentreDisk, err error) {
 	if err := a.Confirm(ctx); err != nil {
+		return d, err
+	}
+	if len(q.Blobs) > 0 {
+		d.Full, err = a.roomForBlobs(ctx, q.Blobs)
 		return d, err
 	}
 	a.mu.Lock()
@@ -58,14 +68,36 @@ func (a *Agent) ReadDisk(ctx context.Context, q api.CentreDiskRequest) (d api.Ce
 	}
 	for _, j := range p.jobs {
 		for _, i := range j.missing {
-			if !p.stopped(j) {
-				d.Missing = append(d.Missing, i.OnDisk(p.l.Wanted.Spec.Platforms))
+			if on := i.OnDisk(p.l.Wanted.Spec.Platforms); !p.stopped(j) {
+				on.Rollout = j.Name
+				d.Missing = append(d.Missing, on)
 			}
 		}
 	}
 	d.Status = p.status()
 	d.Report, err = a.signReport(ctx, p)
 	return d, err
+}
+
+// roomForBlobs is [Agent.makeRoom] for those of the blobs that no repository of the site has.
+func (a *Agent) roomForBlobs(ctx context.Context, sizes map[digest.Digest]int64) (full string, err error) {
+	if !a.Joined() {
+		return "", ErrNoSite
+	}
+	var need int64
+	for d, size := range sizes {
+		if size < 0 || need+size < 0 || d.Validate() != nil {
+			return "", fmt.Errorf("%w: blob %.100q of %d bytes", api.ErrInvalid, d, size)
+		}
+		copies, err := a.Meta.Copies(d)
+		if err != nil {
+			return "", err
+		}
+		if len(copies) == 0 || len(copies[0].Holders) == 0 {
+			need += size
+		}
+	}
+	return a.makeRoom(ctx, need), nil
 }
 
 // takeSigned takes a state if the centre has signed it for this site. The caller must hold a.mu.

@@ -200,26 +200,14 @@ func (a *Agent) room(ctx context.Context, j *job, images []sites.Image, platform
 	d.mu.Lock()
 	s := d.full[key]
 	d.mu.Unlock()
-	short := func(size int64) (bytes int64) {
-		if need, free, onDisks := a.Disk.Room(size); onDisks && need > free {
-			s.text = fmt.Sprintf("disk full: %s needed, %s free",
-				humanize.IBytes(uint64(need)), humanize.IBytes(uint64(free))) //nolint:gosec // never negative
-			return need - free
+	if s.text = ""; a.short(j.toCome) != "" { // the estimate counts shared layers for each image
+		if s.estimate != j.toCome {
+			s.estimate, s.need = 0, j.toCome
+			if need, err := a.Line.Need(ctx, images, platforms); err == nil {
+				s.estimate, s.need = j.toCome, need
+			}
 		}
-		s.text = ""
-		return 0
-	}
-	if short(j.toCome) > 0 && s.estimate != j.toCome { // the estimate counts shared layers for each image
-		s.estimate, s.need = 0, j.toCome
-		if need, err := a.Line.Need(ctx, images, platforms); err == nil {
-			s.estimate, s.need = j.toCome, need
-		}
-	}
-	if s.text != "" {
-		if bytes := short(s.need); bytes > 0 {
-			a.Disk.Free(ctx, bytes)
-			short(s.need)
-		}
+		s.text = a.makeRoom(ctx, s.need)
 	}
 	if ctx.Err() != nil {
 		return false
@@ -228,4 +216,22 @@ func (a *Agent) room(ctx context.Context, j *job, images []sites.Image, platform
 	defer d.mu.Unlock()
 	d.full[key] = s
 	return s.text == ""
+}
+
+// makeRoom returns why new blobs of this size do not fit on the disk, or "". It first frees what it can, if necessary.
+func (a *Agent) makeRoom(ctx context.Context, size int64) (full string) {
+	if need, free, onDisks := a.Disk.Room(size); onDisks && need > free {
+		a.Disk.Free(ctx, need-free)
+	}
+	return a.short(size)
+}
+
+// short is like [Agent.makeRoom], but frees nothing.
+func (a *Agent) short(size int64) (full string) {
+	need, free, onDisks := a.Disk.Room(size)
+	if !onDisks || need <= free {
+		return ""
+	}
+	return fmt.Sprintf("disk full: %s needed, %s free",
+		humanize.IBytes(uint64(need)), humanize.IBytes(uint64(free))) //nolint:gosec // never negative
 }

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -32,6 +33,8 @@ type Login struct {
 	URL    string `json:"url,omitempty"` // of the centre, without a path; empty if the site has no line
 	CA     string `json:"ca,omitempty"`  // certificates that identify the centre, in PEM; may be empty
 	Secret string `json:"secret"`
+	// Called is the URL by which a site without a line names its centre. It may be empty, and is never connected to.
+	Called string `json:"called,omitempty"`
 
 	PrivateKey string `json:"privateKey"` // of the site, in PEM
 	PublicKey  string `json:"publicKey"`
@@ -42,7 +45,7 @@ type Login struct {
 
 // Host returns the name of the centre in the names of its images.
 func (l *Login) Host() string {
-	if _, host, found := strings.Cut(l.URL, "://"); found {
+	if _, host, found := strings.Cut(cmp.Or(l.URL, l.Called), "://"); found {
 		return host
 	}
 	return "localhost"

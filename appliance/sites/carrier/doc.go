@@ -4,7 +4,8 @@
 //	sites/NAME.json, .sig     the state of a site, signed by the centre
 //	revisions/DIGEST.json     the revisions that the states name
 //	bundle.json, part-*.tar   a bundle of the images that the sites lack, without their tags
-//	images.txt                the images that this bundle must have
+//	images.txt                the images that this bundle must have, and the layers that it leaves out
+//	write-not-finished        an empty file that exists until the centre has written all of the above
 //	reports/NAME.json, .sig   the report of a site, signed by the site
 //
 // The registries check the signatures, in the packages agent and centre. The bundle needs no signature, because a site

@@ -23,6 +23,8 @@ const (
 	statesDir    = "sites"
 	reportsDir   = "reports"
 	revisionsDir = "revisions"
+	// writingName marks a disk whose states and images may not belong together.
+	writingName = "write-not-finished"
 	// suffix ends the name of a message. The name of its signature has signatureSuffix after that.
 	suffix, signatureSuffix = ".json", ".sig"
 )
@@ -32,6 +34,27 @@ type Disk string
 
 func (d Disk) path(names ...string) string {
 	return filepath.Join(string(d), filepath.Join(names...))
+}
+
+func (d Disk) has(name string) bool {
+	_, err := os.Stat(d.path(name))
+	return err == nil
+}
+
+// Present returns an error unless a centre has written to the directory. A directory without such files is usually the
+// mount point of a disk that is not there, so the caller must not write a report into it.
+func (d Disk) Present() error {
+	if d.has(keyName) || d.has(writingName) {
+		return nil
+	}
+	near, _ := fs.Glob(os.DirFS(string(d)), "*/"+keyName) // the pattern is valid
+	for _, file := range append(near, "../"+keyName) {
+		if d.has(file) {
+			return fmt.Errorf("%s is no disk of a centre; name the directory %s", d, filepath.Dir(d.path(file)))
+		}
+	}
+	return fmt.Errorf("%s is no disk of a centre, because it has no %s; check that the disk is mounted, and name the "+
+		"directory that skerry site write has written", d, keyName)
 }
 
 // read returns the content of a file, or nil if there is none.
@@ -97,6 +120,12 @@ func (d Disk) names(dir string) (all []string, err error) {
 
 // State reads the files for one site. It checks no signature.
 func (d Disk) State(site string) (q api.CentreDiskRequest, err error) {
+	if err := d.Present(); err != nil {
+		return q, err
+	}
+	if d.has(writingName) {
+		return q, fmt.Errorf("%s is incomplete, because skerry site write has not finished; run it again at the centre", d)
+	}
 	signed, err := ReadSigned(d.path(statesDir, site+suffix))
 	if errors.Is(err, fs.ErrNotExist) {
 		others, _ := d.Sites() // they only explain the error

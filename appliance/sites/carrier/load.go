@@ -1,12 +1,15 @@
 package carrier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -14,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/mirror/bundle"
+	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/meta"
 )
@@ -21,21 +25,37 @@ import (
 // attachedTag matches the tags under which cosign stores what belongs to an image.
 var attachedTag = regexp.MustCompile(`^(sha256|sha512)-([0-9a-f]{64,})\.(sig|att|sbom)$`)
 
+// A Room returns why blobs of these sizes do not fit into the registry of a site, or "".
+type Room func(ctx context.Context, sizes map[digest.Digest]int64) (full string, err error)
+
 // Load loads those of the missing images that the disk has. It sets only the tags of signatures, and of these none that
-// the site has set itself. If images are damaged, it loads the others and returns an error.
-func (d Disk) Load(ctx context.Context, l bundle.Loader, missing []api.DiskImage) (r bundle.LoadReport, err error) {
-	if list, err := read(d.path(listName)); err != nil || len(missing) == 0 || len(list) == 0 {
+// the site has set itself. It loads nothing for a rollout that does not fit. If that happens, or if images are damaged,
+// it loads the others and returns an error.
+func (d Disk) Load(
+	ctx context.Context, l bundle.Loader, room Room, missing []api.DiskImage,
+) (r bundle.LoadReport, err error) {
+	if len(missing) == 0 {
+		return r, nil
+	}
+	if r, err = d.load(ctx, l, room, missing); err != nil && d.Present() != nil {
+		err = fmt.Errorf("%s was removed during the read; connect the disk, and run the same command again", d)
+	}
+	return r, err
+}
+
+func (d Disk) load(
+	ctx context.Context, l bundle.Loader, room Room, missing []api.DiskImage,
+) (r bundle.LoadReport, err error) {
+	if list, err := read(d.path(listName)); err != nil || len(list) == 0 && !bundle.IsBundle(string(d)) {
 		return r, err
 	}
 	b, err := bundle.Open(string(d), nil)
 	if err != nil {
-		return r, fmt.Errorf("%w; run skerry site write at the centre again", err)
+		return r, fmt.Errorf("the disk is damaged, run skerry site write at the centre again: %w", err)
 	}
-	s := &selection{Bundle: b, needed: map[sites.Ref]bool{}}
-	for _, i := range missing {
-		for _, m := range append([]digest.Digest{i.Digest}, i.With...) {
-			s.need(sites.Ref{Repository: i.Repository, Digest: m}, i.Platforms)
-		}
+	s, full, err := fitting(ctx, b, room, missing)
+	if err != nil {
+		return r, err
 	}
 	for _, repository := range b.Repositories() {
 		if err := s.add(ctx, l.To, repository); err != nil {
@@ -43,19 +63,64 @@ func (d Disk) Load(ctx context.Context, l bundle.Loader, missing []api.DiskImage
 		}
 	}
 	l.To.HTTP = &http.Client{Transport: forRollout{l.To.HTTP.Transport}}
-	if r, err = l.Load(ctx, s); err == nil && len(r.Damaged) > 0 {
-		err = fmt.Errorf("the disk is damaged, run skerry site write at the centre again: %s: %s",
+	switch r, err = l.Load(ctx, s); {
+	case err != nil:
+		return r, err
+	case full != "":
+		return r, fmt.Errorf("%s; make room in the registry of the site, and read the disk again", full)
+	case len(r.Damaged) == 0:
+		return r, nil
+	case b.Based() && strings.Contains(r.Damaged[0].Why, " is missing"):
+		return r, fmt.Errorf("the disk leaves out a layer that this site has lost, and the next disk brings it: %s: %s",
 			r.Damaged[0].Name, r.Damaged[0].Why)
 	}
-	return r, err
+	return r, fmt.Errorf("the disk is damaged, run skerry site write at the centre again: %s: %s",
+		r.Damaged[0].Name, r.Damaged[0].Why)
+}
+
+// fitting selects the images of the rollouts that fit, one rollout after the other. So a large rollout does not keep
+// the others from the site. full says why the first of the other rollouts does not fit.
+func fitting(
+	ctx context.Context, b *bundle.Bundle, room Room, missing []api.DiskImage,
+) (s *selection, full string, err error) {
+	sizes, rollouts := map[digest.Digest]int64{}, map[string][]api.DiskImage{}
+	for _, blob := range b.Blobs() {
+		sizes[blob.Digest] = blob.Size
+	}
+	for _, i := range missing {
+		rollouts[i.Rollout] = append(rollouts[i.Rollout], i)
+	}
+	s = &selection{Bundle: b, needed: map[sites.Ref]bool{}, blobs: map[digest.Digest]int64{}}
+	for _, name := range slices.Sorted(maps.Keys(rollouts)) {
+		more := &selection{Bundle: b, needed: maps.Clone(s.needed), blobs: maps.Clone(s.blobs)}
+		for _, i := range rollouts[name] {
+			for _, m := range append([]digest.Digest{i.Digest}, i.With...) {
+				more.need(sites.Ref{Repository: i.Repository, Digest: m}, i.Platforms, sizes)
+			}
+		}
+		why := ""
+		if len(more.blobs) > len(s.blobs) {
+			if why, err = room(ctx, more.blobs); err != nil {
+				return nil, "", err
+			}
+		}
+		if full = cmp.Or(full, why); why == "" {
+			s = more
+		}
+	}
+	return s, full, nil
 }
 
 // A selection is the part of a bundle that one site needs.
 type selection struct {
 	*bundle.Bundle
 	needed       map[sites.Ref]bool
+	blobs        map[digest.Digest]int64 // the sizes of the blobs that the bundle has for the needed manifests
 	repositories []bundle.Repository
 }
+
+// Based returns false, so that a lost layer stops only the images that need it.
+func (s *selection) Based() bool { return false }
 
 // Repositories implements [bundle.Source].
 func (s *selection) Repositories() []bundle.Repository { return s.repositories }
@@ -63,8 +128,8 @@ func (s *selection) Repositories() []bundle.Repository { return s.repositories }
 // Made implements [bundle.Source]. The order of the states decides what is newer, and no clock.
 func (s *selection) Made() time.Time { return time.Time{} }
 
-// need selects a manifest with its entries for the platforms.
-func (s *selection) need(ref sites.Ref, platforms []string) {
+// need selects a manifest with its entries for the platforms. sizes has all blobs of the bundle.
+func (s *selection) need(ref sites.Ref, platforms []string, sizes map[digest.Digest]int64) {
 	if s.needed[ref] {
 		return
 	}
@@ -73,8 +138,13 @@ func (s *selection) need(ref sites.Ref, platforms []string) {
 	if err != nil { // the load reports a damaged manifest, and the site reports a missing one
 		return
 	}
+	for _, d := range manifest.Stored(payload).References().Blobs {
+		if size, here := sizes[d]; here {
+			s.blobs[d] = size
+		}
+	}
 	for _, entry := range sites.Entries(payload, platforms) {
-		s.need(sites.Ref{Repository: ref.Repository, Digest: entry}, platforms)
+		s.need(sites.Ref{Repository: ref.Repository, Digest: entry}, platforms, sizes)
 	}
 }
 

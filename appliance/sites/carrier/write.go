@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror/bundle"
+	"skerry.dev/skerry/blobstore/durable"
 )
 
 // listName is the file by which an interrupted write recognizes its bundle.
@@ -27,15 +28,19 @@ func (d Disk) Check(centreKey string) error {
 	switch key, err := d.Key(); {
 	case err != nil:
 		return err
+	case key == "" && d.has(writingName): // the disk was pulled out before it had the key
 	case key == "" && bundle.IsBundle(string(d)):
 		return fmt.Errorf("%s has a bundle that is not for sites; name another directory", d)
+	case key == "" && d.has(listName):
+		return fmt.Errorf("%s has a file %s that is not for sites; name another directory", d, listName)
 	case key != "" && key != centreKey:
 		return fmt.Errorf("%s is of another centre; name another directory, or empty this one", d)
 	}
 	return nil
 }
 
-// Write replaces the images on the disk, and then the states. After an interruption, it goes on.
+// Write replaces the states and the images on the disk. After an interruption, sites refuse the disk, and the next call
+// goes on.
 func (d Disk) Write(ctx context.Context, c bundle.Creator, content api.SiteDisk) (w Written, err error) {
 	if err := d.Check(content.CentreKey); err != nil {
 		return w, err
@@ -44,13 +49,17 @@ func (d Disk) Write(ctx context.Context, c bundle.Creator, content api.SiteDisk)
 	if err != nil {
 		return w, err
 	}
-	list, err := d.prepare(content.CentreKey, wanted)
+	list, err := d.prepare(content, wanted)
 	if err != nil {
-		return w, err
+		return w, fmt.Errorf("%w; check that the disk is mounted, writable and not full", err)
 	}
 	if len(wanted.Images) > 0 {
 		c.Named = func(context.Context) (bundle.Wanted, error) { return wanted, nil }
-		x, err := c.Create(ctx, string(d), bundle.Request{File: list.String(), PartSize: bundle.PartSizeDefault})
+		q := bundle.Request{File: list.String(), PartSize: bundle.PartSizeDefault}
+		if c.Have.Blobs = content.Without; len(content.Without) > 0 {
+			q.Base = &bundle.Base{Digest: list}
+		}
+		x, err := c.Create(ctx, string(d), q)
 		lacking := new(bundle.LackingError)
 		if err != nil && !errors.As(err, &lacking) {
 			return w, err
@@ -60,7 +69,7 @@ func (d Disk) Write(ctx context.Context, c bundle.Creator, content api.SiteDisk)
 			w.Lacking = lacking.Images
 		}
 	}
-	return w, d.writeStates(content)
+	return w, durable.Remove(d.path(writingName))
 }
 
 func nameOf(i api.DiskImage, d digest.Digest) string { return string(i.Repository) + "@" + d.String() }
@@ -106,22 +115,31 @@ func wantedOf(images []api.DiskImage) (w bundle.Wanted, err error) {
 	return w, nil
 }
 
-// prepare marks the disk, and removes its bundle unless that is an unfinished one of the same images. It returns the
-// digest of their list.
-func (d Disk) prepare(centreKey string, wanted bundle.Wanted) (digest.Digest, error) {
+// prepare marks the disk as incomplete, and writes all but the bundle. It removes the old bundle unless that is an
+// unfinished one of the same images. It returns the digest of their list.
+func (d Disk) prepare(content api.SiteDisk, wanted bundle.Wanted) (digest.Digest, error) {
 	var list []byte
 	for _, name := range wanted.Images {
 		list = fmt.Appendln(list, name, wanted.Platforms[name])
 	}
-	if err := write(d.path(keyName), []byte(centreKey)); err != nil {
+	for _, layer := range content.Without {
+		list = fmt.Appendln(list, "without", layer)
+	}
+	if err := write(d.path(writingName), nil); err != nil { // an empty file fits on a full disk
 		return "", err
 	}
 	before, err := read(d.path(listName))
 	if err == nil && (!slices.Equal(before, list) || !bundle.Unfinished(string(d))) {
 		err = bundle.Remove(string(d))
 	}
+	if err == nil {
+		err = write(d.path(keyName), []byte(content.CentreKey))
+	}
+	if err == nil {
+		err = write(d.path(listName), list)
+	}
 	if err != nil {
 		return "", err
 	}
-	return digest.FromBytes(list), write(d.path(listName), list)
+	return digest.FromBytes(list), d.writeStates(content)
 }

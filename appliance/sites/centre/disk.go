@@ -26,18 +26,21 @@ func (c *Centre) Disk(ctx context.Context, q api.SiteDiskRequest) (d api.SiteDis
 		return d, fmt.Errorf("update the rollouts: %w", t.stalled)
 	}
 	d = api.SiteDisk{States: map[string]api.Signed{}, Revisions: map[digest.Digest][]byte{}, Held: t.held}
+	layers := spareLayers{}
 	for _, name := range q.Sites {
-		if err := c.addToDisk(ctx, &d, name); err != nil {
+		if err := c.addToDisk(ctx, &d, name, q.All, layers); err != nil {
 			return d, err
 		}
 	}
+	d.Without = layers.sorted()
 	id, _, err := c.standing()
 	d.CentreKey = id.PublicKey
 	return d, err
 }
 
-// addToDisk adds the state of a site, its revisions and the images that it lacks.
-func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string) error {
+// addToDisk adds the state of a site, its revisions and the images that it lacks. With all, its report counts as
+// having no image.
+func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, all bool, layers spareLayers) error {
 	s, err := c.site(name)
 	if err != nil {
 		return err
@@ -53,6 +56,10 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string) er
 	last := cmp.Or(c.lastContact(s, l.SecretHash), &contact{})
 	state.Order = last.Peer.Order(state.Epoch, state.Counter)
 	judge := sites.NewJudge(c.revisions, state.Withdrawals)
+	var had, needed []sites.Image
+	if !all && !last.outdated(state.Epoch) {
+		had = c.revisions.Had(&last.Report, state.Wanted, state.State)
+	}
 	for _, r := range state.Rollouts {
 		if r.Revision == "" {
 			continue
@@ -60,14 +67,19 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string) er
 		if d.Revisions[r.Revision], err = c.revisions.JSON(r.Revision); err != nil {
 			return err
 		}
-		lacking, err := judge.Lacking(r.Revision, last.Report.Rollout(r.Name))
+		lacking, err := judge.Lacking(r.Revision, had)
 		if err != nil {
 			return err
 		}
-		for _, i := range lacking {
-			d.Images = append(d.Images, c.onDisk(i, state.Spec.Platforms))
-		}
+		needed = append(needed, lacking...)
 	}
+	for _, i := range needed {
+		d.Images = append(d.Images, c.onDisk(i, state.Spec.Platforms))
+	}
+	if !whole(&last.Report) { // the last disk may have failed for a layer that the site has lost
+		had = nil
+	}
+	layers.add(c.Meta.DB, state.Spec.Platforms, needed, had)
 	d.States[name], err = c.sign(state)
 	return err
 }
@@ -110,6 +122,10 @@ func (c *Centre) lastContact(s *site, secretHash string) *contact {
 	}
 	return nil
 }
+
+// outdated reports whether the site has made the report in another epoch of the centre. The site may then have taken
+// states that the centre has lost.
+func (k *contact) outdated(epoch string) bool { return k.Report.Seen != "" && k.Report.Seen != epoch }
 
 // Report is [api.SiteDisksOperator.SiteReport].
 func (c *Centre) Report(ctx context.Context, signed api.Signed) (got api.SiteReported, err error) {

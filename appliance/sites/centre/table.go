@@ -50,6 +50,9 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 	t.centre.mu.Unlock()
 	last := cmp.Or(k, &contact{})
 	row := t.judge.Row(wanted, state, &last.Report, last.Seen)
+	if last.outdated(t.epoch) {
+		sites.Worsen(&row, api.StateWaiting, "the site has taken no state since the restore of the centre")
+	}
 	if row.Labels = s.labels; last.Disk {
 		byDisk(&row)
 	}
