@@ -112,11 +112,9 @@ func (m *machine) eventually(what string, try func() error) {
 	}
 }
 
-// TestSystemdKeepsTheService installs the package on a machine that systemd runs,
-// and does there what the README says, and what befalls services: a restart, a
-// reload, a crash, a hang.
-func TestSystemdKeepsTheService(t *testing.T) {
-	t.Parallel()
+// bootInstalled starts a machine, and installs the package on it.
+func bootInstalled(t *testing.T) *machine {
+	t.Helper()
 	s := newSystem(t)
 	b, err := os.ReadFile(pack(t, "new", newVersion, runtime.GOARCH, "deb"))
 	if err != nil {
@@ -128,6 +126,15 @@ func TestSystemdKeepsTheService(t *testing.T) {
 	if state := m.property("ActiveState"); state != "active" {
 		t.Fatalf("installed, the service is %s", state)
 	}
+	return m
+}
+
+// TestSystemdKeepsTheService installs the package on a machine that systemd runs,
+// and does there what the README says, and what befalls services: a restart, a
+// reload, a crash, a hang.
+func TestSystemdKeepsTheService(t *testing.T) {
+	t.Parallel()
+	m := bootInstalled(t)
 	m.run("sed", "-i", `s/^#listen: .*/listen: :443/; s/^#disk-\(soft\|high\|critical\): .*/disk-\1: 100/`,
 		"/etc/skerry/skerry.yaml")
 	m.run("systemctl", "restart", "skerry")
@@ -138,8 +145,8 @@ func TestSystemdKeepsTheService(t *testing.T) {
 	m.wantConfined()
 
 	const ref = "docker://localhost/skerry/skerry:1"
-	creds := "admin:" + strings.TrimSpace(s.read(data+"/admin-password"))
-	m.client("skopeo", "--insecure-policy", "copy", "--dest-creds", creds, "--dest-cert-dir", s.path(data+"/trust"),
+	creds := "admin:" + strings.TrimSpace(m.read(data+"/admin-password"))
+	m.client("skopeo", "--insecure-policy", "copy", "--dest-creds", creds, "--dest-cert-dir", m.path(data+"/trust"),
 		"oci:"+made(t, "new", "image")+":"+newVersion, ref)
 	m.wantRestarts("kill --signal=KILL", func() { m.run("systemctl", "kill", "--signal=KILL", "skerry") })
 	m.run("systemctl", "reload", "skerry")
@@ -151,7 +158,7 @@ func TestSystemdKeepsTheService(t *testing.T) {
 	m.run("systemctl", "restart", "skerry")
 	m.wantRestarts("kill --signal=STOP", func() { m.run("systemctl", "kill", "--signal=STOP", "skerry") })
 
-	m.client("skopeo", "--insecure-policy", "copy", "--src-creds", creds, "--src-cert-dir", s.path(data+"/trust"),
+	m.client("skopeo", "--insecure-policy", "copy", "--src-creds", creds, "--src-cert-dir", m.path(data+"/trust"),
 		ref, "oci:"+filepath.Join(t.TempDir(), "pulled"))
 	m.run("systemctl", "stop", "skerry")
 	if result := m.property("Result"); result != "success" {
