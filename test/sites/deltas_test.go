@@ -41,7 +41,7 @@ func TestANewRevisionComesAsADelta(t *testing.T) {
 	c.says(0, "1 made since the start, sent 1 time", "status")
 	row := regexp.MustCompile(`THIS MONTH +SAVED .*\nsite/centre +open .* 1\.\d MiB +1\.\d MiB `)
 	if out := s.Must("mirror", "status"); !row.MatchString(out) {
-		t.Errorf("skerry mirror status:\n%s", out)
+		t.Fatalf("skerry mirror status:\n%s", out)
 	}
 
 	s.Stop()
