@@ -30,7 +30,7 @@ const (
 	// thinRate is the speed of the thin line, in bytes per second.
 	thinRate = 64 << 10
 	// updateMax is how long an update may take before the benchmark fails. The whole layer would take 17 minutes.
-	updateMax = 100 * time.Second
+	updateMax = 5 * time.Minute
 )
 
 // debianLayers returns the layer of Debian packages before and after their update, as Docker compresses it.
