@@ -16,13 +16,13 @@ func (a *Appliance) editor() *edit.Editor {
 		Audit: a.access.RecordRegistry, Confirm: a.cluster.Confirm, ReadOnly: a.objects.ReadOnly,
 		Now: a.cluster.Clock.Now, ClockWrong: a.cluster.Clock.Wrong, InUse: a.inUse,
 		Grace: func() time.Duration { return a.live.Now().Grace },
-		Rules: a.objects.RetentionRules, Guard: a.sites.PruneGuard, Stream: a.kubernetes.CreateStream,
+		Rules: a.objects.RetentionRules, Guard: a.sites.RetentionGuard, Stream: a.kubernetes.CreateStream,
 		GraphData: a.objects.GraphData, OfRollouts: a.sites.OfRollouts, Keepers: a.sites.Keepers,
 	})
 }
 
 // inUse returns the images that the Kubernetes cluster uses now, or nil without a cluster.
 func (a *Appliance) inUse(ctx context.Context) (meta.InUse, error) {
-	u, _, err := a.kubernetes.InUse(ctx, 0)
+	u, _, err := a.kubernetes.Needed(ctx)
 	return u, err
 }

@@ -208,22 +208,30 @@ func TestWhoMayDeleteInARepositoryMayDoItByName(t *testing.T) {
 	}
 }
 
-// clusterWith is the API server of a Kubernetes cluster with one pod, which runs an image of this registry.
-func clusterWith(t *testing.T, image string) (url string) {
+// clusterWith is the API server of a Kubernetes cluster with one pod, which runs an image of this registry. It has
+// image streams only if some are given, in JSON.
+func clusterWith(t *testing.T, image string, streams ...string) (url string) {
 	t.Helper()
+	more := ""
+	if len(streams) > 0 {
+		more = `, {"name": "image.openshift.io"}`
+	}
 	cluster := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		items := ""
+		items, streamed := "", len(streams) > 0 && strings.HasSuffix(r.URL.Path, "/imagestreams")
 		switch {
+		case len(streams) > 0 && strings.Contains(r.URL.Path, "image.openshift.io/v1/namespaces/"):
+			w.WriteHeader(http.StatusInternalServerError) // the changes of tags wait, so no tag follows a stream
+			return
 		case r.Method == http.MethodPost:
 			_, _ = io.WriteString(w, `{"kind": "SelfSubjectAccessReview", "apiVersion": "authorization.k8s.io/v1",
 				"status": {"allowed": true}}`)
 			return
 		case r.URL.Path == "/apis":
 			_, _ = io.WriteString(w, `{"kind": "APIGroupList", "apiVersion": "v1",
-				"groups": [{"name": "apps"}, {"name": "batch"}]}`)
+				"groups": [{"name": "apps"}, {"name": "batch"}`+more+`]}`)
 			return
-		case strings.Contains(r.URL.Path, "openshift.io"):
+		case strings.Contains(r.URL.Path, "openshift.io") && !streamed:
 			w.WriteHeader(http.StatusNotFound)
 			_, _ = io.WriteString(w, `{"kind": "Status", "apiVersion": "v1", "status": "Failure",
 				"reason": "NotFound", "code": 404}`)
@@ -232,6 +240,8 @@ func clusterWith(t *testing.T, image string) (url string) {
 			_ = http.NewResponseController(w).Flush()
 			<-r.Context().Done()
 			return
+		case streamed:
+			items = strings.Join(streams, ",")
 		case strings.HasSuffix(r.URL.Path, "/pods"):
 			items = `{"kind": "Pod", "apiVersion": "v1", "metadata": {"name": "a", "namespace": "b", "uid": "c"},
 				"spec": {"containers": [{"image": "registry.example/` + image + `"}]}}`

@@ -39,9 +39,19 @@ func (u inUse) Tag(repo meta.RepoName, t meta.Tag) bool { return u.named.Tag(str
 // older than young. If stale is not nil, it says why the result is out of date, so more images may be in use. The error
 // wraps [usage.ErrUnknown], or [meta.ErrUnavailable] if no node leads.
 func (i *Integration) InUse(ctx context.Context, young time.Duration) (u meta.InUse, stale, err error) {
+	return i.inUse(ctx, peer.InUseQuestion{Young: young})
+}
+
+// Needed is like [Integration.InUse] for this moment, but ignores the tags of image streams that only repeat the tags
+// of the registry. Callers that delete tags must use Needed, because otherwise each tag would keep itself.
+func (i *Integration) Needed(ctx context.Context) (u meta.InUse, stale, err error) {
+	return i.inUse(ctx, peer.InUseQuestion{Needed: true})
+}
+
+func (i *Integration) inUse(ctx context.Context, q peer.InUseQuestion) (u meta.InUse, stale, err error) {
 	now, _ := i.Cluster.Node.Leadership()
 	if !now.Leading {
-		u, err := i.askInUse(ctx, now.Leader.ID, young)
+		u, err := i.askInUse(ctx, now.Leader.ID, q)
 		if err != nil || !u.Watched {
 			return nil, nil, err
 		}
@@ -53,33 +63,28 @@ func (i *Integration) InUse(ctx context.Context, young time.Duration) (u meta.In
 	if i.kube == nil {
 		return nil, nil, i.Cluster.FollowedElsewhere()
 	}
-	named, stale, err := i.usage.Images(i.Cluster.Clock.Before(young))
+	named, stale, err := i.named(q)
 	if err != nil {
 		return nil, nil, err
 	}
 	return inUse{named}, stale, nil
 }
 
-// Needed is like [Integration.InUse] for this moment. On the leader, it ignores the tags of image streams that only
-// repeat the tags of the registry.
-func (i *Integration) Needed(ctx context.Context) (u meta.InUse, stale, err error) {
-	if i.kube == nil || !i.Cluster.Leading() {
-		return i.InUse(ctx, 0)
+// named returns the images in use, as the watch of this node knows them.
+func (i *Integration) named(q peer.InUseQuestion) (all usage.Images, stale, err error) {
+	if q.Needed {
+		return i.usage.Needed(i.Cluster.Clock.Before(q.Young))
 	}
-	named, stale, err := i.usage.Needed(i.Cluster.Clock.Before(0))
-	if err != nil {
-		return nil, nil, err
-	}
-	return inUse{named}, stale, nil
+	return i.usage.Images(i.Cluster.Clock.Before(q.Young))
 }
 
 // askInUse asks the leader for the images in use.
-func (i *Integration) askInUse(ctx context.Context, leader string, young time.Duration) (u peer.InUse, err error) {
+func (i *Integration) askInUse(ctx context.Context, leader string, q peer.InUseQuestion) (u peer.InUse, err error) {
 	n, err := i.Meta.Node(leader)
 	if err != nil || i.Cluster.Client == nil { // nothing can be pruned anyway
 		return u, fmt.Errorf("%w: no node leads", meta.ErrUnavailable)
 	}
-	u, err = i.Cluster.Client.InUse(ctx, cluster.PeerOf(n), young)
+	u, err = i.Cluster.Client.InUse(ctx, cluster.PeerOf(n), q)
 	switch {
 	case errors.Is(err, peer.ErrUnknownCall) && i.kube == nil: // the leader has an older version without this feature
 		return peer.InUse{}, nil
@@ -95,14 +100,14 @@ func (i *Integration) askInUse(ctx context.Context, leader string, young time.Du
 
 // AnswerInUse answers the question of another node for the images in use. Only the leader can answer; other nodes
 // return [usage.ErrUnknown].
-func (i *Integration) AnswerInUse(young time.Duration) (u peer.InUse, err error) {
+func (i *Integration) AnswerInUse(q peer.InUseQuestion) (u peer.InUse, err error) {
 	if now, _ := i.Cluster.Node.Leadership(); !now.Leading {
 		return u, fmt.Errorf("%w: node %s is not the leader", usage.ErrUnknown, i.Cluster.Settings.Node)
 	}
 	if i.kube == nil {
 		return u, i.Cluster.FollowedElsewhere()
 	}
-	named, stale, err := i.usage.Images(i.Cluster.Clock.Before(young))
+	named, stale, err := i.named(q)
 	u = peer.InUse{Watched: true, Names: named.Names()}
 	if stale != nil {
 		u.Stale = stale.Error()
@@ -144,6 +149,15 @@ func (i *Integration) InUseStatus() (s peer.InUseStatus) {
 // pruned, or an error if nothing may be pruned. A result that is out of date is also an error, because the cluster may
 // have started more images since. The function must not be called concurrently.
 func (i *Integration) PruneGuard(young time.Duration) func(context.Context) (meta.InUse, error) {
+	return i.guard(peer.InUseQuestion{Young: young})
+}
+
+// RetentionGuard is like [Integration.PruneGuard], with the images of [Integration.Needed].
+func (i *Integration) RetentionGuard(young time.Duration) func(context.Context) (meta.InUse, error) {
+	return i.guard(peer.InUseQuestion{Young: young, Needed: true})
+}
+
+func (i *Integration) guard(q peer.InUseQuestion) func(context.Context) (meta.InUse, error) {
 	var (
 		known meta.InUse
 		until time.Time
@@ -153,7 +167,7 @@ func (i *Integration) PruneGuard(young time.Duration) func(context.Context) (met
 		if began.Before(until) {
 			return known, nil
 		}
-		u, stale, err := i.InUse(ctx, young)
+		u, stale, err := i.inUse(ctx, q)
 		if err == nil && stale != nil {
 			err = fmt.Errorf("%w: %w", usage.ErrUnknown, stale)
 		}

@@ -369,12 +369,12 @@ func TestCallsWithoutWordsArriveAndFail(t *testing.T) {
 
 func TestImagesInUseAreAskedFor(t *testing.T) {
 	a, b := pair(t)
-	u, err := b.client.InUse(t.Context(), a.at, time.Minute)
-	if err != nil || !u.Watched || !slices.Equal(u.Names, []string{"1m0s"}) {
+	u, err := b.client.InUse(t.Context(), a.at, peer.InUseQuestion{Young: time.Minute, Needed: true})
+	if err != nil || !u.Watched || !slices.Equal(u.Names, []string{"{1m0s true}"}) {
 		t.Errorf("in use %+v, %v", u, err)
 	}
 	a.fails(errNoLeader)
-	if u, err := b.client.InUse(t.Context(), a.at, 0); !errors.Is(err, errNoLeader) {
+	if u, err := b.client.InUse(t.Context(), a.at, peer.InUseQuestion{}); !errors.Is(err, errNoLeader) {
 		t.Errorf("in use %+v, %v", u, err)
 	}
 }

@@ -60,9 +60,8 @@ type Config struct {
 
 	// Sites answers a question about sites or rollouts, if this node leads. The answer is sent as JSON. It may be nil.
 	Sites func(ctx context.Context, question []byte) (any, error)
-	// InUse returns which images a Kubernetes cluster uses, if this node leads. The images of finished pods count if the
-	// pods are younger than young.
-	InUse func(young time.Duration) (InUse, error)
+	// InUse returns which images a Kubernetes cluster uses, if this node leads.
+	InUse func(InUseQuestion) (InUse, error)
 
 	// Pulled returns when clients of this node pulled which blobs, in a format of the caller.
 	Pulled func() []byte

@@ -25,17 +25,20 @@ type InUseStatus struct {
 	Stale   string `json:"stale,omitempty"`   // why the list may be out of date
 }
 
-// inUseQuestion is the body of the request.
-type inUseQuestion struct {
-	Young time.Duration `json:"young"` // nanoseconds
+// An InUseQuestion says which uses of images count.
+type InUseQuestion struct {
+	// Young is the age until which a finished pod counts. It is sent in nanoseconds.
+	Young time.Duration `json:"young"`
+	// Needed leaves out the tags of image streams that only repeat the tags of the registry. A leader of an older
+	// version ignores it, so more images stay.
+	Needed bool `json:"needed,omitempty"`
 }
 
-// InUse asks a node, which should be the leader, which images are in use. The images of finished pods count if the pods
-// are younger than young.
-func (c *Client) InUse(ctx context.Context, to Node, young time.Duration) (u InUse, err error) {
+// InUse asks a node, which should be the leader, which images are in use.
+func (c *Client) InUse(ctx context.Context, to Node, q InUseQuestion) (u InUse, err error) {
 	ctx, cancel := bounded(ctx)
 	defer cancel()
-	b, err := json.Marshal(inUseQuestion{young})
+	b, err := json.Marshal(q)
 	if err != nil {
 		return u, fmt.Errorf("%w: encode request: %w", ErrNotSent, err)
 	}
@@ -60,11 +63,11 @@ func (h *handler) inUse(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	var q inUseQuestion
+	var q InUseQuestion
 	if err := json.Unmarshal(b, &q); err != nil {
 		return fmt.Errorf("%w: %w", ErrRequest, err)
 	}
-	u, err := h.cfg.InUse(q.Young)
+	u, err := h.cfg.InUse(q)
 	if err != nil {
 		return err
 	}

@@ -190,9 +190,9 @@ func newNode(tb testing.TB, dir, server string, change ...func(*peer.Config)) *n
 		LockBlob: func(d digest.Digest, longest time.Duration) error {
 			return n.hear(context.Background(), fmt.Sprint("yield ", d, " ", longest))
 		},
-		InUse: func(young time.Duration) (peer.InUse, error) {
+		InUse: func(q peer.InUseQuestion) (peer.InUse, error) {
 			err := n.hear(context.Background(), "in use")
-			return peer.InUse{Watched: true, Names: []string{young.String()}}, err
+			return peer.InUse{Watched: true, Names: []string{fmt.Sprint(q)}}, err
 		},
 		Pulled:   func() []byte { return []byte("pulled from " + server) },
 		Diagnose: func(context.Context) ([]byte, error) { return []byte("archive of " + server), nil },

@@ -168,7 +168,18 @@ func (s *Sites) InUse(ctx context.Context, young time.Duration) (u meta.InUse, s
 
 // PruneGuard implements [gc.Kubernetes].
 func (s *Sites) PruneGuard(young time.Duration) func(context.Context) (meta.InUse, error) {
-	guard := s.Kubernetes.PruneGuard(young)
+	return s.withProtected(s.Kubernetes.PruneGuard(young))
+}
+
+// RetentionGuard is like [Sites.PruneGuard], for the deletion of tags.
+func (s *Sites) RetentionGuard(young time.Duration) func(context.Context) (meta.InUse, error) {
+	return s.withProtected(s.Kubernetes.RetentionGuard(young))
+}
+
+// withProtected adds the images of revisions to each answer of guard.
+func (s *Sites) withProtected(
+	guard func(context.Context) (meta.InUse, error),
+) func(context.Context) (meta.InUse, error) {
 	return func(ctx context.Context) (meta.InUse, error) {
 		used, err := guard(ctx)
 		if err != nil {

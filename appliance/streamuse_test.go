@@ -1,0 +1,48 @@
+package appliance_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api"
+)
+
+// The registry repeats each of its tags in an image stream. Only a tag that a person has made there is a use.
+func TestAnImageStreamThatRepeatsATagDoesNotKeepIt(t *testing.T) {
+	t.Parallel()
+	tags := []string{"removed", "old", "runs", "promoted", "newest"}
+	of := func(tag string) digest.Digest { return digest.FromBytes(manifestOf([]byte(tag))) }
+	stream := func(name, spec string, tags ...string) string {
+		var status []string
+		for _, tag := range tags {
+			status = append(status, fmt.Sprintf(`{"tag": %q, "items": [{"image": %q}]}`, tag, of(tag)))
+		}
+		return fmt.Sprintf(`{"kind": "ImageStream", "apiVersion": "image.openshift.io/v1", "spec": {"tags": [%s]},
+			"metadata": {"name": %q, "namespace": "team"}, "status": {"tags": [%s]}}`, spec, name, strings.Join(status, ","))
+	}
+	promoted := `{"name": "promoted", "from": {"kind": "ImageStreamImage", "name": "app@` + of("promoted").String() + `"}}`
+	url := clusterWith(t, "team/app:runs", stream("app", "", tags...), stream("live", promoted, "promoted"))
+	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, url)})
+	for _, tag := range tags {
+		n.push("team/app", tag, []byte(tag))
+	}
+	q := api.ImagesRequest{Images: []string{"team/app:removed", "team/app:runs", "team/app:promoted"}}
+	r, err := n.client().DeleteImages(t.Context(), q, silent)
+	for tries := 0; err != nil && tries < 600; tries++ {
+		time.Sleep(50 * time.Millisecond) //nolint:forbidigo // the cluster is looked at in real time
+		r, err = n.client().DeleteImages(t.Context(), q, silent)
+	}
+	if got := edited(r); err != nil || len(r.Refused) != 2 || !strings.Contains(got, "team/app[removed]") {
+		t.Errorf("deleted %s, %v", got, err)
+	}
+	n.apply(retentionHead + `  - {repositories: ["*"], keep: {mostRecentlyPushedCount: 1}}`)
+	if got := decided(n.retain(false), true); !slices.Equal(got, []string{"team/app:old"}) {
+		t.Errorf("retention deleted %v", got)
+	}
+}
