@@ -85,18 +85,22 @@ func bundleKey(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	// An existing key is never replaced, because it could not be created again.
-	err = durable.WriteInPlace(args[0], bytes.NewReader(private), os.O_EXCL, 0o600)
-	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists already: name another file for the new key", args[0])
-	}
-	if err != nil {
+	if err := writeKey(args[0], private, 0o600); err != nil {
 		return err
 	}
-	if err := durable.WriteInPlace(args[0]+".pub", bytes.NewReader(public), os.O_TRUNC, 0o644); err != nil {
-		return err
+	if err := writeKey(args[0]+".pub", public, 0o644); err != nil {
+		return errors.Join(err, durable.Remove(args[0])) // half a pair would be in the way of the next attempt
 	}
 	_, err = fmt.Fprintf(c.App.Writer, "wrote %s, to sign with, and %s.pub, for the other side\n", args[0], args[0])
+	return err
+}
+
+// writeKey writes a new file. It never replaces a file, because a key could not be created again.
+func writeKey(file string, key []byte, perm fs.FileMode) error {
+	err := durable.WriteInPlace(file, bytes.NewReader(key), os.O_EXCL, perm)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s exists already: name another file for the new key", file)
+	}
 	return err
 }
 
