@@ -52,7 +52,7 @@ var ladder = map[string][]string{
 	"appliance/mirror/bundle":         {"appliance/auth", "appliance/remote", "appliance/trust", "meta"},
 	"appliance/mirror/imageset/chart": {},
 	"appliance/mirror/nodeconfig":     {},
-	"appliance/mirror/release":        {}, // no network, no files
+	"appliance/mirror/release":        {"appliance/trust"}, // no network, no files
 	"appliance/registry/deletion":     {"meta"},
 	"appliance/remote":                {},
 	"appliance/storage/replicate":     {"blobstore", "meta"}, // copies of the one, recorded in the other

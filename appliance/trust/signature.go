@@ -158,18 +158,22 @@ func readSimple(payload []byte, notes map[string]string) (s Signature, err error
 	return s, err
 }
 
+// Critical is the part of a signed text that names the image (containers-signature.json). Signatures of cosign and of
+// GPG differ only in Type.
+type Critical struct {
+	Type  string `json:"type"`
+	Image struct {
+		Digest digest.Digest `json:"docker-manifest-digest"`
+	} `json:"image"`
+	Identity struct {
+		Reference string `json:"docker-reference"`
+	} `json:"identity"`
+}
+
 // readPayload parses the content of such a signature (containers-signature.json, with the type of cosign).
 func readPayload(payload []byte) (c claim, err error) {
 	var p struct {
-		Critical struct {
-			Type  string `json:"type"`
-			Image struct {
-				Digest digest.Digest `json:"docker-manifest-digest"`
-			} `json:"image"`
-			Identity struct {
-				Reference string `json:"docker-reference"`
-			} `json:"identity"`
-		} `json:"critical"`
+		Critical Critical `json:"critical"`
 	}
 	if err := manifest.Decode(payload, &p); err != nil {
 		return c, fmt.Errorf("read signature: %w", err)

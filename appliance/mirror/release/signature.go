@@ -16,6 +16,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/trust"
 )
 
 const (
@@ -123,15 +124,7 @@ func isVersion3(message []byte) bool {
 // checkStatement returns an error unless the signed text is about d. It refuses unknown fields, because a cluster does.
 func checkStatement(text []byte, d digest.Digest) error {
 	var s struct {
-		Critical struct {
-			Type  string `json:"type"`
-			Image struct {
-				Digest digest.Digest `json:"docker-manifest-digest"`
-			} `json:"image"`
-			Identity struct {
-				Reference string `json:"docker-reference"`
-			} `json:"identity"`
-		} `json:"critical"`
+		Critical trust.Critical `json:"critical"`
 		Optional struct {
 			Creator   string `json:"creator"`
 			Timestamp int64  `json:"timestamp"`
