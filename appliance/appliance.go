@@ -214,7 +214,7 @@ func openStores(
 func (a *Appliance) openServices(ctx context.Context) error {
 	a.kubernetes = kubernetes.New(kubernetes.Config{
 		Dir: a.dir, Log: a.log, Cluster: a.cluster, Objects: a.objects, Storage: a.storage, Meta: a.meta,
-		Import: a.importTag, Busy: a.traffic.Busy, CA: a.CA, ServiceCA: a.tls.ServiceCA,
+		Import: a.importTag, Busy: a.traffic.Busy, CA: a.CA, ServiceCA: a.tls.ServiceCA, Verifier: a.releaseVerifier,
 	})
 	a.openSites()
 	a.gc = gc.New(gc.Config{

@@ -3,6 +3,8 @@ package appliance
 import (
 	"cmp"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/access/admission"
 	"skerry.dev/skerry/appliance/mirror/updates"
 	"skerry.dev/skerry/kube/resource"
@@ -14,6 +16,11 @@ func (a *Appliance) newUpdates() *updates.Service {
 		Meta: a.meta.DB, Stat: a.storage.Glance, Read: a.storage.ReadBlob, Admit: a.access.AdmitAnonymous,
 		Now: a.cluster.Clock.Now, Log: a.log,
 	})
+}
+
+// releaseVerifier is [updates.Service.Verifier] for the parts that open before the service.
+func (a *Appliance) releaseVerifier() (func([]byte, digest.Digest) bool, error) {
+	return a.updates.Verifier()
 }
 
 // checkObject returns an error if a part cannot use an object that a user applies.

@@ -1,6 +1,7 @@
 package appliance_test
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"slices"
@@ -95,6 +96,39 @@ func (n *node) verdict() string {
 		n.t.Fatal(err)
 	}
 	return fmt.Sprint(health.Judge(s, time.Now()))
+}
+
+func TestAPusherCannotCrowdOutTheSignatureOfARelease(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	key, r := releasetest.NewKey(t), releasetest.New(t, releasetest.Spec{Version: "4.20.2"})
+	n.pushMade(releasetest.Repository, "4.20.2-x86_64", r.Image)
+	attach := func(signature []byte) {
+		n.pushMade(releasetest.Repository, "", releasetest.Of(payload.Signature(r.Descriptor, signature)))
+	}
+	signatures := func() string {
+		all, err := n.client().Releases(t.Context())
+		if err != nil || len(all) != 1 {
+			t.Fatalf("releases %v, %v", all, err)
+		}
+		return string(bytes.Join(all[0].Signatures, []byte(",")))
+	}
+	for i := range payload.SignaturesMax {
+		attach(fmt.Append(nil, i))
+	}
+	oldest := signatures()
+	<-time.After(2 * time.Millisecond) // the time of a push has milliseconds
+	valid := key.Sign(t, r.Digest)
+	for _, signature := range [][]byte{[]byte("a"), []byte("b"), []byte("c"), []byte("d"), valid} {
+		attach(signature)
+	}
+	if got := signatures(); got != oldest || len(got) != len("0,1,2,3,4,5,6,7,8") {
+		t.Errorf("without a key: %q, want %q", got, oldest)
+	}
+	n.apply(updateGraph(key.Public, n.pushGraphData("latest", "4.20.2").Digest))
+	if got := signatures(); got != string(valid) {
+		t.Errorf("with the key: %q, want only the valid signature", got)
+	}
 }
 
 func TestTheGraphDataOfTheObjectAreKept(t *testing.T) {

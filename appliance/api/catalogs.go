@@ -33,7 +33,7 @@ type Release struct {
 	Sources    []ReleaseSource `json:"sources"`
 	Problem    string          `json:"problem,omitempty"` // why the components are unknown; Sources is then empty
 	Digest     digest.Digest   `json:"digest,omitempty"`
-	Signatures [][]byte        `json:"signatures,omitempty"` // attached GPG signatures; not verified
+	Signatures [][]byte        `json:"signatures,omitempty"` // of GPG; unverified if no known key has signed
 }
 
 // A ReleaseSource is a repository of another registry from which a release takes components.

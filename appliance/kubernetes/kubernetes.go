@@ -9,6 +9,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/opencontainers/go-digest"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
@@ -44,6 +45,8 @@ type Config struct {
 	CA func() []byte
 	// ServiceCA returns the certificate of the authority for [kube.Cluster.ServiceName].
 	ServiceCA func() ([]byte, error)
+	// Verifier returns a function that reports whether a known key has made a GPG signature of the release d.
+	Verifier func() (func(signature []byte, d digest.Digest) bool, error)
 }
 
 // An Integration connects the registry with its Kubernetes cluster. A node without a cluster has an Integration as

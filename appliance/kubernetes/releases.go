@@ -8,8 +8,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/manifest"
@@ -105,7 +107,8 @@ func (i *Integration) readRelease(
 	return true, ctx.Err()
 }
 
-// readSignatures sets the digest and the GPG signatures of a release. It skips artifacts of another form.
+// readSignatures sets the digest and the GPG signatures of a release. It takes the verified signatures, or else the
+// oldest ones, so that a pusher cannot crowd out the signature of the vendor.
 func (i *Integration) readSignatures(ctx context.Context, r *api.Release) error {
 	m, err := i.Meta.TagManifest(r.Repository, r.Tag)
 	if meta.Absent(err) {
@@ -115,27 +118,61 @@ func (i *Integration) readSignatures(ctx context.Context, r *api.Release) error 
 		return err
 	}
 	r.Digest = m.Digest
-	attached, _, err := i.Meta.Referrers(r.Repository, m.Digest, payload.SignatureType, "", payload.SignaturesMax)
+	attached, err := i.signatureLayers(r.Repository, m.Digest)
 	if err != nil {
 		return err
 	}
+	verified, err := i.Verifier()
+	if err != nil {
+		return err
+	}
+	var valid, others [][]byte
 	for _, a := range attached {
-		artifact, err := i.Meta.Manifest(r.Repository, a.Digest)
-		if err != nil && !meta.Absent(err) {
-			return err
-		}
-		layer, err := payload.Content(artifact.Payload, payload.SignatureType)
-		if err != nil {
-			continue
-		}
-		signature, err := i.Storage.ReadBlob(ctx, r.Repository, layer.Digest, payload.SignatureBytesMax)
-		if err == nil {
-			r.Signatures = append(r.Signatures, signature)
-		} else if !meta.Absent(err) && !errors.Is(err, plain.ErrLimit) {
+		signature, err := i.Storage.ReadBlob(ctx, r.Repository, a.layer, payload.SignatureBytesMax)
+		switch {
+		case meta.Absent(err), errors.Is(err, plain.ErrLimit):
+		case err != nil:
 			return fmt.Errorf("GPG signature: %w", err)
+		case len(valid) < payload.SignaturesMax && verified(signature, m.Digest):
+			valid = append(valid, signature)
+		case len(others) < payload.SignaturesMax:
+			others = append(others, signature)
 		}
 	}
-	return nil
+	if r.Signatures = valid; valid == nil {
+		r.Signatures = others // the cluster may have a key, or know a format, that this registry does not
+	}
+	return ctx.Err()
+}
+
+// A signatureLayer is the blob with a GPG signature, and the time at which the signature was attached.
+type signatureLayer struct {
+	layer  digest.Digest
+	pushed time.Time
+}
+
+// signatureLayers returns the GPG signatures of the manifest d, the oldest first. It skips artifacts of another form.
+func (i *Integration) signatureLayers(repo meta.RepoName, d digest.Digest) (all []signatureLayer, err error) {
+	const page = 1000
+	var last digest.Digest
+	for more := true; more; {
+		var attached []ocispec.Descriptor
+		if attached, more, err = i.Meta.Referrers(repo, d, payload.SignatureType, last, page); err != nil {
+			return nil, err
+		}
+		for _, a := range attached {
+			last = a.Digest
+			artifact, err := i.Meta.Manifest(repo, a.Digest)
+			if err != nil && !meta.Absent(err) {
+				return nil, err
+			}
+			if layer, wrong := payload.Content(artifact.Payload, payload.SignatureType); wrong == nil {
+				all = append(all, signatureLayer{layer.Digest, artifact.Pushed})
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b signatureLayer) int { return a.pushed.Compare(b.pushed) })
+	return all, nil
 }
 
 // componentsIn returns the digests of the components in the last layer of a release, by their repositories.

@@ -96,6 +96,23 @@ func (s *Service) View(ctx context.Context) (*View, error) {
 	return v, err
 }
 
+// Verifier returns a function that reports whether a key of the UpdateGraph has made a GPG signature of the release d.
+// If there is no usable UpdateGraph, the function accepts no signature.
+func (s *Service) Verifier() (func(signature []byte, d digest.Digest) bool, error) {
+	object, err := s.object()
+	if err != nil {
+		return nil, err
+	}
+	var keys release.Keys
+	if spec, wrong := resource.ReadUpdateGraph(object.Doc); object.Version != 0 && wrong == nil {
+		keys, _ = release.ParseKeys(spec.Keys...) // the status names a key that cannot be read
+	}
+	return func(signature []byte, d digest.Digest) bool {
+		_, wrong := keys.Verify(signature, d, s.cfg.Now())
+		return wrong == nil
+	}, nil
+}
+
 // object returns the stored UpdateGraph. Its Version is 0 if there is none.
 func (s *Service) object() (meta.Resource, error) {
 	r, err := s.cfg.Meta.Resource(resource.UpdateGraphKind, "", resource.SingleName)
