@@ -14,6 +14,8 @@ const (
 	LineClients = "clients only" // only downloads for waiting clients run
 	LineUnasked = "not asked"    // no downloads run; the registry serves its local content
 	LineFailing = "failing"      // the last request to the upstream has failed; the registry serves its local content
+
+	LineRefused = "login refused" // the upstream answers, but does not accept the login
 )
 
 // LineStatus is the state of a line. Rates are in bytes per second. A rate of 0 means unlimited or unknown.
@@ -33,7 +35,7 @@ type UpstreamStatus struct {
 	LineStatus
 
 	Registry string `json:"registry"`
-	Reason   string `json:"reason,omitempty"` // explains the states LineUnasked and LineFailing
+	Reason   string `json:"reason,omitempty"` // explains the states LineUnasked, LineFailing and LineRefused
 	// Saved is how many bytes did not have to come in this month, because layers came as deltas.
 	Saved int64 `json:"savedBytes"`
 	// FailingSince is the time since which all requests of a node to the upstream have failed, and LastError is the error

@@ -110,7 +110,8 @@ func zoneRows(w io.Writer, all []api.LineStatus) {
 // upstreamRows adds the upstreams that have a problem, or soon will have one, to the status.
 func upstreamRows(w io.Writer, all []api.UpstreamStatus) {
 	for _, u := range all {
-		if note := upstreamNote(u); note != "" && u.State != api.LineFailing { // that state is among the findings
+		finding := u.State == api.LineFailing || u.State == api.LineRefused // these states are among the findings
+		if note := upstreamNote(u); note != "" && !finding {
 			row(w, "Upstream", u.Name, u.State, note)
 		}
 	}

@@ -119,6 +119,8 @@ func lineLabel(state string) label {
 		return label{"pf-m-blue", "clock", "Clients only"}
 	case api.LineFailing:
 		return label{"pf-m-orange", "warning", "Failing"}
+	case api.LineRefused:
+		return label{"pf-m-orange", "warning", "Login refused"}
 	}
 	return label{"pf-m-orange", "warning", "Not asked"}
 }

@@ -232,6 +232,7 @@ func (c *Client) ask(
 	var worst *Error // the most informative error
 	var withheld *withheldError
 	var unusable *unusableError
+	var turned *turnedAway // the first login that was refused
 	for _, login := range append(r.Logins.Of(at.RegistryStr(), at.RepositoryStr()), Login{}) {
 		if login.unusable != nil {
 			unusable = cmp.Or(unusable, login.unusable)
@@ -246,8 +247,10 @@ func (c *Client) ask(
 		}
 		if c.note(q, login, e); e == nil {
 			c.admitted.Add(at.Name(), login)
+			c.contacts.letIn(at, login)
 			return answer, nil
 		}
+		turned = cmp.Or(turned, c.turnedAway(q, login, e, worst != nil))
 		errors.As(e, &withheld)
 		worst = e.orBetter(worst)
 		if !e.refused() || c.lacks(at, login, e) {
@@ -263,6 +266,7 @@ func (c *Client) ask(
 	case unusable != nil && worst.refused():
 		worst.Err = unusable
 	}
+	c.contacts.shutOut(at, turned, worst)
 	return nil, worst
 }
 

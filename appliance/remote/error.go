@@ -45,6 +45,7 @@ type Error struct {
 
 	general  bool      // the failure concerns more than the requested object
 	stranger bool      // a client without a valid token may get this answer
+	basic    bool      // the registry checks the login in each request, and has no tokens
 	since    time.Time // when the failures began, if there were several in a row
 }
 

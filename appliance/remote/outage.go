@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"sync"
@@ -18,6 +19,8 @@ const unconfirmedFor = 5 * time.Minute
 type Outage struct {
 	Since time.Time `json:"since"`
 	Error string    `json:"error"` // of the last request; it has no secrets
+	// Refused means that the registry answers, but refuses the login. Error then ends with the remedy.
+	Refused bool `json:"refused,omitempty"`
 }
 
 // A contact has the last results of the requests to a registry.
@@ -27,6 +30,7 @@ type contact struct {
 	settled  time.Time // from then on, a successful login ends the outage
 	request  request   // the last one that failed
 	login    Login     // of that request
+	refusal  loginRefusal
 }
 
 // contacts has the contacts of registries, by their hosts.
@@ -41,11 +45,11 @@ func (cs *contacts) note(q request, login Login, e *Error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	host := naming.Host(q.at.RegistryStr())
+	c, _ := cs.hosts.Get(host)
 	if e == nil || e.By != "" || !Temporary(e) && (e.Status != 0 || !e.general) {
-		cs.hosts.Add(host, contact{answered: true})
+		cs.hosts.Add(host, contact{answered: true, refusal: c.refusal})
 		return
 	}
-	c, _ := cs.hosts.Get(host)
 	if c.Since.IsZero() {
 		c.Since = time.Now()
 	}
@@ -66,14 +70,16 @@ func (cs *contacts) of(host string) contact {
 // Answered reports whether the registry called host has answered a request of this Client.
 func (c *Client) Answered(host string) bool { return c.contacts.of(host).answered }
 
-// Outage returns the outage of the registry called host. failing is false if the last request was answered, and if
-// there was none.
+// Outage returns the outage of the registry called host, or else its refusal of a login. failing is false if there is
+// neither.
 func (c *Client) Outage(host string) (o Outage, failing bool) {
-	o = c.contacts.of(host).Outage
+	last := c.contacts.of(host)
+	o = cmp.Or(last.Outage, last.refusal.Outage)
 	return o, !o.Since.IsZero()
 }
 
 // Probe logs in to a registry that has an [Outage], to find out whether the outage is over. It asks no other registry.
+// It does not repeat a refused login, because registries lock an account after some attempts.
 func (c *Client) Probe(ctx context.Context, host string) {
 	last := c.contacts.of(host)
 	if last.Since.IsZero() || time.Now().Before(last.settled) {

@@ -261,6 +261,50 @@ func TestAnExpiredTokenIsRenewedOnce(t *testing.T) {
 	}
 }
 
+func TestARefusedLoginIsKnownUntilOneIsAccepted(t *testing.T) {
+	no := says(http.StatusUnauthorized, `{"errors":[{"code":"UNAUTHORIZED","message":"no"}]}`)
+	for name, basic := range map[string]bool{"tokens": false, "basic": true} {
+		f := &fake{first: func(r *http.Request) answer {
+			_, password, _ := r.BasicAuth()
+			switch checked := r.URL.Path == "/token" || basic; {
+			case basic && r.URL.Path == "/v2/":
+				return says(http.StatusUnauthorized, "", "WWW-Authenticate", `Basic realm="r"`)
+			case strings.Contains(r.URL.Path, "/mistyped/"):
+				return no
+			case checked && password != "right" && (password != "" || !strings.Contains(r.URL.String(), "public")):
+				return no
+			}
+			return nil
+		}}
+		withFake(t, name, f, func(t *testing.T, c *remote.Client, _ remote.Repository) {
+			const wrong = "401 Unauthorized: UNAUTHORIZED: no; correct the login in Secret pull"
+			wantRefusal(t, c, "app", "", "add a login for this registry to the pull secret")
+			wantRefusal(t, c, "app", "wrong", wrong)
+			wantRefusal(t, c, "public", "wrong", wrong)
+			wantRefusal(t, c, "app", "right", "")
+			if !basic {
+				wantRefusal(t, c, "mistyped", "right", "")
+			}
+		})
+	}
+}
+
+// wantRefusal reads a tag with a password, and compares the end of the refusal afterwards. "" means no refusal.
+func wantRefusal(t *testing.T, c *remote.Client, repository, password, want string) {
+	t.Helper()
+	r := remote.Repository{Name: "r.test/team/" + repository, Insecure: true}
+	if password != "" {
+		r.Logins, _ = remote.ReadKeyring(map[string][]byte{
+			".dockercfg": fmt.Appendf(nil, `{"r.test": {"username": "ann", "password": %q}}`, password),
+		})
+		r.Logins.In("Secret pull")
+	}
+	_, _, _ = c.Tagged(t.Context(), r, "1") // the outage has the error
+	if o, is := c.Outage("r.test"); is != (want != "") || o.Refused != is || !strings.HasSuffix(o.Error, want) {
+		t.Errorf("%s with %q: %+v, want %q", repository, password, o, want)
+	}
+}
+
 func TestAnUnknownCAIsSaidWithTheRemedyAndWithoutAPause(t *testing.T) {
 	var trusted atomic.Bool
 	f := &fake{first: func(*http.Request) answer {

@@ -106,7 +106,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 		err = errors.Join(err, answer.Body.Close())
 	}
 	e := asError(q.of.Name, err, s.guard.secrets()...)
-	e.By, e.stranger = by, stranger
+	e.By, e.stranger, e.basic = by, stranger, len(s.guard.tokens.all()) == 0
 	return nil, e
 }
 

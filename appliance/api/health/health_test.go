@@ -60,6 +60,9 @@ func TestEachProblemIsAFinding(t *testing.T) {
 		"warning UsageUnknown":     func(s *api.Status) { s.Kubernetes.InUseStale = "x" },
 		"warning StorageExists":    func(s *api.Status) { s.Conditions[2].Status = "False" },
 		"warning OfANewerServer":   func(s *api.Status) { degrade(s, "OfANewerServer", "x") },
+		"warning UpstreamRefusesLogin": func(s *api.Status) {
+			s.Upstreams[0].State = api.LineRefused
+		},
 		"critical BlobsDamaged ReadOnly": func(s *api.Status) {
 			s.ReadOnly, s.Quarantined = true, []digest.Digest{"sha256:0"}
 		},

@@ -18,6 +18,12 @@ func upstreams(upstreams []api.UpstreamStatus) (all []Finding) {
 				"The requests have failed " + u.Reason,
 			})
 		}
+		if u.State == api.LineRefused {
+			all = append(all, Finding{
+				Warning, "UpstreamRefusesLogin", u.Registry + " refuses the login. New images that need it cannot be fetched.",
+				"The login has failed " + u.Reason,
+			})
+		}
 		if u.Monthly > 0 && max(u.Used, u.Forecast) > u.Monthly {
 			all = append(all, Finding{
 				Warning, "BudgetLow", fmt.Sprintf("%s: %s of %s used this month.", u.Registry, size(u.Used), size(u.Monthly)),

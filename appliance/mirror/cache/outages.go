@@ -72,7 +72,8 @@ func (c *Cache) savedOutages(name string) (all map[string]remote.Outage) {
 	return all
 }
 
-// outages returns the longest outage of each upstream that a reachable node sees.
+// outages returns the longest outage of each upstream that a reachable node sees, or else the longest refusal of
+// a login.
 func (c *Cache) outages() map[string]remote.Outage {
 	all := c.ownOutages()
 	for _, n := range c.Nodes.Others() {
@@ -80,10 +81,18 @@ func (c *Cache) outages() map[string]remote.Outage {
 			continue
 		}
 		for name, o := range c.savedOutages(recordName(n.ID)) {
-			if known, is := all[name]; !is || o.Since.Before(known.Since) {
+			if known, is := all[name]; !is || worse(o, known) {
 				all[name] = o
 			}
 		}
 	}
 	return all
+}
+
+// worse reports whether the status shows a rather than b.
+func worse(a, b remote.Outage) bool {
+	if a.Refused != b.Refused {
+		return b.Refused
+	}
+	return a.Since.Before(b.Since)
 }

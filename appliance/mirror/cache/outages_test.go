@@ -53,6 +53,19 @@ func TestTheStatusShowsADeadUpstreamUntilItIsBack(t *testing.T) {
 	})
 }
 
+func TestTheStatusShowsAnUpstreamThatRefusesTheLogin(t *testing.T) {
+	inWorld(t, resource.Upstream{}, func(w *world) {
+		w.far.answer(0, http.StatusUnauthorized)
+		_, _ = w.refresh("a") // the status has the error
+		if s := w.cache.UpstreamStatus()[0]; s.State != api.LineRefused || s.FailingSince != nil ||
+			!strings.Contains(s.Reason, "answered 401 Unauthorized; add a login") {
+			w.t.Errorf("status %+v", s)
+		}
+		w.pull("b")
+		w.wantOutage(0)
+	})
+}
+
 func TestEveryNodeShowsTheOutageThatOneNodeSees(t *testing.T) {
 	inWorld(t, resource.Upstream{}, func(w *world) {
 		restart := func(second bool) {
