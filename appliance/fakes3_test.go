@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -20,6 +21,8 @@ type fakeS3 struct {
 	mu      sync.Mutex
 	objects map[string][]byte // guarded by mu: by bucket and key
 	closed  bool              // guarded by mu
+
+	readOnly atomic.Bool
 }
 
 func openS3(t *testing.T) *fakeS3 {
@@ -59,7 +62,7 @@ func (s *fakeS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message></Error>", code, code)
 	}
 	switch {
-	case s.closed:
+	case s.closed, s.readOnly.Load() && r.Method == http.MethodPut:
 		fail(http.StatusForbidden, "AccessDenied")
 	case !strings.Contains(r.Header.Get("Authorization")+r.URL.RawQuery, "Credential=good"):
 		fail(http.StatusForbidden, "InvalidAccessKeyId")

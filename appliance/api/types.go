@@ -213,6 +213,8 @@ type StorageStatus struct {
 	Redirect bool   `json:"redirect"` // set if clients download blobs directly from the object store
 	// RedirectError is the reason why clients are not redirected, although redirects are enabled.
 	RedirectError string `json:"redirectError,omitempty"`
+	// WriteError is the reason why the object store did not take the last blob of this node, although it answers reads.
+	WriteError string `json:"writeError,omitempty"`
 	// Error is the reason why the last check of the object store failed.
 	Error string `json:"error,omitempty"`
 }

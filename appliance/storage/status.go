@@ -24,7 +24,7 @@ func (s *Store) BucketFacts() *resource.Bucket {
 func (s *Store) Status() api.StorageStatus {
 	status := api.StorageStatus{
 		Kind: string(s.Location.Storage.Kind), Location: s.Location.Name,
-		Redirect: s.redirects(),
+		Redirect: s.redirects(), WriteError: s.bucketWriteError(),
 	}
 	if err := s.Err(); err != nil {
 		status.Error = err.Error()

@@ -68,6 +68,8 @@ type Store struct {
 	trouble atomic.Pointer[error] // last result of Reach; nil if it was good, or before the first call
 
 	unsigned atomic.Pointer[unsigned] // last error of TryRedirect; nil if addresses are signed, or before the first call
+
+	unwritten atomic.Pointer[unwritten] // the failure of the last write; nil if it succeeded, or before the first one
 }
 
 // A buffer carries bytes from the object store to a hash.

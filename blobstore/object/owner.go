@@ -124,6 +124,7 @@ func (s *Store) Reach(ctx context.Context) error {
 		s.trouble.Store(nil)
 		if err != nil {
 			s.trouble.Store(&err)
+			s.unwritten.Store(nil) // the write had the same cause, which Err reports until it is gone
 		}
 	}
 	s.metrics.reached(err)

@@ -34,11 +34,40 @@ func (s *Store) publishRest(
 		return nil, s.vanished(err)
 	}
 	pin := s.names.pin(d)
-	if err := s.put(ctx, path, from, size, a); err != nil && !s.arrived(ctx, d, size) {
+	if err := s.put(ctx, path, from, size, a); err == nil {
+		s.unwritten.Store(nil)
+	} else if !s.arrived(ctx, d, size) {
 		pin.Release()
-		return nil, s.vanished(err)
+		return nil, s.noteUnwritten(s.vanished(err))
 	}
 	return pin, nil
+}
+
+// unavailableFor is how long a write counts for [Store.Unwritten] if it failed with [blobstore.ErrUnavailable].
+const unavailableFor = 5 * time.Minute
+
+// unwritten is a write that has failed because of the object store.
+type unwritten struct {
+	err error
+	at  time.Time
+}
+
+// noteUnwritten remembers the error of a write if the object store has caused it. It returns err.
+func (s *Store) noteUnwritten(err error) error {
+	if errors.As(err, new(*blobstore.ReasonError)) {
+		s.unwritten.Store(&unwritten{err, time.Now()})
+	}
+	return err
+}
+
+// Unwritten returns why the last blob could not be written, although [Store.Reach] succeeds. A refusal counts until a
+// write succeeds. Unwritten sends no request, and uploads are accepted in spite of its error.
+func (s *Store) Unwritten() error {
+	u := s.unwritten.Load()
+	if u == nil || s.Err() != nil || errors.Is(u.err, blobstore.ErrUnavailable) && time.Since(u.at) > unavailableFor {
+		return nil
+	}
+	return u.err
 }
 
 // vanished converts [blobstore.ErrNotFound] for an object that was just written. The caller of Commit would take it

@@ -42,6 +42,9 @@ func data(s api.Status) (all []Finding) {
 	if e := s.Storage.Error; e != "" {
 		all = append(all, Finding{Critical, "StorageFails", "The object store cannot be used.", e})
 	}
+	if e := s.Storage.WriteError; e != "" {
+		all = append(all, Finding{Critical, "BucketWritesFail", "The object store does not take new layers.", e})
+	}
 	if e := s.Storage.RedirectError; e != "" {
 		all = append(all, Finding{Note, "NoRedirects", "Clients are not redirected to the object store.", e})
 	}

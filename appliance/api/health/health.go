@@ -66,6 +66,8 @@ func Service(s api.Status) string {
 		return "Pulls of some images can fail."
 	case !s.WriteReady:
 		return "Images can be pulled, but not pushed."
+	case s.Storage.WriteError != "":
+		return "Images can be pulled, but pushes can fail."
 	}
 	return "Images can be pulled and pushed."
 }
