@@ -41,8 +41,7 @@ func (c *Cluster) clusterSecret(ctx context.Context) (peer.Secret, error) {
 		c.Log.WarnContext(ctx, "cannot read the cluster secret, using the last known one", "err", err)
 		text = string(kept)
 	}
-	s, err := config.ParseClusterSecret(text)
-	if err != nil {
+	if _, err := config.ParseClusterSecret(text); err != nil {
 		return "", fmt.Errorf("cluster-secret-name %s: %w", name, err)
 	}
 	if text != string(kept) {
@@ -50,7 +49,7 @@ func (c *Cluster) clusterSecret(ctx context.Context) (peer.Secret, error) {
 			c.Log.WarnContext(ctx, "cannot save the cluster secret, so the next start needs Kubernetes", "err", err)
 		}
 	}
-	return peer.Secret(s), nil
+	return peer.Secret(text), nil // not trimmed, because that could cut a character of UTF-16 in two
 }
 
 // sharedSecret reads the secret from Kubernetes. If it does not exist there, sharedSecret creates it.

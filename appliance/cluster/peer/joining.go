@@ -111,8 +111,10 @@ func (s Secret) show(conn net.Conn, req *http.Request) (trusted func(*http.Respo
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set(headerProof, s.proof(proofAsks, binding))
-	return func(resp *http.Response) bool { return s.proves(proofAnswers, binding, resp.Header.Get(headerProof)) }, nil
+	for _, form := range s.forms() { // an older node reads only the first proof
+		req.Header.Add(headerProof, form.proof(proofAsks, binding))
+	}
+	return func(resp *http.Response) bool { return s.proven(proofAnswers, binding, resp.Header) != "" }, nil
 }
 
 // single returns a transport that sends one request over an existing connection.

@@ -7,7 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 var (
@@ -29,6 +32,9 @@ var (
 // The binding is a value that only the two ends of a TLS connection know (RFC 9266). An attacker in the middle has two
 // connections with different bindings, so a proof for one is useless for the other. The attacker can only try secrets
 // offline against a proof. Therefore package config refuses weak secrets.
+//
+// A Secret may have the marks of the editor that saved it, such as a byte order mark or UTF-16. Older versions count
+// these marks as a part of the secret. So a node proves and accepts the secret both with and without them.
 type Secret string
 
 // These texts distinguish the two proofs, so that one cannot be used as the other.
@@ -40,6 +46,18 @@ const (
 // proofSeen replaces the proof if a member has checked it and forwards the request.
 const proofSeen = "seen"
 
+// bareMin is the least length of a secret without its marks. A shorter rest could be guessed.
+const bareMin = 32
+
+// forms returns the secret as older versions read it, and then without the marks of an editor if it has any.
+func (s Secret) forms() []Secret {
+	marked, bare := strings.TrimSpace(string(s)), plain.Secret([]byte(s))
+	if bare == marked || len(bare) < bareMin {
+		return []Secret{Secret(marked)}
+	}
+	return []Secret{Secret(marked), Secret(bare)}
+}
+
 // proof returns a proof that this side knows s, for a connection with this binding.
 func (s Secret) proof(says string, binding []byte) string {
 	mac := hmac.New(sha256.New, []byte(s))
@@ -47,9 +65,18 @@ func (s Secret) proof(says string, binding []byte) string {
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// proves reports whether a proof is right.
-func (s Secret) proves(says string, binding []byte, proof string) bool {
-	return s != "" && hmac.Equal([]byte(s.proof(says, binding)), []byte(proof))
+// proven returns the form of s for which a proof in h is right, or "" if there is none.
+func (s Secret) proven(says string, binding []byte, h http.Header) Secret {
+	proofs := h.Values(headerProof)
+	for _, form := range s.forms() {
+		want := []byte(form.proof(says, binding))
+		for _, proof := range proofs[:min(len(proofs), 2)] { // one for each form
+			if hmac.Equal(want, []byte(proof)) {
+				return form
+			}
+		}
+	}
+	return ""
 }
 
 // A bound connection has a binding that only its two ends know.
@@ -69,12 +96,13 @@ func (h *handler) prove(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if !h.cfg.Secret.proves(proofAsks, binding, r.Header.Get(headerProof)) {
+	shared := h.cfg.Secret.proven(proofAsks, binding, r.Header)
+	if shared == "" {
 		if h.secrets.open(time.Now()) {
 			h.cfg.Log.WarnContext(r.Context(), "node refused: it has another cluster secret", "remote", r.RemoteAddr)
 		}
 		return fmt.Errorf("%w: this node has another one", ErrSecretWrong)
 	}
-	w.Header().Set(headerProof, h.cfg.Secret.proof(proofAnswers, binding))
+	w.Header().Set(headerProof, shared.proof(proofAnswers, binding))
 	return nil
 }

@@ -1,9 +1,14 @@
 package peer_test
 
 import (
+	"bufio"
 	"context"
+	"crypto/hmac"
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -60,6 +65,57 @@ func TestWhoKnowsTheSecretIsLetIn(t *testing.T) {
 		t.Errorf("log:\n%s", log)
 	}
 }
+
+func TestTheMarksOfAnEditorAreNoPartOfTheSecret(t *testing.T) {
+	const bare = "0123456789abcdefghijklmnopqrstuv"
+	wide := "\xfe\xff\x00" + strings.Join(strings.Split(bare+"\r\n", ""), "\x00")
+	all := []peer.Secret{bare, "\ufeff" + bare + "\r\n", bare + "\u200b", peer.Secret(wide)}
+	for _, has := range all[:2] {
+		a := newNode(t, t.TempDir(), "a.disk1", knowing(has))
+		for _, shows := range all {
+			if _, err := peer.Meet(t.Context(), strangers(a.at.Address), shows); err != nil {
+				t.Errorf("%q asks %q: %v", shows, has, err)
+			}
+		}
+	}
+	a := newNode(t, t.TempDir(), "a.disk1", knowing(peer.Secret(strings.Repeat("\u200b", 20)+"short")))
+	if _, err := peer.Meet(t.Context(), strangers(a.at.Address), "short"); !errors.Is(err, peer.ErrSecretWrong) {
+		t.Errorf("a short rest: %v", err)
+	}
+}
+
+// An older node counts the marks, and reads one proof.
+func TestAnOlderNodeGetsTheProofWithTheMarks(t *testing.T) {
+	const marked = "\ufeff0123456789abcdefghijklmnopqrstuv"
+	proof := func(says string) string {
+		mac := hmac.New(sha256.New, []byte(marked))
+		mac.Write([]byte("skerry-join/1 " + says + "\x00binding"))
+		return hex.EncodeToString(mac.Sum(nil))
+	}
+	here, there := net.Pipe()
+	defer there.Close()
+	go func() { // ends with the connection
+		r, err := http.ReadRequest(bufio.NewReader(there))
+		if err != nil {
+			return
+		}
+		_, _ = io.Copy(io.Discard, r.Body)
+		answer := "403 Forbidden"
+		if r.Header.Get("Skerry-Proof") == proof("asks") {
+			answer = "200 OK\r\nSkerry-Proof: " + proof("answers")
+		}
+		const hello = `{"server":"a.disk1","name":"a"}`
+		_, _ = fmt.Fprintf(there, "HTTP/1.1 %s\r\nContent-Length: %d\r\n\r\n%s", answer, len(hello), hello)
+	}()
+	dial := func(context.Context) (net.Conn, error) { return boundPipe{here}, nil }
+	if _, err := peer.Meet(t.Context(), dial, marked+"\r\n"); err != nil {
+		t.Error(err)
+	}
+}
+
+type boundPipe struct{ net.Conn }
+
+func (boundPipe) Binding() ([]byte, error) { return []byte("binding"), nil }
 
 func TestWhoDoesNotKnowTheSecretIsNot(t *testing.T) {
 	a := newNode(t, t.TempDir(), "a.disk1", knowing(peer.Secret(rand.Text())))
