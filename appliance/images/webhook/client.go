@@ -46,10 +46,13 @@ func (e *statusError) Error() string {
 // refused reports whether the program refuses the event itself, so that further attempts are of little use. Other
 // errors are problems of the program, or of the settings.
 func refused(err error) bool {
+	return hasStatus(err, http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity)
+}
+
+// hasStatus reports whether err is an answer with one of the codes.
+func hasStatus(err error, codes ...int) bool {
 	var status *statusError
-	return errors.As(err, &status) && slices.Contains([]int{
-		http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity,
-	}, status.code)
+	return errors.As(err, &status) && slices.Contains(codes, status.code)
 }
 
 // A client sends requests to one webhook. It keeps its connections until the settings for them change. The zero value
@@ -58,6 +61,7 @@ type client struct {
 	over  *remote.Transport // nil before the first request
 	ca    string
 	reach string
+	form  int // of the key that the program has accepted last; see keyForms
 }
 
 // send sends an event. It returns nil if the program accepts the event. If ctx ends, send still waits a moment for the
@@ -86,19 +90,41 @@ func (c *client) send(ctx context.Context, s *Sender, hook resource.Webhook, e e
 	}
 	r.Header = e.header(hook.Format)
 	r.Header.Set("User-Agent", "skerry/"+s.Version)
-	secrets := secretsIn(r.URL)
-	if hook.SecretName != "" {
-		data, err := s.Objects.Secret(hook.SecretName)
-		if err != nil && !errors.Is(err, meta.ErrNotFound) {
-			return err
-		}
-		sent, err := authenticate(r.Header, body, data)
-		if err != nil {
-			return fmt.Errorf("Secret %s/%s %w", resource.SecretNamespace, hook.SecretName, err) //nolint:staticcheck // a kind
-		}
-		secrets = append(secrets, sent...)
+	if hook.SecretName == "" {
+		return c.post(r, secretsIn(r.URL))
 	}
-	return c.post(r, secrets)
+	data, err := s.Objects.Secret(hook.SecretName)
+	if err != nil && !errors.Is(err, meta.ErrNotFound) {
+		return err
+	}
+	return c.postSigned(r, body, hook.SecretName, data)
+}
+
+// postSigned sends a request with the signature and the headers of a Secret. If the key has the marks of an editor, the
+// program may have the key with or without them. So postSigned tries both forms, and remembers the accepted one.
+func (c *client) postSigned(r *http.Request, body []byte, name string, data map[string][]byte) error {
+	forms := keyForms(data)
+	try := func(form int) error {
+		r := r.Clone(r.Context())
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		sent, err := authenticate(r.Header, body, forms[form%len(forms)])
+		if err != nil {
+			return fmt.Errorf("Secret %s/%s %w", resource.SecretNamespace, name, err) //nolint:staticcheck // a kind
+		}
+		return c.post(r, append(secretsIn(r.URL), sent...))
+	}
+	first := try(c.form)
+	if len(forms) == 1 || !hasStatus(first, http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden) {
+		return first
+	}
+	second := try(1 - c.form)
+	if second == nil {
+		c.form = 1 - c.form
+	}
+	if hasStatus(second, http.StatusUnauthorized, http.StatusForbidden) {
+		return first // the first form may be right, and its answer about the event
+	}
+	return second
 }
 
 // secretsIn returns the long parts of the path and the query of a URL. Many programs take such a part as a password.

@@ -1,10 +1,14 @@
 package webhook
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"skerry.dev/skerry/appliance/remote"
@@ -29,5 +33,47 @@ func TestAnAnswerDoesNotShowSecrets(t *testing.T) {
 	got := fmt.Sprint(c.post(r, append(secretsIn(r.URL), key)))
 	if want := "403: no /hook/(hidden)?k=(hidden) for (hidden)"; !strings.HasSuffix(got, want) {
 		t.Errorf("the error is %q, want it to end in %q", got, want)
+	}
+}
+
+func TestAProgramMayHaveTheKeyWithOrWithoutTheMarksOfAnEditor(t *testing.T) {
+	network, err := remote.NewNetwork()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		here, there string
+		requests    int64 // for two events
+		accepted    bool
+	}{
+		{"key\n", "key\n", 2, true},
+		{"\ufeffkey\r\n", "key", 3, true},
+		{"\xff\xfek\x00e\x00y\x00\r\x00\n\x00", "key", 3, true},
+		{"key\n", "other", 4, false},
+		{"key", "other", 2, false},
+	} {
+		var requests atomic.Int64
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			requests.Add(1)
+			mac := hmac.New(sha256.New, []byte(c.there))
+			_, _ = io.Copy(mac, r.Body)
+			if r.Header.Get(signHeader) != fmt.Sprintf("sha256=%x", mac.Sum(nil)) {
+				w.WriteHeader(http.StatusBadRequest) // as Flux does
+			}
+		}))
+		to := client{over: network.Within(&http.Transport{}, remote.ReachOwn)}
+		for range 2 {
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, s.URL, strings.NewReader("event"))
+			r.RequestURI = ""
+			err := to.postSigned(r, []byte("event"), "hook", map[string][]byte{"secret": []byte(c.here)})
+			if (err == nil) != c.accepted {
+				t.Errorf("%q for %q: %v", c.here, c.there, err)
+			}
+		}
+		to.close()
+		s.Close()
+		if got := requests.Load(); got != c.requests {
+			t.Errorf("%q for %q: %d requests, want %d", c.here, c.there, got, c.requests)
+		}
 	}
 }

@@ -57,7 +57,20 @@ func authenticate(h http.Header, body []byte, data map[string][]byte) (secrets [
 		h.Set(signHeader, signature)
 		h.Set(fluxSignHeader, signature)
 	}
-	return append(secrets, strings.TrimSpace(string(key))), nil
+	return append(secrets, strings.TrimSpace(string(key)), plain.Secret(key)), nil
+}
+
+// keyForms returns the data of a Secret as they are stored. If the key has the marks of an editor, such as a byte order
+// mark or a line end, it also returns the data with the bare key.
+func keyForms(data map[string][]byte) []map[string][]byte {
+	key := data[resource.SigningKey]
+	bare := plain.Secret(key)
+	if bare == "" || bare == string(key) {
+		return []map[string][]byte{data}
+	}
+	other := maps.Clone(data)
+	other[resource.SigningKey] = []byte(bare)
+	return []map[string][]byte{data, other}
 }
 
 // secretsOf returns the value of a header, and its parts that a program may quote: the token behind a scheme such as
