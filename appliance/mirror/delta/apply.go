@@ -51,7 +51,7 @@ func Apply(out io.Writer, old *io.SectionReader, delta io.Reader, size int64) (e
 		return err
 	}
 	defer r.zstd.Close()
-	if r.old, err = newOld(old, size); err != nil {
+	if r.old, err = newOld(old, size, applyPieces); err != nil {
 		return err
 	}
 	if err = r.run(); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -241,33 +241,38 @@ func (r *reader) copy(n int, shift int64) error {
 		return ErrDamaged
 	}
 	r.content = r.content[:len(r.content)+n]
-	r.refs.follow(old, int(from-old.start), r.content[len(r.content)-n:], -shift, r.change)
+	b, at := r.content[len(r.content)-n:], int(from-old.start)
+	r.change(b, old.content[at:])
+	r.refs.follow(old, at, b, -shift, func(i int, was, guess uint32) {
+		if load32(b, i) == was {
+			binary.LittleEndian.PutUint32(b[i:], guess)
+			return
+		}
+		for j := range 4 { // change has added the differences to the old address, but they belong to the guess
+			b[i+j] += byte(guess>>(8*j)) - byte(was>>(8*j))
+		}
+	})
 	return nil
 }
 
-// change sets b to what was expected, with the differences.
-func (r *reader) change(b, guess []byte) {
-	for len(b) > 0 {
-		if r.same == 0 && r.changed == 0 {
-			r.same, r.changed = r.runs.uint(frameMax), r.runs.uint(frameMax)
-			if r.same+r.changed == 0 {
-				r.runs.short = true
-				return
-			}
-		}
-		n := min(r.same, len(b))
-		copy(b, guess[:n])
-		r.same -= n
-		if b, guess = b[n:], guess[n:]; len(b) == 0 || r.same > 0 {
-			continue
-		}
-		n = min(r.changed, len(b))
+// change sets b to the old bytes plus the differences.
+func (r *reader) change(b, old []byte) {
+	copy(b, old)
+	for r.same < len(b) {
+		b = b[r.same:]
+		n := min(r.changed, len(b))
 		for i, x := range r.diff.take(n) {
-			b[i] = guess[i] + x
+			b[i] += x
 		}
-		r.changed -= n
-		b, guess = b[n:], guess[n:]
+		if b, r.same, r.changed = b[n:], 0, r.changed-n; len(b) == 0 {
+			return
+		}
+		if r.same, r.changed = r.runs.uint(frameMax), r.runs.uint(frameMax); r.same+r.changed == 0 {
+			r.runs.short = true
+			return
+		}
 	}
+	r.same -= len(b)
 }
 
 // block writes a block of the layer.

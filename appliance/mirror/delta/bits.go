@@ -42,52 +42,61 @@ func (w *bitWriter) all() []byte {
 	return append(w.out, byte(w.acc))
 }
 
-// An encoding has the code words of a block. Those of lengths include their extra bits. A missing word has no bits.
+// An encoding has the code words of a block. A missing word has no bits.
 type encoding struct {
-	lits    [288]word
-	dists   [32]word
-	lengths [lengthMax + 1]word
+	lits  [2 * matchBit]word // by [token.litIndex]; the words of lengths include their extra bits
+	dists [32]distWord       // by [token.distIndex]
+	end   word
+}
+
+// A distWord is the word of a distance. The extra bits are the lowest bits of the distance minus 1.
+type distWord struct {
+	bits, extraMask uint16
+	n, total        uint8 // the number of bits without and with the extra bits
 }
 
 // set computes the words from the lengths of the two codes.
 func (e *encoding) set(lit, dist []uint8) {
-	*e = encoding{}
-	assign(lit, e.lits[:])
-	assign(dist, e.dists[:])
-	for n := lengthMin; n <= lengthMax; n++ {
-		s := lengthSymbol(n)
-		if c := e.lits[257+s]; c.n > 0 {
-			e.lengths[n] = word{c.bits | uint32(n-lengthMin-int(lengthBases[s]))<<c.n, c.n + lengthExtra[s]}
+	var lits [288]word
+	var dists [32]word
+	assign(lit, lits[:])
+	assign(dist, dists[:])
+	*e = encoding{end: lits[256]}
+	copy(e.lits[:], lits[:256])
+	for i := range lengthMax - lengthMin + 1 {
+		s := lengthSymbol(lengthMin + i)
+		if c := lits[257+s]; c.n > 0 {
+			e.lits[matchBit+i] = word{c.bits | uint32(i-int(lengthBases[s]))<<c.n, c.n + lengthExtra[s]}
 		}
+	}
+	for s, c := range dists[:distSymbols] {
+		e.dists[s+1] = distWord{uint16(c.bits), 1<<distExtra(s) - 1, c.n, c.n + uint8(distExtra(s))}
 	}
 }
 
 // tokens writes tokens and the end of the block. If a token has no word, the bits are wrong, and so is the digest.
 func (w *bitWriter) tokens(tokens []token, e *encoding) {
 	for some := range slices.Chunk(tokens, 4<<10) {
-		w.out = slices.Grow(w.out, 8*len(some)+8) // a token has at most 48 bits
-		out, at, acc, n := w.out[:cap(w.out)], len(w.out), w.acc, w.n
-		for _, t := range some {
-			if t.literal() {
-				c := e.lits[t]
-				acc |= uint64(c.bits) << (n & 63)
-				n += uint(c.n)
-			} else {
-				l, s := e.lengths[t>>15], distSymbol(t.distance())
-				c := e.dists[s&31]
-				acc |= uint64(l.bits) << (n & 63)
-				n += uint(l.n)
-				acc |= (uint64(c.bits) | uint64(t.distance()-distBase(s))<<(c.n&63)) << (n & 63)
-				n += uint(c.n) + distExtra(s)
-			}
-			binary.LittleEndian.PutUint64(out[at:], acc)
-			at += int(n >> 3)
-			acc >>= n & 56
-			n &= 7
-		}
-		w.out, w.acc, w.n = out[:at], acc, n
+		w.out = slices.Grow(w.out, 6*len(some)+8) // a token has at most 48 bits
+		w.encode(some, e)
 	}
-	w.write(uint64(e.lits[256].bits), uint(e.lits[256].n))
+	w.write(uint64(e.end.bits), uint(e.end.n))
+}
+
+// encode writes tokens. The output must have room for them, and for 8 more bytes.
+func (w *bitWriter) encode(tokens []token, e *encoding) {
+	out, at, acc, n := w.out[:cap(w.out)], uint(len(w.out)), w.acc, w.n
+	for _, t := range tokens {
+		l, d := &e.lits[t.litIndex()], &e.dists[t.distIndex()]
+		extra := uint64(uint16(t>>distanceShift) & d.extraMask)
+		acc |= ((extra<<(d.n&63)|uint64(d.bits))<<(l.n&63) | uint64(l.bits)) << (n & 63)
+		n += uint(l.n + d.total)
+		binary.LittleEndian.PutUint64(out[at:at+8:at+8], acc)
+		at += n >> 3
+		acc >>= n & 56
+		n &= 7
+	}
+	w.out, w.acc, w.n = out[:at], acc, n
 }
 
 // append writes what another writer has.
@@ -209,4 +218,6 @@ func (r *bitReader) bytes(b []byte, n int) ([]byte, error) {
 	return b, nil
 }
 
-func load64(b []byte) uint64 { return binary.LittleEndian.Uint64(b) }
+// load32 and load64 return the bytes at index i of b, the first as the lowest.
+func load32(b []byte, i int) uint32 { return binary.LittleEndian.Uint32(b[i : i+4 : i+4]) }
+func load64(b []byte, i int) uint64 { return binary.LittleEndian.Uint64(b[i : i+8 : i+8]) }

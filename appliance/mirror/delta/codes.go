@@ -43,14 +43,15 @@ func (c *codes) read(r *bitReader) error {
 		lengths[lengthOrder[i]] = uint8(c.take(r, 3))
 	}
 	var t table
-	if c.lits > 286 || !t.build(lengths[:]) {
+	if c.lits > 286 || !t.build(lengths[:], stepEntry) {
 		return errDeflate
 	}
 	n := 0
 	for n < c.lits+c.dists {
 		r.fill()
-		s, used := t.find(r.acc)
-		if c.take(r, used); s > 18 || s == 16 && n == 0 {
+		e := t.find(r.acc)
+		s := e.value()
+		if c.take(r, e.total()); e >= endEntry || s == 16 && n == 0 {
 			return errDeflate
 		}
 		value, times := uint8(s), 1
@@ -87,15 +88,18 @@ type histogram struct {
 }
 
 func (h *histogram) count(tokens []token) {
+	var lits [2 * matchBit]int32
+	var dists [32]int32
 	for _, t := range tokens {
-		if t.literal() {
-			h.lit[t]++
-		} else {
-			h.lit[257+lengthSymbol(t.length())]++
-			h.dist[distSymbol(t.distance())]++
-		}
+		lits[t.litIndex()]++
+		dists[t.distIndex()]++
 	}
+	copy(h.lit[:], lits[:matchBit])
+	copy(h.dist[:], dists[1:])
 	h.lit[256] = 1
+	for i, n := range lits[matchBit:] {
+		h.lit[257+lengthSymbol(lengthMin+i)] += n
+	}
 }
 
 // An author is a program that made Huffman codes in its own way. All are optimal, but there are ties.

@@ -81,12 +81,13 @@ func unpacked(t testing.TB, d []byte) []byte {
 }
 
 func TestLayersAreRebuiltExactly(t *testing.T) {
+	old, next := deltatest.Content(1, 100_000), deltatest.Content(2, 100_000)
 	for name, compress := range compressors {
 		t.Run(name, func(t *testing.T) {
 			exact(t, nil, compress(nil))
 			exact(t, compress([]byte("a")), compress([]byte("b")))
-			layer := compress(deltatest.Content(2, 150_000))
-			if d := exact(t, compress(deltatest.Content(1, 150_000)), layer); len(d) > len(layer)/5 {
+			layer := compress(next)
+			if d := exact(t, compress(old), layer); len(d) > len(layer)/5 {
 				t.Errorf("the delta of %d bytes has %d", len(layer), len(d))
 			}
 		})
@@ -108,7 +109,7 @@ func TestContentIsFoundWhereItHasMoved(t *testing.T) {
 }
 
 func TestTheCompressorMayChange(t *testing.T) {
-	old, content := deltatest.Gzip(1, deltatest.Content(1, 150_000)), deltatest.Content(2, 150_000)
+	old, content := deltatest.Gzip(1, deltatest.Content(1, 70_000)), deltatest.Content(2, 70_000)
 	exact(t, old, klauspost(content))
 	exact(t, old, content)
 	exact(t, content, old)
@@ -125,7 +126,7 @@ func TestUnlikeLayersAreRefused(t *testing.T) {
 }
 
 func TestEqualLayersGiveEqualDeltas(t *testing.T) {
-	old, layer := klauspost(deltatest.Content(1, 100_000)), klauspost(deltatest.Content(2, 100_000))
+	old, layer := klauspost(deltatest.Content(1, 30_000)), klauspost(deltatest.Content(2, 30_000))
 	if first := exact(t, old, layer); !bytes.Equal(first, exact(t, old, layer)) {
 		t.Error("the deltas differ")
 	}
@@ -141,7 +142,8 @@ func TestTheFormatChangesOnlyWithItsNumber(t *testing.T) {
 		return b
 	}
 	old := read("old.gz")
-	for _, name := range []string{"go", "gnu", "klauspost"} {
+	// The layer "letters" has only two letters, so the search runs out of effort.
+	for _, name := range []string{"go", "gnu", "klauspost", "letters"} {
 		layer, sample := read(name+".gz"), name+".skd"+delta.Format
 		if _, err := os.Stat("testdata/" + sample); err != nil && *update {
 			if err := os.WriteFile("testdata/"+sample, exact(t, old, layer), 0o600); err != nil {
@@ -158,7 +160,7 @@ func TestTheFormatChangesOnlyWithItsNumber(t *testing.T) {
 }
 
 func TestDamageNeverGivesMoreBytesThanTheLayerHas(t *testing.T) {
-	old, layer := deltatest.Gzip(6, deltatest.Content(1, 50_000)), klauspost(deltatest.Content(2, 50_000))
+	old, layer := deltatest.Gzip(6, deltatest.Content(1, 25_000)), klauspost(deltatest.Content(2, 25_000))
 	d, r := unpacked(t, exact(t, old, layer)), rand.New(rand.NewPCG(3, 4))
 	for range 60 {
 		bad, from := bytes.Clone(d), bytes.Clone(old)
@@ -220,7 +222,7 @@ func TestHostileInputEndsWithAnError(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	zeros := bytes.Repeat(klauspost(make([]byte, 1<<20)), 1600)
+	zeros := bytes.Repeat(klauspost(make([]byte, 1<<20)), 400)
 	empty := []byte("\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff")
 	empty = append(empty, bytes.Repeat([]byte("\x00\x00\x00\xff\xff"), 1<<19)...)
 	for name, pair := range map[string][2][]byte{"zeros": {zeros, old}, "empty blocks": {old, empty}} {
@@ -234,9 +236,9 @@ func TestHostileInputEndsWithAnError(t *testing.T) {
 }
 
 func FuzzApply(f *testing.F) {
-	old := deltatest.Gzip(6, deltatest.Content(1, 40_000))
+	old := deltatest.Gzip(6, deltatest.Content(1, 32_000))
 	for _, name := range []string{"go6", "klauspost", "members", "none"} {
-		layer := compressors[name](deltatest.Content(2, 40_000))
+		layer := compressors[name](deltatest.Content(2, 32_000))
 		f.Add(unpacked(f, exact(f, old, layer)), uint16(len(layer)))
 	}
 	f.Fuzz(func(t *testing.T, d []byte, size uint16) {

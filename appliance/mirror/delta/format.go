@@ -55,6 +55,7 @@ type fields struct {
 	short bool
 }
 
+// uint reads a number of at most limit.
 func (f *fields) uint(limit int) int {
 	v, n := binary.Uvarint(f.b)
 	if n <= 0 || v > uint64(limit) {
@@ -65,6 +66,7 @@ func (f *fields) uint(limit int) int {
 	return int(v)
 }
 
+// int reads a number with a sign.
 func (f *fields) int() int64 {
 	v, n := binary.Varint(f.b)
 	if n <= 0 {
@@ -75,6 +77,7 @@ func (f *fields) int() int64 {
 	return v
 }
 
+// take reads n bytes.
 func (f *fields) take(n int) []byte {
 	if n > len(f.b) {
 		f.short = true

@@ -34,61 +34,6 @@ func assign(lengths []uint8, words []word) (unused int) {
 	return unused
 }
 
-const (
-	// tableBits is how many bits of a code the first lookup decides, and moreBits how many the second one does.
-	tableBits, moreBits = 10, 15 - tableBits
-	// noSymbol is the entry for bits that are no code. Its symbol is beyond all alphabets.
-	noSymbol = 0xfff<<4 | 1
-)
-
-// A table decodes a Huffman code. An entry is symbol<<4 | length. If the length is 0, the rest numbers a row of more.
-type table struct {
-	first [1 << tableBits]uint16
-	more  []uint16
-}
-
-// build prepares for a code with such lengths, and reports whether they make a code.
-func (t *table) build(lengths []uint8) bool {
-	var words [288]word
-	if assign(lengths, words[:]) < 0 {
-		return false
-	}
-	for i := range t.first {
-		t.first[i] = noSymbol
-	}
-	t.more = t.more[:0]
-	for s, w := range words[:len(lengths)] {
-		row, code, n := t.first[:], int(w.bits), w.n
-		if n > tableBits {
-			row, code, n = t.row(code&(1<<tableBits-1)), code>>tableBits, n-tableBits
-		}
-		for ; n > 0 && code < len(row); code += 1 << n {
-			row[code] = uint16(s)<<4 | uint16(w.n)
-		}
-	}
-	return true
-}
-
-// row returns the entries for the long codes with a prefix.
-func (t *table) row(prefix int) []uint16 {
-	if t.first[prefix] == noSymbol {
-		t.first[prefix] = uint16(len(t.more)>>moreBits) << 4
-		for range 1 << moreBits {
-			t.more = append(t.more, noSymbol)
-		}
-	}
-	return t.more[int(t.first[prefix]>>4)<<moreBits:][:1<<moreBits]
-}
-
-// find returns the symbol that the lowest bits of acc stand for, and the number of these bits.
-func (t *table) find(acc uint64) (symbol int, n uint) {
-	e := t.first[acc&(1<<tableBits-1)]
-	if e&15 == 0 {
-		e = t.more[int(e>>4)<<moreBits|int(acc>>tableBits&(1<<moreBits-1))]
-	}
-	return int(e >> 4), uint(e & 15)
-}
-
 // goLengths sets the lengths of an optimal code for the counts, by package-merge. It breaks ties as Go does: a package
 // comes before a leaf of equal weight, and higher symbols get the shorter codes.
 func goLengths(counts []int32, longest int, lengths []uint8) {

@@ -35,7 +35,7 @@ type model struct {
 const steadyMin = 16
 
 // noToken is neither a literal nor a match.
-const noToken token = 256
+const noToken token = matchBit
 
 // sure is the probability from which on the old token is coded without a search. For PostgreSQL, 95 % save two of five
 // searches and cost 1.6 % more bytes (BenchmarkPair).
@@ -129,10 +129,13 @@ func (m *model) runLength(n, most int) int {
 
 // writeRun writes how many tokens of t are the old ones, and returns that number. Literals may have other values.
 func (m *model) writeRun(t, old []token, end int64) (n int) {
-	for n < len(old) && m.at < end && (old[n] == t[n] || old[n].literal() && t[n].literal()) {
-		m.at += int64(t[n].length())
+	size := 0
+	for n < len(old) && int64(size) < end-m.at && old[n]&old[n].mask() == t[n]&t[n].mask() {
+		size += t[n].length()
 		n++
 	}
+	m.at += int64(size)
+	m.cursor.skip(n, size)
 	return m.runLength(n, len(old))
 }
 
@@ -142,18 +145,17 @@ func (m *model) readRun(t, old []token) (int, error) {
 	if n > len(old) {
 		return 0, ErrDamaged
 	}
-	at := int(m.at - m.base)
+	content, size := m.content[min(int(m.at-m.base), len(m.content)):], 0
+	t = t[:n]
 	for i, o := range old[:n] {
-		if o.gap() || at >= len(m.content) {
+		if o.gap() || uint(size) >= uint(len(content)) {
 			return 0, ErrDamaged
 		}
-		if o.literal() {
-			o = token(m.content[at])
-		}
-		t[i] = o
-		at += o.length()
+		t[i] = o&o.mask() | token(content[size])&^o.mask()
+		size += o.length()
 	}
-	m.at = m.base + int64(at)
+	m.at += int64(size)
+	m.cursor.skip(n, size)
 	return n, nil
 }
 
@@ -182,7 +184,10 @@ func (m *model) token(is token, olds []token) (_ token, err error) {
 		is, err = m.predicted(is, noToken)
 	}
 	m.hits = m.hits<<1 | btoi(is == old)
-	if m.steady++; is != old {
+	if is == old {
+		m.steady++
+		m.cursor.skip(1, old.length())
+	} else {
 		m.steady = 0
 	}
 	return is, err
