@@ -3,7 +3,7 @@
 package main_test
 
 import (
-	"bytes"
+	"bufio"
 	"compress/gzip"
 	"context"
 	_ "crypto/sha256" // for digests
@@ -15,152 +15,203 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/opencontainers/go-digest"
 )
 
-// BenchmarkDeltas prints the table of deltas for the manual; make bench-deltas sets its variables. It lets the program
-// make and apply each delta as a registry does, and fails unless the rebuilt layer has the exact bytes.
-func BenchmarkDeltas(b *testing.B) {
-	pairs, compressors := strings.Fields(os.Getenv("PAIRS")), strings.Split(os.Getenv("COMPRESSORS"), ",")
-	if err := run(b.Context(), os.Getenv("PROGRAM"), os.Getenv("TARS"), pairs, compressors); err != nil {
-		b.Fatal(err)
-	}
+const (
+	// exitUnlike is the exit code of skerry delta for layers that gain nothing.
+	exitUnlike = 3
+	// deltaPeakMax is the most resident memory of a sender or a receiver, in MB.
+	deltaPeakMax = 250
+	// A layer is rebuilt up to rebuilds times, until the runs have taken rebuildTime. The fastest one counts.
+	rebuilds, rebuildTime = 3, 3 * time.Second
+)
+
+// deltaGoals are the sizes of deltas, in percent of the layer, for which the format was designed. A delta may be a
+// twentieth larger. The pair debian has no goal, because its packages change.
+var deltaGoals = map[string]float64{
+	"postgresql go6": 11.4, "postgresql klauspost": 15.9, "typescript go6": 0.08, "typescript klauspost": 0.9,
+	"traefik-stripped go6": 22.8, "maven gzip": 4.6,
 }
 
-// run prints the table.
-func run(ctx context.Context, program, dir string, pairs, compressors []string) error {
+// BenchmarkDeltas prints the table of deltas for the manual; make bench-deltas sets its variables. It lets the program
+// make and apply each delta as a registry does. It fails if a rebuilt layer differs, if a delta misses its goal, or if
+// a process takes too much memory.
+func BenchmarkDeltas(b *testing.B) {
 	fmt.Fprintln(os.Stdout, "| Layer | Compressor | MB | Delta, MB | % | Make, s | Peak, MB | Rebuild, MB/s | Peak, MB "+
 		"| `zstd --patch-from`, MB |\n|---|---|---|---|---|---|---|---|---|---|")
-	for _, pair := range pairs {
-		tars := [2]string{filepath.Join(dir, pair+".old.tar"), filepath.Join(dir, pair+".new.tar")}
-		patch, err := exec.CommandContext(ctx, "zstd", "-q", "-9", "-c", "--patch-from", tars[0], tars[1]).Output()
-		if err != nil {
-			return fmt.Errorf("zstd --patch-from for %s: %w", pair, err)
-		}
-		for _, name := range compressors {
-			cells, err := measure(ctx, program, tars, name)
-			if err != nil {
-				return fmt.Errorf("%s with %s: %w", pair, name, err)
+	for pair := range strings.FieldsSeq(os.Getenv("PAIRS")) {
+		name := filepath.Join(os.Getenv("TARS"), pair)
+		patch, err := kept(name+".patch", func(out io.Writer) error {
+			cmd := exec.CommandContext(b.Context(), "zstd", "-q", "-9", "-c", "--patch-from", name+".old.tar", name+".new.tar")
+			cmd.Stdout = out
+			return cmd.Run()
+		})
+		patchMB := blobOf(b, patch, err).mb()
+		for compressor := range strings.SplitSeq(os.Getenv("COMPRESSORS"), ",") {
+			var layers [2]blobFile
+			for i, tar := range []string{name + ".old.tar", name + ".new.tar"} {
+				path, err := layerFile(b.Context(), tar, compressor)
+				layers[i] = blobOf(b, path, err)
 			}
-			fmt.Fprintf(os.Stdout, "| %s | %s | %s | %.3f |\n", pair, name, cells, float64(len(patch))/1e6)
+			cells := measure(b, pair+" "+compressor, layers[0], layers[1])
+			fmt.Fprintf(os.Stdout, "| %s | %s | %.1f | %s | %.3f |\n", pair, compressor, layers[1].mb(), cells, patchMB)
 		}
 	}
-	return nil
 }
 
-// exitUnlike is the exit code of skerry delta for layers that gain nothing.
-const exitUnlike = 3
-
-// measure returns the cells of one row.
-func measure(ctx context.Context, program string, tars [2]string, compressor string) (string, error) {
-	var layers [2][]byte
-	for i, tar := range tars {
-		var err error
-		if layers[i], err = compressed(ctx, tar, compressor); err != nil {
-			return "", err
+// measure returns the cells about the delta between two layers.
+func measure(b *testing.B, name string, old, layer blobFile) string {
+	b.Helper()
+	dir := b.TempDir()
+	defer os.RemoveAll(dir) // a large layer must not wait for the end of the benchmark
+	d, made := work(b, filepath.Join(dir, "delta"), old, layer, "make", layer.digest.String())
+	if made.unlike {
+		return fmt.Sprintf("whole | 100 | %.1f | %d | – | –", made.cpu.Seconds(), made.peak)
+	}
+	percent := 100 * d.mb() / layer.mb()
+	if goal, has := deltaGoals[name]; has && percent > 1.05*goal {
+		b.Errorf("%s: the delta has %.2f %% of the layer, but the goal is %.2f %%", name, percent, goal)
+	}
+	best := cost{cpu: time.Hour}
+	for i, spent := 0, time.Duration(0); i < rebuilds && spent < rebuildTime; i++ {
+		got, c := work(b, filepath.Join(dir, "layer"), old, d, "apply", strconv.FormatInt(layer.size, 10))
+		if got.digest != layer.digest {
+			b.Fatalf("%s: the rebuilt layer has other bytes", name)
 		}
+		best.cpu, best.peak, spent = min(best.cpu, c.cpu), max(best.peak, c.peak), spent+c.cpu
 	}
-	old, layer := layers[0], layers[1]
-	mb := float64(len(layer)) / 1e6
-	made, err := work(ctx, program, old, layer, "make", digest.FromBytes(layer).String())
-	if failed := new(exec.ExitError); errors.As(err, &failed) && failed.ExitCode() == exitUnlike {
-		return fmt.Sprintf("%.1f | whole | 100 | %.1f | %d | – | –", mb, made.cpu.Seconds(), made.peak), nil
-	}
+	return fmt.Sprintf("%.3f | %.2f | %.1f | %d | %.0f | %d",
+		d.mb(), percent, made.cpu.Seconds(), made.peak, layer.mb()/best.cpu.Seconds(), best.peak)
+}
+
+// A blobFile is a layer or a delta. The benchmark keeps none in memory, because the kernel counts the memory of the
+// parent toward the peak of a new process.
+type blobFile struct {
+	path   string
+	digest digest.Digest
+	size   int64
+}
+
+func (f blobFile) mb() float64 { return float64(f.size) / 1e6 }
+
+// blobOf describes a file that was just written, with that error.
+func blobOf(b *testing.B, path string, err error) blobFile {
+	b.Helper()
 	if err != nil {
-		return "", err
+		b.Fatal(err)
 	}
-	rebuilt, err := work(ctx, program, old, made.out, "apply", strconv.Itoa(len(layer)))
-	if err != nil || !bytes.Equal(rebuilt.out, layer) {
-		return "", errors.Join(errors.New("the layer is not rebuilt"), err)
+	f, d := openFile(b, path), digest.Canonical.Digester()
+	defer f.Close()
+	size, err := io.Copy(d.Hash(), f)
+	if err != nil {
+		b.Fatal(err)
 	}
-	size := float64(len(made.out)) / 1e6
-	return fmt.Sprintf("%.1f | %.3f | %.1f | %.1f | %d | %.0f | %d",
-		mb, size, 100*size/mb, made.cpu.Seconds(), made.peak, mb/rebuilt.cpu.Seconds(), rebuilt.peak), nil
+	return blobFile{path, d.Digest(), size}
 }
 
-// compressed returns a tar file as a layer. The layer is kept beside the tar file.
-func compressed(ctx context.Context, tar, compressor string) ([]byte, error) {
-	if layer, err := os.ReadFile(tar + "." + compressor); err == nil {
-		return layer, nil
+func openFile(b *testing.B, path string) *os.File {
+	b.Helper()
+	f, err := os.Open(path)
+	if err != nil {
+		b.Fatal(err)
 	}
-	in, err := os.Open(tar)
+	return f
+}
+
+// create writes a file, which gets its name only when it is complete.
+func create(path string, write func(io.Writer) error) error {
+	f, err := os.Create(path + ".part")
+	if err != nil {
+		return err
+	}
+	out := bufio.NewWriter(f)
+	if err := errors.Join(write(out), out.Flush(), f.Close()); err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return os.Rename(f.Name(), path)
+}
+
+// kept is like create, but does nothing if an earlier run has written the file. It returns path.
+func kept(path string, write func(io.Writer) error) (string, error) {
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	return path, create(path, write)
+}
+
+// layerFile compresses a tar file, and returns the path of the layer.
+func layerFile(ctx context.Context, tar, compressor string) (string, error) {
+	return kept(tar+"."+compressor, func(out io.Writer) error {
+		in, err := os.Open(tar)
+		if err != nil {
+			return err
+		}
+		defer in.Close()
+		return compress(ctx, out, in, compressor)
+	})
+}
+
+// compressed returns a tar file as a layer.
+func compressed(ctx context.Context, tar, compressor string) ([]byte, error) {
+	path, err := layerFile(ctx, tar, compressor)
 	if err != nil {
 		return nil, err
 	}
-	defer in.Close()
-	var out bytes.Buffer
+	return os.ReadFile(path)
+}
+
+func compress(ctx context.Context, out io.Writer, in io.Reader, compressor string) error {
 	switch compressor {
 	case "go6", "go1": // Docker and BuildKit; Kaniko, ko and crane
-		w, _ := gzip.NewWriterLevel(&out, int(compressor[2]-'0')) // the level is valid
-		_, err = io.Copy(w, in)
-		err = errors.Join(err, w.Close())
+		w, _ := gzip.NewWriterLevel(out, int(compressor[2]-'0')) // the level is valid
+		_, err := io.Copy(w, in)
+		return errors.Join(err, w.Close())
 	case "klauspost": // Podman and Buildah
-		err = klauspost(&out, in)
+		return klauspost(out, in)
 	case "gzip", "zstd":
 		cmd := exec.CommandContext(ctx, compressor, "-c")
-		cmd.Stdin, cmd.Stdout = in, &out
-		err = cmd.Run()
-	default:
-		err = errors.New("unknown compressor: use go6, go1, gzip, klauspost or zstd")
+		cmd.Stdin, cmd.Stdout = in, out
+		return cmd.Run()
 	}
-	if err == nil {
-		err = os.WriteFile(tar+".part", out.Bytes(), 0o600)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return out.Bytes(), os.Rename(tar+".part", tar+"."+compressor)
+	return errors.New("unknown compressor: use go6, go1, gzip, klauspost or zstd")
 }
 
-// A result is the output of a process, and its cost.
-type result struct {
-	out  []byte
-	cpu  time.Duration
-	peak int // resident memory in MB
+// A cost is what the kernel has counted for a process.
+type cost struct {
+	cpu    time.Duration // user and system
+	peak   int64         // resident memory in MB
+	unlike bool
 }
 
-// work runs skerry delta with two files, in the environment that a registry gives it.
-func work(ctx context.Context, program string, old, second []byte, verb, last string) (r result, err error) {
-	cmd := exec.CommandContext(ctx, program, "delta", verb, digest.FromBytes(old).String(), last)
+// work runs skerry delta with two files, in the environment that a registry gives it. The output goes to path.
+func work(b *testing.B, path string, old, second blobFile, verb, last string) (output blobFile, c cost) {
+	b.Helper()
+	cmd := exec.CommandContext(b.Context(), os.Getenv("PROGRAM"), "delta", verb, old.digest.String(), last)
 	cmd.Env = []string{"GOMEMLIMIT=170MiB", "GOMAXPROCS=1"}
-	for _, content := range [][]byte{old, second} {
-		f, err := os.CreateTemp("", "delta-")
-		if err != nil {
-			return r, err
-		}
+	for _, in := range []blobFile{old, second} {
+		f := openFile(b, in.path)
 		defer f.Close()
-		if _, err := f.WriteAt(content, 0); errors.Join(err, os.Remove(f.Name())) != nil {
-			return r, fmt.Errorf("write %s: %w", f.Name(), err)
-		}
 		cmd.ExtraFiles = append(cmd.ExtraFiles, f)
 	}
-	var out bytes.Buffer
-	cmd.Stdout = &out
-	if err := cmd.Start(); err != nil {
-		return r, err
-	}
-	done := make(chan error, 1)
-	go func() { done <- cmd.Wait() }() // ends with the process
-	for tick := time.Tick(10 * time.Millisecond); ; {
-		select {
-		case <-tick:
-			r.peak = max(r.peak, peak(cmd.Process.Pid))
-		case err := <-done:
-			r.out, r.cpu = out.Bytes(), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()
-			return r, err
+	err := create(path, func(out io.Writer) error {
+		var said strings.Builder
+		cmd.Stdout, cmd.Stderr = out, &said
+		err := cmd.Run()
+		if c.unlike = cmd.ProcessState.ExitCode() == exitUnlike; err != nil && !c.unlike {
+			return fmt.Errorf("%w: %s", err, said.String())
 		}
+		return nil
+	})
+	output = blobOf(b, path, err)
+	usage := cmd.ProcessState.SysUsage().(*syscall.Rusage)
+	c.cpu, c.peak = time.Duration(usage.Utime.Nano()+usage.Stime.Nano()), usage.Maxrss*1024/1e6
+	if c.peak >= deltaPeakMax {
+		b.Errorf("skerry delta %s took %d MB for %s", verb, c.peak, old.path)
 	}
-}
-
-// peak returns the most resident memory that a process has had, in MB. The figure of getrusage would include the memory
-// of this process.
-func peak(pid int) int {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // the process may have ended
-	_, rest, _ := strings.Cut(string(status), "VmHWM:")
-	var kB int
-	_, _ = fmt.Sscan(rest, &kB)
-	return kB * 1024 / 1e6
+	return output, c
 }
