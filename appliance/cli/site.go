@@ -227,7 +227,12 @@ func siteList(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, all, func(w io.Writer) { siteTable(w, all, c.String("output") == "wide") })
+	return show(c, all, func(w io.Writer) {
+		siteTable(w, all, c.String("output") == "wide")
+		if len(all) == 0 && !c.IsSet("selector") && !c.IsSet("state") {
+			row(c.App.ErrWriter, "This registry has no sites. To add one, run skerry site add. At a site, run skerry site show.")
+		}
+	})
 }
 
 // noValue stands in a cell whose value is unknown.
@@ -279,7 +284,7 @@ func seen(s api.SiteStatus) string {
 	if s.Seen.IsZero() {
 		return "never"
 	}
-	return since(s.Seen) + " ago"
+	return shortAge(s.Seen)
 }
 
 func labelText(labels map[string]string) string {

@@ -68,7 +68,9 @@ type Plan struct {
 }
 
 // NewPlan returns a plan in which nothing goes yet. If used is nil, nothing is in use.
-func NewPlan(repo meta.RepoName, held []meta.HeldManifest, rules []meta.TagRule, used meta.InUse, more ...Keeper) *Plan {
+func NewPlan(
+	repo meta.RepoName, held []meta.HeldManifest, rules []meta.TagRule, used meta.InUse, more ...Keeper,
+) *Plan {
 	p := &Plan{Repo: repo, by: make(map[digest.Digest]*Item, len(held)), rules: rules, keepers: more}
 	if used != nil {
 		p.keepers = append([]Keeper{{used, ErrInUse}}, more...)

@@ -212,6 +212,9 @@ func (a *Agent) useToken(ctx context.Context, l *Login, token sites.Token) error
 	if f, is := errors.AsType[*api.Failure](err); is && f.Code == http.StatusUnauthorized {
 		return fmt.Errorf("%w: the centre answers 401: %s", api.ErrInvalid, f.Message)
 	}
+	if err != nil && l.Plain() && strings.Contains(err.Error(), "HTTPS") { // Skerry and most proxies answer so
+		return fmt.Errorf("%w: the centre uses TLS: give its address as https://%s", api.ErrInvalid, l.Host())
+	}
 	if errors.Is(err, tls.ErrCertificate) { // it names the remedy
 		return fmt.Errorf("%w: %w", api.ErrConflict, err)
 	}

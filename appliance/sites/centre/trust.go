@@ -1,6 +1,7 @@
 package centre
 
 import (
+	"crypto/sha256"
 	"fmt"
 
 	"skerry.dev/skerry/appliance/mirror/bundle"
@@ -21,4 +22,11 @@ func (c *Centre) Trust(q sites.TrustRequest, ca []byte) (t sites.Trust, err erro
 	t = sites.Trust{CA: string(ca), PublicKey: id.PublicKey}
 	t.Signature, err = bundle.SignText(id.PrivateKey, t.Text(q))
 	return t, err
+}
+
+// Made reports whether this registry has made a token. Any node may call it.
+func (c *Centre) Made(token string) bool {
+	t, err := sites.ParseToken(token)
+	id, _, _ := c.standing() // after an error, no token fits
+	return err == nil && t.Key == sha256.Sum256([]byte(id.PublicKey))
 }

@@ -73,6 +73,10 @@ func (s *Sites) centre(ctx context.Context, _ struct{}) (api.CentreStatus, error
 
 // ChangeCentre implements [api.SitesOperator].
 func (s *Sites) ChangeCentre(ctx context.Context, q api.CentreChange) (api.CentreStatus, error) {
+	if q.Action == api.CentreJoin && s.AsCentre.Made(q.Token) {
+		return api.CentreStatus{}, fmt.Errorf("%w: this registry is the centre that has made the token; "+
+			"run skerry site join at the site", api.ErrInvalid)
+	}
 	return onLeader(ctx, s, "changeCentre", s.AsSite.Change, q)
 }
 
