@@ -247,7 +247,7 @@ bench-files: build ## the server's CPU for a file beside the same blob at /v2/, 
 	@packaging/tools/packages curl=curl
 	FILE_BYTES=8000000000 $(TAGGED),clients -v -run PiecesOfAFile -bench FileBesideItsBlob -benchtime 20x -timeout 30m ./test/clients
 
-bench-sites: build ## what 10,000 simulated sites cost a centre; then pushes, withdrawals and kills (BENCH='-rounds 100')
+bench-sites: build ## what 10,000 simulated sites cost a centre; then kills, cuts, restores and old disks (BENCH='-rounds 100')
 	$(TAGGED),sites,bench -v -run TestLongRun -timeout 0 ./test/sites -args $(BENCH)
 
 conformance: build ## the OCI distribution specification, section by section, against bin/skerry

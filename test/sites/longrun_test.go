@@ -6,7 +6,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
@@ -15,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/test/skerry"
 	"skerry.dev/skerry/tls"
 )
@@ -35,12 +32,10 @@ const (
 	addedMemory = 100 << 20
 )
 
-// A longRun is a real centre with many simulated sites and three real ones.
+// A longRun is a real centre with many simulated sites.
 type longRun struct {
 	*registry
-	shops  []*shop
-	real   []*registry
-	pushed []string // the images of the real sites, as for serves
+	shops []*shop
 }
 
 // TestLongRun measures what many sites cost, and then checks the table while things go wrong. Run make bench-sites.
@@ -140,72 +135,6 @@ func (l *longRun) measureList() {
 		times[2], times[0], times[4], (l.cpu()-before)/5)
 	if times[2] > listMax {
 		l.t.Errorf("site list takes more than %v", listMax)
-	}
-}
-
-// trouble makes rounds of pushes, withdrawals and kills. In each round, one of 100 simulated sites loses an image.
-func (l *longRun) trouble() {
-	seed := *longSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	l.t.Logf("to repeat the rounds: make bench-sites BENCH='-seed %d'", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
-	for n := range 3 {
-		l.real = append(l.real, l.site(fmt.Sprint("ship-", n), "--label", "kind=ship"))
-	}
-	l.pushed = []string{"ship/app:first=first"}
-	l.push(l.pushed...)
-	l.Must("create", "rollout", "ships", "--sites", "kind=ship", "ship/app")
-	for round := range *longRounds {
-		l.change(random, round)
-		l.Must("rollout", "status") // waits for the new revisions
-		l.syncAll()
-		lost := map[string]bool{}
-		for range len(l.shops)/100 + 1 {
-			s := l.shops[random.IntN(len(l.shops))]
-			s.report.Rollouts[0].Missing, lost[s.name] = sites.Bits{1}, true
-			if err := s.sync(l.t.Context()); err != nil {
-				l.t.Fatal(err)
-			}
-			s.report.Rollouts[0].Missing = nil
-		}
-		l.check(lost)
-	}
-}
-
-// change pushes an image for all sites, and then does one thing at random.
-func (l *longRun) change(random *rand.Rand, round int) {
-	image := fmt.Sprintf("ship/app:r%d=round %d", round, round)
-	l.push(image, fmt.Sprintf("shop/app-0:r%d=round %d", round, round))
-	switch random.IntN(4) {
-	case 0:
-		name, _, _ := strings.Cut(image, "=")
-		l.Must("rollout", "withdraw", name)
-		image = name
-	case 1:
-		l.Restart()
-	case 2:
-		l.real[random.IntN(len(l.real))].Restart()
-	}
-	l.pushed = append(l.pushed, image)
-}
-
-// check compares the table with the simulated sites, and the real sites with the pushes and withdrawals.
-func (l *longRun) check(lost map[string]bool) {
-	var table []row
-	l.json(&table, "site", "list", "-l", "kind=shop")
-	if len(table) != len(l.shops) {
-		l.t.Fatalf("the table has %d sites, want %d", len(table), len(l.shops))
-	}
-	for _, r := range table {
-		if (r.State == api.StateReady) == lost[r.Name] || (r.Ready == r.Images) == lost[r.Name] {
-			l.t.Fatalf("the table has %+v; the site has lost an image: %v", r, lost[r.Name])
-		}
-	}
-	for _, s := range l.real {
-		l.await(s.name, api.StateReady, "")
-		s.has(l.pushed...)
 	}
 }
 
