@@ -138,6 +138,7 @@ func TestASiteReadsOnlyItsOwnImages(t *testing.T) {
 		{"GET", "/v2/team/app/manifests/secret", 403},
 		{"GET", "/v2/team/app/tags/list", 403},
 		{"GET", "/v2/team/other/manifests/v1", 403},
+		{"GET", "/v2/" + strings.Replace(c.digest("team/other:v1"), ":", "/manifests/", 1), 403},
 		{"GET", "/v2/_catalog", 403},
 		{"POST", "/v2/team/app/blobs/uploads/", 403},
 		{"DELETE", "/v2/team/app/manifests/v1", 403},
@@ -155,9 +156,18 @@ func TestASiteReadsOnlyItsOwnImages(t *testing.T) {
 	pull := s.do("GET", "/v2/team/app/manifests/v1", nil, nil)
 	c.SetClock(8 * 24 * time.Hour)
 	_, expired := c.simulate(late)
-	_, byDisk := c.simulate(disk)
+	mine, byDisk := c.simulate(disk)
 	if got := []int{used, replaced, pull, expired, byDisk}; !slices.Equal(got, []int{401, 401, 401, 401, 200}) {
 		t.Errorf("used token, replaced secret, its pull, old token, old token for a disk: %v", got)
+	}
+
+	backup := filepath.Join(t.TempDir(), "backup")
+	c.Must("backup", backup)
+	c.restore(backup)
+	held := mine.do("GET", "/v2/team/app/manifests/v1", nil, nil)
+	c.Must("rollout", "resume", "--restored", "--yes")
+	if resumed := mine.do("GET", "/v2/team/app/manifests/v1", nil, nil); held != 403 || resumed != 200 {
+		t.Errorf("a restored centre answers a pull with %d, and after the resume with %d", held, resumed)
 	}
 }
 

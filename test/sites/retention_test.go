@@ -4,6 +4,8 @@ package sites_test
 
 import (
 	"maps"
+	"net/http"
+	"strings"
 	"testing"
 
 	"skerry.dev/skerry/test/skerry"
@@ -36,4 +38,30 @@ func TestRetentionSaysThatARolloutKeepsAnImage(t *testing.T) {
 			t.Errorf("deleted: got %v, want %v", deleted, want)
 		}
 	}
+}
+
+func TestTheCentreKeepsTheImagesOfItsRollouts(t *testing.T) {
+	t.Parallel()
+	c := start(t, skerry.Options{})
+	s := c.site("ship")
+	c.push("team/app:1=one", "team/app:2=two", "team/app:3=three", "team/app:4=four", "team/app:alias=four")
+	c.Must("create", "rollout", "base", "--semver", ">=1", "--newest", "3", "team/app")
+	const refusal = "the rollout base sends the image to sites"
+	c.says(1, refusal, "rm", "team/app:2")
+	c.says(1, refusal, "rm", strings.Replace(c.digest("team/app:4"), ":", "@", 1))
+	c.Must("rm", "team/app:alias")
+	c.says(1, refusal, "rm", "team/app:*")
+	c.has("team/app:1", "team/app:2=two", "team/app:3=three", "team/app:4=four")
+	c.await("ship", "Ready", "")
+	s.Must("rm", "team/app:2") // the people at a site decide there
+	s.Await("the image comes again", func() error { return s.serves("team/app:2=two") })
+
+	c.push("team/app:5=five")
+	c.Must("rm", "team/app:2") // the revision has lost it just now
+	c.Must("rollout", "pause", "base")
+	c.Must("rollout", "withdraw", "team/app:3")
+	c.Must("rm", "team/app:3")
+	c.says(0, "Paused", "rollout", "status")
+	c.Do(http.MethodDelete, "/v2/team/app/manifests/"+strings.TrimPrefix(c.digest("team/app:4"), "team/app:"), nil, nil)
+	c.says(0, "team/app:4 was deleted here", "rollout", "status")
 }

@@ -3,6 +3,8 @@ package agent
 import (
 	"testing"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/meta"
@@ -50,4 +52,25 @@ func TestAnImageStaysThatAPodNamesByItsDigest(t *testing.T) {
 	w.pods.Add([]sites.Image{image("other=1")})
 	w.is(w.want("a=2"), "Ready", "pods use it", "a=2")
 	w.keeps("1")
+}
+
+func TestATagStaysThatAPodNames(t *testing.T) {
+	w := newWorld(t)
+	w.want("a=1 b=1")
+	w.pods.Add([]sites.Image{image("b=unknown")})
+	w.is(w.want("a=1"), "Ready", "app:b stays: pods use it", "a=1 b=1")
+}
+
+func TestARolloutThatIsCreatedAgainRemovesNothing(t *testing.T) {
+	w := newWorld(t)
+	w.want("a=1")
+	earlier := w.state.Rollouts[0].Revision
+	doc, err := w.revisions.JSON(earlier)
+	w.must(err)
+	w.want("a=1 b=2")
+	w.state.Rollouts = []sites.Rollout{{Name: "base", ID: "another", Revision: earlier}}
+	w.must(w.take(t.Context(), "ship", w.state, map[digest.Digest][]byte{earlier: doc}))
+	p, err := w.pass(t.Context())
+	w.must(err)
+	w.is(p.status(), "Ready", "", "a=1 b=2")
 }
