@@ -60,3 +60,14 @@ func TestAnImageIsImported(t *testing.T) {
 		t.Errorf("a wrong image: %d\n%s", status, text)
 	}
 }
+
+func TestTheLinkToTheCentreHasNoForm(t *testing.T) {
+	w, as := team(t)
+	w.status.Upstreams = []api.UpstreamStatus{{
+		LineStatus: api.LineStatus{Name: "site/centre", State: api.LineOpen}, Registry: "centre.example", Saved: 9 << 30,
+	}}
+	_, text, _ := as["admin"].get("/console/upstreams/")
+	if !strings.Contains(text, "9.0 GiB saved") || strings.Contains(text, "Change site/centre") {
+		t.Error("the page must show the savings, and offer no change, because there is no Upstream object")
+	}
+}
