@@ -29,40 +29,42 @@ func TestUpdatesGoBetweenVersions(t *testing.T) {
 	for name, pair := range map[string][2]release{
 		"older sender": {older, present}, "older receiver": {present, older}, "both present": {present, present},
 	} {
-		t.Run(name, func(t *testing.T) {
-			centre := skerry.Start(t, skerry.Options{Binary: pair[0].path})
-			ship := skerry.Start(t, skerry.Options{Binary: pair[1].path})
-			deltas := deltaFormat(centre) == delta.Format && deltaFormat(ship) == delta.Format
-			l := meteredCache(t, ship, centre)
-			var asked atomic.Bool
-			l.Is(func(w http.ResponseWriter, r *http.Request, centre http.Handler) {
-				asked.CompareAndSwap(false, r.URL.Query().Has("old"))
-				centre.ServeHTTP(w, r)
-			})
-			updateThrough(t, ship, centre, 1)
-			before := l.Blobs()
-			layer := updateThrough(t, ship, centre, 2)
-			// The configuration crosses the line, too.
-			crossed, size := l.Blobs()-before, int64(len(layer))
-			if crossed > size+1000 || crossed < size != deltas || asked.Load() != deltas || pair[0] == pair[1] && !deltas {
-				t.Errorf("%d bytes crossed the line for a layer of %d; a delta was asked for: %t", crossed, size, asked.Load())
-			}
+		t.Run(name, func(t *testing.T) { updateBetween(t, pair[0], pair[1]) })
+	}
+}
 
-			// After a downgrade of the centre, a ship asks for deltas until its next login.
-			if deltaFormat(centre) != delta.Format {
-				path := fmt.Sprint("/v2/team/app/blobs/", digest.FromBytes(layer), "?deltas=", delta.Format,
-					"&old=", digest.FromBytes(deltatest.Layer(1)))
-				if status, _, got := centre.Do(http.MethodGet, path, nil, nil); !bytes.Equal(got, layer) {
-					t.Errorf("asked for a delta: status %d, %d bytes", status, len(got))
-				}
-			}
-			complaint := regexp.MustCompile(`level=ERROR.*|level=WARN.*(delta|blob|layer|upstream).*|instead of a delta.*`)
-			for _, s := range []*skerry.Server{ship, centre} {
-				if s.Stop(); complaint.MatchString(s.Log()) {
-					t.Errorf("%s logs %q", s.Options.Binary, complaint.FindAllString(s.Log(), -1))
-				}
-			}
-		})
+func updateBetween(t *testing.T, sender, receiver release) {
+	centre := skerry.Start(t, skerry.Options{Binary: sender.path})
+	ship := skerry.Start(t, skerry.Options{Binary: receiver.path})
+	deltas := sender == receiver || deltaFormat(centre) == deltaFormat(ship)
+	l := meteredCache(t, ship, centre)
+	var asked atomic.Bool
+	l.Is(func(w http.ResponseWriter, r *http.Request, centre http.Handler) {
+		asked.CompareAndSwap(false, r.URL.Query().Has("old"))
+		centre.ServeHTTP(w, r)
+	})
+	updateThrough(t, ship, centre, 1)
+	before := l.Blobs()
+	layer := updateThrough(t, ship, centre, 2)
+	// The configuration crosses the line, too.
+	crossed, size := l.Blobs()-before, int64(len(layer))
+	if crossed > size+1000 || (crossed < size) != deltas || asked.Load() != deltas {
+		t.Errorf("%d bytes crossed the line for a layer of %d; a delta was asked for: %t", crossed, size, asked.Load())
+	}
+
+	// After a downgrade of the centre, a ship asks for deltas until its next login.
+	if deltaFormat(centre) != delta.Format {
+		path := fmt.Sprint("/v2/team/app/blobs/", digest.FromBytes(layer), "?deltas=", delta.Format,
+			"&old=", digest.FromBytes(deltatest.Layer(1)))
+		if status, _, got := centre.Do(http.MethodGet, path, nil, nil); !bytes.Equal(got, layer) {
+			t.Errorf("asked for a delta: status %d, %d bytes", status, len(got))
+		}
+	}
+	complaint := regexp.MustCompile(`level=ERROR.*|level=WARN.*(delta|blob|layer|upstream).*|instead of a delta.*`)
+	for _, s := range []*skerry.Server{ship, centre} {
+		if s.Stop(); complaint.MatchString(s.Log()) {
+			t.Errorf("%s logs %q", s.Options.Binary, complaint.FindAllString(s.Log(), -1))
+		}
 	}
 }
 
