@@ -95,6 +95,9 @@ func TestOCLogsInWithAPassword(t *testing.T) {
 	if err := json.Unmarshal([]byte(text), &got); err != nil || got.Token == "" {
 		t.Fatalf("answer %s, %v", text, err)
 	}
+	if status, text := exchange(verifier); status != http.StatusBadRequest {
+		t.Errorf("the second use of the code gets status %d: %s", status, text)
+	}
 	who := n.url + "/apis/authentication.k8s.io/v1/selfsubjectreviews"
 	_, text = n.ask(http.MethodPost, who, "{}", func(r *http.Request) {
 		r.Header.Set("Authorization", "Bearer "+got.Token)

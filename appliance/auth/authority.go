@@ -43,7 +43,7 @@ type Source interface {
 // Config configures an [Authority]. Source and Key are required.
 type Config struct {
 	Source Source
-	// Records keeps sign-outs. If nil, only this process knows them.
+	// Records keeps sign-outs and used codes. If nil, only this process knows them.
 	Records Records
 	// Key signs the tokens of /token. It must have at least 32 bytes, and must be the same on every node.
 	Key []byte
@@ -104,8 +104,9 @@ type Authority struct {
 	seen      *recent[seen, struct{}]
 	wrong     *recent[[32]byte, string] // for wrong credentials, the hash that they were compared with
 	proven    *recent[mark, struct{}]
-	sent      *recent[seen, struct{}] // like proven, for the passwords of directories; never saved
-	proofs    chan struct{}           // gets a value when proven has a new entry
+	sent      *recent[seen, struct{}]   // like proven, for the passwords of directories; never saved
+	codes     *recent[string, struct{}] // that this node has exchanged
+	proofs    chan struct{}             // gets a value when proven has a new entry
 }
 
 // A login is a proof that was verified. It is immutable.
@@ -144,6 +145,7 @@ func New(cfg Config) (*Authority, error) {
 		wrong:     newRecent[[32]byte, string](verifiedMax),
 		proven:    newRecent[mark, struct{}](provenMax),
 		sent:      newRecent[seen, struct{}](provenMax),
+		codes:     newRecent[string, struct{}](verifiedMax),
 	}
 	a.readProofs(cfg.Proofs)
 	_, _ = rand.Read(a.key[:]) // never fails: crypto/rand ends the process instead

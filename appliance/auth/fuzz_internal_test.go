@@ -91,7 +91,7 @@ func FuzzCookie(f *testing.F) {
 		if _, ok := a.unsealSession(text); ok {
 			t.Errorf("%q is a session", text)
 		}
-		if _, _, err := a.Redeem(text, text); err == nil {
+		if _, _, err := a.Redeem(t.Context(), text, text); err == nil {
 			t.Errorf("%q is a code", text)
 		}
 	})

@@ -32,9 +32,10 @@ const (
 // See [Authority.SaveSignOuts].
 var ErrNotSaved = errors.New("the sign-out is not saved yet")
 
-// Records stores sign-outs for all nodes. [meta.Store] implements it.
+// Records stores sign-outs and used codes for all nodes. [meta.Store] implements it.
 type Records interface {
 	Secrets(prefix string) (names []string, err error)
+	InitSecret(ctx context.Context, name string, value []byte) ([]byte, error)
 	PutSecret(ctx context.Context, name string, value []byte) error
 	DeleteSecret(ctx context.Context, name string) error
 }

@@ -50,7 +50,7 @@ type Authority interface {
 	Authenticate(r *http.Request) (*auth.Principal, error)
 	Address(r *http.Request) (at url.URL, known bool)
 	LoginCode(r *http.Request, challenge string) (string, error)
-	Redeem(code, verifier string) (token string, life time.Duration, err error)
+	Redeem(ctx context.Context, code, verifier string) (token string, life time.Duration, err error)
 	EndToken(ctx context.Context, token string) error
 }
 

@@ -96,7 +96,7 @@ func (a *API) authorize(w http.ResponseWriter, r *http.Request) error {
 // exchange gives the token for a code to the client that has asked for the code.
 func (a *API) exchange(w http.ResponseWriter, r *http.Request) error {
 	r.Body = http.MaxBytesReader(w, r.Body, formMax)
-	token, life, err := a.Authority.Redeem(r.PostFormValue("code"), r.PostFormValue("code_verifier"))
+	token, life, err := a.Authority.Redeem(r.Context(), r.PostFormValue("code"), r.PostFormValue("code_verifier"))
 	if err != nil {
 		return answer(w, http.StatusBadRequest, map[string]any{
 			"error": "invalid_grant", "error_description": "the code is not valid; log in again",
