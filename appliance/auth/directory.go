@@ -120,7 +120,7 @@ func (a *Authority) member(ctx context.Context, c proof) (*login, error) {
 	name, bound := c.name, a.signing.fingerprint(accepted.Binding)
 	l, err := a.accept(p, func(p *policy) *Principal {
 		account, ok := p.accounts[accepted.Account]
-		if !ok || bindingOf(account) != accepted.Binding || p.isLocal(name) || p.isLocal(account.Name) {
+		if !ok || p.bindingOf(account) != accepted.Binding || p.isLocal(name) || p.isLocal(account.Name) {
 			return nil
 		}
 		who := p.account(account, nil, MethodPassword)

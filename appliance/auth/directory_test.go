@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/go-jose/go-jose/v4"
+
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
 )
@@ -231,4 +233,18 @@ func TestAClusterNeverGetsAPasswordOfADirectory(t *testing.T) {
 	if p := w.in(w.login("dev1", tokenOf(strings.Repeat("x", 43)))); p.Method != auth.MethodKubernetes {
 		t.Errorf("a token of OpenShift counts as %s", p.Method)
 	}
+}
+
+func TestAnOIDCIssuerGivesGroupsWithSpacesButNoneOfADirectory(t *testing.T) {
+	t.Parallel()
+	i := newIssuer(t)
+	i.rotate("one", jose.RS256)
+	w := i.trusting(true)
+	w.cfg.Directories = &company{names: []string{"corp"}}
+	w.restart()
+	w.grant("registry-editor", meta.SubjectGroup, "Registry Editors", "team")
+	w.grant("registry-editor", meta.SubjectGroup, "corp:dev", "dev")
+	p := w.in(w.login("ann", i.sign(w.now(), "one", map[string]any{"groups": []string{"Registry Editors", "corp:dev"}})))
+	w.wants(p, auth.Push, "team/app", nil)
+	w.wants(p, auth.Pull, "dev/app", auth.ErrDenied)
 }

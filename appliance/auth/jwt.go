@@ -178,7 +178,7 @@ func (a *Authority) holder(p *policy, c claims) *Principal {
 		if !ok {
 			return nil
 		}
-		if who, hash = p.account(account, nil, c.Method), bindingOf(account); who == nil {
+		if who, hash = p.account(account, nil, c.Method), p.bindingOf(account); who == nil {
 			return nil
 		}
 	case c.Method == MethodCertificate:

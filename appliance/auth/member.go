@@ -51,10 +51,32 @@ func (m Member) Binding() string {
 	return schemeMember + m.Directory + "$" + m.Nonce + "$" + strconv.Quote(m.Changed)
 }
 
-// bindingOf returns the text to which the tokens of /token are bound for an account.
-func bindingOf(a meta.Account) string {
-	if m, is := MemberOf(a); is {
-		return m.Binding()
+// A parsedMember is a [Member] with its binding. It is immutable.
+type parsedMember struct {
+	Member
+	binding string
+}
+
+// member returns the description of an account of p, or nil for a local account. It parses each description only once,
+// because each request for a token needs it.
+func (p *policy) member(a meta.Account) *parsedMember {
+	if !isMember(a) {
+		return nil
+	}
+	known, _ := p.members.Load(a.Name)
+	parsed, is := known.(*parsedMember)
+	if !is {
+		m, _ := MemberOf(a)
+		parsed = &parsedMember{m, m.Binding()}
+		p.members.Store(a.Name, parsed)
+	}
+	return parsed
+}
+
+// bindingOf returns the text to which the tokens of /token are bound for an account of p.
+func (p *policy) bindingOf(a meta.Account) string {
+	if m := p.member(a); m != nil {
+		return m.binding
 	}
 	return a.Secret
 }

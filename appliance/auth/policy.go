@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"skerry.dev/skerry/meta"
 )
@@ -20,6 +21,7 @@ type policy struct {
 	anonymous  *Principal     // for requests without credentials
 	anyone     KubernetesUser // the anonymous user of the Kubernetes cluster
 	spellings  spellings
+	members    sync.Map // the name of an account → *parsedMember; filled at each first use
 
 	// Authority.now sets these fields.
 	serial      uint64 // differs from that of all earlier policies
@@ -255,13 +257,15 @@ func (p *policy) grantsOf(subjects []subject) (all []*grants) {
 // account returns the principal of an account that is also in groups. It returns nil if the account is stopped, or
 // if its directory was deleted.
 func (p *policy) account(a meta.Account, groups []string, method Method) *Principal {
-	m, is := MemberOf(a)
-	if is && (m.Stopped != "" || !slices.Contains(p.directories, m.Directory)) {
-		return nil
+	directory := ""
+	if m := p.member(a); m != nil {
+		if directory = m.Directory; m.Stopped != "" || !slices.Contains(p.directories, directory) {
+			return nil
+		}
 	}
-	groups = append(p.withoutDirectoryGroups(a.Groups, m.Directory), p.withoutDirectoryGroups(groups, "")...)
+	groups = append(p.withoutDirectoryGroups(a.Groups, directory), p.withoutDirectoryGroups(groups, "")...)
 	who := p.inGroups(meta.SubjectUser, a.Name, groups, method)
-	who.Since, who.Directory = a.Created, m.Directory
+	who.Since, who.Directory = a.Created, directory
 	if a.Admin {
 		who.grants = append([]*grants{administrators()}, who.grants...)
 	}
