@@ -33,15 +33,22 @@ type lone struct {
 }
 
 func newLone(t testing.TB, port int) *lone {
-	l := &lone{server: startSlapd(t, port), store: metatest.Open(t)}
-	l.hire("dev1")
+	s := startSlapd(t, port)
+	s.hire("dev1")
+	return loneAt(s, s.top, s.searcher)
+}
+
+// loneAt returns a node that searches below base, with an account that has the usual password.
+func loneAt(s *server, base, searcher string) *lone {
+	t := s.t
+	l := &lone{server: s, store: metatest.Open(t)}
 	ca, err := os.ReadFile(l.ca)
 	must(t, err)
 	for kind, doc := range map[string]string{
 		resource.SecretKind:    `{"data": {"bindPassword": "UGFzc3cwcmQuc2VhcmNo"}}`,
 		resource.ConfigMapKind: fmt.Sprintf(`{"data": {"ca.crt": %q}}`, ca),
-		resource.LDAPKind: fmt.Sprintf(`{"spec": {"url": "ldaps://%s", "bindDN": %q, "bindPassword": {"name": "corp"},
-			"ca": {"name": "corp"}}}`, l.secure, l.searcher),
+		resource.LDAPKind: fmt.Sprintf(`{"spec": {"url": "ldaps://%s/%s", "bindDN": %q, "bindPassword": {"name": "corp"},
+			"ca": {"name": "corp"}}}`, l.secure, base, searcher),
 	} {
 		k, _ := resource.KindOf(kind)
 		_, err := l.store.PutResource(t.Context(),
@@ -51,7 +58,8 @@ func newLone(t testing.TB, port int) *lone {
 	now := func() time.Time { return time.Now().Add(time.Duration(l.ahead.Load())).Round(0) }
 	l.directories, err = directory.Open(directory.Config{
 		Meta: l.store, Log: slog.New(slog.DiscardHandler), Now: now, Leading: func() bool { return false },
-		Record: func(context.Context, string, string, string) {},
+		Machine: func() time.Time { return time.Now().Add(time.Duration(l.ahead.Load())) },
+		Record:  func(context.Context, string, string, string) {},
 	})
 	must(t, err)
 	t.Cleanup(l.directories.Close)

@@ -33,7 +33,8 @@ const (
 type Config struct {
 	Meta    *meta.Store
 	Log     *slog.Logger
-	Now     func() time.Time
+	Now     func() time.Time // of the registry
+	Machine func() time.Time // [time.Now], except in tests
 	Leading func() bool
 	// Record writes to the audit log that actor has created, stopped or restored an account.
 	Record func(ctx context.Context, actor, account, result string)
@@ -219,9 +220,16 @@ func (d *Directories) sum(whose, password string) sum {
 // also counts the time in which the machine was suspended.
 type moment struct{ steady, shown time.Time }
 
-func (d *Directories) now() moment { return moment{time.Now(), d.cfg.Now()} }
+func (d *Directories) now() moment { return moment{d.cfg.Machine(), d.cfg.Now()} }
 
 // age returns the time since m, by the clock that says more.
 func (d *Directories) age(m moment) time.Duration {
-	return max(time.Since(m.steady), d.cfg.Now().Sub(m.shown))
+	return max(d.cfg.Machine().Sub(m.steady), d.cfg.Now().Sub(m.shown))
+}
+
+// within reports whether less than limit has passed since m. Each request with a known password calls it. So it asks
+// for the registry's time only if the steady clock or the wall clock of this machine says that the limit has passed.
+func (d *Directories) within(m moment, limit time.Duration) bool {
+	now := d.cfg.Machine()
+	return now.Sub(m.steady) < limit && now.Unix()-m.steady.Unix() < int64(limit/time.Second) || d.age(m) < limit
 }

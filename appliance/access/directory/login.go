@@ -91,7 +91,7 @@ func (p *provider) fits(l *login) bool {
 
 // keeps reports whether a login may be accepted if the directory gives no answer.
 func (p *provider) keeps(l *login) bool {
-	return !l.forgotten.Load() && p.d.age(l.accepted) < p.spec.KeepLogins
+	return !l.forgotten.Load() && p.d.within(l.accepted, p.spec.KeepLogins)
 }
 
 // holds reports whether a login may be accepted without asking the directory.
@@ -103,7 +103,7 @@ func (p *provider) holds(l *login) bool {
 	if p.away() {
 		known = p.spec.KeepLogins
 	}
-	return !p.retired.Load() && !l.forgotten.Load() && p.d.age(l.accepted) < known
+	return !p.retired.Load() && !l.forgotten.Load() && p.d.within(l.accepted, known)
 }
 
 func (p *provider) accepted(l *login) auth.Accepted {
