@@ -97,8 +97,10 @@ func (c *Client) secure(ctx context.Context, w *wire, scheme, address string) (n
 	case errors.Is(err, tls.ErrCertificate):
 		return nil, "", awayError{err}
 	case err != nil:
-		return nil, "", c.cfg.silent(fmt.Errorf("TLS with %s: %w; for a port without TLS, use ldap://", address,
-			w.cause(err)))
+		if err = w.cause(err); ctx.Err() != nil { // the handshake has closed the connection itself
+			err = os.ErrDeadlineExceeded
+		}
+		return nil, "", c.cfg.silent(fmt.Errorf("TLS with %s: %w; for a port without TLS, use ldap://", address, err))
 	}
 	return secured, address + ", " + about, nil
 }
