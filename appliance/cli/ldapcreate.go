@@ -168,14 +168,15 @@ func checkFree(c *cli.Context, client *api.Client, o newObject) error {
 	if isAbsent(err) {
 		return nil
 	}
-	var old struct{ Data map[string]string }
+	var old struct{ Data, StringData map[string]string } // a Secret is shown with hidden values in stringData
 	if err == nil {
 		err = json.Unmarshal(doc, &old)
 	}
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(old.Data)), maps.Keys(old.StringData))
 	switch {
 	case err != nil:
 		return err
-	case o.key != "" && !slices.Equal(slices.Collect(maps.Keys(old.Data)), []string{o.key}):
+	case o.key != "" && !slices.Equal(keys, []string{o.key}):
 		return fmt.Errorf("%s/%s exists already, and has another purpose; choose another name for the directory",
 			o.kind.Short, o.name)
 	case !c.Bool("replace"):
