@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -93,10 +94,21 @@ func roleGrant(c *cli.Context) error {
 	}
 	users, err := client.Users(c.Context)
 	if err == nil && !slices.ContainsFunc(users, func(u api.User) bool { return u.Name == g.Subject }) {
-		_, _ = fmt.Fprintf(c.App.ErrWriter, "There is no account %s. The role is for a client certificate or an OIDC "+
-			"user with this name.\nTo create the account, run skerry user add %s\n", g.Subject, plain.Command(g.Subject))
+		_, _ = fmt.Fprintln(c.App.ErrWriter, withoutAccount(g.Subject, users))
 	}
 	return nil // the role is granted, even if the accounts cannot be listed
+}
+
+// withoutAccount says who gets the role of a name that no account has.
+func withoutAccount(name string, users []api.User) string {
+	text := "There is no account " + name + ". The role is for a client certificate or an OIDC user with this name.\n"
+	if i := slices.IndexFunc(users, func(u api.User) bool { return strings.EqualFold(u.Name, name) }); i >= 0 {
+		return text + "For the account " + users[i].Name + ", grant it with --user " + plain.Command(users[i].Name)
+	}
+	if name == strings.ToLower(name) {
+		text += "A user of an LDAP directory with this name gets it, too.\n"
+	}
+	return text + "To create the account, run skerry user add " + plain.Command(name)
 }
 
 func roleRevoke(c *cli.Context) error {

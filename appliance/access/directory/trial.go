@@ -71,6 +71,9 @@ func (d *Directories) Test(ctx context.Context, q api.LDAPTest, doc *resource.Do
 	for _, p := range candidates {
 		t := trial{p: p, q: q, set: all, last: time.Now(), report: api.LDAPReport{Directory: p.spec.Name}}
 		err := t.run(ctx)
+		if doc != nil && err == nil {
+			err = t.unclaimed()
+		}
 		if r = t.report; err != nil {
 			r.Failed, r.Problem = t.next(), err.Error()
 		}
@@ -181,9 +184,35 @@ func (t *trial) groups(s *ldap.Session, e ldap.Entry, account meta.Account) erro
 		if b.Kind == meta.SubjectUser && b.Subject == account.Name ||
 			b.Kind == meta.SubjectGroup && slices.Contains(groups, b.Subject) {
 			t.report.Roles = append(t.report.Roles, api.Grant(b))
+		} else if b.Kind == meta.SubjectUser && strings.EqualFold(b.Subject, account.Name) {
+			t.report.Warnings = append(t.report.Warnings, fmt.Sprintf("the role %s on %s is for %s, but the account is "+
+				"called %s; grant it with --user %[4]s", b.Role, b.On, b.Subject, account.Name))
 		}
 	}
 	t.report.Account, t.report.Admin = account.Name, account.Admin
+	return err
+}
+
+// unclaimed warns about the roles of names without an account. They may be meant for certificates or OIDC users, but
+// the users of a new directory can take these names.
+func (t *trial) unclaimed() error {
+	const shownMax = 20
+	all, err := t.p.d.cfg.Meta.Access()
+	var names []string
+	for _, b := range all.Bindings {
+		if b.Kind == meta.SubjectUser && b.Subject == strings.ToLower(b.Subject) && !slices.Contains(names, b.Subject) &&
+			b.Subject != t.report.Account && t.p.checkName(ldap.Entry{Name: b.Subject}, all.Accounts) == nil {
+			if names = append(names, b.Subject); len(names) > shownMax {
+				names[shownMax] = "…"
+				break
+			}
+		}
+	}
+	if len(names) > 0 {
+		t.report.Warnings = append(t.report.Warnings, fmt.Sprintf("users of %s with these names get the roles that the "+
+			"names have already: %s; to keep a name for a certificate or an OIDC user, run skerry user add NAME",
+			t.p.spec.Name, strings.Join(names, ", ")))
+	}
 	return err
 }
 
