@@ -18,7 +18,7 @@ import (
 	"skerry.dev/skerry/test/skerry"
 )
 
-// A world is a directory, and a registry of three nodes. Its methods fail the test that is running.
+// A world is a directory, and a registry. Its methods fail the test that is running.
 type world struct {
 	*server
 	nodes   []*skerry.Server
@@ -26,15 +26,16 @@ type world struct {
 	logs    string // of the processes that have ended
 }
 
-func newWorld(s *server) *world {
+// newWorld starts the nodes. Each one gets the flags and the variables of o.
+func newWorld(s *server, nodes int, o skerry.Options) *world {
 	w := &world{server: s}
-	for i := range 3 {
-		args := []string{"--node", fmt.Sprint("n", i), "--vote-after", "100ms"}
+	for i := range nodes {
+		args := append([]string{"--node", fmt.Sprint("n", i), "--vote-after", "100ms"}, o.Args...)
 		if i > 0 {
 			token := strings.TrimSpace(w.must("cluster", "token", "create", "-q"))
 			args = append(args, "--join", w.nodes[0].URL, "--token", token)
 		}
-		n := skerry.New(s.t, skerry.Options{Args: args, Ready: patience})
+		n := skerry.New(s.t, skerry.Options{Args: args, Env: o.Env, Ready: patience})
 		if i > 0 {
 			n.Password = w.nodes[0].Password
 		}
@@ -58,12 +59,18 @@ func (w *world) step(name string, f func()) {
 	}
 }
 
-// on runs a command as the owner of a node.
-func (w *world) on(node int, input string, args ...string) (string, int) {
-	w.t.Helper()
+// command returns a command of the owner of a node.
+func (w *world) command(node int, input string, args ...string) *exec.Cmd {
 	o := w.nodes[node].Options
 	cmd := exec.CommandContext(w.t.Context(), o.Binary, args...)
 	cmd.Env, cmd.Stdin = []string{"SKERRY_DATA=" + o.Data, "HOME=" + w.dir}, strings.NewReader(input)
+	return cmd
+}
+
+// on runs a command as the owner of a node.
+func (w *world) on(node int, input string, args ...string) (string, int) {
+	w.t.Helper()
+	cmd := w.command(node, input, args...)
 	out, err := cmd.CombinedOutput()
 	if err != nil && !errors.As(err, new(*exec.ExitError)) {
 		w.t.Fatal(err)

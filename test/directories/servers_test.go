@@ -176,6 +176,12 @@ objectClass: pwdPolicy
 pwdAttribute: userPassword
 pwdMaxAge: 1
 
+dn: cn=strict,dc=corp,dc=example
+objectClass: device
+objectClass: pwdPolicy
+pwdAttribute: userPassword
+pwdMustChange: TRUE
+
 dn: cn=Old Hands,dc=corp,dc=example
 objectClass: groupOfNames
 member: cn=dev1,ou=Büro\, 2,ou=Staff,dc=corp,dc=example

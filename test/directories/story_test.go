@@ -4,29 +4,27 @@ package directories_test
 
 import (
 	"fmt"
-	"io/fs"
 	"net/http"
 	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 
-	goldap "github.com/go-ldap/ldap/v3"
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/test/skerry"
 )
 
 func TestOpenLDAP(t *testing.T) {
 	t.Parallel()
-	story(newWorld(startSlapd(t, 26389)))
+	story(newWorld(startSlapd(t, 26389), 3, skerry.Options{}))
 }
 
 func TestActiveDirectory(t *testing.T) {
 	t.Parallel()
-	story(newWorld(startSamba(t)))
+	story(newWorld(startSamba(t), 3, skerry.Options{}))
 }
 
 func story(w *world) {
@@ -40,6 +38,9 @@ func story(w *world) {
 	w.step("locks and passwords take nothing away", w.locks)
 	w.step("wrong passwords", w.wrongPasswords)
 	w.step("an empty base stops no account", w.brake)
+	w.step("each answer to a login, between two checks", w.answersToLogins)
+	w.step("logins that are older than an hour outlast each failure", w.beyondTheHour)
+	w.step("roles of names", w.rolesOfNames)
 	w.step("accounts change sides", w.sides)
 	w.step("a second directory", w.second)
 	w.step("outages", w.outages)
@@ -60,6 +61,8 @@ func (w *world) failedSetups() {
 	w.hire("twin1", "twin2")
 	w.set(w.dn("twin1"), "description", "twin")
 	w.set(w.dn("twin2"), "description", "twin")
+	silent := w.silentSetup()
+	w.refusedAccounts()
 	byName := strings.Replace(w.url(), "127.0.0.1", "localhost", 1)
 	for remedy, flags := range map[string][]string{
 		"no answer from corp: dial tcp 127.0.0.1:1":            {"--url", "ldaps://127.0.0.1:1"},
@@ -86,6 +89,9 @@ func (w *world) failedSetups() {
 	w.wants(1, "choose another name", `{"apiVersion": "skerry.dev/v1", "kind": "LDAPIdentityProvider",
 		"metadata": {"name": "corp"}, "spec": {"url": "ldaps://127.0.0.1:1"}}`, "apply", "-f", "-")
 	w.must("user", "delete", "ann")
+	if out := <-silent; !strings.Contains(out, "i/o timeout") || !strings.Contains(out, "check spec.url") {
+		w.t.Errorf("with a server that never answers: %s", out)
+	}
 	if out := w.must("get", "all"); strings.Contains(out, "corp") {
 		w.t.Errorf("a failed command has stored something:\n%s", out)
 	}
@@ -96,7 +102,8 @@ func (w *world) setup() {
 		"ldap/corp created\n", passwordOf("dev1")+"\n",
 		w.create("--url", "ldaps://127.0.0.1:1/ou=Staff,"+w.top+" ldap://"+w.plain)...)
 	w.t.Log(out)
-	w.wants(1, "exists already", "", w.create()...)
+	w.wants(1, "exists already; add --replace", "", w.create()...)
+	w.wants(0, "ldap/corp", "", w.create("--replace")...)
 	w.must("delete", "ldap/corp")
 	w.wants(3, "has the type HTPasswd", fmt.Sprintf(`{"apiVersion": "config.openshift.io/v1", "kind": "OAuth",
 		"metadata": {"name": "cluster"}, "spec": {"identityProviders": [{"name": "file", "type": "HTPasswd"},
@@ -258,9 +265,7 @@ func (w *world) settle() {
 func (w *world) locks() {
 	w.hire("locked", "stale", "changer")
 	locked, stale, changer := w.enter("locked"), w.enter("stale"), w.enter("changer")
-	for i := range 12 {
-		_ = w.as(w.dn("locked"), fmt.Sprint("wrong", i), func(*goldap.Conn) error { return nil }) // fails
-	}
+	w.lock(w.dn("locked"))
 	w.outdate(w.dn("stale"), stale.password)
 	w.setPassword(w.dn("changer"), "Another.Passw0rd")
 	w.settle()
@@ -302,11 +307,20 @@ func (w *world) wrongPasswords() {
 
 	before = w.binds("target")
 	var guesses sync.WaitGroup
-	for i := range 150 {
-		guesses.Go(func() { w.login(i%3, "target", fmt.Sprint("guess", i)) })
+	for client := range 15 { // more at once could make Samba miss the timeout on a busy machine
+		guesses.Go(func() {
+			for i := range 10 {
+				w.login(client%3, "target", fmt.Sprint("guess", client, i))
+			}
+		})
 	}
 	guesses.Wait()
-	w.gets(`corp\target`, "one more", http.StatusTooManyRequests, "too many wrong passwords for target, try again in")
+	for i, more := 0, 0; i < len(w.nodes); i++ {
+		w.answers(http.StatusTooManyRequests, "too many wrong passwords for target, try again in", func() answer {
+			more++
+			return w.login(i, `corp\target`, fmt.Sprint("one more", more))
+		})
+	}
 	if n := w.binds("target") - before; n != 9 {
 		w.t.Errorf("%d binds for 50 guesses on each of 3 nodes, want 9", n)
 	}
@@ -453,33 +467,4 @@ func (w *world) outages() {
 	w.gets(p.name, p.password, http.StatusServiceUnavailable, "")
 	w.start()
 	w.opens(p, allWays)
-}
-
-func (w *world) secrecy() {
-	for _, record := range []string{
-		"act=account who=system:ldap:corp account=dev1 result=created", `result="stopped: disabled"`, "result=restored",
-		"the registry uses this name itself",
-	} {
-		if !strings.Contains(w.logs, record) {
-			w.t.Errorf("the audit log lacks %q", record)
-		}
-	}
-	kept := map[string]string{
-		"log": w.logs, "status": w.must("status", "-o", "json"), "objects": w.must("get", "all", "-o", "yaml"),
-	}
-	if strings.Contains(kept["log"]+kept["status"]+kept["objects"], searchPassword) {
-		w.t.Error("the password of the registry's account is shown")
-	}
-	must(w.t, filepath.WalkDir(w.nodes[0].Options.Data, func(path string, e fs.DirEntry, err error) error {
-		if err == nil && e.Type().IsRegular() {
-			content, _ := os.ReadFile(path) // the node may have removed the file since
-			kept[path] = string(content)
-		}
-		return nil //nolint:nilerr // or the folder
-	}))
-	for place, content := range kept {
-		if strings.Contains(content, "Company.1-") || strings.Contains(content, "Another.Passw0rd") {
-			w.t.Errorf("%s has a password of the company", place)
-		}
-	}
 }
