@@ -140,7 +140,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(ROOMY) $(JSON) -
            -vet=off -race -gcflags=golang.org/x/crypto/blowfish=-race=false
 
 .DEFAULT_GOAL := check
-.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files boot boot-all conformance clients bundles acme sites directories storage kube kubelet alerts console crash powerloss upgrades cluster chaos dist image packaging clean
+.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites directories storage kube kubelet alerts console crash powerloss upgrades cluster chaos dist image packaging clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -247,6 +247,10 @@ bench-files: build ## the server's CPU for a file beside the same blob at /v2/, 
 	@packaging/tools/packages curl=curl
 	FILE_BYTES=8000000000 $(TAGGED),clients -v -run PiecesOfAFile -bench FileBesideItsBlob -benchtime 20x -timeout 30m ./test/clients
 
+bench-logins: build ## the server's CPU for the requests of a user of a directory, beside those of a local account
+	@packaging/tools/packages /usr/sbin/slapd=slapd
+	$(GO) run -buildvcs=false ./test/bench -logins -rounds 30 -slice 200ms -json '' $(BENCH)
+
 bench-sites: build ## what 10,000 simulated sites cost a centre; then kills, cuts, restores and old disks (BENCH='-rounds 100')
 	$(TAGGED),sites,bench -v -run TestLongRun -timeout 0 ./test/sites -args $(BENCH)
 
@@ -288,8 +292,9 @@ acme: build ## certificates from a real ACME server, and what happens without it
 	@packaging/tools/packages $(ACME)
 	$(TAGGED),acme -timeout 10m ./test/acme
 
-directories: build ## logins by OpenLDAP and by Samba as a domain controller, on three nodes; needs root
-	@packaging/tools/packages $(DIRECTORIES)
+directories: build ## logins by OpenLDAP and by Samba as a domain controller, on three nodes and with real clients; needs root
+	@packaging/tools/packages $(DIRECTORIES) $(DEBIAN) $(DOCKER)
+	oc=$(OC) && export PATH="$$oc:$$PATH" && \
 	$(TAGGED),directories $(AMONGROOT) -timeout 20m -parallel 4 ./test/directories
 
 sites: build ## a centre and its sites: rollouts, crashes, withdrawals, restores and logins
