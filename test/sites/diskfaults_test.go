@@ -19,9 +19,9 @@ import (
 	"skerry.dev/skerry/test/skerry"
 )
 
-// interrupt runs a command against the registry, and holds its requests from the nth one for a blob with this method.
-// It calls fault at that point. It returns the output of the command, which must fail.
-func (r *registry) interrupt(method string, nth int64, fault func(*os.Process), args ...string) string {
+// interrupt runs a command against the registry, and holds its requests from the nth one that begins with request. It
+// calls fault at that point. It returns the output of the command, which must fail.
+func (r *registry) interrupt(request string, nth int64, fault func(*os.Process), args ...string) string {
 	r.t.Helper()
 	var seen atomic.Int64
 	reached, released, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
@@ -29,7 +29,7 @@ func (r *registry) interrupt(method string, nth int64, fault func(*os.Process), 
 	defer release()
 	l := line.New(r.t, nil, r.Client().Transport, r.URL)
 	l.Is(func(w http.ResponseWriter, q *http.Request, registry http.Handler) {
-		if q.Method == method && line.Blob(q) && seen.Add(1) == nth {
+		if strings.HasPrefix(q.Method+" "+q.URL.Path, request) && seen.Add(1) == nth {
 			close(reached)
 		}
 		if seen.Load() >= nth {
@@ -70,28 +70,30 @@ func TestAnInterruptedReadGoesOn(t *testing.T) {
 	c.push(release(0)...)
 	c.Must("create", "rollout", "base", "team/app")
 	c.carry(dir, 3, mine)
+	const blob, image = "HEAD /v2/team/app/blobs/", "PUT /v2/team/app/manifests/"
 	for n, f := range []struct {
-		says  string
-		blob  int64 // of six
-		fault func(*os.Process)
+		says, request string
+		nth           int64
+		fault         func(*os.Process)
 	}{
-		{"", 6, func(command *os.Process) { must(t, command.Kill()) }},
-		{"", 5, func(*os.Process) { mine.Kill() }},
-		{"", 1, func(command *os.Process) { mine.Kill(); must(t, command.Kill()) }},
-		{"connect the disk", 6, func(*os.Process) { must(t, os.Rename(dir, dir+".out")) }},
-		{"the disk is damaged", 5, func(*os.Process) { must(t, os.Truncate(dir+"/part-0001.tar", 1024)) }},
+		{"", image, 2, func(command *os.Process) { must(t, command.Kill()) }},
+		{"", image, 3, func(*os.Process) { mine.Kill() }},
+		{"", blob, 5, func(command *os.Process) { mine.Kill(); must(t, command.Kill()) }},
+		{"connect the disk", image, 2, func(*os.Process) { must(t, os.Rename(dir, dir+".out")) }},
+		{"the disk is damaged", blob, 5, func(*os.Process) { must(t, os.Truncate(dir+"/part-0001.tar", 1024)) }},
 	} {
 		old := mine.digest("team/app:a")
 		c.push(release(n + 1)...)
 		c.write(dir, 3, "mine")
 		sound := copyOfDisk(t, dir)
-		if out := mine.interrupt(http.MethodHead, f.blob, f.fault, "site", "read", dir); !strings.Contains(out, f.says) {
+		if out := mine.interrupt(f.request, f.nth, f.fault, "site", "read", dir); !strings.Contains(out, f.says) {
 			t.Fatalf("fault %d: want %q in:\n%s", n, f.says, out)
 		}
 		if _, err := os.Stat(dir + ".out"); err == nil {
 			must(t, os.Rename(dir+".out", dir)) // fails if the site has written its report where the disk had been
 		}
 		mine.Restart()
+		mine.Run("site", "read", t.TempDir()) // makes a pass
 		mine.has(release(n)...)
 		mine.Must("site", "read", sound)
 		mine.has(append(release(n+1), old)...)
@@ -110,7 +112,8 @@ func TestAnInterruptedWriteMisleadsNoSite(t *testing.T) {
 	c.carry(dir, 3, mine)
 	for n, lost := range [][]string{nil, {"part-0001.tar"}, {"unfinished.json", "centre.pub", "sites/mine.json"}} {
 		c.push(release(n + 1)...)
-		c.interrupt(http.MethodGet, 4, func(command *os.Process) { must(t, command.Kill()) }, "site", "write", dir, "mine")
+		c.interrupt("GET /v2/team/app/blobs/", 4, func(command *os.Process) { must(t, command.Kill()) },
+			"site", "write", dir, "mine")
 		for _, file := range lost { // a disk that is pulled out loses the content of its newest files
 			must(t, os.Truncate(filepath.Join(dir, file), 0))
 		}

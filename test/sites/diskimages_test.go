@@ -52,7 +52,7 @@ func TestADiskLeavesOutTheLayersThatItsSitesHave(t *testing.T) {
 	t.Parallel()
 	c, dir, backup := start(t, skerry.Options{}), t.TempDir(), filepath.Join(t.TempDir(), "backup")
 	mine, base := c.diskSite("mine"), large("base", 1)
-	c.token("add", "new", "--disk")
+	c.token("add", "later", "--disk")
 	mine.Must("backup", backup)
 	push := func(image string) { c.pushLayer(image+"="+base, "application/vnd.oci.image.layer.v1.tar", "") }
 	carries := func(want bool, args ...string) {
@@ -68,11 +68,17 @@ func TestADiskLeavesOutTheLayersThatItsSitesHave(t *testing.T) {
 	c.carry(dir, 1, mine)
 	push("team/tool:2")
 	c.Must("create", "rollout", "tools", "team/tool")
-	carries(true, "mine", "new")
+	carries(true, "later", "mine")
 	carries(true, "mine", "--all")
 	carries(false, "mine")
-	mine.Must("site", "read", dir)
+	spare := copyOfDisk(t, dir)
+	mine.Must("site", "pause")
+	mine.says(0, "Paused", "site", "read", dir)
+	carries(true, "mine") // the report names a missing image, and a lost layer may be the cause
+	mine.Must("site", "resume")
+	mine.Must("site", "read", spare)
 	mine.has("team/tool:2=" + base)
+	c.Must("site", "read", spare)
 
 	mine.restore(backup)
 	push("team/tool:3")
