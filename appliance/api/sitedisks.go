@@ -44,6 +44,8 @@ type SiteDisk struct {
 	Held      bool                     `json:"held,omitempty"`   // the centre was restored, and sends only withdrawals
 	// Without lists the layers of Images that the sites have already, in sorted order.
 	Without []digest.Digest `json:"without,omitempty"`
+	// Notes say why the disk may lack images that its writer expects.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // A DiskImage is an image that must travel on a disk.

@@ -176,6 +176,9 @@ func siteJoin(c *cli.Context) error {
 	if c.Bool("disk") {
 		return siteJoinByDisk(c)
 	}
+	if c.NArg() == 1 && strings.HasPrefix(c.Args().First(), "sks1.") {
+		return usagef("give the URL of the centre before the token; for a site without a line, add --disk")
+	}
 	args, err := wantArgs(c, "URL", "TOKEN")
 	if err == nil && args[1] == "-" {
 		args[1], err = readSecret(c.App.Reader)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -24,8 +25,8 @@ func diskSiteCommands() []*cli.Command {
 	return []*cli.Command{
 		{
 			Name: "write", Usage: "at the centre: write the images that sites lack to a disk", ArgsUsage: "DIR SITE...",
-			Description: "The command first reads the reports in DIR. Then it replaces the images in DIR, so name all sites\n" +
-				"of the disk at once. After an interruption, run it again to continue.",
+			Description: "The command first reads the reports in DIR. Then it replaces the images in DIR, so name all\n" +
+				"sites of the disk at once. After an interruption, run it again to continue.",
 			Flags: connectFlags(&cli.BoolFlag{
 				Name: "all", Usage: "also write the images and layers that the sites have by their last reports",
 			}, outputFlag()), Action: siteWrite,
@@ -78,7 +79,7 @@ func siteWrite(c *cli.Context) error {
 		return m.broken(err)
 	}
 	m.end()
-	if content.Held {
+	if result.Notes = append(result.Notes, content.Notes...); content.Held {
 		result.Notes = append(result.Notes, "the disk has only the withdrawals, because "+sites.HeldProblem)
 	}
 	others, _ := d.Sites() // they are only for a note
@@ -133,6 +134,14 @@ func readReports(c *cli.Context, client *api.Client, d carrier.Disk) (all []api.
 }
 
 func siteRead(c *cli.Context) error {
+	if file := c.String("report"); file != "" {
+		if info, err := os.Stat(file); err == nil && info.IsDir() || strings.HasSuffix(file, "/") {
+			return usagef("--report %q is a directory: want a file, for example %s", file, filepath.Join(file, "report.json"))
+		}
+		if c.NArg() == 0 {
+			return readReportFile(c)
+		}
+	}
 	args, err := wantArgs(c, "DIR")
 	if err != nil {
 		return err
@@ -166,6 +175,18 @@ func siteRead(c *cli.Context) error {
 		return errors.New("this registry is no site and has no sites; run skerry site join --disk TOKEN first")
 	}
 	return readAtCentre(c, client, d)
+}
+
+// readReportFile gives a centre the report of --report, for which it needs no disk.
+func readReportFile(c *cli.Context) error {
+	if _, err := os.Stat(c.String("report")); err != nil {
+		return usagef("%v; at a site, also name the directory of the disk", err)
+	}
+	client, err := connect(c)
+	if err != nil {
+		return err
+	}
+	return readAtCentre(c, client, "")
 }
 
 func readAtCentre(c *cli.Context, client *api.Client, d carrier.Disk) error {
@@ -238,7 +259,7 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 		case result.Report == "":
 		case c.String("report") != "":
 			row(w, "Report:", fmt.Sprintf("%s and %[1]s.sig; take both to the centre, and run "+
-				"skerry site read --report FILE DIR there", result.Report))
+				"skerry site read --report FILE there", result.Report))
 		default:
 			row(w, "Report:", result.Report+"; take it to the centre, and run skerry site read there")
 		}

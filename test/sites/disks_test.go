@@ -175,7 +175,10 @@ func TestChangedAndForeignDisksAreRefused(t *testing.T) {
 	c.token("add", "shop", "--disk")
 	other.token("add", "mine", "--disk")
 	c.push("team/app:1=the first layer", "team/app:2=the second layer")
-	c.Must("create", "rollout", "base", "team/app")
+	c.says(0, "no rollout selects mine", "site", "write", t.TempDir(), "mine")
+	c.Must("create", "rollout", "base", "team/app", "team/typo")
+	c.says(0, "matches no tag of team/typo", "site", "write", t.TempDir(), "mine")
+	c.Must("create", "rollout", "base", "--replace", "team/app")
 
 	empty := t.TempDir() // as a mount point without its disk
 	mine.says(1, "check that the disk is mounted", "site", "read", empty)
@@ -214,7 +217,8 @@ func TestChangedAndForeignDisksAreRefused(t *testing.T) {
 	report := filepath.Join(t.TempDir(), "report.json")
 	mine.Must("site", "read", "--report", report, dir) // goes on where the damaged disk has stopped
 	mine.has("team/app:1=the first layer", "team/app:2=the second layer")
-	c.Must("site", "read", "--report", report, dir)
+	mine.says(2, "is a directory", "site", "read", "--report", dir, dir)
+	c.Must("site", "read", "--report", report)
 	c.shows("mine", "Ready", 2, 2)
 }
 

@@ -32,7 +32,7 @@ func (c *Centre) Disk(ctx context.Context, q api.SiteDiskRequest) (d api.SiteDis
 			return d, err
 		}
 	}
-	d.Without = layers.sorted()
+	d.Without, d.Notes = layers.sorted(), slices.Compact(slices.Sorted(slices.Values(d.Notes)))
 	id, _, err := c.standing()
 	d.CentreKey = id.PublicKey
 	return d, err
@@ -49,9 +49,12 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, al
 	if err != nil {
 		return err
 	}
-	state, _, err := c.state(ctx, s)
+	state, rollouts, err := c.state(ctx, s)
 	if err != nil {
 		return err
+	}
+	if !state.Hold {
+		d.Notes = append(d.Notes, surprises(name, rollouts)...)
 	}
 	last := cmp.Or(c.lastContact(s, l.SecretHash), &contact{})
 	state.Order = last.Peer.Order(state.Epoch, state.Counter)
@@ -82,6 +85,22 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, al
 	layers.add(c.Meta.DB, state.Spec.Platforms, needed, had)
 	d.States[name], err = c.sign(state)
 	return err
+}
+
+// surprises returns why a site with these rollouts may not get the newest images. Its disk may travel for weeks, so the
+// writer must learn that now.
+func surprises(site string, rollouts []*rollout) (all []string) {
+	if len(rollouts) == 0 {
+		return []string{"no rollout selects " + site + "; run skerry rollout status"}
+	}
+	for _, r := range rollouts {
+		if r.told.Paused {
+			all = append(all, "sites load nothing for the rollout "+r.Name+", because it is paused")
+		} else if r.history.Problem != "" {
+			all = append(all, "the rollout "+r.Name+" may lack images: "+r.history.Problem)
+		}
+	}
+	return all
 }
 
 // onDisk names the entries of an index one by one, because a bundle selects platforms more strictly than a site.
