@@ -98,12 +98,12 @@ SMALLER  = disable_grpc_modules
 # The program, the tests, the go commands that tests run and lint all have the same flags, so each package is compiled
 # only once.
 SAME     = CGO_ENABLED=0 GOFLAGS="$$GOFLAGS $$(grep -v '^\#' $(CURDIR)/packaging/goflags)"
-# The compiler needs a quarter less CPU if it collects its garbage less often. Its output is the same.
+# The go command and the compiler need less CPU if they collect their garbage less often.
 HEAP     = GOGC=400 GOMEMLIMIT=1GiB
-ROOMY    = -toolexec 'env $(HEAP)'
-# So does the go command while it loads many test packages. The tests keep the defaults, because some measure memory.
+THRIFTY  = -toolexec $(CURDIR)/packaging/tools/thrifty
+# The tests keep the defaults, because some measure memory.
 OWNHEAP  = -exec 'env -u GOGC -u GOMEMLIMIT'
-BUILD    = $(SAME) $(GO) build $(ROOMY)
+BUILD    = $(SAME) $(GO) build $(THRIFTY)
 # The commit of the sources, which the program adds to its version. Go's own record of it would also depend on the tags
 # of the clone. Without git, it is empty.
 COMMIT   = $$(git describe --always --abbrev=12 --exclude='*' --dirty=.dirty 2>/dev/null | sed 's/^/+g/')
@@ -114,14 +114,15 @@ LINKED = skerry.dev/skerry/appliance/build
 # nolint comments, so each checkout has a cache of its own.
 LINTED   = GOLANGCI_LINT_CACHE="$${XDG_CACHE_HOME:-$$HOME/.cache}/golangci-lint$(CURDIR)"
 # Lint vets the tests. A further tag follows TAGGED after a comma.
-TEST     = $(SAME) PROGRAM=$(CURDIR)/bin/skerry $(GO) test $(ROOMY) $(JSON) -count=1 -vet=off
+TEST     = $(SAME) PROGRAM=$(CURDIR)/bin/skerry $(GO) test $(THRIFTY) $(JSON) -count=1 -vet=off
 TAGGED   = $(TEST) -tags $(SMALLER)
 TALLY    = mkdir -p $(dir $(SUMMARY)) && bin/tally -summary $(SUMMARY) -at-once 2
 # The files with the tag system, and the tests in them.
 SYSTEM   = $$(grep -rl --include='*_test.go' '^//go:build system' $(SOURCES))
 SYSTEMS  = sed -n 's/^func \(Test[^(]*\).*/\1/p' $(SYSTEM) | paste -sd '|'
-# Packages start in this order. The tests of raft and meta mostly wait, so at the end they would leave the cores idle.
-LONGFIRST = ./appliance ./appliance/cli ./appliance/storage/replicate ./raft ./meta
+# Packages start in this order. The tests of these mostly wait, so at the end they would leave the cores idle.
+LONGFIRST = ./appliance ./appliance/cli ./appliance/storage/replicate ./raft ./meta ./kube ./kube/imagestream \
+            ./kube/usage ./tls ./test/tally ./test/promises
 SOURCES  = ./appliance ./blobstore ./kube ./meta ./raft ./tls ./test
 FOLDERS  = sed 's,/[^/]*$$,,' | sort -u
 # The race detector runs in the packages in which the code or a test starts a goroutine.
@@ -136,7 +137,7 @@ UNRACED  = TestScripts TestWhatIsPrintedHasNamesInLowerCamelCase TestHiddenIsLik
 UNRACED += TestNodesFindEachOtherAtNewAddresses TestAddressesChange
 # By default a program under the race detector sleeps for a second at its end, and tests run hundreds. It makes a
 # password cost a second of CPU, and finds nothing in its hash.
-RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(ROOMY) $(JSON) -buildvcs=false -tags $(SMALLER) \
+RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON) -buildvcs=false -tags $(SMALLER) \
            -vet=off -race -gcflags=golang.org/x/crypto/blowfish=-race=false
 
 .DEFAULT_GOAL := check
@@ -179,7 +180,7 @@ tools: ## the pinned programs that tests run, installed or built once and kept i
 	@bin=$$(packaging/tools/install test/clients/verifier)
 
 unit: build ## the tests without a tag: units, commands, old data, ladder and tidy
-	$(HEAP) $(TEST) $(OWNHEAP) -shuffle=on -p 3 -parallel 4 -timeout 15m $(LONGFIRST) ./...
+	$(HEAP) $(TEST) $(OWNHEAP) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
 
 system: build ## unit tests that need root, git or openssl: full and failing disks, other users, the last release
 	@packaging/tools/packages $(EXT4) openssl=openssl

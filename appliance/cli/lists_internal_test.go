@@ -104,8 +104,8 @@ func misnamed(t types.Type, seen map[types.Type]bool) (wrong []string) {
 func printedTypes(t *testing.T) map[string]types.Type {
 	t.Helper()
 	const format = `{{if .Export}}{{.ImportPath}} {{.Export}}{{end}}`
-	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", format, ".")
-	list.Stderr = t.Output()
+	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", format, "./appliance/cli")
+	list.Dir, list.Stderr = "../..", t.Output() // in the root, the patterns of packaging/goflags match as in make build
 	out, err := list.Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)

@@ -107,7 +107,7 @@ var binary = sync.OnceValues(func() (string, error) {
 	// As make build does it: what that compiled need not be compiled again.
 	cmd := exec.Command("go", "build", "-buildvcs=false", "-tags", "disable_grpc_modules", "-trimpath",
 		"-ldflags=-s -w -X skerry.dev/skerry/test/crash/point.armed=yes", "-o", bin, "skerry.dev/skerry")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	cmd.Dir, cmd.Env = "../..", append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build with crash points: %w\n%s", err, out)
 	}

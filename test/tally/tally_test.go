@@ -32,7 +32,7 @@ func TestEveryWayToEndIsCounted(t *testing.T) {
 	} {
 		t.Run(c.pkg, func(t *testing.T) {
 			t.Parallel()
-			cmd := exec.CommandContext(t.Context(), "go", "test", "-json", "-timeout=2s", "./"+c.pkg)
+			cmd := exec.CommandContext(t.Context(), "go", "test", "-json", "-vet=off", "-timeout=2s", "./"+c.pkg)
 			cmd.Dir = "testdata/ends"
 			var out strings.Builder
 			got, err := follow(cmd, &lines{to: &out})
