@@ -6,13 +6,10 @@ import (
 )
 
 // openDeltas opens the two ends of deltas: for the registries that pull from this one, and for its upstreams.
-func (a *Appliance) openDeltas() (err error) {
+func (a *Appliance) openDeltas() {
 	cfg := exchange.Config{
 		Log: a.log, Meta: a.meta, Uploads: a.storage.Bytes(), Open: a.storage.OpenOnce, ReadBlob: a.storage.ReadBlob,
 		Compare: a.storage.Comparer.Compare, Usage: a.storage.Usage, Fits: child.Fits,
 	}
-	if a.sender, err = exchange.NewSender(cfg); err == nil {
-		a.receiver, err = exchange.NewReceiver(cfg)
-	}
-	return err
+	a.sender, a.receiver = exchange.NewSender(cfg), exchange.NewReceiver(cfg)
 }

@@ -28,12 +28,9 @@ func (a *Appliance) openRegistry(ctx context.Context) error {
 	if err := a.openMirror(secret); err != nil {
 		return fmt.Errorf("open upstream registries: %w", err)
 	}
-	a.webhooks, err = webhook.New(webhook.Config{
+	a.webhooks = webhook.New(webhook.Config{
 		Version: Version(), Settings: a.cfg, Log: a.log, Cluster: a.cluster, Objects: a.objects, Meta: a.meta,
 	})
-	if err != nil {
-		return fmt.Errorf("open webhooks: %w", err)
-	}
 	a.registry, err = registry.Handler(ctx, registry.Config{
 		Meta:       a.meta,
 		Blobs:      a.storage.Bytes(),
@@ -67,9 +64,7 @@ func (a *Appliance) openRegistry(ctx context.Context) error {
 
 // openMirror opens the parts that bring in the images of other registries.
 func (a *Appliance) openMirror(secret []byte) (err error) {
-	if err := a.openDeltas(); err != nil {
-		return err
-	}
+	a.openDeltas()
 	a.cache, err = cache.New(cache.Config{
 		Version: Version(), Secret: secret, DiskLow: a.cfg.DiskLow, Bucket: a.storage.Bucket != nil, Dir: a.dir,
 		Inbound: &a.cluster.Inbound, Log: a.log, Meta: a.meta, Objects: a.objects, Deltas: a.receiver,

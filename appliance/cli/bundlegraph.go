@@ -56,10 +56,7 @@ func releaseFlags() []cli.Flag {
 
 // updateService returns the sources that [releaseFlags] name. It does not connect yet.
 func updateService(c *cli.Context) (u imageset.Updates, err error) {
-	network, err := remote.NewNetwork()
-	if err != nil {
-		return u, err
-	}
+	network := remote.NewNetwork()
 	u = imageset.Updates{
 		URL: cmp.Or(c.String("graph"), graphDefault), Chosen: c.String("graph") != "",
 		Signatures: c.String("signatures"), VendorSignatures: signaturesDefault, Patience: servicePatience,

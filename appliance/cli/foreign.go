@@ -44,10 +44,7 @@ func registries(c *cli.Context) (r bundle.Registries, err error) {
 	if r.Logins, err = readLogins(c.String("authfile")); err != nil {
 		return r, err
 	}
-	network, err := remote.NewNetwork()
-	if err != nil {
-		return r, err
-	}
+	network := remote.NewNetwork()
 	r.Client, err = remote.New(remote.Config{
 		Name: "skerry-bundle", Agent: "skerry/" + appliance.Version(), Trust: trustAdvice,
 		Transport: func(host string, insecure, sent bool) (http.RoundTripper, error) {

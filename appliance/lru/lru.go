@@ -16,10 +16,17 @@ type Cache[K comparable, V any] interface {
 	Peek(key K) (value V, ok bool)
 	// PeekOrAdd returns the value of a key. If there is none, it adds value.
 	PeekOrAdd(key K, value V) (previous V, ok, evicted bool)
+	// Contains reports whether there is a value for a key, and does not mark it.
+	Contains(key K) bool
 	Remove(key K) (present bool)
 	RemoveOldest() (key K, value V, ok bool)
 	// Keys returns the keys, the least recently used first.
 	Keys() []K
+	// Values returns the values, in the same order.
+	Values() []V
+	Len() int
+	// Purge removes all entries.
+	Purge()
 }
 
 // New returns a cache for size values. It panics if size is not positive.

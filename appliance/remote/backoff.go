@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
+	"skerry.dev/skerry/appliance/lru"
 )
 
 const (
@@ -29,7 +29,7 @@ const (
 // backoff remembers which requests are paused.
 type backoff struct {
 	mu    sync.Mutex
-	hosts *lru.Cache[question, pausing] // guarded by mu, because entries are read, changed and written back
+	hosts lru.Cache[question, pausing] // guarded by mu, because entries are read, changed and written back
 }
 
 // A question stands for the requests that pause together. A question with only a host stands for all requests to that

@@ -12,8 +12,9 @@ import (
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/lru"
 )
 
 const (
@@ -52,9 +53,9 @@ type Client struct {
 	cfg      Config
 	backoff  backoff
 	contacts contacts
-	sessions *lru.Cache[sessionKey, session]
-	admitted *lru.Cache[string, Login]  // for each repository, the login of the last successful request
-	formats  *lru.Cache[string, string] // for each registry, the format of its deltas; "" if it has none
+	sessions lru.Cache[sessionKey, session]
+	admitted lru.Cache[string, Login]  // for each repository, the login of the last successful request
+	formats  lru.Cache[string, string] // for each registry, the format of its deltas; "" if it has none
 }
 
 // New returns a Client. It connects to no registry yet.
@@ -74,23 +75,13 @@ func New(cfg Config) (*Client, error) {
 	if cfg.Link == nil {
 		cfg.Link = func(string) *Link { return nil }
 	}
-	sessions, err := lru.New[sessionKey, session](sessionsMax)
-	if err != nil {
-		return nil, err
+	c := &Client{
+		cfg: cfg, sessions: lru.New[sessionKey, session](sessionsMax), admitted: lru.New[string, Login](sessionsMax),
+		formats: lru.New[string, string](hostsMax),
 	}
-	admitted, err := lru.New[string, Login](sessionsMax)
-	if err != nil {
-		return nil, err
-	}
-	c := &Client{cfg: cfg, sessions: sessions, admitted: admitted}
-	if c.formats, err = lru.New[string, string](hostsMax); err != nil {
-		return nil, err
-	}
-	if c.contacts.hosts, err = lru.New[string, contact](hostsMax); err != nil {
-		return nil, err
-	}
-	c.backoff.hosts, err = lru.New[question, pausing](hostsMax)
-	return c, err
+	c.contacts.hosts = lru.New[string, contact](hostsMax)
+	c.backoff.hosts = lru.New[question, pausing](hostsMax)
+	return c, nil
 }
 
 // via returns the value of the header Via in the Client's requests (RFC 9110 §7.6.3).

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
+	"skerry.dev/skerry/appliance/lru"
 )
 
 const (
@@ -43,14 +43,13 @@ var errHidden = errors.New("its name leads to an address of this machine alone, 
 // registry also cannot redirect to an address that is less public than its own, see [Network.refuse]. A proxy may have
 // any address.
 type Network struct {
-	scopes *lru.Cache[string, scope] // of registries, by host without port
+	scopes lru.Cache[string, scope] // of registries, by host without port
 	dial   func(d *net.Dialer, ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // NewNetwork returns a Network without connections.
-func NewNetwork() (*Network, error) {
-	scopes, err := lru.New[string, scope](hostsMax)
-	return &Network{scopes, (*net.Dialer).DialContext}, err
+func NewNetwork() *Network {
+	return &Network{lru.New[string, scope](hostsMax), (*net.Dialer).DialContext}
 }
 
 // of returns the scope of the address by which a registry was last reached. If the address is unknown, for example

@@ -32,10 +32,7 @@ func TestABlobMayTakeLongToBegin(t *testing.T) {
 		{http.MethodGet, manifest, false, 20 * time.Second, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			network, err := NewNetwork()
-			if err != nil {
-				t.Fatal(err)
-			}
+			network := NewNetwork()
 			network.dial = registryThat(c.moved, c.takes)
 			over := network.Over(&http.Transport{DisableKeepAlives: true}, "")
 			r, err := http.NewRequestWithContext(t.Context(), c.method, "http://registry.test"+c.path, nil)
@@ -65,10 +62,7 @@ type recorder struct {
 
 func newRecorder(t *testing.T, hosts map[string]string) *recorder {
 	t.Helper()
-	network, err := NewNetwork()
-	if err != nil {
-		t.Fatal(err)
-	}
+	network := NewNetwork()
 	r := &recorder{network: network, hosts: hosts}
 	network.dial = r.dial
 	return r

@@ -50,10 +50,7 @@ func TestATokenServiceMayBeBesideItsRegistry(t *testing.T) {
 			}
 		}))
 		defer realm.Close()
-		network, err := remote.NewNetwork()
-		if err != nil {
-			t.Fatal(err)
-		}
+		network := remote.NewNetwork()
 		c := newClientOver(t, func(host string, _, sent bool) (http.RoundTripper, error) {
 			if !sent {
 				host = ""

@@ -7,8 +7,7 @@ import (
 	"sync"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
-
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/oci/naming"
 )
 
@@ -36,7 +35,7 @@ type contact struct {
 // contacts has the contacts of registries, by their hosts.
 type contacts struct {
 	mu    sync.Mutex
-	hosts *lru.Cache[string, contact] // guarded by mu, because entries are read, changed and written back
+	hosts lru.Cache[string, contact] // guarded by mu, because entries are read, changed and written back
 }
 
 // note records the result of a request. e is nil after a success. A registry that refuses a request, or redirects it

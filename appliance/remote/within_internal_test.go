@@ -8,10 +8,7 @@ import (
 
 // The test only calls the function that checks addresses. It connects to nothing.
 func TestHostsWithinReach(t *testing.T) {
-	network, err := NewNetwork()
-	if err != nil {
-		t.Fatal(err)
-	}
+	network := NewNetwork()
 	for address, least := range map[string]Reach{
 		"192.0.2.1": ReachPublic, "2001:db8::1": ReachPublic,
 		"10.1.2.3": ReachPrivate, "192.168.0.1": ReachPrivate, "100.64.0.1": ReachPrivate, "fd12::1": ReachPrivate,

@@ -20,10 +20,7 @@ func TestAnAnswerDoesNotShowSecrets(t *testing.T) {
 		http.Error(w, "no "+r.URL.String()+" for "+key, http.StatusForbidden)
 	}))
 	defer s.Close()
-	network, err := remote.NewNetwork()
-	if err != nil {
-		t.Fatal(err)
-	}
+	network := remote.NewNetwork()
 	c := client{over: network.Within(&http.Transport{}, remote.ReachOwn)}
 	defer c.close()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL+"/hook/"+inPath+"?k="+inQuery, nil)
@@ -37,10 +34,7 @@ func TestAnAnswerDoesNotShowSecrets(t *testing.T) {
 }
 
 func TestAProgramMayHaveTheKeyWithOrWithoutTheMarksOfAnEditor(t *testing.T) {
-	network, err := remote.NewNetwork()
-	if err != nil {
-		t.Fatal(err)
-	}
+	network := remote.NewNetwork()
 	for _, c := range []struct {
 		here, there string
 		requests    int64 // for two events

@@ -48,9 +48,8 @@ type Sender struct {
 }
 
 // New returns a Sender. The caller must run it.
-func New(cfg Config) (*Sender, error) {
-	network, err := remote.NewNetwork()
-	return &Sender{Config: cfg, network: network, metrics: newMetrics(cfg), instance: rand.Text()}, err
+func New(cfg Config) *Sender {
+	return &Sender{Config: cfg, network: remote.NewNetwork(), metrics: newMetrics(cfg), instance: rand.Text()}
 }
 
 // Run stores the events for the pulls from this node, and sends all events while this node leads, until ctx ends.

@@ -41,14 +41,10 @@ type Cache struct {
 // New returns the Cache of this node. It starts nothing; [Cache.Run] does.
 func New(cfg Config) (c *Cache, err error) {
 	c = &Cache{Config: cfg, prefetched: make(chan claimed, restMax)}
-	if c.Links, err = newLinks(&c.Config); err != nil {
-		return nil, err
-	}
+	c.Links = newLinks(&c.Config)
 	c.Evictor = newEvictor(c)
 	c.mirrors.cfg = &c.Config
-	if c.credentials, err = newCredentials(&c.Config); err != nil {
-		return nil, err
-	}
+	c.credentials = newCredentials(&c.Config)
 	c.absent = lru.New[string, time.Time](absentMax)
 	c.lookups = newLookups()
 	if c.Client, err = c.newClient(c.credentials.transport); err != nil {

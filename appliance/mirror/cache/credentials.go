@@ -47,14 +47,12 @@ type transportKey struct {
 	by       string // the registry that redirected to the host; empty if the configuration names the host
 }
 
-func newCredentials(cfg *Config) (l credentials, err error) {
-	l.cfg, l.centre = cfg, new(atomic.Pointer[Centre])
-	l.known = lru.New[meta.RepoName, streamLogins](loginsMax)
-	if l.network, err = remote.NewNetwork(); err != nil {
-		return l, err
+func newCredentials(cfg *Config) credentials {
+	return credentials{
+		cfg: cfg, centre: new(atomic.Pointer[Centre]), network: remote.NewNetwork(),
+		known:      lru.New[meta.RepoName, streamLogins](loginsMax),
+		transports: lru.NewWithEvict(transportsMax, func(_ transportKey, t *remote.Transport) { t.CloseIdleConnections() }),
 	}
-	l.transports = lru.NewWithEvict(transportsMax, func(_ transportKey, t *remote.Transport) { t.CloseIdleConnections() })
-	return l, nil
 }
 
 // repository returns the repository of an origin, with the logins for it.

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/replicate"
 	"skerry.dev/skerry/kube/resource"
@@ -19,8 +19,8 @@ import (
 // one link. Links is safe for concurrent use.
 type Links struct {
 	cfg        *Config
-	zoneWaits  atomic.Bool                      // whether copies wait for the link into the zone to open
-	unnamed    *lru.Cache[string, *remote.Link] // by host, for the registries without an Upstream object
+	zoneWaits  atomic.Bool                     // whether copies wait for the link into the zone to open
+	unnamed    lru.Cache[string, *remote.Link] // by host, for the registries without an Upstream object
 	savedBytes *prometheus.CounterVec
 
 	mu     sync.Mutex
@@ -35,15 +35,15 @@ type Links struct {
 // unnamedMax is for how many registries without an Upstream object the speed is remembered.
 const unnamedMax = 256
 
-func newLinks(cfg *Config) (l *Links, err error) {
+func newLinks(cfg *Config) *Links {
 	// The link to the centre exists from the start, so that it gets its usage of this month with the first recall.
-	l = &Links{cfg: cfg, all: map[string]*limitedLink{centreLink: {Link: &remote.Link{}}}}
+	l := &Links{cfg: cfg, all: map[string]*limitedLink{centreLink: {Link: &remote.Link{}}}}
 	l.savedBytes = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "skerry_upstream_saved_bytes_total",
 		Help: "Bytes that did not have to come from an upstream to this node, because layers came as deltas.",
 	}, []string{"upstream"})
-	l.unnamed, err = lru.New[string, *remote.Link](unnamedMax)
-	return l, err
+	l.unnamed = lru.New[string, *remote.Link](unnamedMax)
+	return l
 }
 
 // A limitedLink is a link with the limits that its object sets.

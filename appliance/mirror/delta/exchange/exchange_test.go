@@ -119,10 +119,7 @@ func (r *repository) config(uploads exchange.Uploads, diskBytes int64) exchange.
 // ask opens the delta of the layer "claimed" at a sender that never finishes it. It returns the requests.
 func (r *repository) ask(t *testing.T) (all []remote.DeltaRequest) {
 	t.Helper()
-	receiver, err := exchange.NewReceiver(r.config(nil, 0))
-	if err != nil {
-		t.Fatal(err)
-	}
+	receiver := exchange.NewReceiver(r.config(nil, 0))
 	d := receiver.Plan(t.Context(), exchange.Wanted{
 		Layer: r.named("claimed"),
 		Near:  func(_ context.Context, d digest.Digest) bool { return d != digest.FromString("far") },
@@ -202,10 +199,7 @@ func get(s *exchange.Sender, old, layer meta.Blob) int {
 func TestAtMostTwentyDeltasWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRepository()
-		s, err := exchange.NewSender(r.config(nil, 0))
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := exchange.NewSender(r.config(nil, 0))
 		for i := range 20 {
 			if got := get(s, r.named("old"), r.named(fmt.Sprint(i))); got != http.StatusAccepted {
 				t.Fatalf("delta %d: status %d", i, got)
@@ -227,10 +221,7 @@ func TestASenderKeepsDeltasWithinLimits(t *testing.T) {
 	r := newRepository()
 	v1, v2, v3 := r.put(deltatest.Layer(1)), r.put(deltatest.Layer(2)), r.put(deltatest.Layer(3))
 	unlike := r.put(deltatest.Random(1, 100_000))
-	s, err := exchange.NewSender(r.config(store, 20)) // a disk with room for only the last delta
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := exchange.NewSender(r.config(store, 20)) // a disk with room for only the last delta
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- s.Run(ctx) }()

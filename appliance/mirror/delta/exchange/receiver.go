@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/opencontainers/go-digest"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/mirror/delta"
 	"skerry.dev/skerry/appliance/mirror/delta/child"
 	"skerry.dev/skerry/appliance/remote"
@@ -36,23 +36,22 @@ var errWrong = errors.New("wrong delta")
 // A Receiver rebuilds layers from deltas. It is safe for concurrent use.
 type Receiver struct {
 	cfg        Config
-	distrusted *lru.Cache[string, time.Time] // when a sender has sent a wrong delta
+	distrusted lru.Cache[string, time.Time] // when a sender has sent a wrong delta
 	// Each of these admits one process. So a client does not wait for the large layer of a mirror.
 	forClients, forOthers chan struct{}
 	failures              prometheus.Counter
 }
 
 // NewReceiver returns a Receiver.
-func NewReceiver(cfg Config) (r *Receiver, err error) {
-	r = &Receiver{
+func NewReceiver(cfg Config) *Receiver {
+	return &Receiver{
 		cfg: cfg, forClients: make(chan struct{}, 1), forOthers: make(chan struct{}, 1),
+		distrusted: lru.New[string, time.Time](sendersMax),
 		failures: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "skerry_delta_failures_total",
 			Help: "Deltas that were damaged or wrong, or whose process has failed. The whole layer came instead.",
 		}),
 	}
-	r.distrusted, err = lru.New[string, time.Time](sendersMax)
-	return r, err
 }
 
 // Collectors returns the metrics of the Receiver.

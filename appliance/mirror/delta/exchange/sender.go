@@ -10,11 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/opencontainers/go-digest"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/mirror/delta"
 	"skerry.dev/skerry/appliance/mirror/delta/child"
 	"skerry.dev/skerry/appliance/remote"
@@ -50,7 +50,7 @@ type Sender struct {
 	cfg     Config
 	queue   chan *job
 	shelf   *shelf
-	refused *lru.Cache[pair, time.Time] // when making has failed; zero if it would fail again
+	refused lru.Cache[pair, time.Time] // when making has failed; zero if it would fail again
 
 	mu   sync.Mutex // guards jobs
 	jobs map[pair]*job
@@ -61,8 +61,8 @@ type Sender struct {
 }
 
 // NewSender returns a Sender. It makes no delta until [Sender.Run] is called.
-func NewSender(cfg Config) (s *Sender, err error) {
-	s = &Sender{
+func NewSender(cfg Config) *Sender {
+	s := &Sender{
 		cfg: cfg, queue: make(chan *job, waitingMax), jobs: map[pair]*job{},
 		results: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "skerry_deltas_total", Help: "Deltas that other registries asked for: made, kept from an earlier " +
@@ -75,11 +75,8 @@ func NewSender(cfg Config) (s *Sender, err error) {
 	for _, result := range []string{"made", "kept", "unlike", "busy"} {
 		s.results.WithLabelValues(result)
 	}
-	if s.shelf, err = newShelf(&s.cfg); err != nil {
-		return nil, err
-	}
-	s.refused, err = lru.New[pair, time.Time](refusedMax)
-	return s, err
+	s.shelf, s.refused = newShelf(&s.cfg), lru.New[pair, time.Time](refusedMax)
+	return s
 }
 
 // Announce implements [registry.Deltas].

@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/blobstore"
 )
 
@@ -37,18 +37,18 @@ type shelf struct {
 	bytes atomic.Int64 // of all deltas
 
 	mu  sync.Mutex // guards all; held while an upload is resumed, because only one user may do that
-	all *simplelru.LRU[pair, *kept]
+	all lru.Cache[pair, *kept]
 }
 
-func newShelf(cfg *Config) (s *shelf, err error) {
-	s = &shelf{cfg: cfg}
-	s.all, err = simplelru.NewLRU(keptMax, func(_ pair, k *kept) {
+func newShelf(cfg *Config) *shelf {
+	s := &shelf{cfg: cfg}
+	s.all = lru.NewWithEvict(keptMax, func(_ pair, k *kept) {
 		s.bytes.Add(-k.size)
 		if u, err := cfg.Uploads.Resume(scope, k.id); err == nil {
 			_ = u.Cancel() // if this fails, the upload is purged later
 		}
 	})
-	return s, err
+	return s
 }
 
 // put keeps the delta that write writes. It drops the least recently used deltas if there are too many.
