@@ -180,8 +180,8 @@ func (rec *recorder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec.got = append(rec.got, dump...)
 	rec.mu.Unlock()
 	answer := map[string]string{
-		"tokenreviews":             `"authentication.k8s.io/v1", "kind": "TokenReview", "status": {}`,
-		"subjectaccessreviews":     `"authorization.k8s.io/v1", "kind": "SubjectAccessReview", "status": {}`,
+		"tokenreviews":         `"authentication.k8s.io/v1", "kind": "TokenReview", "status": {}`,
+		"subjectaccessreviews": `"authorization.k8s.io/v1", "kind": "SubjectAccessReview", "status": {}`,
 		"selfsubjectaccessreviews": `"authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview",
 			"status": {"allowed": true}`,
 	}[filepath.Base(r.URL.Path)]
