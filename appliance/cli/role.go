@@ -101,14 +101,14 @@ func roleGrant(c *cli.Context) error {
 
 // withoutAccount says who gets the role of a name that no account has.
 func withoutAccount(name string, users []api.User) string {
-	text := "There is no account " + name + ". The role is for a client certificate or an OIDC user with this name.\n"
+	text := "There is no account " + name + ". The role is for a client certificate or an OIDC user with this name."
 	if i := slices.IndexFunc(users, func(u api.User) bool { return strings.EqualFold(u.Name, name) }); i >= 0 {
-		return text + "For the account " + users[i].Name + ", grant it with --user " + plain.Command(users[i].Name)
+		return text + "\nFor the account " + users[i].Name + ", grant it with --user " + plain.Command(users[i].Name)
 	}
 	if name == strings.ToLower(name) {
-		text += "A user of an LDAP directory with this name gets it, too.\n"
+		text += " A user of an LDAP directory with this name gets it, too."
 	}
-	return text + "To create the account, run skerry user add " + plain.Command(name)
+	return text + "\nTo create the account, run skerry user add " + plain.Command(name)
 }
 
 func roleRevoke(c *cli.Context) error {
