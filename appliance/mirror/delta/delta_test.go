@@ -126,7 +126,7 @@ func TestUnlikeLayersAreRefused(t *testing.T) {
 }
 
 func TestEqualLayersGiveEqualDeltas(t *testing.T) {
-	old, layer := klauspost(deltatest.Content(1, 30_000)), klauspost(deltatest.Content(2, 30_000))
+	old, layer := klauspost(deltatest.Content(1, 45_000)), klauspost(deltatest.Content(2, 45_000))
 	if first := exact(t, old, layer); !bytes.Equal(first, exact(t, old, layer)) {
 		t.Error("the deltas differ")
 	}
@@ -160,7 +160,7 @@ func TestTheFormatChangesOnlyWithItsNumber(t *testing.T) {
 }
 
 func TestDamageNeverGivesMoreBytesThanTheLayerHas(t *testing.T) {
-	old, layer := deltatest.Gzip(6, deltatest.Content(1, 25_000)), klauspost(deltatest.Content(2, 25_000))
+	old, layer := deltatest.Gzip(6, deltatest.Content(1, 45_000)), klauspost(deltatest.Content(2, 45_000))
 	d, r := unpacked(t, exact(t, old, layer)), rand.New(rand.NewPCG(3, 4))
 	for range 60 {
 		bad, from := bytes.Clone(d), bytes.Clone(old)
@@ -235,10 +235,18 @@ func TestHostileInputEndsWithAnError(t *testing.T) {
 	}
 }
 
+// The limit of the histories counts their compressed bytes, so they must not keep more memory than that.
+func TestHistoriesTakeOnlyTheirCompressedSize(t *testing.T) {
+	got, err := delta.HistoryMemory(section(klauspost(make([]byte, 3<<20))))
+	if err != nil || got == 0 || got > 1<<10 {
+		t.Errorf("the histories of zeros take %d bytes: %v", got, err)
+	}
+}
+
 func FuzzApply(f *testing.F) {
-	old := deltatest.Gzip(6, deltatest.Content(1, 32_000))
+	old := deltatest.Gzip(6, deltatest.Content(1, 40_000))
 	for _, name := range []string{"go6", "klauspost", "members", "none"} {
-		layer := compressors[name](deltatest.Content(2, 32_000))
+		layer := compressors[name](deltatest.Content(2, 40_000))
 		f.Add(unpacked(f, exact(f, old, layer)), uint16(len(layer)))
 	}
 	f.Fuzz(func(t *testing.T, d []byte, size uint16) {

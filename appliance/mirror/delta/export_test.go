@@ -14,6 +14,19 @@ func MakeAlways(out io.Writer, old, layer *io.SectionReader) error {
 	return (&writer{out: out, always: true}).run(old, layer)
 }
 
+// HistoryMemory decodes a layer as the old one, and returns how many bytes its histories keep.
+func HistoryMemory(layer *io.SectionReader) (n int, err error) {
+	o, err := newOld(layer, 0, applyPieces)
+	if err != nil {
+		return 0, err
+	}
+	_, err = o.piece(1 << 40)
+	for _, m := range o.marks {
+		n += cap(m.history)
+	}
+	return n, err
+}
+
 // Sections are the sections of a frame.
 type Sections = [sections][]byte
 
