@@ -15,7 +15,7 @@ COUNT   ?= 1
 SUMMARY ?= bin/summary
 BENCH   ?=
 # make bench-deltas: the pairs of test/bench/delta-pairs, and their compressors.
-PAIRS   ?= postgresql typescript debian traefik-stripped traefik
+PAIRS   ?= postgresql typescript maven debian traefik-stripped traefik
 COMPRESSORS ?= go6,go1,gzip,klauspost,zstd
 # make chaos: how long, the seed of its faults (default a random one), among how many nodes, and
 # what the names of faults must have in them (default all).
