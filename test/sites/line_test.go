@@ -3,6 +3,9 @@
 package sites_test
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -113,6 +116,23 @@ func TestTheMonthlyBytesOfASiteSurviveARestart(t *testing.T) {
 	c.apply("Site", "ship", "spec: {every: 1s, link: {monthlyBytes: 1Gi}}")
 	c.await("ship", "Ready", "")
 	l.site.has(images...)
+}
+
+func TestARevisionComesWholeAfterItsImageWasSignedAgain(t *testing.T) {
+	t.Parallel()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	must(t, err)
+	c := start(t, skerry.Options{})
+	c.push("team/app:1=one")
+	c.sign(key, "centre.invalid", "team/app:1")
+	c.Must("create", "rollout", "base", "team/app")
+	c.site("first")
+	c.await("first", "Ready", "")
+	c.apply("Rollout", "base", "spec: {images: [{repository: team/app}, {repository: team/typo}]}")
+	c.sign(key, "centre.invalid", "team/app:1") // the rollout keeps its revision, which names the first signature
+	second := c.site("second")
+	c.await("second", "Ready", "")
+	second.has("team/app:1=one")
 }
 
 func TestTheFirstRolloutDecidesAnOverlap(t *testing.T) {

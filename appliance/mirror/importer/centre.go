@@ -12,9 +12,10 @@ import (
 )
 
 // FromCentre copies an image of the centre into the repository of the same name, with all that belongs to it. It sets
-// only the tags of signatures, and of these none that another actor has set.
+// only the tags of signatures, and of these none that another actor has set. It also copies the manifests in extras,
+// which the tags of the centre may no longer name.
 func (im *Importer) FromCentre(
-	ctx context.Context, actor string, repo meta.RepoName, d digest.Digest, platforms []string,
+	ctx context.Context, actor string, repo meta.RepoName, d digest.Digest, extras []digest.Digest, platforms []string,
 ) error {
 	at, err := im.Cache.AtCentre(repo)
 	if err != nil {
@@ -23,10 +24,24 @@ func (im *Importer) FromCentre(
 	i := &transfer{
 		Importer: im, repo: repo, at: at, platforms: platforms, use: remote.ForMirror, actor: actor, forCentre: true,
 	}
-	if err := i.image(ctx, "", d); err != nil || len(i.report.Images) > 0 {
+	if err := i.image(ctx, "", d); err != nil {
 		return err
 	}
-	return errors.New(strings.TrimPrefix(strings.Join(i.report.Lacking, "; "), i.name+": "))
+	if len(i.report.Images) == 0 {
+		return errors.New(strings.TrimPrefix(strings.Join(i.report.Lacking, "; "), i.name+": "))
+	}
+	for _, extra := range extras {
+		if _, _, err = i.Meta.StatManifest(repo, extra); meta.Absent(err) {
+			err = i.importByDigest(ctx, "", extra)
+		}
+		if err == nil {
+			err = i.importWhole(ctx, extra, referMax)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // NeedFromCentre returns how many bytes of blobs that no disk here has these images of the centre need.

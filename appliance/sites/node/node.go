@@ -203,7 +203,7 @@ func (l line) Connect(login *agent.Login, limits *resource.Link) *remote.Link {
 
 // Fetch implements [agent.Line].
 func (l line) Fetch(ctx context.Context, i sites.Image, platforms []string) error {
-	return l.Later().Importer.FromCentre(ctx, sites.Actor, i.Repository, i.Digest, platforms)
+	return l.Later().Importer.FromCentre(ctx, sites.Actor, i.Repository, i.Digest, i.Extras, platforms)
 }
 
 // Need implements [agent.Line].
