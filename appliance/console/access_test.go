@@ -177,8 +177,9 @@ func TestSecretsAreShownOnce(t *testing.T) {
 	}
 
 	root := r.visitor(r.admin.User, r.admin.Password)
-	_, text, head = root.post("/console/accounts/-/new", url.Values{"name": {"joe"}, "groups": {"dev, ops"}})
+	_, text, head = root.post("/console/accounts/-/new", url.Values{"name": {"joe"}, "groups": {"dev, ops team,"}})
 	first := secretOn(t, text, head)
+	wantText(t, text, "dev, ops team")
 	r.visitor("joe", first)
 	_, text, head = root.post("/console/accounts/-/password", url.Values{"name": {"joe"}})
 	r.visitor("joe", secretOn(t, text, head))

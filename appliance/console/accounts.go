@@ -69,7 +69,7 @@ func (f accountForm) NameField() textField {
 
 // GroupsField returns the field for the groups.
 func (f accountForm) GroupsField() textField {
-	return textField{Name: "groups", Label: "Groups", Value: f.Groups, Hint: "With spaces between them"}
+	return textField{Name: "groups", Label: "Groups", Value: f.Groups, Hint: "With commas between them"}
 }
 
 func (v *visit) accountsSection(rest string) error {
@@ -130,7 +130,12 @@ func (v *visit) accountsForm(rest string) error {
 
 func (v *visit) newAccount(name string) error {
 	form := accountForm{Name: name, Groups: v.r.PostForm.Get("groups"), Admin: v.r.PostForm.Has("admin")}
-	q := api.UserRequest{Admin: form.Admin, Groups: strings.Fields(strings.ReplaceAll(form.Groups, ",", " "))}
+	q := api.UserRequest{Admin: form.Admin}
+	for group := range strings.SplitSeq(form.Groups, ",") {
+		if group = strings.TrimSpace(group); group != "" {
+			q.Groups = append(q.Groups, group)
+		}
+	}
 	secret, err := v.control().AddUser(v.r.Context(), name, q)
 	if err != nil {
 		var ok bool
