@@ -35,9 +35,12 @@ const (
 	answersMax = 16
 )
 
+// nameMax limits the names of channels and architectures. In a pattern, the limit would slow down each start.
+const nameMax = 200
+
 var (
-	channelName      = regexp.MustCompile(`^[0-9a-z.-]{1,200}$`)
-	architectureName = regexp.MustCompile(`^[0-9a-z]{1,200}$`)
+	channelName      = regexp.MustCompile(`^[0-9a-z.-]+$`)
+	architectureName = regexp.MustCompile(`^[0-9a-z]+$`)
 	signaturePath    = regexp.MustCompile(`^signatures/sha256=([0-9a-f]{64})/signature-([1-9])$`)
 )
 
@@ -234,9 +237,9 @@ func parseQuestion(r *http.Request) (question, error) {
 	switch {
 	case !values.Has("channel"):
 		return q, &failure{http.StatusBadRequest, "missing_params", "mandatory client parameters missing: channel"}
-	case !channelName.MatchString(q.Channel):
+	case len(q.Channel) > nameMax || !channelName.MatchString(q.Channel):
 		return q, invalid("channel", q.Channel, "stable-4.20")
-	case !architectureName.MatchString(q.Architecture):
+	case len(q.Architecture) > nameMax || !architectureName.MatchString(q.Architecture):
 		return q, invalid("arch", q.Architecture, "amd64")
 	}
 	return q, nil

@@ -16,8 +16,10 @@ import (
 // loginPart is how many characters of the hash of a secret tell one login of a site from the next.
 const loginPart = 12
 
-// siteName matches the names that a site can have.
-var siteName = regexp.MustCompile(`^[a-z0-9.-]{1,253}$`)
+// siteName matches the names that a site can have, if they have at most siteNameMax bytes.
+var siteName = regexp.MustCompile(`^[a-z0-9.-]+$`)
+
+const siteNameMax = 253
 
 // A Sync is a report that came by line, with the credentials of its sender.
 type Sync struct {
@@ -94,7 +96,7 @@ func (c *Centre) refuse(site string) {
 	held, _ := c.held() // the caller has an error to return already
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if held && siteName.MatchString(site) && len(c.memory.refused) < refusedMax {
+	if held && len(site) <= siteNameMax && siteName.MatchString(site) && len(c.memory.refused) < refusedMax {
 		c.memory.refused[site] = true
 	}
 }
