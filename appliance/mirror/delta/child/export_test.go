@@ -9,7 +9,7 @@ import (
 
 // RunWithin runs a process with other limits.
 func RunWithin(ctx context.Context, cpu time.Duration, memory, output int64, out io.Writer, args ...string) error {
-	_, err := limits{cpu, memory, output}.run(ctx, out, nil, args...)
+	_, err := limits{cpu: cpu, memory: memory, output: output}.run(ctx, out, nil, args...)
 	return err
 }
 

@@ -33,6 +33,7 @@ type limits struct {
 	cpu    time.Duration
 	memory int64 // resident, in bytes
 	output int64
+	yields bool // see yield
 }
 
 const (
@@ -52,8 +53,9 @@ func limitsFor(size, output int64) limits {
 // Make is [delta.Make] in a process. It also returns the CPU time. Besides the errors of package delta, it may return
 // [ErrLayer]. It returns [delta.ErrLimit] if the process has reached a limit.
 func Make(ctx context.Context, out io.Writer, old, layer Layer) (time.Duration, error) {
-	return limitsFor(max(old.Size, layer.Size), layer.Size).run(ctx, out, []*os.File{old.File, layer.File},
-		"make", old.Digest.String(), layer.Digest.String())
+	l := limitsFor(max(old.Size, layer.Size), layer.Size)
+	l.yields = true
+	return l.run(ctx, out, []*os.File{old.File, layer.File}, "make", old.Digest.String(), layer.Digest.String())
 }
 
 // Apply is like [Make], for [delta.Apply]. It reads the delta from the present offset of its file.
@@ -81,6 +83,9 @@ func (l limits) run(ctx context.Context, out io.Writer, files []*os.File, args .
 		return 0, fmt.Errorf("start a process for a delta: %w", err)
 	}
 	go func() { stop(l.watch(ctx, cmd.Process.Pid)) }() // ends when run returns
+	if l.yields {
+		go yield(ctx, cmd.Process.Signal, ownLoad())
+	}
 	err := cmd.Wait()
 	if cmd.ProcessState == nil {
 		return 0, err
