@@ -127,7 +127,8 @@ func (m *machine) stopChild(service string) (child string) {
 		}
 		return nil
 	})
-	m.run("sh", "-c", "kill -STOP "+child)
+	// The service may have paused the process itself, and then lets it go on.
+	m.run("sh", "-c", "for _ in 1 2 3; do kill -STOP "+child+"; sleep 0.2; done")
 	return child
 }
 
