@@ -1,7 +1,7 @@
 // Package lru has caches that forget their least recently used entries. It is the door of hashicorp/golang-lru.
 //
-// A cache is an interface to keep builds fast. The compiler builds all methods of a generic struct again in each package
-// that can reach it through fields, and the library has some 50 methods for each type of cache.
+// A cache is an interface to keep builds fast. The compiler builds all methods of a generic struct again in each
+// package that can reach it through fields, and the library has some 50 methods for each type of cache.
 package lru
 
 import lru "github.com/hashicorp/golang-lru/v2"

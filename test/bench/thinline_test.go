@@ -202,8 +202,8 @@ func (p *pulls) measure(ctx context.Context, b *testing.B, s *skerry.Server, cli
 		clients.Go(func() {
 			for ctx.Err() == nil && !b.Failed() {
 				began := time.Now()
-				fetch(b, s, client, "/v2/team/small/manifests/1")
-				fetch(b, s, client, "/v2/team/small/blobs/"+layer.String())
+				fetch(context.WithoutCancel(ctx), b, s, client, "/v2/team/small/manifests/1")
+				fetch(context.WithoutCancel(ctx), b, s, client, "/v2/team/small/blobs/"+layer.String())
 				each[i] = append(each[i], time.Since(began))
 			}
 		})
@@ -214,8 +214,8 @@ func (p *pulls) measure(ctx context.Context, b *testing.B, s *skerry.Server, cli
 }
 
 // fetch reads an answer, and returns its header. It returns nil for the status 202.
-func fetch(b *testing.B, s *skerry.Server, client *http.Client, path string) http.Header {
-	r, _ := http.NewRequestWithContext(b.Context(), http.MethodGet, s.URL+path, nil) // the URL is valid
+func fetch(ctx context.Context, b *testing.B, s *skerry.Server, client *http.Client, path string) http.Header {
+	r, _ := http.NewRequestWithContext(ctx, http.MethodGet, s.URL+path, nil) // the URL is valid
 	r.Header.Set("Accept", "application/vnd.oci.image.manifest.v1+json")
 	r.SetBasicAuth(s.User, s.Password)
 	answer, err := client.Do(r)
@@ -263,7 +263,7 @@ func BenchmarkPullsAtASender(b *testing.B) {
 			defer made()
 			var head http.Header
 			for head == nil && ctx.Err() == nil && !b.Failed() {
-				head = fetch(b, s, client, path)
+				head = fetch(context.WithoutCancel(ctx), b, s, client, path)
 			}
 			if head.Get("Skerry-Delta-Old") == "" {
 				b.Error("no delta was made")

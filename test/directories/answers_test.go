@@ -146,11 +146,11 @@ func (w *world) answersToLogins() {
 	w.set("cn=Registry Editors,ou=Teams,"+w.top, "member", w.dn("plain"))
 	w.check(w.send(0, http.MethodGet, "/v2/team/app/tags/list", `x\plain:`+p.password, ""), http.StatusNotFound, "")
 
-	w.setPassword(w.dn("plain"), "Another.Passw0rd")
+	w.changePassword(w.dn("plain"))
 	w.gets(`y\plain`, p.password, http.StatusUnauthorized, wrong)
 	w.gets("plain", p.password, http.StatusUnauthorized, wrong)
 	w.remove(w.dn("plain"))
-	w.gets("plain", "Another.Passw0rd", http.StatusUnauthorized, wrong)
+	w.gets("plain", newPassword, http.StatusUnauthorized, wrong)
 	w.configure(fmt.Sprintf(`{"url": %q}`, w.url()+"?description"))
 	w.opens(p, "")
 	w.gets("twin", passwordOf("twin"), http.StatusUnauthorized, wrong)

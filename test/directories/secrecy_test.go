@@ -164,7 +164,7 @@ func (w *world) secrecy() {
 	}
 	places := append(w.outputs(), w.files()[0], place{"the log", []byte(w.logs), "act=login", false})
 	w.search(places, [2]string{"dev1", passwordOf("dev1")}, [2]string{"sailor", passwordOf("sailor")},
-		[2]string{"changer", "Another.Passw0rd"}, [2]string{"forgotten", "an old password"})
+		[2]string{"changer", newPassword}, [2]string{"forgotten", "an old password"})
 }
 
 // A recorder is a server that keeps all requests.

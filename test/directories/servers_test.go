@@ -414,11 +414,14 @@ func (s *server) outdate(dn, password string) {
 	})
 }
 
-// setPassword changes a password. OpenLDAP notes the time in seconds, so it is repeated until that time is new.
-func (s *server) setPassword(dn, password string) {
+// newPassword is the password of a user after [server.changePassword].
+const newPassword = "Another.Passw0rd"
+
+// changePassword changes a password. OpenLDAP notes the time in seconds, so it is repeated until that time is new.
+func (s *server) changePassword(dn string) {
 	s.t.Helper()
 	if s.windows {
-		s.set(dn, "unicodePwd", quotedUTF16(password))
+		s.set(dn, "unicodePwd", quotedUTF16(newPassword))
 		return
 	}
 	began := time.Now().Unix()
@@ -428,5 +431,5 @@ func (s *server) setPassword(dn, password string) {
 		}
 		return nil
 	})
-	s.set(dn, "userPassword", password)
+	s.set(dn, "userPassword", newPassword)
 }

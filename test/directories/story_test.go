@@ -267,7 +267,7 @@ func (w *world) locks() {
 	locked, stale, changer := w.enter("locked"), w.enter("stale"), w.enter("changer")
 	w.lock(w.dn("locked"))
 	w.outdate(w.dn("stale"), stale.password)
-	w.setPassword(w.dn("changer"), "Another.Passw0rd")
+	w.changePassword(w.dn("changer"))
 	w.settle()
 	// The nodes know the usual spelling for an hour. Another one makes them ask.
 	w.gets(`corp\locked`, locked.password, http.StatusUnauthorized, "your account in corp is locked")
@@ -281,7 +281,7 @@ func (w *world) locks() {
 	w.opens(locked, noPassword)
 	w.opens(stale, noPassword)
 	w.opens(changer, "token")
-	w.check(w.login(0, "changer", "Another.Passw0rd"), http.StatusOK, "")
+	w.check(w.login(0, "changer", newPassword), http.StatusOK, "")
 	w.change(w.dn("locked"), "pwdAccountLockedTime=", "lockoutTime=0")
 	w.opens(locked, allWays)
 }
@@ -302,7 +302,7 @@ func (w *world) wrongPasswords() {
 		}
 	}
 	loop("a", 3)
-	w.setPassword(w.dn("forgotten"), "Another.Passw0rd")
+	w.changePassword(w.dn("forgotten"))
 	loop("b", 6)
 
 	before = w.binds("target")
@@ -400,7 +400,7 @@ func (w *world) sides() {
 // second adds a directory that comes before corp.
 func (w *world) second() {
 	w.hire("late")
-	w.addUser("dev9", "ou=Services", "Another.Passw0rd")
+	w.addUser("dev9", "ou=Services", newPassword)
 	w.set("cn=dev9,ou=Services,"+w.top, "description", "dev1")
 	first := func(url string) {
 		w.wants(0, "", fmt.Sprintf(`{"apiVersion": "skerry.dev/v1", "kind": "LDAPIdentityProvider", "metadata": {"name": "a"},
@@ -412,7 +412,7 @@ func (w *world) second() {
 	w.check(w.login(0, "dev1", passwordOf("dev1")), http.StatusOK, "")
 	first("ldaps://" + w.secure + "/ou=Services," + w.top)
 	w.check(w.login(0, "late", passwordOf("late")), http.StatusOK, "")
-	w.gets("dev9", "Another.Passw0rd", http.StatusUnauthorized, "")
+	w.gets("dev9", newPassword, http.StatusUnauthorized, "")
 	w.must("delete", "ldap/a")
 }
 

@@ -119,7 +119,7 @@ func TestALateNoEndsARememberedLogin(t *testing.T) {
 	t.Parallel()
 	l, right := newLone(t, 26393), passwordOf("dev1")
 	l.tries(right, nil, 1)
-	l.setPassword(l.dn("dev1"), "Another.Passw0rd")
+	l.changePassword(l.dn("dev1"))
 	l.pass(time.Hour)
 	must(t, l.process.Process.Signal(syscall.SIGSTOP))
 	l.tries(right, nil, 1)

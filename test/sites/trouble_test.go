@@ -278,7 +278,7 @@ func (r *troubled) settle() {
 			if !s.cut && state == api.StateReady && s.serves(r.wanted()...) == nil {
 				s.unreported = false
 			} else if !s.cut || !slices.Contains([]string{api.StateAway, api.StateReady, api.StateNeverSeen}, state) {
-				return fmt.Errorf("%s is %s: %v", s.name, state, s.serves(r.wanted()...))
+				return errors.Join(fmt.Errorf("%s is %s", s.name, state), s.serves(r.wanted()...))
 			}
 		}
 		return nil

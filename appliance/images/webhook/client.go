@@ -97,15 +97,17 @@ func (c *client) send(ctx context.Context, s *Sender, hook resource.Webhook, e e
 	if err != nil && !errors.Is(err, meta.ErrNotFound) {
 		return err
 	}
-	return c.postSigned(r, body, hook.SecretName, data)
+	return c.postSigned(ctx, r, body, hook.SecretName, data)
 }
 
 // postSigned sends a request with the signature and the headers of a Secret. If the key has the marks of an editor, the
 // program may have the key with or without them. So postSigned tries both forms, and remembers the accepted one.
-func (c *client) postSigned(r *http.Request, body []byte, name string, data map[string][]byte) error {
+func (c *client) postSigned(
+	ctx context.Context, r *http.Request, body []byte, name string, data map[string][]byte,
+) error {
 	forms := keyForms(data)
 	try := func(form int) error {
-		r := r.Clone(r.Context())
+		r := r.Clone(ctx)
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		sent, err := authenticate(r.Header, body, forms[form%len(forms)])
 		if err != nil {

@@ -59,7 +59,7 @@ func TestAProgramMayHaveTheKeyWithOrWithoutTheMarksOfAnEditor(t *testing.T) {
 		for range 2 {
 			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, s.URL, strings.NewReader("event"))
 			r.RequestURI = ""
-			err := to.postSigned(r, []byte("event"), "hook", map[string][]byte{"secret": []byte(c.here)})
+			err := to.postSigned(t.Context(), r, []byte("event"), "hook", map[string][]byte{"secret": []byte(c.here)})
 			if (err == nil) != c.accepted {
 				t.Errorf("%q for %q: %v", c.here, c.there, err)
 			}

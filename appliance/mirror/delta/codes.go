@@ -55,7 +55,7 @@ func (c *codes) read(r *bitReader) error {
 			return errDeflate
 		}
 		value, times := uint8(s), 1
-		switch s {
+		switch int(s) {
 		case 16:
 			value, times = c.lengths[n-1], 3+c.take(r, 2)
 		case 17:
