@@ -17,8 +17,8 @@ func (p *Public) Anchors(name string) []byte {
 	return append(all, pem.EncodeToMemory(&pem.Block{Type: typeCert, Bytes: last})...)
 }
 
-// Explain returns an error that wraps [ErrCertificate] and names the remedy, if err says that the certificate of host
-// was refused. It returns all other errors unchanged. remedy is for a certificate of an unknown authority.
+// Explain turns the refusal of the certificate of host into an error that wraps [ErrCertificate] and names the remedy.
+// It returns all other errors unchanged. remedy is for a certificate of an unknown authority.
 func Explain(err error, host, remedy string) error {
 	return (&Client{remedy: remedy}).explain(err, host)
 }

@@ -227,8 +227,8 @@ func (d *Directories) age(m moment) time.Duration {
 	return max(d.cfg.Machine().Sub(m.steady), d.cfg.Now().Sub(m.shown))
 }
 
-// within reports whether less than limit has passed since m. Each request with a known password calls it. So it asks
-// for the registry's time only if the steady clock or the wall clock of this machine says that the limit has passed.
+// within reports whether less than limit has passed since m. Each request with a known password calls it, so it reads
+// the cheap clocks of this machine first. It reads the registry's clock only if one of these is past the limit.
 func (d *Directories) within(m moment, limit time.Duration) bool {
 	now := d.cfg.Machine()
 	return now.Sub(m.steady) < limit && now.Unix()-m.steady.Unix() < int64(limit/time.Second) || d.age(m) < limit
