@@ -11,23 +11,26 @@ const changeLogMax = 1024
 
 // A changeLog counts the generations of some data, and remembers the keys of the latest changes. So a reader that keeps
 // the data in memory needs to read only these keys again. The zero value is ready. It is safe for concurrent use.
-type changeLog[K comparable] struct {
+//
+// All keys must have one type. It is no type parameter, because each package that uses a [DB] would compile the methods
+// again.
+type changeLog struct {
 	generation atomic.Uint64 // changed only while mu is held
 
 	mu      sync.Mutex // guards recent and dropped
-	recent  []keyChange[K]
+	recent  []keyChange
 	dropped uint64 // all changes after this generation are in recent
 }
 
 // A keyChange is a key whose data may have changed with a generation.
-type keyChange[K comparable] struct {
+type keyChange struct {
 	generation uint64
-	key        K
+	key        any
 }
 
 // note begins a new generation for each command that has the trait changes. The commands must be committed already.
 // keyOf gets a pointer to the body. If it returns false, all keys count as changed.
-func (l *changeLog[K]) note(commands [][]byte, changes trait, keyOf func(cmd stamped) (K, bool)) {
+func (l *changeLog) note(commands [][]byte, changes trait, keyOf func(cmd stamped) (any, bool)) {
 	for _, c := range commands {
 		t, body, err := splitCommand(c)
 		if err != nil || !t.has(changes) {
@@ -43,24 +46,24 @@ func (l *changeLog[K]) note(commands [][]byte, changes trait, keyOf func(cmd sta
 }
 
 // put begins a new generation in which one key has changed.
-func (l *changeLog[K]) put(key K) {
+func (l *changeLog) put(key any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.recent = append(l.recent, keyChange[K]{l.generation.Add(1), key})
+	l.recent = append(l.recent, keyChange{l.generation.Add(1), key})
 	if len(l.recent) > changeLogMax {
 		l.dropped, l.recent = l.recent[0].generation, l.recent[1:]
 	}
 }
 
 // reset begins a new generation in which all keys have changed.
-func (l *changeLog[K]) reset() {
+func (l *changeLog) reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dropped, l.recent = l.generation.Add(1), nil
 }
 
-// since returns each key that may have changed after a generation once. It returns false if these keys are not known.
-func (l *changeLog[K]) since(generation uint64) (keys []K, ok bool) {
+// keysSince returns each key that may have changed after a generation once. It returns false if these are not known.
+func keysSince[K comparable](l *changeLog, generation uint64) (keys []K, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if generation < l.dropped {
@@ -71,8 +74,8 @@ func (l *changeLog[K]) since(generation uint64) (keys []K, ok bool) {
 		if c.generation <= generation {
 			break
 		}
-		if !seen[c.key] {
-			keys, seen[c.key] = append(keys, c.key), true
+		if key := c.key.(K); !seen[key] {
+			keys, seen[key] = append(keys, key), true
 		}
 	}
 	return keys, true
@@ -88,11 +91,11 @@ type Grantee struct {
 // [DB.AccessGeneration]. It returns false after a snapshot, a step of the clock, or more than 1,024 changes. Then the
 // caller must read all of [DB.Access] again.
 func (db *DB) AccessChangedSince(generation uint64) ([]Grantee, bool) {
-	return db.access.since(generation)
+	return keysSince[Grantee](&db.access, generation)
 }
 
-// granteeOf returns the one subject that a command changes.
-func granteeOf(cmd stamped) (Grantee, bool) {
+// granteeOf returns the one [Grantee] that a command changes.
+func granteeOf(cmd stamped) (any, bool) {
 	switch c := cmd.(type) {
 	case *putAccount:
 		return Grantee{SubjectUser, c.Name}, true
@@ -109,7 +112,7 @@ func granteeOf(cmd stamped) (Grantee, bool) {
 	case *revoke:
 		return Grantee{c.Kind, c.Subject}, true
 	default:
-		return Grantee{}, false
+		return nil, false
 	}
 }
 
@@ -120,17 +123,17 @@ type ResourceKey struct{ Kind, Namespace, Name string }
 // [DB.ResourceGeneration]. It returns false in the same cases as [DB.AccessChangedSince]. Then the caller must read all
 // objects again.
 func (db *DB) ResourcesChangedSince(generation uint64) ([]ResourceKey, bool) {
-	return db.resources.since(generation)
+	return keysSince[ResourceKey](&db.resources, generation)
 }
 
-// resourceOf returns the one object that a command changes.
-func resourceOf(cmd stamped) (ResourceKey, bool) {
+// resourceOf returns the [ResourceKey] of the one object that a command changes.
+func resourceOf(cmd stamped) (any, bool) {
 	switch c := cmd.(type) {
 	case *putResource:
 		return ResourceKey{c.Kind, c.Namespace, c.Name}, true
 	case *deleteResource:
 		return ResourceKey{c.Kind, c.Namespace, c.Name}, true
 	default:
-		return ResourceKey{}, false
+		return nil, false
 	}
 }

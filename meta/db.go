@@ -73,8 +73,8 @@ type DB struct {
 	due     chan struct{}
 	dirty   atomic.Int64 // bytes written since the last checkpoint
 
-	access    changeLog[Grantee]            // see AccessGeneration
-	resources changeLog[ResourceKey]        // see ResourceGeneration
+	access    changeLog                     // see AccessGeneration
+	resources changeLog                     // see ResourceGeneration
 	nodes     atomic.Pointer[[]Node]        // see Nodes; the list is never changed
 	clock     atomic.Pointer[ClockState]    // see Clock
 	waiting   atomic.Pointer[chan struct{}] // see Changed; nil while nobody waits

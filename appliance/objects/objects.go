@@ -65,7 +65,7 @@ type Objects struct {
 	effective   atomic.Pointer[Effective] // never nil
 	loading     sync.Mutex                // held while the objects are read and put into force
 	loaded      uint64                    // the generation of the objects that are in force; guarded by loading
-	caches      caches                    // guarded by loading
+	caches      loader                    // guarded by loading
 	quotas      quotas                    // guarded by loading
 	transitions transitions               // of the conditions
 }
@@ -168,7 +168,7 @@ func (o *Objects) load(ctx context.Context) bool {
 	before := o.Effective()
 	next := *before
 	next.Config, next.hosts = c, hosts
-	o.loadChanged(ctx, &next)
+	o.caches.loadChanged(ctx, o.Meta.DB, o.Log, &next)
 	o.expose(ctx, before, &next)
 	o.effective.Store(&next)
 	o.Changed(before, &next)

@@ -8,16 +8,17 @@ import (
 
 // A Set has values by name, in the order of the names. It is immutable, and the zero value is empty. A changed set
 // shares nearly all memory with the old one, so a change takes logarithmic time.
-type Set[T any] struct{ root *branch[T] }
+type Set[T any] struct{ root *branch }
 
 // A branch is a node of a treap: a search tree by name, and a heap by rank. The rank is a hash of the name, so the tree
-// is balanced, and its shape does not depend on the order of the changes.
-type branch[T any] struct {
+// is balanced, and its shape does not depend on the order of the changes. It is not generic, because each package that
+// can reach a [Set] would compile its methods again.
+type branch struct {
 	name          string
-	value         T
+	value         any
 	rank          uint64
 	size          int // number of nodes, with this one
-	before, after *branch[T]
+	before, after *branch
 }
 
 // Len returns the number of values.
@@ -28,7 +29,8 @@ func (s Set[T]) Get(name string) (value T, is bool) {
 	for b := s.root; b != nil; {
 		switch {
 		case name == b.name:
-			return b.value, true
+			value, _ = b.value.(T) // fails for a nil interface, which is the zero value
+			return value, true
 		case name < b.name:
 			b = b.before
 		default:
@@ -40,13 +42,18 @@ func (s Set[T]) Get(name string) (value T, is bool) {
 
 // All returns the names and values, in the order of the names.
 func (s Set[T]) All() iter.Seq2[string, T] {
-	return func(yield func(string, T) bool) { s.root.each(yield) }
+	return func(yield func(string, T) bool) {
+		s.root.each(func(b *branch) bool {
+			value, _ := b.value.(T)
+			return yield(b.name, value)
+		})
+	}
 }
 
 // With returns a set in which name has value.
 func (s Set[T]) With(name string, value T) Set[T] {
 	hash := sha256.Sum256([]byte(name))
-	added := &branch[T]{name: name, value: value, rank: binary.BigEndian.Uint64(hash[:]), size: 1}
+	added := &branch{name: name, value: value, rank: binary.BigEndian.Uint64(hash[:]), size: 1}
 	before, after := s.root.split(name)
 	return Set[T]{before.join(added).join(after)}
 }
@@ -57,19 +64,19 @@ func (s Set[T]) Without(name string) Set[T] {
 	return Set[T]{before.join(after)}
 }
 
-func (b *branch[T]) len() int {
+func (b *branch) len() int {
 	if b == nil {
 		return 0
 	}
 	return b.size
 }
 
-func (b *branch[T]) each(yield func(string, T) bool) bool {
-	return b == nil || b.before.each(yield) && yield(b.name, b.value) && b.after.each(yield)
+func (b *branch) each(yield func(*branch) bool) bool {
+	return b == nil || b.before.each(yield) && yield(b) && b.after.each(yield)
 }
 
 // split returns the trees of the names before and after name.
-func (b *branch[T]) split(name string) (before, after *branch[T]) {
+func (b *branch) split(name string) (before, after *branch) {
 	switch {
 	case b == nil:
 		return nil, nil
@@ -85,7 +92,7 @@ func (b *branch[T]) split(name string) (before, after *branch[T]) {
 }
 
 // join returns one tree of two. All names of b must come before those of next.
-func (b *branch[T]) join(next *branch[T]) *branch[T] {
+func (b *branch) join(next *branch) *branch {
 	switch {
 	case b == nil:
 		return next
@@ -99,6 +106,6 @@ func (b *branch[T]) join(next *branch[T]) *branch[T] {
 }
 
 // between returns a copy of the node with other children.
-func (b *branch[T]) between(before, after *branch[T]) *branch[T] {
-	return &branch[T]{b.name, b.value, b.rank, before.len() + 1 + after.len(), before, after}
+func (b *branch) between(before, after *branch) *branch {
+	return &branch{b.name, b.value, b.rank, before.len() + 1 + after.len(), before, after}
 }

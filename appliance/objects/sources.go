@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -12,6 +13,12 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
+// A loader puts objects into an [Effective]. It keeps the generic caches out of reach of other packages, each of which
+// would compile their methods again.
+type loader interface {
+	loadChanged(ctx context.Context, db *meta.DB, log *slog.Logger, next *Effective)
+}
+
 // caches have the objects of the kinds that can have many objects and are part of [Effective].
 type caches struct {
 	upstreams                 cache[resource.Upstream, Upstreams]
@@ -20,9 +27,9 @@ type caches struct {
 	digestMirrors, tagMirrors setCache[resource.Mirrors]
 }
 
-func newCaches() caches {
+func newCaches() *caches {
 	readMirrors := func(doc []byte) (resource.Mirrors, error) { return resource.ReadMirrors(doc) }
-	return caches{
+	return &caches{
 		upstreams:     cache[resource.Upstream, Upstreams]{kind: resource.UpstreamKind, read: resource.ReadUpstream},
 		zones:         setCache[*resource.Link]{kind: resource.ZoneKind, read: resource.ReadZone},
 		webhooks:      setCache[resource.Webhook]{kind: resource.WebhookKind, read: resource.ReadWebhook},
@@ -32,22 +39,21 @@ func newCaches() caches {
 }
 
 // loadChanged reads the objects that have changed, and puts the caches into next. It leaves out invalid objects, and
-// logs them. The caller must hold o.loading.
-func (o *Objects) loadChanged(ctx context.Context, next *Effective) {
-	c, db := &o.caches, o.Meta.DB
+// logs them.
+func (c *caches) loadChanged(ctx context.Context, db *meta.DB, log *slog.Logger, next *Effective) {
 	if _, err := c.upstreams.refresh(db); err != nil {
-		o.Log.WarnContext(ctx, "cannot read all upstreams", "err", err)
+		log.WarnContext(ctx, "cannot read all upstreams", "err", err)
 	}
 	if _, err := c.zones.refresh(db); err != nil {
-		o.Log.WarnContext(ctx, "cannot read all zones", "err", err)
+		log.WarnContext(ctx, "cannot read all zones", "err", err)
 	}
 	if _, err := c.webhooks.refresh(db); err != nil {
-		o.Log.WarnContext(ctx, "cannot read all webhooks", "err", err)
+		log.WarnContext(ctx, "cannot read all webhooks", "err", err)
 	}
 	_, digests := c.digestMirrors.refresh(db)
 	_, tags := c.tagMirrors.refresh(db)
 	if err := errors.Join(digests, tags); err != nil {
-		o.Log.WarnContext(ctx, "cannot read all mirror sets", "err", err)
+		log.WarnContext(ctx, "cannot read all mirror sets", "err", err)
 	}
 	next.Upstreams, next.Zones, next.Webhooks = c.upstreams.valid, c.zones.valid, c.webhooks.valid
 	next.digestMirrors, next.tagMirrors = c.digestMirrors.valid, c.tagMirrors.valid
