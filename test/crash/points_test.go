@@ -3,6 +3,7 @@
 package crash_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io/fs"
@@ -13,7 +14,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -34,7 +35,7 @@ var short = []string{
 
 // scenarios say how to reach each point. One that no single node can reach is
 // named with the test that does.
-var scenarios = map[string]func(t *testing.T, name string){
+var scenarios = map[string]func(t *testing.T, program, name string){
 	"upload.written":             underLoad,
 	"blob.synced":                underLoad,
 	"blob.renamed":               underLoad,
@@ -60,6 +61,7 @@ var scenarios = map[string]func(t *testing.T, name string){
 
 func TestEveryNamedPointSurvivesACrash(t *testing.T) {
 	t.Parallel()
+	program := armed(t)
 	for _, name := range pointsInSources(t) {
 		scenario, known := scenarios[name]
 		if !known {
@@ -68,7 +70,7 @@ func TestEveryNamedPointSurvivesACrash(t *testing.T) {
 		if scenario != nil {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				scenario(t, name)
+				scenario(t, program, name)
 			})
 		}
 	}
@@ -98,38 +100,38 @@ func pointsInSources(t *testing.T) []string {
 	return names
 }
 
-var binary = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "skerry-crash-")
+// armed returns a copy of the program in which the points are armed.
+func armed(t *testing.T) string {
+	t.Helper()
+	program, err := os.ReadFile(skerry.Binary(t))
 	if err != nil {
-		return "", err
+		t.Fatalf("%v; run make build", err)
 	}
-	bin := filepath.Join(dir, "skerry")
-	// As make build does it: what that compiled need not be compiled again.
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-tags", "disable_grpc_modules", "-trimpath",
-		"-ldflags=-s -w -X skerry.dev/skerry/test/crash/point.armed=yes", "-o", bin, "skerry.dev/skerry")
-	cmd.Dir, cmd.Env = "../..", append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build with crash points: %w\n%s", err, out)
+	fuse := []byte("crash points armed: 0")
+	if n := bytes.Count(program, fuse); n != 1 {
+		t.Fatalf("the program has %d fuses, want 1", n)
 	}
-	return bin, nil
-})
+	program[bytes.Index(program, fuse)+len(fuse)-1] = '1'
+	name := filepath.Join(t.TempDir(), "skerry")
+	// A process that another test forks while the file is open would make it busy (ETXTBSY).
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	if err := os.WriteFile(name, program, 0o700); err != nil { //nolint:gosec // it is run
+		t.Fatal(err)
+	}
+	return name
+}
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	if bin, err := binary(); err == nil {
-		_ = os.RemoveAll(filepath.Dir(bin))
-	}
-	os.Exit(code)
+// TestTheProgramAsBuiltIgnoresThePoints names a point that each start passes.
+func TestTheProgramAsBuiltIgnoresThePoints(t *testing.T) {
+	t.Parallel()
+	checked(t, skerry.Start(t, skerry.Options{Plain: true, Env: []string{"SKERRY_CRASH_AT=raft.vote-written"}}))
 }
 
 // deadly starts a registry that has the points, and dies at none yet.
-func deadly(t *testing.T, args ...string) *skerry.Server {
+func deadly(t *testing.T, program string, args ...string) *skerry.Server {
 	t.Helper()
-	bin, err := binary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return skerry.Start(t, skerry.Options{Plain: true, Binary: bin, Args: args})
+	return skerry.Start(t, skerry.Options{Plain: true, Binary: program, Args: args})
 }
 
 // arm restarts s so that it dies at the n-th arrival at a point.
@@ -152,8 +154,8 @@ func disarm(t *testing.T, s *skerry.Server) {
 }
 
 // underLoad dies at the first, and at some later, arrival while workers push.
-func underLoad(t *testing.T, name string) {
-	s := deadly(t, short...)
+func underLoad(t *testing.T, program, name string) {
+	s := deadly(t, program, short...)
 	ls := ledger.NewSet(workers)
 	for _, n := range []int{1, 2 + rand.IntN(6)} {
 		arm(s, name, n)
@@ -169,8 +171,8 @@ func underLoad(t *testing.T, name string) {
 }
 
 // atStart dies at the first arrival of a start that follows some work.
-func atStart(t *testing.T, name string) {
-	s := deadly(t, short...)
+func atStart(t *testing.T, program, name string) {
+	s := deadly(t, program, short...)
 	ls := ledger.NewSet(workers)
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	work(ctx, t, s, ls, func() {})
@@ -182,8 +184,8 @@ func atStart(t *testing.T, name string) {
 }
 
 // inSweep dies while condemned blobs are unlinked.
-func inSweep(t *testing.T, name string) {
-	s := deadly(t, "--grace", "1ms")
+func inSweep(t *testing.T, program, name string) {
+	s := deadly(t, program, "--grace", "1ms")
 	dead, live := ledger.New("crash/dead"), ledger.New("crash/live")
 	r := rand.New(rand.NewPCG(1, 2))
 	for i := range 5 {
@@ -230,8 +232,8 @@ func inSweep(t *testing.T, name string) {
 }
 
 // inScrub dies while a damaged blob is put aside; pushing it again heals it.
-func inScrub(t *testing.T, name string) {
-	s := deadly(t)
+func inScrub(t *testing.T, program, name string) {
+	s := deadly(t, program)
 	l := ledger.New("crash/rot")
 	w := ledger.NewWorker(ledger.NewClient(s), l, rand.New(rand.NewPCG(3, 4)))
 	if err := w.Push(t.Context(), "t"); err != nil {
@@ -265,8 +267,8 @@ func inScrub(t *testing.T, name string) {
 }
 
 // inRestore dies while an archive is unpacked; the next restore is whole.
-func inRestore(t *testing.T, name string) {
-	s := deadly(t)
+func inRestore(t *testing.T, program, name string) {
+	s := deadly(t, program)
 	ls := ledger.NewSet(workers)
 	killUnderLoad(t, s, ls, 200*time.Millisecond)
 	s.Restart()

@@ -21,8 +21,7 @@ const shownMax = 8 << 10
 
 // Options configures a server. The zero value runs bin/skerry with TLS, a new data directory and default settings.
 type Options struct {
-	// Binary is the path of the program. The default is $SKERRY_BINARY, for example a packaged binary. If that is not set,
-	// it is bin/skerry of this module, which make build creates.
+	// Binary is the path of the program. The default is [Binary].
 	Binary string
 	// Data is the data directory. The default is a new one, removed with the test.
 	Data string
@@ -75,10 +74,7 @@ func New(t testing.TB, o Options) *Server {
 	t.Helper()
 	s := &Server{Options: o, User: "admin", t: t}
 	if s.Options.Binary == "" {
-		s.Options.Binary = os.Getenv("SKERRY_BINARY")
-	}
-	if s.Options.Binary == "" {
-		s.Options.Binary = filepath.Join(ModuleRoot(t), "bin", "skerry")
+		s.Options.Binary = Binary(t)
 	}
 	if s.Options.Data == "" {
 		s.Options.Data = filepath.Join(t.TempDir(), "data")
@@ -182,6 +178,16 @@ func (s *Server) Log() string {
 		return ""
 	}
 	return s.proc.log.String()
+}
+
+// Binary returns the path of the program to test: $SKERRY_BINARY, for example a packaged binary, or else bin/skerry of
+// this module, which make build creates.
+func Binary(t testing.TB) string {
+	t.Helper()
+	if named := os.Getenv("SKERRY_BINARY"); named != "" {
+		return named
+	}
+	return filepath.Join(ModuleRoot(t), "bin", "skerry")
 }
 
 // ModuleRoot returns the directory of the nearest go.mod above the working directory.

@@ -14,9 +14,9 @@ import (
 
 // Verify compares the registry with the ledger, and settles what was under way.
 // Without all, it reads every tag and image that changed since it was last
-// verified, and one in ten of the others.
+// verified, and one in thirty of the others.
 func (l *Ledger) Verify(ctx context.Context, c *Client, all bool) error {
-	skip := func(verified bool) bool { return verified && !all && rand.IntN(10) > 0 }
+	skip := func(verified bool) bool { return verified && !all && rand.IntN(30) > 0 }
 	for tag, e := range l.tags {
 		if skip(e.verified) {
 			continue

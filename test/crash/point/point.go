@@ -8,8 +8,9 @@ import (
 	"syscall"
 )
 
-// armed is empty unless the linker sets it. A build tag would make the tests compile most of the program twice.
-var armed string //nolint:gochecknoglobals // only the linker writes it
+// fuse arms the points if it ends with 1. The crash tests change that byte in a copy of the program. So they test the
+// code that users get, and need no second build.
+var fuse = "crash points armed: 0" //nolint:gochecknoglobals // the compiler would evaluate a constant
 
 // hits counts arrivals at the point that this process is to die at.
 var hits atomic.Int64 //nolint:gochecknoglobals // one process, one death; only in crash tests
@@ -17,9 +18,9 @@ var hits atomic.Int64 //nolint:gochecknoglobals // one process, one death; only 
 // At kills the process with SIGKILL when name is the point that
 // SKERRY_CRASH_AT names, at its n-th arrival ("blob.renamed:3"; without a
 // number the first). No deferred function runs, no buffer is flushed: the
-// kernel keeps what was written, nothing else. In an ordinary build, At does nothing.
+// kernel keeps what was written, nothing else. Unless the points are armed, At does nothing.
 func At(name string) {
-	if armed != "" {
+	if fuse[len(fuse)-1] == '1' {
 		arrive(name)
 	}
 }
