@@ -98,11 +98,9 @@ SMALLER  = disable_grpc_modules
 # The program, the tests, the go commands that tests run and lint all have the same flags, so each package is compiled
 # only once.
 SAME     = CGO_ENABLED=0 GOFLAGS="$$GOFLAGS $$(grep -v '^\#' $(CURDIR)/packaging/goflags)"
-# The go command and the compiler need less CPU if they collect their garbage less often.
+# The go command and the unit tests need less CPU if they collect their garbage less often.
 HEAP     = GOGC=400 GOMEMLIMIT=1GiB
 THRIFTY  = -toolexec $(CURDIR)/packaging/tools/thrifty
-# The tests keep the defaults, because some measure memory.
-OWNHEAP  = -exec 'env -u GOGC -u GOMEMLIMIT'
 BUILD    = $(SAME) $(GO) build $(THRIFTY)
 # The commit of the sources, which the program adds to its version. Go's own record of it would also depend on the tags
 # of the clone. Without git, it is empty.
@@ -180,7 +178,7 @@ tools: ## the pinned programs that tests run, installed or built once and kept i
 	@bin=$$(packaging/tools/install test/clients/verifier)
 
 unit: build ## the tests without a tag: units, commands, old data, ladder and tidy
-	$(HEAP) $(TEST) $(OWNHEAP) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
+	$(HEAP) $(TEST) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
 
 system: build ## unit tests that need root, git or openssl: full and failing disks, other users, the last release
 	@packaging/tools/packages $(EXT4) openssl=openssl

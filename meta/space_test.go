@@ -36,6 +36,9 @@ func newScale(t *testing.T) *scale {
 // use begins to weigh.
 func (s *scale) use() {
 	s.before = func([]byte) {
+		if s.index%200 == 0 { // each transaction looks at all that were applied since the last checkpoint
+			s.must(s.db.Checkpoint(0, nil))
+		}
 		st, err := s.Stats()
 		s.must(err)
 		s.size, s.dirty, s.asked = st.DatabaseBytes, s.db.Dirty(), 0

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -16,6 +17,7 @@ import (
 
 // Files that belong to no image must not take memory in proportion to their number.
 func TestManyFilesTakeLittleMemory(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100)) // the limit below is for this pace
 	file := filepath.Join(t.TempDir(), "many.tar")
 	f := must(os.Create(file))(t)
 	b := bufio.NewWriter(f)
