@@ -21,10 +21,18 @@ import (
 	"skerry.dev/skerry/appliance/mirror/delta/deltatest"
 )
 
+// describes is the digest of an old layer for which the process only describes itself.
+const describes = "describe"
+
 // TestMain is also the child process. Besides its work, it can misbehave in some ways.
 func TestMain(m *testing.M) {
 	if len(os.Args) < 3 || os.Args[1] != child.Command {
 		os.Exit(m.Run())
+	}
+	if len(os.Args) > 3 && os.Args[3] == describes {
+		child.Main(os.Args[2:]) // fails at once
+		describe()
+		syscall.Exit(0)
 	}
 	switch os.Args[2] {
 	case "spin":
@@ -39,9 +47,6 @@ func TestMain(m *testing.M) {
 		_, _ = os.Stdout.Write(make([]byte, 1<<20))
 	case "die":
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
-	case "describe":
-		child.Main(nil)
-		describe()
 	default:
 		os.Exit(child.Work(os.Args[2:]))
 	}
@@ -79,11 +84,11 @@ func TestTheProcessReportsItsResult(t *testing.T) {
 	if _, err := child.Make(t.Context(), &d, old, next); err != nil {
 		t.Fatal(err)
 	}
-	_, err := child.Apply(t.Context(), &rebuilt, old, layer(t, d.Bytes()).File, next.Size)
+	_, err := child.Apply(t.Context(), &rebuilt, old, layer(t, d.Bytes()).File, next.Size, true)
 	if err != nil || !bytes.Equal(rebuilt.Bytes(), content) {
 		t.Errorf("the layer is not rebuilt: %v", err)
 	}
-	_, err = child.Apply(t.Context(), io.Discard, old, layer(t, d.Bytes()[:20]).File, next.Size)
+	_, err = child.Apply(t.Context(), io.Discard, old, layer(t, d.Bytes()[:20]).File, next.Size, false)
 	if !errors.Is(err, delta.ErrDamaged) {
 		t.Errorf("a short delta: %v", err)
 	}
@@ -111,12 +116,26 @@ func TestTheProcessEndsAtItsLimits(t *testing.T) {
 	}
 }
 
-func TestTheProcessYieldsToTheRegistry(t *testing.T) {
-	var out strings.Builder
-	err := child.RunWithin(t.Context(), time.Hour, 1<<40, 1000, &out, "describe")
-	got := out.String()
-	if err != nil || !strings.HasPrefix(got, "19 19 ") || strings.ReplaceAll(got, "19 ", "") != "1000\n" {
-		t.Errorf("niceness of the threads, and score: %q (%v)", got, err)
+func TestTheProcessYieldsUnlessAClientWaits(t *testing.T) {
+	own, err := syscall.Getpriority(syscall.PRIO_PROCESS, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := layer(t, make([]byte, 1000))
+	old.Digest = describes
+	var made, applied, awaited strings.Builder
+	_, makeErr := child.Make(t.Context(), &made, old, old)
+	_, applyErr := child.Apply(t.Context(), &applied, old, old.File, old.Size, false)
+	_, awaitedErr := child.Apply(t.Context(), &awaited, old, old.File, old.Size, true)
+	if err := errors.Join(makeErr, applyErr, awaitedErr); err != nil {
+		t.Fatal(err)
+	}
+	for i, c := range []struct{ got, nice string }{
+		{made.String(), "19 "}, {applied.String(), "19 "}, {awaited.String(), fmt.Sprint(20-own, " ")},
+	} {
+		if !strings.HasPrefix(c.got, c.nice+c.nice) || strings.ReplaceAll(c.got, c.nice, "") != "1000\n" {
+			t.Errorf("process %d: %q, want the niceness %sfor each thread, and the score 1000", i, c.got, c.nice)
+		}
 	}
 }
 

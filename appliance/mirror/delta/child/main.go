@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"syscall"
 
@@ -17,6 +18,13 @@ import (
 
 // Command is the first argument of the process. The program must call [Main] with the other arguments.
 const Command = "delta"
+
+// These are the tasks of the process, its second argument.
+const (
+	taskMake    = "make"
+	taskApply   = "apply"
+	taskAwaited = "apply-awaited" // with the usual priority
+)
 
 // These are the exit codes of the process. Go ends it with 2 after a panic.
 const (
@@ -31,7 +39,9 @@ const (
 func Main(args []string) int {
 	// The process is a group of its own, and the priority of a group is that of all its threads. If the system forbids
 	// these changes, the other limits still hold.
-	_ = syscall.Setpriority(syscall.PRIO_PGRP, os.Getpid(), 19)
+	if len(args) == 0 || args[0] != taskAwaited {
+		_ = syscall.Setpriority(syscall.PRIO_PGRP, os.Getpid(), 19)
+	}
 	if f, err := os.OpenFile("/proc/self/oom_score_adj", os.O_WRONLY, 0); err == nil {
 		_, _ = f.WriteString("1000")
 		_ = f.Close()
@@ -61,16 +71,16 @@ func causes() map[int]error {
 	}
 }
 
-// work runs "make OLD NEW" or "apply OLD SIZE". OLD and NEW are the digests of the files 3 and 4.
+// work runs "make OLD NEW", or a task that applies with "OLD SIZE". OLD and NEW are the digests of the files 3 and 4.
 func work(args []string) error {
-	if len(args) != 3 || args[0] != "make" && args[0] != "apply" {
+	if len(args) != 3 || !slices.Contains([]string{taskMake, taskApply, taskAwaited}, args[0]) {
 		return errors.New("skerry delta is only for skerry serve, which uses deltas automatically")
 	}
 	old, err := verified(os.NewFile(3, "old layer"), digest.Digest(args[1]))
 	if err != nil {
 		return err
 	}
-	if args[0] == "apply" {
+	if args[0] != taskMake {
 		size, err := strconv.ParseInt(args[2], 10, 64)
 		if err != nil {
 			return err

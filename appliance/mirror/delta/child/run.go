@@ -55,13 +55,18 @@ func limitsFor(size, output int64) limits {
 func Make(ctx context.Context, out io.Writer, old, layer Layer) (time.Duration, error) {
 	l := limitsFor(max(old.Size, layer.Size), layer.Size)
 	l.yields = true
-	return l.run(ctx, out, []*os.File{old.File, layer.File}, "make", old.Digest.String(), layer.Digest.String())
+	return l.run(ctx, out, []*os.File{old.File, layer.File}, taskMake, old.Digest.String(), layer.Digest.String())
 }
 
-// Apply is like [Make], for [delta.Apply]. It reads the delta from the present offset of its file.
-func Apply(ctx context.Context, out io.Writer, old Layer, d *os.File, size int64) (time.Duration, error) {
+// Apply is like [Make], for [delta.Apply]. It reads the delta from the present offset of its file. If a client waits
+// for the layer, awaited must be true. The process then keeps the usual priority, so that busy cores do not starve it.
+func Apply(ctx context.Context, out io.Writer, old Layer, d *os.File, size int64, awaited bool) (time.Duration, error) {
+	task := taskApply
+	if awaited {
+		task = taskAwaited
+	}
 	return limitsFor(max(old.Size, size), size).run(ctx, out, []*os.File{old.File, d},
-		"apply", old.Digest.String(), strconv.FormatInt(size, 10))
+		task, old.Digest.String(), strconv.FormatInt(size, 10))
 }
 
 // run runs one process to its end.

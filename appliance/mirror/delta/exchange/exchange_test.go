@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -250,4 +251,40 @@ func TestASenderKeepsDeltasWithinLimits(t *testing.T) {
 	want("remembered", unlike, v2, 0, false)
 	r.cramped.Store(true)
 	want("without memory", v2, v3, 0, false)
+}
+
+func TestADamagedDeltaIsMadeAgain(t *testing.T) {
+	dir := t.TempDir()
+	store, err := blobstore.Open(blobstore.Config{Dir: dir, Reserve: -1, Soft: 100, High: 100, Critical: 100})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRepository()
+		old, layer := r.put(deltatest.Layer(1)), r.put(deltatest.Layer(2))
+		s := exchange.NewSender(r.config(store, 1<<40))
+		go func() { _ = s.Run(t.Context()) }()
+		madeAfterAMinute := func() int64 {
+			get(s, old, layer)
+			<-time.After(time.Minute + time.Second)
+			if status := get(s, old, layer); status != http.StatusOK {
+				t.Fatalf("status %d", status)
+			}
+			return s.Status().Made
+		}
+		if made := madeAfterAMinute(); made != 1 {
+			t.Fatalf("a whole delta was made %d times", made)
+		}
+		files, _ := filepath.Glob(filepath.Join(dir, "uploads", "*"))
+		if len(files) != 1 {
+			t.Fatalf("the files of one delta: %q", files)
+		}
+		if err := os.WriteFile(files[0], make([]byte, s.Status().Bytes), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if made := madeAfterAMinute(); made != 2 {
+			t.Errorf("a damaged delta was made %d times, want 2", made)
+		}
+	})
 }

@@ -150,8 +150,8 @@ func (d *download) Rebuild(ctx context.Context, layer, received *blobstore.Uploa
 		}
 		return err
 	}
-	turn := d.r.forOthers
-	if urgency == int(remote.ForClient) {
+	turn, awaited := d.r.forOthers, urgency == int(remote.ForClient)
+	if awaited {
 		turn = d.r.forClients
 	}
 	select {
@@ -160,7 +160,7 @@ func (d *download) Rebuild(ctx context.Context, layer, received *blobstore.Uploa
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := d.apply(ctx, layer, received); err != nil {
+	if err := d.apply(ctx, layer, received, awaited); err != nil {
 		return err
 	}
 	d.w.Saved(layer.Size() - received.Size())
@@ -170,7 +170,7 @@ func (d *download) Rebuild(ctx context.Context, layer, received *blobstore.Uploa
 }
 
 // apply runs the child process, and verifies its output.
-func (d *download) apply(ctx context.Context, layer, received *blobstore.Upload) error {
+func (d *download) apply(ctx context.Context, layer, received *blobstore.Upload, awaited bool) error {
 	if !d.r.cfg.Fits() {
 		return errMemory
 	}
@@ -184,7 +184,7 @@ func (d *download) apply(ctx context.Context, layer, received *blobstore.Upload)
 		return err
 	}
 	defer func() { _ = f.Close() }()
-	if _, err = child.Apply(ctx, layer, old, f, d.w.Layer.Size); err == nil {
+	if _, err = child.Apply(ctx, layer, old, f, d.w.Layer.Size, awaited); err == nil {
 		err = layer.Check(d.w.Layer.Digest)
 	}
 	switch {

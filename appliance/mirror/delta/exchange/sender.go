@@ -123,6 +123,7 @@ func (s *Sender) send(w http.ResponseWriter, r *http.Request, p pair) bool {
 		return false
 	}
 	defer func() { _ = f.Close() }() // it was only read
+	k.asked.Store(true)
 	if r.Header.Get("Range") == "" {
 		if s.sent.Add(1); k.sent.Swap(true) {
 			s.results.WithLabelValues("kept").Inc()

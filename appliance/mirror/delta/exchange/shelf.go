@@ -27,7 +27,8 @@ type kept struct {
 	id     string
 	digest digest.Digest
 	size   int64
-	sent   atomic.Bool
+	sent   atomic.Bool // at least once
+	asked  atomic.Bool // since the last sweep
 }
 
 // A shelf has the deltas that this process has made. Those of an earlier process may be incomplete or have another
@@ -109,16 +110,33 @@ func (s *shelf) open(p pair) (*os.File, *kept) {
 	return f, k
 }
 
-// sweep forgets the deltas that were purged.
+// sweep forgets the deltas that were purged. It also drops those that are in use and damaged, so that they are made
+// again. Otherwise each receiver would pay for the delta and for the whole layer.
 func (s *shelf) sweep() {
 	s.mu.Lock()
 	pairs, all := s.all.Keys(), s.all.Values()
 	s.mu.Unlock()
 	for i, k := range all {
-		if _, _, err := s.cfg.Uploads.StatUpload(scope, k.id); errors.Is(err, blobstore.ErrNotFound) {
+		_, _, err := s.cfg.Uploads.StatUpload(scope, k.id)
+		if errors.Is(err, blobstore.ErrNotFound) || k.asked.Swap(false) && s.damaged(pairs[i]) {
 			s.mu.Lock()
 			s.all.Remove(pairs[i])
 			s.mu.Unlock()
 		}
 	}
+}
+
+// damaged reports whether the file of a kept delta cannot be read, or no longer matches its digest.
+func (s *shelf) damaged(p pair) bool {
+	f, k := s.open(p)
+	if f == nil {
+		return false // it is not kept any more
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	got, err := digest.FromReader(f)
+	if err == nil && got == k.digest {
+		return false
+	}
+	s.cfg.Log.Warn("a kept delta is damaged, so it is made again", "digest", p.layer, "old", p.old, "err", err)
+	return true
 }
