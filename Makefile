@@ -98,9 +98,11 @@ SMALLER  = disable_grpc_modules
 # The program, the tests, the go commands that tests run and lint all have the same flags, so each package is compiled
 # only once.
 SAME     = CGO_ENABLED=0 GOFLAGS="$$GOFLAGS $$(grep -v '^\#' $(CURDIR)/packaging/goflags)"
-# The go command and the unit tests need less CPU if they collect their garbage less often.
+# The go command and the compiler need less CPU if they collect their garbage less often.
 HEAP     = GOGC=400 GOMEMLIMIT=1GiB
 THRIFTY  = -toolexec $(CURDIR)/packaging/tools/thrifty
+# Several packages are tested at once, so further threads would mostly spin. make race runs goroutines in parallel.
+ONECORE  = -exec 'env -u GOMEMLIMIT GOGC=200 GOMAXPROCS=1'
 BUILD    = $(SAME) $(GO) build $(THRIFTY)
 # The commit of the sources, which the program adds to its version. Go's own record of it would also depend on the tags
 # of the clone. Without git, it is empty.
@@ -135,8 +137,8 @@ UNRACED  = TestScripts TestWhatIsPrintedHasNamesInLowerCamelCase TestHiddenIsLik
 UNRACED += TestNodesFindEachOtherAtNewAddresses TestAddressesChange
 # By default a program under the race detector sleeps for a second at its end, and tests run hundreds. It makes a
 # password cost a second of CPU, and finds nothing in its hash.
-RACED    = $(SAME) CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON) -vet=off -race \
-           -gcflags=golang.org/x/crypto/blowfish=-race=false
+RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON) -buildvcs=false -tags $(SMALLER) \
+           -vet=off -race -gcflags=golang.org/x/crypto/blowfish=-race=false
 
 .DEFAULT_GOAL := check
 .PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites directories storage kube kubelet alerts console crash powerloss upgrades cluster chaos dist image packaging clean
@@ -178,7 +180,7 @@ tools: ## the pinned programs that tests run, installed or built once and kept i
 	@bin=$$(packaging/tools/install test/clients/verifier)
 
 unit: build ## the tests without a tag: units, commands, old data, ladder and tidy
-	$(HEAP) $(TEST) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
+	$(HEAP) $(TEST) $(ONECORE) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
 
 system: build ## unit tests that need root, git or openssl: full and failing disks, other users, the last release
 	@packaging/tools/packages $(EXT4) openssl=openssl
