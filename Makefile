@@ -101,8 +101,8 @@ SAME     = CGO_ENABLED=0 GOFLAGS="$$GOFLAGS $$(grep -v '^\#' $(CURDIR)/packaging
 # The go command and the compiler need less CPU if they collect their garbage less often.
 HEAP     = GOGC=400 GOMEMLIMIT=1GiB
 THRIFTY  = -toolexec $(CURDIR)/packaging/tools/thrifty
-# Several packages are tested at once, so further threads would mostly spin. make race runs goroutines in parallel.
-ONECORE  = -exec 'env -u GOMEMLIMIT GOGC=200 GOMAXPROCS=1'
+# The tests keep the defaults, because some measure memory.
+OWNHEAP  = -exec 'env -u GOGC -u GOMEMLIMIT'
 BUILD    = $(SAME) $(GO) build $(THRIFTY)
 # The commit of the sources, which the program adds to its version. Go's own record of it would also depend on the tags
 # of the clone. Without git, it is empty.
@@ -180,7 +180,7 @@ tools: ## the pinned programs that tests run, installed or built once and kept i
 	@bin=$$(packaging/tools/install test/clients/verifier)
 
 unit: build ## the tests without a tag: units, commands, old data, ladder and tidy
-	$(HEAP) $(TEST) $(ONECORE) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
+	$(HEAP) $(TEST) $(OWNHEAP) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
 
 system: build ## unit tests that need root, git or openssl: full and failing disks, other users, the last release
 	@packaging/tools/packages $(EXT4) openssl=openssl

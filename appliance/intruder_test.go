@@ -21,8 +21,9 @@ import (
 
 // TestNonsenseOfAMemberHarmsNothing has somebody with the cluster's key speak to the
 // agreement, whose protocol is the guest's: noise, lengths that promise gigabytes, half a
-// message. It runs alone, because it measures the memory of the process.
+// message.
 func TestNonsenseOfAMemberHarmsNothing(t *testing.T) {
+	t.Parallel()
 	log := new(lines)
 	n1 := newMember(t, "n1", 0, appliance.Config{}, log)
 	token, err := n1.local.Invite(t.Context(), time.Now().Add(time.Minute))

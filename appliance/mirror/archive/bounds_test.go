@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -17,7 +16,6 @@ import (
 
 // Files that belong to no image must not take memory in proportion to their number.
 func TestManyFilesTakeLittleMemory(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(100)) // the limit below is for this pace
 	file := filepath.Join(t.TempDir(), "many.tar")
 	f := must(os.Create(file))(t)
 	b := bufio.NewWriter(f)

@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"syscall"
 	"testing"
@@ -205,7 +204,6 @@ func TestAReadErrorIsNotTheEndOfALayer(t *testing.T) {
 }
 
 func TestHostileInputEndsWithAnError(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(100)) // the limit of memory below is for this pace
 	old := deltatest.Gzip(1, deltatest.Content(1, 300_000))
 	copying := func(shift int64, size, blocks int) []byte {
 		parts := binary.AppendVarint(binary.AppendUvarint([]byte{0}, uint64(size)), shift)
