@@ -251,6 +251,9 @@ func lacks(then, now any) string {
 	case map[string]any:
 		have, _ := now.(map[string]any)
 		for key, value := range then {
+			if key == "opens" && have[key] == nil { // a link has it only while its window is closed
+				continue
+			}
 			if d := lacks(value, have[key]); d != "" {
 				return key + ": " + d
 			}
