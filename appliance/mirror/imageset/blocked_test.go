@@ -65,7 +65,7 @@ func TestAFilePastALimitIsRefused(t *testing.T) {
 	for _, text := range []string{strings.Repeat("a:1\n", 1_000_000), "images:\n" + strings.Repeat("- a\n", 150_000)} {
 		var err error
 		allocations := testing.AllocsPerRun(1, func() { _, err = imageset.Parse([]byte(text)) })
-		if !errors.Is(err, plain.ErrLimit) || allocations > 8*imageset.ImagesMax {
+		if !errors.Is(err, plain.ErrLimit) || allocations > 5*imageset.ImagesMax {
 			t.Errorf("%.20q…: %v after %v allocations", text, err, allocations)
 		}
 	}
