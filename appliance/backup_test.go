@@ -41,7 +41,7 @@ func (n *node) beginBackup() *slowBackup {
 		n.t.Fatal(err)
 	}
 	b := &slowBackup{n: n, body: resp.Body}
-	n.t.Cleanup(func() { _ = b.body.Close() })
+	atEnd(n.t, func() { _ = b.body.Close() })
 	if _, err := io.CopyN(&b.read, b.body, 1<<10); err != nil {
 		n.t.Fatal(err)
 	}
@@ -52,12 +52,8 @@ func (n *node) beginBackup() *slowBackup {
 func (b *slowBackup) restore() (data string, report *backup.Report) {
 	t := b.n.t
 	t.Helper()
-	b.read.Grow(large + mib)
-	if _, err := io.Copy(&b.read, b.body); err != nil {
-		t.Fatalf("the backup broke off: %v", err)
-	}
 	data = filepath.Join(t.TempDir(), "restored")
-	report, err := backup.Restore(t.Context(), data, config.Storage{}, &b.read, quiet())
+	report, err := backup.Restore(t.Context(), data, config.Storage{}, io.MultiReader(&b.read, b.body), quiet())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ func TestASecondBackupReadsOnlyNewBlobs(t *testing.T) {
 		}
 		s3.ServeHTTP(w, r)
 	}))
-	t.Cleanup(counting.Close)
+	atEnd(t, counting.Close)
 	bucket := config.Storage{
 		Kind: "s3", Bucket: "images", Endpoint: counting.URL, KeyID: "good", Key: "secret",
 	}

@@ -129,7 +129,7 @@ func TestAnUpstreamsCertificateIsTrustedByItsAuthority(t *testing.T) {
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	l := newLine(t, far)
 	s := httptest.NewTLSServer(http.HandlerFunc(l.pass))
-	t.Cleanup(s.Close)
+	atEnd(t, s.Close)
 	l.host = strings.TrimPrefix(s.URL, "https://")
 	near.giveLogin(l.host, far.password)
 	near.upstream(l, "freshFor: 0s")

@@ -44,7 +44,7 @@ func newMember(t *testing.T, name string, ahead time.Duration, cfg appliance.Con
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	done := make(chan error, 1)
 	go func() { done <- a.Run(ctx) }() // ended by the cleanup
-	t.Cleanup(func() {
+	atEnd(t, func() {
 		cancel()
 		if err := errors.Join(<-done, a.Close()); err != nil {
 			t.Errorf("%s: %v", name, err)

@@ -249,7 +249,7 @@ func clusterWith(t *testing.T, image string, streams ...string) (url string) {
 		_, _ = io.WriteString(w, `{"kind": "List", "apiVersion": "v1", "metadata": {"resourceVersion": "7"},
 			"items": [`+items+`]}`)
 	}))
-	t.Cleanup(cluster.Close)
+	atEnd(t, cluster.Close)
 	return cluster.URL
 }
 

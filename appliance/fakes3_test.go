@@ -29,7 +29,7 @@ func openS3(t *testing.T) *fakeS3 {
 	t.Helper()
 	s := &fakeS3{objects: map[string][]byte{}}
 	srv := httptest.NewServer(s)
-	t.Cleanup(srv.Close)
+	atEnd(t, srv.Close)
 	s.url = srv.URL
 	return s
 }

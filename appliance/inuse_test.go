@@ -86,7 +86,7 @@ func TestPruningWaitsForNewsOfTheCluster(t *testing.T) {
 		}
 		_, _ = io.WriteString(w, answer)
 	}))
-	t.Cleanup(cluster.Close)
+	atEnd(t, cluster.Close)
 	_, node := operate(t, appliance.Config{Node: "first", Kubeconfig: kubeconfig(t, cluster.URL)})
 	becomes := func(what string, is func(error) bool) {
 		t.Helper()

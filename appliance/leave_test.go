@@ -113,7 +113,7 @@ func startCouple(t *testing.T, addresses []string, configure func(node int, cfg 
 	opening.Wait()
 	for _, stop := range c.stops {
 		if stop != nil {
-			t.Cleanup(stop)
+			atEnd(t, stop)
 		}
 	}
 	if t.Failed() {

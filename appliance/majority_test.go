@@ -129,6 +129,6 @@ func ownNode(t *testing.T, cfg appliance.Config) (stop func()) {
 		_ = a.Close()
 	}()
 	stop = func() { cancel(); <-ended }
-	t.Cleanup(stop)
+	atEnd(t, stop)
 	return stop
 }

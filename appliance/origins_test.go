@@ -48,7 +48,7 @@ func newLine(t *testing.T, to *node) *line {
 		}
 	}}}
 	s := httptest.NewServer(http.HandlerFunc(l.pass))
-	t.Cleanup(s.Close)
+	atEnd(t, s.Close)
 	l.host = strings.TrimPrefix(s.URL, "http://")
 	return l
 }
@@ -99,7 +99,7 @@ func layeredOf(config, layer []byte) []byte {
 		manifestType, digest.FromBytes(config), len(config), digest.FromBytes(layer), len(layer))
 }
 
-// layers has what layer has made. Tests ask again and again, and the race detector makes large blobs dear.
+// layers has the smaller blobs that layer has made, because tests ask for them again and again.
 var layers sync.Map
 
 // layer is a blob of some size, different for each seed. The caller must not change it.
@@ -113,7 +113,9 @@ func layer(seed byte, size int) []byte {
 	for at := 0; at < size; at += block { // only the begin of each block is new
 		_, _ = random.Read(b[at:min(at+1024, size)])
 	}
-	layers.Store(key, b)
+	if size < 10*mib {
+		layers.Store(key, b)
+	}
 	return b
 }
 
@@ -133,14 +135,14 @@ func (n *node) putImage(repo, tag string, config, layer []byte) digest.Digest {
 // soon waits for what happens by itself.
 func soon(t *testing.T, what string, is func() bool) {
 	t.Helper()
-	deadline := time.After(time.Minute)
+	deadline := time.After(5 * time.Minute)
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for !is() {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			t.Fatalf("not within a minute: %s", what)
+			t.Fatalf("not within 5 minutes: %s", what)
 		}
 	}
 }

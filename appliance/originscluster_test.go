@@ -28,7 +28,7 @@ func startThree(t *testing.T, change ...func(node int, c *appliance.Config)) (
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()} // they go after what is cleaned up below
 	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
 	var running sync.WaitGroup
-	t.Cleanup(func() {
+	atEnd(t, func() {
 		stop()
 		running.Wait()
 	})

@@ -29,7 +29,7 @@ type streamsAPI struct {
 func (c *streamsAPI) besides(t *testing.T) *node {
 	t.Helper()
 	s := httptest.NewServer(c)
-	t.Cleanup(s.Close)
+	atEnd(t, s.Close)
 	t.Cleanup(s.CloseClientConnections)
 	return start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, s.URL)})
 }

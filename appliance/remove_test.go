@@ -11,7 +11,7 @@ import (
 // majority.
 func TestARemovedNodeHasNoVote(t *testing.T) {
 	t.Parallel()
-	one := newMember(t, "n1", 0, appliance.Config{VoteAfter: time.Millisecond, Election: 2 * time.Second})
+	one := newMember(t, "n1", 0, appliance.Config{VoteAfter: time.Millisecond, Election: quickVoters})
 	token, err := one.local.Invite(t.Context(), time.Now().Add(time.Minute))
 	if err != nil {
 		t.Fatal(err)

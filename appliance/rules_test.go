@@ -98,7 +98,7 @@ func TestTheKeyOfACAMayHaveAnySpelling(t *testing.T) {
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	l := newLine(t, far)
 	s := httptest.NewTLSServer(http.HandlerFunc(l.pass))
-	t.Cleanup(s.Close)
+	atEnd(t, s.Close)
 	l.host = strings.TrimPrefix(s.URL, "https://")
 	padded := strings.Replace(l.host, ":", ":0", 1)
 	near.giveLogin(padded, far.password)

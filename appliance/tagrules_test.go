@@ -13,8 +13,8 @@ import (
 )
 
 // Several administrators protect tags at the same time, through different nodes. No rule is lost.
+// A request waits only 10 seconds for its turn, so no other test runs beside this one.
 func TestRulesForTagsAreChangedOneAfterAnother(t *testing.T) {
-	t.Parallel()
 	nodes, client, password := startThree(t)
 	var all []meta.TagRule
 	var g errgroup.Group

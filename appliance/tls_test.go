@@ -134,7 +134,7 @@ func TestCertificateFilesAreServedAndReloaded(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	done := make(chan error, 1)
 	go func() { done <- a.Run(ctx) }() // ended by cancel
-	t.Cleanup(func() {
+	atEnd(t, func() {
 		cancel()
 		if err := <-done; err != nil {
 			t.Error(err)

@@ -35,7 +35,7 @@ func traced(t *testing.T) (r *traceReceiver, tracer *trace.Tracer, end func()) {
 	t.Helper()
 	r = &traceReceiver{spans: map[string]*tracev1.Span{}}
 	s := httptest.NewServer(r)
-	t.Cleanup(s.Close)
+	atEnd(t, s.Close)
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", s.URL)
 	t.Setenv("OTEL_SERVICE_NAME", "registry-of-the-plant")
 	tracer = trace.Open(t.Context(), os.Getenv, "1", slog.New(slog.NewTextHandler(t.Output(), nil)))

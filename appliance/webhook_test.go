@@ -190,7 +190,7 @@ func TestNoEventIsLostWhenAnotherNodeLeads(t *testing.T) {
 	r := newReceiver(t)
 	r.status.Store(http.StatusBadGateway)
 	nodes, client, password := startThree(t, func(_ int, c *appliance.Config) {
-		c.VoteAfter, c.Election = time.Millisecond, 0 // only a voter can take over
+		c.VoteAfter, c.Election = time.Millisecond, quickVoters // only a voter can take over
 	})
 	n := &node{t: t, url: "https://" + nodes[0].Addr().String(), password: password, over: client}
 	n.hook(r, ", events: [Push]")

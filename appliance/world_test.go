@@ -29,8 +29,12 @@ const manifestType = "application/vnd.oci.image.manifest.v1+json"
 // atOnce is how many tests run at once if -parallel does not say otherwise. They wait for nodes more than they compute.
 const atOnce = "4"
 
-// steadyLeader is Config.Election for tests in which no leader fails. With the default, a busy machine deposes it.
-const steadyLeader = 5 * time.Second
+// steadyLeader is Config.Election for tests in which no leader fails. On a busy machine, and under the race detector,
+// this whole process can stand still for seconds.
+const steadyLeader = time.Minute
+
+// quickVoters is Config.Election for tests that wait for a node to get its vote, which takes some heartbeats.
+const quickVoters = 5 * time.Second
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == child.Command {
@@ -43,6 +47,16 @@ func TestMain(m *testing.M) {
 	// can fail then.
 	http.DefaultClient.Transport = ownTransport()
 	os.Exit(m.Run())
+}
+
+// atEnd is t.Cleanup for a function that refers to much memory. Package testing keeps the cleanups of parallel tests
+// until the last test has ended. That would keep all nodes, and a large heap makes the race detector pause for long.
+func atEnd(t *testing.T, f func()) {
+	t.Helper()
+	t.Cleanup(func() {
+		f()
+		f = nil
+	})
 }
 
 func ownTransport() *http.Transport {
@@ -114,7 +128,7 @@ func start(t *testing.T, cfg appliance.Config) *node {
 			t.Errorf("close: %v", err)
 		}
 	}
-	t.Cleanup(n.stop)
+	atEnd(t, n.stop)
 	b, err := os.ReadFile(filepath.Join(cfg.Data, "admin-password"))
 	if err != nil {
 		t.Fatal(err)
