@@ -128,10 +128,16 @@ func TestStoredObjectsOpenPastTheLimits(t *testing.T) {
 	if _, _, err := resource.Known(stored); err != nil {
 		t.Errorf("as an object of a cluster: %v", err)
 	}
-	var workload struct{ Spec corev1.PodSpec }
-	err = resource.Unmarshal([]byte(`{"spec":{"overhead":{"cpu":"1e-999999999"}}}`), &workload)
-	if got := workload.Spec.Overhead.Cpu().String(); err != nil || got != "1n" {
-		t.Errorf("a tiny quantity is %s, %v", got, err)
+	const largest = "9223372036854775807"
+	for text, want := range map[string]string{
+		`"1e-999999999"`: "1n", `"1E+400"`: largest, `1.5e400`: largest, "\"1e400\u00a0\"": largest,
+		`"` + strings.Repeat("7", 65) + `k"`: largest, `"1e3"`: "1e3",
+	} {
+		var workload struct{ Spec corev1.PodSpec }
+		err = resource.Unmarshal([]byte(`{"spec":{"overhead":{"cpu":`+text+`}}}`), &workload)
+		if got := workload.Spec.Overhead.Cpu().String(); err != nil || got != want {
+			t.Errorf("%s is %s, want %s (%v)", text, got, want, err)
+		}
 	}
 }
 

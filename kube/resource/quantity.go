@@ -13,11 +13,29 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-var (
-	longExponent = regexp.MustCompile(`[eE][+-]?0*[1-9]\d\d`)
-	// maybeExtreme matches all JSON that has an extreme quantity, and little else.
-	maybeExtreme = regexp.MustCompile(`[eE][+-]?\d{3,}[^\w]|[\d.]{30}`)
-)
+var longExponent = regexp.MustCompile(`[eE][+-]?0*[1-9]\d\d`)
+
+// maybeExtreme is true for all JSON that has an extreme quantity, and for little else. It looks for 30 digits in a row,
+// and for an exponent of 3 digits at the end of a word. A regular expression would take as long as reading the JSON.
+func maybeExtreme(doc []byte) bool {
+	digits := 0 // directly before c
+	for i, c := range doc {
+		switch {
+		case digits == 30:
+			return true
+		case '0' <= c && c <= '9', c == '.':
+			digits++
+			continue
+		case digits >= 3 && (c < 'a' || c > 'z'): // not in a digest
+			before := bytes.TrimRight(doc[:i-digits], "+-")
+			if bytes.HasSuffix(before, []byte("e")) || bytes.HasSuffix(before, []byte("E")) {
+				return true
+			}
+		}
+		digits = 0
+	}
+	return false
+}
 
 // extreme reports whether a value from JSON is too long or has too large an exponent for a quantity. Kubernetes' type
 // writes out all digits to read or compare a quantity, which takes hours for 1e999999999 or 1e-999999999.
@@ -33,7 +51,7 @@ func extreme(value any) bool {
 // Unmarshal is [json.Unmarshal] for objects that are stored here or in a Kubernetes cluster. Such objects must open,
 // and may have quantities that [Decode] refuses. Unmarshal reads these as the largest or the smallest amount.
 func Unmarshal(doc []byte, into any) error {
-	if !maybeExtreme.Match(doc) {
+	if !maybeExtreme(doc) {
 		return json.Unmarshal(doc, into)
 	}
 	var tree any
