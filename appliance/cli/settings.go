@@ -270,8 +270,9 @@ func serveFlags() []cli.Flag {
 // given returns a function that looks up the flag of a setting. The function returns the values of the flag, and
 // whether the flag is set.
 func given(c *cli.Context) func(key string) ([]string, bool) {
+	set := c.FlagNames() // c.IsSet is slow for a flag that is not set
 	return func(key string) ([]string, bool) {
-		if !c.IsSet(key) {
+		if !slices.Contains(set, key) || !c.IsSet(key) {
 			return nil, false
 		}
 		switch v := c.Value(key).(type) {
