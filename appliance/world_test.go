@@ -43,6 +43,9 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", atOnce); err != nil {
 		panic(err)
 	}
+	if err := os.Unsetenv("AWS_CA_BUNDLE"); err != nil { // each node with a bucket would parse that file
+		panic(err)
+	}
 	// Each httptest.Server closes the idle connections of http.DefaultTransport when it ends. A request of another test
 	// can fail then.
 	http.DefaultClient.Transport = ownTransport()

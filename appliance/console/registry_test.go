@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
+	"golang.org/x/crypto/bcrypt"
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
@@ -77,7 +78,9 @@ func (r *registry) must(err error) {
 // account makes an account with a role on the namespace web, and signs it in.
 func (r *registry) account(name, role string) *visitor {
 	r.Helper()
-	_, err := r.admin.AddUser(r.Context(), name, api.UserRequest{Password: secret})
+	hash, err := bcrypt.GenerateFromPassword([]byte(secret), bcrypt.MinCost)
+	r.must(err)
+	_, err = r.admin.AddUser(r.Context(), name, api.UserRequest{PasswordHash: string(hash)})
 	r.must(err)
 	if role != "" {
 		r.must(r.admin.Grant(r.Context(), api.Grant{Role: role, Kind: "User", Subject: name, On: "web"}))

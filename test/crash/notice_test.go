@@ -45,7 +45,7 @@ func TestTheLedgerNoticesLoss(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			s := skerry.Start(t, skerry.Options{Plain: true})
+			s := skerry.Start(t, skerry.Options{Plain: true, Args: []string{"--log-segment-bytes", "1048576"}})
 			ls := ledger.NewSet(workers)
 			killUnderLoad(t, s, ls, 300*time.Millisecond)
 			earlier := filepath.Join(t.TempDir(), "earlier")

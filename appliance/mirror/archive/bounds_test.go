@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -35,13 +36,15 @@ func TestManyFilesTakeLittleMemory(t *testing.T) {
 	if err := errors.Join(w.Close(), b.Flush(), f.Close()); err != nil {
 		t.Fatal(err)
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	debug.FreeOSMemory()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	if _, err := archive.Open(file); err == nil {
 		t.Error("there is an image in empty files")
 	}
 	runtime.ReadMemStats(&after)
-	if held := int64(after.HeapSys) - int64(before.HeapSys); held > 100<<20 {
+	if held := int64(after.HeapSys-after.HeapReleased) - int64(before.HeapSys-before.HeapReleased); held > 100<<20 {
 		t.Errorf("%d MiB were taken for %d empty files", held>>20, files)
 	}
 }
