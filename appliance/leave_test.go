@@ -92,9 +92,11 @@ func startCouple(t *testing.T, addresses []string, configure func(node int, cfg 
 			cfg := appliance.Config{
 				Data: dirs[i], Listen: at, Node: fmt.Sprint("n", i), DiskSoft: 100, DiskHigh: 100, DiskCritical: 100,
 				Peers: config.Peers{Addresses: addresses, Secret: secret}, SettleTime: time.Millisecond,
+				Election: steadyLeader,
 			}
 			configure(i, &cfg)
-			a, err := appliance.Open(t.Context(), cfg, slog.New(slog.DiscardHandler))
+			log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+			a, err := appliance.Open(t.Context(), cfg, log.With("node", cfg.Node))
 			if err != nil {
 				t.Error(err)
 				return
@@ -162,7 +164,7 @@ func TestANodeIsEmptyWhenOthersHaveWhatItHad(t *testing.T) {
 	}
 	for end := time.Now().Add(time.Minute); leaving.Empty(t.Context()) != nil; {
 		if time.Now().After(end) {
-			t.Fatal("it does not get rid of what it has")
+			t.Fatal("it does not get rid of what it has:", leaving.Empty(t.Context()))
 		}
 		time.Sleep(10 * time.Millisecond) //nolint:forbidigo // nodes work beside the test, over real connections
 	}

@@ -111,7 +111,6 @@ func TestATraceFollowsARequestThroughTheCluster(t *testing.T) {
 	public := all[2:]
 	c := startCouple(t, all[:2], func(node int, cfg *appliance.Config) {
 		cfg.PeerListen, cfg.Listen, cfg.TLS, cfg.Traces = cfg.Listen, public[node], config.TLSOff, tracer
-		cfg.Election = steadyLeader
 	})
 	ask := func(trace, node int, method, path string, body []byte) string {
 		req, err := http.NewRequestWithContext(t.Context(), method, "http://"+public[node]+path, bytes.NewReader(body))

@@ -119,7 +119,7 @@ func (w *Watch) images(since time.Time, of func(uses) unique.Handle[string]) (al
 // [Watch.Images].
 //
 // Count is cheap enough for frequent calls. It caches the number for a thousand times as long as counting took, which
-// is a few seconds in a large cluster.
+// is a few seconds in a large cluster, and at most for a minute.
 func (w *Watch) Count() (n int, stale, err error) {
 	_, stale, err = w.known()
 	if err != nil {
@@ -132,7 +132,7 @@ func (w *Watch) Count() (n int, stale, err error) {
 		if err != nil {
 			return 0, nil, err
 		}
-		w.count, w.countNext = len(all), began.Add(1000*time.Since(began))
+		w.count, w.countNext = len(all), began.Add(min(1000*time.Since(began), time.Minute))
 	}
 	return w.count, stale, nil
 }

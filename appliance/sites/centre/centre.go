@@ -30,9 +30,10 @@ const (
 
 const (
 	// lookPause is the least pause between two looks at the rollouts, because each push changes the metadata. The looks
-	// take at most 1/lookShare of the time.
-	lookPause = 200 * time.Millisecond
-	lookShare = 10
+	// take at most 1/lookShare of the time. A look that hung must not cause a longer pause than lookPauseMax.
+	lookPause    = 200 * time.Millisecond
+	lookShare    = 10
+	lookPauseMax = time.Minute
 	// saveEvery is the interval at which the leader saves one page of reports.
 	saveEvery = 2 * time.Second
 )
@@ -88,7 +89,7 @@ func (c *Centre) Lead(ctx context.Context) error {
 	for pause := lookPause; wait.For(ctx, pause); {
 		changed, began := c.Meta.Changed(), time.Now()
 		err := c.resolveAll(ctx)
-		pause = max(lookPause, lookShare*time.Since(began))
+		pause = min(max(lookPause, lookShare*time.Since(began)), lookPauseMax)
 		if err != nil && ctx.Err() == nil {
 			c.Log.WarnContext(ctx, "cannot update the rollouts", "err", err)
 			pause = max(pause, 5*saveEvery)

@@ -20,6 +20,8 @@ const (
 	scanPage = 256
 	// scanShare limits the time that scans take. After each scan, this node pauses for scanShare times its duration.
 	scanShare = 10
+	// scanBlobMax limits that duration, for each blob. A longer scan has waited for a disk or a leader, and did no work.
+	scanBlobMax = 100 * time.Microsecond
 )
 
 // A Report is the result of a scan of all blobs.
@@ -39,7 +41,7 @@ type Report struct {
 // scans decides when to scan all blobs.
 type scans struct {
 	soon     signal      // something may have changed
-	failed   signal      // a fetch or a report has failed
+	failed   signal      // a fetch, a report or a scan has failed
 	seen     atomic.Bool // whether there are other nodes
 	compared atomic.Bool // whether the disk was compared with the metadata
 	took     atomic.Bool // whether a client has pushed something here since the last scan
@@ -160,12 +162,14 @@ func (r *Replicator) scanLoop(ctx context.Context) {
 			return
 		case err != nil:
 			r.log.WarnContext(ctx, "scan for missing copies failed", "err", err)
+			r.scans.failed.set()
 		case report.Fetch == 0:
 			retry = r.cfg.Retry
 		default:
 			retry = min(2*retry, r.cfg.Backstop)
 		}
-		if !pause(ctx, scanShare*time.Since(begun)) || !r.rest(ctx, nodes, changed, report, retry) {
+		worked := min(time.Since(begun), time.Duration(scanPage+report.Blobs)*scanBlobMax)
+		if !pause(ctx, scanShare*worked) || !r.rest(ctx, nodes, changed, report, retry) {
 			return
 		}
 	}

@@ -30,6 +30,7 @@ type cluster struct {
 	mu      sync.Mutex // held while a command is applied everywhere
 	index   uint64
 	propose map[meta.NodeID]error // proposals that fail
+	refused int                   // how many have failed
 
 	asked sync.Map // of digest.Digest: *counter of requests for it
 
@@ -229,6 +230,7 @@ func (n *node) Propose(_ context.Context, command []byte) (result []byte, err er
 	n.c.mu.Lock()
 	defer n.c.mu.Unlock()
 	if err := n.c.propose[n.id]; err != nil {
+		n.c.refused++
 		return nil, err
 	}
 	n.c.index++

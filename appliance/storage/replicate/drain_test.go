@@ -1,0 +1,54 @@
+package replicate_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"skerry.dev/skerry/meta"
+)
+
+// drainWithoutLeader lets the second of two nodes drain while its proposals fail. It returns after the first failure.
+func drainWithoutLeader(t *testing.T) (c *cluster, empty func() bool) {
+	t.Helper()
+	c = newCluster(t, timing(), "a", "b")
+	d, n := c.fill(1)[0], c.nodes[1]
+	c.mu.Lock()
+	c.propose[n.id] = errors.New("no leader")
+	c.mu.Unlock()
+	if err := c.nodes[0].meta.SetNodeState(t.Context(), n.id, meta.NodeDraining, "test"); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the node tries to drop its copy", func() bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.refused > 0
+	})
+	return c, func() bool { return !n.has(d) }
+}
+
+// Nothing else changes in the cluster, so nothing else would start a scan within an hour.
+func TestADrainGoesOnWhenALeaderIsBack(t *testing.T) {
+	t.Parallel()
+	c, empty := drainWithoutLeader(t)
+	c.mu.Lock()
+	clear(c.propose)
+	c.mu.Unlock()
+	eventually(t, "the draining node holds nothing", empty)
+}
+
+func TestAScanThatHungCausesNoLongPause(t *testing.T) {
+	t.Parallel()
+	c, empty := drainWithoutLeader(t)
+	c.mu.Lock() // the next proposal hangs
+	<-time.After(5 * time.Second)
+	c.mu.Unlock()
+	eventually(t, "the next scan has tried again", func() bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.refused > 3
+	})
+	if empty() {
+		t.Error("the node has dropped its copy without a record of that")
+	}
+}
