@@ -101,8 +101,6 @@ SAME     = CGO_ENABLED=0 GOFLAGS="$$GOFLAGS $$(grep -v '^\#' $(CURDIR)/packaging
 # The go command, the compiler and the tests need less CPU if they collect their garbage less often.
 HEAP     = GOGC=400 GOMEMLIMIT=1GiB
 THRIFTY  = -toolexec $(CURDIR)/packaging/tools/thrifty
-# Several test programs run at once, so further threads would mostly spin. make race and make crash have all cores.
-ONECORE  = -exec 'env GOMAXPROCS=1'
 BUILD    = $(SAME) $(GO) build $(THRIFTY)
 # The commit of the sources, which the program adds to its version. Go's own record of it would also depend on the tags
 # of the clone. Without git, it is empty.
@@ -180,7 +178,7 @@ tools: ## the pinned programs that tests run, installed or built once and kept i
 	@bin=$$(packaging/tools/install test/clients/verifier)
 
 unit: build ## the tests without a tag: units, commands, old data, ladder and tidy
-	$(HEAP) $(TEST) $(ONECORE) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
+	$(HEAP) $(TEST) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
 
 system: build ## unit tests that need root, git or openssl: full and failing disks, other users, the last release
 	@packaging/tools/packages $(EXT4) openssl=openssl
@@ -256,7 +254,7 @@ bench-sites: build ## what 10,000 simulated sites cost a centre; then kills, cut
 	$(TAGGED),sites,bench -v -run TestLongRun -timeout 0 ./test/sites -args $(BENCH)
 
 conformance: build ## the OCI distribution specification, section by section, against bin/skerry
-	$(HEAP) $(TAGGED),conformance $(ONECORE) -timeout 15m ./test/conformance
+	$(HEAP) $(TAGGED),conformance -timeout 15m ./test/conformance
 
 clients: build ## skopeo, podman, buildah, docker, ctr, crictl, crane, regctl, helm, cosign, oc, flux, trivy and oras-go against bin/skerry
 	@packaging/tools/packages $(DEBIAN) $(READERS) $(PROXIES) $(DOCKER) $(SYSTEMCA) $(UMOCI)
