@@ -25,7 +25,7 @@ func rounds(t *testing.T) int {
 	t.Helper()
 	s := os.Getenv("SKERRY_CRASH_ROUNDS")
 	if s == "" {
-		return 30
+		return 60
 	}
 	n, err := strconv.Atoi(s)
 	if err != nil {

@@ -68,7 +68,7 @@ func TestADatabaseThatCannotBeRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for at := 0; at < len(whole); at += 127 {
+	for at := 0; at < len(whole); at += 41 {
 		text := append([]byte(nil), whole...)
 		for i := at; i < min(at+3, len(text)); i++ {
 			text[i] ^= 0xff
