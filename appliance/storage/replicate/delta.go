@@ -1,6 +1,7 @@
 package replicate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -18,12 +19,17 @@ type Delta interface {
 	// Open is like Upstream.Open. A delta has at most half the size of the blob. If whole is true, the upstream sends the
 	// blob instead.
 	Open(ctx context.Context, offset int64, urgency int) (body io.ReadCloser, size int64, whole bool, err error)
-	// Rebuild writes the blob from the complete delta. It fails unless the blob matches its digest.
+	// Rebuild writes the blob from the complete delta. It fails unless the blob matches its digest. It may be
+	// called again after its context has ended.
 	Rebuild(ctx context.Context, blob, delta *blobstore.Upload, urgency int) error
 }
 
-// errWhole ends the download of a delta, because the upstream sends the blob instead.
-var errWhole = errors.New("the upstream has no delta")
+var (
+	// errWhole ends the download of a delta, because the upstream sends the blob instead.
+	errWhole = errors.New("the upstream has no delta")
+	// errAwaited ends a rebuild, so that it can begin again with a higher priority.
+	errAwaited = errors.New("a client waits for the blob")
+)
 
 // begin returns the upload of a transfer. If the blob was rebuilt from a delta, the upload is complete. If the upstream
 // has answered with the blob instead, first is that answer, and the caller must close it.
@@ -95,24 +101,46 @@ func (r *Replicator) viaDelta(ctx context.Context, tr *transfer, d Delta) (*blob
 		}
 		return nil, whole, err
 	}
+	defer r.transfers.giveWay(tr, upstreamSoon)()
+	u, err := r.rebuild(ctx, tr, d, received)
+	if errors.Is(err, errAwaited) {
+		u, err = r.rebuild(ctx, tr, d, received)
+	}
+	if err != nil && ctx.Err() != nil {
+		_ = received.Close() // for the next start
+	}
+	return u, nil, err
+}
+
+// rebuild returns the verified blob of a complete delta. If no client waits, the work has a low priority, which cannot
+// be raised. So rebuild ends with errAwaited when the first client comes.
+func (r *Replicator) rebuild(ctx context.Context, tr *transfer, d Delta, of *blobstore.Upload) (
+	*blobstore.Upload, error,
+) {
 	// This upload is not staged. After a crash, the next transfer would give its unverified bytes to readers.
 	u, err := r.cfg.Bytes.Create(scope, tr.copies.Digest.Algorithm(), tr.copies.Size)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	back := r.transfers.giveWay(tr, upstreamSoon)
-	err = d.Rebuild(ctx, u, received, tr.urgency())
-	back()
-	if err == nil {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	urgency := tr.urgency()
+	if urgency > 0 {
+		go func() { // ends when rebuild returns
+			select {
+			case <-tr.awaited:
+				stop(errAwaited)
+			case <-ctx.Done():
+			}
+		}()
+	}
+	if err = d.Rebuild(ctx, u, of, urgency); err == nil {
 		err = u.Check(tr.copies.Digest) // readers get a complete upload at once (I6)
 	}
-	if err == nil {
-		return u, nil, nil
+	if err != nil {
+		return nil, errors.Join(cmp.Or(context.Cause(ctx), err), u.Cancel())
 	}
-	if ctx.Err() != nil {
-		_ = received.Close() // for the next start
-	}
-	return nil, nil, errors.Join(err, u.Cancel())
+	return u, nil
 }
 
 // pullDelta appends the rest of a delta to u, unless the upstream answers with the whole blob.

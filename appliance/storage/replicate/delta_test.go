@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -15,7 +16,7 @@ import (
 )
 
 // A rebuilder is a delta of a few bytes, which rebuilds whatever the function writes.
-type rebuilder func(blob *blobstore.Upload) error
+type rebuilder func(ctx context.Context, blob *blobstore.Upload, urgency int) error
 
 func (rebuilder) Key() digest.Digest { return digest.FromString("delta") }
 
@@ -23,7 +24,9 @@ func (rebuilder) Open(context.Context, int64, int) (io.ReadCloser, int64, bool, 
 	return io.NopCloser(bytes.NewReader(make([]byte, mib/4))), mib / 4, false, nil
 }
 
-func (r rebuilder) Rebuild(_ context.Context, blob, _ *blobstore.Upload, _ int) error { return r(blob) }
+func (r rebuilder) Rebuild(ctx context.Context, blob, _ *blobstore.Upload, urgency int) error {
+	return r(ctx, blob, urgency)
+}
 
 func TestReadersGetOnlyVerifiedBytesOfADelta(t *testing.T) {
 	n := newCluster(t, timing(), "").nodes[0]
@@ -48,7 +51,9 @@ func TestReadersGetOnlyVerifiedBytesOfADelta(t *testing.T) {
 		f := n.claim(meta.RepoName(c.name), "quay.example/"+c.name, content(uint64(i), mib))
 		from := f.upstream()
 		from.Delta = func(context.Context, int) (replicate.Delta, error) {
-			return rebuilder(func(blob *blobstore.Upload) error { return c.rebuild(blob, f.sends) }), nil
+			return rebuilder(func(_ context.Context, blob *blobstore.Upload, _ int) error {
+				return c.rebuild(blob, f.sends)
+			}), nil
 		}
 		var got []byte
 		r, err := n.Store().OpenFrom(t.Context(), f.Blob, from)
@@ -59,5 +64,36 @@ func TestReadersGetOnlyVerifiedBytesOfADelta(t *testing.T) {
 		if asked := f.asked.Load(); err != nil || !bytes.Equal(got, f.sends) || asked != c.asked {
 			t.Errorf("%s: read %d bytes (%v); the whole blob was asked for %d times", c.name, len(got), err, asked)
 		}
+	}
+}
+
+// On a busy machine, a rebuild with the lowest priority makes nearly no progress.
+func TestAClientDoesNotWaitForARebuildWithALowPriority(t *testing.T) {
+	n := newCluster(t, timing(), "").nodes[0]
+	f := n.claim("app", "quay.example/app", content(1, mib))
+	starves := make(chan struct{})
+	rebuild := rebuilder(func(ctx context.Context, blob *blobstore.Upload, urgency int) error {
+		if urgency == 0 {
+			_, err := blob.Write(f.sends)
+			return err
+		}
+		_, err := blob.Write(f.sends[:mib/2])
+		close(starves)
+		<-ctx.Done()
+		return errors.Join(err, ctx.Err())
+	})
+	mirror, client := f.upstream(), f.upstream()
+	mirror.Urgency, mirror.Delta = 2, func(context.Context, int) (replicate.Delta, error) { return rebuild, nil }
+	n.Fetch(f.Blob, mirror)
+	<-starves
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	r, err := n.Store().OpenFrom(ctx, f.Blob, client)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, f.sends) || f.asked.Load() > 0 {
+		t.Errorf("read %d bytes (%v); the whole blob was asked for %d times", len(got), err, f.asked.Load())
 	}
 }

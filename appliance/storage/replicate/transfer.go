@@ -28,6 +28,8 @@ type transfer struct {
 	lane   lane            // in which it runs
 	least  atomic.Int64    // the lowest urgency of all who want it, except pushes
 
+	awaited chan struct{} // closed when least becomes 0
+
 	pushed atomic.Pointer[time.Time] // when a push last wanted it; nil if none did
 
 	// Guarded by transfers.mu.
@@ -45,7 +47,7 @@ type transfer struct {
 }
 
 func newTransfer(c meta.BlobCopies, from *Upstream) *transfer {
-	t := &transfer{copies: c, from: from, users: 1, changed: make(chan struct{})}
+	t := &transfer{copies: c, from: from, users: 1, awaited: make(chan struct{}), changed: make(chan struct{})}
 	t.least.Store(math.MaxInt64) // nobody wants it yet
 	return t
 }
@@ -56,7 +58,12 @@ const pushWaits = 20 * time.Second
 
 // wantedBy records that the transfer is wanted with class c. The caller must hold transfers.mu.
 func (t *transfer) wantedBy(c class, from *Upstream) {
-	t.least.Store(min(t.least.Load(), int64(c.urgency(from))))
+	if urgency := int64(c.urgency(from)); urgency < t.least.Load() {
+		t.least.Store(urgency)
+		if urgency == 0 {
+			close(t.awaited)
+		}
+	}
 	if c == classPush {
 		now := time.Now()
 		t.pushed.Store(&now)

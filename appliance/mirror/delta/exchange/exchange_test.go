@@ -29,8 +29,15 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
+// namesTask is an old layer from which every delta rebuilds the name of the task of the process.
+const namesTask = "task"
+
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == child.Command {
+		if os.Args[3] == digest.FromString(namesTask).String() {
+			fmt.Print(os.Args[2])
+			os.Exit(0)
+		}
 		os.Exit(child.Work(os.Args[2:]))
 	}
 	os.Exit(m.Run())
@@ -186,6 +193,44 @@ func TestAReceiverNeedsMemoryAndWaitsTenMinutes(t *testing.T) {
 			t.Error("asked without memory")
 		}
 	})
+}
+
+func TestOnlyARebuildForAClientHasTheUsualPriority(t *testing.T) {
+	store, err := blobstore.Open(blobstore.Config{Dir: t.TempDir(), Reserve: -1, Soft: 100, High: 100, Critical: 100})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	upload := func() *blobstore.Upload {
+		u, err := store.Create("test", digest.SHA256, 100)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = u.Cancel() })
+		return u
+	}
+	r := newRepository()
+	r.image("amd64", "a="+namesTask)
+	r.image("amd64", "a=claimed")
+	old := r.put([]byte(namesTask))
+	r.named(namesTask) // makes it large enough for a delta
+	for urgency, task := range map[remote.Priority]string{remote.ForClient: "apply-awaited", remote.ForImage: "apply"} {
+		d := exchange.NewReceiver(r.config(store, 1<<40)).Plan(t.Context(), exchange.Wanted{
+			Layer: r.named("claimed"),
+			Near:  func(context.Context, digest.Digest) bool { return true },
+			Ask: func(context.Context, remote.DeltaRequest, int) (remote.DeltaAnswer, error) {
+				return remote.DeltaAnswer{Body: http.NoBody, Old: old.Digest, Size: 1}, nil
+			},
+		})
+		if _, _, _, err := d.Open(t.Context(), 0, int(urgency)); err != nil {
+			t.Fatal(err)
+		}
+		layer := upload()
+		err := d.Rebuild(t.Context(), layer, upload(), int(urgency))
+		if layer.Check(digest.FromString(task)) != nil {
+			t.Errorf("urgency %d: the task is not %s (%v)", urgency, task, err)
+		}
+	}
 }
 
 // get returns the status of the sender's answer, or 0 if the whole layer is to be sent.
