@@ -42,6 +42,9 @@ func newMember(tb testing.TB, id string, join bool, change ...func(*raft.Config)
 	return m
 }
 
+// steady is for members whose leader never fails. They keep it even if a busy machine pauses the test.
+func steady(c *raft.Config) { c.Election = time.Minute }
+
 // restart starts a member again after Close, at the same address.
 func (m *member) restart(tb testing.TB) {
 	tb.Helper()

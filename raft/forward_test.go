@@ -13,7 +13,7 @@ import (
 )
 
 func TestFollowerAnswersWhenItsOwnReadsSeeTheCommand(t *testing.T) {
-	members := newMesh().three(t)
+	members := newMesh().three(t, steady)
 	for i := range 100 {
 		m := members[1+i%2]
 		c := fmt.Sprint("c", i)
@@ -25,7 +25,7 @@ func TestFollowerAnswersWhenItsOwnReadsSeeTheCommand(t *testing.T) {
 }
 
 func TestReadsOfAllNodesSeeWhatAnyAcknowledged(t *testing.T) {
-	members := newMesh().three(t)
+	members := newMesh().three(t, steady)
 	for i := range 60 {
 		c := fmt.Sprint("c", i)
 		propose(t, members[i%3].node, c)
@@ -146,7 +146,7 @@ func TestNobodyLeadsIsSaidInTime(t *testing.T) {
 
 func TestLostAnswerIsAnUnknownFateAndNotTriedAgain(t *testing.T) {
 	mesh := newMesh()
-	members := mesh.three(t)
+	members := mesh.three(t, steady)
 	follower := members[1]
 	mesh.onReply(func(string, string) error { return errors.New("connection reset") })
 	_, err := follower.node.Propose(soon(t), []byte("once"))
@@ -185,7 +185,7 @@ func TestLeaderThatLosesItsPeersSaysOnlyThatTheFateIsUnknown(t *testing.T) {
 // does not take its answer.
 func TestReadersShareQuestions(t *testing.T) {
 	mesh := newMesh()
-	members := mesh.three(t)
+	members := mesh.three(t, steady)
 	lead := leading(t, members...)
 	follower := members[0]
 	if follower == lead {

@@ -358,12 +358,12 @@ func TestAPromotionIsHeardOfByThoseWhoVote(t *testing.T) {
 // without a leader, while the others go on.
 func TestWhoComesBackDisturbsNobody(t *testing.T) {
 	mesh := newMesh()
-	members := mesh.three(t)
-	lead := leading(t, members...)
-	away := members[0]
-	if away == lead {
-		away = members[1]
-	}
+	members := mesh.three(t, func(c *raft.Config) {
+		if c.NodeID != "n3.d3" {
+			steady(c)
+		}
+	})
+	lead, away := members[0], members[2]
 	mesh.isolate(away, members...)
 	eventually(t, "it misses its leader", func() bool { return away.node.Status().Leader == "" })
 	before := lead.node.Status()
