@@ -29,7 +29,7 @@ JSON    ?=
 # others mostly wait. Tests of the cluster measure how long clients wait, so only lint runs beside them, with a low
 # priority.
 OWN      = unit+crash+conformance
-REST     = packages tools+alerts race+storage+kube+clients+packaging+console+system+powerloss+acme+sites+directories+boot kubelet cluster+lint
+REST     = packages tools race+storage+kube+clients+packaging+console+system+powerloss+directories+sites+alerts+acme+boot kubelet cluster+lint
 
 DEV      = $$(packaging/tools/install packaging/tools)
 LINTER   = $$(packaging/tools/conda golangci-lint=2.12.2)
@@ -118,9 +118,10 @@ TALLY    = mkdir -p $(dir $(SUMMARY)) && bin/tally -summary $(SUMMARY) -at-once 
 # The files with the tag system, and the tests in them.
 SYSTEM   = $$(grep -rl --include='*_test.go' '^//go:build system' $(SOURCES))
 SYSTEMS  = sed -n 's/^func \(Test[^(]*\).*/\1/p' $(SYSTEM) | paste -sd '|'
-# Packages start in this order. The tests of these mostly wait, so at the end they would leave the cores idle.
-LONGFIRST = ./appliance ./appliance/cli ./appliance/storage/replicate ./raft ./meta ./kube ./kube/imagestream \
-            ./kube/usage ./tls ./test/tally ./test/promises
+# Packages start in this order. Their tests take long, so at the end they would leave a core idle. Those that wait and
+# those that compute take turns.
+LONGFIRST = ./appliance ./appliance/cli ./appliance/storage/replicate ./raft ./meta ./kube ./appliance/mirror/archive \
+            ./kube/imagestream ./appliance/mirror/bundle ./kube/usage ./blobstore/object ./tls ./test/promises
 SOURCES  = ./appliance ./blobstore ./kube ./meta ./raft ./tls ./test
 FOLDERS  = sed 's,/[^/]*$$,,' | sort -u
 # The race detector runs in the packages in which the code or a test starts a goroutine.

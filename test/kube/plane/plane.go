@@ -140,7 +140,7 @@ func (p *Plane) try(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), readyMax)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "kubectl", args...)
-	cmd.Env = append(os.Environ(), "KUBECONFIG="+p.Admin, "HOME="+p.dir) // where it keeps its cache
+	cmd.Env = append(os.Environ(), thrifty, "KUBECONFIG="+p.Admin, "HOME="+p.dir) // where it keeps its cache
 	var out, problem bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &problem
 	if err := cmd.Run(); err != nil {

@@ -11,6 +11,9 @@ import (
 // shownMax is how much of the end of a log a failed test shows, in bytes.
 const shownMax = 4 << 10
 
+// thrifty lets Kubernetes' programs collect their garbage less often, so that they need less CPU.
+const thrifty = "GOGC=400"
+
 // A program is a process that ends with the test.
 type program struct {
 	cmd  *exec.Cmd
@@ -28,7 +31,7 @@ func launch(t testing.TB, name string, args ...string) *program {
 		t.Fatal(err)
 	}
 	p := &program{cmd: exec.Command(path, args...), done: make(chan struct{})}
-	p.cmd.Stdout, p.cmd.Stderr = log, log
+	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Env = log, log, append(os.Environ(), thrifty)
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // a test that panics cannot clean up
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)

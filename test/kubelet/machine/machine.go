@@ -130,6 +130,7 @@ func (m *Machine) environment() []string {
 	return []string{
 		"PATH=" + m.file("bin") + ":" + os.Getenv("PATH") + ":/usr/sbin", "HOME=" + m.Home, "TERM=dumb",
 		"KUBECONFIG=/etc/kubernetes/super-admin.conf",
+		"GOGC=400", // Kubernetes' programs need less CPU; containers do not inherit it
 	}
 }
 
