@@ -35,7 +35,7 @@ const namesTask = "task"
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == child.Command {
 		if os.Args[3] == digest.FromString(namesTask).String() {
-			fmt.Print(os.Args[2])
+			_, _ = os.Stdout.WriteString(os.Args[2]) // the test sees a failure
 			os.Exit(0)
 		}
 		os.Exit(child.Work(os.Args[2:]))
