@@ -14,6 +14,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"skerry.dev/skerry/blobstore/durable"
 	"skerry.dev/skerry/test/crash/point"
 )
 
@@ -136,7 +137,7 @@ func openDB(cfg DBConfig, s seam) (_ *DB, err error) {
 	db.log = db.cfg.Log
 	defer func() {
 		if err != nil && db.lock != nil {
-			_ = db.lock.Close() // with its lock
+			_ = durable.Unlock(db.lock)
 		}
 	}()
 	if err := os.MkdirAll(db.cfg.Dir, 0o700); err != nil {
@@ -189,7 +190,7 @@ func (db *DB) Close() error {
 	h.unpin(len(h.pins))
 	h.retire()
 	<-h.closed
-	return errors.Join(err, db.lock.Close())
+	return errors.Join(err, durable.Unlock(db.lock))
 }
 
 // Apply applies commands in order, in ONE transaction that also stores position, the log's own

@@ -23,7 +23,7 @@ const (
 	lockName   = "LOCK"
 )
 
-// lockDir locks dir for this process until the returned file is closed or the process ends. It returns ErrInUse if
+// lockDir locks dir for this process until [durable.Unlock] or the end of the process. It returns ErrInUse if
 // another process has the lock.
 func lockDir(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_CREATE|os.O_RDWR, 0o600)

@@ -80,8 +80,7 @@ func room(dir string, size int64) error {
 	return nil
 }
 
-// lockDir locks dir for this process until the returned file is closed. It returns ErrInUse if another process has the
-// lock.
+// lockDir locks dir for this process until [durable.Unlock]. It returns ErrInUse if another process has the lock.
 func lockDir(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {

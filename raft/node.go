@@ -10,6 +10,8 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"skerry.dev/skerry/blobstore/durable"
 )
 
 const (
@@ -125,7 +127,7 @@ func (n *Node) release() error {
 		errs = append(errs, n.vote.close())
 	}
 	if n.lock != nil {
-		errs = append(errs, n.lock.Close())
+		errs = append(errs, durable.Unlock(n.lock))
 	}
 	return errors.Join(errs...)
 }

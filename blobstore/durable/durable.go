@@ -1,4 +1,4 @@
-// Package durable writes files so that they survive a power cut.
+// Package durable writes files so that they survive a power cut, and releases their locks.
 //
 // A sync of a file makes only its bytes durable. Its name belongs to the directory, which needs a sync of its own. So a
 // file is replaced in four steps:

@@ -13,6 +13,8 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/blobstore/durable"
 )
 
 // ErrReadOnly is the reason for refused changes while the data directory is on a read-only file system.
@@ -121,7 +123,7 @@ func copyDir(data string) (_ *Dir, err error) {
 		}
 		errs = append(errs, err)
 	}
-	return nil, errors.Join(append(errs, original.Close())...)
+	return nil, errors.Join(append(errs, durable.Unlock(original))...)
 }
 
 // copyMetadata copies a data directory without its blobs.

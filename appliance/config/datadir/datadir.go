@@ -113,9 +113,9 @@ func (d *Dir) Close() error {
 		d.removeSocket()
 	}
 	if d.original == nil {
-		return d.lock.Close()
+		return durable.Unlock(d.lock)
 	}
-	return errors.Join(d.lock.Close(), os.RemoveAll(d.Path), d.original.Close())
+	return errors.Join(durable.Unlock(d.lock), os.RemoveAll(d.Path), durable.Unlock(d.original))
 }
 
 // Renew empties the directory of a node that has left its cluster. Other nodes have its blobs, and the next start

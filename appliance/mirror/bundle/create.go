@@ -130,7 +130,7 @@ func lock(dir string) (unlock func(), err error) {
 	if err := unix.Flock(int(d.Fd()), unix.LOCK_EX|unix.LOCK_NB); errors.Is(err, unix.EWOULDBLOCK) {
 		return nil, errors.Join(fmt.Errorf("%s: %w", dir, ErrBusy), d.Close())
 	}
-	return func() { _ = d.Close() }, nil
+	return func() { _ = durable.Unlock(d) }, nil
 }
 
 // resume reads the state of the unfinished bundle in dir. It returns [fs.ErrNotExist] if dir has no bundle.

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/blobstore/durable"
 )
 
 // The names in a backup directory; see FORMAT.md.
@@ -125,7 +126,7 @@ func explain(path string, err error) error {
 // Close unlocks and closes the directory.
 func (d *Dir) Close() error {
 	if d.mark != nil {
-		return errors.Join(d.mark.Close(), d.root.Close())
+		return errors.Join(durable.Unlock(d.mark), d.root.Close())
 	}
 	return d.root.Close()
 }
@@ -138,7 +139,7 @@ func (d *Dir) lock(write bool) (err error) {
 		flag, how = os.O_RDWR, unix.LOCK_EX // NFS needs a writable file for this lock
 	}
 	if d.mark != nil {
-		_ = d.mark.Close() // nothing was written
+		_ = durable.Unlock(d.mark) // nothing was written
 	}
 	if d.mark, err = d.root.OpenFile(dirMark, flag, 0); err != nil {
 		return err
