@@ -58,12 +58,7 @@ func (d *Directories) Login(ctx context.Context, name, password string) (a auth.
 		return a, &auth.Refusal{Reason: "the name or the password is empty, too long, or has control characters"}
 	}
 	q := request{name: name, password: password, key: d.sum(name, password), set: d.current()}
-	for _, p := range q.set.all {
-		if l := p.memory.recall(q.key); l != nil && p.fits(l) {
-			q.at, q.last = p, l
-		}
-	}
-	if q.last == nil || !q.at.holds(q.last) {
+	if !q.recall() {
 		var f *flight
 		if f, err = d.await(ctx, q); err == nil {
 			return f.at.accepted(f.login), nil
@@ -74,6 +69,17 @@ func (d *Directories) Login(ctx context.Context, name, password string) (a auth.
 	}
 	result = "remembered"
 	return q.at.accepted(q.last), nil
+}
+
+// recall sets the remembered login of a request. It reports whether that may be accepted without asking the directory.
+func (q *request) recall() bool {
+	q.at, q.last = nil, nil
+	for _, p := range q.set.all {
+		if l := p.memory.recall(q.key); l != nil && p.fits(l) {
+			q.at, q.last = p, l
+		}
+	}
+	return q.last != nil && q.at.holds(q.last)
 }
 
 // isName reports whether a name may be sent to a directory.
@@ -158,6 +164,12 @@ func (d *Directories) board(ctx context.Context, q request) *flight {
 // fly waits for its turn, asks the directories, and keeps a refusal for a short time.
 func (d *Directories) fly(ctx context.Context, q request, f *flight) {
 	const queueMax = 4 * time.Second // with ldap.Patience, less than the 15 seconds that docker waits
+
+	// Another flight may have ended between the request's look at the memory and the start of this one.
+	if q.recall() {
+		f.at, f.login = q.at, q.last
+		return
+	}
 	select {
 	case d.asks <- struct{}{}:
 		defer func() { <-d.asks }()
