@@ -30,15 +30,21 @@ func newAnswers[V any](c *Cluster, life func(V) time.Duration) *answers[V] {
 	return &answers[V]{cluster: c, life: life, known: known}
 }
 
+// recall returns the last answer for key, and whether it is still valid.
+func (a *answers[V]) recall(key string) (last answer[V], valid bool) {
+	last, ok := a.known.Get(key)
+	left := last.until.Sub(a.cluster.cfg.Now())
+	return last, ok && left > 0 && left <= allowedFor // left is larger only if the clock was set back
+}
+
 // get returns the cached answer for key, or calls ask. It waits for at most patience (see [Cluster.Within]). If it
 // returns an error, which is [ErrUnavailable] or that of ctx, it also returns the last answer, even if that has
 // expired.
 func (a *answers[V]) get(
 	ctx context.Context, key string, patience time.Duration, ask func(context.Context) (V, error),
 ) (answer[V], error) {
-	last, ok := a.known.Get(key)
-	left := last.until.Sub(a.cluster.cfg.Now())
-	if ok && left > 0 && left <= allowedFor { // left is larger only if the clock was set back
+	last, valid := a.recall(key)
+	if valid {
 		return last, nil
 	}
 	if err := a.cluster.unavailable(); err != nil {
@@ -46,6 +52,9 @@ func (a *answers[V]) get(
 	}
 	// The call continues if the caller gives up, so that its next attempt finds the answer.
 	said := a.flight.DoChan(key, func() (any, error) {
+		if heard, valid := a.recall(key); valid { // the call of another caller has just ended
+			return heard, nil
+		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callMax)
 		defer cancel()
 		value, err := ask(ctx)

@@ -121,6 +121,20 @@ func TestManyWhoWantTheSameAskOnce(t *testing.T) {
 }
 
 // The first who come wait a second, while it is found out; then nobody does.
+func TestAnAnswerThatHasJustComeIsNotAskedForAgain(t *testing.T) {
+	w := newWorld(t)
+	ask := func() {
+		if err := w.May(t.Context(), ann(), kube.Pull, "team/app"); !errors.Is(err, kube.ErrDenied) {
+			t.Errorf("%v, want ErrDenied", err)
+		}
+	}
+	w.change(func() { w.during = ask })
+	ask()
+	if got := w.questions(); len(got) != 1 || w.during != nil {
+		t.Errorf("asked %d times, want once for two callers", len(got))
+	}
+}
+
 func TestNobodyWaitsForAClusterThatHangs(t *testing.T) {
 	w := newWorld(t)
 	w.run()

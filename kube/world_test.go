@@ -59,6 +59,7 @@ type world struct {
 	bundle string              // caBundle of the APIService for image streams
 	owners json.RawMessage     // ownerReferences of that APIService
 	bound  map[string]string   // ClusterRoleBinding → namespace of its subject
+	during func()              // runs once, inside the next reading of the clock
 }
 
 func newWorld(t *testing.T) *world {
@@ -97,10 +98,13 @@ func (w *world) write(path, text string) {
 	}
 }
 
-func (w *world) now() time.Time {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.clock
+func (w *world) now() (now time.Time) {
+	var during func()
+	w.change(func() { now, during, w.during = w.clock, w.during, nil })
+	if during != nil {
+		during()
+	}
+	return now
 }
 
 // change changes the world while nobody looks.

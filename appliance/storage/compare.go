@@ -66,10 +66,13 @@ func (c *comparer) begin(ctx context.Context, d digest.Digest) <-chan singleflig
 	if err != nil {
 		return done // the blob is not here, and is verified when it is fetched
 	}
-	if last, known := c.good.Get(d); known && last.file == file && time.Since(last.at) < comparedFor {
+	if c.verified(d, file) {
 		return done
 	}
 	return c.running.DoChan(d.String(), func() (any, error) {
+		if c.verified(d, file) {
+			return nil, nil //nolint:nilnil // the comparison for another caller has just ended
+		}
 		ctx := context.WithoutCancel(ctx) // other callers may wait for the result, too
 		switch err := c.read(ctx, d); {
 		case err == nil:
@@ -81,6 +84,12 @@ func (c *comparer) begin(ctx context.Context, d digest.Digest) <-chan singleflig
 		}
 		return nil, nil //nolint:nilnil // the callers open the blob next
 	})
+}
+
+// verified reports whether this file of the blob d was verified lately.
+func (c *comparer) verified(d digest.Digest, file blobstore.Info) bool {
+	last, known := c.good.Get(d)
+	return known && last.file == file && time.Since(last.at) < comparedFor
 }
 
 // read verifies the bytes as a client gets them, which can come from the page cache. If they are wrong, it verifies the

@@ -57,26 +57,27 @@ func (c *Cache) Manifest(r *http.Request, repo meta.RepoName, tag meta.Tag, d di
 		return meta.ErrNotFound
 	}
 	if _, is := c.cached(repo); is && tag != "" {
-		c.lookups.forget(repo, tag)
+		c.forgetDeleted(repo, tag)
 		_, err := c.Refresh(r, repo, tag)
 		return err
 	}
 	ctx, key := r.Context(), fmt.Sprintf("%s:%s@%s", repo, tag, d)
-	if at, known := c.absent.Get(key); known && time.Since(at) < absentFor {
-		return meta.ErrNotFound
-	}
 	done := c.imports.DoChan(key, func() (any, error) {
+		if at, known := c.absent.Get(key); known && time.Since(at) < absentFor {
+			return nil, meta.ErrNotFound
+		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), importMax) // other clients may wait, too
 		defer cancel()
-		return nil, c.importManifest(ctx, repo, tag, d)
+		err := c.importManifest(ctx, repo, tag, d)
+		if errors.Is(err, meta.ErrNotFound) {
+			c.absent.Add(key, time.Now())
+		}
+		return nil, err
 	})
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
 	case result := <-done:
-		if errors.Is(result.Err, meta.ErrNotFound) {
-			c.absent.Add(key, time.Now())
-		}
 		var immutable *meta.ImmutableError
 		if errors.Is(result.Err, meta.ErrConflict) || errors.As(result.Err, &immutable) {
 			return meta.ErrNotFound // the state of the repository takes precedence over the stream
@@ -96,6 +97,9 @@ func (w Wanted) by() string {
 // importManifest imports a manifest for a client. With a tag, this is the manifest that the tag names in the image
 // stream. Without a tag, it is the manifest with digest d, from an imported index or from the history of the stream.
 func (c *Cache) importManifest(ctx context.Context, repo meta.RepoName, tag meta.Tag, d digest.Digest) error {
+	if _, _, missing := c.Meta.StatManifest(repo, d); tag == "" && missing == nil {
+		return nil // the import for another client has just ended
+	}
 	if of, is := c.cached(repo); is && tag == "" {
 		return c.ImportFrom(ctx, repo, tag, d, of.At)
 	}

@@ -39,8 +39,11 @@ func (c *Cache) Tags(r *http.Request, repo meta.RepoName) (tags []meta.Tag, is b
 		here, _, _ := c.Meta.Tags(repo, "", 1)
 		list, err = lookOnce(r.Context(), c.lookups, "tags of "+string(repo), len(here) > 0,
 			func(ctx context.Context) tagList {
-				list := c.listTags(ctx, of, len(here) > 0)
-				c.lookups.lists.Add(repo, list)
+				list, _ := c.lookups.lists.Get(repo) // the lookup for another client may have just ended
+				if !time.Now().Before(list.next) {
+					list = c.listTags(ctx, of, len(here) > 0)
+					c.lookups.lists.Add(repo, list)
+				}
 				return list
 			})
 		if err != nil {

@@ -74,8 +74,11 @@ func (c *Cache) Refresh(r *http.Request, repo meta.RepoName, tag meta.Tag) (age 
 	}
 	_, missing := c.Meta.ResolveTag(repo, tag)
 	now, err := lookOnce(ctx, c.lookups, key, missing == nil, func(ctx context.Context) lookup {
-		now := c.look(ctx, of, repo, tag, last)
-		c.lookups.last.Add(key, now)
+		now, _ := c.lookups.last.Get(key) // the lookup for another client may have just ended
+		if !time.Now().Before(now.next) {
+			now = c.look(ctx, of, repo, tag, now)
+			c.lookups.last.Add(key, now)
+		}
 		return now
 	})
 	if errors.Is(err, errSlow) {
@@ -114,11 +117,14 @@ func lookOnce[T any](
 	}
 }
 
-// forget removes the successful lookup of a tag that is missing here, because the tag was deleted since.
-func (l *lookups) forget(repo meta.RepoName, tag meta.Tag) {
+// forgetDeleted removes the successful lookup of a tag if the tag was deleted since. It reads the tag after the lookup,
+// because a lookup that has just ended has brought the tag.
+func (c *Cache) forgetDeleted(repo meta.RepoName, tag meta.Tag) {
 	key := tagKey(repo, tag)
-	if last, known := l.last.Peek(key); known && last.err == nil {
-		l.last.Remove(key)
+	if last, known := c.lookups.last.Peek(key); known && last.err == nil {
+		if _, missing := c.Meta.ResolveTag(repo, tag); missing != nil {
+			c.lookups.last.Remove(key)
+		}
 	}
 }
 

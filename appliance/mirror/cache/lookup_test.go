@@ -4,8 +4,11 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"sync"
 	"testing"
 	"time"
+
+	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
@@ -26,6 +29,42 @@ func TestATagIsLookedUpAgainWhenItIsNoLongerFresh(t *testing.T) {
 		w.pass(time.Second)
 		if got, err := w.refresh("1"); got != second || err != nil {
 			w.t.Errorf("after a minute: %s %v, want %s", got, err, second)
+		}
+	})
+}
+
+// A client may miss a manifest just before the import for another client ends.
+func TestAManifestThatHasJustComeIsNotAskedForAgain(t *testing.T) {
+	inWorld(t, resource.Upstream{FreshFor: time.Minute}, func(w *world) {
+		w.far.put("1", "a")
+		for tag, d := range map[meta.Tag]digest.Digest{"1": "", "": w.far.put("2", "b")} {
+			for range 2 {
+				w.must(w.cache.Manifest(w.request(), app, tag, d))
+			}
+			if n := w.far.requests(); n != 1 {
+				w.t.Errorf("%s%s: %d requests, want 1", tag, d, n)
+			}
+		}
+	})
+}
+
+// The upstream answers at once, so some clients come just when a lookup ends.
+func TestACrowdCausesOneLookup(t *testing.T) {
+	inWorld(t, resource.Upstream{FreshFor: time.Minute}, func(w *world) {
+		w.pull("1")
+		w.pass(time.Minute)
+		w.far.requests()
+		for round := range 300 {
+			var crowd sync.WaitGroup
+			for range 32 {
+				crowd.Go(func() { _, _ = w.refresh("1") })
+				crowd.Go(func() { _, _, _ = w.cache.Tags(w.request(), app) })
+			}
+			crowd.Wait()
+			if n := w.far.requests(); n != 2 {
+				w.t.Fatalf("round %d: %d requests, want one for the tag and one for the list", round, n)
+			}
+			w.pass(time.Minute + time.Second)
 		}
 	})
 }
