@@ -45,6 +45,9 @@ func newMember(tb testing.TB, id string, join bool, change ...func(*raft.Config)
 // steady is for members whose leader never fails. They keep it even if a busy machine pauses the test.
 func steady(c *raft.Config) { c.Election = time.Minute }
 
+// patient is for members that need heartbeats or an election. A short pause of the test does not change the leader.
+func patient(c *raft.Config) { c.Election = time.Second }
+
 // restart starts a member again after Close, at the same address.
 func (m *member) restart(tb testing.TB) {
 	tb.Helper()
@@ -63,9 +66,12 @@ func (m *member) listen(tb testing.TB) {
 }
 
 // threeMembers makes a cluster; the first founded it.
-func threeMembers(tb testing.TB) []*member {
+func threeMembers(tb testing.TB, change ...func(*raft.Config)) []*member {
 	tb.Helper()
-	members := []*member{newMember(tb, "n1.d1", false), newMember(tb, "n2.d2", true), newMember(tb, "n3.d3", true)}
+	members := []*member{
+		newMember(tb, "n1.d1", false, change...), newMember(tb, "n2.d2", true, change...),
+		newMember(tb, "n3.d3", true, change...),
+	}
 	if err := members[0].node.WaitLeader(soon(tb)); err != nil {
 		tb.Fatal(err)
 	}
@@ -103,12 +109,12 @@ func leading(tb testing.TB, members ...*member) *member {
 	return found
 }
 
-// proposeTo proposes to whoever leads, for as long as it takes.
+// proposeTo proposes to whoever leads, for as long as it takes. If the leader changes, the command may apply twice.
 func proposeTo(tb testing.TB, members []*member, command string) {
 	tb.Helper()
 	eventually(tb, "command is agreed on", func() bool {
 		_, err := leading(tb, members...).node.Propose(soon(tb), []byte(command))
-		if err != nil && !errors.Is(err, raft.ErrNoLeader) {
+		if err != nil && !errors.Is(err, raft.ErrNoLeader) && !errors.Is(err, raft.ErrOutcomeUnknown) {
 			tb.Fatal(err)
 		}
 		return err == nil
@@ -116,7 +122,7 @@ func proposeTo(tb testing.TB, members []*member, command string) {
 }
 
 func TestNodesApplyTheSame(t *testing.T) {
-	members := threeMembers(t)
+	members := threeMembers(t, steady)
 	for i := range 100 {
 		propose(t, members[0].node, fmt.Sprint("c", i))
 	}

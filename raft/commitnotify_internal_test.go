@@ -24,6 +24,15 @@ func (s *standing) State() hraft.RaftState { return hraft.RaftState(s.role.Load(
 func (s *standing) CurrentTerm() uint64    { return s.term.Load() }
 func (s *standing) CommitIndex() uint64    { return s.commit.Load() }
 
+func (*standing) GetConfiguration() hraft.ConfigurationFuture { return twoVoters{} }
+
+// twoVoters is a configuration in which n1 and n2 vote.
+type twoVoters struct{ hraft.IndexFuture }
+
+func (twoVoters) Configuration() hraft.Configuration {
+	return hraft.Configuration{Servers: []hraft.Server{{ID: "n1"}, {ID: "n2"}}}
+}
+
 // holding is a transport of which only what holds messages is there.
 func holding(s *standing) *heartbeatTransport {
 	c := &heartbeatTransport{

@@ -21,7 +21,7 @@ func (c *heartbeatTransport) waitForDemotion(id hraft.ServerID, req *hraft.Appen
 		return nil
 	}
 	for i, e := range req.Entries {
-		if e.Type != hraft.LogConfiguration || hasVote(hraft.DecodeConfiguration(e.Data), id) {
+		if !demotes(*raft, id, e, req.Term) {
 			continue
 		}
 		if i > 0 && (*raft).CommitIndex() < e.Index {
@@ -40,6 +40,17 @@ func (c *heartbeatTransport) waitForDemotion(id hraft.ServerID, req *hraft.Appen
 		}
 	}
 	return nil
+}
+
+// demotes reports whether an entry leaves a follower without a vote, and no later entry has given the vote back.
+//
+// A new leader does not know what is committed until a majority has its log. So it must not hold anything back from a
+// follower that votes again. In its own term it knows; there its configuration may still be older than the entry.
+func demotes(leader running, id hraft.ServerID, e *hraft.Log, term uint64) bool {
+	if e.Type != hraft.LogConfiguration || hasVote(hraft.DecodeConfiguration(e.Data), id) {
+		return false
+	}
+	return e.Term == term || !hasVote(leader.GetConfiguration().Configuration(), id)
 }
 
 func hasVote(conf hraft.Configuration, id hraft.ServerID) bool {

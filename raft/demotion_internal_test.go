@@ -9,18 +9,19 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// confOf returns an entry with a configuration in which only these nodes vote.
+// confOf returns an entry of term 3 with a configuration in which only these nodes vote.
 func confOf(index uint64, voters ...hraft.ServerID) *hraft.Log {
 	var conf hraft.Configuration
 	for _, id := range voters {
 		conf.Servers = append(conf.Servers, hraft.Server{ID: id})
 	}
 	conf.Servers = append(conf.Servers, hraft.Server{ID: "n9", Suffrage: hraft.Nonvoter})
-	return &hraft.Log{Index: index, Type: hraft.LogConfiguration, Data: hraft.EncodeConfiguration(conf)}
+	return &hraft.Log{Index: index, Term: 3, Type: hraft.LogConfiguration, Data: hraft.EncodeConfiguration(conf)}
 }
 
 func TestDemotionIsSentAfterItIsCommitted(t *testing.T) {
-	command := &hraft.Log{Index: 11}
+	command, earlier := &hraft.Log{Index: 11}, confOf(11, "n1")
+	earlier.Term = 2
 	for _, test := range []struct {
 		name    string
 		to      hraft.ServerID
@@ -35,6 +36,11 @@ func TestDemotionIsSentAfterItIsCommitted(t *testing.T) {
 		{
 			name: "to a node that loses its vote", to: "n9", entries: []*hraft.Log{confOf(11, "n1"), {Index: 12}},
 			news: func(_ *heartbeatTransport, s *standing) { s.commit.Store(11) }, sent: 2, waits: true,
+		},
+		{name: "of an earlier leader, to a node that votes again", to: "n2", entries: []*hraft.Log{earlier}, sent: 1},
+		{
+			name: "of an earlier leader, to a node without a vote", to: "n9", entries: []*hraft.Log{earlier},
+			news: func(_ *heartbeatTransport, s *standing) { s.commit.Store(11) }, sent: 1, waits: true,
 		},
 		{
 			name: "another node leads", to: "n9", entries: []*hraft.Log{confOf(11, "n1")},

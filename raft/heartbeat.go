@@ -37,6 +37,7 @@ type running interface {
 	State() hraft.RaftState
 	CurrentTerm() uint64
 	CommitIndex() uint64
+	GetConfiguration() hraft.ConfigurationFuture
 }
 
 // A heartbeat is the last one that a node answered without reporting a later term.

@@ -52,3 +52,20 @@ func TestLeaderIsLostWhileMembersChange(t *testing.T) {
 		lead.restart(t)
 	}
 }
+
+// TestVoterThatMissedItsDemotionHelpsANewLeader starts two of three voters after a power cut. One of them has lost its
+// vote and got it back while it was cut off. The other one leads, and does not know that both entries are committed.
+func TestVoterThatMissedItsDemotionHelpsANewLeader(t *testing.T) {
+	mesh := newMesh()
+	members := mesh.three(t, patient)
+	lost, heir, late := members[0], members[1], members[2]
+	eventually(t, "all have the log", func() bool { return late.node.Status().Voters == len(members) })
+	mesh.isolate(late, members...)
+	eventually(t, "it loses its vote", func() bool { return lost.node.Demote(soon(t), late.cfg.NodeID) == nil })
+	eventually(t, "it votes again", func() bool { return lost.node.Promote(soon(t), late.cfg.NodeID) == nil })
+	closeNode(t, lost.node)
+	closeNode(t, heir.node)
+	mesh.heal()
+	heir.restart(t)
+	proposeTo(t, members[1:], "two of three")
+}

@@ -85,8 +85,7 @@ func TestMembersComeAndGo(t *testing.T) {
 }
 
 func TestChangesThatWouldCostTheMajorityAreRefused(t *testing.T) {
-	mesh := newMesh()
-	members := mesh.three(t)
+	members := newMesh().three(t, patient)
 	lead := leading(t, members...)
 	var others []*member
 	for _, m := range members {
@@ -174,7 +173,7 @@ func TestLeaderSetsItsOwnAddress(t *testing.T) {
 }
 
 func TestLeadershipIsHandedOver(t *testing.T) {
-	members := newMesh().three(t)
+	members := newMesh().three(t, patient)
 	lead := leading(t, members...)
 	for i, m := range members {
 		eventually(t, "it is heard of", func() bool { return memberOf(leading(t, members...), m).Reachable })
@@ -320,7 +319,6 @@ func TestNobodyIsTakenForAMember(t *testing.T) {
 // server is to get a vote, and then loses the leader. The two that are left go on.
 func TestAPromotionIsHeardOfByThoseWhoVote(t *testing.T) {
 	mesh := newMesh()
-	patient := func(c *raft.Config) { c.Election = time.Second } // so long a leader needs no majority
 	a := mesh.member(t, "a.1", false, patient)
 	b, c := mesh.member(t, "b.1", true, patient), mesh.member(t, "c.1", true, patient)
 	if err := a.node.WaitLeader(soon(t)); err != nil {
