@@ -49,7 +49,7 @@ func (m *member) startCutOff(tb testing.TB) {
 // everybody applied n commands.
 func shared(t *testing.T, n int) []*member {
 	t.Helper()
-	members := newMesh().three(t, never)
+	members := newMesh().three(t, never, patient)
 	for i := range n {
 		propose(t, members[0].node, fmt.Sprint("c", i))
 	}
@@ -232,7 +232,7 @@ func TestKilledFollowerShowsWhatItShowed(t *testing.T) {
 
 // show is the victim: its third member prints what can be read of it.
 func show(t *testing.T, dir string) {
-	members := newMesh().three(t, func(c *raft.Config) {
+	members := newMesh().three(t, steady, func(c *raft.Config) {
 		if c.NodeID == "n3.d3" {
 			c.Dir = filepath.Join(dir, "log")
 		}

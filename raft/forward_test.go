@@ -223,7 +223,7 @@ func TestReadersShareQuestions(t *testing.T) {
 
 func TestReaderDoesNotTakeTheAnswerToAnEarlierQuestion(t *testing.T) {
 	mesh := newMesh()
-	members := mesh.three(t)
+	members := mesh.three(t, patient)
 	lead := leading(t, members...)
 	follower := members[0]
 	if follower == lead {

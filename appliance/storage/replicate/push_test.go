@@ -80,10 +80,10 @@ func TestACopyThatIsUnderWayIsNotAskedForTwice(t *testing.T) {
 		c.nodes[0].serve = func(ctx context.Context, _ digest.Digest, f io.ReadSeekCloser, size int64) (
 			io.ReadCloser, int64, error,
 		) {
-			return &slowly{f, ctx.Done()}, size, nil
+			return &slowly{f, ctx.Done(), 1 << 20}, size, nil
 		}
 	})
-	d := c.nodes[0].push(c.belonging(4<<20, c.nodes[0], c.nodes[1]))
+	d := c.nodes[0].push(c.belonging(5<<20, c.nodes[0], c.nodes[1]))
 	if degraded, err := c.nodes[0].Wait(t.Context(), []digest.Digest{d}); err != nil || degraded {
 		t.Fatalf("barrier: degraded %t, %v", degraded, err)
 	}
@@ -92,13 +92,19 @@ func TestACopyThatIsUnderWayIsNotAskedForTwice(t *testing.T) {
 	}
 }
 
-// slowly brings a MiB a second.
+// slowly brings its first bytes at once, and then a MiB a second.
 type slowly struct {
 	io.ReadSeekCloser
-	over <-chan struct{}
+	over  <-chan struct{}
+	first int // enough for the sender to see the transfer, also on a busy machine
 }
 
 func (s *slowly) Read(p []byte) (int, error) {
+	if s.first > 0 {
+		n, err := s.ReadSeekCloser.Read(p[:min(len(p), s.first)])
+		s.first -= n
+		return n, err
+	}
 	select {
 	case <-s.over:
 		return 0, context.Canceled
