@@ -182,7 +182,7 @@ func TestLeaderAloneConfirmsNothing(t *testing.T) {
 }
 
 func TestLateJoinerReceivesASnapshot(t *testing.T) {
-	first := newMember(t, "n1.d1", false)
+	first := newMember(t, "n1.d1", false, patient)
 	if err := first.node.WaitLeader(soon(t)); err != nil {
 		t.Fatal(err)
 	}
@@ -191,7 +191,7 @@ func TestLateJoinerReceivesASnapshot(t *testing.T) {
 	}
 	eventually(t, "log is cut", func() bool { return first.node.Status().FirstIndex > 50 })
 
-	late := newMember(t, "n2.d2", true)
+	late := newMember(t, "n2.d2", true, patient)
 	if err := first.node.AddVoter(late.cfg.NodeID, late.cfg.Address); err != nil {
 		t.Fatal(err)
 	}

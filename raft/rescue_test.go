@@ -19,7 +19,7 @@ func (m *member) recover(tb testing.TB) {
 
 func TestOneOfThreeGoesOnAlone(t *testing.T) {
 	mesh := newMesh()
-	members := mesh.three(t)
+	members := mesh.three(t, patient)
 	for i := range 50 { // cut logs, snapshots
 		propose(t, members[0].node, string(sized(i, 100)))
 	}
