@@ -123,7 +123,9 @@ func (i installers) scaleInTurns(t *testing.T) {
 
 func (i installers) uninstall(t *testing.T) {
 	i.Run(t, i.withHelm4(machine.Manual(t, "kubernetes-install.md", "helm uninstall")))
+	// Kubernetes pauses the deletion of a namespace for minutes if it still has a pod.
 	i.Run(t, `kubectl wait --for delete apiservice/v1.image.openshift.io --timeout 2m
+		kubectl wait --for delete pods --all --all-namespaces --timeout 2m
 		kubectl delete namespace skerry earlier --timeout 4m
 		kubectl delete `+installersConfig)
 }
