@@ -109,7 +109,7 @@ func leading(tb testing.TB, members ...*member) *member {
 	return found
 }
 
-// proposeTo proposes to whoever leads, for as long as it takes. If the leader changes, the command may apply twice.
+// proposeTo proposes a command to the leader until it is committed. If the leader changes, it may be applied twice.
 func proposeTo(tb testing.TB, members []*member, command string) {
 	tb.Helper()
 	eventually(tb, "command is agreed on", func() bool {
