@@ -116,7 +116,7 @@ func open(ctx context.Context, cfg config.Config, from *handover, log *slog.Logg
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, a.Close())
+			err = errors.Join(datadir.NamedError(err), a.Close())
 		}
 	}()
 	if err := a.openTLS(); err != nil {
@@ -158,7 +158,7 @@ func openStores(
 	a.live.Set(cfg)
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, a.Close())
+			err = errors.Join(datadir.NamedError(err), a.Close())
 		}
 	}()
 
@@ -371,7 +371,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	g.Go(func() error { return a.kubernetes.Run(ctx) })
 	g.Go(func() error { return a.jobs.Run(ctx) })
 	g.Go(func() error { return a.kubeAPI.Run(ctx) })
-	return g.Wait()
+	return datadir.NamedError(g.Wait())
 }
 
 // Close closes all parts in reverse order. It may be called after a failed Open, and after Run has returned.
@@ -396,8 +396,9 @@ func (a *Appliance) Close() error {
 	if a.storage != nil {
 		errs = append(errs, a.storage.Close())
 	}
+	err := datadir.NamedError(errors.Join(errs...))
 	if a.dir != nil {
-		errs = append(errs, a.dir.Close())
+		err = errors.Join(err, a.dir.Close())
 	}
-	return errors.Join(errs...)
+	return err
 }

@@ -33,5 +33,5 @@ func Check(
 		Settings: a.cfg, Live: &a.live, Dir: a.dir, Log: log, Cluster: a.cluster, Objects: a.objects, Storage: a.storage,
 		Meta: a.meta,
 	})
-	return errors.Join(c.Check(ctx, found), a.Close())
+	return errors.Join(datadir.NamedError(c.Check(ctx, found)), a.Close())
 }

@@ -16,7 +16,7 @@ func (a *Appliance) openTLS() (err error) {
 	}
 	clock := a.cluster.Clock
 	cfg := tls.Config{
-		Dir: a.dir.Join(datadir.TLS), Names: a.cfg.Names,
+		Names:    a.cfg.Names,
 		Publish:  func(ca []byte) error { return a.dir.Publish(datadir.Trust, "ca.crt", ca) },
 		Local:    func() []string { return tls.LocalNames(a.cfg.Addresses(tls.LocalNames())...) },
 		ClientCA: a.cfg.ClientCA, Peers: a.cluster.Peers, Service: a.kube.ServiceName, Log: a.log,

@@ -40,6 +40,7 @@ type attachment struct {
 // Attach lets the store use dir, which the caller has found at Config.Dir. From then on, the store changes files only
 // while the path leads to this directory. If Attach returns an error, the store is detached.
 func (s *Store) Attach(dir fs.FileInfo) error {
+	s.os.expect(dir)
 	err := s.leadsTo(dir)
 	if err == nil && s.cfg.ReadOnly == nil {
 		if err = s.prepare(); err == nil {
@@ -155,6 +156,20 @@ func (s *Store) Has(d digest.Digest) (bool, error) {
 	return err == nil, err
 }
 
+// Within calls do with the attached directory, for a caller that keeps files of its own there. It returns an [ErrDisk]
+// if another directory is at the path.
+func (s *Store) Within(do func(*os.Root) error) error {
+	root, err := os.OpenRoot(s.os.dir)
+	if err != nil {
+		return diskError{err}
+	}
+	defer func() { _ = root.Close() }() // a directory has nothing to flush
+	if err := s.os.verify(root.Stat(".")); err != nil {
+		return err
+	}
+	return do(root)
+}
+
 // present returns an [ErrDisk] unless the store is attached, and its path still leads to the attached directory.
 func (s *Store) present() error {
 	a := s.attached.Load()
@@ -173,7 +188,7 @@ func (s *Store) present() error {
 func (s *Store) leadsTo(dir fs.FileInfo) error {
 	now, err := os.Stat(s.os.dir)
 	if err == nil && !os.SameFile(now, dir) {
-		return fmt.Errorf("%s was unmounted, moved or covered by another mount", s.os.dir)
+		return s.os.replaced()
 	}
 	return err
 }

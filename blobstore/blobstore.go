@@ -109,7 +109,7 @@ func Open(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open blob store: %w", err)
 	}
-	d := osDisk{dir: dir}
+	d := osDisk{dir: dir, expected: new(atomic.Pointer[fs.FileInfo])}
 	s, err := open(cfg, d, d)
 	if err != nil {
 		return nil, fmt.Errorf("open blob store: %w", err)
@@ -136,6 +136,7 @@ func open(cfg Config, from osDisk, to disk) (*Store, error) {
 	}
 	dir, err := os.Stat(from.dir)
 	if err == nil {
+		from.expect(dir)
 		err = s.prepare()
 	}
 	if err != nil {

@@ -48,7 +48,7 @@ func (db *DB) findCurrent() (current, error) {
 		return current{}, fmt.Errorf("read database state: %w", err)
 	}
 	if err != nil {
-		files, err := db.files()
+		files, err := filesIn(db.cfg.Dir)
 		if err != nil {
 			return current{}, err
 		}
@@ -138,17 +138,21 @@ func (db *DB) openHandle(c current) (_ *handle, m logPosition, err error) {
 	}
 	path := filepath.Join(db.cfg.Dir, c.name)
 	h := &handle{name: c.name, closed: make(chan struct{})}
+	var replaced []byte // the meta pages that the file had
 	faults := debug.SetPanicOnFault(true)
 	defer func() {
 		debug.SetPanicOnFault(faults)
 		if p := recover(); p != nil {
 			err = damage("%s: %v", path, p) // only bbolt and checks of its pages ran here
 		}
+		if errors.Is(err, ErrDamaged) && replaced != nil { // CURRENT may be what is wrong, and then Repair needs them
+			err = errors.Join(err, h.writeMetas(replaced))
+		}
 		if err != nil {
 			h.abandon()
 		}
 	}()
-	if err := db.rollBack(h, path, c); err != nil {
+	if replaced, err = db.rollBack(h, path, c); err != nil {
 		return nil, m, err
 	}
 	if h.bolt, h.mapped, err = openBolt(path, h.reserved, db.seam.mapBytes); err != nil {
@@ -173,31 +177,40 @@ func (db *DB) openHandle(c current) (_ *handle, m logPosition, err error) {
 }
 
 // rollBack writes the meta pages of the checkpoint into the file. Every start does this, even after a clean stop.
-// Later pages may be incomplete, and the log has their changes.
-func (db *DB) rollBack(h *handle, path string, c current) (err error) {
+// Later pages may be incomplete, and the log has their changes. It returns the pages that it has replaced.
+func (db *DB) rollBack(h *handle, path string, c current) (replaced []byte, err error) {
 	m, err := readMeta(c.metas)
 	if err != nil {
-		return damage("%s: %v", currentName, err)
+		return nil, damage("%s: %v", currentName, err)
 	}
 	if h.file, err = os.OpenFile(path, os.O_RDWR, 0); err != nil {
-		return fmt.Errorf("open database file: %w", err)
+		return nil, fmt.Errorf("open database file: %w", err)
 	}
 	info, err := h.file.Stat()
 	if err != nil {
-		return fmt.Errorf("open database file: %w", err)
+		return nil, fmt.Errorf("open database file: %w", err)
 	}
 	if info.Size() < m.size {
-		return damage("%s has only %d bytes of %d", path, info.Size(), m.size)
+		return nil, damage("%s has only %d bytes of %d", path, info.Size(), m.size)
 	}
 	pages, err := checkFreelist(h.file, m)
 	if err != nil {
-		return damage("%s: %v", path, err)
+		return nil, damage("%s: %v", path, err)
 	}
 	h.reserved, h.synced, h.free = info.Size(), info.Size(), pages*m.pageSize
 	if db.seam.noRoll {
-		return nil
+		return nil, nil
 	}
-	if _, err := h.file.WriteAt(c.metas, 0); err != nil {
+	replaced = make([]byte, len(c.metas))
+	if _, err := h.file.ReadAt(replaced, 0); err != nil {
+		replaced = nil // a write often cures an unreadable block
+	}
+	return replaced, h.writeMetas(c.metas)
+}
+
+// writeMetas durably replaces the two meta pages of the file.
+func (h *handle) writeMetas(metas []byte) error {
+	if _, err := h.file.WriteAt(metas, 0); err != nil {
 		return fmt.Errorf("restore checkpoint: %w", err)
 	}
 	if err := h.file.Sync(); err != nil {
@@ -217,9 +230,9 @@ func (h *handle) abandon() {
 	}
 }
 
-// files returns the names of the files in the directory.
-func (db *DB) files() (names []string, err error) {
-	entries, err := os.ReadDir(db.cfg.Dir)
+// filesIn returns the sorted names of the files in dir.
+func filesIn(dir string) (names []string, err error) {
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, fmt.Errorf("list database directory: %w", err)
 	}
@@ -232,7 +245,7 @@ func (db *DB) files() (names []string, err error) {
 // sweep removes leftovers of interrupted installs and checkpoints: all temporary files except saved sums, and all
 // database files except keep.
 func (db *DB) sweep(keep string) {
-	files, err := db.files()
+	files, err := filesIn(db.cfg.Dir)
 	if err != nil {
 		db.log.Warn("cannot remove old database files", "err", err)
 	}

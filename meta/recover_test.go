@@ -373,3 +373,17 @@ func TestOutgrownMapIsFullUntilTheNextStart(t *testing.T) {
 		t.Errorf("after a start: %v", err)
 	}
 }
+
+// Repair needs the meta pages that the file had before the start.
+func TestFailedStartLeavesTheDatabaseFile(t *testing.T) {
+	dir := sound(t)
+	reseal(t, dir, func(current []byte) { current[23]++ }) // the last byte of the index
+	file := filepath.Join(dir, "db-00000001.db")
+	before := read(t, file)
+	if _, err := meta.OpenDB(configKV(t, dir)); !errors.Is(err, meta.ErrDamaged) {
+		t.Fatalf("got %v, want ErrDamaged", err)
+	}
+	if !bytes.Equal(before, read(t, file)) {
+		t.Error("the file has changed")
+	}
+}

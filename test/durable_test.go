@@ -14,7 +14,7 @@ import (
 // writesByHand are the files of the program that rename or write files without package durable, with the reasons.
 var writesByHand = map[string]string{
 	"blobstore/durable/durable.go":       "it is the package",
-	"blobstore/durable.go":               "it works with open directories, and records each step",
+	"blobstore/osdisk.go":                "it works with open directories, and records each step",
 	"appliance/storage/backup/dir.go":    "it stays below an os.Root, and syncs a directory once for many files",
 	"appliance/mirror/files/download.go": "it stays below an os.Root, and syncs the bytes before they get their name",
 	"appliance/mirror/files/image.go":    "its files are temporary",

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"skerry.dev/skerry/appliance/auth"
@@ -29,6 +30,7 @@ func (a *Control) InitAdmin(ctx context.Context) error {
 	if err := a.Meta.PutAccount(ctx, account); err != nil {
 		return fmt.Errorf("create account %s: %w", AdminName, err)
 	}
-	a.Log.InfoContext(ctx, "account created", "name", AdminName, "password_file", a.Dir.Join(datadir.AdminPassword))
+	a.Log.InfoContext(ctx, "account created", "name", AdminName,
+		"password_file", filepath.Join(a.Dir.Origin, datadir.AdminPassword))
 	return nil
 }

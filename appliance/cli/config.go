@@ -140,7 +140,7 @@ func configValidate(c *cli.Context) error {
 // finds.
 func (conf *configuration) startConflicts(ctx context.Context) []config.Conflict {
 	data, mounts := conf.values.Data, datadir.Mounts{Notes: mountNotes()}
-	if err := cmp.Or(mounts.CheckNew(data), datadir.CheckRestored(data)); err != nil {
+	if err := cmp.Or(mounts.CheckStart(data), datadir.CheckRestored(data)); err != nil {
 		return []config.Conflict{{Keys: []string{"data"}, Text: err.Error()}}
 	}
 	return append(conf.values.StartConflicts(ctx), cluster.JoinConflicts(conf.values.Config)...)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/appliance/config/datadir"
 )
 
 // level is the log level in force. The level of the Config object, if there is one, overrides the level in the settings
@@ -35,7 +37,7 @@ func newLogger(w io.Writer, format string, level slog.Leveler) *slog.Logger {
 // newCopiedLogger is like newLogger, but copies each line to also. Writes to also must not fail.
 func newCopiedLogger(w, also io.Writer, format string, level slog.Leveler) *slog.Logger {
 	w = raw(w) // the text handler escapes control characters itself
-	opts := &slog.HandlerOptions{Level: level}
+	opts := &slog.HandlerOptions{Level: level, ReplaceAttr: withNamedPaths}
 	if format != "text" {
 		return slog.New(slog.NewJSONHandler(io.MultiWriter(also, screen{w}), opts))
 	}
@@ -76,6 +78,19 @@ func toJournal(w io.Writer) bool {
 func withoutTime(groups []string, a slog.Attr) slog.Attr {
 	if len(groups) == 0 && a.Key == slog.TimeKey {
 		return slog.Attr{}
+	}
+	return withNamedPaths(groups, a)
+}
+
+// withNamedPaths applies [datadir.Named] to errors and to the attributes that have a path. Other attributes may come
+// from clients, and stay as they are.
+func withNamedPaths(_ []string, a slog.Attr) slog.Attr {
+	switch a.Key {
+	case "err", "error", "dir", "file", "path":
+		text := a.Value.String()
+		if named := datadir.Named(text); named != text {
+			return slog.String(a.Key, named)
+		}
 	}
 	return a
 }

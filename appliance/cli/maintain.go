@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"path/filepath"
 	"time"
 
 	"github.com/schollz/progressbar/v3"
@@ -12,6 +13,8 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cluster"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/meta"
 )
 
@@ -194,7 +197,9 @@ func checkCommand() *cli.Command {
 		ArgsUsage: " ",
 		Description: "Works with a running registry or a stopped one. If it finds problems, it prints them and exits\n" +
 			"with 3. It does not read the blobs; use skerry scrub for that.",
-		Flags:  connectFlags(outputFlag()),
+		Flags: connectFlags(outputFlag(), &cli.BoolFlag{
+			Name: "repair", Usage: "first rebuild the metadata of a stopped registry, if it does not open",
+		}),
 		Action: check,
 	}
 }
@@ -207,20 +212,13 @@ func check(c *cli.Context) error {
 	began := time.Now()
 	problems := []meta.Problem{}
 	found := func(p meta.Problem) { problems = append(problems, p) }
-	err = client.Check(c.Context, found)
-	if errors.Is(err, errNotRunning) {
-		data, dirErr := dataDir(c)
-		if dirErr != nil {
-			return dirErr
+	if c.Bool("repair") {
+		if c.String("server") != "" {
+			return usagef("--repair works only on the machine of the registry: stop it, and run this there with --data")
 		}
-		from, storageErr := storage(c)
-		if storageErr != nil {
-			return storageErr
-		}
-		if err := becomeOwner(data); err != nil {
-			return err
-		}
-		err = appliance.Check(c.Context, data, from, newLogger(c.App.ErrWriter, "text", slog.LevelWarn), found)
+		err = checkStopped(c, found)
+	} else if err = client.Check(c.Context, found); errors.Is(err, errNotRunning) {
+		err = checkStopped(c, found)
 	}
 	if err != nil {
 		return err
@@ -235,4 +233,36 @@ func check(c *cli.Context) error {
 		return errFound
 	}
 	return err
+}
+
+// checkStopped checks the data directory of a registry that is not running.
+func checkStopped(c *cli.Context, found func(meta.Problem)) error {
+	data, err := dataDir(c)
+	if err != nil {
+		return err
+	}
+	if err := (datadir.Mounts{Notes: mountNotes()}).Check(data); errors.Is(err, datadir.ErrNotMounted) {
+		return fmt.Errorf("no data to check: %w", err)
+	}
+	from, err := storage(c)
+	if err != nil {
+		return err
+	}
+	if err := becomeOwner(data); err != nil {
+		return err
+	}
+	log := newLogger(c.App.ErrWriter, "text", slog.LevelWarn)
+	if c.Bool("repair") {
+		repaired, err := cluster.RepairMetadata(c.Context, data, log)
+		if err != nil {
+			return err
+		}
+		result := "The metadata opens, so it was not rebuilt."
+		if repaired {
+			result = "The metadata was rebuilt. When the registry works again, you can delete " +
+				filepath.Join(data, datadir.Meta, "*.damaged")
+		}
+		_, _ = fmt.Fprintln(c.App.ErrWriter, result)
+	}
+	return appliance.Check(c.Context, data, from, log, found)
 }

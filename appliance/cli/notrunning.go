@@ -18,6 +18,9 @@ const runningMax = 5
 // registries that do run. The user may be in the wrong folder, where a start would create a second registry.
 func notRunning(data string, running []string) error {
 	data = absolute(data)
+	if err := (datadir.Mounts{Notes: mountNotes()}).Check(data); errors.Is(err, datadir.ErrNotMounted) {
+		return fmt.Errorf("%w on %s: %w", errNotRunning, data, err)
+	}
 	advice := ": start it with " + howToStart(data) + ", or name another one with --data or --server"
 	if datadir.Unused(data) {
 		advice = ", and none was ever started there: name your registry with --data or --server"

@@ -41,8 +41,7 @@ func howToStart(data string) string {
 	if errors.As(datadir.CheckOwner(data), &owner) {
 		return owner.Start()
 	}
-	const service = "/var/lib/skerry" // the data directory of the deb and rpm packages
-	if _, err := os.Stat("/usr/lib/systemd/system/skerry.service"); err == nil && data == service {
+	if _, err := os.Stat("/usr/lib/systemd/system/skerry.service"); err == nil && data == datadir.ServiceData {
 		return "systemctl start skerry"
 	}
 	return plain.Command("skerry", "serve", "--data", data)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"os/signal"
@@ -67,10 +68,6 @@ func serve(c *cli.Context) (err error) {
 		return err
 	}
 	limitHeap(c.Context, p.log, memlimit.FromCgroup)
-	mounts := datadir.Mounts{Notes: mountNotes()}
-	if err := mounts.CheckNew(p.conf.values.Data); err != nil {
-		return err
-	}
 	traces := trace.Open(c.Context, os.Getenv, appliance.Version(), p.log)
 	defer func() { err = errors.Join(err, traces.Close()) }()
 	p.conf.values.Traces = traces
@@ -82,9 +79,7 @@ func serve(c *cli.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := mounts.Note(p.conf.values.Data); err != nil { // a container may have no home directory
-		p.log.DebugContext(c.Context, "cannot note the disk of the data directory", "err", err)
-	}
+	p.noteDisk(c.Context)
 	if !toJournal(raw(c.App.ErrWriter)) {
 		greet(c.App.ErrWriter, p.appliance, p.conf.values.Data, p.conf.values.TLSCert)
 	}
@@ -99,6 +94,17 @@ func serve(c *cli.Context) (err error) {
 		p.log.InfoContext(c.Context, "stopped") // after a crash, the log lacks this line
 	}
 	return err
+}
+
+// noteDisk records the disk of the data directory, so that a later start misses it.
+func (p *process) noteDisk(ctx context.Context) {
+	level := slog.LevelDebug // a container may have no home directory
+	if datadir.InService() {
+		level = slog.LevelWarn
+	}
+	if err := (datadir.Mounts{Notes: mountNotes()}).Note(p.conf.values.Data); err != nil {
+		p.log.Log(ctx, level, "cannot note the disk of the data directory; list it in /etc/fstab", "err", err)
+	}
 }
 
 // mountNotes returns the directory that records on which disks this user has registries. It returns "" if the user has

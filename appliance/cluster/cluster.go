@@ -54,6 +54,7 @@ type Cluster struct {
 	Member   *Member         // nil if this node founded its cluster
 	Secret   peer.Secret     // with which nodes may join; if empty, they need a token
 	db       *meta.DB        // the metadata as far as this node knows it
+	logDir   string          // the directory of Node
 	Node     *raft.Node      // the log of all changes; nil if Offline
 	standing raft.Standing   // the state of the log; set if Offline
 	atStart  raft.Leadership // as of the start of Node
@@ -101,7 +102,11 @@ func (c *Cluster) Open(ctx context.Context) (err error) {
 	if err := c.enter(ctx); err != nil {
 		return err
 	}
-	if c.db, err = meta.OpenDB(meta.DBConfig{Dir: c.Dir.Join(datadir.Meta), Log: c.Log}); err != nil {
+	dir, err := c.Dir.Sub(datadir.Meta)
+	if err != nil {
+		return fmt.Errorf("open metadata: %w", err)
+	}
+	if c.db, err = meta.OpenDB(meta.DBConfig{Dir: dir, Log: c.Log}); err != nil {
 		return fmt.Errorf("open metadata: %w", err)
 	}
 	c.known.Store(c.db)

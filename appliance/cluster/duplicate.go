@@ -37,7 +37,7 @@ func (c *Cluster) checkDuplicate(ctx context.Context) error {
 		return nil
 	}
 	if err := c.Peers.CheckDuplicate(ctx, address); err != nil {
-		return fmt.Errorf("%s: %w (%w)", c.Dir.Path, errCopied, err)
+		return fmt.Errorf("%s: %w (%w)", c.Dir.Origin, errCopied, err)
 	}
 	return nil
 }
@@ -48,7 +48,7 @@ func (c *Cluster) duplicateLoop(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	case err := <-c.duplicate:
-		return fmt.Errorf("%s: %w (%w)", c.Dir.Path, errCopied, err)
+		return fmt.Errorf("%s: %w (%w)", c.Dir.Origin, errCopied, err)
 	}
 }
 

@@ -66,7 +66,11 @@ func (c *Cluster) join(ctx context.Context) error {
 // admitted stores the membership in the data directory. It writes the record last, so after a crash before that the
 // node joins again with the same server ID.
 func (c *Cluster) admitted(ctx context.Context, admission peer.Admission) error {
-	if err := tls.InstallAuthority(c.Dir.Join(datadir.TLS), admission.CACert, admission.CAKey); err != nil {
+	dir, err := c.Dir.Sub(datadir.TLS)
+	if err != nil {
+		return fmt.Errorf("join the cluster: %w", err)
+	}
+	if err := tls.InstallAuthority(dir, admission.CACert, admission.CAKey); err != nil {
 		return fmt.Errorf("join the cluster: %w", err)
 	}
 	c.Member = &Member{Cluster: admission.Cluster, Node: meta.NodeID(admission.ID)}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"time"
 
 	"skerry.dev/skerry/appliance/cluster/peer"
@@ -18,7 +19,7 @@ import (
 // logConfig returns the configuration of the log.
 func (c *Cluster) logConfig() raft.Config {
 	cfg := raft.Config{
-		Dir:         c.Dir.Join(datadir.Raft),
+		Dir:         c.logDir,
 		Log:         c.Log,
 		SegmentSize: c.Settings.LogSegmentBytes,
 		Full:        meta.ErrFull,
@@ -42,8 +43,22 @@ func (c *Cluster) logConfig() raft.Config {
 	return cfg
 }
 
+// openLogDir opens the directory of the log. An offline node does not create it.
+func (c *Cluster) openLogDir() (err error) {
+	if _, err := os.Stat(c.Dir.Join(datadir.Raft)); err != nil && c.Offline {
+		return withRemedy(fmt.Errorf("%w: there is no log: %w", raft.ErrMismatch, err))
+	}
+	if c.logDir, err = c.Dir.Sub(datadir.Raft); err != nil {
+		return fmt.Errorf("open log directory: %w", err)
+	}
+	return nil
+}
+
 // agree starts the log of all changes to the metadata.
 func (c *Cluster) agree(ctx context.Context) (err error) {
+	if err := c.openLogDir(); err != nil {
+		return err
+	}
 	if c.Offline {
 		return c.replay()
 	}

@@ -48,7 +48,12 @@ type Remainder struct {
 //
 // After an interruption, the caller must run Recover again. Recover returns an error if this node is the only one, or
 // if a process uses the directory.
-func Recover(ctx context.Context, data string, log *slog.Logger, proceed func(Remainder) error) (err error) {
+func Recover(ctx context.Context, data string, log *slog.Logger, proceed func(Remainder) error) error {
+	return withStopped(data, log, func(c *Cluster) error { return c.recoverAlone(ctx, proceed) })
+}
+
+// withStopped locks the data directory of a stopped node, and calls do with an offline Cluster that is not open yet.
+func withStopped(data string, log *slog.Logger, do func(*Cluster) error) (err error) {
 	if _, err := os.Stat(filepath.Join(data, datadir.Meta)); err != nil {
 		return fmt.Errorf("no registry to recover: %w; give the data directory of a node", err)
 	}
@@ -56,13 +61,17 @@ func Recover(ctx context.Context, data string, log *slog.Logger, proceed func(Re
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, dir.Close()) }()
+	defer func() { err = errors.Join(datadir.NamedError(err), dir.Close()) }()
 	settings, err := config.Config{Data: data}.WithDefaults()
 	if err != nil {
 		return err
 	}
 	c := New(Config{Settings: settings, Dir: dir, Log: log, Clock: NewClock(nil), Offline: true})
 	defer func() { err = errors.Join(err, c.Close()) }()
+	return do(c)
+}
+
+func (c *Cluster) recoverAlone(ctx context.Context, proceed func(Remainder) error) error {
 	if err := c.Open(ctx); err != nil {
 		return err
 	}

@@ -57,8 +57,12 @@ func (c *Cluster) openTrust(ctx context.Context) (err error) {
 	case c.forms():
 		find = c.form
 	}
+	dir, err := c.Dir.Sub(datadir.TLS)
+	if err != nil {
+		return fmt.Errorf("open trust between nodes: %w", err)
+	}
 	c.Peers, err = tls.OpenPeers(tls.PeersConfig{
-		Dir: c.Dir.Join(datadir.TLS), Bootstrap: find != nil, Server: c.Server, Log: c.Log,
+		Dir: dir, Bootstrap: find != nil, Server: c.Server, Log: c.Log,
 		Admit: c.AdmitPeer, Address: c.expectedAt, Now: c.Clock.Wall,
 	})
 	if err != nil {

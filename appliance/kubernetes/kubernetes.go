@@ -95,7 +95,7 @@ func (i *Integration) Run(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return i.kube.Run(ctx) })
-	operator := kubeoperator.Config{Cluster: i.kube, Registry: i.Registry(), Data: i.Dir.Path, Log: i.Log}
+	operator := kubeoperator.Config{Cluster: i.kube, Registry: i.Registry(), Data: i.Dir.Origin, Log: i.Log}
 	g.Go(func() error { return kubeoperator.ReportLeaderless(ctx, operator, i.leaderless) })
 	// The leader runs these jobs for all nodes.
 	fromCluster := kubeoperator.New(operator)

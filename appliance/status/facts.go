@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/build"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/images/webhook"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
@@ -74,7 +75,7 @@ func (f Facts) Config(doc []byte, since resource.Since) (resource.ConfigFacts, e
 		status.Image = err.Error()
 	}
 	if err := p.Server.WriteError(); err != nil {
-		status.Writes = err.Error()
+		status.Writes = text(err)
 	}
 	status.Image = cmp.Or(status.Image, there.Invalid[resource.ImageKind])
 	if pods == nil { // otherwise the Kubernetes cluster has Route objects
@@ -164,7 +165,7 @@ func text(err error) string {
 	if err == nil {
 		return ""
 	}
-	return err.Error()
+	return datadir.Named(err.Error())
 }
 
 // clusterAndCopies returns the state of the nodes, and of the copies of the blobs.

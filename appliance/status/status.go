@@ -69,7 +69,7 @@ func (p *Parts) Status(ctx context.Context) (api.Status, error) {
 		s.Disk.Remedy = datadir.GiveBack(p.Dir.Origin)
 	}
 	if err := p.Server.Pushable(); err != nil {
-		s.WriteError = err.Error()
+		s.WriteError = text(err)
 	}
 	s.WriteReady = s.WriteError == ""
 	return s, nil

@@ -4,13 +4,14 @@ import (
 	"cmp"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/kube/resource"
 )
 
 // tlsProblems returns what is wrong with the certificates. It reads only memory.
 func (p *Parts) tlsProblems() (all []resource.Problem) {
 	for _, text := range p.TLS.Problems() {
-		all = append(all, resource.Problem{Reason: "CertificateDegraded", Message: text})
+		all = append(all, resource.Problem{Reason: "CertificateDegraded", Message: datadir.Named(text)})
 	}
 	return all
 }
@@ -25,9 +26,9 @@ func (p *Parts) tlsStatus() api.TLSStatus {
 		return s
 	}
 	now := p.TLS.Status()
-	s.Error = cmp.Or(now.Error, s.Error)
+	s.Error = cmp.Or(datadir.Named(now.Error), s.Error)
 	for _, c := range now.Certificates {
-		shown := api.Certificate{From: c.From, Names: c.Names, Issuer: c.Issuer, Error: c.Error}
+		shown := api.Certificate{From: c.From, Names: c.Names, Issuer: c.Issuer, Error: datadir.Named(c.Error)}
 		if !c.NotAfter.IsZero() {
 			shown.NotAfter = &c.NotAfter
 		}

@@ -49,11 +49,15 @@ func (s *Store) warnEphemeral() {
 const roomEvery = 5 * time.Second
 
 // diskLoop checks the disk every second until ctx ends. It also removes idle uploads while the disk is full. It returns
-// [ErrReopen] if the node can leave the copy of its metadata.
+// [ErrReopen] if the node can leave the copy of its metadata. It returns [datadir.ErrReplaced] if another directory has
+// taken the place of the data directory, because only a new process can open the registry in that one.
 func (s *Store) diskLoop(ctx context.Context) error {
 	var purged time.Time
 	tried := time.Now()
 	for {
+		if err := s.Dir.Check(); errors.Is(err, datadir.ErrReplaced) {
+			return fmt.Errorf("%w; this process stops, and the next start uses what is there now", err)
+		}
 		s.watchDisk()
 		full := blobstore.Pressure(s.Pressure.Load()) >= blobstore.High
 		if now := time.Now(); full && now.Sub(purged) > purgeIdleEvery {

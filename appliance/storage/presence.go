@@ -94,6 +94,9 @@ func (s *Store) loseDiskLocked(err error) {
 	if !errors.As(err, new(missingError)) {
 		reason, err = reasonFailed, fmt.Errorf("%w; %s", err, diskRemedy(err))
 	}
+	if hint := datadir.SandboxHint(s.blobsDir(), err); hint != "" {
+		err = fmt.Errorf("%w%s", err, hint)
+	}
 	var size int64
 	if s.Meta != nil {
 		self, _ := s.Meta.Node(s.Cluster.Server) // a node without a record has no size
@@ -124,10 +127,10 @@ func (s *Store) blobsDir() string { return filepath.Join(s.Dir.Origin, datadir.S
 // findDisk returns the directory at the path of the blobs if it is the one of this node. It marks a directory that it
 // has recognized by the blobs.
 func (s *Store) findDisk() (datadir.Disk, error) {
-	if err := s.Dir.Check(); err != nil {
+	disk, err := datadir.LookAtDisk(s.Dir.Origin)
+	if err := s.Dir.Check(); err != nil { // afterwards, because disk may be that of a registry that was just mounted
 		return datadir.Disk{}, missingError{err}
 	}
-	disk, err := datadir.LookAtDisk(s.Dir.Origin)
 	if errors.Is(err, datadir.ErrNotMounted) {
 		return disk, missingError{err}
 	}
@@ -144,7 +147,7 @@ func (s *Store) findDisk() (datadir.Disk, error) {
 		if err != nil {
 			return disk, err
 		}
-		return datadir.LookAtDisk(s.Dir.Origin)
+		return datadir.LookAtDisk(s.Dir.Path)
 	}
 	return disk, nil
 }

@@ -8,8 +8,8 @@
 // A crash before the rename leaves the old file, and a crash after the last sync the new one. In between, it may be
 // either, but never a mixture. The rename replaces a symbolic link at path; only [WriteInPlace] follows it.
 //
-// The package imports nothing of Skerry, so every package may use it. Package blobstore does not, because it works
-// with open directories, and records each step for its metrics and tests.
+// The package imports nothing of Skerry, so every package may use it. Package blobstore has steps of its own, because
+// it works with open directories, and records each step for its metrics and tests.
 package durable
 
 import (
@@ -143,14 +143,11 @@ func MkdirAll(path string, perm fs.FileMode) error {
 // SyncName makes the name path durable, or its absence. Unlike [SyncDir], it accepts every directory in which the user
 // may create files.
 func SyncName(path string) error {
-	switch err := SyncDir(parent(path)); {
-	case errors.Is(err, unix.EINVAL):
-		return nil // some network file systems have no such operation, because their server writes names at once
-	case errors.Is(err, fs.ErrPermission):
+	err := SyncDir(parent(path))
+	if errors.Is(err, fs.ErrPermission) {
 		return syncFileSystem(path) // the directory allows writing, but not reading
-	default:
-		return err
 	}
+	return err
 }
 
 // SyncDir makes all names in the directory dir durable.
@@ -159,7 +156,17 @@ func SyncDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(d.Sync(), d.Close())
+	return errors.Join(SyncOpenDir(d), d.Close())
+}
+
+// SyncOpenDir is [SyncDir] for an open directory. It returns nil if the file system has no such operation. Network file
+// systems often lack it, because their server writes names immediately.
+func SyncOpenDir(dir *os.File) error {
+	err := dir.Sync()
+	if errors.Is(err, unix.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	return err
 }
 
 // syncFileSystem syncs the whole file system of path. If path cannot be opened either, no way to sync is left, and it

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -99,7 +98,7 @@ func Open(ctx context.Context, cfg Config) (_ *Store, err error) {
 	if s.staging, err = blobstore.Open(cfg.Staging); err != nil {
 		return nil, err
 	}
-	s.pending = newPending(filepath.Join(cfg.Staging.Dir, pendingDir))
+	s.pending = newPending(s.staging)
 	return s, nil
 }
 

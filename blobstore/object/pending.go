@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
@@ -19,19 +20,19 @@ const pendingDir = "pending"
 // pending records which blobs are being sent. The pieces of a killed process are invisible, but cost money. With the
 // record, they are found and deleted.
 type pending struct {
-	dir string
-	mu  *sync.Mutex
-	now map[string]int  // by path; how often it is being sent; guarded by mu
-	old map[string]bool // by path; a killed process has sent pieces too; guarded by mu
+	staging *blobstore.Store
+	mu      *sync.Mutex
+	now     map[string]int  // by path; how often it is being sent; guarded by mu
+	old     map[string]bool // by path; a killed process has sent pieces too; guarded by mu
 }
 
 // newPending creates no directory, because the disk may be missing or full.
-func newPending(dir string) pending {
-	return pending{dir: dir, mu: new(sync.Mutex), now: make(map[string]int), old: make(map[string]bool)}
+func newPending(staging *blobstore.Store) pending {
+	return pending{staging: staging, mu: new(sync.Mutex), now: make(map[string]int), old: make(map[string]bool)}
 }
 
 func (p pending) file(path string) string {
-	return filepath.Join(p.dir, base64.RawURLEncoding.EncodeToString([]byte(path)))
+	return filepath.Join(pendingDir, base64.RawURLEncoding.EncodeToString([]byte(path)))
 }
 
 // begin records that path is being sent. The caller must call done at the end, with clean set if only the complete
@@ -40,13 +41,16 @@ func (p pending) file(path string) string {
 func (p pending) begin(path string) (done func(clean bool), err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if _, err := os.Lstat(p.file(path)); err == nil && p.now[path] == 0 {
-		p.old[path] = true // a client sends the blob again after a kill
-	}
-	if err := os.Mkdir(p.dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
-		return nil, fmt.Errorf("record the upload: %w", err)
-	}
-	if err := os.WriteFile(p.file(path), nil, 0o600); err != nil {
+	err = p.staging.Within(func(dir *os.Root) error {
+		if _, err := dir.Lstat(p.file(path)); err == nil && p.now[path] == 0 {
+			p.old[path] = true // a client sends the blob again after a kill
+		}
+		if err := dir.Mkdir(pendingDir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
+			return err
+		}
+		return dir.WriteFile(p.file(path), nil, 0o600)
+	})
+	if err != nil {
 		return nil, fmt.Errorf("record the upload: %w", err)
 	}
 	p.now[path]++
@@ -61,7 +65,7 @@ func (p pending) end(path string, clean bool) {
 	}
 	delete(p.now, path)
 	if clean && !p.old[path] {
-		_ = os.Remove(p.file(path)) // if this fails, one search for pieces is in vain
+		_ = p.remove(path) // if this fails, one search for pieces is in vain
 	}
 }
 
@@ -69,7 +73,11 @@ func (p pending) end(path string, clean bool) {
 func (p pending) left() (paths []string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	entries, err := os.ReadDir(p.dir)
+	var entries []fs.DirEntry
+	err = p.staging.Within(func(dir *os.Root) (err error) {
+		entries, err = fs.ReadDir(dir.FS(), pendingDir)
+		return err
+	})
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
 	}
@@ -89,7 +97,11 @@ func (p pending) forget(path string) error {
 		return nil
 	}
 	delete(p.old, path)
-	return os.Remove(p.file(path))
+	return p.remove(path)
+}
+
+func (p pending) remove(path string) error {
+	return p.staging.Within(func(dir *os.Root) error { return dir.Remove(p.file(path)) })
 }
 
 // PurgeUploads is [blobstore.Store.PurgeUploads]. It also deletes the pieces that killed processes have sent.

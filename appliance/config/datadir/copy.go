@@ -53,16 +53,19 @@ func OpenOrCopy(path string, log *slog.Logger) (*Dir, error) {
 // but read from the original. The original stays locked until [Dir.Close] removes the copy.
 func Copy(path string, cause error, log *slog.Logger) (*Dir, error) {
 	if _, err := os.Stat(filepath.Join(path, Raft)); err != nil {
-		return nil, fmt.Errorf("%w; %s has no registry yet, so it must be writable", cause, path)
+		return nil, fmt.Errorf("%w; %s has no registry yet, so it must be writable%s", cause, path,
+			SandboxHint(path, cause))
 	}
 	d, err := copyDir(path)
 	if err != nil {
 		return nil, fmt.Errorf("%w; the metadata cannot be copied to another place either: %w", cause, err)
 	}
-	if d.cause = ErrReadOnly; NoRoom(cause) {
+	d.cause = fmt.Errorf("%w%s", ErrReadOnly, SandboxHint(path, cause))
+	if NoRoom(cause) {
 		d.cause = errNoRoom
 	}
-	log.Error("the data directory cannot be written, only pulls are served", "data", path, "copy", d.Path, "err", cause)
+	log.Error("the data directory cannot be written, only pulls are served", "data", path, "copy", d.top.name,
+		"err", cause)
 	return d, nil
 }
 
@@ -78,7 +81,7 @@ func (d *Dir) RoomAgain() bool {
 	if !errors.Is(d.cause, errNoRoom) || d.Check() != nil {
 		return false
 	}
-	dir := filepath.Join(d.Origin, "room.tmp")
+	dir := filepath.Join(d.origin.path, "room.tmp")
 	defer func() { _ = os.RemoveAll(dir) }() // the next call removes what is left
 	err, noise := os.MkdirAll(dir, 0o700), make([]byte, roomBytes/roomFiles)
 	for i := 0; i < roomFiles && err == nil; i++ {
@@ -90,17 +93,19 @@ func (d *Dir) RoomAgain() bool {
 
 // copyDir returns a writable copy of a data directory.
 func copyDir(data string) (_ *Dir, err error) {
-	resolved, err := resolve(data)
+	origin, err := openPin(data)
 	if err != nil {
 		return nil, err
 	}
-	info, err := os.Stat(resolved)
-	if err != nil {
-		return nil, err
-	}
-	original, err := os.Open(filepath.Join(resolved, lock))
+	defer func() {
+		if err != nil {
+			err = NamedError(err)
+			origin.close()
+		}
+	}()
+	original, err := os.Open(filepath.Join(origin.path, lock))
 	if errors.Is(err, fs.ErrNotExist) { // it cannot be created now
-		original, err = os.Open(resolved)
+		original, err = os.Open(origin.path)
 	}
 	if err != nil {
 		return nil, err
@@ -112,10 +117,12 @@ func copyDir(data string) (_ *Dir, err error) {
 	for _, parent := range []string{os.TempDir(), "/dev/shm", "/run"} {
 		temp, err := os.MkdirTemp(parent, "skerry-read-only-")
 		if err == nil {
-			if err = copyMetadata(temp, resolved); err == nil {
+			if err = copyMetadata(temp, origin.path); err == nil {
 				var dir *Dir
 				if dir, err = open(temp); err == nil {
-					dir.Origin, dir.info, dir.original = data, info, original
+					dir.Origin = data
+					dir.origin = origin
+					dir.original = original
 					return dir, nil
 				}
 			}

@@ -3,11 +3,11 @@ package datadir
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/sys/unix"
 
@@ -39,10 +39,18 @@ const (
 
 // A Dir is a data directory that this process has locked.
 type Dir struct {
-	Path   string
-	Origin string // the data directory that the operator knows; it differs from Path if d is a copy
+	// Path leads to the locked directory until Close, whatever is mounted or moved meanwhile. All changes must use it. A
+	// message that has this path must pass through [Named].
+	Path string
+	// Origin is the data directory that the operator knows. If d is a copy, it is the original.
+	Origin string
+
 	lock   *os.File
-	info   fs.FileInfo // of Origin, when it was opened
+	top    *pin // of Path
+	origin *pin // of Origin; the same as top unless d is a copy
+
+	mu   sync.Mutex      // guards subs
+	subs map[string]*pin // by name; see Sub
 
 	listens bool // Close removes the socket
 
@@ -64,27 +72,36 @@ func open(path string) (*Dir, error) {
 	if err := makeDir(path); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
 	}
-	info, err := os.Stat(path)
+	top, err := openPin(path)
 	if err != nil {
 		return nil, fmt.Errorf("open data directory: %w", err)
 	}
-	f, err := os.OpenFile(filepath.Join(path, lock), os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := takeLock(top)
 	if err != nil {
-		return nil, fmt.Errorf("open lock of the data directory: %w", err)
+		top.close()
+		return nil, err
+	}
+	return &Dir{Path: top.path, Origin: path, lock: f, top: top, origin: top, subs: map[string]*pin{}}, nil
+}
+
+func takeLock(dir *pin) (*os.File, error) {
+	f, err := os.OpenFile(filepath.Join(dir.path, lock), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("open lock of the data directory: %w", NamedError(err))
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		holder := make([]byte, 32)
 		n, _ := f.Read(holder) // only for the message
 		_ = f.Close()
 		if errors.Is(err, unix.EWOULDBLOCK) {
-			return nil, &InUseError{Dir: path, PID: strings.TrimSpace(string(holder[:n]))}
+			return nil, &InUseError{Dir: dir.name, PID: strings.TrimSpace(string(holder[:n]))}
 		}
 		return nil, fmt.Errorf("lock data directory: %w", err)
 	}
 	if err := f.Truncate(0); err == nil {
 		_, _ = fmt.Fprintf(f, "%d\n", os.Getpid()) // for InUseError only
 	}
-	return &Dir{Path: path, Origin: path, lock: f, info: info}, nil
+	return f, nil
 }
 
 // An InUseError is the error for a data directory that another process uses. PID is the ID of that process, or "" if
@@ -96,13 +113,44 @@ func (e *InUseError) Error() string {
 	return fmt.Sprintf("data directory %s is in use by process %s: stop it first, or give another --data", e.Dir, e.PID)
 }
 
-// Join returns the path of a file in the data directory.
+// Join returns the path of a file in the data directory, below [Dir.Path].
 func (d *Dir) Join(name string) string { return filepath.Join(d.Path, name) }
 
-// Check returns an error if the path leads to another directory than the one that was opened.
+// Sub returns a path like [Dir.Path] for a directory in d, which may be a link or a mount point itself. It creates the
+// directory if it does not exist.
+func (d *Dir) Sub(name string) (string, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if p := d.subs[name]; p != nil {
+		return p.path, nil
+	}
+	if err := d.Mkdir(name); err != nil {
+		return "", err
+	}
+	p, err := openPin(d.Join(name))
+	if err != nil {
+		return "", err
+	}
+	d.subs[name] = p
+	return p.path, nil
+}
+
+// Check returns an error unless Origin leads to the directory that was opened. The error wraps [ErrReplaced] if another
+// directory has taken the place of d, or of a result of [Dir.Sub].
 func (d *Dir) Check() error {
-	if info, err := os.Stat(d.Origin); err != nil || !os.SameFile(info, d.info) {
-		return fmt.Errorf("the data directory %s was unmounted, moved or covered by another mount: put it back", d.Origin)
+	info, err := os.Stat(d.Origin)
+	if err != nil {
+		return fmt.Errorf("the data directory %s was unmounted or moved: put it back", d.Origin)
+	}
+	if !os.SameFile(info, d.origin.info) {
+		return fmt.Errorf("the data directory %s %w", d.Origin, ErrReplaced)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for name, p := range d.subs {
+		if p.replaced() {
+			return fmt.Errorf("the directory %s %w", filepath.Join(d.Origin, name), ErrReplaced)
+		}
 	}
 	return nil
 }
@@ -110,12 +158,20 @@ func (d *Dir) Check() error {
 // Close unlocks the data directory. If d is a copy, Close removes the copy.
 func (d *Dir) Close() error {
 	if d.listens {
+		d.listens = false // after a second Close, the pinned path may lead to another directory
 		d.removeSocket()
 	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, p := range d.subs {
+		p.close()
+	}
+	d.top.close()
 	if d.original == nil {
 		return durable.Unlock(d.lock)
 	}
-	return errors.Join(durable.Unlock(d.lock), os.RemoveAll(d.Path), durable.Unlock(d.original))
+	d.origin.close()
+	return errors.Join(durable.Unlock(d.lock), os.RemoveAll(d.top.name), durable.Unlock(d.original))
 }
 
 // Renew empties the directory of a node that has left its cluster. Other nodes have its blobs, and the next start
@@ -128,7 +184,7 @@ func (d *Dir) Renew() error {
 	// continues an interrupted Renew.
 	err := empty(d.Path, lock, Left, Storage, storageDisk)
 	if disk, lookErr := LookAtDisk(d.Path); err == nil && lookErr == nil && disk.Info != nil && !disk.Foreign {
-		err = empty(d.Join(Storage), diskMark)
+		err = within(d.Join(Storage), disk.Info, func(dir string) error { return empty(dir, diskMark) })
 	}
 	if err != nil {
 		return fmt.Errorf("empty the data directory: %w", err)
@@ -164,7 +220,7 @@ func (d *Dir) Write(name, content string) error {
 // writeFile is [Dir.Write] for any directory.
 func writeFile(dir, name, content string) error {
 	if err := durable.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
-		return fmt.Errorf("write %s: %w", name, err)
+		return fmt.Errorf("write %s: %w", name, NamedError(err))
 	}
 	return nil
 }

@@ -31,11 +31,13 @@ type Disk struct {
 	Mount, WasMount string
 
 	data, id string
+	dataInfo fs.FileInfo
 }
 
 // LookAtDisk returns what is at [Storage] in the data directory now. It changes nothing.
 func LookAtDisk(data string) (Disk, error) {
 	d, dir := Disk{data: data}, filepath.Join(data, Storage)
+	d.dataInfo, _ = os.Stat(data) // if this fails, so does Accept
 	var record diskRecord
 	if b, err := os.ReadFile(filepath.Join(data, storageDisk)); err == nil { // without it, the blobs are compared
 		d.Recorded = json.Unmarshal(b, &record) == nil
@@ -69,22 +71,35 @@ func (d Disk) Known() bool { return d.Ours && d.Mount == d.WasMount }
 
 // Accept records the directory as the one with the blobs of this node. The directory gets a new mark, so that a copy of
 // it is not taken for it. A crash before the record is written leaves a directory that must be accepted again.
+//
+// Accept returns [ErrReplaced] if a disk was mounted or unmounted since [LookAtDisk].
 func (d Disk) Accept() error {
-	dir, record := filepath.Join(d.data, Storage), diskRecord{ID: d.id, Mount: d.Mount}
-	if !d.Ours {
-		record.ID = strings.ToLower(rand.Text())
-		if err := makeDir(dir); err != nil {
-			return err
+	return within(d.data, d.dataInfo, func(data string) error {
+		record := diskRecord{ID: d.id, Mount: d.Mount}
+		if !d.Ours {
+			record.ID = strings.ToLower(rand.Text())
+			if err := d.mark(filepath.Join(data, Storage), record.ID); err != nil {
+				return err
+			}
 		}
-		if err := writeFile(dir, diskMark, record.ID+"\n"); err != nil {
-			return err
+		b, err := json.Marshal(record)
+		if err != nil {
+			return fmt.Errorf("write %s: %w", storageDisk, err)
 		}
+		return writeFile(data, storageDisk, string(b)+"\n")
+	})
+}
+
+// mark writes id into the directory of the blobs, and creates that directory if there was none.
+func (d Disk) mark(dir, id string) error {
+	write := func(dir string) error { return writeFile(dir, diskMark, id+"\n") }
+	if d.Info != nil {
+		return within(dir, d.Info, write)
 	}
-	b, err := json.Marshal(record)
-	if err != nil {
-		return fmt.Errorf("write %s: %w", storageDisk, err)
+	if err := makeDir(dir); err != nil {
+		return err
 	}
-	return writeFile(d.data, storageDisk, string(b)+"\n")
+	return write(dir)
 }
 
 // AcceptDisk is [Disk.Accept] for the directory that is at [Storage] now.

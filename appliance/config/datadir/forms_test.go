@@ -48,6 +48,9 @@ func TestNoRegistryIsFoundedInThePlaceOfAMissingDisk(t *testing.T) {
 		"unit":         {"etc/systemd/system/d.mount", "[Mount]\nWhere=ROOT/my disk\n", true},
 		"link":         {"my disk", "-> nowhere", true},
 		"note":         {"notes/NOTE", "", true},
+		"service":      {"var/lib/skerry-mounts/NOTE", "", true},
+		"bind":         {"etc/fstab", `ROOT/etc ROOT/my\040disk none bind`, true},
+		"metadata":     {"etc/fstab", `UUID=1 ROOT/my\040disk/skerry/meta ext4`, true},
 		"comment":      {"etc/fstab", `#UUID=1 ROOT/my\040disk ext4`, false},
 		"another disk": {"etc/fstab", "UUID=1 ROOT/my ext4\nproc /proc proc\n/dev/sda1 / ext4\n/f none swap", false},
 	} {
@@ -58,6 +61,14 @@ func TestNoRegistryIsFoundedInThePlaceOfAMissingDisk(t *testing.T) {
 			err := datadir.Mounts{Root: root, Notes: root + "/notes"}.CheckNew(root + "/my disk/skerry")
 			if errors.Is(err, datadir.ErrNotMounted) != c.refused {
 				t.Errorf("got %v, want refused: %t", err, c.refused)
+			}
+			if name == "link" {
+				return
+			}
+			lay(t, root, map[string]string{"my disk/skerry/node-id": "hidden"})
+			err = datadir.Mounts{Root: root, Notes: root + "/notes"}.CheckStart(root + "/my disk/skerry")
+			if errors.Is(err, datadir.ErrNotMounted) != c.refused {
+				t.Errorf("with a registry on the bare mount point: got %v, want refused: %t", err, c.refused)
 			}
 		})
 	}

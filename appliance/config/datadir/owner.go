@@ -14,8 +14,13 @@ import (
 	"skerry.dev/skerry/appliance/plain"
 )
 
-// serviceUser is the user that runs Skerry if it was installed from a package.
-const serviceUser = "skerry"
+// The user and the directories of the deb and rpm packages.
+const (
+	serviceUser  = "skerry"
+	ServiceData  = "/var/lib/skerry"
+	serviceLogs  = "/var/log/skerry"
+	serviceNotes = "/var/lib/skerry-mounts" // see [Mounts.Note]; the home of the user may be the missing disk itself
+)
 
 // nobody is the user ID that the kernel reports for files whose owner does not exist in this user namespace.
 const nobody = 65534

@@ -59,7 +59,7 @@ func BeginRestore(path string) (*Restoration, error) {
 		err = r.clear()
 	}
 	if err != nil {
-		return nil, errors.Join(err, r.Close())
+		return nil, errors.Join(NamedError(err), r.Close())
 	}
 	if err := r.Write(restoring, strings.Join(r.kept, "\n")); err != nil {
 		return nil, errors.Join(err, r.Abandon())
@@ -140,7 +140,10 @@ func (r *Restoration) each(visit func(path string, kept bool) error) error {
 // Finish removes the mark, so that a registry can start, and unlocks the directory. The caller must have synced all
 // files. If root restores into the directory of another user, Finish gives the files to that user.
 func (r *Restoration) Finish() error {
-	err := AcceptDisk(r.Path) // or a backup that lacks most blobs would look like a missing disk
+	err := r.Check()
+	if err == nil {
+		err = AcceptDisk(r.Path) // or a backup that lacks most blobs would look like a missing disk
+	}
 	if err == nil {
 		err = r.giveToOwner()
 	}
@@ -153,7 +156,7 @@ func (r *Restoration) Finish() error {
 	if err == nil {
 		err = durable.SyncDir(r.Path)
 	}
-	if err = errors.Join(err, r.Close()); err != nil {
+	if err = errors.Join(NamedError(err), r.Close()); err != nil {
 		return fmt.Errorf("complete the restore: %w", err)
 	}
 	return nil
@@ -188,8 +191,8 @@ func (r *Restoration) Abandon() error {
 			err = os.RemoveAll(r.Join(name))
 		}
 	}
-	if err == nil && r.created {
-		err = os.Remove(r.Path)
+	if err == nil && r.created && r.Check() == nil {
+		err = os.Remove(r.Origin)
 	}
-	return errors.Join(err, r.Close())
+	return errors.Join(NamedError(err), r.Close())
 }

@@ -33,9 +33,9 @@ func (d *Dir) Listen(ctx context.Context, kept *os.File) (net.Listener, error) {
 		return net.FileListener(kept)
 	}
 	var errs []error
-	for _, dir := range append([]string{d.Origin}, spareDirs(d.info)...) {
+	for _, dir := range append([]string{d.origin.path}, spareDirs(d.origin.info)...) {
 		var err error
-		if dir != d.Origin {
+		if dir != d.origin.path {
 			err = makePrivate(dir)
 		}
 		if err == nil {
@@ -54,8 +54,8 @@ func (d *Dir) KeepSocket() { d.listens = false }
 
 // removeSocket removes the socket wherever it is. A socket that stays does no harm, so errors are ignored.
 func (d *Dir) removeSocket() {
-	_ = os.Remove(filepath.Join(d.Origin, Socket))
-	for _, dir := range spareDirs(d.info) {
+	_ = os.Remove(filepath.Join(d.origin.path, Socket))
+	for _, dir := range spareDirs(d.origin.info) {
 		if private(dir, os.Geteuid()) {
 			_ = os.RemoveAll(dir)
 		}
@@ -142,9 +142,9 @@ func socketPath(dir string) (path string, done func(), err error) {
 	if len(path) < len(unix.RawSockaddrUnix{}.Path) && path[0] != '@' { // @ begins an address without a file
 		return path, func() {}, nil
 	}
-	f, err := os.OpenFile(dir, unix.O_PATH|unix.O_DIRECTORY, 0)
+	p, err := openPin(dir)
 	if err != nil {
 		return "", nil, err
 	}
-	return fmt.Sprintf("/proc/self/fd/%d/%s", f.Fd(), Socket), func() { _ = f.Close() }, nil
+	return filepath.Join(p.path, Socket), p.close, nil
 }

@@ -1,0 +1,116 @@
+//go:build crash
+
+package crash_test
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/test/skerry"
+)
+
+// An older release has written its CURRENT into the directory of another registry.
+func TestMetadataWithAForeignCheckpointIsRepaired(t *testing.T) {
+	t.Parallel()
+	other := skerry.Start(t, skerry.Options{})
+	other.Stop()
+	foreign := readMeta(t, other, "CURRENT")
+	for name, c := range map[string]struct{ shortLog, killed, overwritten bool }{
+		"from the log":                    {killed: true, overwritten: true},
+		"from the file":                   {shortLog: true},
+		"from the file after a crash":     {shortLog: true, killed: true},
+		"neither has the entire metadata": {shortLog: true, overwritten: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := withImages(t, c.shortLog)
+			if c.killed {
+				s.Kill()
+			} else {
+				s.Stop()
+			}
+			writeMeta(t, s, "CURRENT", foreign)
+			if c.overwritten { // as a failed start of that release can do
+				_, metas, _ := bytes.Cut(foreign[:len(foreign)-4], []byte(".db"))
+				writeMeta(t, s, "db-*.db", append(bytes.Clone(metas), readMeta(t, s, "db-*.db")[len(metas):]...))
+			}
+			before := readMeta(t, s, "db-*.db")
+			if s.TryRestart() == nil || !strings.Contains(s.Log(), "skerry check --repair") {
+				t.Fatalf("the start does not name the remedy:\n%s", s.Log())
+			}
+			out, code := s.Run("check", "--repair", "--data", s.Options.Data)
+			if c.shortLog && c.overwritten {
+				if code != 1 || !strings.Contains(out, "skerry restore") || !bytes.Equal(before, readMeta(t, s, "db-*.db")) {
+					t.Errorf("want exit code 1 and an unchanged file, got %d: %s", code, out)
+				}
+				return
+			}
+			if code != 0 {
+				t.Fatalf("exit code %d: %s", code, out)
+			}
+			s.Restart()
+			for n := range repairedImages {
+				if err := s.Pull("team/app", fmt.Sprint(n), []byte{byte(n)}); err != nil {
+					t.Error(err)
+				}
+			}
+			if err := s.Push("team/app", "later", []byte("later")); err != nil {
+				t.Error(err)
+			}
+			if !bytes.Equal(before, readMeta(t, s, "*.damaged")) {
+				t.Error("the old file was not kept as it was")
+			}
+		})
+	}
+}
+
+const repairedImages = 6
+
+// withImages starts a registry with some images. If shortLog is true, the log lacks half of them.
+func withImages(t *testing.T, shortLog bool) *skerry.Server {
+	t.Helper()
+	s := skerry.Start(t, skerry.Options{})
+	for n := range repairedImages {
+		if shortLog && n == repairedImages/2 {
+			backup, data := filepath.Join(t.TempDir(), "backup.tar"), t.TempDir()
+			s.Must("backup", "--data", s.Options.Data, backup)
+			s.Stop()
+			s.Must("restore", "--data", data, backup)
+			s.Options.Data = data
+			s.Restart()
+		}
+		if err := s.Push("team/app", fmt.Sprint(n), []byte{byte(n)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return s
+}
+
+func metaFile(t *testing.T, s *skerry.Server, pattern string) string {
+	t.Helper()
+	files, _ := filepath.Glob(filepath.Join(s.Options.Data, "meta", pattern))
+	if len(files) != 1 {
+		t.Fatalf("%s matches %v", pattern, files)
+	}
+	return files[0]
+}
+
+func readMeta(t *testing.T, s *skerry.Server, pattern string) []byte {
+	t.Helper()
+	b, err := os.ReadFile(metaFile(t, s, pattern))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+func writeMeta(t *testing.T, s *skerry.Server, pattern string, content []byte) {
+	t.Helper()
+	if err := os.WriteFile(metaFile(t, s, pattern), content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
