@@ -58,7 +58,7 @@ func BenchmarkSecondBackup(b *testing.B) {
 		})
 	}
 	check(pushes.Wait())
-	check(backup.Init(dir, backup.Owner{}))
+	check(backup.Init(b.Context(), dir, backup.Owner{}))
 	add := func(newBlobs int64) {
 		d, err := backup.OpenDir(dir)
 		check(err)

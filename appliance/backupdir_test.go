@@ -32,7 +32,7 @@ func TestASecondBackupReadsOnlyNewBlobs(t *testing.T) {
 	}
 	n := start(t, appliance.Config{Data: t.TempDir(), Storage: bucket})
 	dir := t.TempDir()
-	if err := backup.Init(dir, backup.Owner{}); err != nil {
+	if err := backup.Init(t.Context(), dir, backup.Owner{}); err != nil {
 		t.Fatal(err)
 	}
 	d, err := backup.OpenDir(dir)
@@ -75,7 +75,7 @@ func TestScheduledBackupsShowInStatusAndMetrics(t *testing.T) {
 		t.Errorf("the age of no backup is %v", age)
 	}
 	n.stop()
-	if err := backup.Init(cfg.Backup.Dir, backup.Owner{}); err != nil {
+	if err := backup.Init(t.Context(), cfg.Backup.Dir, backup.Owner{}); err != nil {
 		t.Fatal(err)
 	}
 	n = metered(t, cfg)

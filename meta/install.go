@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -21,10 +22,14 @@ import (
 // any more.
 //
 // A crash before Install returns leaves either the old state or the new one. Reads that have begun continue with the
-// old state. Apply waits only for the short switch. If the file cannot be used, Install returns [ErrDamaged] and
+// old state. Apply waits only for the short switch. If the file is corrupt, Install returns [ErrDamaged] and
 // changes nothing.
 func (db *DB) Install(path string) error {
-	c, err := inspect(path)
+	f, err := os.Open(path)
+	if err != nil {
+		return fmt.Errorf("install database: %w", err)
+	}
+	c, err := inspect(f)
 	if err != nil {
 		return fmt.Errorf("install %s: %w", path, err)
 	}
@@ -111,16 +116,26 @@ func nextName(name string) string {
 	return fileName(n + 1)
 }
 
-// CheckFile reads a whole database file that a [Snapshot] wrote, without changing it. It returns an error if
-// [DB.Install] would refuse the file.
+// CheckFile reads a whole database file that a [Snapshot] wrote, without changing it. It returns
+// [ErrDamaged] if the file is corrupt, and another error if the file system cannot lock or map the file.
 func CheckFile(path string) error {
-	_, err := inspect(path)
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return CheckOpenFile(f)
+}
+
+// CheckOpenFile is [CheckFile] for an open file. It closes f.
+func CheckOpenFile(f *os.File) error {
+	_, err := inspect(f)
 	return err
 }
 
-// inspect reads a whole database file without changing it, and returns the content of CURRENT for it, except the
-// name. It takes a second per GB. That is acceptable, because the file came over a network or from an archive.
-func inspect(path string) (c current, err error) {
+// inspect is [CheckOpenFile], and returns the content of CURRENT, except the name. It takes a second per GB.
+// That is acceptable, because the file came over a network or from an archive.
+func inspect(f *os.File) (c current, err error) {
+	defer f.Close()
 	faults := debug.SetPanicOnFault(true)
 	defer func() {
 		debug.SetPanicOnFault(faults)
@@ -128,17 +143,27 @@ func inspect(path string) (c current, err error) {
 			err = fmt.Errorf("%w: %v", ErrDamaged, p)
 		}
 	}()
-	if _, err := os.Stat(path); err != nil {
+	info, err := f.Stat()
+	if err != nil {
 		return c, err
 	}
-	b, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: time.Second, NoStatistics: true})
+	if info.Size() == 0 { // bbolt would initialize the file
+		return c, fmt.Errorf("%w: the file is empty", ErrDamaged)
+	}
+	b, err := bbolt.Open(f.Name(), 0, &bbolt.Options{
+		ReadOnly: true, Timeout: time.Second, NoStatistics: true,
+		OpenFile: func(string, int, os.FileMode) (*os.File, error) { return f, nil }, // the name may lead elsewhere by now
+	})
+	if errors.As(err, new(syscall.Errno)) {
+		return c, fmt.Errorf("lock and map the database: %w", err)
+	}
 	if err != nil {
 		return c, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	defer func() { err = errors.Join(err, b.Close()) }()
+	defer b.Close() // nothing was written
 	err = b.View(func(tx *bbolt.Tx) error {
-		if err := whole(path, tx.Size()); err != nil {
-			return err
+		if info.Size() < tx.Size() { // reading a mapped page after the end of the file would be a fault
+			return fmt.Errorf("the file has only %d bytes of %d", info.Size(), tx.Size())
 		}
 		if err := walk(tx); err != nil {
 			return err
@@ -156,16 +181,6 @@ func inspect(path string) (c current, err error) {
 	}
 	c.pageSize = len(c.metas) / 2
 	return c, nil
-}
-
-// whole returns an error if the file at path has less than size bytes. Reading a mapped page after the end of the
-// file would be a fault.
-func whole(path string, size int64) error {
-	info, err := os.Stat(path)
-	if err == nil && info.Size() < size {
-		err = fmt.Errorf("the file has only %d bytes of %d", info.Size(), size)
-	}
-	return err
 }
 
 // walk reads every key of every bucket and checks their order.

@@ -5,16 +5,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/storage/backup"
-	"skerry.dev/skerry/blobstore/durable"
 )
 
 func backupCommand() *cli.Command {
@@ -46,6 +43,9 @@ func backupCommand() *cli.Command {
 }
 
 func runBackup(c *cli.Context) error {
+	if err := notAnAction(c); err != nil {
+		return err
+	}
 	args, err := wantArgs(c, "DIR/ or FILE")
 	if err != nil {
 		return err
@@ -73,6 +73,35 @@ func runBackup(c *cli.Context) error {
 		return addPoint(c, client, target)
 	}
 	return writeArchive(c, client, target)
+}
+
+// notAnAction returns a usage error if the first argument looks like a subcommand. Otherwise "skerry backup check"
+// would write an archive with that name, and seem to pass.
+func notAnAction(c *cli.Context) error {
+	word := c.Args().First()
+	if c.Bool("init") || c.Bool("list") || c.Bool("check") || namesDirectory(word) {
+		return nil
+	}
+	var command string
+	switch strings.ToLower(word) {
+	case "init":
+		command = "backup --init DIR/"
+	case "list", "ls", "show", "info", "points", "snapshots":
+		command = "backup --list DIR/"
+	case "check", "verify", "validate", "test":
+		command = "backup --check DIR/"
+	case "create", "add", "new", "run", "start", "now":
+		command = "backup DIR/"
+	case "prune", "forget", "delete", "remove", "rm", "keep":
+		command = "backup --keep N DIR/"
+	case "restore":
+		command = "restore DIR/"
+	case "status":
+		command = "status"
+	default:
+		return nil
+	}
+	return usagef("backup has no subcommand %q: run skerry %s; for an archive with this name, use ./%[1]s", word, command)
 }
 
 // backupFlags returns a usage error for invalid flags of backup and restore, before anything is written.
@@ -118,31 +147,20 @@ func writeArchive(c *cli.Context, client *api.Client, file string) (err error) {
 	return whole(c, r)
 }
 
-// archiveFile writes an archive to a temporary name, and renames it when it is complete. So a partial archive is never
-// mistaken for a backup.
+// archiveFile writes an archive to a regular file.
 func archiveFile(c *cli.Context, client *api.Client, file string) (*backup.Report, error) {
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() || strings.HasPrefix(file, "/dev/std") {
 		return nil, usagef("backup %s: the archive would replace this device or pipe; give - and redirect the output", file)
 	}
-	if err := (datadir.Mounts{}).Check(filepath.Dir(file)); errors.Is(err, datadir.ErrNotMounted) {
-		return nil, err
-	}
-	f, err := os.OpenFile(file+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	var r *backup.Report
+	written, err := backup.SaveArchive(file, func(w io.Writer) (err error) {
+		r, err = takeBackup(c, client, io.MultiWriter(w, bar(c.App.ErrWriter, "backup", -1)))
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
-	r, err := takeBackup(c, client, io.MultiWriter(f, bar(c.App.ErrWriter, "backup", -1)))
-	if err != nil {
-		return nil, durable.Discard(f, err)
-	}
-	if err := durable.Commit(f, file); err != nil {
-		return nil, err
-	}
-	info, err := os.Stat(file)
-	if err != nil {
-		return nil, err
-	}
-	return r, show(c, r, func(w io.Writer) { row(w, "wrote "+file+", "+size(info.Size())) })
+	return r, show(c, r, func(w io.Writer) { row(w, "wrote "+file+", "+size(written)) })
 }
 
 // takeBackup writes an archive to w, and returns the report from the end of the archive.

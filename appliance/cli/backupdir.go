@@ -71,13 +71,16 @@ func initBackups(c *cli.Context, name string) error {
 	if user := new(datadir.OwnerError); errors.As(datadir.CheckOwner(data), &user) {
 		owner = backup.Owner{UID: user.UID, GID: user.GID}
 	}
-	if err := backup.Init(name, owner); err != nil {
+	if err := backup.Init(c.Context, name, owner); err != nil {
 		return err
 	}
 	dir := absolute(name)
 	if sameDisk(dir, data) || sameDisk(dir, "/") {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "warning: %s is on the disk of the system or of the registry; backups can "+
 			"fill this disk, and are lost with it\n", dir)
+	}
+	for _, warning := range backup.Warnings(dir, owner) {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning:", warning)
 	}
 	return show(c, map[string]string{"directory": dir}, func(w io.Writer) {
 		row(w, fmt.Sprintf("prepared %s; set backup-dir, or run %s", dir, plain.Command("skerry", "backup", dir+"/")))

@@ -9,16 +9,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/meta"
 )
 
 // keepDefault is the number of points that a directory keeps until a backup names another number.
@@ -155,13 +154,13 @@ func (a *addition) attempt(ctx context.Context, fetch Fetch) error {
 	for d, size := range a.good {
 		have = appendLine(have, d, size)
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	fetching, cancel := context.WithCancel(ctx)
 	defer cancel()
 	from, to := io.Pipe()
 	fetched := make(chan struct{})
-	go func() { // ends at the latest when from is closed and ctx is canceled
+	go func() { // ends at the latest when from is closed and fetching is canceled
 		defer close(fetched)
-		_ = to.CloseWithError(brokenError{fetch(ctx, bytes.NewReader(have), to)}) // never fails
+		_ = to.CloseWithError(brokenError{fetch(fetching, bytes.NewReader(have), to)}) // never fails
 	}()
 	tail, err := a.receive(ctx, tar.NewReader(from))
 	if broken := new(brokenError); errors.As(err, broken) {
@@ -173,7 +172,7 @@ func (a *addition) attempt(ctx context.Context, fetch Fetch) error {
 	_ = from.Close() // never fails
 	<-fetched
 	if err == nil {
-		err = a.commit(tail)
+		err = a.commit(ctx, tail)
 	}
 	if err != nil {
 		_ = a.tidy() // the next backup does it, too
@@ -249,7 +248,12 @@ func (a *addition) blob(d digest.Digest, size int64, content io.Reader) error {
 	if err := a.mkdir(path.Dir(blobPath(d))); err != nil {
 		return err
 	}
-	if err := a.rename(newBlob, blobPath(d)); err != nil {
+	err = a.rename(newBlob, blobPath(d))
+	// Some file servers cannot rename over an existing file. That file is corrupt, or the blob would not have been sent.
+	if (errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrPermission)) && a.remove(blobPath(d)) == nil {
+		err = a.rename(newBlob, blobPath(d))
+	}
+	if err != nil {
 		return err
 	}
 	a.good[d] = size
@@ -263,13 +267,13 @@ func (a *addition) blob(d digest.Digest, size int64, content io.Reader) error {
 }
 
 // commit completes the new point, and gives it its number.
-func (a *addition) commit(tail archiveInfo) error {
+func (a *addition) commit(ctx context.Context, tail archiveInfo) error {
 	if a.blobs == nil || len(a.good.lacks(a.blobs)) != len(tail.Damaged) {
 		return errors.New("blobs were damaged on their way from the registry: check the network and the memory, and " +
 			"repeat the backup")
 	}
-	if err := meta.CheckFile(filepath.Join(a.path, newPoint, archiveDB)); err != nil {
-		return fmt.Errorf("the copy of the metadata cannot be read: run skerry check: %w", err)
+	if err := a.verifyMetadata(); err != nil {
+		return err
 	}
 	tail.Keep = a.keep
 	info, err := json.MarshalIndent(tail, "", "  ")
@@ -299,7 +303,13 @@ func (a *addition) commit(tail archiveInfo) error {
 	}
 	a.Report = *tail.report()
 	a.Point = number
-	return a.sync(dirPoints)
+	if err := a.sync(dirPoints); err != nil {
+		return err
+	}
+	return a.mount.readBack(ctx, func() error {
+		_, err := a.verify(Point{Number: number, sums: a.sums})
+		return err
+	})
 }
 
 // directories returns all directories with names that the new point needs. That includes those of blobs that were there

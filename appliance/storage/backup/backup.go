@@ -153,7 +153,7 @@ func (s Source) write(ctx context.Context, w io.Writer, skip blobList) error {
 		return err
 	}
 	if err := ar.addDir(archiveTLS, s.Dir.Join(datadir.TLS)); err != nil {
-		return err
+		return datadir.NamedError(err)
 	}
 	if err := s.backupBlobs(ctx, ar, blobs, &info); err != nil {
 		return err

@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"os"
 	"path"
-	"path/filepath"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
@@ -34,7 +33,11 @@ func (v Verdict) Good() bool { return len(v.Damaged) == 0 && len(v.Problems) == 
 // CheckArchive reads an archive as [Restore] does, but stores no blob. It also checks the invariants of the metadata,
 // in a temporary copy. It returns an error only if it cannot complete the check.
 func CheckArchive(ctx context.Context, archive io.Reader, log *slog.Logger) (Verdict, error) {
-	return check(ctx, "/dev/shm", log, func(r *restorer) error { return r.unpack(ctx, archive) })
+	scratch, err := scratchDir(sharedMemory)
+	if err != nil {
+		return Verdict{}, err
+	}
+	return check(ctx, scratch, log, func(r *restorer) error { return r.unpack(ctx, archive) })
 }
 
 // Check is [CheckArchive] for a point. The number 0 means all points; each blob is read once. Check marks damaged
@@ -45,17 +48,29 @@ func (d *Dir) Check(ctx context.Context, number int, log *slog.Logger) (all []Ve
 	if err != nil {
 		return nil, err
 	}
+	top, err := d.root.Open(".")
+	if err != nil {
+		return nil, explain(d.path, err)
+	}
+	defer top.Close()
+	scratch, err := scratchDir(path.Join(pinnedPath(top), dirIncoming), sharedMemory) // a pod cannot write /tmp
+	if err != nil {
+		return nil, err
+	}
 	seen := map[digest.Digest]bool{}
 	for _, p := range points {
-		v, err := check(ctx, filepath.Join(d.path, dirIncoming), log, func(r *restorer) error {
+		v, err := check(ctx, scratch, log, func(r *restorer) error {
 			blobs, err := d.open(p, r.file)
+			if inaccessible(err) {
+				return explain(d.path, err)
+			}
 			if err != nil {
 				return err
 			}
 			return d.copyBlobs(ctx, r, p, blobs, seen)
 		})
 		if err != nil {
-			return nil, err
+			return nil, datadir.NamedError(err)
 		}
 		v.Point = p.Number
 		all = append(all, v)
@@ -66,15 +81,11 @@ func (d *Dir) Check(ctx context.Context, number int, log *slog.Logger) (all []Ve
 	return all, nil
 }
 
-// check checks the backup that fill gives to the restorer. It copies the metadata to the directory for temporary files,
-// or to spare if it cannot write there, as in a pod.
-func check(ctx context.Context, spare string, log *slog.Logger, fill func(*restorer) error) (v Verdict, err error) {
-	const noRoom = "the check needs room for a copy of the metadata: name a directory for it with TMPDIR: %w"
-	temp, err := os.MkdirTemp("", "skerry-check-")
+// check checks the backup that fill gives to the restorer. It copies the metadata to the directory scratch.
+func check(ctx context.Context, scratch string, log *slog.Logger, fill func(*restorer) error) (v Verdict, err error) {
+	temp, err := os.MkdirTemp(scratch, "skerry-check-")
 	if err != nil {
-		if temp, err = os.MkdirTemp(spare, "skerry-check-"); err != nil {
-			return v, fmt.Errorf(noRoom, err)
-		}
+		return v, scratchError{err}
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(temp)) }()
 	r := &restorer{dir: &datadir.Dir{Path: temp}, spoilt: make(map[digest.Digest]int64)}
@@ -86,11 +97,11 @@ func check(ctx context.Context, spare string, log *slog.Logger, fill func(*resto
 	case ctx.Err() != nil:
 		return v, ctx.Err()
 	case full(err):
-		return v, fmt.Errorf(noRoom, err)
-	case errors.Is(err, fs.ErrPermission):
+		return v, scratchError{err}
+	case inaccessible(err):
 		return v, err
 	case err != nil:
-		v.Problems = append(v.Problems, err.Error())
+		v.Problems = append(v.Problems, datadir.Named(err.Error()))
 	}
 	return v, nil
 }

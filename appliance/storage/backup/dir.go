@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -12,8 +13,8 @@ import (
 	"syscall"
 
 	"github.com/opencontainers/go-digest"
-	"golang.org/x/sys/unix"
 
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/blobstore/durable"
 )
@@ -28,9 +29,6 @@ const (
 	dirIncoming = "incoming"
 )
 
-// ErrBusy is returned if another process uses a backup directory in a way that excludes the caller.
-var ErrBusy = errors.New("another backup, check or restore uses the directory; try again when it has ended")
-
 // A Dir is an open backup directory. It stays on the disk where it was opened, even if that disk is unmounted, and
 // follows no link to the outside. It is not safe for concurrent use.
 type Dir struct {
@@ -39,12 +37,17 @@ type Dir struct {
 
 	path   string
 	root   *os.Root
-	mark   *os.File // has the lock; nil until lock
-	owner  Owner    // of new files
+	owner  Owner // of new files
+	mount  mount
 	buffer []byte
+
+	locked    *os.File // nil until lock
+	exclusive bool     // the lock is that of a writer
 
 	// step, if not nil, is called before each change of the disk, which fails if step returns an error. It is for tests.
 	step func(op, name string) error
+	// expected has the mount points of the machine. Tests replace it.
+	expected datadir.Mounts
 }
 
 // An Owner is the user and the group of files.
@@ -55,10 +58,13 @@ type Owner struct{ UID, GID int }
 func OpenDir(path string) (*Dir, error) {
 	d, err := openDir(path, dirMark)
 	if err == nil {
-		if err = d.readMark(); err == nil {
+		if err = d.readMark(); err == nil || errors.Is(err, ErrBusy) { // lock reads it again
 			return d, nil
 		}
 		err = errors.Join(err, d.Close())
+	}
+	if datadir.Hidden(path) {
+		return nil, fmt.Errorf("backup directory %s: the service cannot see it: %s", path, datadir.SandboxRemedy(path))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s is not a backup directory, it has no %s: mount its disk; if the disk is mounted and "+
@@ -84,19 +90,28 @@ func openDir(path, like string) (*Dir, error) {
 	d := &Dir{path: path, root: root, buffer: make([]byte, bufferBytes)}
 	if st, ok := info.Sys().(*syscall.Stat_t); ok {
 		d.owner = Owner{int(st.Uid), int(st.Gid)}
+		d.mount = mountOf(st.Dev)
 	}
 	return d, nil
 }
 
-// readMark returns an error if this version does not know the format of the directory.
+// readMark returns an error if this version does not know the format of the directory. It returns [ErrBusy] if a
+// mandatory lock prevents the read.
 func (d *Dir) readMark() error {
 	f, err := d.root.Open(dirMark)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, headBytesMax))
+	if lockConflict(err) {
+		return ErrBusy
+	}
+	if err != nil {
+		return err
+	}
 	var mark struct{ Format int }
-	if err := readJSON(f, headBytesMax, &mark); err != nil {
+	if err := readJSON(bytes.NewReader(text), headBytesMax, &mark); err != nil {
 		return fmt.Errorf("%s cannot be read: remove it, and run %s: %w", dirMark,
 			plain.Command("skerry", "backup", "--init", d.path), err)
 	}
@@ -106,51 +121,10 @@ func (d *Dir) readMark() error {
 	return nil
 }
 
-// explain adds the directory to an error of its disk, and the remedy.
-func explain(path string, err error) error {
-	remedy := ""
-	switch {
-	case err == nil:
-		return nil
-	case full(err):
-		remedy = "the disk is full: make room, or keep fewer points with --keep or backup-keep: "
-	case errors.Is(err, syscall.EROFS):
-		remedy = "it is read-only: mount it for writing; the systemd service also needs ReadWritePaths=-" + path + ": "
-	case errors.Is(err, fs.ErrPermission):
-		remedy = fmt.Sprintf("this user has no permission: run %s: ",
-			plain.Command("chown", "-R", fmt.Sprint(os.Geteuid()), path))
-	}
-	return fmt.Errorf("backup directory %s: %s%w", path, remedy, err)
-}
-
 // Close unlocks and closes the directory.
 func (d *Dir) Close() error {
-	if d.mark != nil {
-		return errors.Join(durable.Unlock(d.mark), d.root.Close())
-	}
+	d.unlock()
 	return d.root.Close()
-}
-
-// lock locks the directory until Close or the end of the process, so that no lock is ever stale. A writer excludes all
-// others. A reader goes on if the file system has no locks.
-func (d *Dir) lock(write bool) (err error) {
-	flag, how := os.O_RDONLY, unix.LOCK_SH
-	if write {
-		flag, how = os.O_RDWR, unix.LOCK_EX // NFS needs a writable file for this lock
-	}
-	if d.mark != nil {
-		_ = durable.Unlock(d.mark) // nothing was written
-	}
-	if d.mark, err = d.root.OpenFile(dirMark, flag, 0); err != nil {
-		return err
-	}
-	switch err := unix.Flock(int(d.mark.Fd()), how|unix.LOCK_NB); {
-	case errors.Is(err, unix.EWOULDBLOCK):
-		return ErrBusy
-	case err != nil && write:
-		return fmt.Errorf("its file system cannot lock files; mount it with locks, or write archives: %w", err)
-	}
-	return nil
 }
 
 // change runs one change of the disk.
@@ -217,10 +191,9 @@ func (d *Dir) sync(names ...string) error {
 		if err != nil {
 			return err
 		}
-		if err = d.change("sync", name, f.Sync); errors.Is(err, syscall.EINVAL) {
-			err = nil // some network file systems have no such operation, because their server writes names at once
-		}
-		if err := errors.Join(err, f.Close()); err != nil {
+		err = d.change("sync", name, func() error { return durable.SyncOpenDir(f) })
+		_ = f.Close() // nothing was written
+		if err != nil {
 			return err
 		}
 	}
@@ -264,8 +237,8 @@ type stock struct {
 func (d *Dir) survey() (stock, error) {
 	s := stock{blobList{}, blobList{}}
 	err := fs.WalkDir(d.root.FS(), dirBlobs, func(name string, e fs.DirEntry, err error) error {
-		if name == dirBlobs && errors.Is(err, fs.ErrNotExist) {
-			return nil
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil // an object store drops a directory with its last file
 		}
 		if err != nil || !e.Type().IsRegular() {
 			return err

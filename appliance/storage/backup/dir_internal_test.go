@@ -137,20 +137,20 @@ func TestOnlyAPreparedDirectoryIsWritten(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.add(1, "a")
-	wantError(t, Init(s.path, Owner{}), "prepared already")
+	wantError(t, Init(t.Context(), s.path, Owner{}), "prepared already")
 	ok(t, os.Remove(filepath.Join(s.path, dirMark)))
-	ok(t, Init(s.path, Owner{}))
+	ok(t, Init(t.Context(), s.path, Owner{}))
 	s.want("a", 1)
 
 	s.path = t.TempDir() // a mount point
 	_, err := s.try(1, "a")
 	wantError(t, err, "mount its disk")
-	wantError(t, Init(filepath.Join(s.path, "a", "b"), Owner{}), "mount its disk")
+	wantError(t, Init(t.Context(), filepath.Join(s.path, "a", "b"), Owner{}), "mount its disk")
 	if left := must(os.ReadDir(s.path)); len(left) > 0 {
 		t.Errorf("the mount point has %v", left)
 	}
 	ok(t, os.Mkdir(filepath.Join(s.path, dirBlobs), 0o700))
-	wantError(t, Init(s.path, Owner{}), "not empty")
+	wantError(t, Init(t.Context(), s.path, Owner{}), "not empty")
 }
 
 func TestASecondUserOfTheDirectoryIsRefused(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"path"
 	"path/filepath"
@@ -61,12 +60,15 @@ func (a *addition) plan(ctx context.Context) (old []int, needed blobList, err er
 		if err := ctx.Err(); err != nil {
 			return nil, nil, err
 		}
-		blobs, err := a.open(p, func(string, io.Reader) error { return nil })
+		blobs, err := a.verify(p)
+		if inaccessible(err) {
+			return nil, nil, err
+		}
 		if err != nil {
 			return nil, nil, fmt.Errorf("point %d is damaged: check the disk, and run %s: %w", p.Number,
 				plain.Command("rm", "-r", filepath.Join(a.path, pointPath(p.Number))), err)
 		}
-		complete, whole := !hasComplete && p.Missing == 0, !hasWhole && len(a.good.lacks(blobs)) == 0
+		complete, whole := !hasComplete && len(p.info.Damaged) == 0, !hasWhole && len(a.good.lacks(blobs)) == 0
 		hasComplete, hasWhole = hasComplete || complete, hasWhole || whole
 		if i < a.keep || complete || whole {
 			maps.Copy(needed, blobs)

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/opencontainers/go-digest"
+	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/blobstore/durable"
@@ -20,7 +22,7 @@ import (
 //
 // Init also refuses a directory that is prepared. So no script can call it before each backup, and fill the mount point
 // when the disk is missing.
-func Init(path string, owner Owner) error {
+func Init(ctx context.Context, path string, owner Owner) error {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return err
@@ -44,11 +46,11 @@ func Init(path string, owner Owner) error {
 	if d.owner.UID == 0 {
 		d.owner = owner
 	}
-	return explain(path, errors.Join(d.prepare(), d.Close()))
+	return explain(path, errors.Join(d.prepare(ctx), d.Close()))
 }
 
 // prepare creates the directories, and the mark last. It accepts a backup directory that has lost its mark.
-func (d *Dir) prepare() error {
+func (d *Dir) prepare(ctx context.Context) error {
 	entries, err := d.entries(".")
 	if err != nil {
 		return err
@@ -74,8 +76,56 @@ func (d *Dir) prepare() error {
 	if _, err := d.create(temp, digest.SHA256, strings.NewReader(mark)); err != nil {
 		return err
 	}
+	if err := d.probe(ctx, temp); err != nil {
+		return err
+	}
 	if err := d.rename(temp, dirMark); err != nil {
 		return err
 	}
 	return d.sync(".")
+}
+
+// probe tries the operations of a backup that some file systems lack. Otherwise the first backup would fail, possibly
+// after hours. It locks a file, and moves a directory with content to the points and to the blobs.
+func (d *Dir) probe(ctx context.Context, file string) error {
+	const name, content = "/probe", "probe"
+	err := d.lockFile(file, true)
+	d.unlock()
+	if err != nil {
+		return err
+	}
+	clean := func() error { return errors.Join(d.remove(dirPoints+name), d.remove(dirBlobs+name)) }
+	if err := errors.Join(clean(), d.mkdir(dirIncoming+name)); err != nil {
+		return err
+	}
+	if _, err := d.create(dirIncoming+name+name, digest.SHA256, strings.NewReader(content)); err != nil {
+		return err
+	}
+	if err := d.rename(dirIncoming+name, dirPoints+name); err != nil {
+		return err
+	}
+	err = d.mount.readBack(ctx, func() error {
+		got, err := d.root.ReadFile(dirPoints + name + name)
+		if err == nil && string(got) != content {
+			return errChecksum
+		}
+		return err
+	})
+	if err == nil {
+		err = d.rename(dirPoints+name, dirBlobs+name)
+	}
+	return errors.Join(err, clean())
+}
+
+// Warnings returns the limits of a prepared directory that affect only some backups. user is the user of the registry,
+// or the zero value for the caller.
+func Warnings(path string, user Owner) (all []string) {
+	if fileSystem(path) == unix.MSDOS_SUPER_MAGIC {
+		all = append(all, "a large layer will make backups fail, because "+fatRemedy)
+	}
+	var mark unix.Stat_t
+	if user.UID != 0 && unix.Stat(filepath.Join(path, dirMark), &mark) == nil && !mountOf(mark.Dev).writable(&mark, user) {
+		all = append(all, "scheduled backups need write access for the user of the registry: "+accessRemedy(path, user))
+	}
+	return all
 }

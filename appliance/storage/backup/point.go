@@ -38,7 +38,7 @@ type Point struct {
 	Version      string    `json:"version,omitempty"`
 	Blobs        int64     `json:"blobs"`
 	Bytes        int64     `json:"bytes"`
-	Missing      int       `json:"missing"`         // blobs that the registry could not read for this point
+	Missing      int       `json:"missing"`         // blobs of this point that the directory lacks
 	Error        string    `json:"error,omitempty"` // why the point cannot be read
 
 	info archiveInfo
@@ -48,12 +48,41 @@ type Point struct {
 // pointPath returns the name of the directory of a point.
 func pointPath(number int) string { return fmt.Sprintf("%s/%06d", dirPoints, number) }
 
-// Points returns all points, the oldest first. It reads only their descriptions, and needs no lock.
+// Points returns all points in their present state, the oldest first. It verifies their files, and compares the names
+// and sizes of their blobs. It reads no blob, and needs no lock.
 func (d *Dir) Points() ([]Point, error) {
 	points, err := d.points()
+	if err == nil {
+		points, err = d.assess(points)
+	}
 	return points, explain(d.path, err)
 }
 
+// assess returns the points with Missing and Error set. It omits the points that a running backup has removed.
+func (d *Dir) assess(points []Point) ([]Point, error) {
+	have, err := d.survey() // first, because a backup removes a point before its blobs
+	if err != nil {
+		return nil, err
+	}
+	assessed := []Point{}
+	for _, p := range points {
+		blobs, err := d.verify(p)
+		if inaccessible(err) {
+			return nil, err
+		}
+		if _, err := d.root.Lstat(pointPath(p.Number)); errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			p.Error = err.Error()
+		}
+		p.Missing = len(have.good.lacks(blobs))
+		assessed = append(assessed, p)
+	}
+	return assessed, nil
+}
+
+// points returns the descriptions of all points, the oldest first. Missing is not set.
 func (d *Dir) points() ([]Point, error) {
 	entries, err := d.entries(dirPoints)
 	if err != nil {
@@ -66,7 +95,7 @@ func (d *Dir) points() ([]Point, error) {
 			continue
 		}
 		p := Point{Number: number}
-		if err := d.describe(&p); errors.Is(err, fs.ErrPermission) {
+		if err := d.describe(&p); inaccessible(err) {
 			return nil, err
 		} else if err != nil {
 			p = Point{Number: number, Error: err.Error()}
@@ -98,7 +127,7 @@ func (d *Dir) describe(p *Point) error {
 	}
 	i := p.info
 	p.Created, p.ClockInDoubt, p.Node, p.Version = i.Created, i.ClockInDoubt, i.Node, i.Version
-	p.Blobs, p.Bytes, p.Missing = i.Blobs, i.Bytes, len(i.Damaged)
+	p.Blobs, p.Bytes = i.Blobs, i.Bytes
 	return i.readable()
 }
 
@@ -124,7 +153,12 @@ func (d *Dir) read(p Point, name string, use func(io.Reader) error) error {
 	return err
 }
 
-// open verifies all files of a point, and returns its blobs. It gives the database and the files of the CA to use.
+// verify verifies all files of a point, and returns its blobs.
+func (d *Dir) verify(p Point) (blobList, error) {
+	return d.open(p, func(string, io.Reader) error { return nil })
+}
+
+// open is [Dir.verify], and gives the database and the files of the CA to use.
 func (d *Dir) open(p Point, use func(name string, content io.Reader) error) (blobs blobList, err error) {
 	if p.Error != "" {
 		return nil, errors.New(p.Error)
@@ -155,9 +189,9 @@ func (d *Dir) choose(number int) ([]Point, error) {
 	if err := d.lock(false); err != nil {
 		return nil, explain(d.path, err)
 	}
-	points, err := d.Points()
+	points, err := d.points()
 	if err != nil {
-		return nil, err
+		return nil, explain(d.path, err)
 	}
 	if len(points) == 0 {
 		return nil, fmt.Errorf("%s has no point yet: no backup into it has been completed", d.path)
@@ -187,6 +221,9 @@ func (d *Dir) Restore(
 	p := points[len(points)-1]
 	return restore(ctx, data, to, log, func(r *restorer) error {
 		blobs, err := d.open(p, r.file)
+		if disconnected(err) {
+			return explain(d.path, err)
+		}
 		if err != nil {
 			return fmt.Errorf("point %d cannot be restored: %s: %w", p.Number, d.listThem(), err)
 		}
@@ -221,10 +258,10 @@ func (d *Dir) copyBlobs(
 }
 
 // copyBlob gives one blob to a restorer. A blob that the disk cannot read counts as spoilt, so that the others are
-// still restored.
+// still restored. If the blob is only inaccessible, copyBlob returns an error.
 func (d *Dir) copyBlob(ctx context.Context, r *restorer, blob digest.Digest, size int64) error {
 	f, err := d.root.Open(blobPath(blob))
-	if errors.Is(err, fs.ErrPermission) {
+	if inaccessible(err) {
 		return explain(d.path, err)
 	}
 	if err != nil {
@@ -232,5 +269,10 @@ func (d *Dir) copyBlob(ctx context.Context, r *restorer, blob digest.Digest, siz
 		return nil
 	}
 	defer f.Close()
-	return r.blob(ctx, blob, size, d.watched(&padded{from: f, left: size}))
+	content := &padded{from: f, left: size}
+	err = r.blob(ctx, blob, size, d.watched(content))
+	if inaccessible(content.err) {
+		return explain(d.path, content.err)
+	}
+	return err
 }

@@ -73,7 +73,7 @@ func restore(
 		err = errNoRoom
 	}
 	if err != nil {
-		return nil, errors.Join(err, dir.Abandon())
+		return nil, errors.Join(datadir.NamedError(err), dir.Abandon())
 	}
 	return &r.report, dir.Finish()
 }
@@ -122,14 +122,23 @@ func (r *restorer) begin(head archiveInfo) error {
 
 // file writes the database or a file of the CA. name is its name in the backup.
 func (r *restorer) file(name string, content io.Reader) error {
-	dir := datadir.TLS
+	parent := datadir.TLS
 	if name == archiveDB {
-		dir = datadir.Meta
+		parent = datadir.Meta
 	}
-	if err := r.dir.Mkdir(dir); err != nil {
+	dir, err := r.sub(parent)
+	if err != nil {
 		return err
 	}
-	return durable.WriteInPlace(filepath.Join(r.dir.Join(dir), filepath.Base(name)), content, os.O_EXCL, 0o600)
+	return durable.WriteInPlace(filepath.Join(dir, filepath.Base(name)), content, os.O_EXCL, 0o600)
+}
+
+// sub is [datadir.Dir.Sub]. The temporary directory of a check is not open, and has no mount points.
+func (r *restorer) sub(name string) (string, error) {
+	if r.blobs == nil {
+		return r.dir.Join(name), r.dir.Mkdir(name)
+	}
+	return r.dir.Sub(name)
 }
 
 // blob stores a blob. It skips a blob that does not match its digest.
@@ -178,11 +187,15 @@ func (r *restorer) store(ctx context.Context, d digest.Digest, size int64, conte
 
 // withDB opens the unpacked database, adds the images of spoilt blobs to the report, and calls use.
 func (r *restorer) withDB(log *slog.Logger, use func(*meta.DB) error) (err error) {
-	path := r.dir.Join(filepath.Join(datadir.Meta, archiveDB))
+	dir, err := r.sub(datadir.Meta)
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(dir, archiveDB)
 	if _, err := os.Stat(path); err != nil {
 		return errors.New("the backup has no metadata: it is damaged, use another one")
 	}
-	db, err := meta.OpenDB(meta.DBConfig{Dir: r.dir.Join(datadir.Meta), Log: log})
+	db, err := meta.OpenDB(meta.DBConfig{Dir: dir, Log: log})
 	if err != nil {
 		return err
 	}
@@ -215,7 +228,11 @@ func (r *restorer) found(ctx context.Context, db *meta.DB, log *slog.Logger) err
 	// Indexes are the resource versions of objects, and clients remember versions that are newer than the backup. The
 	// random part keeps two restores of one backup apart.
 	skip := cluster.RestoreSkip + uint64(rand.Uint32()) //nolint:gosec // not a secret
-	seed := raft.SeedConfig{Dir: r.dir.Join(datadir.Raft), NodeID: id, Log: log, Skip: skip}
+	dir, err := r.sub(datadir.Raft)
+	if err != nil {
+		return err
+	}
+	seed := raft.SeedConfig{Dir: dir, NodeID: id, Log: log, Skip: skip}
 	position, err = raft.Seed(seed, position)
 	if err != nil {
 		return err

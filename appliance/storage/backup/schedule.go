@@ -130,6 +130,11 @@ func (k *Keeper) adopt(ctx context.Context, d *Dir, b config.Backup) bool {
 	if registry, err := k.node.registry(ctx); err != nil || registry != p.info.StorageOwner {
 		return false
 	}
+	// The directory may be an incomplete copy, which a backup repairs.
+	now, err := d.assess([]Point{p})
+	if err != nil || len(now) == 0 || now[0].Error != "" || now[0].Missing > len(p.info.Damaged) {
+		return false
+	}
 	report := p.info.report()
 	report.Point = p.Number
 	k.change(ctx, func(h *history) {

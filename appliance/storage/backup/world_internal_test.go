@@ -68,7 +68,7 @@ type site struct {
 func newSite(t *testing.T) *site {
 	s := &site{t: t, path: filepath.Join(t.TempDir(), "backups"), id: "ours", now: time.Now}
 	s.db = must(os.ReadFile(filepath.Join(sample(t), "points", pointPath(1), archiveDB)))
-	ok(t, Init(s.path, Owner{}))
+	ok(t, Init(t.Context(), s.path, Owner{}))
 	return s
 }
 

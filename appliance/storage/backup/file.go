@@ -1,0 +1,66 @@
+package backup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/blobstore/durable"
+)
+
+// SaveArchive stores the output of write in a file, and returns its size. The file has a temporary name until it is
+// complete, so a partial archive is never mistaken for a backup. SaveArchive changes only the directory that it has
+// opened, even if its disk is unmounted or covered meanwhile.
+func SaveArchive(file string, write func(io.Writer) error) (size int64, err error) {
+	parent, name := filepath.Split(file)
+	if err := (datadir.Mounts{}).Check(filepath.Dir(file)); errors.Is(err, datadir.ErrNotMounted) {
+		return 0, err
+	}
+	dir, err := os.OpenFile(cmp.Or(parent, "."), unix.O_PATH|unix.O_DIRECTORY, 0) // needs no permission to read
+	if err != nil {
+		return 0, explainDisk(err)
+	}
+	defer dir.Close()
+	pinned := pinnedPath(dir) + "/"
+	size, err = replaceFile(pinned+name, write)
+	if err != nil && strings.Contains(err.Error(), pinned) { // other errors are those of the registry
+		err = datadir.NamedError(explainDisk(err))
+	}
+	return size, err
+}
+
+// replaceFile replaces a file by the output of write, and returns its size.
+func replaceFile(file string, write func(io.Writer) error) (int64, error) {
+	f, err := os.OpenFile(file+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return 0, err
+	}
+	if err := write(f); err != nil {
+		return 0, durable.Discard(f, err)
+	}
+	if err := durable.Commit(f, file); err != nil {
+		return 0, err
+	}
+	info, err := os.Stat(file)
+	if err != nil {
+		return 0, err
+	}
+	return info.Size(), nil
+}
+
+// pinnedPath returns a path that leads to a directory for as long as it is open, regardless of later mounts.
+// Without /proc, it returns the name of the directory.
+func pinnedPath(dir *os.File) string {
+	pinned := fmt.Sprint("/proc/self/fd/", dir.Fd())
+	if _, err := os.Stat(pinned); err != nil {
+		return dir.Name()
+	}
+	return pinned
+}

@@ -1,0 +1,129 @@
+package backup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+
+	"github.com/opencontainers/go-digest"
+	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/meta"
+)
+
+// sharedMemory is the last resort for temporary files. It is writable in a pod, and if the system disk is full.
+const sharedMemory = "/dev/shm"
+
+// errReadBack is returned if a file that was just written cannot be read, or has other content.
+var errReadBack = errors.New("the disk does not return what was written: check the disk")
+
+// verifyMetadata reads the database of the new point back from the disk, and verifies its structure.
+func (a *addition) verifyMetadata() error {
+	name := path.Join(newPoint, archiveDB)
+	f, err := a.root.Open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	// This read also fills the page cache. Otherwise each page of the mapping would be a request to a file server.
+	sum, err := digest.SHA256.FromReader(f)
+	if err != nil {
+		return err
+	}
+	if sum != a.sums[archiveDB] {
+		return fmt.Errorf("%w: %s: %w", errReadBack, name, errChecksum)
+	}
+	if meta.CheckOpenFile(f) == nil {
+		return nil
+	}
+	return a.verifyElsewhere(name) // the file system may be unable to map or lock the file
+}
+
+// verifyElsewhere verifies a database in a temporary copy.
+func (d *Dir) verifyElsewhere(name string) error {
+	from, err := d.root.Open(name)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	dir, err := scratchDir(sharedMemory)
+	if err != nil {
+		return err
+	}
+	to, err := unnamedFile(dir)
+	if err != nil {
+		return scratchError{err}
+	}
+	defer to.Close()
+	if _, err := io.Copy(to, from); full(err) {
+		return scratchError{err}
+	} else if err != nil {
+		return err
+	}
+	switch err := meta.CheckOpenFile(to); {
+	case errors.Is(err, meta.ErrDamaged):
+		return fmt.Errorf("the copy of the metadata cannot be read: run skerry check: %w", err)
+	case err != nil:
+		return scratchError{err}
+	}
+	return nil
+}
+
+// A scratchError is an error of the directory for temporary files. It does not wrap its cause, so that the cause is not
+// attributed to the backup disk.
+type scratchError struct{ cause error }
+
+// Error implements error.
+func (e scratchError) Error() string {
+	return "the check needs room for a copy of the metadata: name a directory on a local disk with TMPDIR: " +
+		e.cause.Error()
+}
+
+// scratchDir returns the directory for temporary files. If that directory cannot hold a database, scratchDir returns
+// the first spare that can.
+func scratchDir(spares ...string) (string, error) {
+	var first error
+	for _, dir := range append([]string{os.TempDir()}, spares...) {
+		err := probeScratch(dir)
+		if err == nil {
+			return dir, nil
+		}
+		first = cmp.Or(first, err)
+	}
+	return "", scratchError{first}
+}
+
+// probeScratch tries the operations that a database needs: a write at an offset, a lock and a shared mapping.
+func probeScratch(dir string) error {
+	f, err := unnamedFile(dir)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if _, err := f.WriteAt([]byte{1}, 1); err != nil {
+		return err
+	}
+	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		return fmt.Errorf("lock a file in %s: %w", dir, err)
+	}
+	mapped, err := unix.Mmap(int(f.Fd()), 0, 1, unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		return fmt.Errorf("map a file in %s: %w", dir, err)
+	}
+	return unix.Munmap(mapped)
+}
+
+// unnamedFile creates a file that disappears when it is closed, or when the process is killed.
+func unnamedFile(dir string) (*os.File, error) {
+	f, err := os.CreateTemp(dir, "skerry-check-")
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Remove(f.Name()); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
