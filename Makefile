@@ -66,7 +66,9 @@ DIRECTORIES = /usr/sbin/slapd=slapd /usr/sbin/samba=samba-ad-dc /usr/share/samba
 ACME     = pebble=pebble pebble-challtestsrv=pebble /usr/sbin/knotd=knot
 PACKAGE  = debootstrap=debootstrap lintian=lintian rpm=rpm rpmlint=rpmlint systemd-analyze=systemd man=man-db \
            mandoc=mandoc zsh=zsh fish=fish skopeo=skopeo podman=podman runc=runc \
-           ip=iproute2 nsenter=util-linux qemu-aarch64=qemu-user openssl=openssl curl=curl
+           ip=iproute2 nsenter=util-linux qemu-aarch64=qemu-user openssl=openssl curl=curl $(EXT4)
+# make vm: the release whose package is installed first.
+INSTALLED ?= a6dced86
 DIST     = $(SAME) $(HEAP) $(GO) run -C packaging/build . -root ../..
 # What unpacks a system must be root; everything is built before, by whoever runs make.
 ASROOT   = $(if $(filter 0,$(shell id -u)),,-exec 'sudo -E')
@@ -140,7 +142,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -vet=off -race -gcflags=golang.org/x/crypto/blowfish=-race=false
 
 .DEFAULT_GOAL := check
-.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites directories storage kube kubelet alerts console crash powerloss upgrades cluster chaos dist image packaging clean
+.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites directories storage kube kubelet alerts console crash powerloss upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -349,6 +351,14 @@ packaging: build ## installs the packages on a Debian root, runs the image, chec
 	cd packaging/build && $(TEST) ./...
 	root=$$(packaging/tools/debian) && bin=$(CRANE) && \
 	PATH="$$bin:$$PATH" SKERRY_DEBIAN=$$root $(TAGGED),packaging $(ASROOT) -timeout 10m ./test/packaging
+
+vm: build ## the package on a virtual machine: upgrade, late and full disks, power cuts; needs root on amd64
+	@packaging/tools/packages debootstrap=debootstrap qemu-system-x86_64=qemu-system-x86 ssh=openssh-client $(EXT4)
+	@rm -rf bin/vm
+	old=$$(mktemp -d) && trap 'rm -rf "$$old"' EXIT && git archive $(INSTALLED) | tar -x -C "$$old" && \
+	(cd "$$old" && $(DIST) -out $(CURDIR)/bin/vm/old -version 1.2.3 -arch amd64 packages)
+	$(DIST) -out ../../bin/vm/new -version 1.2.4 -arch amd64 packages
+	image=$$(test/vm/image) && SKERRY_VM=$$image $(TAGGED),vm -v -timeout 1h ./test/vm
 
 clean: ## what build, dist and run made; the data of make run stays
 	rm -rf bin dist

@@ -88,6 +88,9 @@ type Appliance struct {
 	socketListener  net.Listener
 	metricsListener net.Listener // nil if only the public address serves metrics
 
+	abortStart context.CancelCauseFunc // ends the context of the cluster; nil until openCluster
+	starting   *server.Starting        // has the local socket while Open waits; nil if it has not waited
+
 	gates     map[string]*server.PausableListener // all listeners by name, below TLS
 	reopening chan struct{}                       // closed by prepareReopen
 	next      *storage.Location                   // for the next appliance; written before that, read after Run
@@ -192,9 +195,9 @@ func openStores(
 	a.cluster = cluster.New(cluster.Config{
 		Settings: cfg, Version: Version(), Live: &a.live, Dir: a.dir, Log: log, Clock: clock, Kube: a.kube,
 		Offline: offline, Listener: a.publicListener, Polled: a.nodesPolled,
-		Usage: a.storage.Usage, Location: a.storage.SharedLocation,
+		Usage: a.storage.Usage, Location: a.storage.SharedLocation, Waiting: a.waitFor,
 	})
-	err = a.cluster.Open(ctx)
+	err = a.openCluster(ctx)
 	a.publicListener = a.cluster.Listener // which also accepts other nodes now
 	if err != nil {
 		return nil, err
@@ -376,6 +379,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 
 // Close closes all parts in reverse order. It may be called after a failed Open, and after Run has returned.
 func (a *Appliance) Close() error {
+	a.starting.Close()
 	var errs []error
 	for _, l := range []net.Listener{
 		a.metricsListener, a.socketListener, a.acmeListener, a.filesListener, a.publicListener,
@@ -392,6 +396,9 @@ func (a *Appliance) Close() error {
 	}
 	if a.cluster != nil {
 		errs = append(errs, a.cluster.Close())
+	}
+	if a.abortStart != nil {
+		a.abortStart(nil)
 	}
 	if a.storage != nil {
 		errs = append(errs, a.storage.Close())

@@ -15,7 +15,7 @@
 //	storage/     blobs on disks or in a bucket  replicate · gc · backup
 //	objects/     the configuration that all nodes share
 //	cluster/     the other nodes, and the log   peer · bootstrap · membership · clock
-//	config/      the settings of one node       setting · datadir · foreign
+//	config/      the settings of one node       setting · datadir · service · foreign
 //
 //	api/         the protocol for operators     outcome · health
 //	registry/    the protocol for clients       deletion

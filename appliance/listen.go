@@ -131,6 +131,7 @@ func (a *Appliance) listen(ctx context.Context) (err error) {
 		return err
 	}
 
+	a.starting.Close()
 	l, err := a.dir.Listen(ctx, a.from.socket(controlSocket))
 	if err != nil { // pulls need no socket
 		a.log.ErrorContext(ctx, "cannot open the local socket, commands need --server", "err", err)

@@ -3,8 +3,10 @@ package appliance
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"skerry.dev/skerry/appliance/access"
+	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/blobstore"
 )
 
@@ -24,6 +26,18 @@ func (a *Appliance) State() State {
 		Running:  a.traffic.Running.Load(),
 	}
 }
+
+// Health returns the verdict of skerry status, without the sites. It may wait for the disk or the object store.
+func (a *Appliance) Health(ctx context.Context) (health.Verdict, error) {
+	s, err := a.parts().Status(ctx)
+	if err != nil {
+		return health.Verdict{}, err
+	}
+	return health.Judge(s, time.Now()), nil
+}
+
+// HealthKey returns a text that changes with most problems of the node. It reads only memory.
+func (a *Appliance) HealthKey() string { return a.parts().ProblemsKey() }
 
 // Alive returns nil unless the process hangs and only a restart can help. It returns an error in two cases: a read of
 // the metadata does not end before ctx does, or the metadata log gives no answer at all.

@@ -9,6 +9,7 @@ import (
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/cluster/peer"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
@@ -88,4 +89,37 @@ func (a *Appliance) servePeers(ctx context.Context) error {
 		return fmt.Errorf("serve other nodes: %w", err)
 	}
 	return nil
+}
+
+// openCluster opens the cluster. A new node may wait for its peers there without a limit.
+func (a *Appliance) openCluster(ctx context.Context) error {
+	ctx, a.abortStart = context.WithCancelCause(ctx)
+	err := a.cluster.Open(ctx)
+	if cause := context.Cause(ctx); errors.Is(cause, datadir.ErrReplaced) {
+		return cause
+	}
+	return err
+}
+
+// waitFor reports what the start waits for, to the supervisor and to commands on the local socket. It aborts
+// the start if the real data directory was mounted meanwhile.
+func (a *Appliance) waitFor(ctx context.Context, what string) {
+	if err := a.dir.Check(); errors.Is(err, datadir.ErrReplaced) {
+		a.abortStart(err)
+		return
+	}
+	message := "the registry is starting, and is waiting for " + what
+	if a.cfg.Waiting != nil {
+		a.cfg.Waiting(message)
+	}
+	if a.starting != nil {
+		a.starting.Set(message)
+		return
+	}
+	if a.from.socket(controlSocket) != nil { // commands wait until the appliance has reopened
+		return
+	}
+	if l, err := a.dir.Listen(ctx, nil); err == nil { // listen reports the error
+		a.starting = server.NewStarting(l, message)
+	}
 }

@@ -11,20 +11,24 @@ import (
 // Reload applies the settings that can change at run time: ReadOnly, Rates, Grace, CollectEvery, ScrubPeriod,
 // MaintenanceWindows, UploadTTL, DrainTimeout and Storage.DisableRedirect. All other fields must stay the same.
 //
-// Reload also reads the certificate files again, and opens the audit file anew so that logrotate can move it. If it
-// returns an error, no setting has changed. Requests go on meanwhile. Only one call may run at a time.
+// Reload also calls [Appliance.ReopenFiles]. If it returns an error, no setting has changed. Requests go on meanwhile.
+// Only one call may run at a time.
 func (a *Appliance) Reload(cfg config.Config) error {
+	a.ReopenFiles()
 	cfg, err := cfg.WithDefaults()
 	if err != nil {
 		return err
 	}
-	if err := a.access.Reload(); err != nil {
-		return err
-	}
 	a.live.Set(cfg.In(a.cfg))
 	a.meta.SetGrace(cfg.Grace)
-	a.reloadTLS()
 	return nil
+}
+
+// ReopenFiles reads the certificate files again, and reopens the audit file so that logrotate can move it. The status
+// reports failures.
+func (a *Appliance) ReopenFiles() {
+	a.access.ReopenAudit()
+	a.reloadTLS()
 }
 
 // Reload implements [api.Operator].

@@ -15,7 +15,7 @@ const module = "skerry.dev/skerry"
 
 // tags turns on every file that is only built for a special test.
 const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash," +
-	"directories,bench,kube,kubelet,packaging,sites,storage,system"
+	"directories,bench,kube,kubelet,packaging,sites,storage,system,vm"
 
 // wings are the folders of appliance, from top to bottom; "" is the root package, which joins the parts. A package may
 // import its own wing, the wings below it, and the packages beside appliance.
@@ -85,6 +85,7 @@ var ladder = map[string][]string{
 	"test/alerts":          {},
 	"test/acme":            {"test/skerry", "tls"},
 	"test/bench":           {"meta", "raft", "test/skerry"}, // half a million manifests are made, not pushed
+	"test/vm":              {"test/skerry"},
 	"test/boot":            {"test/skerry"},
 	"test/bundle":          {"test/skerry"},
 	"test/clients":         {"test/line", "test/skerry"},

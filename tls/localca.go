@@ -5,11 +5,13 @@ import (
 	cryptotls "crypto/tls"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"skerry.dev/skerry/blobstore/durable"
 )
@@ -23,6 +25,7 @@ type localCA struct {
 	clock   clock
 
 	issued atomic.Pointer[issued]
+	looked atomic.Pointer[time.Time] // when newAddress has last returned true
 
 	mu sync.Mutex // guards the fields below; held during a renewal and during disk writes
 	// stored is the leaf in leaf.pem, or nil. A leaf that is issued while the clock is in doubt does not replace it.
@@ -116,17 +119,33 @@ func (s *localCA) refresh() error {
 	if s.publish != nil {
 		copyErr = s.publish(s.issued.Load().ca.pem)
 	}
-	return unsaved(cmp.Or(copyErr, leafErr))
+	_, listErr := interfaceNames()
+	return cmp.Or(unsaved(cmp.Or(copyErr, leafErr)), listErr)
 }
 
 // shown returns the leaf for a client that connects now. If the leaf is not valid now, shown renews it at once,
-// without waiting for Run. That happens after the clock was set, or the machine has slept.
-func (s *localCA) shown() *cryptotls.Certificate {
+// without waiting for Run. That happens after the clock was set, or the machine has slept. It does the same
+// for an address that the machine got after the start, for example by DHCP.
+func (s *localCA) shown(conn net.Conn) *cryptotls.Certificate {
 	leaf := s.issued.Load().leaf
-	if now := s.clock.now(); now.Before(leaf.Leaf.NotBefore) || now.After(leaf.Leaf.NotAfter) {
+	if now := s.clock.now(); now.Before(leaf.Leaf.NotBefore) || now.After(leaf.Leaf.NotAfter) || s.newAddress(leaf, conn) {
 		if err := s.renew(); err == nil { // on an error, Run reports it
 			leaf = s.issued.Load().leaf
 		}
 	}
 	return leaf
+}
+
+// newAddress reports whether conn has arrived at an IP address that leaf lacks. It returns true at most once a second,
+// because some addresses never get into a certificate. conn may be nil.
+func (s *localCA) newAddress(leaf *cryptotls.Certificate, conn net.Conn) bool {
+	if conn == nil {
+		return false
+	}
+	local, ok := conn.LocalAddr().(*net.TCPAddr)
+	if !ok || slices.ContainsFunc(leaf.Leaf.IPAddresses, local.IP.Equal) {
+		return false
+	}
+	last := s.looked.Load()
+	return (last == nil || time.Since(*last) >= time.Second) && s.looked.CompareAndSwap(last, new(time.Now()))
 }

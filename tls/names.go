@@ -23,9 +23,16 @@ func LocalNames(addresses ...string) []string {
 	if h, err := os.Hostname(); err == nil && checkName(strings.ToLower(h)) == nil {
 		names = append(names, h)
 	}
+	ips, _ := interfaceNames() // the status of the certificate has the error
+	return append(names, ips...)
+}
+
+// interfaceNames returns the IP addresses at which other machines can reach this one.
+func interfaceNames() (names []string, err error) {
 	interfaces, err := net.InterfaceAddrs()
 	if err != nil {
-		return names // the server is still reachable as localhost
+		return nil, fmt.Errorf("the certificate lacks the IP addresses of this machine, which cannot be listed: %w; "+
+			"in a systemd unit, add RestrictAddressFamilies=AF_NETLINK", err)
 	}
 	for _, a := range interfaces {
 		n, ok := a.(*net.IPNet)
@@ -33,7 +40,7 @@ func LocalNames(addresses ...string) []string {
 			names = append(names, n.IP.String())
 		}
 	}
-	return names
+	return names, nil
 }
 
 // CheckName returns an error if a certificate cannot have name, which is a host name or an IP address.

@@ -320,5 +320,5 @@ func (p *Public) certificate(hello *cryptotls.ClientHelloInfo) (*cryptotls.Certi
 	case own != nil:
 		return own.cert, nil
 	}
-	return p.localCA.shown(), nil
+	return p.localCA.shown(hello.Conn), nil
 }

@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -83,7 +84,15 @@ func (a *Control) Open(ctx context.Context) (err error) {
 
 // Collectors returns the metrics of logins, and of limited requests.
 func (a *Control) Collectors() []prometheus.Collector {
-	return append(a.Authority.Collectors(), a.rates.refused, a.Directories)
+	return append(a.Authority.Collectors(), a.rates.refused, a.Directories, a.Audit.gauge())
+}
+
+// Problems returns what makes the registry degraded in the audit log and the directories. It may be called before Open.
+func (a *Control) Problems() []resource.Problem {
+	if a == nil || a.Directories == nil {
+		return nil
+	}
+	return append(a.Audit.problems(), a.Directories.Problems()...)
 }
 
 // Close closes the connections to directories, and the audit log.
@@ -110,8 +119,8 @@ func (a *Control) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// Reload reopens the audit file after logrotate has renamed it.
-func (a *Control) Reload() error { return a.Audit.reopen() }
+// ReopenAudit reopens the audit file after logrotate has renamed it. [Control.Problems] reports a failure.
+func (a *Control) ReopenAudit() { a.Audit.reopen() }
 
 // signingKeyBytes is the length of the key that signs the tokens of /token.
 const signingKeyBytes = 32

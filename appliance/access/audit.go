@@ -4,20 +4,20 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
 	"strings"
-	"sync"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/trust"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -35,38 +35,51 @@ type auditLog struct {
 	recent activityLog
 }
 
-// An auditFile is a file that records are appended to, and that can be reopened.
-type auditFile struct {
-	path string
-	log  *slog.Logger
-
-	mu      sync.Mutex // guards the rest
-	f       *os.File   // nil if the file could not be opened
-	torn    bool       // whether the file ends in the middle of a record
-	failing bool       // whether the last record was lost
-	lost    int        // how many records were lost since the file began to fail
-}
-
 // openAudit opens the file at path, which gets records as JSON lines. If path is empty, the records go to log.
 func openAudit(path string, log *slog.Logger) (*auditLog, error) {
 	if path == "" {
 		return &auditLog{log: log}, nil
 	}
 	f := &auditFile{path: path, log: log}
-	if err := f.reopen(); errors.Is(err, unix.EROFS) { // pulls are served all the same
-		log.Error("audit records are lost until the next reload", "err", err)
-	} else if err != nil {
+	err := f.reopen()
+	ofDisk := errors.Is(err, unix.EROFS) || errors.Is(err, unix.EIO) || datadir.NoRoom(err)
+	if err != nil && !ofDisk { // a bad disk must not stop the pulls
 		return nil, err
 	}
 	return &auditLog{log: slog.New(slog.NewJSONHandler(f, nil)), file: f}, nil
 }
 
 // reopen opens the audit file again, after logrotate has renamed it. If that fails, the old file stays in use.
-func (a *auditLog) reopen() error {
+func (a *auditLog) reopen() {
+	if a.file != nil {
+		_ = a.file.reopen() // problems reports the error
+	}
+}
+
+// problems returns why the audit file does not get the records. It reads only memory.
+func (a *auditLog) problems() []resource.Problem {
 	if a.file == nil {
 		return nil
 	}
-	return a.file.reopen()
+	if p := a.file.problem.Load(); p != nil {
+		return []resource.Problem{*p}
+	}
+	return nil
+}
+
+// Failure returns the message of the problem of the audit file, or "".
+func (a *auditLog) Failure() string {
+	if all := a.problems(); len(all) > 0 {
+		return all[0].Message
+	}
+	return ""
+}
+
+// gauge returns the metric for problems.
+func (a *auditLog) gauge() prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "skerry_audit_log_failing", Help: "1 while the file of audit-log cannot be opened or written.",
+	}, func() float64 { return float64(len(a.problems())) })
 }
 
 // close closes the audit file, if there is one.
@@ -216,73 +229,4 @@ func (a *auditLog) admin(r *http.Request, who, from, how string, err error) {
 		log.InfoContext(r.Context(), auditMessage, "result", did.Result)
 	}
 	a.recent.add(did)
-}
-
-// Write implements [io.Writer]. It writes one record at once. If only a part of a record was written, the next record
-// is preceded by a newline. The ordinary log shows when records begin to be lost, and later how many were lost.
-func (f *auditFile) Write(p []byte) (int, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	line := p
-	if f.torn {
-		line = append([]byte{'\n'}, p...)
-	}
-	n, err := f.f.Write(line)
-	if n > 0 {
-		f.torn = line[n-1] != '\n'
-	}
-	switch {
-	case n >= len(line)-1: // all but the newline is a whole record
-		if f.failing = err != nil; !f.failing && f.lost > 0 {
-			f.log.Warn("audit records are written again", "file", f.path, "lost", f.lost)
-			f.lost = 0
-		}
-		return len(p), nil
-	case !f.failing:
-		f.failing = true
-		f.log.Error("audit records are lost: the file cannot be written", "file", f.path, "err", err)
-	}
-	f.lost++
-	return max(0, n-(len(line)-len(p))), err
-}
-
-// reopen opens the file again, and closes the old one. If that fails, the old one stays in use.
-func (f *auditFile) reopen() error {
-	next, err := os.OpenFile(f.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return fmt.Errorf("open audit log: %w", err)
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.f != nil {
-		_ = f.f.Close() // nothing is buffered
-	}
-	f.f, f.torn = next, endsTorn(f.path)
-	return nil
-}
-
-// endsTorn reports whether the file at path ends in the middle of a record.
-func endsTorn(path string) bool {
-	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = f.Close() }() // nothing was written
-	info, err := f.Stat()
-	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
-		return false
-	}
-	var last [1]byte
-	_, err = f.ReadAt(last[:], info.Size()-1)
-	return err == nil && last[0] != '\n'
-}
-
-// close closes the file, if it is open.
-func (f *auditFile) close() error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.f == nil {
-		return nil
-	}
-	return f.f.Close()
 }

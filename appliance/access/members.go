@@ -21,14 +21,6 @@ func (a *Control) CheckDirectory(doc resource.Document) error {
 	return nil
 }
 
-// Problems returns the problems of the directories that make the registry degraded. It may be called before Open.
-func (a *Control) Problems() []resource.Problem {
-	if a == nil || a.Directories == nil {
-		return nil
-	}
-	return a.Directories.Problems()
-}
-
 // TestLDAP implements api.AccessOperator.
 func (o accounts) TestLDAP(ctx context.Context, q api.LDAPTest) (r api.LDAPReport, err error) {
 	if q.Document == "" {

@@ -102,6 +102,8 @@ type Status struct {
 	Deltas *DeltaStatus `json:"deltas,omitempty"`
 	// LDAP has the directories whose users can log in.
 	LDAP []LDAPStatus `json:"ldap,omitempty"`
+	// AuditError is why the audit log cannot be written, with the remedy.
+	AuditError string `json:"auditError,omitempty"`
 	// Webhooks are the programs that get events.
 	Webhooks []WebhookStatus `json:"webhooks,omitempty"`
 	// Updates is the state of the update service for OpenShift. It is absent without an UpdateGraph.

@@ -44,6 +44,9 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		err = app.RunContext(ctx, flagsFirst(app, args))
 	}
+	if toJournal(raw(stderr)) {
+		stderr = journalErrors{stderr}
+	}
 	var usage usageError
 	var mistakes setting.Mistakes
 	var invalid invalidError

@@ -9,12 +9,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/config/setting"
-	"skerry.dev/skerry/appliance/plain"
 )
 
 func configCommand() *cli.Command {
@@ -38,7 +36,8 @@ func configCommand() *cli.Command {
 				ArgsUsage: "[FILE]",
 				Description: "Prints each mistake as FILE:LINE:COLUMN with its reason, and exits with 1. Without FILE, it\n" +
 					"reads the file that skerry serve reads. It also checks the files and addresses that the settings\n" +
-					"name, so run it on the machine of the node. The registry does not have to run.",
+					"name, so run it on the machine of the node. As root, it checks them as the user of the\n" +
+					"registry, and against the sandbox of the systemd service. The registry does not have to run.",
 				Flags:  serveFlags(),
 				Action: configValidate,
 			},
@@ -120,7 +119,7 @@ func configValidate(c *cli.Context) error {
 	conf.warn(c.App.ErrWriter)
 	var mistakes setting.Mistakes
 	if err == nil || errors.As(err, &mistakes) && !mistakes.About("") {
-		err = conf.conflicts(err, conf.startConflicts(c.Context))
+		err = conf.checkMachine(c.Context, err)
 	}
 	if errors.As(err, &mistakes) {
 		return invalidError{mistakes}
@@ -136,6 +135,21 @@ func configValidate(c *cli.Context) error {
 	return err
 }
 
+// checkMachine adds to the mistakes in found what the registry could not use on this machine.
+func (conf *configuration) checkMachine(ctx context.Context, found error) error {
+	unit, err := conf.actAsRegistry(ctx)
+	if err != nil {
+		return errors.Join(found, err)
+	}
+	if absolute(conf.file) == configDefault && found == nil { // any other file may be a draft
+		if err := unit.CheckRead(configDefault); err != nil {
+			return err
+		}
+	}
+	found = conf.conflicts(found, conf.pathConflicts(unit))
+	return conf.conflicts(found, conf.startConflicts(ctx))
+}
+
 // startConflicts returns the problems that would prevent a start on this machine, apart from the mistakes that load
 // finds.
 func (conf *configuration) startConflicts(ctx context.Context) []config.Conflict {
@@ -149,7 +163,7 @@ func (conf *configuration) startConflicts(ctx context.Context) []config.Conflict
 // checkStart returns the startConflicts as an error. This is not a usage error, because a supervisor must try again: a
 // missing file or address may appear later.
 func (conf *configuration) checkStart(ctx context.Context) error {
-	var errs []error
+	errs := []error{conf.checkVisible()}
 	for _, x := range conf.startConflicts(ctx) {
 		errs = append(errs, fmt.Errorf("%s: %s", x.Keys[0], x.Text))
 	}
@@ -207,71 +221,4 @@ func configExample(c *cli.Context) error {
 		return err
 	}
 	return table.Example(c.App.Writer, func(key string) bool { return resolved.Origins[key].Source == setting.Flag })
-}
-
-func reloadCommand() *cli.Command {
-	return &cli.Command{
-		Name:      "reload",
-		Usage:     "make the running registry read its configuration again",
-		ArgsUsage: " ",
-		Description: "Lists the changed settings: some take effect at once, others need a restart. If the file has a\n" +
-			"mistake, nothing changes and the exit code is 1. The registry also reads the certificate files\n" +
-			"again. If it cannot use them, it keeps the old certificates, and the exit code is 3. SIGHUP does\n" +
-			"the same without a report.",
-		Flags:  connectFlags(outputFlag()),
-		Action: reload,
-	}
-}
-
-func reload(c *cli.Context) error {
-	client, err := connect(c)
-	if err != nil {
-		return err
-	}
-	r, err := client.Reload(c.Context)
-	if err != nil {
-		return err
-	}
-	err = show(c, r, func(w io.Writer) {
-		if len(r.Changes) == 0 {
-			row(w, "nothing has changed in the settings")
-			return
-		}
-		row(w, "KEY", "FROM", "TO", "")
-		for _, x := range r.Changes {
-			came := "took effect"
-			if !x.Applied {
-				came = "needs a restart"
-			}
-			row(w, x.Key, x.From, x.To, came)
-		}
-	})
-	if err != nil {
-		return err
-	}
-	return certificateProblems(c, client)
-}
-
-// certificateProblems prints the problems of the certificate files. It returns errFound if there are any.
-func certificateProblems(c *cli.Context, client *api.Client) error {
-	s, err := client.Status(c.Context)
-	if err != nil {
-		return nil //nolint:nilerr // the reload itself has succeeded
-	}
-	var problems []string
-	if s.TLS.Mode != string(config.TLSACME) { // with ACME, the error is about the server and not about files
-		problems = append(problems, s.TLS.Error)
-	}
-	for _, cert := range s.TLS.Certificates {
-		if cert.From == string(config.TLSFiles) {
-			problems = append(problems, cert.Error)
-		}
-	}
-	for _, problem := range problems {
-		if problem != "" {
-			_, _ = fmt.Fprintln(c.App.ErrWriter, "problem with the certificate files:", plain.Line(problem))
-			err = errFound
-		}
-	}
-	return err
 }

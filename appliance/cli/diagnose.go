@@ -15,10 +15,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/diagnose"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/blobstore/durable"
 )
 
@@ -49,7 +51,8 @@ func runDiagnose(c *cli.Context) error {
 		return err
 	}
 	archive, err := client.Diagnose(c.Context)
-	if errors.Is(err, errNotRunning) {
+	failure, _ := errors.AsType[*api.Failure](err)
+	if errors.Is(err, errNotRunning) || failure != nil && failure.Reason == server.ReasonStarting {
 		archive, err = diagnoseFiles(c, err)
 	}
 	if err != nil {

@@ -111,3 +111,15 @@ func (j journal) Write(p []byte) (int, error) {
 	}
 	return len(p), nil
 }
+
+// journalErrors gives each line the priority of an error. Each Write must start at the start of a line.
+type journalErrors struct{ to io.Writer }
+
+func (j journalErrors) Write(p []byte) (int, error) {
+	for line := range bytes.Lines(p) {
+		if _, err := fmt.Fprintf(j.to, "<3>%s", line); err != nil {
+			return 0, err
+		}
+	}
+	return len(p), nil
+}

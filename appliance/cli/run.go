@@ -38,6 +38,7 @@ type process struct {
 	level   level
 	recent  diagnose.Recent               // the last lines of the log
 	inForce atomic.Pointer[configuration] // equals conf; for readers that must not wait for a reload
+	finding atomic.Pointer[string]        // see watchHealth; nil if there is none
 
 	appliance *appliance.Appliance // replaced by reopen with mu held, between two calls of run
 
@@ -110,6 +111,10 @@ func (p *process) run(ctx context.Context) error {
 		p.supervise(served, ctx.Done())
 		return nil
 	})
+	g.Go(func() error { // ends when Run has returned
+		p.watchHealth(served)
+		return nil
+	})
 	err := g.Wait()
 	if errors.Is(err, context.Canceled) {
 		err = nil
@@ -121,7 +126,7 @@ func (p *process) run(ctx context.Context) error {
 // closes stop when the shutdown begins.
 func (p *process) supervise(ctx context.Context, stop <-chan struct{}) {
 	told := p.status()
-	p.supervisor.tell("READY=1\nSTATUS=%s", told)
+	p.supervisor.tell("READY=1\nSTATUS=%s", statusLine(told))
 	status := time.NewTicker(statusEvery)
 	defer status.Stop()
 	var alive <-chan time.Time
@@ -156,22 +161,10 @@ func (p *process) supervise(ctx context.Context, stop <-chan struct{}) {
 		case <-status.C:
 			if now := p.status(); now != told {
 				told = now
-				p.supervisor.tell("STATUS=%s", told)
+				p.supervisor.status(told)
 			}
 		}
 	}
-}
-
-// status returns the state of the appliance in one line, for systemctl status.
-func (p *process) status() string {
-	s := p.appliance.State()
-	switch {
-	case s.Reads != nil:
-		return fmt.Sprintf("%v: %s running", s.Reads, count(s.Running, "request"))
-	case s.Writes != nil:
-		return fmt.Sprintf("reads are served, writes are not: %v; disk pressure %s", s.Writes, s.Pressure)
-	}
-	return "reads and writes are served; disk pressure " + s.Pressure
 }
 
 // stopping notifies the supervisor that the process stops, and extends the timeout to cover the drain.
@@ -202,8 +195,8 @@ func (p *process) pet(ctx context.Context) {
 	p.supervisor.tell("WATCHDOG=1")
 }
 
-// reload reads the configuration again, and applies the settings that need no restart. If it returns an error, nothing
-// has changed. It logs the result in both cases.
+// reload reads the configuration again, and applies the settings that need no restart. If it returns an error, no
+// setting has changed. It logs the result in both cases.
 func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -215,6 +208,8 @@ func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	if err == nil {
 		changes = next.table.Adopt(p.conf.table)
 		err = p.appliance.Reload(next.values.Config)
+	} else {
+		p.appliance.ReopenFiles() // logrotate and certbot do not wait for a correct file
 	}
 	if err != nil {
 		p.log.ErrorContext(ctx, "reload failed, nothing has changed", "err", err)

@@ -21,6 +21,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/config/service"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/appliance/trace"
@@ -48,24 +49,36 @@ func serveCommand() *cli.Command {
 	}
 }
 
-func serve(c *cli.Context) (err error) {
+func serve(c *cli.Context) error {
+	supervisor, err := newSupervisor()
+	if err != nil {
+		return err
+	}
+	defer supervisor.close()
+	if err := serveUnder(c, supervisor); err != nil {
+		supervisor.status("failed: " + err.Error())
+		return err
+	}
+	return nil
+}
+
+func serveUnder(c *cli.Context, supervisor supervisor) (err error) {
 	paceHeap()
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
-	p, err := newProcess(c, hangup)
+	p, err := newProcess(c, supervisor, hangup)
 	if err != nil {
 		return err
 	}
-	defer p.supervisor.close()
 	if p.conf.values.Maintenance {
-		return server.Maintenance(c.Context, p.conf.values.Config, p.log)
+		return p.maintain(c.Context)
 	}
 	if err := datadir.CheckOwner(p.conf.values.Data); err != nil {
 		return err
 	}
 	if err := p.conf.checkStart(c.Context); err != nil {
-		return err
+		return p.conf.withPathAdvice(err)
 	}
 	limitHeap(c.Context, p.log, memlimit.FromCgroup)
 	traces := trace.Open(c.Context, os.Getenv, appliance.Version(), p.log)
@@ -77,9 +90,12 @@ func serve(c *cli.Context) (err error) {
 		return nil // a requested stop must exit with 0, or supervisors count it as a failure
 	}
 	if err != nil {
-		return err
+		return p.conf.withPathAdvice(err)
 	}
 	p.noteDisk(c.Context)
+	for _, x := range p.conf.pathConflicts(service.Unit{}) { // some files are only opened when they are needed
+		p.log.WarnContext(c.Context, "configuration", "warning", x.Keys[0]+": "+x.Text)
+	}
 	if !toJournal(raw(c.App.ErrWriter)) {
 		greet(c.App.ErrWriter, p.appliance, p.conf.values.Data, p.conf.values.TLSCert)
 	}
@@ -94,6 +110,15 @@ func serve(c *cli.Context) (err error) {
 		p.log.InfoContext(c.Context, "stopped") // after a crash, the log lacks this line
 	}
 	return err
+}
+
+// maintain stands in for the registry until ctx ends.
+func (p *process) maintain(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	go p.feed(ctx) // ends with ctx
+	p.supervisor.tell("READY=1\nSTATUS=in maintenance: nothing is served until the setting maintenance is removed")
+	return server.Maintenance(ctx, p.conf.values.Config, p.log)
 }
 
 // noteDisk records the disk of the data directory, so that a later start misses it.
@@ -120,13 +145,13 @@ func mountNotes() string {
 	return filepath.Join(state, "skerry", "mounts")
 }
 
-// newProcess reads the configuration, and sets up the logger and the connection to the supervisor.
-func newProcess(c *cli.Context, hangup <-chan os.Signal) (*process, error) {
+// newProcess reads the configuration, and sets up the logger.
+func newProcess(c *cli.Context, supervisor supervisor, hangup <-chan os.Signal) (*process, error) {
 	conf, err := load(c)
 	if err != nil {
-		return nil, err
+		return nil, conf.withPathAdvice(err)
 	}
-	p := &process{hangup: hangup, conf: conf}
+	p := &process{supervisor: supervisor, hangup: hangup, conf: conf}
 	p.level.machine.Set(conf.level())
 	p.log = newCopiedLogger(c.App.ErrWriter, &p.recent, conf.values.LogFormat, &p.level)
 	appliance.LogKubernetes(p.log)
@@ -137,9 +162,9 @@ func newProcess(c *cli.Context, hangup <-chan os.Signal) (*process, error) {
 	}
 	conf.values.Reread, conf.values.Verbosity = p.reload, p.level.asked.Store
 	conf.values.Process = p.describe
+	conf.values.Waiting = supervisor.status
 	p.inForce.Store(conf)
-	p.supervisor, err = newSupervisor()
-	return p, err
+	return p, nil
 }
 
 // greet prints the first commands to try, for a user who has just started the registry. certificate is the file of

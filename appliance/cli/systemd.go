@@ -5,9 +5,13 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // A supervisor sends notifications to systemd; see sd_notify(3). The zero value sends nothing.
@@ -40,6 +44,18 @@ func (s supervisor) tell(format string, args ...any) {
 	if s.conn != nil {
 		_, _ = fmt.Fprintf(s.conn, format, args...)
 	}
+}
+
+// status sets the text that systemctl status shows.
+func (s supervisor) status(text string) { s.tell("STATUS=%s", statusLine(text)) }
+
+// statusMax limits the bytes of a status line, because systemd drops a message of more than 4 KiB.
+const statusMax = 2000
+
+// statusLine returns text as one line. In a message to systemd, a second line would be another instruction.
+func statusLine(text string) string {
+	text = plain.Line(strings.ReplaceAll(strings.TrimSpace(datadir.Named(text)), "\n", "; "))
+	return strings.ToValidUTF8(text[:min(len(text), statusMax)], "")
 }
 
 // reloading announces that a reload begins. The caller must send READY=1 when the reload ends.

@@ -55,6 +55,9 @@ func (s *systemd) any() string {
 	if err != nil {
 		s.t.Fatalf("systemd hears nothing: %v", err)
 	}
+	if strings.HasPrefix(string(b), "STATUS=DataEphemeral") { // the temporary directory of this machine is in memory
+		return s.any()
+	}
 	return string(b[:n])
 }
 

@@ -35,9 +35,10 @@ type Config struct {
 	Offline  bool          // only read the data: connect to no other node, and refuse changes
 	Listener net.Listener  // the public listener, which other nodes use as well; nil if Offline
 
-	Usage    func() (blobstore.Usage, error) // returns the usage of the disk
-	Location func() string                   // returns the location of the blobs, which all nodes must share
-	Polled   func()                          // is called after each poll of the other nodes
+	Usage    func() (blobstore.Usage, error)        // returns the usage of the disk
+	Location func() string                          // returns the location of the blobs, which all nodes must share
+	Polled   func()                                 // is called after each poll of the other nodes
+	Waiting  func(ctx context.Context, what string) // is called while Open waits for something; may be nil
 }
 
 // A Cluster is this node's connection to the other nodes. On a single node it is idle until another node joins. Its
@@ -84,6 +85,9 @@ func New(cfg Config) *Cluster {
 	c := &Cluster{
 		Config: cfg, duplicate: make(chan error, 1), routes: newRoutes(), pollNow: make(chan struct{}, 1),
 		seen: map[meta.NodeID]NodeStatus{}, names: names{resolve: net.DefaultResolver.LookupHost, last: map[string]string{}},
+	}
+	if cfg.Waiting == nil {
+		c.Waiting = func(context.Context, string) {}
 	}
 	if cfg.Kube != nil {
 		c.pods.api = cfg.Kube

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 
 	"skerry.dev/skerry/appliance/cluster/bootstrap"
 	"skerry.dev/skerry/appliance/cluster/peer"
@@ -26,6 +27,7 @@ func (c *Cluster) form(ctx context.Context) error {
 			Server: c.Server, Name: c.Settings.Node, Witness: c.Settings.Witness, Expect: c.Settings.Peers.Expected(),
 		},
 		Peers: c.Settings.Peers.Addresses, Log: c.Log, Resolve: c.lookup,
+		Waiting: func(why string) { c.Waiting(ctx, "its peers: "+why) },
 		Meet: func(ctx context.Context, address string) (peer.Hello, error) {
 			return peer.Meet(ctx, dialBound(address), c.Secret, PeerErrors()...)
 		},
@@ -33,6 +35,7 @@ func (c *Cluster) form(ctx context.Context) error {
 	defer c.answer(r.Hello)()
 	c.Log.InfoContext(ctx, "looking for a cluster",
 		"peers", c.Settings.Peers.Addresses, "expect", c.Settings.Peers.Expected())
+	c.Waiting(ctx, "its peers "+strings.Join(c.Settings.Peers.Addresses, ", "))
 	for {
 		members, err := r.Next(ctx)
 		if err != nil {

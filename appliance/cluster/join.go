@@ -101,12 +101,14 @@ func (c *Cluster) ask(ctx context.Context) (peer.Admission, error) {
 		return peer.Admission{}, err
 	}
 	dial := func(ctx context.Context) (net.Conn, error) { return tls.DialJoin(ctx, address, token.CAHash) }
+	c.Waiting(ctx, "its peer "+address)
 	for {
 		admission, err := peer.Join(ctx, dial, token, m, PeerErrors()...)
 		if err == nil || !temporary(err) {
 			return admission, err
 		}
 		c.Log.WarnContext(ctx, "cannot join yet", "address", address, "err", err)
+		c.Waiting(ctx, "its peer "+address+": "+err.Error())
 		if !wait.For(ctx, joinAgain) {
 			return peer.Admission{}, errors.Join(ctx.Err(), err)
 		}

@@ -119,6 +119,7 @@ func (c *Cluster) catchUp(ctx context.Context) error {
 func (c *Cluster) awaitMetadata(ctx context.Context) error {
 	c.Log.InfoContext(ctx, "waiting for the metadata of the cluster")
 	for {
+		c.Waiting(ctx, "its peers to send the metadata")
 		round, cancel := context.WithTimeout(ctx, pollEvery)
 		err := c.Node.ReadIndex(round)
 		late := round.Err() != nil && ctx.Err() == nil

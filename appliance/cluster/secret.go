@@ -32,6 +32,7 @@ func (c *Cluster) clusterSecret(ctx context.Context) (peer.Secret, error) {
 	text, err := sharedSecret(ctx, cluster, name)
 	for err != nil && len(kept) == 0 {
 		c.Log.WarnContext(ctx, "waiting for the cluster secret", "err", err)
+		c.Waiting(ctx, "the cluster secret: "+err.Error())
 		if !wait.For(ctx, joinAgain) {
 			return "", errors.Join(ctx.Err(), err)
 		}

@@ -157,6 +157,9 @@ type Config struct {
 	// Reread reads the settings again and reloads them, for the control API. If nil, the control API refuses a reload.
 	Reread func(ctx context.Context) (api.ReloadReport, error)
 
+	// Waiting, if not nil, gets a message whenever the start has to wait, for example for other nodes.
+	Waiting func(message string)
+
 	// Traces records requests. If nil, they are not traced.
 	Traces *trace.Tracer
 

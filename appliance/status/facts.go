@@ -154,6 +154,12 @@ func (f Facts) Key() any {
 	return c
 }
 
+// ProblemsKey returns a text that changes with the problems that the parts keep in memory.
+func (p *Parts) ProblemsKey() string {
+	return fmt.Sprint(p.problems(), p.Cluster.Problems(), p.Cluster.Facts().Away, p.Storage.Status(),
+		p.Server.WriteError())
+}
+
 // problems returns what the parts of this node report as wrong. They read only memory.
 func (p *Parts) problems() []resource.Problem {
 	return slices.Concat(p.Cluster.RivalProblems(), p.Storage.Problems(), p.Cluster.ClockProblems(),

@@ -49,6 +49,7 @@ func (p *Parts) Status(ctx context.Context) (api.Status, error) {
 		Zones:      p.Cache.ZoneStatus(),
 		Deltas:     p.Deltas.Status(),
 		Updates:    p.Updates.Status(ctx),
+		AuditError: p.Access.Audit.Failure(),
 		LDAP:       p.Access.Directories.Status(),
 	}
 	if s.Webhooks, err = p.Webhooks.Status(); err != nil {

@@ -180,6 +180,16 @@ groups:
             A client with an old password, or somebody who guesses. Run with --log-level debug for a moment: refused
             requests name their path. Block the address, or give the client its new password.
 
+      - alert: SkerryAuditLogFailing
+        expr: skerry_audit_log_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} cannot write its audit log."
+          runbook: >-
+            Run skerry status on this node. It shows the cause and the remedy. Until then, the ordinary log has the
+            records that the file does not take.
+
       - alert: SkerryServerErrors
         expr: >-
           sum by (job, instance) (rate(skerry_registry_requests_total{code="5xx"}[5m]))

@@ -218,6 +218,17 @@ tests:
         eval_time: 40m
         exp_samples: [{labels: '{alertname="SkerryLoginFailures", instance="a"}', value: 1}]
 
+  - name: the audit log cannot be written
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x2000}
+      - {series: 'skerry_audit_log_failing{job="skerry", instance="a"}', values: 0x20 1x20}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 23m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SkerryAuditLogFailing", instance="a"}', value: 1}]
+
   - name: requests that fail
     interval: 1m
     input_series:

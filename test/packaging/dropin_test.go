@@ -65,7 +65,7 @@ func TestDropInsDoWhatThePageSays(t *testing.T) {
 	m.run("install", "-d", "-o", "skerry", "-g", "skerry", "-m", "700", "/srv/skerry")
 	const dir = "/etc/systemd/system/skerry.service.d"
 	m.run("mkdir", "-p", dir)
-	s.write(dir+"/data.conf", dropIn(t, page, "ReadWritePaths=/srv/skerry"))
+	s.write(dir+"/data.conf", dropIn(t, page, "ReadWritePaths=-/srv/skerry"))
 	before := m.exposure()
 	s.write(dir+"/ports.conf", dropIn(t, page, "CapabilityBoundingSet="))
 	m.run("systemctl", "daemon-reload")

@@ -29,6 +29,13 @@ func (s *Server) Client() *http.Client {
 	return &http.Client{Transport: transport}
 }
 
+// Connect directs the requests of s to a registry that the test has started in another way. The caller must set CA and
+// Password first.
+func (s *Server) Connect(url string) {
+	s.URL = url
+	s.client = s.Client()
+}
+
 // TLS returns a client's configuration that trusts the server's CA and nothing
 // else. The client has the true time, whatever the server's clock shows. The test fails when the server has no CA.
 func (s *Server) TLS() *cryptotls.Config {

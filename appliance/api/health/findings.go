@@ -187,6 +187,13 @@ func backups(b *api.BackupStatus) (all []Finding) {
 	return all
 }
 
+func audit(failure string) []Finding {
+	if failure == "" {
+		return nil
+	}
+	return []Finding{{Warning, "AuditLogFailing", "The audit log cannot be written.", failure}}
+}
+
 // many formats a number with its noun: 1 layer is, 1,284 layers are.
 func many(n int, one, more string) string {
 	if n == 1 {

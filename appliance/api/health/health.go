@@ -41,8 +41,7 @@ func Judge(s api.Status, now time.Time) Verdict {
 	all := withConditions(slices.Concat(
 		service(s), data(s), disk(s.Disk), Cluster(s.Cluster), certificates(s.TLS, now), upstreams(s.Upstreams),
 		webhooks(s.Webhooks), kubernetes(s.Kubernetes), policy(s.Policy), backups(s.Backup), updates(s.Updates),
-		directories(s.LDAP),
-		sites(s.Sites),
+		directories(s.LDAP), sites(s.Sites), audit(s.AuditError),
 	), s.Conditions)
 	slices.SortStableFunc(all, func(a, b Finding) int { return a.Level.rank() - b.Level.rank() })
 	if len(all) == 0 || all[0].Level == Note {

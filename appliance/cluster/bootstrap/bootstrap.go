@@ -32,6 +32,9 @@ type Config struct {
 
 	// Log gets messages about what this node waits for.
 	Log *slog.Logger
+
+	// Waiting, if not nil, gets these messages without a delay.
+	Waiting func(why string)
 }
 
 // A Bootstrap lets one node find or found a cluster. Hello is safe for concurrent use; the other methods are for one
@@ -144,6 +147,9 @@ func (r *Bootstrap) lookAt(ctx context.Context, p string) []ProbeResult {
 // SetMessage logs what this node waits for. It repeats a reason only every tellEvery. It logs nothing in the first
 // seconds, because nodes that start together need no longer than that.
 func (r *Bootstrap) SetMessage(ctx context.Context, why string) {
+	if r.cfg.Waiting != nil {
+		r.cfg.Waiting(why)
+	}
 	since := time.Since(r.at)
 	if since < tellPause || why == r.told && since < tellEvery {
 		return

@@ -53,8 +53,7 @@ func OpenOrCopy(path string, log *slog.Logger) (*Dir, error) {
 // but read from the original. The original stays locked until [Dir.Close] removes the copy.
 func Copy(path string, cause error, log *slog.Logger) (*Dir, error) {
 	if _, err := os.Stat(filepath.Join(path, Raft)); err != nil {
-		return nil, fmt.Errorf("%w; %s has no registry yet, so it must be writable%s", cause, path,
-			SandboxHint(path, cause))
+		return nil, fmt.Errorf("%w; %s has no registry yet, so it must be writable", cause, path)
 	}
 	d, err := copyDir(path)
 	if err != nil {

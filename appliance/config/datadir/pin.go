@@ -21,7 +21,7 @@ const descriptors = "/proc/self/fd/"
 var descriptorPath = regexp.MustCompile(descriptors + `\d+`)
 
 // A pin is an open directory. Its path leads through the file descriptor, so it reaches this directory even after a
-// disk was mounted over it. That is the effect of openat, for libraries that only accept paths (ADR 58).
+// disk was mounted over it. That is the effect of openat, for libraries that only accept paths (ADR 99).
 type pin struct {
 	name string // the path that the operator knows
 	path string // valid until close; equal to name on a system without /proc
@@ -39,11 +39,17 @@ func openPin(path string) (*pin, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	p := &pin{name: path, path: descriptors + strconv.Itoa(int(f.Fd())), file: f, info: info}
-	if _, err := os.Stat(p.path); err != nil {
-		p.path = path
+	return &pin{name: path, path: PinnedPath(f), file: f, info: info}, nil
+}
+
+// PinnedPath returns a path that leads to a directory for as long as it is open, regardless of later mounts. Without
+// /proc, it returns the name of the directory.
+func PinnedPath(dir *os.File) string {
+	path := descriptors + strconv.Itoa(int(dir.Fd()))
+	if _, err := os.Stat(path); err != nil {
+		return dir.Name()
 	}
-	return p, nil
+	return path
 }
 
 // within calls change with the pinned path of the directory dir. It returns [ErrReplaced] instead if dir is not the

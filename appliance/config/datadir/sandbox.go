@@ -68,8 +68,8 @@ func SandboxHint(path string, err error) string {
 	return ""
 }
 
-// InService reports whether systemd has started this process.
-func InService() bool { return os.Getenv("INVOCATION_ID") != "" }
+// InService reports whether systemd has started this process as a service of the system.
+func InService() bool { return os.Getenv("INVOCATION_ID") != "" && os.Getppid() == 1 }
 
 // Hidden reports whether systemd shows this process a substitute for the directory that has path. Files in a substitute
 // for /tmp are deleted when the service stops.

@@ -53,7 +53,7 @@ func (d *Dir) Check(ctx context.Context, number int, log *slog.Logger) (all []Ve
 		return nil, explain(d.path, err)
 	}
 	defer top.Close()
-	scratch, err := scratchDir(path.Join(pinnedPath(top), dirIncoming), sharedMemory) // a pod cannot write /tmp
+	scratch, err := scratchDir(path.Join(datadir.PinnedPath(top), dirIncoming), sharedMemory) // a pod cannot write /tmp
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -28,7 +27,7 @@ func SaveArchive(file string, write func(io.Writer) error) (size int64, err erro
 		return 0, explainDisk(err)
 	}
 	defer dir.Close()
-	pinned := pinnedPath(dir) + "/"
+	pinned := datadir.PinnedPath(dir) + "/"
 	size, err = replaceFile(pinned+name, write)
 	if err != nil && strings.Contains(err.Error(), pinned) { // other errors are those of the registry
 		err = datadir.NamedError(explainDisk(err))
@@ -53,14 +52,4 @@ func replaceFile(file string, write func(io.Writer) error) (int64, error) {
 		return 0, err
 	}
 	return info.Size(), nil
-}
-
-// pinnedPath returns a path that leads to a directory for as long as it is open, regardless of later mounts.
-// Without /proc, it returns the name of the directory.
-func pinnedPath(dir *os.File) string {
-	pinned := fmt.Sprint("/proc/self/fd/", dir.Fd())
-	if _, err := os.Stat(pinned); err != nil {
-		return dir.Name()
-	}
-	return pinned
 }

@@ -1,0 +1,116 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/config/service"
+)
+
+// actAsRegistry gives a process of root the rights with which the registry will use this configuration, permanently.
+// It returns the unit whose sandbox will apply.
+func (conf *configuration) actAsRegistry(ctx context.Context) (service.Unit, error) {
+	owner, _ := errors.AsType[*datadir.OwnerError](datadir.CheckOwner(conf.values.Data))
+	packaged := conf.file != "" && filepath.Dir(absolute(conf.file)) == filepath.Dir(configDefault)
+	unit := service.Unit{}
+	if packaged || owner != nil {
+		installed, err := service.Installed(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("cannot check the sandbox of the service: %w", err)
+		}
+		if packaged || owner.User() == installed["User"] {
+			unit = installed
+		}
+	}
+	if u, err := user.Lookup(unit["User"]); err == nil && os.Geteuid() == 0 {
+		uid, _ := strconv.Atoi(u.Uid) // always a number on Linux
+		gid, _ := strconv.Atoi(u.Gid)
+		return unit, becomeUser(uid, gid, strings.Fields(unit["Group"]+" "+unit["SupplementaryGroups"])...)
+	}
+	return unit, becomeOwner(conf.values.Data)
+}
+
+// pathConflicts returns the paths in the settings that this process, in the sandbox of unit, is not allowed to use.
+func (conf *configuration) pathConflicts(unit service.Unit) (found []config.Conflict) {
+	for _, s := range conf.table {
+		path := strings.Join(s.Value.Texts(), "")
+		if !s.IsPath() || path == "" {
+			continue
+		}
+		if err := checkPath(unit, s.Key, path); err != nil {
+			found = append(found, config.Conflict{Keys: []string{s.Key}, Text: err.Error()})
+		}
+	}
+	return found
+}
+
+func checkPath(unit service.Unit, key, path string) error {
+	if len(unit) > 0 && !filepath.IsAbs(path) && unit["WorkingDirectory"] == "" {
+		if _, err := os.Stat("/" + path); err != nil {
+			return fmt.Errorf("the service looks for %s in /: give an absolute path", path)
+		}
+		path = "/" + path
+	}
+	switch key {
+	case "data":
+		return checkDataDirs(unit, path)
+	case "audit-log":
+		return unit.CheckAppend(path)
+	case "backup-dir":
+		if absent(path) && !datadir.Hidden(path) { // a backup disk may be unplugged
+			return nil
+		}
+		return unit.CheckWrite(path)
+	}
+	return unit.CheckRead(path)
+}
+
+// checkDataDirs checks the data directory, and the directories in it that may be links to other disks.
+func checkDataDirs(unit service.Unit, data string) error {
+	if errors.Is((datadir.Mounts{Notes: mountNotes()}).Check(data), datadir.ErrNotMounted) {
+		return nil // startConflicts reports it
+	}
+	if err := unit.CheckWrite(data); err != nil {
+		if len(unit) > 0 && data == datadir.ServiceData {
+			return nil // the unit creates it, and gives it to its user
+		}
+		return err
+	}
+	for _, name := range []string{datadir.Meta, datadir.Raft, datadir.TLS, datadir.Storage} {
+		dir := filepath.Join(data, name)
+		if err := unit.CheckWrite(dir); err != nil && (!absent(datadir.Target(dir)) || datadir.Hidden(dir)) {
+			return err
+		}
+	}
+	return nil
+}
+
+// withPathAdvice adds the remedies for unusable paths to the error of a start.
+func (conf *configuration) withPathAdvice(err error) error {
+	if conf.resolved.Origins == nil { // the file was not read, so the paths are only the defaults
+		return err
+	}
+	for _, x := range conf.pathConflicts(service.Unit{}) {
+		err = fmt.Errorf("%w\n%s: %s", err, x.Keys[0], x.Text)
+	}
+	return err
+}
+
+// checkVisible returns an error if the data or the audit log would be written to a temporary substitute for their
+// directory.
+func (conf *configuration) checkVisible() error {
+	for _, path := range []string{conf.values.Data, conf.values.AuditLog} {
+		if path != "" && datadir.Hidden(path) {
+			return fmt.Errorf("the sandbox of the service hides %s", path)
+		}
+	}
+	return nil
+}

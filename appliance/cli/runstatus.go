@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"skerry.dev/skerry/appliance/api/health"
+	"skerry.dev/skerry/appliance/wait"
+)
+
+// healthEvery is how often the process judges its entire status for the supervisor.
+const healthEvery = time.Minute
+
+// status returns the state of the appliance in one line, for systemctl status.
+func (p *process) status() string {
+	s := p.appliance.State()
+	switch {
+	case s.Reads != nil:
+		return fmt.Sprintf("%v: %s running", s.Reads, count(s.Running, "request"))
+	case s.Writes != nil:
+		return fmt.Sprintf("reads are served, writes are not: %v; disk pressure %s", s.Writes, s.Pressure)
+	}
+	if finding := p.finding.Load(); finding != nil {
+		return *finding
+	}
+	return "reads and writes are served; disk pressure " + s.Pressure
+}
+
+// watchHealth keeps p.finding up to date until ctx ends. It is apart from supervise, because the status may wait for a
+// disk or an object store.
+func (p *process) watchHealth(ctx context.Context) {
+	if p.supervisor.conn == nil {
+		return
+	}
+	var judged time.Time
+	var known string
+	for wait.For(ctx, statusEvery) {
+		now := p.appliance.HealthKey()
+		if now == known && time.Since(judged) < healthEvery {
+			continue
+		}
+		known, judged = now, time.Now()
+		p.finding.Store(firstFinding(p.appliance.Health(ctx)))
+	}
+}
+
+// firstFinding returns the most serious problem as a status line, or nil. It leaves out the problems that
+// [process.status] reads from memory, because that is more recent.
+func firstFinding(v health.Verdict, err error) *string {
+	if err != nil {
+		return new("the state is unknown: " + err.Error())
+	}
+	recent := []string{"RequestsRefused", "NoQuorum", "ReadOnly", "WritesRefused", "DiskPressure"}
+	for _, f := range v.Findings {
+		if f.Level != health.Note && !slices.Contains(recent, f.Reason) {
+			return new(fmt.Sprintf("%s: %s %s", f.Reason, f.Title, f.Text))
+		}
+	}
+	return nil
+}
