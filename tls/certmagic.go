@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net"
 	"strconv"
 	"strings"
@@ -72,6 +73,7 @@ type acmeClient struct {
 	config *certmagic.Config
 	issuer *certmagic.ACMEIssuer
 	with   credentials
+	log    *slog.Logger
 	now    func() time.Time
 }
 
@@ -94,7 +96,7 @@ func (c ACME) issuer(listener string, with credentials) (certmagic.ACMEIssuer, e
 		template.ListenHost, template.AltHTTPPort, template.AltTLSALPNPort = host, n, n
 	}
 	if c.DNS != nil {
-		template.DNS01Solver = dnsSolver{c.DNS}
+		template.DNS01Solver = &dnsSolver{DNS: c.DNS}
 	}
 	if c.EABID != "" {
 		template.ExternalAccount = &acme.EAB{KeyID: c.EABID, MACKey: with.eabKey}
@@ -123,7 +125,7 @@ func newACMEClient(a *acmeSource, listener string, with credentials) (*acmeClien
 	}
 	log := zap.New(&certmagicLog{log: a.log})
 	template.Logger = log
-	g := &acmeClient{with: with, now: a.now}
+	g := &acmeClient{with: with, now: a.now, log: a.log}
 	g.cache = certmagic.NewCache(certmagic.CacheOptions{
 		Logger:           log,
 		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return g.config, nil },
@@ -152,9 +154,13 @@ func (s silent) PreCheck(ctx context.Context, names []string, _ bool) error {
 // obtain returns a fresh certificate, either from the storage or newly issued.
 func (g *acmeClient) obtain(ctx context.Context, name string) (*chain, error) {
 	stored, err := g.load(ctx, name)
-	switch {
-	case err == nil && !renewable(stored.cert.Leaf, g.now()):
+	if err == nil && !renewable(stored.cert.Leaf, g.now()) {
 		return stored, nil // another node has renewed it
+	}
+	if err := g.selectAccount(ctx); err != nil {
+		return nil, fmt.Errorf("select ACME account: %w", err)
+	}
+	switch {
 	case err == nil:
 		// certmagic goes by the clock of this machine, which may be behind the time of the cluster.
 		err = g.config.RenewCertSync(ctx, name, !renewable(stored.cert.Leaf, time.Now()))

@@ -6,8 +6,8 @@
 //	own CA   castore.go, authority.go, localca.go, leaf.go: an authority in a directory,
 //	         and a leaf under it for the names of this node
 //	files    pair.go: a certificate and a key that another program renews
-//	ACME     acme.go, renew.go, certmagic.go, storage.go, dns.go: one certificate for each
-//	         name from an ACME server; until it is issued, the own CA's certificate
+//	ACME     acme.go, renew.go, certmagic.go, storage.go, account.go, dns.go, dnsclient.go, tsig.go:
+//	         one certificate for each name from an ACME server; until it is issued, the own CA's certificate
 //	hosts    hosts.go: certificates for further names; they take precedence
 //
 // [Public.Run] checks every minute what has to be renewed or read again. An error is logged once and shown by

@@ -76,13 +76,41 @@ func TestAnExternalAccountIsReadFromItsFile(t *testing.T) {
 	mended(t, p, s, "a.example")
 }
 
+func TestEachExternalAccountIsRegisteredOnce(t *testing.T) {
+	t.Parallel()
+	p := newPebble(t, long)
+	p.accounts = map[string]string{"old": rightSecret, "new": rightSecret}
+	p.start()
+	key := p.write("eab", rightSecret)
+	data := t.TempDir()
+	for i, step := range []struct {
+		id       string
+		accounts int
+	}{{"old", 1}, {"new", 2}, {"new", 2}, {"old", 2}, {"", 2}} {
+		name := fmt.Sprintf("n%d.example", i)
+		o := p.options("--name", name)
+		o.Data = data
+		if step.id != "" {
+			o.Args = append(o.Args, "--acme-eab-id", step.id, "--acme-eab-key-file", key)
+		}
+		s := skerry.Start(t, o)
+		eventually(t, name, func() error { return trusted(s, name, p.roots()) })
+		s.Stop()
+		log := readFile(t, filepath.Join(p.dir, "pebble.log"))
+		if n := bytes.Count(log, []byte("accounts in memory")); n != step.accounts {
+			t.Fatalf("start %d with the key ID %q: %d accounts, want %d", i, step.id, n, step.accounts)
+		}
+	}
+}
+
 // knot starts a DNS server for site.example, which pebble asks from then on. The challenges of alias.site.example are
-// in a zone of their own.
+// in a zone of their own. A wildcard alias covers those of all other names.
 func (p *pebble) knot() {
 	p.t.Helper()
 	n := freePorts(p.t, 1)[0]
 	const zone = "$TTL 10\n@ SOA ns root 1 60 60 60 1\n@ NS ns\nns A 127.0.0.1\n"
-	p.write("site.example.zone", zone+"_acme-challenge.alias CNAME alias.proofs.example.\n")
+	p.write("site.example.zone", zone+"_acme-challenge.alias CNAME alias.proofs.example.\n"+
+		"* CNAME balancer.provider.example.\n")
 	p.write("proofs.example.zone", zone)
 	p.program("/usr/sbin/knotd", "-c", p.write("knot.conf", fmt.Sprintf(`server:
   rundir: %[1]s
