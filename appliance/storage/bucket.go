@@ -50,7 +50,7 @@ func (s *Store) claimBucket(ctx context.Context) error {
 }
 
 // reachLoop checks whether the object store answers, until ctx ends. The status and the probes report the result. If
-// the object store fails, uploads are refused before clients send their bytes.
+// the object store fails, uploads are refused before clients send their bytes. It also tests a redirect URL.
 func (s *Store) reachLoop(ctx context.Context) error {
 	pause := time.Duration(0)
 	for wait.For(ctx, pause) {
@@ -63,6 +63,9 @@ func (s *Store) reachLoop(ctx context.Context) error {
 			s.Log.ErrorContext(ctx, "object store is not usable", "location", s.Location.Name, "err", err)
 		case err == nil && before != nil:
 			s.Log.InfoContext(ctx, "object store is usable again", "location", s.Location.Name)
+		}
+		if err == nil && s.redirects() {
+			s.Bucket.ProbeRedirect(ctx)
 		}
 		if err == nil {
 			pause = reachEvery

@@ -29,8 +29,10 @@ func (s *Store) Status() api.StorageStatus {
 	if err := s.Err(); err != nil {
 		status.Error = err.Error()
 	}
-	if status.Redirect && s.Bucket.Unsigned() != nil {
-		status.Redirect, status.RedirectError = false, s.Bucket.Unsigned().Error()
+	if status.Redirect {
+		if err := s.Bucket.RedirectErr(); err != nil {
+			status.Redirect, status.RedirectError = false, err.Error()
+		}
 	}
 	return status
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -77,9 +78,24 @@ func connect(ctx context.Context, cfg Config) (backend.Client, error) {
 		}
 	}
 	if open := DriverOf(cfg.Kind).Open; open != nil {
+		cfg.Endpoint = canonical(cfg.Endpoint)
 		return open(ctx, cfg.Settings)
 	}
 	return backend.Client{}, fmt.Errorf("kind %q: it must be %s", cfg.Kind, KindsText())
+}
+
+// canonical returns an endpoint with its host in lower case, and without the default port. Signatures cover the Host
+// header, and only this form is sent unchanged by all clients.
+func canonical(endpoint string) string {
+	u, err := url.Parse(endpoint)
+	if err != nil || u.Host == "" {
+		return endpoint
+	}
+	if port := u.Port(); port == "" || u.Scheme == "https" && port == "443" || u.Scheme == "http" && port == "80" {
+		u.Host = strings.TrimSuffix(u.Host, ":"+port)
+	}
+	u.Host = strings.ToLower(u.Host)
+	return u.String()
 }
 
 // absent returns a client whose requests all fail with why.

@@ -66,7 +66,9 @@ type Store struct {
 	owning  sync.Mutex            // held during the check for owned
 	trouble atomic.Pointer[error] // last result of Reach; nil if it was good, or before the first call
 
-	unsigned atomic.Pointer[unsigned] // last error of TryRedirect; nil if addresses are signed, or before the first call
+	unsigned atomic.Pointer[unsigned] // the last failure to sign a URL; nil after a success, or before the first attempt
+	probed   atomic.Bool              // ProbeRedirect has run
+	rejected atomic.Pointer[error]    // why signed URLs do not work, as of the last probe; nil if they work
 
 	unwritten atomic.Pointer[unwritten] // the failure of the last write; nil if it succeeded, or before the first one
 }

@@ -101,6 +101,10 @@ func (s *Store) Redirect(r *http.Request, d digest.Digest) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("redirect: %w", err)
 	}
+	return s.signedURL(r, path)
+}
+
+func (s *Store) signedURL(r *http.Request, path string) (string, error) {
 	to, err := s.backend.RedirectURL(r, path)
 	if err != nil {
 		return "", fmt.Errorf("redirect: %w", s.explain(r.Context(), err))

@@ -18,15 +18,27 @@ type unsigned struct {
 	at  time.Time
 }
 
-// TryRedirect is [Store.Redirect] for callers that can send the bytes themselves. If no address can be signed, it
-// returns "". Signing may need more rights than reading: signBlob on GCS, and on Azure the right to get a user
-// delegation key.
+// TryRedirect is [Store.Redirect] for callers that can send the bytes themselves. It returns "" if no URL can be signed,
+// or if [Store.ProbeRedirect] has found that signed URLs do not work.
 func (s *Store) TryRedirect(r *http.Request, d digest.Digest) string {
+	if !s.probed.Load() {
+		s.ProbeRedirect(r.Context())
+	}
+	path, err := blobPath(d)
+	if err != nil || s.rejected.Load() != nil {
+		return ""
+	}
+	return s.trySign(r, path)
+}
+
+// trySign returns a signed URL for path, or "". Signing may need more rights than reading: signBlob on GCS, and on Azure
+// the right to get a user delegation key.
+func (s *Store) trySign(r *http.Request, path string) string {
 	was := s.unsigned.Load()
 	if was != nil && time.Since(was.at) < signAgain {
 		return ""
 	}
-	to, err := s.sign(r, d)
+	to, err := s.sign(r, path)
 	switch {
 	case r.Context().Err() != nil:
 		return ""
@@ -36,13 +48,13 @@ func (s *Store) TryRedirect(r *http.Request, d digest.Digest) string {
 		s.unsigned.Store(nil)
 	}
 	if (was == nil) != (err == nil) {
-		s.logSigning(r.Context(), err)
+		s.logRedirects(r.Context(), err)
 	}
 	return to
 }
 
-// sign is Redirect with the request timeout, because Google's library signs without a context.
-func (s *Store) sign(r *http.Request, d digest.Digest) (string, error) {
+// sign is signedURL with the request timeout, because Google's library signs without a context.
+func (s *Store) sign(r *http.Request, path string) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(r.Context(), s.cfg.RequestTimeout, errStalled)
 	defer cancel()
 	type answer struct {
@@ -51,7 +63,7 @@ func (s *Store) sign(r *http.Request, d digest.Digest) (string, error) {
 	}
 	signed := make(chan answer, 1)
 	go func() { // ends after the limited attempts of the library
-		to, err := s.Redirect(r.WithContext(ctx), d)
+		to, err := s.signedURL(r.WithContext(ctx), path)
 		signed <- answer{to, err}
 	}()
 	select {
@@ -62,7 +74,7 @@ func (s *Store) sign(r *http.Request, d digest.Digest) (string, error) {
 	}
 }
 
-func (s *Store) logSigning(ctx context.Context, err error) {
+func (s *Store) logRedirects(ctx context.Context, err error) {
 	if err != nil {
 		s.log.WarnContext(ctx, "cannot redirect clients to the object store, all bytes pass through the registry",
 			"location", s.cfg.Location(), "err", err)
@@ -71,11 +83,14 @@ func (s *Store) logSigning(ctx context.Context, err error) {
 	s.log.InfoContext(ctx, "clients are redirected to the object store again", "location", s.cfg.Location())
 }
 
-// Unsigned returns why clients cannot be redirected to the object store, or nil if they can. It uses the last
+// RedirectErr returns why clients cannot be redirected to the object store, or nil if they can. It uses the last
 // attempt.
-func (s *Store) Unsigned() error {
+func (s *Store) RedirectErr() error {
 	if u := s.unsigned.Load(); u != nil {
 		return u.why
+	}
+	if err := s.rejected.Load(); err != nil {
+		return *err
 	}
 	return nil
 }

@@ -37,6 +37,7 @@ func TestAStoreThatSignsNothingIsNotAskedEachTime(t *testing.T) {
 		s := &Store{log: slog.New(slog.NewTextHandler(&log, nil)), cfg: Config{}.withDefaults()}
 		s.backend = absent(d.Err)
 		s.backend.StorageDriver = d
+		s.probed.Store(true)
 		r := httptest.NewRequest(http.MethodGet, "/", nil)
 		for range 30 { // minutes
 			if to := s.TryRedirect(r, digest.FromString("x")); to != "" {
@@ -44,12 +45,12 @@ func TestAStoreThatSignsNothingIsNotAskedEachTime(t *testing.T) {
 			}
 			time.Sleep(time.Minute) //nolint:forbidigo // of the test's own clock
 		}
-		if d.asked != 3 || s.Unsigned() == nil || strings.Count(log.String(), "signBlob") != 1 {
-			t.Errorf("asked %d times in half an hour; status has %v; log:\n%s", d.asked, s.Unsigned(), &log)
+		if d.asked != 3 || s.RedirectErr() == nil || strings.Count(log.String(), "signBlob") != 1 {
+			t.Errorf("asked %d times in half an hour; status has %v; log:\n%s", d.asked, s.RedirectErr(), &log)
 		}
 		d.Err = nil
-		if to := s.TryRedirect(r, digest.FromString("x")); to == "" || s.Unsigned() != nil {
-			t.Errorf("with the right to sign: %q, %v", to, s.Unsigned())
+		if to := s.TryRedirect(r, digest.FromString("x")); to == "" || s.RedirectErr() != nil {
+			t.Errorf("with the right to sign: %q, %v", to, s.RedirectErr())
 		}
 		d.takes = time.Hour
 		begun := time.Now()

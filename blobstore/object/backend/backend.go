@@ -5,6 +5,7 @@ package backend
 import (
 	"context"
 	"errors"
+	"net/http"
 
 	"github.com/distribution/distribution/v3/registry/storage/driver"
 )
@@ -39,6 +40,8 @@ type Client struct {
 	// Status returns the HTTP status of an error and its reason. The status is 0 if the store did not
 	// answer.
 	Status func(error) (code int, text string)
+	// Transport trusts the certificate of the store, and adds no credentials. nil means [http.DefaultTransport].
+	Transport http.RoundTripper
 	// Atomic is set if a blob appears only when it is committed. If it is not committed, an older object with the name
 	// stays.
 	Atomic bool

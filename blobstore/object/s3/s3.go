@@ -48,7 +48,8 @@ func open(ctx context.Context, cfg backend.Settings) (backend.Client, error) {
 	b := bucket{
 		Failing: backend.Failing{Err: errors.ErrUnsupported},
 		name:    &cfg.Bucket, root: cfg.Root(), chunkBytes: int(cfg.ChunkBytes()),
-		client: s3.New(s3.Options{HTTPClient: client, Credentials: login, Retryer: retryer()}, placeOf(cfg), compatible),
+		client: s3.New(s3.Options{HTTPClient: client.Freeze(), Credentials: login, Retryer: retryer()},
+			placeOf(cfg), compatible),
 	}
 	switch {
 	case cfg.Encrypt && cfg.KMSKey != "":
@@ -56,7 +57,10 @@ func open(ctx context.Context, cfg backend.Settings) (backend.Client, error) {
 	case cfg.Encrypt:
 		b.encryption = types.ServerSideEncryptionAes256
 	}
-	return backend.Client{StorageDriver: b, Status: status, Atomic: true, Abort: b.abortAll, ChunksMax: chunksMax}, nil
+	return backend.Client{
+		StorageDriver: b, Status: status, Transport: client.GetTransport(),
+		Atomic: true, Abort: b.abortAll, ChunksMax: chunksMax,
+	}, nil
 }
 
 // placeOf returns the option that says where the bucket is.
@@ -130,7 +134,7 @@ func retryer() aws.Retryer {
 
 // httpClient returns a client that trusts the certificates in cfg, or else those in the file of caVariable, or else
 // those of the system. It has no timeout, because the context of each request has one.
-func httpClient(cfg backend.Settings) (aws.HTTPClient, error) {
+func httpClient(cfg backend.Settings) (*awshttp.BuildableClient, error) {
 	text := []byte(cfg.CA)
 	if file := cmp.Or(cfg.CAFile, os.Getenv(caVariable)); cfg.CA == "" && file != "" {
 		var err error
@@ -146,5 +150,5 @@ func httpClient(cfg backend.Settings) (aws.HTTPClient, error) {
 	}
 	return awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
 		t.TLSClientConfig.RootCAs, t.DisableCompression = pool, true
-	}).Freeze(), nil
+	}), nil
 }
