@@ -122,9 +122,9 @@ func (w chain) takes(t time.Time, n int64) (s Estimate, ok bool) {
 	if n <= 0 {
 		return s, true
 	}
-	for month, d := monthOf(t), time.Duration(0); d < takesMax; {
+	for month, d := MonthOf(t), time.Duration(0); d < takesMax; {
 		at := t.Add(d)
-		if m := monthOf(at); m != month {
+		if m := MonthOf(at); m != month {
 			month = m
 			for i := range w {
 				w[i].Used = 0
@@ -172,32 +172,7 @@ func (w chain) at(t time.Time) (wait time.Duration, rate, left int64) {
 		}
 	}
 	if left <= 0 {
-		wait = max(wait, monthOf(t).end().Sub(t))
+		wait = max(wait, MonthOf(t).end().Sub(t))
 	}
 	return wait, rate, left
-}
-
-// A Month is a calendar month in UTC, for example 2026-12.
-type Month string
-
-const monthLayout = "2006-01"
-
-// monthOf returns the month of t.
-func monthOf(t time.Time) Month { return Month(t.UTC().Format(monthLayout)) }
-
-// ThisMonth returns the current month.
-func ThisMonth() Month { return monthOf(time.Now()) }
-
-func (m Month) begin() time.Time {
-	t, _ := time.Parse(monthLayout, string(m)) // monthOf made it
-	return t
-}
-
-func (m Month) end() time.Time { return m.begin().AddDate(0, 1, 0) }
-
-// forecast extrapolates the usage until t to the whole month. It counts the first day as complete, because a few hours
-// are too short a sample.
-func (m Month) forecast(used int64, t time.Time) int64 {
-	whole, gone := m.end().Sub(m.begin()), max(t.Sub(m.begin()), 24*time.Hour)
-	return int64(float64(used) * float64(whole) / float64(gone))
 }

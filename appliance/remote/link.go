@@ -41,15 +41,25 @@ type Link struct {
 
 	mu     sync.Mutex // guards the fields below
 	limits Limits
-	free   time.Time       // when the rate allows more bytes
-	asked  [uses]time.Time // the last request for bytes, by priority
-	month  Month           // the month that here and others count
-	here   int64           // bytes that this node received in the month
-	others int64           // bytes that other nodes received in the month
-	bodies int             // how many bodies are open
-	since  time.Time       // until when busy was computed
-	busy   time.Duration   // how long bodies were open recently
-	came   int64           // bytes that came in that time
+	free   time.Time        // when the rate allows more bytes
+	asked  [uses]time.Time  // the last request for bytes, by priority
+	clock  func() time.Time // the time of the registry; nil means that of the machine
+	date   time.Time        // the last reading of clock
+	month  Month            // of date
+	here   Usage            // bytes that this node received
+	others Usage            // bytes that other nodes received
+	bodies int              // how many bodies are open
+	since  time.Time        // when the counts were last updated, by the clock of the machine
+	busy   time.Duration    // how long bodies were open recently
+	came   int64            // bytes that came in that time
+}
+
+// UseClock sets the clock that decides the month. The clock must go back only if it was ahead, as the time of the
+// registry does. The caller must call UseClock before the link counts bytes.
+func (l *Link) UseClock(now func() time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.clock = now
 }
 
 // Limit sets the limits. They also apply to transfers that are running.
@@ -112,7 +122,7 @@ func (l *Link) waitLocked(now time.Time, use Priority) time.Duration {
 // opensLocked returns the time until the link is open for more than clients. 0 means that it is open.
 func (l *Link) opensLocked(now time.Time) time.Duration {
 	if l.spentLocked() {
-		return l.month.end().Sub(now)
+		return l.month.end().Sub(l.date)
 	}
 	if !l.limits.at(now).open {
 		return l.limits.opens(now)
@@ -121,7 +131,17 @@ func (l *Link) opensLocked(now time.Time) time.Duration {
 }
 
 // spentLocked reports whether the monthly budget is used up.
-func (l *Link) spentLocked() bool { return l.limits.Monthly > 0 && l.here+l.others >= l.limits.Monthly }
+func (l *Link) spentLocked() bool { return l.limits.Monthly > 0 && l.usedLocked() >= l.limits.Monthly }
+
+// usedLocked returns the bytes that count against the budget. If the machine shows an earlier month than the registry,
+// either of them can be right, so both months count.
+func (l *Link) usedLocked() int64 {
+	used := l.here[l.month] + l.others[l.month]
+	if shown := MonthOf(l.since); shown < l.month {
+		used += l.here[shown] + l.others[shown]
+	}
+	return used
+}
 
 // allow returns how many of n bytes may come now, and reserves the time for them. If none may come, it returns when to
 // ask again.
@@ -163,13 +183,17 @@ func lasts(n, rate int64) time.Duration {
 	return time.Duration(float64(n) / float64(rate) * float64(time.Second))
 }
 
-// settleLocked adds the fresh bytes to the counts. When a month is over, it starts new counts.
+// settleLocked adds the fresh bytes to the count of the current month.
 func (l *Link) settleLocked(now time.Time) {
-	if m := monthOf(now); l.month != m {
-		l.month, l.here, l.others = m, 0, 0
+	l.date = now
+	if l.clock != nil {
+		l.date = l.clock()
+	}
+	if m := MonthOf(l.date); l.month != m {
+		l.month, l.here = m, l.here.AsOf(m)
 	}
 	n := l.fresh.Swap(0)
-	l.here += n
+	l.here[l.month] += n
 	if l.bodies > 0 { // otherwise it is unknown how long the bytes took
 		l.came += n
 		l.busy += now.Sub(l.since)
@@ -187,21 +211,23 @@ func (l *Link) turn(bodies int) {
 	l.bodies += bodies
 }
 
-// Here returns the current month, and how many bytes came to this node in it.
-func (l *Link) Here() (Month, int64) {
+// Here returns how many bytes came to this node.
+func (l *Link) Here() Usage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.settleLocked(time.Now())
-	return l.month, l.here
+	return l.here.AsOf(l.month)
 }
 
-// Recall adds before, the bytes that this node received this month before its start. It also sets the number of bytes
-// that the other nodes received.
-func (l *Link) Recall(before, others int64) {
+// Recall adds before, the bytes that this node received before its start. It also sets the bytes that the other nodes
+// received. The caller must not change others afterwards.
+func (l *Link) Recall(before, others Usage) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.settleLocked(time.Now())
-	l.here += before
+	for month, n := range before.AsOf(l.month) {
+		l.here[month] += n
+	}
 	l.others = others
 }
 
@@ -221,10 +247,10 @@ func (l *Link) State() State {
 	defer l.mu.Unlock()
 	now := time.Now()
 	l.settleLocked(now)
-	used := l.here + l.others
+	used := l.usedLocked()
 	return State{
 		Rate: l.limits.at(now).rate, Speed: l.speedLocked(), Used: used, Monthly: l.limits.Monthly,
-		Forecast: l.month.forecast(used, now), Opens: l.opensLocked(now),
+		Forecast: l.month.forecast(used, l.date), Opens: l.opensLocked(now),
 	}
 }
 
@@ -241,7 +267,7 @@ func (l *Link) Under(limits Limits) LinkState {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.settleLocked(time.Now())
-	return LinkState{Limits: limits, Speed: l.speedLocked(), Used: l.here + l.others}
+	return LinkState{Limits: limits, Speed: l.speedLocked(), Used: l.usedLocked()}
 }
 
 // Count returns body, and counts what is read from it. The caller must close it.

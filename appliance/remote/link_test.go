@@ -236,7 +236,7 @@ func TestBytesOfAMonth(t *testing.T) {
 		l := &remote.Link{}
 		l.Limit(limits)
 		at(t, "2000-01-11 00:00:00")
-		l.Recall(300, 100)
+		l.Recall(remote.Usage{"2000-01": 300}, remote.Usage{"2000-01": 100})
 		carry(t, l, 200, remote.ForClient)
 		if is := l.State(); is.Used != 600 || is.Forecast/10 != 186 || l.Wait(remote.ForMirror) > time.Second {
 			t.Errorf("%+v", is)
@@ -244,7 +244,7 @@ func TestBytesOfAMonth(t *testing.T) {
 		if s, ok := remote.Takes(400+1000+10, l.Under(limits)); !ok || !near(s.Whole, 49*24*time.Hour) { // on 1 March
 			t.Errorf("more than two months may have takes %v (%v)", s, ok)
 		}
-		l.Recall(0, 500) // other nodes have received more meanwhile
+		l.Recall(nil, remote.Usage{"2000-01": 500}) // other nodes have received more meanwhile
 		if wait := l.Wait(remote.ForImage); !near(wait, 21*24*time.Hour) || l.Refuses() != nil {
 			t.Errorf("spent: images wait %v, clients %v", wait, l.Refuses())
 		}
@@ -254,8 +254,8 @@ func TestBytesOfAMonth(t *testing.T) {
 		if err := l.Refuses(); !errors.Is(err, remote.ErrSpent) {
 			t.Errorf("spent for all: %v", err)
 		}
-		if month, here := l.Here(); month != "2000-01" || here != 600 {
-			t.Errorf("%s: %d", month, here)
+		if here := l.Here(); here["2000-01"] != 600 {
+			t.Errorf("came to this node: %v", here)
 		}
 		at(t, "2000-02-01 00:00:00")
 		if is := l.State(); is.Used != 0 || l.Refuses() != nil || l.Wait(remote.ForImage) != 0 {

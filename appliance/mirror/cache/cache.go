@@ -50,6 +50,7 @@ func New(cfg Config) (c *Cache, err error) {
 	if c.Client, err = c.newClient(c.credentials.transport); err != nil {
 		return nil, err
 	}
+	_ = c.Links.recall() // budgets apply from the first request; the usage loop retries and logs a failure
 	c.Links.LimitZone()
 	return c, nil
 }

@@ -92,7 +92,7 @@ func (l *Links) savings(upstream string) *remote.Link {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.all[savedPrefix+upstream] == nil {
-		l.all[savedPrefix+upstream] = &limitedLink{Link: &remote.Link{}}
+		l.all[savedPrefix+upstream] = l.newLink()
 	}
 	return l.all[savedPrefix+upstream].Link
 }

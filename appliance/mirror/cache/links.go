@@ -27,9 +27,9 @@ type Links struct {
 	all    map[string]*limitedLink // by name of the upstream, or by zonePrefix and the name of the zone
 	centre string                  // the host of the centre, whose link is in all; "" if there is none
 
-	// Only the usage loop uses these fields.
-	recorded linkRecord // of this node, as last read or saved
-	current  bool       // whether recorded includes what this node saved before it was started
+	// After New, only the usage loop uses these fields.
+	recorded usages // of this node, as last read or saved
+	current  bool   // whether recorded includes what this node saved before it was started
 }
 
 // unnamedMax is for how many registries without an Upstream object the speed is remembered.
@@ -37,7 +37,9 @@ const unnamedMax = 256
 
 func newLinks(cfg *Config) *Links {
 	// The link to the centre exists from the start, so that it gets its usage of this month with the first recall.
-	l := &Links{cfg: cfg, all: map[string]*limitedLink{centreLink: {Link: &remote.Link{}}}}
+	l := &Links{cfg: cfg, all: map[string]*limitedLink{}}
+	l.all[centreLink] = l.newLink()
+	cfg.Inbound.UseClock(cfg.Now)
 	l.savedBytes = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "skerry_upstream_saved_bytes_total",
 		Help: "Bytes that did not have to come from an upstream to this node, because layers came as deltas.",
@@ -51,6 +53,13 @@ type limitedLink struct {
 	*remote.Link
 	spec     *resource.Link
 	recalled bool // whether the link knows its usage from before this node was started
+}
+
+// newLink returns a link whose months follow the time of the registry, so that a wrong clock renews no budget (I13).
+func (l *Links) newLink() *limitedLink {
+	link := &limitedLink{Link: &remote.Link{}}
+	link.UseClock(l.cfg.Now)
+	return link
 }
 
 // zonePrefix distinguishes the names of zones from those of upstreams.
@@ -83,7 +92,7 @@ func (l *Links) To(host string) *remote.Link {
 	defer l.mu.Unlock()
 	link := l.all[u.Name]
 	if link == nil {
-		link = &limitedLink{Link: &remote.Link{}}
+		link = l.newLink()
 		l.all[u.Name] = link
 	}
 	if link.spec != u.Link {
@@ -101,7 +110,7 @@ func (l *Links) Into(zone string) *remote.Link {
 	defer l.mu.Unlock()
 	link := l.all[zonePrefix+zone]
 	if link == nil || own != (link.Link == l.cfg.Inbound) {
-		link = &limitedLink{Link: &remote.Link{}}
+		link = l.newLink()
 		if own {
 			link.Link = l.cfg.Inbound
 		}

@@ -27,6 +27,44 @@ const (
 type linkRecord struct {
 	Month remote.Month     `json:"month"`
 	Bytes map[string]int64 `json:"bytes"`
+	// Earlier has the months before Month. Older versions read and write only Month and Bytes.
+	Earlier usages `json:"earlier,omitempty"`
+}
+
+// usages has the usage of links by their names.
+type usages map[string]remote.Usage
+
+func (u usages) add(name string, more remote.Usage) {
+	for month, n := range more {
+		if u[name] == nil {
+			u[name] = remote.Usage{}
+		}
+		u[name][month] += n
+	}
+}
+
+func (u usages) addRecord(rec linkRecord) {
+	for name, n := range rec.Bytes {
+		u.add(name, remote.Usage{rec.Month: n})
+	}
+	for name, earlier := range rec.Earlier {
+		u.add(name, earlier)
+	}
+}
+
+// record returns u in the form that is saved.
+func (u usages) record(current remote.Month) linkRecord {
+	rec := linkRecord{Month: current, Bytes: map[string]int64{}, Earlier: usages{}}
+	for name, usage := range u {
+		for month, n := range usage {
+			if month == current {
+				rec.Bytes[name] = n
+			} else {
+				rec.Earlier.add(name, remote.Usage{month: n})
+			}
+		}
+	}
+	return rec
 }
 
 // usageLoop saves the usage of links, and reads that of other nodes, until ctx ends.
@@ -45,49 +83,47 @@ func (l *Links) usageLoop(ctx context.Context) error {
 
 // record reads the usage of all nodes, and saves that of this node. It returns false if it must be called again soon.
 func (l *Links) record(ctx context.Context) bool {
-	known := l.recall(ctx)
-	if known {
-		l.note(ctx)
-	}
-	return known
-}
-
-// recall reads the usage that all nodes saved for this month. It returns false if this node does not know yet what it
-// saved before it was started.
-func (l *Links) recall(ctx context.Context) bool {
 	if !l.current {
 		asked, cancel := context.WithTimeout(ctx, usageRetry)
 		defer cancel()
-		if err := l.cfg.ReadIndex(asked); err != nil {
-			return false
-		}
+		l.current = l.cfg.ReadIndex(asked) == nil
 	}
-	stored, err := l.cfg.Meta.Resources(usageKind)
-	if err != nil {
+	if err := l.recall(); err != nil {
 		l.cfg.Log.WarnContext(ctx, "link usage not read", "err", err)
 		return false
 	}
-	others := map[string]int64{}
+	if l.current {
+		l.note(ctx)
+	}
+	return l.current
+}
+
+// recall reads the usage that all nodes saved. It needs no quorum. While the record of this node may be stale, it counts
+// like that of another node, so that the next call can replace it.
+func (l *Links) recall() error {
+	stored, err := l.cfg.Meta.Resources(usageKind)
+	if err != nil {
+		return err
+	}
+	own, others := usages{}, usages{}
 	for _, r := range stored {
 		var rec linkRecord
-		if err := json.Unmarshal(r.Doc, &rec); err != nil || rec.Month != remote.ThisMonth() {
-			continue // the record is of an earlier month
+		if err := json.Unmarshal(r.Doc, &rec); err != nil {
+			continue // its node overwrites it
 		}
-		if r.Name == l.name() {
-			l.recorded = rec
-			continue
-		}
-		for name, n := range rec.Bytes {
-			others[name] += n
+		if l.current && r.Name == l.name() {
+			own.addRecord(rec)
+		} else {
+			others.addRecord(rec)
 		}
 	}
-	l.current = true
+	l.recorded = own
 	l.apply(others)
-	return true
+	return nil
 }
 
 // apply adds to each link the usage from before this node was started, and the usage of other nodes.
-func (l *Links) apply(others map[string]int64) {
+func (l *Links) apply(others usages) {
 	for _, u := range l.cfg.Objects.Effective().Upstreams.All() {
 		l.To(u.Registry) // creates the links that were not used yet
 		l.savings(u.Name)
@@ -99,12 +135,12 @@ func (l *Links) apply(others map[string]int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for name, link := range l.all {
-		before := int64(0)
-		if !link.recalled && l.recorded.Month == remote.ThisMonth() {
-			before = l.recorded.Bytes[name]
+		var before remote.Usage
+		if !link.recalled {
+			before = l.recorded[name]
 		}
 		link.Recall(before, others[name])
-		link.recalled = true
+		link.recalled = l.current
 	}
 }
 
@@ -116,21 +152,23 @@ func recordName(id meta.NodeID) string { return fmt.Sprintf("node-%d", id) }
 
 // note saves the usage of this node if it has changed. It must be called after recall.
 func (l *Links) note(ctx context.Context) {
-	rec := linkRecord{Month: remote.ThisMonth(), Bytes: map[string]int64{}}
-	if l.recorded.Month == rec.Month { // keeps upstreams whose objects were deleted, because they may come back
-		maps.Copy(rec.Bytes, l.recorded.Bytes)
-	}
+	all := maps.Clone(l.recorded) // keeps upstreams whose objects were deleted, because they may come back
 	l.mu.Lock()
 	for name, link := range l.all {
-		if month, n := link.Here(); link.recalled && month == rec.Month && n > 0 {
-			rec.Bytes[name] = n
+		if link.recalled {
+			all[name] = link.Here()
 		}
 	}
 	l.mu.Unlock()
-	if len(rec.Bytes) == 0 || rec.Month == l.recorded.Month && maps.Equal(rec.Bytes, l.recorded.Bytes) {
+	month := remote.MonthOf(l.cfg.Now())
+	own := usages{}
+	for name, usage := range all {
+		own.add(name, usage.AsOf(month))
+	}
+	if maps.EqualFunc(own, l.recorded, maps.Equal) {
 		return
 	}
-	doc, err := json.Marshal(rec)
+	doc, err := json.Marshal(own.record(month))
 	if err == nil {
 		_, err = l.cfg.Meta.PutResource(ctx, meta.Resource{Kind: usageKind, Name: l.name(), Doc: doc})
 	}
@@ -138,5 +176,5 @@ func (l *Links) note(ctx context.Context) {
 		l.cfg.Log.WarnContext(ctx, "link usage not saved", "err", err)
 		return
 	}
-	l.recorded = rec
+	l.recorded = own
 }

@@ -55,6 +55,18 @@ type world struct {
 	nodes   nodes
 	disk    disk
 	kube    kubernetes
+
+	ahead    atomic.Int64 // how far the time of the registry is ahead of the machine's clock
+	noQuorum atomic.Bool
+}
+
+func (w *world) now() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) }
+
+func (w *world) readIndex(context.Context) error {
+	if w.noQuorum.Load() {
+		return errors.New("no quorum")
+	}
+	return nil
 }
 
 // inWorld runs a test in a world with the Upstream object up.
@@ -84,7 +96,7 @@ func (w *world) start() {
 		DiskLow: 50, Dir: w.dir, Inbound: new(remote.Link), Log: slog.New(slog.DiscardHandler), Meta: w.meta,
 		Objects: &w.objects, Nodes: &w.nodes, Leadership: &w.nodes, Zones: &w.nodes,
 		Storage: &w.disk, Blobs: &w.disk, Copies: &w.disk, GC: &w.disk, Kubernetes: &w.kube,
-		Now: time.Now, ReadIndex: func(context.Context) error { return nil },
+		Now: w.now, ReadIndex: w.readIndex,
 		Admit: func(trust.Image, ...func() ([]trust.Signature, error)) (v trust.Verdict, err error) { return v, nil },
 		Audit: func(context.Context, meta.Import, trust.Verdict, error) {},
 	})
