@@ -69,8 +69,8 @@ type addedRecord struct {
 	name, zone string
 }
 
-// Present adds the record of a challenge. It follows aliases, by which sites keep the challenges in a zone of their own.
-// It implements acmez.Solver.
+// Present adds the record of a challenge. It follows aliases, by which sites keep the challenges in a zone of their
+// own. It implements acmez.Solver.
 func (d *dnsSolver) Present(ctx context.Context, c acme.Challenge) error {
 	key, err := readTSIGKey(d.KeyFile)
 	if err != nil {
@@ -129,8 +129,8 @@ func (d *dnsSolver) add(ctx context.Context, client *dnsClient, name, text strin
 			refusal = cmp.Or(refusal, d.refused(code, name, zone))
 		}
 	}
-	return cmp.Or(refusal, badKey,
-		fmt.Errorf("DNS server %s has no zone for %s; set acme-dns-server to the primary server of that zone", d.Server, name))
+	return cmp.Or(refusal, badKey, fmt.Errorf(
+		"DNS server %s has no zone for %s; set acme-dns-server to the primary server of that zone", d.Server, name))
 }
 
 // refused returns the error for an update with the response code.

@@ -31,8 +31,8 @@ type dnsClient struct {
 // A dnsRoute is one way to reach the server.
 type dnsRoute struct{ network, address string }
 
-// alias returns the target of the CNAME record of name, or "" if the server shows none. wildcard is set if name does not
-// exist, and a wildcard has supplied the record.
+// alias returns the target of the CNAME record of name, or "" if the server shows none. wildcard is set if name does
+// not exist, and a wildcard has supplied the record.
 func (c *dnsClient) alias(ctx context.Context, name string) (target string, wildcard bool, err error) {
 	response, err := c.query(ctx, name, dns.TypeCNAME)
 	if err != nil {
@@ -86,8 +86,8 @@ func (c *dnsClient) zones(ctx context.Context, name string) ([]string, error) {
 	return zones, nil
 }
 
-// query signs a query as nsupdate does, because the key can select the view, or be required. If the server rejects that,
-// query tries without the key: a secondary that forwards updates need not know it.
+// query signs a query as nsupdate does, because the key can select the view, or be required. If the server rejects
+// that, query tries without the key: a secondary that forwards updates need not know it.
 func (c *dnsClient) query(ctx context.Context, name string, kind uint16) (*dns.Msg, error) {
 	m := new(dns.Msg).SetQuestion(name, kind)
 	m.RecursionDesired = false // as in an update, so that both reach the same view

@@ -48,14 +48,15 @@ type Link struct {
 	month  Month            // of date
 	here   Usage            // bytes that this node received
 	others Usage            // bytes that other nodes received
+	back   stepBack         // the step into month; zero if it has moved no bytes
 	bodies int              // how many bodies are open
 	since  time.Time        // when the counts were last updated, by the clock of the machine
 	busy   time.Duration    // how long bodies were open recently
 	came   int64            // bytes that came in that time
 }
 
-// UseClock sets the clock that decides the month. The clock must go back only if it was ahead, as the time of the
-// registry does. The caller must call UseClock before the link counts bytes.
+// UseClock sets the clock that decides the month. The link takes a step back as a sign that the clock was
+// ahead. The caller must call UseClock before the link counts bytes.
 func (l *Link) UseClock(now func() time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -185,13 +186,19 @@ func lasts(n, rate int64) time.Duration {
 
 // settleLocked adds the fresh bytes to the count of the current month.
 func (l *Link) settleLocked(now time.Time) {
-	l.date = now
+	date := now
 	if l.clock != nil {
-		l.date = l.clock()
+		date = l.clock()
 	}
-	if m := MonthOf(l.date); l.month != m {
-		l.month, l.here = m, l.here.AsOf(m)
+	if m := MonthOf(date); l.month != m {
+		jumped := date.Sub(l.date) > now.Sub(l.since)+time.Minute
+		if jumped && m == l.back.from && now.Sub(l.back.at) < undoFor {
+			l.back.undo(l.here)
+		}
+		l.month, l.back = m, stepBack{}
+		l.refileLocked(now)
 	}
+	l.date = date
 	n := l.fresh.Swap(0)
 	l.here[l.month] += n
 	if l.bodies > 0 { // otherwise it is unknown how long the bytes took
@@ -201,6 +208,16 @@ func (l *Link) settleLocked(now time.Time) {
 	if l.since = now; l.busy > speedOver {
 		l.busy, l.came = l.busy/2, l.came/2
 	}
+}
+
+// refileLocked moves the bytes of later months into the current month, and remembers how to undo that.
+func (l *Link) refileLocked(now time.Time) {
+	for month, n := range l.here {
+		if n > 0 && month > max(l.month, l.back.from) {
+			l.back = stepBack{from: month, to: l.month, had: l.here[l.month], at: now}
+		}
+	}
+	l.here = l.here.AsOf(l.month)
 }
 
 // turn changes the number of open bodies.
@@ -225,9 +242,10 @@ func (l *Link) Recall(before, others Usage) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.settleLocked(time.Now())
-	for month, n := range before.AsOf(l.month) {
+	for month, n := range before {
 		l.here[month] += n
 	}
+	l.refileLocked(l.since)
 	l.others = others
 }
 

@@ -18,8 +18,8 @@ type unsigned struct {
 	at  time.Time
 }
 
-// TryRedirect is [Store.Redirect] for callers that can send the bytes themselves. It returns "" if no URL can be signed,
-// or if [Store.ProbeRedirect] has found that signed URLs do not work.
+// TryRedirect is [Store.Redirect] for callers that can send the bytes themselves. It returns "" if no URL can be
+// signed, or if [Store.ProbeRedirect] has found that signed URLs do not work.
 func (s *Store) TryRedirect(r *http.Request, d digest.Digest) string {
 	if !s.probed.Load() {
 		s.ProbeRedirect(r.Context())
@@ -31,8 +31,8 @@ func (s *Store) TryRedirect(r *http.Request, d digest.Digest) string {
 	return s.trySign(r, path)
 }
 
-// trySign returns a signed URL for path, or "". Signing may need more rights than reading: signBlob on GCS, and on Azure
-// the right to get a user delegation key.
+// trySign returns a signed URL for path, or "". Signing may need more rights than reading: signBlob on GCS, and on
+// Azure the right to get a user delegation key.
 func (s *Store) trySign(r *http.Request, path string) string {
 	was := s.unsigned.Load()
 	if was != nil && time.Since(was.at) < signAgain {

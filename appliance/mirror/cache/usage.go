@@ -98,7 +98,7 @@ func (l *Links) record(ctx context.Context) bool {
 	return l.current
 }
 
-// recall reads the usage that all nodes saved. It needs no quorum. While the record of this node may be stale, it counts
+// recall reads the usage that all nodes saved. It needs no quorum. While this node's record may be stale, it counts
 // like that of another node, so that the next call can replace it.
 func (l *Links) recall() error {
 	stored, err := l.cfg.Meta.Resources(usageKind)

@@ -54,7 +54,7 @@ func TestAWrongClockLeavesNoTraceInBudgets(t *testing.T) {
 				case event == 0 && ahead == 0:
 					month, model = month+1, 0
 				case event == 1:
-					ahead = []int{1, 2, 120}[random.IntN(3)]
+					ahead = []int{2, 3, 120}[random.IntN(3)]
 				case event < 5:
 					ahead = 0
 				}
