@@ -149,9 +149,13 @@ func (g gcsBucket) Delete(ctx context.Context, path string) error {
 
 // RedirectURL implements [driver.StorageDriver].
 func (g gcsBucket) RedirectURL(r *http.Request, path string) (string, error) {
-	return g.bucket.SignedURL(g.name(path), &storage.SignedURLOptions{
-		Method: r.Method, Expires: time.Now().Add(signedFor), Insecure: g.plain,
+	to, err := g.bucket.SignedURL(g.name(path), &storage.SignedURLOptions{
+		Method: r.Method, Expires: time.Now().Add(signedFor),
 	})
+	if g.plain { // the library ignores its option Insecure for this kind of signature
+		to = strings.Replace(to, "https://", "http://", 1)
+	}
+	return to, err
 }
 
 // Walk calls f for every object below path, sorted by name. It skips folders.
