@@ -94,72 +94,84 @@ func without(members map[string]*member, ids ...string) map[string]*member {
 }
 
 func TestVotesGoRoundTheZones(t *testing.T) {
-	_, members := tended(t, "a1", "a2", "b1", "c1")
-	voting(t, members, "a1", "b1", "c1")
-	propose(t, members["a2"].node, "from one without a vote")
+	inFakeTime(t, func(t *testing.T) {
+		_, members := tended(t, "a1", "a2", "b1", "c1")
+		voting(t, members, "a1", "b1", "c1")
+		propose(t, members["a2"].node, "from one without a vote")
+	})
 }
 
 func TestOfTwoNodesBothVoteUntilOneIsRemoved(t *testing.T) {
-	r, members := tended(t, "a1", "b1")
-	voting(t, members, "a1", "b1")
-	r.set("b1", raft.ServerInfo{Ineligible: true})
-	voting(t, members, "a1")
-	if err := members["a1"].node.Remove(soon(t), "b1"); err != nil {
-		t.Fatal(err)
-	}
-	closeNode(t, members["b1"].node)
-	propose(t, members["a1"].node, "alone")
+	inFakeTime(t, func(t *testing.T) {
+		r, members := tended(t, "a1", "b1")
+		voting(t, members, "a1", "b1")
+		r.set("b1", raft.ServerInfo{Ineligible: true})
+		voting(t, members, "a1")
+		if err := members["a1"].node.Remove(soon(t), "b1"); err != nil {
+			t.Fatal(err)
+		}
+		closeNode(t, members["b1"].node)
+		propose(t, members["a1"].node, "alone")
+	})
 }
 
 func TestFailedVoterIsReplaced(t *testing.T) {
-	_, members := tended(t, "a1", "b1", "c1", "c2")
-	voting(t, members, "a1", "b1", "c1")
-	closeNode(t, members["c1"].node)
-	rest := without(members, "c1")
-	voting(t, rest, "a1", "b1", "c2")
-	// Two are left of three voters, and of four servers.
-	closeNode(t, members["a1"].node)
-	propose(t, members["c2"].node, "goes on")
-	members["c1"].restart(t)
-	rest = without(members, "a1")
-	voting(t, rest, "b1", "c1", "c2")
+	inFakeTime(t, func(t *testing.T) {
+		_, members := tended(t, "a1", "b1", "c1", "c2")
+		voting(t, members, "a1", "b1", "c1")
+		closeNode(t, members["c1"].node)
+		rest := without(members, "c1")
+		voting(t, rest, "a1", "b1", "c2")
+		// Two are left of three voters, and of four servers.
+		closeNode(t, members["a1"].node)
+		propose(t, members["c2"].node, "goes on")
+		members["c1"].restart(t)
+		rest = without(members, "a1")
+		voting(t, rest, "b1", "c1", "c2")
+	})
 }
 
 func TestLeaderThatIsUnfitHandsOver(t *testing.T) {
-	r, members := tended(t, "a1", "b1", "c1", "a2")
-	voting(t, members, "a1", "b1", "c1")
-	r.set("a1", raft.ServerInfo{Ineligible: true}) // it leads: it founded the cluster
-	voting(t, members, "a2", "b1", "c1")
-	if members["a1"].node.Status().Leading {
-		t.Error("it still leads")
-	}
+	inFakeTime(t, func(t *testing.T) {
+		r, members := tended(t, "a1", "b1", "c1", "a2")
+		voting(t, members, "a1", "b1", "c1")
+		r.set("a1", raft.ServerInfo{Ineligible: true}) // it leads: it founded the cluster
+		voting(t, members, "a2", "b1", "c1")
+		if members["a1"].node.Status().Leading {
+			t.Error("it still leads")
+		}
+	})
 }
 
 func TestWitnessVotesAndHandsLeadershipAway(t *testing.T) {
-	_, members := tended(t, "a1", "b1", "w1")
-	voting(t, members, "a1", "b1", "w1")
-	eventually(t, "the witness is heard of", func() bool { return memberOf(members["a1"], members["w1"]).Reachable })
-	if err := members["a1"].node.Transfer(soon(t), "w1"); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "somebody else leads", func() bool {
-		return members["a1"].node.Status().Leading || members["b1"].node.Status().Leading
+	inFakeTime(t, func(t *testing.T) {
+		_, members := tended(t, "a1", "b1", "w1")
+		voting(t, members, "a1", "b1", "w1")
+		eventually(t, "the witness is heard of", func() bool { return memberOf(members["a1"], members["w1"]).Reachable })
+		if err := members["a1"].node.Transfer(soon(t), "w1"); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "somebody else leads", func() bool {
+			return members["a1"].node.Status().Leading || members["b1"].node.Status().Leading
+		})
+		// It leads if it must, and lets the others take over when they are back.
+		closeNode(t, members["a1"].node)
+		proposeTo(t, []*member{members["b1"], members["w1"]}, "one and the witness")
 	})
-	// It leads if it must, and lets the others take over when they are back.
-	closeNode(t, members["a1"].node)
-	proposeTo(t, []*member{members["b1"], members["w1"]}, "one and the witness")
 }
 
 func TestLeaderWithoutRoomHandsOver(t *testing.T) {
-	_, members := tended(t, "a1", "b1", "c1")
-	voting(t, members, "a1", "b1", "c1")
-	lead := members["a1"]
-	lead.ledger.setFail(errDiskFull)
-	_, _ = lead.node.Propose(within(t, time.Second), []byte("a"))
-	eventually(t, "others take commands", func() bool {
-		_, err := members["b1"].node.Propose(within(t, time.Second), []byte("b"))
-		return err == nil
+	inFakeTime(t, func(t *testing.T) {
+		_, members := tended(t, "a1", "b1", "c1")
+		voting(t, members, "a1", "b1", "c1")
+		lead := members["a1"]
+		lead.ledger.setFail(errDiskFull)
+		_, _ = lead.node.Propose(within(t, time.Second), []byte("a"))
+		eventually(t, "others take commands", func() bool {
+			_, err := members["b1"].node.Propose(within(t, time.Second), []byte("b"))
+			return err == nil
+		})
+		lead.ledger.setFail(nil)
+		eventually(t, "it catches up", func() bool { return lead.ledger.has("b") })
 	})
-	lead.ledger.setFail(nil)
-	eventually(t, "it catches up", func() bool { return lead.ledger.has("b") })
 }

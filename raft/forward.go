@@ -195,7 +195,7 @@ func (n *Node) agree(ctx context.Context, command []byte) (uint64, []byte, error
 	if err != nil {
 		return 0, nil, err
 	}
-	future, err := await(ctx, trouble, func(timeout time.Duration) hraft.Future {
+	future, err := n.await(ctx, trouble, func(timeout time.Duration) hraft.Future {
 		if n.decidesAlone() {
 			return n.raft.Apply(command, timeout)
 		}
@@ -223,8 +223,8 @@ func (n *Node) agree(ctx context.Context, command []byte) (uint64, []byte, error
 
 // await starts an operation of hashicorp/raft and waits for it. It returns early if the context ends, or with
 // errTrouble if trouble is closed. The goroutine is needed because a future can only be waited for by blocking. It
-// ends with the future.
-func await(ctx context.Context, trouble <-chan struct{}, start func(time.Duration) hraft.Future) (hraft.Future, error) {
+// ends with the future or the node.
+func (n *Node) await(ctx context.Context, trouble <-chan struct{}, begin start) (hraft.Future, error) {
 	timeout := enqueueMax
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline))
@@ -232,7 +232,7 @@ func await(ctx context.Context, trouble <-chan struct{}, start func(time.Duratio
 	if err := ctx.Err(); err != nil || timeout <= 0 {
 		return nil, errors.Join(err, context.DeadlineExceeded)
 	}
-	f := start(timeout)
+	f := untilClosed(begin(timeout), n.closing)
 	done := make(chan error, 1)
 	go func() { done <- f.Error() }()
 	select {

@@ -68,12 +68,6 @@ func (h *history) do(tb testing.TB, client int, m *member, d deed) {
 	}
 }
 
-func (h *history) size() int {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return len(h.deeds)
-}
-
 // all is the whole history. A write of unknown fate that nobody ever saw needs no
 // place in it.
 func (h *history) all() []porcupine.Operation {
@@ -118,51 +112,53 @@ func registers() porcupine.Model {
 // network breaks and leadership moves. The first node is slow to notice that it
 // leads no more, which no clock of the others may rely on.
 func TestRegistersAreLinearizable(t *testing.T) {
-	mesh := newMesh()
-	patience := map[string]time.Duration{"n1.d1": 1500 * time.Millisecond}
-	members := mesh.three(t, func(c *raft.Config) {
-		c.Election = cmp.Or(patience[c.NodeID], 200*time.Millisecond)
-		c.LeaderWait = 300 * time.Millisecond
-	})
-	var h history
-	done := make(chan struct{})
-	var work sync.WaitGroup
-	for client := range 9 {
-		work.Go(func() {
-			random := rand.New(rand.NewPCG(uint64(client), 7))
-			for i := 0; ; i++ {
-				select {
-				case <-done:
-					return
-				case <-time.After(time.Duration(random.IntN(10)) * time.Millisecond):
-				}
-				d := deed{key: fmt.Sprint("k", random.IntN(3))}
-				if client >= 3 && random.IntN(2) == 0 { // the first three only read: they do not hang in a write
-					d.write = fmt.Sprintf("c%d-%d", client, i)
-				}
-				h.do(t, client, members[client%3], d)
-			}
+	inFakeTime(t, func(t *testing.T) {
+		mesh := newMesh()
+		patience := map[string]time.Duration{"n1.d1": 1500 * time.Millisecond}
+		members := mesh.three(t, func(c *raft.Config) {
+			c.Election = cmp.Or(patience[c.NodeID], 200*time.Millisecond)
+			c.LeaderWait = 300 * time.Millisecond
 		})
-	}
-	for round := 0; round < 12 || h.size() < 500 && round < 100; round++ { // a busy machine needs more
-		trouble(t, mesh, members, round)
-	}
-	close(done)
-	work.Wait()
-	all := h.all()
-	t.Logf("%d deeds, %d of unknown fate, of which %d showed", len(h.deeds), len(h.open), len(all)-len(h.deeds))
-	if len(h.deeds) < 500 {
-		t.Errorf("only %d deeds", len(h.deeds))
-	}
-	sameLedgers(t, members)
-	result, info := porcupine.CheckOperationsVerbose(registers(), all, time.Minute)
-	if result == porcupine.Ok {
-		return
-	}
-	t.Errorf("history is not linearizable: %v", result)
-	for _, part := range info.PartialLinearizationsOperations() {
-		explain(t, all, part)
-	}
+		var h history
+		done := make(chan struct{})
+		var work sync.WaitGroup
+		for client := range 9 {
+			work.Go(func() {
+				random := rand.New(rand.NewPCG(uint64(client), 7))
+				for i := 0; ; i++ {
+					select {
+					case <-done:
+						return
+					case <-time.After(time.Duration(random.IntN(30)) * time.Millisecond):
+					}
+					d := deed{key: fmt.Sprint("k", random.IntN(3))}
+					if client >= 3 && random.IntN(2) == 0 { // the first three only read: they do not hang in a write
+						d.write = fmt.Sprintf("c%d-%d", client, i)
+					}
+					h.do(t, client, members[client%3], d)
+				}
+			})
+		}
+		for round := range 12 {
+			trouble(t, mesh, members, round)
+		}
+		close(done)
+		work.Wait()
+		all := h.all()
+		t.Logf("%d deeds, %d of unknown fate, of which %d showed", len(h.deeds), len(h.open), len(all)-len(h.deeds))
+		if len(h.deeds) < 500 {
+			t.Errorf("only %d deeds", len(h.deeds))
+		}
+		sameLedgers(t, members)
+		result, info := porcupine.CheckOperationsVerbose(registers(), all, time.Minute)
+		if result == porcupine.Ok {
+			return
+		}
+		t.Errorf("history is not linearizable: %v", result)
+		for _, part := range info.PartialLinearizationsOperations() {
+			explain(t, all, part)
+		}
+	})
 }
 
 // sameLedgers waits until all members have applied the same commands at the same indexes.
@@ -212,7 +208,7 @@ func explain(tb testing.TB, all []porcupine.Operation, orders [][]porcupine.Oper
 func trouble(tb testing.TB, mesh *mesh, members []*member, round int) {
 	tb.Helper()
 	first := members[0]
-	eventually(tb, "the first leads", func() bool { // on a busy machine it may lose the lead again at once
+	eventually(tb, "the first leads", func() bool {
 		lead := leading(tb, members...)
 		if lead != first && memberOf(lead, first).Reachable {
 			_ = lead.node.Transfer(soon(tb), first.cfg.NodeID) // tried again

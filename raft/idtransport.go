@@ -70,3 +70,10 @@ func (n idTransport) TimeoutNow(id hraft.ServerID, target hraft.ServerAddress,
 ) error {
 	return n.NetworkTransport.TimeoutNow(id, joinIDAddress(id, target), req, resp)
 }
+
+// Close implements hraft.WithClose. It also closes the idle connections, which hashicorp/raft would leave open.
+func (n idTransport) Close() error {
+	err := n.NetworkTransport.Close()
+	n.CloseStreams()
+	return err
+}

@@ -150,7 +150,7 @@ func (n *Node) noteLeader() {
 	}
 	n.leader.set(to, 0)
 	done := make(chan error, 1)
-	go func() { done <- n.raft.Barrier(0).Error() }() // ends with the barrier
+	go func() { done <- untilClosed(n.raft.Barrier(0), n.closing).Error() }() // ends with the barrier or the node
 	select {
 	case err := <-done:
 		// Only a barrier of the same term proves that.

@@ -21,7 +21,8 @@ var errDiskFull = errors.New("ledger: disk full")
 // is as durable as its last checkpoint, a file, and panics when a command
 // comes twice or out of order.
 type ledger struct {
-	path string
+	path  string
+	shown func(command string) // if not nil, it is called when a command takes effect
 
 	mu       sync.Mutex
 	now      page
@@ -89,6 +90,9 @@ func (l *ledger) Apply(indexes []uint64, commands [][]byte, position []byte) ([]
 		}
 		l.now.Index = indexes[i]
 		l.now.Entries[string(c)] = indexes[i]
+		if l.shown != nil {
+			l.shown(string(c))
+		}
 		results = append(results, []byte("did "+string(c)))
 	}
 	l.now.Position = position

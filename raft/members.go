@@ -122,7 +122,7 @@ func (n *Node) waitCaughtUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = await(ctx, trouble, n.raft.Barrier)
+	_, err = n.await(ctx, trouble, n.raft.Barrier)
 	switch {
 	case errors.Is(err, errTrouble):
 		return n.troubleOr(ErrNoLeader)
@@ -181,8 +181,8 @@ type start func(timeout time.Duration) hraft.Future
 func (n *Node) change(ctx context.Context, what string, plan func([]Member) (start, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, enqueueMax)
 	defer cancel()
-	n.changing.Lock()
-	defer n.changing.Unlock()
+	n.changing <- struct{}{}
+	defer func() { <-n.changing }()
 	news, err := n.changeLocked(ctx, plan)
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
@@ -210,7 +210,7 @@ func (n *Node) changeLocked(ctx context.Context, plan func([]Member) (start, err
 	if err != nil || begin == nil {
 		return false, err
 	}
-	_, err = await(ctx, trouble, begin)
+	_, err = n.await(ctx, trouble, begin)
 	if errors.Is(err, errTrouble) {
 		err = n.troubleOr(ErrOutcomeUnknown)
 	}

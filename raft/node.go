@@ -50,7 +50,7 @@ type Node struct {
 
 	changed  chan struct{} // receives a value when the members change
 	handed   time.Time     // when this node last tried to step down because it is not suitable; owned by autopilot
-	changing sync.Mutex    // one change of members at a time; held until it is committed
+	changing chan struct{} // full until a change of members is committed; waiting for a mutex would stop fake time
 
 	closing   chan struct{} // closed by Close
 	closeOnce sync.Once

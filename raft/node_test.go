@@ -96,80 +96,80 @@ func closeNode(tb testing.TB, n *raft.Node) {
 }
 
 func TestCommandIsAppliedWhenProposeReturns(t *testing.T) {
-	n, l := newHome(t).ready(t)
-	for i := range 10 {
-		c := fmt.Sprint("c", i)
-		propose(t, n, c)
-		if !l.has(c) {
-			t.Errorf("%s acknowledged, not applied", c)
+	inFakeTime(t, func(t *testing.T) {
+		n, l := newHome(t).ready(t)
+		for i := range 10 {
+			c := fmt.Sprint("c", i)
+			propose(t, n, c)
+			if !l.has(c) {
+				t.Errorf("%s acknowledged, not applied", c)
+			}
 		}
-	}
-	s := n.Status()
-	if !s.Leading || s.Voters != 1 || s.Err != nil || s.AppliedIndex != s.CommitIndex {
-		t.Errorf("status %+v", s)
-	}
+		s := n.Status()
+		if !s.Leading || s.Voters != 1 || s.Err != nil || s.AppliedIndex != s.CommitIndex {
+			t.Errorf("status %+v", s)
+		}
+	})
 }
 
 func TestNodeAloneIsReadyWithoutWaitingForOthers(t *testing.T) {
-	quick := map[string]bool{}
-	for attempt := 0; attempt < 10 && len(quick) < 2; attempt++ { // a busy disk delays some starts
+	inFakeTime(t, func(t *testing.T) {
 		h := newHome(t)
 		for _, when := range []string{"first start", "restart"} {
 			begin := time.Now()
 			n, _ := h.ready(t)
-			took := time.Since(begin)
-			t.Logf("%s: ready after %v", when, took)
-			if took < 500*time.Millisecond { // an election takes 1 s at least
-				quick[when] = true
+			if took := time.Since(begin); took >= 500*time.Millisecond { // the election timeout
+				t.Errorf("%s: ready after %v", when, took)
 			}
 			closeNode(t, n)
 		}
-	}
-	if len(quick) < 2 {
-		t.Errorf("without an election only: %v", quick)
-	}
+	})
 }
 
 func TestCloseLeavesNothingToReplay(t *testing.T) {
-	h := newHome(t)
-	n, _ := h.ready(t)
-	propose(t, n, "a")
-	closeNode(t, n)
-	l := openLedger(t, filepath.Join(h.dir, "db"))
-	if !l.has("a") {
-		t.Error("not in the checkpoint")
-	}
-	n, l = h.ready(t)
-	propose(t, n, "b")
-	if l.applies != 1 {
-		t.Errorf("%d batches applied after a clean restart, want 1", l.applies)
-	}
+	inFakeTime(t, func(t *testing.T) {
+		h := newHome(t)
+		n, _ := h.ready(t)
+		propose(t, n, "a")
+		closeNode(t, n)
+		l := openLedger(t, filepath.Join(h.dir, "db"))
+		if !l.has("a") {
+			t.Error("not in the checkpoint")
+		}
+		n, l = h.ready(t)
+		propose(t, n, "b")
+		if l.applies != 1 {
+			t.Errorf("%d batches applied after a clean restart, want 1", l.applies)
+		}
+	})
 }
 
 func TestAcknowledgedCommandsAreReplayedAfterACrash(t *testing.T) {
-	h := newHome(t)
-	n, l := h.ready(t)
-	propose(t, n, "before")
-	if err := l.Checkpoint(0, nil); err != nil {
-		t.Fatal(err)
-	}
-	for i := range 200 {
-		propose(t, n, fmt.Sprint("c", i))
-	}
-	crashed := h.image(t)
-	n2, l2 := crashed.start(t)
-	if err := n2.ReadIndex(soon(t)); err != nil {
-		t.Fatal(err)
-	}
-	want, got := l.entries(), l2.entries()
-	for c, index := range want {
-		if got[c] != index {
-			t.Errorf("%s at %d, was at %d", c, got[c], index)
+	inFakeTime(t, func(t *testing.T) {
+		h := newHome(t)
+		n, l := h.ready(t)
+		propose(t, n, "before")
+		if err := l.Checkpoint(0, nil); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if len(got) != len(want) {
-		t.Errorf("%d entries, want %d", len(got), len(want))
-	}
+		for i := range 200 {
+			propose(t, n, fmt.Sprint("c", i))
+		}
+		crashed := h.image(t)
+		n2, l2 := crashed.start(t)
+		if err := n2.ReadIndex(soon(t)); err != nil {
+			t.Fatal(err)
+		}
+		want, got := l.entries(), l2.entries()
+		for c, index := range want {
+			if got[c] != index {
+				t.Errorf("%s at %d, was at %d", c, got[c], index)
+			}
+		}
+		if len(got) != len(want) {
+			t.Errorf("%d entries, want %d", len(got), len(want))
+		}
+	})
 }
 
 // image copies the home as a crash would leave it, without the part of the
@@ -186,28 +186,34 @@ func (h home) image(tb testing.TB) home {
 }
 
 func TestDirectoryIsForOneProcess(t *testing.T) {
-	h := newHome(t)
-	h.ready(t)
-	_, err := raft.Start(h.cfg, openLedger(t, t.TempDir()))
-	if !errors.Is(err, raft.ErrInUse) {
-		t.Errorf("second start: %v", err)
-	}
+	inFakeTime(t, func(t *testing.T) {
+		h := newHome(t)
+		h.ready(t)
+		_, err := raft.Start(h.cfg, openLedger(t, t.TempDir()))
+		if !errors.Is(err, raft.ErrInUse) {
+			t.Errorf("second start: %v", err)
+		}
+	})
 }
 
 func TestClosedNodeRefuses(t *testing.T) {
-	n, _ := newHome(t).ready(t)
-	closeNode(t, n)
-	if _, err := n.Propose(soon(t), []byte("a")); !errors.Is(err, raft.ErrClosed) {
-		t.Errorf("propose: %v", err)
-	}
-	if err := n.WaitLeader(soon(t)); !errors.Is(err, raft.ErrClosed) {
-		t.Errorf("wait: %v", err)
-	}
-	closeNode(t, n)
+	inFakeTime(t, func(t *testing.T) {
+		n, _ := newHome(t).ready(t)
+		closeNode(t, n)
+		if _, err := n.Propose(soon(t), []byte("a")); !errors.Is(err, raft.ErrClosed) {
+			t.Errorf("propose: %v", err)
+		}
+		if err := n.WaitLeader(soon(t)); !errors.Is(err, raft.ErrClosed) {
+			t.Errorf("wait: %v", err)
+		}
+		closeNode(t, n)
+	})
 }
 
 func TestALeaderWhoseBarrierWasRefusedTriesAgain(t *testing.T) {
-	n, _ := newHome(t).ready(t)
-	n.Unready()
-	eventually(t, "it leads again", func() bool { return n.Status().Leading })
+	inFakeTime(t, func(t *testing.T) {
+		n, _ := newHome(t).ready(t)
+		n.Unready()
+		eventually(t, "it leads again", func() bool { return n.Status().Leading })
+	})
 }

@@ -121,7 +121,7 @@ func (n *Node) verifyLeader(ctx context.Context, trouble <-chan struct{}) error 
 		defer h.asking.Add(-1)
 		h.asked.reach(0)
 	}
-	_, err := await(ctx, trouble, func(time.Duration) hraft.Future { return n.raft.VerifyLeader() })
+	_, err := n.await(ctx, trouble, func(time.Duration) hraft.Future { return n.raft.VerifyLeader() })
 	return err
 }
 

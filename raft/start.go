@@ -24,7 +24,7 @@ func Start(cfg Config, sm StateMachine) (_ *Node, err error) {
 	n := &Node{
 		cfg: cfg.withDefaults(), sm: sm,
 		gate: newGate(), leader: newLeader(), proposals: newProposals(),
-		closing: make(chan struct{}), changed: make(chan struct{}, 1),
+		closing: make(chan struct{}), changed: make(chan struct{}, 1), changing: make(chan struct{}, 1),
 	}
 	n.leaderReads, n.forwardedReads = &readBatcher{ask: n.confirm}, &readBatcher{ask: n.ask}
 	defer func() {
@@ -211,7 +211,7 @@ func (n *Node) run() error {
 	}
 	n.vote.failed = n.voteFailed
 	n.batches = &batcher{apply: func(command []byte, timeout time.Duration) hraft.ApplyFuture {
-		return n.raft.Apply(command, timeout)
+		return untilClosed(n.raft.Apply(command, timeout), n.closing)
 	}}
 	n.transport = n.newTransport()
 	n.raft, err = hraft.NewRaft(n.raftConfig(), n.fsm, logs, n.vote, snapshots, n.transport)

@@ -54,7 +54,7 @@ func (n *Node) Transfer(ctx context.Context, id string) error {
 
 func (n *Node) transferOnce(ctx context.Context, to Member) error {
 	done := make(chan error, 1)
-	go func() { done <- n.transferTo(to).Error() }() // ends after an election timeout
+	go func() { done <- untilClosed(n.transferTo(to), n.closing).Error() }() // ends after an election timeout
 	select {
 	case err := <-done:
 		return err

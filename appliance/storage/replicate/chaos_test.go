@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -20,81 +21,75 @@ import (
 // Five nodes in three zones, of which one at a time misbehaves: what a barrier let pass
 // has its copies, and nobody ever reads wrong bytes to their end.
 func TestWhatWasAcknowledgedSurvivesMisbehaviour(t *testing.T) {
-	cfg := timing()
-	cfg.Stall, cfg.Hedge = 100*time.Millisecond, 20*time.Millisecond
-	cfg.Surplus, cfg.Backstop = time.Nanosecond, 50*time.Millisecond
-	cfg.Distrust = 5 * time.Second // it may be that all who have a blob sent wrong bytes of it
-	c := newCluster(t, cfg, "a", "a", "b", "b", "c")
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	var mu sync.Mutex
-	acknowledged := map[digest.Digest][]byte{}
-	some := func(r *rand.Rand) (digest.Digest, []byte) {
-		mu.Lock()
-		defer mu.Unlock()
-		all := make([]digest.Digest, 0, len(acknowledged))
+	synctest.Test(t, func(t *testing.T) {
+		cfg := timing()
+		cfg.Stall, cfg.Hedge = 100*time.Millisecond, 20*time.Millisecond
+		cfg.Surplus, cfg.Backstop = time.Nanosecond, 50*time.Millisecond
+		cfg.Distrust = 5 * time.Second // it may be that all who have a blob sent wrong bytes of it
+		c := newCluster(t, cfg, "a", "a", "b", "b", "c")
+		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+		defer cancel()
+		var mu sync.Mutex
+		acknowledged := map[digest.Digest][]byte{}
+		some := func(r *rand.Rand) (digest.Digest, []byte) {
+			mu.Lock()
+			defer mu.Unlock()
+			all := make([]digest.Digest, 0, len(acknowledged))
+			for d := range acknowledged {
+				all = append(all, d)
+			}
+			if len(all) == 0 {
+				return "", nil
+			}
+			slices.Sort(all)
+			d := all[r.IntN(len(all))]
+			return d, acknowledged[d]
+		}
+		var work sync.WaitGroup
+		for i := range uint64(3) {
+			work.Go(func() { // pushes
+				r := rand.New(rand.NewPCG(i, 7))
+				for ctx.Err() == nil {
+					<-time.After(time.Duration(1+r.IntN(8)) * 10 * time.Millisecond) // often at the same instant as others
+					n, b := c.nodes[r.IntN(5)], content(r.Uint64(), 1+r.IntN(200_000))
+					d := n.push(b) //nolint:contextcheck // a client that goes away leaves its push behind
+					if _, err := n.Wait(ctx, []digest.Digest{d}); err == nil {
+						mu.Lock()
+						acknowledged[d] = b
+						mu.Unlock()
+					}
+				}
+			})
+			work.Go(func() { // pulls
+				r := rand.New(rand.NewPCG(i, 8))
+				for ctx.Err() == nil {
+					<-time.After(10 * time.Millisecond)
+					d, want := some(r)
+					if d == "" {
+						continue
+					}
+					f, err := c.nodes[r.IntN(5)].Store().Open(ctx, d)
+					if err != nil {
+						continue
+					}
+					if got, err := io.ReadAll(f); err == nil && !bytes.Equal(got, want) {
+						t.Errorf("%d wrong bytes of %s were read to their end", len(got), d)
+					}
+					_ = f.Close()
+				}
+			})
+		}
+		work.Go(func() { misbehave(ctx, t, c) })
+		work.Wait()
+		if len(acknowledged) < 10 {
+			t.Errorf("only %d pushes came through", len(acknowledged))
+		}
 		for d := range acknowledged {
-			all = append(all, d)
+			eventually(t, "every acknowledged blob is where it belongs, and nowhere else", func() bool {
+				return slices.Equal(c.holders(d), c.wanted(d, 1))
+			})
 		}
-		if len(all) == 0 {
-			return "", nil
-		}
-		slices.Sort(all)
-		d := all[r.IntN(len(all))]
-		return d, acknowledged[d]
-	}
-	var work sync.WaitGroup
-	for i := range uint64(3) {
-		work.Go(func() { // pushes
-			r := rand.New(rand.NewPCG(i, 7))
-			for ctx.Err() == nil {
-				n, b := c.nodes[r.IntN(5)], content(r.Uint64(), 1+r.IntN(200_000))
-				d := n.push(b) //nolint:contextcheck // a client that goes away leaves its push behind
-				if _, err := n.Wait(ctx, []digest.Digest{d}); err == nil {
-					mu.Lock()
-					acknowledged[d] = b
-					mu.Unlock()
-				}
-			}
-		})
-		work.Go(func() { // pulls
-			r := rand.New(rand.NewPCG(i, 8))
-			for ctx.Err() == nil {
-				d, want := some(r)
-				if d == "" {
-					continue
-				}
-				f, err := c.nodes[r.IntN(5)].Store().Open(ctx, d)
-				if err != nil {
-					continue
-				}
-				if got, err := io.ReadAll(f); err == nil && !bytes.Equal(got, want) {
-					t.Errorf("%d wrong bytes of %s were read to their end", len(got), d)
-				}
-				_ = f.Close()
-			}
-		})
-	}
-	work.Go(func() { misbehave(ctx, t, c) })
-	enough := func() bool {
-		mu.Lock()
-		defer mu.Unlock()
-		return len(acknowledged) >= 10
-	}
-	tick := time.Tick(10 * time.Millisecond)
-	for began := time.Now(); ctx.Err() == nil && (time.Since(began) < 4*time.Second || !enough()); { // longer if busy
-		<-tick
-	}
-	cancel()
-	work.Wait()
-	if !enough() {
-		t.Errorf("only %d pushes came through", len(acknowledged))
-	}
-	for d := range acknowledged {
-		eventually(t, "every acknowledged blob is where it belongs, and nowhere else", func() bool {
-			return slices.Equal(c.holders(d), c.wanted(d, 1))
-		})
-	}
+	})
 }
 
 // misbehave lets one node at a time be dead, lie, or hang up, until ctx ends. Twice

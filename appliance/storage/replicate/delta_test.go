@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -29,71 +30,75 @@ func (r rebuilder) Rebuild(ctx context.Context, blob, _ *blobstore.Upload, urgen
 }
 
 func TestReadersGetOnlyVerifiedBytesOfADelta(t *testing.T) {
-	n := newCluster(t, timing(), "").nodes[0]
-	for i, c := range []struct {
-		name    string
-		asked   int32 // for the whole blob
-		rebuild func(blob *blobstore.Upload, right []byte) error
-	}{
-		{"right", 0, func(blob *blobstore.Upload, right []byte) error {
-			_, err := blob.Write(right)
-			return err
-		}},
-		{"wrong", 1, func(blob *blobstore.Upload, _ []byte) error {
-			_, err := blob.Write(make([]byte, mib))
-			return err
-		}},
-		{"crash", 1, func(blob *blobstore.Upload, _ []byte) error { // which leaves the file, as Close does
-			_, err := blob.Write(make([]byte, mib/2))
-			return errors.Join(err, blob.Close(), errGone)
-		}},
-	} {
-		f := n.claim(meta.RepoName(c.name), "quay.example/"+c.name, content(uint64(i), mib))
-		from := f.upstream()
-		from.Delta = func(context.Context, int) (replicate.Delta, error) {
-			return rebuilder(func(_ context.Context, blob *blobstore.Upload, _ int) error {
-				return c.rebuild(blob, f.sends)
-			}), nil
+	synctest.Test(t, func(t *testing.T) {
+		n := newCluster(t, timing(), "").nodes[0]
+		for i, c := range []struct {
+			name    string
+			asked   int32 // for the whole blob
+			rebuild func(blob *blobstore.Upload, right []byte) error
+		}{
+			{"right", 0, func(blob *blobstore.Upload, right []byte) error {
+				_, err := blob.Write(right)
+				return err
+			}},
+			{"wrong", 1, func(blob *blobstore.Upload, _ []byte) error {
+				_, err := blob.Write(make([]byte, mib))
+				return err
+			}},
+			{"crash", 1, func(blob *blobstore.Upload, _ []byte) error { // which leaves the file, as Close does
+				_, err := blob.Write(make([]byte, mib/2))
+				return errors.Join(err, blob.Close(), errGone)
+			}},
+		} {
+			f := n.claim(meta.RepoName(c.name), "quay.example/"+c.name, content(uint64(i), mib))
+			from := f.upstream()
+			from.Delta = func(context.Context, int) (replicate.Delta, error) {
+				return rebuilder(func(_ context.Context, blob *blobstore.Upload, _ int) error {
+					return c.rebuild(blob, f.sends)
+				}), nil
+			}
+			var got []byte
+			r, err := n.Store().OpenFrom(t.Context(), f.Blob, from)
+			if err == nil {
+				got, err = io.ReadAll(r)
+				_ = r.Close()
+			}
+			if asked := f.asked.Load(); err != nil || !bytes.Equal(got, f.sends) || asked != c.asked {
+				t.Errorf("%s: read %d bytes (%v); the whole blob was asked for %d times", c.name, len(got), err, asked)
+			}
 		}
-		var got []byte
-		r, err := n.Store().OpenFrom(t.Context(), f.Blob, from)
-		if err == nil {
-			got, err = io.ReadAll(r)
-			_ = r.Close()
-		}
-		if asked := f.asked.Load(); err != nil || !bytes.Equal(got, f.sends) || asked != c.asked {
-			t.Errorf("%s: read %d bytes (%v); the whole blob was asked for %d times", c.name, len(got), err, asked)
-		}
-	}
+	})
 }
 
 // On a busy machine, a rebuild with the lowest priority makes nearly no progress.
 func TestAClientDoesNotWaitForARebuildWithALowPriority(t *testing.T) {
-	n := newCluster(t, timing(), "").nodes[0]
-	f := n.claim("app", "quay.example/app", content(1, mib))
-	starves := make(chan struct{})
-	rebuild := rebuilder(func(ctx context.Context, blob *blobstore.Upload, urgency int) error {
-		if urgency == 0 {
-			_, err := blob.Write(f.sends)
-			return err
+	synctest.Test(t, func(t *testing.T) {
+		n := newCluster(t, timing(), "").nodes[0]
+		f := n.claim("app", "quay.example/app", content(1, mib))
+		starves := make(chan struct{})
+		rebuild := rebuilder(func(ctx context.Context, blob *blobstore.Upload, urgency int) error {
+			if urgency == 0 {
+				_, err := blob.Write(f.sends)
+				return err
+			}
+			_, err := blob.Write(f.sends[:mib/2])
+			close(starves)
+			<-ctx.Done()
+			return errors.Join(err, ctx.Err())
+		})
+		mirror, client := f.upstream(), f.upstream()
+		mirror.Urgency, mirror.Delta = 2, func(context.Context, int) (replicate.Delta, error) { return rebuild, nil }
+		n.Fetch(f.Blob, mirror)
+		<-starves
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		r, err := n.Store().OpenFrom(ctx, f.Blob, client)
+		if err != nil {
+			t.Fatal(err)
 		}
-		_, err := blob.Write(f.sends[:mib/2])
-		close(starves)
-		<-ctx.Done()
-		return errors.Join(err, ctx.Err())
+		defer r.Close()
+		if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, f.sends) || f.asked.Load() > 0 {
+			t.Errorf("read %d bytes (%v); the whole blob was asked for %d times", len(got), err, f.asked.Load())
+		}
 	})
-	mirror, client := f.upstream(), f.upstream()
-	mirror.Urgency, mirror.Delta = 2, func(context.Context, int) (replicate.Delta, error) { return rebuild, nil }
-	n.Fetch(f.Blob, mirror)
-	<-starves
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	r, err := n.Store().OpenFrom(ctx, f.Blob, client)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Close()
-	if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, f.sends) || f.asked.Load() > 0 {
-		t.Errorf("read %d bytes (%v); the whole blob was asked for %d times", len(got), err, f.asked.Load())
-	}
 }

@@ -3,6 +3,7 @@ package replicate_test
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"skerry.dev/skerry/meta"
@@ -29,26 +30,26 @@ func drainWithoutLeader(t *testing.T) (c *cluster, empty func() bool) {
 
 // Nothing else changes in the cluster, so nothing else would start a scan within an hour.
 func TestADrainGoesOnWhenALeaderIsBack(t *testing.T) {
-	t.Parallel()
-	c, empty := drainWithoutLeader(t)
-	c.mu.Lock()
-	clear(c.propose)
-	c.mu.Unlock()
-	eventually(t, "the draining node holds nothing", empty)
+	synctest.Test(t, func(t *testing.T) {
+		c, empty := drainWithoutLeader(t)
+		c.mu.Lock()
+		clear(c.propose)
+		c.mu.Unlock()
+		eventually(t, "the draining node holds nothing", empty)
+	})
 }
 
 func TestAScanThatHungCausesNoLongPause(t *testing.T) {
-	t.Parallel()
-	c, empty := drainWithoutLeader(t)
-	c.mu.Lock() // the next proposal hangs
-	<-time.After(5 * time.Second)
-	c.mu.Unlock()
-	eventually(t, "the next scan has tried again", func() bool {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return c.refused > 3
+	synctest.Test(t, func(t *testing.T) {
+		c, empty := drainWithoutLeader(t)
+		c.hang.Store(int64(5 * time.Second))
+		eventually(t, "the next scan has tried again", func() bool {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return c.refused > 3
+		})
+		if empty() {
+			t.Error("the node has dropped its copy without a record of that")
+		}
 	})
-	if empty() {
-		t.Error("the node has dropped its copy without a record of that")
-	}
 }

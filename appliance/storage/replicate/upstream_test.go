@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -144,209 +145,231 @@ func (f *foreign) claimed() bool {
 }
 
 func TestABlobOfAnotherRegistryComesOnceAndStays(t *testing.T) {
-	for name, zones := range map[string][]string{"alone": {""}, "three nodes": {"", "", ""}} {
-		for _, size := range []int{0, 1000, 3*mib + 7} {
-			c := newCluster(t, timing(), zones...)
-			f := c.nodes[0].claim("repo", "quay.example/repo", content(1, size))
-			f.slow = make(chan struct{})
-			var readers, joined sync.WaitGroup
-			for range 5 {
-				joined.Add(1)
-				ctx := waiting{t.Context(), sync.OnceFunc(joined.Done)}
-				readers.Go(func() {
-					if got, err := f.readAs(ctx); err != nil || !bytes.Equal(got, f.sends) {
-						t.Errorf("%s: read %d bytes of %d (%v)", name, len(got), size, err)
-					}
-				})
-			}
-			joined.Wait()
-			close(f.slow)
-			readers.Wait()
-			eventually(t, "it is recorded", func() bool { return !f.claimed() })
-			if n := f.asked.Load(); n != 1 {
-				t.Errorf("%s: %d bytes were asked for %d times", name, size, n)
-			}
-			f.gone.Store(true)
-			last := c.nodes[len(zones)-1]
-			last.catchUp()
-			if got, err := last.read(f.Digest); err != nil || !bytes.Equal(got, f.sends) {
-				t.Errorf("%s: without the other registry: %d bytes (%v)", name, len(got), err)
-			}
-			if len(zones) > 1 {
-				eventually(t, "it has its copies", func() bool { return len(c.holders(f.Digest)) >= 2 })
+	synctest.Test(t, func(t *testing.T) {
+		for name, zones := range map[string][]string{"alone": {""}, "three nodes": {"", "", ""}} {
+			for _, size := range []int{0, 1000, 3*mib + 7} {
+				c := newCluster(t, timing(), zones...)
+				f := c.nodes[0].claim("repo", "quay.example/repo", content(1, size))
+				f.slow = make(chan struct{})
+				var readers, joined sync.WaitGroup
+				for range 5 {
+					joined.Add(1)
+					ctx := waiting{t.Context(), sync.OnceFunc(joined.Done)}
+					readers.Go(func() {
+						if got, err := f.readAs(ctx); err != nil || !bytes.Equal(got, f.sends) {
+							t.Errorf("%s: read %d bytes of %d (%v)", name, len(got), size, err)
+						}
+					})
+				}
+				joined.Wait()
+				close(f.slow)
+				readers.Wait()
+				eventually(t, "it is recorded", func() bool { return !f.claimed() })
+				if n := f.asked.Load(); n != 1 {
+					t.Errorf("%s: %d bytes were asked for %d times", name, size, n)
+				}
+				f.gone.Store(true)
+				last := c.nodes[len(zones)-1]
+				last.catchUp()
+				if got, err := last.read(f.Digest); err != nil || !bytes.Equal(got, f.sends) {
+					t.Errorf("%s: without the other registry: %d bytes (%v)", name, len(got), err)
+				}
+				if len(zones) > 1 {
+					eventually(t, "it has its copies", func() bool { return len(c.holders(f.Digest)) >= 2 })
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestABodyThatBreaksEarlyIsOpenedAgainIfTheUpstreamSaysSo(t *testing.T) {
-	n := newCluster(t, timing(), "").nodes[0]
-	for i, again := range []bool{true, false} {
-		f := n.claim(meta.RepoName("repo"+strings.Repeat("x", i)), "quay.example/repo", content(uint64(i), 1000))
-		f.cut = 10
-		from := f.upstream()
-		from.Retry = func() func(context.Context, error) bool {
-			return func(_ context.Context, err error) bool { return again && errors.Is(err, errGone) }
+	synctest.Test(t, func(t *testing.T) {
+		n := newCluster(t, timing(), "").nodes[0]
+		for i, again := range []bool{true, false} {
+			f := n.claim(meta.RepoName("repo"+strings.Repeat("x", i)), "quay.example/repo", content(uint64(i), 1000))
+			f.cut = 10
+			from := f.upstream()
+			from.Retry = func() func(context.Context, error) bool {
+				return func(_ context.Context, err error) bool { return again && errors.Is(err, errGone) }
+			}
+			var got []byte
+			r, err := n.Store().OpenFrom(t.Context(), f.Blob, from)
+			if err == nil {
+				got, err = io.ReadAll(r)
+				_ = r.Close()
+			}
+			if bytes.Equal(got, f.sends) != again || (err == nil) != again {
+				t.Errorf("again %v: read %d bytes (%v)", again, len(got), err)
+			}
 		}
-		var got []byte
-		r, err := n.Store().OpenFrom(t.Context(), f.Blob, from)
-		if err == nil {
-			got, err = io.ReadAll(r)
-			_ = r.Close()
-		}
-		if bytes.Equal(got, f.sends) != again || (err == nil) != again {
-			t.Errorf("again %v: read %d bytes (%v)", again, len(got), err)
-		}
-	}
+	})
 }
 
 // In a crowd, some client has decided to read from the upstream just before the transfer ends.
 func TestALateReaderOfAnotherRegistryGetsTheCopyHere(t *testing.T) {
-	f := newCluster(t, timing(), "").nodes[0].claim("repo", "quay.example/repo", content(1, mib))
-	for range 20 { // the first of these readers may still find the transfer
-		if got, err := f.read(); err != nil || !bytes.Equal(got, f.sends) {
-			t.Fatalf("read %d bytes (%v)", len(got), err)
+	synctest.Test(t, func(t *testing.T) {
+		f := newCluster(t, timing(), "").nodes[0].claim("repo", "quay.example/repo", content(1, mib))
+		for range 20 { // the first of these readers may still find the transfer
+			if got, err := f.read(); err != nil || !bytes.Equal(got, f.sends) {
+				t.Fatalf("read %d bytes (%v)", len(got), err)
+			}
+			eventually(t, "it is recorded", func() bool { return !f.claimed() })
 		}
-		eventually(t, "it is recorded", func() bool { return !f.claimed() })
-	}
-	if n := f.asked.Load(); n != 1 {
-		t.Errorf("the other registry was asked %d times", n)
-	}
+		if n := f.asked.Load(); n != 1 {
+			t.Errorf("the other registry was asked %d times", n)
+		}
+	})
 }
 
 // A node that is cut off from the others can fetch, and cannot record what it has fetched.
 func TestWhatCannotBeRecordedKeepsNobodyFromReading(t *testing.T) {
-	const blobs = 70 // more than may come at once
-	c := newCluster(t, timing(), "")
-	n := c.nodes[0]
-	var all []*foreign
-	for i := range blobs {
-		repo := meta.RepoName(fmt.Sprint("repo", i))
-		all = append(all, n.claim(repo, "quay.example/"+string(repo), content(uint64(i), 1000)))
-	}
-	fails := func(err error) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.propose[n.id] = err
-	}
-	fails(meta.ErrUnavailable)
-	for range 2 {
-		for i, f := range all {
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-			got, err := f.readAs(ctx)
-			if cancel(); err != nil || !bytes.Equal(got, f.sends) {
-				t.Fatalf("blob %d: read %d bytes (%v)", i, len(got), err)
-			}
-			f.gone.Store(true) // what is here is read from here
+	synctest.Test(t, func(t *testing.T) {
+		const blobs = 70 // more than may come at once
+		c := newCluster(t, timing(), "")
+		n := c.nodes[0]
+		var all []*foreign
+		for i := range blobs {
+			repo := meta.RepoName(fmt.Sprint("repo", i))
+			all = append(all, n.claim(repo, "quay.example/"+string(repo), content(uint64(i), 1000)))
 		}
-	}
-	fails(nil)
-	eventually(t, "all are recorded", func() bool {
-		return !slices.ContainsFunc(all, func(f *foreign) bool { return f.claimed() })
+		fails := func(err error) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.propose[n.id] = err
+		}
+		fails(meta.ErrUnavailable)
+		for range 2 {
+			for i, f := range all {
+				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+				got, err := f.readAs(ctx)
+				if cancel(); err != nil || !bytes.Equal(got, f.sends) {
+					t.Fatalf("blob %d: read %d bytes (%v)", i, len(got), err)
+				}
+				f.gone.Store(true) // what is here is read from here
+			}
+		}
+		fails(nil)
+		eventually(t, "all are recorded", func() bool {
+			return !slices.ContainsFunc(all, func(f *foreign) bool { return f.claimed() })
+		})
 	})
 }
 
 func TestWrongBytesOfAnotherRegistryAreNotKept(t *testing.T) {
-	for _, size := range []int{1000, 3 * mib} {
-		c := newCluster(t, timing(), "")
-		f := c.nodes[0].claim("repo", "quay.example/repo", content(1, size))
-		f.sends = content(2, size)
-		if got, err := f.read(); err == nil || size <= 64<<10 && len(got) > 0 {
-			t.Errorf("read %d wrong bytes of %d (%v)", len(got), size, err)
+	synctest.Test(t, func(t *testing.T) {
+		for _, size := range []int{1000, 3 * mib} {
+			c := newCluster(t, timing(), "")
+			f := c.nodes[0].claim("repo", "quay.example/repo", content(1, size))
+			f.sends = content(2, size)
+			if got, err := f.read(); err == nil || size <= 64<<10 && len(got) > 0 {
+				t.Errorf("read %d wrong bytes of %d (%v)", len(got), size, err)
+			}
+			if c.nodes[0].has(f.Digest) || !f.claimed() {
+				t.Error("wrong bytes are kept")
+			}
+			f.sends = content(1, size)
+			if _, err := f.read(); err != nil {
+				t.Errorf("after the other registry was mended: %v", err)
+			}
 		}
-		if c.nodes[0].has(f.Digest) || !f.claimed() {
-			t.Error("wrong bytes are kept")
-		}
-		f.sends = content(1, size)
-		if _, err := f.read(); err != nil {
-			t.Errorf("after the other registry was mended: %v", err)
-		}
-	}
+	})
 }
 
 // Whoever makes a manifest says how long its blobs are, and may redirect to what only we can read.
 func TestWhatDoesNotSayItsLengthIsSeenWhenItIsRight(t *testing.T) {
-	c := newCluster(t, timing(), "")
-	f := c.nodes[0].claim("repo", "quay.example/repo", content(1, 3*mib))
-	f.mute, f.sends = true, []byte("a service inside")
-	if got, err := f.read(); err == nil || len(got) > 0 {
-		t.Errorf("read %q (%v)", got, err)
-	}
-	f.sends = content(1, 3*mib)
-	if got, err := f.read(); err != nil || !bytes.Equal(got, f.sends) {
-		t.Errorf("read %d bytes (%v)", len(got), err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, timing(), "")
+		f := c.nodes[0].claim("repo", "quay.example/repo", content(1, 3*mib))
+		f.mute, f.sends = true, []byte("a service inside")
+		if got, err := f.read(); err == nil || len(got) > 0 {
+			t.Errorf("read %q (%v)", got, err)
+		}
+		f.sends = content(1, 3*mib)
+		if got, err := f.read(); err != nil || !bytes.Equal(got, f.sends) {
+			t.Errorf("read %d bytes (%v)", len(got), err)
+		}
+	})
 }
 
 // Who names a digest in a registry of its own does not get what others have pushed here (I7).
 func TestAClaimIsReadFromItsRegistryAlone(t *testing.T) {
-	c := newCluster(t, timing(), "")
-	n, secret := c.nodes[0], content(1, 1000)
-	n.push(secret)
-	f := n.claim("eve", "eve.example/repo", secret)
-	f.gone.Store(true)
-	if got, err := f.read(); !errors.Is(err, errGone) || len(got) > 0 {
-		t.Errorf("read %d bytes that the other registry does not have (%v)", len(got), err)
-	}
-	if !f.claimed() {
-		t.Error("and may read them from now on")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, timing(), "")
+		n, secret := c.nodes[0], content(1, 1000)
+		n.push(secret)
+		f := n.claim("eve", "eve.example/repo", secret)
+		f.gone.Store(true)
+		if got, err := f.read(); !errors.Is(err, errGone) || len(got) > 0 {
+			t.Errorf("read %d bytes that the other registry does not have (%v)", len(got), err)
+		}
+		if !f.claimed() {
+			t.Error("and may read them from now on")
+		}
+	})
 }
 
 func TestAFetchGoesOnWhereItWasCut(t *testing.T) {
-	c := newCluster(t, timing(), "")
-	f := c.nodes[0].claim("repo", "quay.example/repo", content(1, 3*mib))
-	f.cut = mib
-	if got, err := f.read(); err != nil || !bytes.Equal(got, f.sends) || f.asked.Load() != 2 {
-		t.Errorf("read %d bytes, asked %d times (%v)", len(got), f.asked.Load(), err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, timing(), "")
+		f := c.nodes[0].claim("repo", "quay.example/repo", content(1, 3*mib))
+		f.cut = mib
+		if got, err := f.read(); err != nil || !bytes.Equal(got, f.sends) || f.asked.Load() != 2 {
+			t.Errorf("read %d bytes, asked %d times (%v)", len(got), f.asked.Load(), err)
+		}
+	})
 }
 
 func TestAFetchGoesOnWithWhatAnEarlierOneLeft(t *testing.T) {
-	c := newCluster(t, timing(), "")
-	f := c.nodes[0].claim("repo", "quay.example/repo", content(1, 3*mib))
-	f.cut, f.dies = mib, true
-	if _, err := f.read(); err == nil {
-		t.Fatal("it came whole")
-	}
-	f.gone.Store(false)
-	f.from.Store(0)
-	if got, err := f.read(); err != nil || !bytes.Equal(got, f.sends) || f.from.Load() != mib {
-		t.Errorf("read %d bytes, from %d on (%v)", len(got), f.from.Load(), err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, timing(), "")
+		f := c.nodes[0].claim("repo", "quay.example/repo", content(1, 3*mib))
+		f.cut, f.dies = mib, true
+		if _, err := f.read(); err == nil {
+			t.Fatal("it came whole")
+		}
+		f.gone.Store(false)
+		f.from.Store(0)
+		if got, err := f.read(); err != nil || !bytes.Equal(got, f.sends) || f.from.Load() != mib {
+			t.Errorf("read %d bytes, from %d on (%v)", len(got), f.from.Load(), err)
+		}
+	})
 }
 
 func TestAFetchOutlivesItsReader(t *testing.T) {
-	c := newCluster(t, timing(), "")
-	f := c.nodes[0].claim("repo", "quay.example/repo", content(1, 3*mib))
-	f.slow = make(chan struct{})
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	if _, err := c.nodes[0].Store().OpenFrom(ctx, f.Blob, f.upstream()); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("open: %v", err)
-	}
-	close(f.slow)
-	eventually(t, "it is here", func() bool { return !f.claimed() })
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, timing(), "")
+		f := c.nodes[0].claim("repo", "quay.example/repo", content(1, 3*mib))
+		f.slow = make(chan struct{})
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer cancel()
+		if _, err := c.nodes[0].Store().OpenFrom(ctx, f.Blob, f.upstream()); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("open: %v", err)
+		}
+		close(f.slow)
+		eventually(t, "it is here", func() bool { return !f.claimed() })
+	})
 }
 
 // What came from another registry comes from there again when every copy is lost.
 func TestALostBlobIsFetchedFromItsRegistry(t *testing.T) {
-	var f *foreign
-	cfg := timing()
-	cfg.Upstream = func(context.Context, digest.Digest, bool) *replicate.Upstream { return f.upstream() }
-	c := newCluster(t, cfg, "")
-	f = c.nodes[0].claim("repo", "quay.example/repo", content(1, 3*mib))
-	if _, err := f.read(); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "it is here", func() bool { return !f.claimed() })
-	if _, err := c.nodes[0].bytes.Remove(t.Context(), f.Digest, func() (bool, error) { return false, nil }); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.nodes[0].bytes.Stat(t.Context(), f.Digest); !errors.Is(err, blobstore.ErrNotFound) {
-		t.Fatal("it is still there")
-	}
-	if got, err := c.nodes[0].read(f.Digest); err != nil || !bytes.Equal(got, f.sends) {
-		t.Errorf("read %d bytes (%v)", len(got), err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var f *foreign
+		cfg := timing()
+		cfg.Upstream = func(context.Context, digest.Digest, bool) *replicate.Upstream { return f.upstream() }
+		c := newCluster(t, cfg, "")
+		f = c.nodes[0].claim("repo", "quay.example/repo", content(1, 3*mib))
+		if _, err := f.read(); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "it is here", func() bool { return !f.claimed() })
+		if _, err := c.nodes[0].bytes.Remove(t.Context(), f.Digest, func() (bool, error) { return false, nil }); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.nodes[0].bytes.Stat(t.Context(), f.Digest); !errors.Is(err, blobstore.ErrNotFound) {
+			t.Fatal("it is still there")
+		}
+		if got, err := c.nodes[0].read(f.Digest); err != nil || !bytes.Equal(got, f.sends) {
+			t.Errorf("read %d bytes (%v)", len(got), err)
+		}
+	})
 }

@@ -34,7 +34,8 @@ type cluster struct {
 
 	asked sync.Map // of digest.Digest: *counter of requests for it
 
-	young atomic.Bool // blobs are as old as they are, and not old enough to move
+	hang  atomic.Int64 // duration of the next proposal
+	young atomic.Bool  // blobs are as old as they are, and not old enough to move
 }
 
 // A node is one of a cluster.
@@ -60,14 +61,8 @@ type node struct {
 	lagged bool
 }
 
-// timing is so short that nothing has to be waited for, and so long that a busy machine
-// is not taken for a broken one.
-func timing() replicate.Config {
-	return replicate.Config{
-		Patience: 20 * time.Second, SoftPatience: 100 * time.Millisecond, Hedge: 5 * time.Second, Stall: 10 * time.Second,
-		Retry: 50 * time.Millisecond,
-	}
-}
+// timing has the default timeouts, but retries sooner than eventually gives up.
+func timing() replicate.Config { return replicate.Config{Retry: 50 * time.Millisecond} }
 
 // newCluster makes nodes in these zones and starts them.
 func newCluster(t *testing.T, cfg replicate.Config, zones ...string) *cluster {
@@ -227,6 +222,9 @@ func (c *cluster) register(n *node, as meta.Node) {
 
 // Propose agrees at once, and applies everywhere.
 func (n *node) Propose(_ context.Context, command []byte) (result []byte, err error) {
+	if d := n.c.hang.Swap(0); d > 0 {
+		<-time.After(time.Duration(d))
+	}
 	n.c.mu.Lock()
 	defer n.c.mu.Unlock()
 	if err := n.c.propose[n.id]; err != nil {
