@@ -119,8 +119,9 @@ func (r *Replicator) record(ctx context.Context, batch map[digest.Digest]*blobst
 			return err
 		}
 	}
-	for _, pin := range batch {
+	for d, pin := range batch {
 		pin.Release()
+		r.scans.arrived(d)
 	}
 	if unknown != nil {
 		for _, d := range unknown.Digests {

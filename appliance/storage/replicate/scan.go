@@ -51,11 +51,40 @@ type scans struct {
 	few  []digest.Digest        // see [Replicator.FewCopies]
 	lost []digest.Digest        // see [Replicator.LostBlobs]
 	gone map[digest.Digest]bool // blobs that should be on this disk, but were not found by a reader
+	due  map[digest.Digest]bool // blobs that the last scan has queued and that have not arrived, at most queueMax
 }
 
 func (s *scans) init() {
 	s.soon, s.failed = newSignal(), newSignal()
 	s.gone = make(map[digest.Digest]bool)
+	s.due = make(map[digest.Digest]bool)
+}
+
+// begin forgets the blobs that the last scan has queued.
+func (s *scans) begin() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	clear(s.due)
+}
+
+// expect records that a scan queues d.
+func (s *scans) expect(d digest.Digest) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.due) < queueMax {
+		s.due[d] = true
+	}
+}
+
+// arrived records that this node has become a holder of d. After the last expected blob it starts a scan, because the
+// report still counts these blobs.
+func (s *scans) arrived(d digest.Digest) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.due[d] && len(s.due) == 1 {
+		s.soon.set()
+	}
+	delete(s.due, d)
 }
 
 // clusterFormed must be called when there are other nodes. The first call starts a scan.
@@ -234,6 +263,7 @@ const drainPause = 100 * time.Millisecond
 // scan checks every blob. It queues the blobs that this node must fetch, and drops those that it need not hold. steady
 // reports whether the nodes have been unchanged for a while.
 func (r *Replicator) scan(ctx context.Context, steady bool) (report Report, err error) {
+	r.scans.begin()
 	var few, lost []digest.Digest
 	for after := uint64(0); ; {
 		page, err := r.cfg.Meta.CopiesAfter(after, scanPage)
@@ -309,6 +339,7 @@ func (r *Replicator) consider(v view, c meta.BlobCopies, report *Report) (surplu
 		settled := older(c.Created, r.cfg.Surplus)
 		if (short || settled) && v.keeper() && slices.Contains(v.wanted(c), v.self) {
 			report.Fetch++
+			r.scans.expect(c.Digest)
 			cl := classMove
 			if short {
 				cl = classRepair
