@@ -76,7 +76,7 @@ func TestVotesDoNotDependOnOldConfigurations(t *testing.T) {
 	go func() { // ends with the test
 		for {
 			select {
-			case rpc := <-voter.Consumer():
+			case rpc := <-voter.idTransport.Consumer():
 				switch req := rpc.Command.(type) {
 				case *hraft.RequestVoteRequest:
 					rpc.Respond(&hraft.RequestVoteResponse{Granted: len(req.ID) == 0}, nil)

@@ -33,6 +33,7 @@
 //	wal-meta.db  list of the segments
 //	vote         term and vote
 //	agreed       index up to which the log is known to be committed
+//	diverged     exists if a leader lacked an applied entry; see [ErrDiverged]
 //	received/    snapshots that are being received
 //
 // With more voters, a follower forwards commands and read requests to the leader through [Peers]. It answers when its

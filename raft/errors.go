@@ -30,6 +30,11 @@ var (
 	// until it is restarted, and then tries the entry again. The error also wraps the cause.
 	ErrStopped = errors.New("state machine stopped")
 
+	// ErrDiverged is returned if the leader lacks an entry that this node has applied. Another node has then forgotten
+	// what it acknowledged. This node keeps its data and serves unconfirmed reads. It takes no part in the cluster, even
+	// after a restart, unless [Recover] is called.
+	ErrDiverged = errors.New("this node has applied changes that the leader lacks")
+
 	// ErrClosed is returned if the node is closed, or was closed while the command was in progress. In the second case
 	// the outcome of the command is unknown.
 	ErrClosed = errors.New("node closed")

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -29,6 +30,7 @@ type fsm struct {
 	gate    *gate
 	closing <-chan struct{}
 	applied *watermark
+	last    atomic.Pointer[entryID] // the entry at applied; never nil
 	applies prometheus.Histogram
 	agreed  *commitFile // guarded by mu
 
@@ -69,7 +71,7 @@ func (m *fsm) ApplyBatch(entries []*hraft.Log) []any {
 			answers[i], results = results[0], results[1:]
 		}
 	}
-	m.applied.reach(m.pos.index)
+	m.publishLocked()
 	return answers
 }
 
@@ -88,8 +90,14 @@ func (m *fsm) replay(entries []*hraft.Log) bool {
 		}
 		return false
 	}
-	m.applied.reach(m.pos.index)
+	m.publishLocked()
 	return true
+}
+
+// publishLocked shows the position to other goroutines.
+func (m *fsm) publishLocked() {
+	m.last.Store(&entryID{m.pos.index, m.pos.term})
+	m.applied.reach(m.pos.index)
 }
 
 // An apply is StateMachine.Apply or a function with the same contract.
@@ -203,7 +211,7 @@ func (m *fsm) Restore(r io.ReadCloser) error {
 		return err
 	}
 	m.pos, m.stored = pos, true
-	m.applied.reach(pos.index)
+	m.publishLocked()
 	m.log.Info("installed snapshot", "index", pos.index, "term", pos.term)
 	return nil
 }

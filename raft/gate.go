@@ -14,6 +14,7 @@ const (
 	machineFull                // the state machine has no room to apply entries
 	voteLost                   // the vote cannot be written
 	stopped                    // the state machine rejected an entry; permanent
+	diverged                   // the leader lacks an applied entry; permanent
 	closed                     // the node is closed; permanent
 	troubles
 )
@@ -64,6 +65,8 @@ func (g *gate) errLocked() error {
 	switch {
 	case g.causes[closed] != nil:
 		return ErrClosed
+	case g.causes[diverged] != nil:
+		return ErrDiverged
 	case g.causes[stopped] != nil:
 		return fmt.Errorf("%w: %w", ErrStopped, g.causes[stopped])
 	}

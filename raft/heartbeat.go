@@ -24,6 +24,8 @@ type heartbeatTransport struct {
 	closing chan struct{}                 // closed by Close
 	raft    atomic.Pointer[running]       // nil before raft runs
 
+	screened chan hraft.RPC // see Node.screen
+
 	silence time.Duration // after this time without an answer, a node counts as unreachable
 
 	mu      sync.Mutex // guards the fields below

@@ -56,7 +56,7 @@ func TestCommitIndexStaysWithinTheMessage(t *testing.T) {
 			req := &hraft.AppendEntriesRequest{Term: 3, PrevLogEntry: 5, Entries: test.entries, LeaderCommitIndex: test.commit}
 			done <- leader.AppendEntries("n2", follower.LocalAddr(), req, &hraft.AppendEntriesResponse{})
 		}()
-		rpc := <-follower.Consumer()
+		rpc := <-follower.idTransport.Consumer()
 		if req, ok := rpc.Command.(*hraft.AppendEntriesRequest); !ok || req.LeaderCommitIndex != test.want {
 			t.Errorf("%s: the follower received %+v, want commit index %d", test.name, rpc.Command, test.want)
 		}

@@ -58,8 +58,8 @@ func (l *leader) readyIn(term uint64) bool {
 func (n *Node) Leadership() (now Leadership, changed <-chan struct{}) { return n.leader.state() }
 
 // watch follows changes of the leader. It also helps a single node to recover after its disk was full, and runs
-// autopilot on a leader. Only watch, the goroutines that it starts, and those of the libraries run as long as the
-// node. It begins in Start and ends in Close.
+// autopilot on a leader. Only screen, watch, the goroutines that it starts, and those of the libraries run as long as
+// the node. It begins in Start and ends in Close.
 func (n *Node) watch(changes <-chan hraft.Observation, care func()) {
 	defer n.watching.Done()
 	n.noteLeader() // changes before the observer was registered

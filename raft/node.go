@@ -52,10 +52,12 @@ type Node struct {
 	handed   time.Time     // when this node last tried to step down because it is not suitable; owned by autopilot
 	changing chan struct{} // full until a change of members is committed; waiting for a mutex would stop fake time
 
-	closing   chan struct{} // closed by Close
+	closing   chan struct{}       // closed by Close
+	down      chan struct{}       // closed by Close when raft has ended
+	shutdown  func() hraft.Future // ends raft without waiting; may be repeated
 	closeOnce sync.Once
 	closeErr  error
-	watching  sync.WaitGroup // the goroutine of watch
+	watching  sync.WaitGroup // the goroutines of watch and screen
 }
 
 // decidesAlone reports whether this node has been the only voter since it was started.
@@ -105,7 +107,8 @@ func (n *Node) close() error {
 	if target, ok := n.transferTarget(); ok && n.raft.State() == hraft.Leader {
 		_ = n.transferTo(target).Error() // on an error, the others elect a leader anyway, only later
 	}
-	err := n.raft.Shutdown().Error()
+	err := n.shutdown().Error()
+	close(n.down)
 	n.watching.Wait()
 	if cerr := n.fsm.checkpoint(0, 0); cerr != nil && !errors.Is(cerr, ErrClosed) {
 		// Nothing is lost, because the log has all entries.

@@ -26,7 +26,7 @@ const roundMax = 2 * time.Second
 // the disk and works after the state machine has stopped.
 //
 // ReadIndex repeats the request until the context ends, and then returns ErrNoLeader if no leader has answered. It
-// returns ErrClosed if the node is closed.
+// returns ErrClosed if the node is closed. A diverged node returns ErrNoLeader and ErrDiverged immediately.
 func (n *Node) ReadIndex(ctx context.Context) error {
 	if n.decidesAlone() {
 		if n.fsm.applied.index.Load() >= n.replayed {
@@ -35,6 +35,9 @@ func (n *Node) ReadIndex(ctx context.Context) error {
 		return n.waitApplied(ctx, n.replayed)
 	}
 	for {
+		if n.Diverged() {
+			return fmt.Errorf("read index: %w: %w", ErrNoLeader, ErrDiverged)
+		}
 		_, changed := n.leader.state()
 		index, err := n.readIndexOnce(ctx)
 		if err == nil {

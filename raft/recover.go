@@ -43,6 +43,9 @@ func Recover(cfg Config, sm StateMachine) (err error) {
 	if last == 0 {
 		return fmt.Errorf("%w: there is nothing to recover in %s", ErrMismatch, cfg.Dir)
 	}
+	if err := n.clearDiverged(); err != nil {
+		return err
+	}
 	// The entry gets a new term, so that no other node can have written an entry with the same index and term.
 	term := n.vote.term() + 1
 	if err := n.vote.SetUint64(keyTerm(), term); err != nil {

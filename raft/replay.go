@@ -81,10 +81,12 @@ func (n *Node) standing(at position) (Standing, error) {
 
 // newFSM returns an fsm that begins at the checkpoint of the state machine.
 func (n *Node) newFSM(at position) *fsm {
-	return &fsm{
+	m := &fsm{
 		sm: n.sm, isFull: n.cfg.Full, log: n.cfg.Log, gate: n.gate, closing: n.closing,
 		applied: newWatermark(at.index), pos: at, stored: true, applies: newApplies(), agreed: n.commits,
 	}
+	m.last.Store(&entryID{at.index, at.term})
+	return m
 }
 
 // replay applies the entries after the checkpoint that are known to be committed. If this node is the only voter,

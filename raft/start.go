@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -24,7 +25,8 @@ func Start(cfg Config, sm StateMachine) (_ *Node, err error) {
 	n := &Node{
 		cfg: cfg.withDefaults(), sm: sm,
 		gate: newGate(), leader: newLeader(), proposals: newProposals(),
-		closing: make(chan struct{}), changed: make(chan struct{}, 1), changing: make(chan struct{}, 1),
+		closing: make(chan struct{}), down: make(chan struct{}),
+		changed: make(chan struct{}, 1), changing: make(chan struct{}, 1),
 	}
 	n.leaderReads, n.forwardedReads = &readBatcher{ask: n.confirm}, &readBatcher{ask: n.ask}
 	defer func() {
@@ -47,6 +49,9 @@ func Start(cfg Config, sm StateMachine) (_ *Node, err error) {
 		return nil, err
 	}
 	if err := n.loadState(at); err != nil {
+		return nil, err
+	}
+	if err := n.loadDiverged(); err != nil {
 		return nil, err
 	}
 	if err := n.run(); err != nil {
@@ -221,9 +226,14 @@ func (n *Node) run() error {
 		}
 		return err
 	}
+	n.shutdown = sync.OnceValue(n.raft.Shutdown)
+	if n.Diverged() {
+		n.shutdown()
+	}
 	if n.heartbeats != nil {
 		raft := running(n.raft)
 		n.heartbeats.raft.Store(&raft)
+		n.watching.Go(n.screen)
 	}
 	changes := make(chan hraft.Observation, 1) // one is enough, because watch reads the current state after each value
 	n.raft.RegisterObserver(hraft.NewObserver(changes, false, func(o *hraft.Observation) bool {

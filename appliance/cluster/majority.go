@@ -20,6 +20,8 @@ var (
 		"other nodes answer, and skerry status names the cause")
 	errElection = errors.New("no majority of the nodes has elected a leader yet, so nothing can be changed; " +
 		"if that lasts, run skerry status on the other nodes")
+	errDiverged = errors.New("this node has diverged from its cluster, so nothing can be changed here; " +
+		"use another node, and run skerry status")
 	errLeaderCutOff = errors.New("this node cannot connect to the leader, so nothing can be changed; " +
 		"skerry status names the cause")
 )
@@ -55,6 +57,9 @@ func (c *Cluster) MajorityError() error {
 func (c *Cluster) NoMajority() error {
 	if c.Removed.Load() {
 		return ErrNotMember
+	}
+	if c.Node.Diverged() {
+		return errDiverged
 	}
 	now, _ := c.Node.Leadership()
 	voters, answering, refusing := 0, 0, 0

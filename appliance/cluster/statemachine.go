@@ -47,7 +47,7 @@ func (p proposer) Propose(ctx context.Context, command []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
 	case errors.Is(err, raft.ErrFull):
 		return nil, fmt.Errorf("%w: %w: %w", meta.ErrFull, meta.ErrUnsettled, err)
-	case errors.Is(err, raft.ErrStopped), errors.Is(err, raft.ErrClosed),
+	case errors.Is(err, raft.ErrStopped), errors.Is(err, raft.ErrClosed), errors.Is(err, raft.ErrDiverged),
 		errors.Is(err, raft.ErrOutcomeUnknown) && ctx.Err() == nil:
 		return nil, fmt.Errorf("%w: %w: %w", meta.ErrUnavailable, meta.ErrUnsettled, err)
 	}
