@@ -80,6 +80,8 @@ type DB struct {
 	clock     atomic.Pointer[ClockState]    // see Clock
 	waiting   atomic.Pointer[chan struct{}] // see Changed; nil while nobody waits
 
+	verifier verifier // of manifests
+
 	current atomic.Pointer[handle] // what reads and writes use; nil once closed
 
 	saving sync.Mutex // one checkpoint or install at a time, across their syncs; taken before writing

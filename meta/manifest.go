@@ -174,18 +174,8 @@ func getManifest(tx *txn, r repoID, i id) []byte {
 	return bucket(tx, bucketManifests).Get(appendID(appendRepo(buf[:0], r), i))
 }
 
-// getContent returns the payload of a manifest. It is valid only within the transaction.
-func getContent(tx *txn, i id, size int64) ([]byte, error) {
-	var buf [8]byte
-	v := bucket(tx, bucketContents).Get(appendID(buf[:0], i))
-	if v == nil || int64(len(v)) != size {
-		return nil, fmt.Errorf("content %d has %d bytes instead of %d: %w", i, len(v), size, ErrCorrupt)
-	}
-	return v, nil
-}
-
-// readManifest returns the manifest with the record v.
-func readManifest(tx *txn, i id, v []byte, withPayload bool) (m Manifest, size int64, err error) {
+// readManifest returns the manifest with the record v, without its payload.
+func readManifest(v []byte) (m Manifest, size int64, err error) {
 	rec, _, err := unpackManifestHead(v)
 	if err != nil {
 		return m, 0, err
@@ -194,18 +184,25 @@ func readManifest(tx *txn, i id, v []byte, withPayload bool) (m Manifest, size i
 		Digest: unpackDigest(rec.packed), MediaType: rec.mediaType, ArtifactType: rec.artifactType,
 		Subject: unpackDigest(rec.subject), Pushed: time.UnixMilli(rec.pushed), Actor: rec.actor,
 	}
-	if withPayload {
-		payload, err := getContent(tx, i, rec.size)
-		if err != nil {
-			return m, 0, err
-		}
-		m.Payload = append([]byte{}, payload...)
-	}
 	return m, rec.size, nil
 }
 
+// loadManifest is readManifest, with the verified payload if withPayload is true.
+func (db *DB) loadManifest(tx *txn, key manifestKey, v []byte, withPayload bool) (Manifest, int64, error) {
+	if !withPayload {
+		return readManifest(v)
+	}
+	payload, err := db.verifier.payload(tx, key, v)
+	if err != nil {
+		return Manifest{}, 0, err
+	}
+	m, size, err := readManifest(v)
+	m.Payload = append([]byte{}, payload...)
+	return m, size, err
+}
+
 // Manifest returns a manifest by its digest. It returns [ErrNotFound] if repo does not have it, and
-// [ErrRepositoryUnknown] if there is no such repository.
+// [ErrRepositoryUnknown] if there is no such repository. It returns [ErrManifestCorrupt] instead of a wrong payload.
 func (db *DB) Manifest(repo RepoName, d digest.Digest) (Manifest, error) {
 	m, _, err := db.manifest(repo, d, true)
 	return m, err
@@ -231,7 +228,10 @@ func (db *DB) manifest(repo RepoName, d digest.Digest, withPayload bool) (m Mani
 		if !found {
 			return ErrNotFound
 		}
-		m, size, err = readManifest(tx, i, v, withPayload)
+		m, size, err = db.loadManifest(tx, manifestKey{r, i}, v, withPayload)
+		if err == nil && withPayload && m.Digest != d {
+			return fmt.Errorf("%s@%s leads to %s: %w", repo, d, m.Digest, ErrCorrupt)
+		}
 		return err
 	})
 	return m, size, err

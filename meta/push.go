@@ -183,7 +183,7 @@ func (c *change) resolve(repo RepoName, blobs [][]byte) (refs []id, err error) {
 // storeContent keeps a manifest's bytes once, whatever the repositories.
 func (c *change) storeContent(packed, payload []byte) (i id, err error) {
 	if i, found := findID(c.tx, kindManifest, packed); found {
-		return i, nil
+		return i, c.repairContent(i, payload)
 	}
 	if err := c.newID(kindManifest, packed, &i); err != nil {
 		return 0, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"sync"
 
 	"go.etcd.io/bbolt"
@@ -17,9 +18,10 @@ type Snapshot struct {
 	Position []byte
 	Size     int64 // bytes that WriteTo writes
 
-	tx   *bbolt.Tx
-	h    *handle
-	once sync.Once
+	tx     *bbolt.Tx
+	h      *handle
+	verify func() error
+	once   sync.Once
 }
 
 // Snapshot opens a consistent copy of the database. The caller must close it. Until then, freed pages are not reused,
@@ -44,11 +46,24 @@ func (db *DB) Snapshot() (*Snapshot, error) {
 		h.release()
 		return nil, fmt.Errorf("open snapshot: %w", err)
 	}
-	return &Snapshot{Index: m.index, Position: m.position, Size: tx.Size(), tx: tx, h: h}, nil
+	verify := sync.OnceValue(func() error {
+		return guarded(h.name, func() error {
+			_, corrupt := db.verifier.scan(&txn{Tx: tx}, nil, math.MaxInt)
+			return corrupt
+		})
+	})
+	return &Snapshot{Index: m.index, Position: m.position, Size: tx.Size(), tx: tx, h: h, verify: verify}, nil
 }
 
-// WriteTo writes a valid database file of Size bytes, which [DB.Install] accepts.
+// Verify returns [ErrManifestCorrupt] if a repository has a corrupt manifest. Only the first call reads the manifests.
+func (s *Snapshot) Verify() error { return s.verify() }
+
+// WriteTo writes a valid database file of Size bytes, which [DB.Install] accepts. If [Snapshot.Verify] fails, WriteTo
+// writes nothing, so that no peer or backup receives a corrupt manifest (I14).
 func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
+	if err := s.Verify(); err != nil {
+		return 0, fmt.Errorf("copy database: %w", err)
+	}
 	n, err := s.tx.WriteTo(w) // reads the file and not the map, so unreadable pages return an error
 	if err != nil {
 		return n, fmt.Errorf("copy database: %w", err)

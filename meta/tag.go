@@ -68,19 +68,19 @@ func getTag(tx *txn, r repoID, t Tag) []byte {
 }
 
 // findTag returns the record of a tag and the record of its manifest.
-func findTag(tx *txn, repo RepoName, t Tag) (v []byte, i id, manifest []byte, err error) {
+func findTag(tx *txn, repo RepoName, t Tag) (v []byte, key manifestKey, manifest []byte, err error) {
 	r, err := findRepo(tx, repo)
 	if err != nil {
-		return nil, 0, nil, err
+		return nil, key, nil, err
 	}
 	if v = getTag(tx, r, t); v == nil {
-		return nil, 0, nil, ErrNotFound
+		return nil, key, nil, ErrNotFound
 	}
-	i = unpackTagID(v)
-	if manifest = getManifest(tx, r, i); manifest == nil {
-		return nil, 0, nil, fmt.Errorf("tag %s:%s has no manifest: %w", repo, t, ErrCorrupt)
+	key = manifestKey{r, unpackTagID(v)}
+	if manifest = getManifest(tx, r, key.id); manifest == nil {
+		return nil, key, nil, fmt.Errorf("tag %s:%s has no manifest: %w", repo, t, ErrCorrupt)
 	}
-	return v, i, manifest, nil
+	return v, key, manifest, nil
 }
 
 // ResolveTag returns the current state of a tag. It returns [ErrNotFound] if there is no such tag, and
@@ -94,7 +94,7 @@ func (db *DB) ResolveTag(repo RepoName, tag Tag) (info TagInfo, err error) {
 }
 
 func tagInfo(tx *txn, repo RepoName, tag Tag) (TagInfo, error) {
-	v, i, manifest, err := findTag(tx, repo, tag)
+	v, _, manifest, err := findTag(tx, repo, tag)
 	if err != nil {
 		return TagInfo{}, err
 	}
@@ -102,7 +102,7 @@ func tagInfo(tx *txn, repo RepoName, tag Tag) (TagInfo, error) {
 	if err != nil {
 		return TagInfo{}, err
 	}
-	m, size, err := readManifest(tx, i, manifest, false)
+	m, size, err := readManifest(manifest)
 	return TagInfo{
 		Tag: tag, Digest: m.Digest, MediaType: m.MediaType, Size: size,
 		Generation: rec.generation, Time: time.UnixMilli(rec.time), Actor: rec.actor,
@@ -123,11 +123,11 @@ func (db *DB) StatTag(repo RepoName, tag Tag) (m Manifest, size int64, err error
 
 func (db *DB) tagManifest(repo RepoName, tag Tag, withPayload bool) (m Manifest, size int64, err error) {
 	err = db.view(func(tx *txn) error {
-		_, i, manifest, err := findTag(tx, repo, tag)
+		_, key, manifest, err := findTag(tx, repo, tag)
 		if err != nil {
 			return err
 		}
-		m, size, err = readManifest(tx, i, manifest, withPayload)
+		m, size, err = db.loadManifest(tx, key, manifest, withPayload)
 		return err
 	})
 	return m, size, err

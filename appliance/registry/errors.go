@@ -206,6 +206,11 @@ func translateState(err error) *fault {
 			status: http.StatusBadRequest, code: codeDigestInvalid,
 			message: "the uploaded bytes do not match the digest; push the blob again",
 		}
+	case errors.Is(err, meta.ErrManifestCorrupt):
+		return &fault{
+			status: http.StatusInternalServerError, code: codeUnknown, cause: err,
+			message: "the manifest is corrupt on this node; push the image again to repair it",
+		}
 	case errors.Is(err, blobstore.ErrBusy):
 		return &fault{
 			status: http.StatusConflict, code: codeUploadInvalid,

@@ -42,7 +42,11 @@ func (p *pass) inUse(ctx context.Context, ref sites.Ref, tags []meta.Tag, whole 
 		return used
 	}
 	digests := []digest.Digest{ref.Digest}
-	if m, err := p.Meta.Manifest(ref.Repository, ref.Digest); err == nil { // a pod may name one platform of an index
+	m, err := p.Meta.Manifest(ref.Repository, ref.Digest)
+	if whole && err != nil && !meta.Absent(err) {
+		return "its manifest cannot be read"
+	}
+	if err == nil { // a pod may name one platform of an index
 		digests = append(digests, manifest.Stored(m.Payload).References().Manifests...)
 	}
 	if whole && slices.ContainsFunc(digests, func(d digest.Digest) bool { return u.pods.Manifest(ref.Repository, d) }) {

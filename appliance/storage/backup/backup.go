@@ -196,6 +196,9 @@ func (s Source) backupMetadata(
 	if err := ar.addJSON(archiveHead, info); err != nil {
 		return nil, err
 	}
+	if err := snap.Verify(); err != nil {
+		return nil, errors.Join(err, ar.addReason(err.Error()))
+	}
 	if ar.skip != nil {
 		var list []byte
 		for _, b := range blobs {
