@@ -91,6 +91,9 @@ type Store struct {
 	quota    quota
 	buffers  sync.Pool // of *buffer
 	known    known
+
+	unreadable readErrors
+	readAt     func(f *os.File, p []byte, offset int64) (int, error) // tests replace it
 }
 
 // A buffer carries bytes from a client or a file to the hash and the disk. It is small enough to stay in the
@@ -126,6 +129,7 @@ func open(cfg Config, from osDisk, to disk) (*Store, error) {
 		os:       from,
 		disk:     timed{to, m},
 		metrics:  m,
+		readAt:   (*os.File).ReadAt,
 		sessions: sessions{byKey: make(map[uploadKey]*session)},
 		shards:   shards{ready: make(map[string]bool)},
 		buffers:  sync.Pool{New: func() any { return new(buffer) }},
@@ -220,6 +224,9 @@ func (s *Store) Open(_ context.Context, d digest.Digest) (io.ReadSeekCloser, err
 	b, err := parseDigest(d)
 	if err != nil {
 		return nil, fmt.Errorf("open blob: %w", err)
+	}
+	if err := s.retryRead(b); err != nil {
+		return nil, fmt.Errorf("open blob %s: %w", d, err)
 	}
 	f, err := s.os.open(b.path(), unix.O_RDONLY)
 	if err != nil {

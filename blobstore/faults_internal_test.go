@@ -170,25 +170,6 @@ func TestWhatAFailedWriteLeftIsNotPublished(t *testing.T) {
 	}
 }
 
-// The memory of a process cannot be read at address 0: the same error as that
-// of a bad sector.
-func TestUnreadableBytesAreBad(t *testing.T) {
-	f, err := os.Open("/proc/self/mem")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	s, _ := openFaulty(t)
-	b, err := parseDigest(digest.FromString("x"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	bad, err := s.rehash(t.Context(), f, b, nil)
-	if !errors.Is(bad, ErrDigest) || !errors.Is(bad, unix.EIO) || err != nil {
-		t.Errorf("rehash: %v, %v; want ErrDigest and EIO", bad, err)
-	}
-}
-
 func TestLostBytesAreToldFromOtherErrors(t *testing.T) {
 	for err, want := range map[error]bool{
 		unix.EIO: true, unix.EUCLEAN: true, unix.EBADMSG: true,

@@ -37,6 +37,9 @@ func (s *Store) Pin(_ context.Context, d digest.Digest) (*Pin, error) {
 	if err != nil {
 		return nil, fmt.Errorf("pin blob: %w", err)
 	}
+	if err := s.retryRead(b); err != nil {
+		return nil, fmt.Errorf("pin blob %s: %w", d, err)
+	}
 	pin, err := s.pins.add(b, func() error {
 		if err := s.attached.Load().err; err != nil { // a blob in another directory is no copy
 			return err

@@ -195,6 +195,7 @@ func (u *Upload) commit(ctx context.Context, b blobName) (*Pin, error) {
 		return nil, u.store.writeError(err)
 	}
 	u.held = false
+	u.store.unreadable.forget(b)
 	u.store.metrics.committed.Inc()
 	u.store.sessions.forget(st)
 	_ = st.file.Close() // the file is synced, so an error does not matter

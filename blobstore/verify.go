@@ -38,8 +38,11 @@ func (r *Rate) Wait(ctx context.Context, n int) error {
 }
 
 // Verify reads the blob d and checks its hash. If possible, it reads from the disk and not from the page cache. If
-// the bytes do not match or cannot be read, Verify moves the blob to quarantine and returns [ErrDigest]. If the blob
+// all bytes were read and do not match, Verify moves the blob to quarantine and returns [ErrDigest]. If the blob
 // is replaced meanwhile, the new one stays. Verify returns [ErrNotFound] if there is no such blob.
+//
+// After a read error, Verify keeps the file and returns [ErrUnreadable]. Open and Pin then return this error, too,
+// until the failed read succeeds or the blob is replaced.
 //
 // r limits the bytes per second and may be nil.
 func (s *Store) Verify(ctx context.Context, d digest.Digest, r *Rate) error {
@@ -49,19 +52,16 @@ func (s *Store) Verify(ctx context.Context, d digest.Digest, r *Rate) error {
 	}
 	f, err := s.os.open(b.path(), unix.O_RDONLY)
 	if err != nil {
-		return fmt.Errorf("verify blob %s: %w", d, s.readError(err))
+		return fmt.Errorf("verify blob %s: %w", d, s.readFailed(b, 0, err))
 	}
 	defer func() { _ = f.Close() }() // only read
 	bad, err := s.rehash(ctx, f, b, r)
 	if err != nil {
 		return fmt.Errorf("verify blob %s: %w", d, err)
 	}
+	s.unreadable.forget(b)
 	if bad == nil {
 		return nil
-	}
-	if err := s.Check(damaged(bad)); err != nil && damaged(bad) { // the disk has failed, and not this blob
-		s.doubted.Store(true)
-		return fmt.Errorf("verify blob %s: %w", d, err)
 	}
 	moved, err := s.quarantine(f, b)
 	if err != nil {
@@ -85,7 +85,7 @@ func (s *Store) rehash(ctx context.Context, f *os.File, b blobName, r *Rate) (ba
 	h := b.alg.Hash()
 	var off, dropped int64
 	for {
-		n, err := f.ReadAt(buf[:], off)
+		n, err := s.readAt(f, buf[:], off)
 		_, _ = h.Write(buf[:n]) // never fails
 		s.metrics.verified.Add(float64(n))
 		off += int64(n)
@@ -96,10 +96,8 @@ func (s *Store) rehash(ctx context.Context, f *os.File, b blobName, r *Rate) (ba
 		switch {
 		case errors.Is(err, io.EOF):
 			return compare(h.Sum(nil), b), nil
-		case damaged(err):
-			return fmt.Errorf("%w: %w", ErrDigest, err), nil
 		case err != nil:
-			return nil, s.readError(err)
+			return nil, s.readFailed(b, off, err)
 		}
 		if err := r.Wait(ctx, n); err != nil {
 			return nil, err
@@ -137,8 +135,8 @@ func compare(sum []byte, b blobName) error {
 	return nil
 }
 
-// damaged reports whether an error means that the file system has lost bytes, because of the medium or of its own
-// checksums.
+// damaged reports whether an error means that the file system cannot return bytes, because of the medium or of its
+// own checksums.
 func damaged(err error) bool {
 	return errors.Is(err, unix.EIO) || errors.Is(err, unix.EUCLEAN) || errors.Is(err, unix.EBADMSG)
 }

@@ -66,7 +66,9 @@ func (r *Replicator) whole(ctx context.Context, c meta.BlobCopies) (bool, error)
 
 // Lost must be called with blobs that this node should hold, but that are missing or damaged here. It removes this node
 // from their holders. The blobs are fetched again from other nodes, or else from the registries that they came from.
+// A blob for which the disk returns an error is not lost, so this node remains its holder.
 func (r *Replicator) Lost(ctx context.Context, ds []digest.Digest) error {
+	ds = r.replaceUnreadable(ctx, ds)
 	if len(ds) == 0 {
 		return nil
 	}

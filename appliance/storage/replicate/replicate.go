@@ -198,7 +198,7 @@ func New(cfg Config) (*Replicator, error) {
 func (r *Replicator) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for _, job := range []func(context.Context){
-		r.fetchLoop, r.announceLoop, r.sendLoop, r.receiveLoop, r.scanLoop,
+		r.fetchLoop, r.announceLoop, r.sendLoop, r.receiveLoop, r.scanLoop, r.unreadableLoop,
 	} {
 		group.Go(func() error {
 			job(ctx)

@@ -48,11 +48,11 @@ func (s *Store) StatUpload(scope, id string) (size int64, started time.Time, err
 }
 
 // Stat returns the size and the time of a blob on any node. If all its holders have been unreachable for long, it
-// returns [blobstore.ErrNotFound], so that clients push the blob again.
+// returns [blobstore.ErrNotFound], so that clients push the blob again. So it does if the only copy is unreadable.
 func (s *Store) Stat(ctx context.Context, d digest.Digest) (blobstore.Info, error) {
-	info, err := s.r.cfg.Bytes.Stat(ctx, d)
+	info, err := s.r.statReadable(ctx, d)
 	if !s.elsewhere(err) {
-		return info, err
+		return info, forPush(err)
 	}
 	c, found, other := s.find(d, err)
 	if other != nil {
@@ -60,7 +60,7 @@ func (s *Store) Stat(ctx context.Context, d digest.Digest) (blobstore.Info, erro
 	}
 	near := func(id meta.NodeID) bool { return id != s.r.cfg.Self() && !s.r.cfg.Condition(id).Away }
 	if !found || !slices.ContainsFunc(c.Holders, near) {
-		return blobstore.Info{}, err
+		return blobstore.Info{}, forPush(err)
 	}
 	return blobstore.Info{Digest: d, Size: c.Size, Time: c.Created}, nil
 }
@@ -70,7 +70,7 @@ func (s *Store) Stat(ctx context.Context, d digest.Digest) (blobstore.Info, erro
 func (s *Store) Pin(ctx context.Context, d digest.Digest) (*blobstore.Pin, error) {
 	pin, err := s.r.cfg.Bytes.Pin(ctx, d)
 	if !s.elsewhere(err) {
-		return pin, err
+		return pin, forPush(err)
 	}
 	if _, err := s.Stat(ctx, d); err != nil {
 		return nil, err
@@ -101,6 +101,9 @@ func (s *Store) OpenOnce(ctx context.Context, d digest.Digest) (io.ReadSeekClose
 		return f, err
 	}
 	c, from, err := s.sources(ctx, d, err)
+	if errors.Is(err, blobstore.ErrUnreadable) { // without ErrUnavailable, so that one file does not stop a backup
+		return nil, fmt.Errorf("open blob %s: %w", d, blobstore.ErrUnreadable)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +171,7 @@ func (s *Store) sources(ctx context.Context, d digest.Digest, absent error) (met
 	if err != nil || !found {
 		return c, nil, errors.Join(err, absent)
 	}
-	if !s.r.alone() && slices.ContainsFunc(c.Holders, func(id meta.NodeID) bool { return id != s.r.cfg.Self() }) {
+	if s.r.heldByOthers(c) {
 		return c, nil, nil
 	}
 	if from := s.r.cfg.Upstream(ctx, d, true); from != nil {

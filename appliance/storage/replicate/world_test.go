@@ -123,7 +123,10 @@ func (n *node) openBytes() {
 
 func (n *node) replicator(cfg replicate.Config) *replicate.Replicator {
 	n.c.t.Helper()
-	cfg.Meta, cfg.Bytes, cfg.Peers = n.meta, n.bytes, n
+	cfg.Meta, cfg.Peers = n.meta, n
+	if cfg.Bytes == nil {
+		cfg.Bytes = n.bytes
+	}
 	cfg.Self = func() meta.NodeID { return n.id }
 	cfg.Confirm = func(context.Context) error {
 		n.catchUp()

@@ -1,0 +1,88 @@
+package replicate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/blobstore"
+	"skerry.dev/skerry/meta"
+)
+
+// A disk is a [Bytes] whose files can be unreadable. An object store is not a disk.
+type disk interface {
+	Unreadable() []digest.Digest
+	RetryRead(d digest.Digest) error
+}
+
+var _ disk = (*blobstore.Store)(nil)
+
+// unreadableLoop reads the unreadable blobs again every Config.Retry, until ctx ends. It replaces those that still
+// fail.
+func (r *Replicator) unreadableLoop(ctx context.Context) {
+	local, ok := r.cfg.Bytes.(disk)
+	for ok && pause(ctx, r.cfg.Retry) {
+		for _, d := range local.Unreadable() {
+			if ctx.Err() == nil && local.RetryRead(d) != nil {
+				r.replace(ctx, d)
+			}
+		}
+	}
+}
+
+// replace fetches another copy of a blob that this disk cannot read. The file and its record are kept until the copy
+// has arrived, because the read error may pass, and all other holders may have the same error.
+func (r *Replicator) replace(ctx context.Context, d digest.Digest) {
+	copies, err := r.cfg.Meta.Copies(d)
+	switch {
+	case err != nil || len(copies) == 0:
+	case r.heldByOthers(copies[0]):
+		r.transfers.want(copies[0], classRepair)
+	default:
+		err = r.again(ctx, d)
+	}
+	if err != nil {
+		r.log.WarnContext(ctx, "cannot replace unreadable blob", "digest", d, "err", err)
+	}
+}
+
+// replaceUnreadable replaces the blobs of ds for which this disk returns an error, and returns the others.
+func (r *Replicator) replaceUnreadable(ctx context.Context, ds []digest.Digest) (others []digest.Digest) {
+	if r.cfg.Shared {
+		return ds
+	}
+	for _, d := range ds {
+		if _, err := r.statReadable(ctx, d); errors.Is(err, blobstore.ErrDisk) {
+			r.replace(ctx, d)
+		} else {
+			others = append(others, d)
+		}
+	}
+	return others
+}
+
+// heldByOthers reports whether another node holds c.
+func (r *Replicator) heldByOthers(c meta.BlobCopies) bool {
+	return !r.alone() && slices.ContainsFunc(c.Holders, func(id meta.NodeID) bool { return id != r.cfg.Self() })
+}
+
+// statReadable is Bytes.Stat, but returns [blobstore.ErrUnreadable] for an unreadable blob.
+func (r *Replicator) statReadable(ctx context.Context, d digest.Digest) (blobstore.Info, error) {
+	if local, ok := r.cfg.Bytes.(disk); ok {
+		if err := local.RetryRead(d); err != nil {
+			return blobstore.Info{}, err
+		}
+	}
+	return r.cfg.Bytes.Stat(ctx, d)
+}
+
+// forPush turns the error of an unreadable blob into [blobstore.ErrNotFound], so that a client pushes the blob again.
+func forPush(err error) error {
+	if errors.Is(err, blobstore.ErrUnreadable) {
+		return fmt.Errorf("%w: %w", blobstore.ErrNotFound, blobstore.ErrUnreadable)
+	}
+	return err
+}
