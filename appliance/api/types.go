@@ -92,6 +92,8 @@ type Status struct {
 	Clock string `json:"clock,omitempty"`
 	// Backup is absent on older versions.
 	Backup *BackupStatus `json:"backup,omitempty"`
+	// Integrity has the corruption and the read errors that this node and the other nodes have found.
+	Integrity []IntegrityProblem `json:"integrity,omitempty"`
 	// Conditions are the conditions of the object config.imageregistry/cluster.
 	Conditions []Condition `json:"conditions"`
 	// Upstreams are the registries that this registry caches.
@@ -279,6 +281,9 @@ type ScrubReport struct {
 	Orphans    int64           `json:"orphans"` // files without metadata, which were removed
 	Missing    []digest.Digest `json:"missing,omitempty"`
 	Damaged    []digest.Digest `json:"damaged,omitempty"` // now in quarantine
+
+	Unreadable       []digest.Digest `json:"unreadable,omitempty"`       // kept, but not verified
+	CorruptManifests []string        `json:"corruptManifests,omitempty"` // at most 100, as repository@digest
 }
 
 // UndeleteRequest names a tag or a manifest to restore.

@@ -183,8 +183,14 @@ func scrub(c *cli.Context) error {
 		for _, d := range r.Damaged {
 			row(w, "Damaged", d)
 		}
+		for _, d := range r.Unreadable {
+			row(w, "Unreadable", d)
+		}
+		for _, name := range r.CorruptManifests {
+			row(w, "Corrupt manifest", name)
+		}
 	})
-	if err == nil && len(r.Missing)+len(r.Damaged) > 0 {
+	if err == nil && len(r.Missing)+len(r.Damaged)+len(r.Unreadable)+len(r.CorruptManifests) > 0 {
 		return errFound
 	}
 	return err

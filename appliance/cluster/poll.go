@@ -37,6 +37,7 @@ type NodeStatus struct {
 	Excess     peer.Excess
 	Evicted    peer.Evictions
 	Stuck      string // why the node cannot leave the cluster; "" unless it is trying to
+	Integrity  []peer.Problem
 }
 
 const (
@@ -86,6 +87,7 @@ func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 		At: begun, asked: begun, Free: s.Free, Capacity: s.Capacity, Latency: time.Since(begun),
 		Version: s.Version, behind: here - min(here, s.Applied), clock: s.Time, detours: s.Detours,
 		Kubernetes: s.Kubernetes, InUse: s.InUse, Excess: s.Excess, Evicted: s.Evicted, Stuck: s.Stuck,
+		Integrity: s.Integrity,
 	}
 	if !s.Time.IsZero() { // the node read its clock about half way through the poll
 		seen.clock = s.Time.Add(-seen.Latency / 2)

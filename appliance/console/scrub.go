@@ -18,7 +18,8 @@ func scrubReport(r api.ScrubReport) (out report) {
 	done := newBar("sk-thin", out.Text, r.TotalBytes, share{"sk-own", r.Bytes})
 	out.Bar = &done
 	out.Facts = []fact{
-		countFact("Damaged", len(r.Damaged)), countFact("Missing", len(r.Missing)),
+		countFact("Damaged", len(r.Damaged)+len(r.Unreadable)+len(r.CorruptManifests)),
+		countFact("Missing", len(r.Missing)),
 	}
 	out.Columns = []string{"Digest", "Problem"}
 	for _, d := range r.Damaged {
@@ -26,6 +27,12 @@ func scrubReport(r api.ScrubReport) (out report) {
 	}
 	for _, d := range r.Missing {
 		out.add(row{Name: d.String(), Cells: []string{"missing"}})
+	}
+	for _, d := range r.Unreadable {
+		out.add(row{Name: d.String(), Cells: []string{"unreadable"}})
+	}
+	for _, name := range r.CorruptManifests {
+		out.add(row{Name: name, Cells: []string{"corrupt manifest"}})
 	}
 	return out
 }

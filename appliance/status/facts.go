@@ -162,8 +162,8 @@ func (p *Parts) ProblemsKey() string {
 
 // problems returns what the parts of this node report as wrong. They read only memory.
 func (p *Parts) problems() []resource.Problem {
-	return slices.Concat(p.Cluster.RivalProblems(), p.Storage.Problems(), p.Cluster.ClockProblems(),
-		p.tlsProblems(), p.Backups.Problems(), p.Members.Problems(), p.Access.Problems())
+	return slices.Concat(p.Cluster.RivalProblems(), p.integrityConditions(), p.Storage.Problems(),
+		p.Cluster.ClockProblems(), p.tlsProblems(), p.Backups.Problems(), p.Members.Problems(), p.Access.Problems())
 }
 
 // text returns the text of an error, or "" for nil.

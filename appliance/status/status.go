@@ -65,6 +65,7 @@ func (p *Parts) Status(ctx context.Context) (api.Status, error) {
 			s.Quarantined = append(s.Quarantined, b.Digest)
 		}
 	}
+	s.Integrity = p.clusterIntegrity()
 	s.Missing = p.Storage.Missing(ctx, s.Quarantined)
 	if s.Disk.Unreadable != nil {
 		s.Disk.Remedy = datadir.GiveBack(p.Dir.Origin)

@@ -174,6 +174,9 @@ func (s *Store) Damaged(ctx context.Context) (n int, err error) {
 	return n, nil
 }
 
+// UnreadableBlobs returns the blobs for which this disk returns read errors. It reads only memory.
+func (s *Store) UnreadableBlobs() []digest.Digest { return s.local.Unreadable() }
+
 // NoteMissing records the blobs that a scrub did not find, in place of those of the scrub before.
 func (s *Store) NoteMissing(ds []digest.Digest) {
 	s.missing.Store(new(slices.Clone(ds[:min(len(ds), missingMax)])))

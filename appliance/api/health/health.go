@@ -39,6 +39,7 @@ type Verdict struct {
 // Judge returns the verdict on a status. It says that all is well only if no finding is above [Note].
 func Judge(s api.Status, now time.Time) Verdict {
 	all := withConditions(slices.Concat(
+		integrity(s.Integrity),
 		service(s), data(s), disk(s.Disk), Cluster(s.Cluster), certificates(s.TLS, now), upstreams(s.Upstreams),
 		webhooks(s.Webhooks), kubernetes(s.Kubernetes), policy(s.Policy), backups(s.Backup), updates(s.Updates),
 		directories(s.LDAP), sites(s.Sites), audit(s.AuditError),
@@ -52,7 +53,7 @@ func Judge(s api.Status, now time.Time) Verdict {
 
 // Service returns a sentence about pulls and pushes. It has no names or numbers, so all users may read it.
 func Service(s api.Status) string {
-	incomplete := len(s.Quarantined)+len(s.Missing)+len(s.Lacking)+len(s.Disk.Unreadable) > 0 ||
+	incomplete := len(s.Quarantined)+len(s.Missing)+len(s.Lacking)+len(s.Disk.Unreadable)+len(s.Integrity) > 0 ||
 		s.Cluster != nil && s.Cluster.Lost+s.Cluster.Cut > 0
 	switch {
 	case !s.ReadReady:

@@ -97,11 +97,20 @@ type Status struct {
 	// Stuck is the reason why it cannot leave the cluster. It is empty unless the node is trying to.
 	Stuck string `json:"stuck,omitempty"`
 
+	// Integrity has the corruption and the read errors that it has found. Older versions send none.
+	Integrity []Problem `json:"integrity,omitempty"`
+
 	Kubernetes bool        `json:"kubernetes,omitempty"` // whether it is connected to a Kubernetes cluster
 	InUse      InUseStatus `json:"inUse,omitzero"`       // only set on the leader
 
 	Excess  Excess    `json:"crowd,omitzero"`   // what must be evicted from its disk
 	Evicted Evictions `json:"evicted,omitzero"` // only set on the leader
+}
+
+// A Problem of a node appears in the status of all nodes.
+type Problem struct {
+	Reason  string `json:"reason"`
+	Message string `json:"message"` // the node, the cause and the remedy
 }
 
 // An Excess is how much must be evicted from a disk.

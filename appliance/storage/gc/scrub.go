@@ -16,7 +16,7 @@ import (
 
 // Scrub reads every blob on this disk and compares it with its digest (I6). It moves damaged blobs to the quarantine,
 // and fetches them again if possible. It removes files that the metadata does not know, which unfinished pushes leave
-// behind.
+// behind. It also verifies the manifests.
 func (g *Collector) Scrub(
 	ctx context.Context, q api.ScrubRequest, progress func(api.ScrubReport),
 ) (api.ScrubReport, error) {
@@ -35,6 +35,10 @@ func (g *Collector) scrubAfter(
 ) (report api.ScrubReport, err error) {
 	defer g.metrics.scrub.ended(false, time.Now(), &err)
 	if err := g.Storage.LocationError(); err != nil {
+		return report, err
+	}
+	report.CorruptManifests, err = g.Meta.VerifyManifests(ctx)
+	if err != nil {
 		return report, err
 	}
 	if err := g.Expected(ctx, func(b meta.Blob, present bool) {
@@ -63,7 +67,8 @@ func (g *Collector) scrubAfter(
 	}
 	g.metrics.missingBlobs.Set(float64(len(report.Missing)))
 	g.Log.InfoContext(ctx, "scrub finished", "blobs", report.Blobs, "bytes", report.Bytes,
-		"damaged", len(report.Damaged), "missing", len(report.Missing), "orphans", report.Orphans)
+		"damaged", len(report.Damaged), "missing", len(report.Missing), "orphans", report.Orphans,
+		"unreadable", len(report.Unreadable), "corrupt_manifests", len(report.CorruptManifests))
 	return report, failed
 }
 
@@ -81,6 +86,9 @@ func (g *Collector) scrubOne(
 	err = g.Storage.Blobs.Verify(ctx, b.Digest, rate)
 	switch {
 	case errors.Is(err, blobstore.ErrNotFound): // the blob was collected meanwhile
+		return nil
+	case errors.Is(err, blobstore.ErrUnreadable): // the replicator replaces the file if the error lasts
+		report.Unreadable = append(report.Unreadable, b.Digest)
 		return nil
 	case errors.Is(err, blobstore.ErrDigest):
 		report.Damaged = append(report.Damaged, b.Digest)
@@ -129,7 +137,7 @@ func (g *Collector) Expected(ctx context.Context, f func(b meta.Blob, present bo
 			return err
 		}
 		present, known, err := g.present(ctx, b)
-		if errors.Is(err, blobstore.ErrDisk) && g.goesOn(ctx, err) { // the disk works, and has lost this file
+		if errors.Is(err, blobstore.ErrDisk) && g.goesOn(ctx, err) { // the disk works, but not for this file
 			present, known, err = false, true, nil
 		}
 		if err != nil {

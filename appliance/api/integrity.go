@@ -1,0 +1,14 @@
+package api
+
+// These are the reasons of an [IntegrityProblem]. A node with a newer version may report others.
+const (
+	NodeDiverged     = "NodeDiverged"     // the leader lacks log entries that the node has applied
+	ManifestsCorrupt = "ManifestsCorrupt" // stored manifests do not match their digests
+	BlobsUnreadable  = "BlobsUnreadable"  // the disk fails to read the files of some blobs
+)
+
+// An IntegrityProblem is corruption or a read error that a node has found in its own data.
+type IntegrityProblem struct {
+	Reason  string `json:"reason"`
+	Message string `json:"message"` // the node, the cause and the remedy
+}

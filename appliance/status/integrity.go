@@ -1,0 +1,67 @@
+package status
+
+import (
+	"fmt"
+	"strings"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cluster/peer"
+	"skerry.dev/skerry/kube/resource"
+)
+
+// IntegrityProblems returns the corruption and the read errors that this node has found. Each message names the node,
+// because the other nodes show it, too. If there are none, it reads only memory.
+func (p *Parts) IntegrityProblems() (all []peer.Problem) {
+	add := func(reason, message string) {
+		all = append(all, peer.Problem{Reason: reason, Message: "Node " + p.Settings.Node + " " + message})
+	}
+	if p.Cluster.Node.Diverged() {
+		add(api.NodeDiverged, "has acknowledged changes that the leader lacks, so it serves only pulls, which are stale. "+
+			"Another node was reverted to a snapshot, or its disk has lost writes. Copy the missing images from "+
+			p.Settings.Node+", then remove it and let it join again: see \"A node has diverged\" in cluster-repair.md.")
+	}
+	if corrupt := p.Meta.CorruptManifests(); len(corrupt) > 0 {
+		add(api.ManifestsCorrupt, "has manifests that do not match their digests: "+firstOf(corrupt)+". "+
+			"Push these images again, or delete them, and check the disk. "+
+			"Until then, this node makes no backups and sends no snapshots to other nodes.")
+	}
+	if unreadable := p.Storage.UnreadableBlobs(); len(unreadable) > 0 {
+		add(api.BlobsUnreadable, "gets read errors from its disk for "+firstOf(unreadable)+". Check the disk. "+
+			"The files are kept, and replaced if another node has a copy. If the errors last, push the images again.")
+	}
+	return all
+}
+
+// clusterIntegrity returns the integrity problems of this node, and those of the other nodes as of the last poll.
+func (p *Parts) clusterIntegrity() (all []api.IntegrityProblem) {
+	problems := p.IntegrityProblems()
+	for _, n := range p.Cluster.Others() {
+		seen, _ := p.Cluster.LastStatus(n.ID)
+		problems = append(problems, seen.Integrity...)
+	}
+	for _, problem := range problems {
+		all = append(all, api.IntegrityProblem(problem))
+	}
+	return all
+}
+
+// integrityConditions returns clusterIntegrity for the condition Degraded.
+func (p *Parts) integrityConditions() (all []resource.Problem) {
+	for _, problem := range p.clusterIntegrity() {
+		all = append(all, resource.Problem(problem))
+	}
+	return all
+}
+
+// firstOf lists the first names, and counts the others.
+func firstOf[S ~string](names []S) string {
+	const shown = 3
+	var list []string
+	for _, name := range names[:min(len(names), shown)] {
+		list = append(list, string(name))
+	}
+	if len(names) > shown {
+		list = append(list, fmt.Sprintf("and at least %d more", len(names)-shown))
+	}
+	return strings.Join(list, ", ")
+}
