@@ -31,7 +31,7 @@ const (
 type process struct {
 	// These fields are not replaced once the appliance is open.
 	log        *slog.Logger
-	supervisor supervisor
+	supervisor *supervisor
 	hangup     <-chan os.Signal
 	load       func() (*configuration, error)
 
@@ -126,7 +126,7 @@ func (p *process) run(ctx context.Context) error {
 // closes stop when the shutdown begins.
 func (p *process) supervise(ctx context.Context, stop <-chan struct{}) {
 	told := p.status()
-	p.supervisor.tell("READY=1\nSTATUS=%s", statusLine(told))
+	p.supervisor.ready(told)
 	status := time.NewTicker(statusEvery)
 	defer status.Stop()
 	var alive <-chan time.Time

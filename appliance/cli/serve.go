@@ -56,13 +56,13 @@ func serve(c *cli.Context) error {
 	}
 	defer supervisor.close()
 	if err := serveUnder(c, supervisor); err != nil {
-		supervisor.status("failed: " + err.Error())
+		supervisor.fail(c.Context, err)
 		return err
 	}
 	return nil
 }
 
-func serveUnder(c *cli.Context, supervisor supervisor) (err error) {
+func serveUnder(c *cli.Context, supervisor *supervisor) (err error) {
 	paceHeap()
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
@@ -117,7 +117,7 @@ func (p *process) maintain(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go p.feed(ctx) // ends with ctx
-	p.supervisor.tell("READY=1\nSTATUS=in maintenance: nothing is served until the setting maintenance is removed")
+	p.supervisor.ready("in maintenance: nothing is served until the setting maintenance is removed")
 	return server.Maintenance(ctx, p.conf.values.Config, p.log)
 }
 
@@ -146,7 +146,7 @@ func mountNotes() string {
 }
 
 // newProcess reads the configuration, and sets up the logger.
-func newProcess(c *cli.Context, supervisor supervisor, hangup <-chan os.Signal) (*process, error) {
+func newProcess(c *cli.Context, supervisor *supervisor, hangup <-chan os.Signal) (*process, error) {
 	conf, err := load(c)
 	if err != nil {
 		return nil, conf.withPathAdvice(err)

@@ -1,35 +1,39 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/wait"
 )
 
 // A supervisor sends notifications to systemd; see sd_notify(3). The zero value sends nothing.
 type supervisor struct {
 	conn     *net.UnixConn // nil if NOTIFY_SOCKET is not set
 	watchdog time.Duration // systemd kills the process after this time without a keep-alive; 0 means never
+	started  atomic.Bool   // READY=1 was sent
 }
 
-func newSupervisor() (supervisor, error) {
+func newSupervisor() (*supervisor, error) {
 	name := os.Getenv("NOTIFY_SOCKET")
 	if name == "" {
-		return supervisor{}, nil
+		return &supervisor{}, nil
 	}
 	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: name, Net: "unixgram"}) // "@…" is an abstract socket
 	if err != nil {
-		return supervisor{}, fmt.Errorf("connect to NOTIFY_SOCKET: %w", err)
+		return nil, fmt.Errorf("connect to NOTIFY_SOCKET: %w", err)
 	}
-	s := supervisor{conn: conn}
+	s := &supervisor{conn: conn}
 	pid := os.Getenv("WATCHDOG_PID")
 	if usec, err := strconv.ParseInt(os.Getenv("WATCHDOG_USEC"), 10, 64); err == nil && usec > 0 &&
 		(pid == "" || pid == strconv.Itoa(os.Getpid())) {
@@ -40,14 +44,32 @@ func newSupervisor() (supervisor, error) {
 
 // tell sends one message of NAME=value lines. It ignores errors, because the registry must keep working if the
 // supervisor does not listen.
-func (s supervisor) tell(format string, args ...any) {
+func (s *supervisor) tell(format string, args ...any) {
 	if s.conn != nil {
 		_, _ = fmt.Fprintf(s.conn, format, args...)
 	}
 }
 
 // status sets the text that systemctl status shows.
-func (s supervisor) status(text string) { s.tell("STATUS=%s", statusLine(text)) }
+func (s *supervisor) status(text string) { s.tell("STATUS=%s", statusLine(text)) }
+
+// ready announces the end of the start, with the first status.
+func (s *supervisor) ready(status string) {
+	s.started.Store(true)
+	s.tell("READY=1\nSTATUS=%s", statusLine(status))
+}
+
+// failedStartPause is how long a service stays after its start has failed. systemd clears the status at each attempt, so
+// on a slow machine the reason would rarely be visible. A longer RestartSec= would also delay the restart after a crash.
+const failedStartPause = 5 * time.Second
+
+// fail reports why the process is about to exit.
+func (s *supervisor) fail(ctx context.Context, err error) {
+	s.status("failed: " + err.Error())
+	if s.conn != nil && datadir.InService() && !s.started.Load() {
+		wait.For(ctx, failedStartPause)
+	}
+}
 
 // statusMax limits the bytes of a status line, because systemd drops a message of more than 4 KiB.
 const statusMax = 2000
@@ -59,14 +81,14 @@ func statusLine(text string) string {
 }
 
 // reloading announces that a reload begins. The caller must send READY=1 when the reload ends.
-func (s supervisor) reloading() {
+func (s *supervisor) reloading() {
 	var now unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now); err == nil {
 		s.tell("RELOADING=1\nMONOTONIC_USEC=%d", now.Nano()/int64(time.Microsecond))
 	}
 }
 
-func (s supervisor) close() {
+func (s *supervisor) close() {
 	if s.conn != nil {
 		_ = s.conn.Close()
 	}

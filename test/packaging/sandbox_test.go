@@ -136,6 +136,7 @@ func typo(m *machine) {
 	m.set("lissen: :443")
 	m.sh(restart)
 	m.shows(unitState, "lissen")
+	m.sh("systemctl stop skerry")
 	m.shows("journalctl -u skerry -p err", "lissen")
 }
 
@@ -177,7 +178,7 @@ func waitsForPeers(m *machine) {
 	m.shows("skerry status", "is waiting for its peers")
 	m.shows("skerry status; echo exit $?", "exit 1")
 	m.sh("mv /var/lib/skerry/new /var/lib/skerry/moved; install -d -o skerry /var/lib/skerry/new")
-	m.shows("journalctl -u skerry", "/var/lib/skerry/new was unmounted, moved or covered")
+	m.shows(unitState, "/var/lib/skerry/new was unmounted, moved or covered")
 }
 
 func maintenance(m *machine) {
