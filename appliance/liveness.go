@@ -13,6 +13,7 @@ import (
 // A State is the health of a node in a few fields, for a supervisor that asks often.
 type State struct {
 	Reads, Writes error  // why they are refused; nil if they are accepted
+	LacksBlobs    bool   // pulls fail although reads are accepted
 	Pressure      string // of the disk
 	Running       int64  // number of running requests at the public address
 }
@@ -20,10 +21,11 @@ type State struct {
 // State returns the health of the node. It reads only memory.
 func (a *Appliance) State() State {
 	return State{
-		Reads:    a.server.Refused(),
-		Writes:   a.server.Pushable(),
-		Pressure: blobstore.Pressure(a.storage.Pressure.Load()).String(),
-		Running:  a.traffic.Running.Load(),
+		Reads:      a.server.Refused(),
+		Writes:     a.server.Pushable(),
+		LacksBlobs: a.storage.LacksBlobs(),
+		Pressure:   blobstore.Pressure(a.storage.Pressure.Load()).String(),
+		Running:    a.traffic.Running.Load(),
 	}
 }
 

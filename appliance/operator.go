@@ -90,7 +90,7 @@ func (o operator) Check(ctx context.Context, found func(meta.Problem)) error {
 	err := datadir.Unreadable(ctx, o.a.dir.Origin, func(path string) bool {
 		found(meta.Problem{
 			Invariant: "I8", Where: path,
-			What: "the user of the registry has no permission to read it; run: " + datadir.GiveBack(o.a.dir.Origin),
+			What: "the user of the registry has no permission to read it; " + datadir.GiveBack(o.a.dir.Origin),
 		})
 		return true
 	})

@@ -196,6 +196,8 @@ type DiskStatus struct {
 	// command that fixes the permissions.
 	Unreadable []string `json:"unreadable,omitempty"`
 	Remedy     string   `json:"remedy,omitempty"`
+	// LacksBlobs is true if the disk with the only copy of the blobs is missing, or has lost most of them.
+	LacksBlobs bool `json:"lacksBlobs,omitempty"`
 	// Ephemeral names the file system if its content is lost with a reboot or with the container.
 	Ephemeral string `json:"ephemeral,omitempty"`
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -119,7 +120,7 @@ func configValidate(c *cli.Context) error {
 	conf.warn(c.App.ErrWriter)
 	var mistakes setting.Mistakes
 	if err == nil || errors.As(err, &mistakes) && !mistakes.About("") {
-		err = conf.checkMachine(c.Context, err)
+		err = conf.checkMachine(c.Context, c.App.ErrWriter, err)
 	}
 	if errors.As(err, &mistakes) {
 		return invalidError{mistakes}
@@ -136,10 +137,13 @@ func configValidate(c *cli.Context) error {
 }
 
 // checkMachine adds to the mistakes in found what the registry could not use on this machine.
-func (conf *configuration) checkMachine(ctx context.Context, found error) error {
+func (conf *configuration) checkMachine(ctx context.Context, warnings io.Writer, found error) error {
 	unit, err := conf.actAsRegistry(ctx)
 	if err != nil {
 		return errors.Join(found, err)
+	}
+	if strings.Contains(unit.Get("Environment"), "SKERRY_") || unit.Get("EnvironmentFiles") != "" {
+		_, _ = fmt.Fprintln(warnings, "warning: the variables in the unit are not checked; set them for this command, too")
 	}
 	if absolute(conf.file) == configDefault && found == nil { // any other file may be a draft
 		if err := unit.CheckRead(configDefault); err != nil {

@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -24,36 +26,46 @@ func (conf *configuration) actAsRegistry(ctx context.Context) (service.Unit, err
 	if packaged || owner != nil {
 		installed, err := service.Installed(ctx)
 		if err != nil {
-			return nil, fmt.Errorf("cannot check the sandbox of the service: %w", err)
+			return unit, fmt.Errorf("cannot check the sandbox of the service: %w", err)
 		}
-		if packaged || owner.User() == installed["User"] {
-			unit = installed
+		if packaged || owner.User() == installed.Get("User") {
+			unit = installed.OpenBinds()
 		}
 	}
-	if u, err := user.Lookup(unit["User"]); err == nil && os.Geteuid() == 0 {
+	if u, err := user.Lookup(unit.Get("User")); err == nil && os.Geteuid() == 0 {
 		uid, _ := strconv.Atoi(u.Uid) // always a number on Linux
 		gid, _ := strconv.Atoi(u.Gid)
-		return unit, becomeUser(uid, gid, strings.Fields(unit["Group"]+" "+unit["SupplementaryGroups"])...)
+		return unit, becomeUser(uid, gid, strings.Fields(unit.Get("Group")+" "+unit.Get("SupplementaryGroups"))...)
 	}
 	return unit, becomeOwner(conf.values.Data)
 }
 
-// pathConflicts returns the paths in the settings that this process, in the sandbox of unit, is not allowed to use.
-func (conf *configuration) pathConflicts(unit service.Unit) (found []config.Conflict) {
+// pathConflicts returns the paths and ports that this process, in the sandbox of unit, is not allowed to use.
+// It skips the settings in except.
+func (conf *configuration) pathConflicts(unit service.Unit, except ...string) (found []config.Conflict) {
 	for _, s := range conf.table {
-		path := strings.Join(s.Value.Texts(), "")
-		if !s.IsPath() || path == "" {
-			continue
+		var err error
+		switch value := strings.Join(s.Value.Texts(), ""); {
+		case value == "", slices.Contains(except, s.Key):
+		case s.IsPath():
+			err = conf.checkPath(unit, s.Key, value)
+		case slices.Contains([]string{"listen", "peer-listen", "metrics-listen", "files-http", "acme-http"}, s.Key):
+			err = unit.CheckListen(value)
 		}
-		if err := checkPath(unit, s.Key, path); err != nil {
+		if err != nil {
 			found = append(found, config.Conflict{Keys: []string{s.Key}, Text: err.Error()})
 		}
 	}
 	return found
 }
 
-func checkPath(unit service.Unit, key, path string) error {
-	if len(unit) > 0 && !filepath.IsAbs(path) && unit["WorkingDirectory"] == "" {
+// ownPathConflicts is pathConflicts for the registry itself. A backup disk that hangs must not delay its start.
+func (conf *configuration) ownPathConflicts() []config.Conflict {
+	return conf.pathConflicts(service.Unit{}, "backup-dir")
+}
+
+func (conf *configuration) checkPath(unit service.Unit, key, path string) error {
+	if unit.Exists() && !filepath.IsAbs(path) && unit.Get("WorkingDirectory") == "" {
 		if _, err := os.Stat("/" + path); err != nil {
 			return fmt.Errorf("the service looks for %s in /: give an absolute path", path)
 		}
@@ -63,12 +75,12 @@ func checkPath(unit service.Unit, key, path string) error {
 	case "data":
 		return checkDataDirs(unit, path)
 	case "audit-log":
-		return unit.CheckAppend(path)
+		return unit.CheckLog(path)
 	case "backup-dir":
-		if absent(path) && !datadir.Hidden(path) { // a backup disk may be unplugged
+		if absent(path) { // a backup disk may be unplugged
 			return nil
 		}
-		return unit.CheckWrite(path)
+		return cmp.Or(unit.CheckWrite(path), unit.CheckUnmountable(path, conf.values.Data))
 	}
 	return unit.CheckRead(path)
 }
@@ -79,12 +91,19 @@ func checkDataDirs(unit service.Unit, data string) error {
 		return nil // startConflicts reports it
 	}
 	if err := unit.CheckWrite(data); err != nil {
-		if len(unit) > 0 && data == datadir.ServiceData {
+		if unit.Exists() && data == datadir.ServiceData && errors.Is(err, service.ErrNotOwner) {
 			return nil // the unit creates it, and gives it to its user
 		}
 		return err
 	}
-	for _, name := range []string{datadir.Meta, datadir.Raft, datadir.TLS, datadir.Storage} {
+	if err := datadir.CheckOwnFiles(data); err != nil {
+		return err
+	}
+	names := []string{datadir.Meta, datadir.Raft, datadir.TLS}
+	if disk, _ := datadir.LookAtDisk(data); !disk.Unmounted() { // the registry starts without that disk, and reports it
+		names = append(names, datadir.Storage)
+	}
+	for _, name := range names {
 		dir := filepath.Join(data, name)
 		if err := unit.CheckWrite(dir); err != nil && (!absent(datadir.Target(dir)) || datadir.Hidden(dir)) {
 			return err
@@ -98,7 +117,7 @@ func (conf *configuration) withPathAdvice(err error) error {
 	if conf.resolved.Origins == nil { // the file was not read, so the paths are only the defaults
 		return err
 	}
-	for _, x := range conf.pathConflicts(service.Unit{}) {
+	for _, x := range conf.ownPathConflicts() {
 		err = fmt.Errorf("%w\n%s: %s", err, x.Keys[0], x.Text)
 	}
 	return err

@@ -206,7 +206,7 @@ func connectSocket(data string) *api.Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		conn, err := datadir.Dial(ctx, data)
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
-			return nil, notRunning(data, datadir.Running("/proc"))
+			return nil, fmt.Errorf("%w%s", notRunning(data, datadir.Running("/proc")), serviceState(ctx))
 		}
 		if errors.Is(err, fs.ErrPermission) {
 			return nil, notOwner(data, err)

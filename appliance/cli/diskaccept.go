@@ -44,7 +44,8 @@ func acceptDisk(c *cli.Context) error {
 		err = disk.Accept()
 	}
 	if errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("accept %s: %w; give the directory to the user of the registry with chown", dir, err)
+		return fmt.Errorf("accept %s: %w; give the directory to the user of the registry: %s", dir, err,
+			datadir.GiveBack(data))
 	}
 	if err != nil {
 		return fmt.Errorf("accept %s: %w", dir, err)

@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/config/service"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -32,4 +34,16 @@ func notRunning(data string, running []string) error {
 		advice += "\nA registry is running on this machine; to use it, add: " + plain.Command("--data", dir)
 	}
 	return fmt.Errorf("%w on %s%s", errNotRunning, data, advice)
+}
+
+// serviceState returns a further line for [notRunning] if systemd tries to start the service, or has given up.
+func serviceState(ctx context.Context) string {
+	unit, _ := service.Installed(ctx) // the line is only a hint
+	if state := unit.Get("ActiveState"); state != "activating" && state != "failed" {
+		return ""
+	}
+	if text := unit.Get("StatusText"); text != "" {
+		return "\nThe systemd service reports: " + text
+	}
+	return "\nThe systemd service has not started: see journalctl -u skerry -p err"
 }

@@ -72,7 +72,7 @@ func signalService(c *cli.Context) {
 	main := os.Getenv("MAINPID") // in ExecReload=, but maybe in that of another service
 	if name, _ := os.ReadFile("/proc/" + main + "/comm"); string(name) != "skerry\n" {
 		unit, _ := service.Installed(c.Context) // the command fails anyway
-		main = unit["MainPID"]
+		main = unit.Get("MainPID")
 	}
 	if pid, _ := strconv.Atoi(main); pid > 0 && syscall.Kill(pid, syscall.SIGHUP) == nil {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "The service got SIGHUP instead; journalctl -u skerry has the result.")

@@ -19,6 +19,8 @@ func (p *process) status() string {
 	switch {
 	case s.Reads != nil:
 		return fmt.Sprintf("%v: %s running", s.Reads, count(s.Running, "request"))
+	case s.Writes != nil && s.LacksBlobs:
+		return fmt.Sprintf("neither blobs nor writes are served: %v", s.Writes)
 	case s.Writes != nil:
 		return fmt.Sprintf("reads are served, writes are not: %v; disk pressure %s", s.Writes, s.Pressure)
 	}

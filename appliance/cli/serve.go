@@ -21,7 +21,6 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config/datadir"
-	"skerry.dev/skerry/appliance/config/service"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/appliance/trace"
@@ -93,7 +92,7 @@ func serveUnder(c *cli.Context, supervisor *supervisor) (err error) {
 		return p.conf.withPathAdvice(err)
 	}
 	p.noteDisk(c.Context)
-	for _, x := range p.conf.pathConflicts(service.Unit{}) { // some files are only opened when they are needed
+	for _, x := range p.conf.ownPathConflicts() { // some files are only opened when they are needed
 		p.log.WarnContext(c.Context, "configuration", "warning", x.Keys[0]+": "+x.Text)
 	}
 	if !toJournal(raw(c.App.ErrWriter)) {

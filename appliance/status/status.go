@@ -34,7 +34,7 @@ func (p *Parts) Status(ctx context.Context) (api.Status, error) {
 		ReadOnly: p.Objects.ReadOnly(), ReadReady: p.Server.Refused() == nil, Disk: api.DiskStatus{
 			Total: usage.Total, Free: usage.Free, Reserve: usage.Reserve, Pressure: usage.State.String(),
 			Ephemeral: datadir.Volatile(p.Dir.Origin), Evicted: p.Cache.Evictor.Status(),
-			Unreadable: p.Storage.Unreadable.Now(),
+			Unreadable: p.Storage.Unreadable.Now(), LacksBlobs: p.Storage.LacksBlobs(),
 		},
 		TLS:        p.tlsStatus(),
 		Storage:    p.Storage.Status(),

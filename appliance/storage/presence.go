@@ -46,6 +46,13 @@ type presence struct {
 // memory.
 func (s *Store) DiskError() error { return s.local.Err() }
 
+// LacksBlobs reports whether the disk with the only copy of the blobs is missing, or has lost most of them. It reads
+// only memory.
+func (s *Store) LacksBlobs() bool {
+	p := s.presence.trouble.Load()
+	return p != nil && p.Reason != reasonFailed && s.Bucket == nil && len(s.Cluster.Others()) == 0
+}
+
 // diskProblems returns what is wrong with the disk of this node. It reads only memory.
 func (s *Store) diskProblems() (all []resource.Problem) {
 	for _, p := range []*resource.Problem{s.presence.trouble.Load(), s.presence.shortage.Load()} {

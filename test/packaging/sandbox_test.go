@@ -72,6 +72,7 @@ func TestTheUnitAndTheProgramAgree(t *testing.T) {
 	for name, story := range map[string]func(*machine){
 		"late IP address": lateAddress, "audit log": auditLog, "unreadable key": unreadableKey, "typo": typo,
 		"other paths": otherPaths, "peers": waitsForPeers, "late disk": lateDisk, "maintenance": maintenance,
+		"validate": validateAdvises,
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := booted.on(t)
@@ -132,10 +133,31 @@ func unreadableKey(m *machine) {
 	m.follow(m.shows(validate, "BindReadOnlyPaths=-/home/ann/tls "))
 }
 
+func validateAdvises(m *machine) {
+	m.sh(`mkdir -p -m 700 /home/op /home/op/logs; ln -s /var/log/skerry/linked /home/link
+		skerry backup /root/backup.tar; skerry restore --data /var/log/skerry/data /root/backup.tar
+		chown skerry /var/log/skerry/data; mkdir /etc/systemd/system/skerry.service.d
+		printf '[Service]\nAmbientCapabilities=\nProtectHome=tmpfs\nBindPaths=/home/op/logs\n' \
+			>/etc/systemd/system/skerry.service.d/override.conf; systemctl daemon-reload`)
+	for setting, advice := range map[string]string{
+		"data: /var/log/skerry/data":   "belong to another user: run chown -R",
+		"data: /srv/new":               "install -d -o skerry -g skerry -m 700 /srv/new",
+		"audit-log: /home/op/logs/log": "cannot write in /home/op/logs: choose a directory",
+		"audit-log: /dev/stdout":       "remove the setting",
+		"audit-log: audit.log":         "give an absolute path",
+		"audit-log: /home/link":        "use its target, /var/log/skerry/linked",
+		"files-http: :80":              "cannot open port 80",
+	} {
+		m.set(setting)
+		m.shows(validate, advice)
+	}
+}
+
 func typo(m *machine) {
 	m.set("lissen: :443")
 	m.sh(restart)
 	m.shows(unitState, "lissen")
+	m.shows("skerry status", "lissen")
 	m.sh("systemctl stop skerry")
 	m.shows("journalctl -u skerry -p err", "lissen")
 }
@@ -159,14 +181,21 @@ func otherPaths(m *machine) {
 	m.shows(validate, "ReadWritePaths=-/srv/blobs/storage ")
 	m.sh(restart)
 	m.follow(m.shows("skerry status", "ReadWritePaths=-/srv/blobs/storage "))
-	m.sh("systemctl stop skerry; cd /var/lib/skerry; rm storage; mv /srv/blobs/storage .")
+	m.sh("mv /srv/blobs /srv/gone")
+	m.shows("skerry status", "Pulls of some images can fail")
+	m.shows(unitState, "neither blobs nor writes are served")
+	m.sh("systemctl stop skerry; cd /var/lib/skerry; rm storage; mv /srv/gone/storage .")
 
 	m.sh("mkdir /mnt/backup; mount -t tmpfs disk /mnt/backup; skerry backup --init /mnt/backup/skerry/")
 	m.set("backup-dir: /mnt/backup/skerry")
 	m.shows(validate, "ReadWritePaths=-/mnt/backup ")
 	m.sh(restart)
-	m.shows(unitState, "ReadWritePaths=-/mnt/backup ")
-	m.sh("systemctl stop skerry; rm /var/lib/skerry/backups")
+	m.follow(m.shows(unitState, "ReadWritePaths=-/mnt/backup "))
+
+	m.sh("sed -i s,/mnt/backup,/mnt/backup/skerry, /etc/systemd/system/skerry.service.d/*; systemctl daemon-reload")
+	m.shows(validate, "replace /mnt/backup/skerry by /mnt/backup,")
+	m.sh(restart)
+	m.shows("skerry status", "replace /mnt/backup/skerry by /mnt/backup,")
 }
 
 func waitsForPeers(m *machine) {

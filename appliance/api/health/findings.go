@@ -67,7 +67,7 @@ func disk(d api.DiskStatus) (all []Finding) {
 	if n := len(d.Unreadable); n > 0 {
 		all = append(all, Finding{
 			Critical, "FilesUnreadable", many(n, "file", "files") + " cannot be read, for example " + d.Unreadable[0] + ".",
-			"Run: " + d.Remedy,
+			"To correct this, " + d.Remedy,
 		})
 	}
 	if d.Ephemeral != "" {

@@ -54,7 +54,7 @@ func Judge(s api.Status, now time.Time) Verdict {
 // Service returns a sentence about pulls and pushes. It has no names or numbers, so all users may read it.
 func Service(s api.Status) string {
 	incomplete := len(s.Quarantined)+len(s.Missing)+len(s.Lacking)+len(s.Disk.Unreadable)+len(s.Integrity) > 0 ||
-		s.Cluster != nil && s.Cluster.Lost+s.Cluster.Cut > 0
+		s.Disk.LacksBlobs || s.Cluster != nil && s.Cluster.Lost+s.Cluster.Cut > 0
 	switch {
 	case !s.ReadReady:
 		return "Images cannot be pulled here."

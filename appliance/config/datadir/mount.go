@@ -15,7 +15,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/blobstore/durable"
 )
 
@@ -72,6 +71,7 @@ func (m Mounts) CheckNew(data string) error {
 // Check returns [ErrNotMounted] if path is on a disk that is not mounted. That is the case behind a link that leads
 // nowhere, and below an expected mount point without a mount.
 func (m Mounts) Check(path string) error {
+	_, links := Follow(path)
 	path, err := resolve(path)
 	if err != nil {
 		return err
@@ -82,8 +82,13 @@ func (m Mounts) Check(path string) error {
 		if !filepath.IsAbs(e.point) { // swap
 			continue
 		}
-		e.point, err = resolve(e.point)
-		if err != nil || e.point == "/" || !Below(path, e.point) || e.mounted() {
+		// Other mount points are not touched, because that hangs while a file server is unreachable.
+		parent, name := filepath.Split(filepath.Clean(e.point))
+		e.point = filepath.Join(Target(parent), name)
+		if slices.Contains(links, e.point) {
+			e.point = Target(e.point)
+		}
+		if e.point == "/" || !Below(path, e.point) || e.mounted() {
 			continue
 		}
 		missing = cmp.Or(missing, e.point)
@@ -94,8 +99,8 @@ func (m Mounts) Check(path string) error {
 	if missing == "" {
 		return nil
 	}
-	return fmt.Errorf("%w at %s; run %s, or if the disk is gone permanently, remove %s",
-		ErrNotMounted, missing, plain.Command("mount", missing), strings.Join(sources, " and "))
+	return fmt.Errorf("%w at %s; mount it, or if the disk is gone permanently, remove %s",
+		ErrNotMounted, missing, strings.Join(sources, " and "))
 }
 
 // Note records that the disks of data have a registry, so that [Mounts.Check] misses a disk even if no file of the

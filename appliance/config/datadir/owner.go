@@ -76,6 +76,16 @@ func CheckOwner(data string) error {
 	return nil
 }
 
+// CheckOwnFiles returns an error if the registry in data was created by another user, for example by a restore of root.
+func CheckOwnFiles(data string) error {
+	if readable(filepath.Join(data, lock)) && readable(filepath.Join(data, nodeID)) || !readable(data) {
+		return nil
+	}
+	self := fmt.Sprintf("%d:%d", os.Geteuid(), os.Getegid())
+	return fmt.Errorf("the files in %s belong to another user: run %s", data,
+		plain.Command(append([]string{"chown", "-R", self}, trees(data)...)...))
+}
+
 func ownerOf(data string, info fs.FileInfo) *OwnerError {
 	return &OwnerError{Dir: data, UID: int(statOf(info).Uid), GID: int(statOf(info).Gid)}
 }

@@ -1,7 +1,9 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,24 +18,58 @@ const linksMax = 40
 
 // SandboxRemedy returns the instruction that lets the systemd service write in the directory at path.
 func SandboxRemedy(path string) string {
-	path = Target(path)
-	// systemd makes a mount of each path in the unit. If that is below the mount point of a disk, umount succeeds, but
-	// the disk stays mounted in the service.
-	system := []string{"/", "/etc", "/home", "/run", "/tmp", "/usr", "/var", "/var/lib", "/var/log", "/var/tmp"}
-	if point := mountPoint(path); !slices.Contains(system, point) {
-		path = point
-	}
+	path = cmp.Or(diskOf(path), Target(path)) // see CheckUnmountable
 	if InHome(path) || InTemp(path) {
 		return dropIn("BindPaths", path)
 	}
 	return dropIn("ReadWritePaths", path)
 }
 
+// diskOf returns the mount point of path, or "" if path is on a file system of the operating system.
+func diskOf(path string) string {
+	system := []string{"/", "/etc", "/home", "/run", "/tmp", "/usr", "/var", "/var/lib", "/var/log", "/var/tmp"}
+	if point := mountPoint(path); !slices.Contains(system, point) && !Hidden(point) {
+		return point
+	}
+	return ""
+}
+
+// CheckUnmountable returns an error if listed, a path in the unit, is below the mount point of another disk than that
+// of data. systemd makes a mount of such a path. umount then succeeds, but the disk stays mounted in the service.
+func CheckUnmountable(listed, data string) error {
+	point := diskOf(listed)
+	if point == "" || point == listed || point == diskOf(data) {
+		return nil
+	}
+	return fmt.Errorf("the service keeps writing to the disk at %s after umount: run systemctl edit skerry, replace %s "+
+		"by %s, and restart the service", point, listed, point)
+}
+
+// SandboxMount returns the mount that has path in this service: its mount point, and the directory of the file system
+// that is mounted there. Outside a service, both are "/".
+func SandboxMount(path string) (point, root string) {
+	point, root = "/", "/"
+	if !InService() {
+		return point, root
+	}
+	path = Target(path)
+	mounts, _ := os.ReadFile("/proc/self/mountinfo") // systemd needs the file itself
+	for line := range strings.Lines(string(mounts)) {
+		f := strings.Fields(line) // ID PARENT DEVICE ROOT POINT …
+		if len(f) > 4 && Below(path, unescape(f[4])) && Below(unescape(f[4]), point) {
+			point, root = unescape(f[4]), f[3]
+		}
+	}
+	return point, root
+}
+
 // SandboxReadRemedy returns the instruction that shows the systemd service a file for which [InHome] or [InTemp] is
-// true. It names the directory, because the service would not see the file being replaced otherwise.
+// true. It names the directory, because the service would not see the file being replaced otherwise. It never
+// opens an entire home or temporary directory.
 func SandboxReadRemedy(file string) string {
 	path := Target(file)
-	if dir := filepath.Dir(path); dir != "/tmp" && dir != "/var/tmp" {
+	dir := filepath.Dir(path)
+	if !slices.Contains([]string{"/tmp", "/var/tmp", "/root"}, dir) && filepath.Dir(dir) != "/home" {
 		path = dir
 	}
 	return dropIn("BindReadOnlyPaths", path)
@@ -58,12 +94,10 @@ func dropIn(setting, path string) string {
 func SandboxHint(path string, err error) string {
 	target := Target(path)
 	switch {
-	case !InService() || Below(target, Target(ServiceData), serviceLogs):
-		return ""
-	case errors.Is(err, unix.EROFS):
-		return "; if the disk itself is writable, " + SandboxRemedy(path)
 	case Hidden(target):
 		return "; the service cannot see " + target + ": " + SandboxRemedy(path)
+	case InService() && errors.Is(err, unix.EROFS) && !Below(target, Target(ServiceData), serviceLogs):
+		return "; if the disk itself is writable, " + SandboxRemedy(path)
 	}
 	return ""
 }
@@ -74,18 +108,7 @@ func InService() bool { return os.Getenv("INVOCATION_ID") != "" && os.Getppid() 
 // Hidden reports whether systemd shows this process a substitute for the directory that has path. Files in a substitute
 // for /tmp are deleted when the service stops.
 func Hidden(path string) bool {
-	if !InService() {
-		return false
-	}
-	path = Target(path)
-	mounts, _ := os.ReadFile("/proc/self/mountinfo") // systemd needs the file itself
-	var root, point string
-	for line := range strings.Lines(string(mounts)) {
-		f := strings.Fields(line) // ID PARENT DEVICE ROOT POINT …
-		if len(f) > 4 && Below(path, unescape(f[4])) && len(f[4]) >= len(point) {
-			root, point = f[3], f[4]
-		}
-	}
+	point, root := SandboxMount(path)
 	emptyHome := InHome(point) && !InHome(filepath.Dir(point)) && Volatile(point) != ""
 	return emptyHome || strings.Contains(root, "/systemd-private-") || strings.Contains(root, "/systemd/inaccessible/")
 }
@@ -106,21 +129,27 @@ func Below(path string, dirs ...string) bool {
 // Target returns the absolute path to which path leads. It follows all links that this process can read, even if their
 // target is missing or hidden.
 func Target(path string) string {
+	target, _ := Follow(path)
+	return target
+}
+
+// Follow is [Target], and also returns the links on the way.
+func Follow(path string) (target string, links []string) {
 	path, _ = filepath.Abs(path) // fails only if the working directory was deleted
 	done, rest := "/", strings.Split(path, "/")
-	for links := 0; len(rest) > 0; {
+	for len(rest) > 0 {
 		next := filepath.Join(done, rest[0])
 		rest = rest[1:]
 		link, err := os.Readlink(next)
-		if err != nil || links == linksMax {
+		if err != nil || len(links) == linksMax {
 			done = next
 			continue
 		}
-		links++
+		links = append(links, next)
 		if filepath.IsAbs(link) {
 			done = "/"
 		}
 		rest = append(strings.Split(link, "/"), rest...)
 	}
-	return done
+	return done, links
 }

@@ -25,7 +25,8 @@ func explain(path string, err error) error {
 	case full(err):
 		remedy = "the disk is full: make room, or keep fewer points with --keep or backup-keep: "
 	case errors.Is(err, unix.EROFS):
-		remedy = "it is read-only: mount it for writing; for the systemd service, " + datadir.SandboxRemedy(path) + ": "
+		remedy = "it is read-only: mount it for writing; if only the systemd service cannot write, " +
+			datadir.SandboxRemedy(path) + ": "
 	case errors.Is(err, fs.ErrPermission):
 		remedy = "this user has no permission: " + accessRemedy(path, Owner{os.Geteuid(), os.Getegid()}) + ": "
 	default:

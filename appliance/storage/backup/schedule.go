@@ -8,6 +8,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/config/datadir"
 )
 
 const (
@@ -25,8 +26,9 @@ type round struct {
 	settings     config.Backup
 	since, next  time.Time
 	running      bool
-	busy         bool // another process had the lock at the last attempt
-	waitsForTime bool // the clock has been in doubt since the start of the round
+	busy         bool  // another process had the lock at the last attempt
+	waitsForTime bool  // the clock has been in doubt since the start of the round
+	held         error // why umount would not free the disk of the last good backup
 }
 
 // Run makes the scheduled backups until ctx ends. After a start it makes a backup at once if the directory has none
@@ -73,6 +75,10 @@ func (k *Keeper) runDue(ctx context.Context, r *round) {
 	k.publish(*r)
 	retry, err := k.scheduled(ctx, r.settings)
 	r.running, r.busy = false, errors.Is(err, ErrBusy)
+	if err == nil {
+		listed, _ := datadir.SandboxMount(r.settings.Dir)
+		r.held = datadir.CheckUnmountable(listed, k.cfg.Dir.Origin)
+	}
 	now := k.now()
 	pause := r.settings.Next(now).Sub(now)
 	if err != nil && retry < pause || pause <= 0 {

@@ -21,6 +21,7 @@ const (
 	reasonFailed   = "BackupFailed"
 	reasonOverdue  = "BackupOverdue"
 	reasonNotFreed = "BackupNotFreed"
+	reasonHeld     = "BackupDiskHeld"
 )
 
 // Status returns the state of the backups.
@@ -78,6 +79,9 @@ func (k *Keeper) Problems() (all []resource.Problem) {
 		if o.Warning != "" {
 			all = append(all, resource.Problem{Reason: reasonNotFreed, Message: o.Warning})
 		}
+	}
+	if r.held != nil {
+		all = append(all, resource.Problem{Reason: reasonHeld, Message: r.held.Error()})
 	}
 	var cause string
 	switch {
