@@ -93,5 +93,5 @@
 //	witness       a voter without blobs
 //	zone          a place whose nodes can fail together, as in the label topology.kubernetes.io/zone
 //
-// The invariants I1 to I13, which comments cite, are explained in appliance/doc/invariants.md.
+// The invariants I1 to I14, which comments cite, are explained in appliance/doc/invariants.md.
 package appliance

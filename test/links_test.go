@@ -24,7 +24,7 @@ func TestInvariantsNameTheirTests(t *testing.T) {
 	}
 	tests := named.FindAllStringSubmatch(string(page), -1)
 	if len(tests) < 13 {
-		t.Errorf("%d tests for thirteen invariants", len(tests))
+		t.Errorf("%d tests for fourteen invariants", len(tests))
 	}
 	for _, m := range tests {
 		code, err := os.ReadFile(filepath.Join("..", m[2]))
