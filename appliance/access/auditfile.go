@@ -105,7 +105,8 @@ func (f *auditFile) reportLocked() {
 	if f.f != nil && f.writeErr == nil {
 		instead = "the previous file"
 	}
-	remedy := cmp.Or(datadir.SandboxHint(filepath.Dir(datadir.Target(f.path)), err), "; correct this, and run skerry reload")
+	dir := filepath.Dir(datadir.Target(f.path))
+	remedy := cmp.Or(datadir.SandboxHint(dir, err), "; correct this, and run skerry reload")
 	message := fmt.Sprintf("audit records go to %s: %v%s", instead, err, remedy)
 	if f.problem.Swap(&resource.Problem{Reason: "AuditLogFailing", Message: message}) == nil {
 		f.log.Error("cannot write the audit log", "file", f.path, "err", err)

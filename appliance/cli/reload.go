@@ -63,8 +63,8 @@ func reload(c *cli.Context) error {
 	return fileProblems(c, client)
 }
 
-// signalService sends SIGHUP to the systemd service, if the command was meant for it. An error in the configuration file
-// can hide the data directory from the command, but the service must still reopen its audit log.
+// signalService sends SIGHUP to the systemd service, if the command was meant for it. An error in the configuration
+// file can hide the data directory from the command, but the service must still reopen its audit log.
 func signalService(c *cli.Context) {
 	if c.IsSet("data") || c.String("server") != "" || c.IsSet("context") || os.Getenv("SKERRY_CONFIG") != "" {
 		return

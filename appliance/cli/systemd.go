@@ -59,8 +59,9 @@ func (s *supervisor) ready(status string) {
 	s.tell("READY=1\nSTATUS=%s", statusLine(status))
 }
 
-// failedStartPause is how long a service stays after its start has failed. systemd clears the status at each attempt, so
-// on a slow machine the reason would rarely be visible. A longer RestartSec= would also delay the restart after a crash.
+// failedStartPause is how long a service stays after its start has failed. systemd clears the status at each attempt,
+// so on a slow machine the reason would rarely be visible. A longer RestartSec= would also delay the restart
+// after a crash.
 const failedStartPause = 5 * time.Second
 
 // fail reports why the process is about to exit.

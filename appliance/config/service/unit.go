@@ -57,8 +57,8 @@ func (u Unit) Exists() bool { return u.properties != nil }
 // Get returns a property as systemctl show prints it, or "".
 func (u Unit) Get(property string) string { return u.properties[property] }
 
-// OpenBinds returns a copy of u that keeps the bind mounts of the service open until the process exits. Root must call it
-// before it becomes the user of the service, which reaches these paths without entering their parents.
+// OpenBinds returns a copy of u that keeps the bind mounts of the service open until the process exits. Root must call
+// it before it becomes the user of the service, which reaches these paths without entering their parents.
 func (u Unit) OpenBinds() Unit {
 	for _, path := range slices.Concat(u.paths("BindPaths", "/"), u.paths("BindReadOnlyPaths", "/")) {
 		if f, err := os.OpenFile(path, unix.O_PATH, 0); err == nil { // a missing path is not bound
