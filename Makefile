@@ -61,7 +61,7 @@ KO       = $$(packaging/tools/conda ko=0.18.1)
 UMOCI    = umoci=umoci
 FUSE     = fusermount3=fuse3
 NETNS    = ip=iproute2 iptables=iptables $(EXT4)
-DIRECTORIES = /usr/sbin/slapd=slapd /usr/sbin/samba=samba-ad-dc /usr/share/samba/setup/provision.ldif=samba-ad-provision \
+DIRECTORIES = /usr/sbin/slapd=slapd /usr/share/doc/samba-ad-dc=samba-ad-dc /usr/share/samba/setup/provision.ldif=samba-ad-provision \
            ip=iproute2
 ACME     = pebble=pebble pebble-challtestsrv=pebble /usr/sbin/knotd=knot
 PACKAGE  = debootstrap=debootstrap lintian=lintian rpm=rpm rpmlint=rpmlint systemd-analyze=systemd man=man-db \
