@@ -13,7 +13,7 @@ import (
 // prune the images of rollouts, so both must be refused until that node is upgraded.
 func TestSitesWaitForTheLastUpgrade(t *testing.T) {
 	t.Parallel()
-	from, to := older(t), present(t)
+	from, to := beforeSites(t), present(t)
 	for name, at := range map[string]int{"the older node leads": 0, "the older node follows": 1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
