@@ -50,12 +50,13 @@ type Config struct {
 
 // A Client reads from other registries. It is safe for concurrent use.
 type Client struct {
-	cfg      Config
-	backoff  backoff
-	contacts contacts
-	sessions lru.Cache[sessionKey, session]
-	admitted lru.Cache[string, Login]  // for each repository, the login of the last successful request
-	formats  lru.Cache[string, string] // for each registry, the format of its deltas; "" if it has none
+	cfg       Config
+	backoff   backoff
+	contacts  contacts
+	sessions  lru.Cache[sessionKey, session]
+	admitted  lru.Cache[string, Login]  // for each repository, the login of the last successful request
+	formats   lru.Cache[string, string] // for each registry, the format of its deltas; "" if it has none
+	referring lru.Cache[string, bool]   // the repositories that have responded to the referrers API
 }
 
 // New returns a Client. It connects to no registry yet.
@@ -77,7 +78,7 @@ func New(cfg Config) (*Client, error) {
 	}
 	c := &Client{
 		cfg: cfg, sessions: lru.New[sessionKey, session](sessionsMax), admitted: lru.New[string, Login](sessionsMax),
-		formats: lru.New[string, string](hostsMax),
+		formats: lru.New[string, string](hostsMax), referring: lru.New[string, bool](hostsMax),
 	}
 	c.contacts.hosts = lru.New[string, contact](hostsMax)
 	c.backoff.hosts = lru.New[question, pausing](hostsMax)

@@ -51,7 +51,8 @@ type Error struct {
 
 // Error implements error.
 func (e *Error) Error() string {
-	if errors.Is(e.Err, ErrOurs) || errors.Is(e.Err, ErrBlocked) || errors.Is(e.Err, ErrSchema1) || e.Unasked() {
+	if errors.Is(e.Err, ErrOurs) || errors.Is(e.Err, ErrBlocked) || errors.Is(e.Err, ErrSchema1) || e.Unasked() ||
+		e.Status == 0 && errors.Is(e.Err, ErrStale) {
 		return e.From + ": " + e.Err.Error()
 	}
 	text := e.From
@@ -101,7 +102,14 @@ func (e *Error) orBetter(other *Error) *Error {
 
 // Absent reports whether err means that an optional tag or path of an image, such as its signature, does not exist. Any
 // 4xx status that is not [Temporary] counts, because virtual repositories of Artifactory answer 403 for missing tags.
+// Rejected credentials and a stale response do not count.
 func Absent(err error) bool {
+	var e *Error
+	return errors.As(err, &e) && Rejected(e) && e.Status != http.StatusUnauthorized && !errors.Is(e, ErrStale)
+}
+
+// Rejected reports whether a registry has responded with a 4xx status that is not [Temporary].
+func Rejected(err error) bool {
 	var e *Error
 	return errors.As(err, &e) && !temporaryStatus(e.Status) &&
 		e.Status >= http.StatusBadRequest && e.Status < http.StatusInternalServerError

@@ -92,7 +92,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 		return nil
 	}}
 	answer, err := client.Do(req)
-	stranger := false
+	var stranger, unconfirmed bool
 	if err == nil {
 		good := []int{http.StatusOK, http.StatusPartialContent}
 		if strings.Contains(q.what, deltaQuery) {
@@ -103,10 +103,14 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 			return answer, nil
 		}
 		stranger = forStrangers(q.method, answer, err)
+		unconfirmed = staleAbsence(answer)
 		err = errors.Join(err, answer.Body.Close())
 	}
 	e := asError(q.of.Name, err, s.guard.secrets()...)
 	e.By, e.stranger, e.basic = by, stranger, len(s.guard.tokens.all()) == 0
+	if unconfirmed {
+		e.Err = ErrStale
+	}
 	return nil, e
 }
 

@@ -1,0 +1,231 @@
+package remote
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"mime"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/plain"
+)
+
+const (
+	// listPage is how many tags are requested at once. listPages limits the number of answers, and listBytesMax their
+	// total size, so that an endless list does not take all memory.
+	listPage     = 1000
+	listPages    = 1000
+	listBytesMax = 32 << 20
+	// tagsMax and referrersMax limit the entries of a list, because an entry needs more memory than its text.
+	tagsMax      = 1_000_000
+	referrersMax = 10_000
+)
+
+// ErrNoReferrers is returned if a registry has no referrers API.
+var ErrNoReferrers = errors.New("the registry has no referrers API")
+
+// errNoList is returned for a list that is some other document.
+var errNoList = errors.New("the response is not a list")
+
+// Tags returns all tags of a repository, in the order of the registry. A stale list comes with [ErrStale].
+func (c *Client) Tags(ctx context.Context, r Repository) ([]string, error) {
+	var all tagList
+	err := c.list(ctx, r, firstTags(), all.add)
+	return all, err
+}
+
+// TagPage is like [Client.Tags], but sends only one request. more reports whether the repository may have other tags.
+func (c *Client) TagPage(ctx context.Context, r Repository) (tags []string, more bool, err error) {
+	var first tagList
+	next, err := c.page(ctx, r, firstTags(), first.add)
+	return first, next != nil || len(first) == listPage, err
+}
+
+// firstTags returns the request for the first page of tags.
+func firstTags() string { return "tags/list?n=" + strconv.Itoa(listPage) }
+
+// A tagList collects the pages of a list of tags.
+type tagList []string
+
+func (l *tagList) add(text []byte) error {
+	var page struct {
+		Name string          `json:"name"`
+		Tags json.RawMessage `json:"tags"`
+	}
+	switch err := json.Unmarshal(text, &page); {
+	case err != nil:
+		return err
+	case page.Tags == nil && page.Name == "":
+		return errNoList
+	case page.Tags == nil:
+		return nil
+	}
+	n := bytes.Count(page.Tags, []byte(",")) + 1 // a tag has no comma
+	if len(*l)+n > tagsMax {
+		return plain.Limitf("the list is over the limit of %d tags", tagsMax)
+	}
+	tags := make([]string, 0, n)
+	err := json.Unmarshal(page.Tags, &tags)
+	*l = append(*l, tags...)
+	return err
+}
+
+// Referrers returns the manifests whose subject is d. If the registry has no API for referrers, they come from a tag
+// (OCI distribution specification 1.1, Referrers Tag Schema). A stale list comes with [ErrStale].
+func (c *Client) Referrers(ctx context.Context, r Repository, d digest.Digest) ([]ocispec.Descriptor, error) {
+	listed, err := c.ListReferrers(ctx, r, d)
+	if !errors.Is(err, ErrNoReferrers) {
+		return listed, err
+	}
+	named, err := c.Current(ctx, r, strings.Replace(d.String(), ":", "-", 1))
+	if Absent(err) || named == d { // GitLab takes such a tag for the digest, and answers with the image itself
+		return nil, nil
+	}
+	if named == "" {
+		return nil, err
+	}
+	var all referrerList
+	err = cmp.Or(c.list(ctx, r, "manifests/"+named.String(), all.add), err)
+	// An image that was copied without its digest may have such a tag, too. Its platforms are not referrers.
+	return slices.DeleteFunc(all, func(d ocispec.Descriptor) bool { return d.Platform != nil }), err
+}
+
+// ListReferrers is like [Client.Referrers], but returns [ErrNoReferrers] instead of reading the tag.
+func (c *Client) ListReferrers(ctx context.Context, r Repository, d digest.Digest) ([]ocispec.Descriptor, error) {
+	var all referrerList
+	begun := false
+	err := c.list(ctx, r, "referrers/"+d.String(), func(text []byte) error {
+		if err := all.add(text); err != nil {
+			return err
+		}
+		begun = true
+		c.referring.Add(r.Name, true)
+		return nil
+	})
+	if !begun && (Absent(err) || !c.referring.Contains(r.Name) && unknownRoute(err)) {
+		return nil, ErrNoReferrers
+	}
+	return all, err
+}
+
+// A referrerList collects the pages of a list of referrers.
+type referrerList []ocispec.Descriptor
+
+func (l *referrerList) add(text []byte) error {
+	if !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
+		return errNoList
+	}
+	var index ocispec.Index
+	if err := manifest.Decode(text, &index); err != nil {
+		return err
+	}
+	if index.SchemaVersion == 0 && index.Manifests == nil {
+		return errNoList
+	}
+	*l = append(*l, index.Manifests...)
+	if len(*l) > referrersMax {
+		return plain.Limitf("the list is over the limit of %d referrers", referrersMax)
+	}
+	return nil
+}
+
+// unknownRoute reports whether err may mean that the registry has no API for referrers. Some registries then send a web
+// page, or fail, or redirect to another host. The failure of that host says nothing about the registry. A registry that
+// is busy or unreachable itself may have the API.
+func unknownRoute(err error) bool {
+	var e *Error
+	if !errors.As(err, &e) || errors.Is(e, plain.ErrLimit) {
+		return false
+	}
+	return errors.Is(e, errNoList) || e.By != "" || e.Status == http.StatusNotImplemented ||
+		!e.general && (e.Status == http.StatusInternalServerError || e.Status == http.StatusUnauthorized)
+}
+
+// list reads a list whose pages are JSON documents. It calls take with each page, and follows the links to the next
+// ones. If a page was stale, it returns [ErrStale] after the last one.
+func (c *Client) list(ctx context.Context, r Repository, what string, take func(text []byte) error) error {
+	path, query, _ := strings.Cut(what, "?")
+	var stale error
+	for page, size := 0, 0; page < listPages && size < listBytesMax; page++ {
+		next, err := c.page(ctx, r, path+"?"+query, func(text []byte) error {
+			size += len(text)
+			return take(text)
+		})
+		switch {
+		case page > 0 && Rejected(err): // the status is left out, because the list is not absent
+			return &Error{From: r.Name, Err: fmt.Errorf("the list %s is truncated: %w", path, err)}
+		case errors.Is(err, ErrStale):
+			stale = err
+		case err != nil:
+			return err
+		}
+		if next == nil {
+			return stale
+		}
+		if next.RawQuery == query {
+			break
+		}
+		query = next.RawQuery // the path stays, so that the registry cannot direct the request elsewhere
+	}
+	return &Error{From: r.Name, Err: plain.Limitf("the list %s has no end", path)}
+}
+
+// page reads one page of a list, and calls take with it. next is nil if it is the last one. It is also valid together
+// with [ErrStale].
+func (c *Client) page(
+	ctx context.Context, r Repository, what string, take func(text []byte) error,
+) (next *url.URL, err error) {
+	ctx, cancel := limited(ctx)
+	defer cancel()
+	answer, err := c.ask(ctx, r, http.MethodGet, strings.TrimSuffix(what, "?"), accepted())
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	text, err := readManifest(answer.Body)
+	if err == nil {
+		err = take(text)
+	}
+	if err != nil {
+		path, _, _ := strings.Cut(what, "?")
+		return nil, &Error{From: r.Name, By: redirected(answer.Request), Err: fmt.Errorf("read %s: %w", path, err)}
+	}
+	if link := nextPage(answer.Header); link != "" {
+		if next, err = url.Parse(link); err != nil {
+			return nil, &Error{From: r.Name, Err: errors.New("the link to the next page of a list is no URL")}
+		}
+	}
+	return next, staleError(r, answer.Header)
+}
+
+// nextPage returns the target of the link to the next page, or "" if there is none (RFC 8288). A registry, or a proxy
+// in front of it, may send other links as well.
+func nextPage(h http.Header) string {
+	for _, line := range h.Values("Link") {
+		for {
+			_, link, is := strings.Cut(line, "<")
+			target, rest, ends := strings.Cut(link, ">")
+			if !is || !ends {
+				break
+			}
+			line = rest
+			text, _, _ := strings.Cut(rest, "<") // until the next link
+			_, params, err := mime.ParseMediaType("link" + strings.TrimRight(text, ", \t"))
+			if err == nil && slices.Contains(strings.Fields(strings.ToLower(params["rel"])), "next") {
+				return target
+			}
+		}
+	}
+	return ""
+}
