@@ -22,7 +22,7 @@
 //	remote/      the client for other registries
 //	auth/        credentials and roles          ldap
 //	trust/       signatures
-//	oci/         the parsers of all ways in     manifest · naming · payload · fileset
+//	oci/         the parsers of all ways in     manifest · naming · payload · fileset · graph
 //	trace/ · plain/ · wait/ · lru/ · build/     spans, text as people write it, pauses, small caches, the version
 //
 // Each folder is a wing. It imports only wings that stand below it here, and the packages beside appliance: kube, and

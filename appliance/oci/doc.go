@@ -2,6 +2,7 @@
 // into the registry uses the same parser, so no way can accept what another one refuses.
 //
 //	manifest  reads manifests and indexes, and finds what they refer to
+//	graph     finds everything that belongs to an image
 //	naming    cleans the names of registries and images, and checks patterns for them
 //	payload   reads the components of a release image of OpenShift
 package oci
