@@ -41,11 +41,10 @@ func (a *Appliance) Health(ctx context.Context) (health.Verdict, error) {
 // HealthKey returns a text that changes with most problems of the node. It reads only memory.
 func (a *Appliance) HealthKey() string { return a.parts().ProblemsKey() }
 
-// Alive returns nil unless the process hangs and only a restart can help. It returns an error in two cases: a read of
-// the metadata does not end before ctx does, or the metadata log gives no answer at all.
+// Alive returns an error if a read of the metadata does not end before ctx does, because then no pull works.
 //
-// A full disk, a stopped log and a cluster without a leader are no errors here, because the node reports them itself. A
-// restart would not help then, and would stop the reads as well.
+// A full or hung disk, a stalled log and a cluster without a leader are no errors here. The node reports them itself,
+// and a restart would stop the pulls as well.
 func (a *Appliance) Alive(ctx context.Context) error {
 	read := make(chan struct{})
 	go func() { // ends with the read; if the read hangs, the supervisor kills the process
@@ -55,10 +54,9 @@ func (a *Appliance) Alive(ctx context.Context) error {
 	select {
 	case <-read:
 	case <-ctx.Done():
-		return fmt.Errorf("a read of the metadata hangs: %w", ctx.Err())
 	}
-	if err := a.cluster.Node.Probe(ctx); err != nil && ctx.Err() != nil {
-		return fmt.Errorf("the metadata log hangs: %w", err)
+	if err := ctx.Err(); err != nil {
+		return fmt.Errorf("a read of the metadata hangs: %w", err)
 	}
 	return nil
 }

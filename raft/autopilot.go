@@ -61,7 +61,7 @@ func (n *Node) adjustMembers(ctx context.Context, members []Member) error {
 // ineligibleLeader reports whether another node should lead. If this node cannot write, another one may be able to.
 func (n *Node) ineligibleLeader() bool {
 	t := n.serverInfo(n.cfg.NodeID)
-	return n.cfg.Witness || t.Witness || t.Ineligible || n.gate.err() != nil
+	return n.cfg.Witness || t.Witness || t.Ineligible || t.Unhealthy || n.gate.err() != nil
 }
 
 // stepDown transfers leadership if there is a better candidate. It reports whether it tried.

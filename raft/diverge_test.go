@@ -40,7 +40,7 @@ func wantDiverged(t *testing.T, m *member) {
 	t.Helper()
 	<-time.After(15 * time.Second) // longer than the backoff of the leader
 	_, proposed := m.node.Propose(soon(t), []byte("refused"))
-	for _, err := range []error{m.node.Status().Err, proposed, m.node.ReadIndex(soon(t)), m.node.Probe(soon(t))} {
+	for _, err := range []error{m.node.Status().Err, proposed, m.node.ReadIndex(soon(t))} {
 		if !errors.Is(err, raft.ErrDiverged) {
 			t.Errorf("error %v, want ErrDiverged", err)
 		}

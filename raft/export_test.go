@@ -153,3 +153,10 @@ func Repair(tb testing.TB, dir string) error {
 func Agreed(node string, index, term uint64) []byte {
 	return (&commitFile{node: node}).encode(index, term)
 }
+
+// BlockMainLoop makes the main loop hang outside an append, until release.
+func (n *Node) BlockMainLoop() (release func()) {
+	response := make(chan hraft.RPCResponse)
+	n.heartbeats.screened <- hraft.RPC{RespChan: response}
+	return func() { <-response }
+}

@@ -12,6 +12,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skerry.dev/skerry/blobstore/stall"
 	"skerry.dev/skerry/test/crash/point"
 )
 
@@ -33,6 +34,7 @@ type fsm struct {
 	last    atomic.Pointer[entryID] // the entry at applied; never nil
 	applies prometheus.Histogram
 	agreed  *commitFile // guarded by mu
+	stall   stall.Watch
 
 	mu     sync.Mutex // guards the fields below; held during Apply, so that positions only rise
 	pos    position
@@ -139,7 +141,7 @@ func (m *fsm) applyLocked(entries []*hraft.Log, apply apply) ([][]byte, error) {
 // applyPatiently repeats Apply while the state machine returns Config.Full.
 func (m *fsm) applyPatiently(indexes []uint64, commands [][]byte, pos []byte) ([][]byte, error) {
 	for wait := fullWaitFirst; ; wait = min(2*wait, fullWaitLongest) {
-		results, err := m.sm.Apply(indexes, commands, pos)
+		results, err := m.applyWatched(indexes, commands, pos)
 		if err == nil || m.isFull == nil || !errors.Is(err, m.isFull) {
 			if m.gate.set(machineFull, nil) && err == nil {
 				m.log.Info("disk of the state machine has room again", "index", indexes[0])

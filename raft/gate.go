@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -10,12 +11,14 @@ import (
 type trouble int
 
 const (
-	logFull     trouble = iota // the log cannot be appended to
-	machineFull                // the state machine has no room to apply entries
-	voteLost                   // the vote cannot be written
-	stopped                    // the state machine rejected an entry; permanent
-	diverged                   // the leader lacks an applied entry; permanent
-	closed                     // the node is closed; permanent
+	logFull      trouble = iota // the log cannot be appended to
+	machineFull                 // the state machine has no room to apply entries
+	voteLost                    // the vote cannot be written
+	logStalled                  // an append or the main loop hangs
+	applyStalled                // the state machine hangs
+	stopped                     // the state machine rejected an entry; permanent
+	diverged                    // the leader lacks an applied entry; permanent
+	closed                      // the node is closed; permanent
 	troubles
 )
 
@@ -74,7 +77,7 @@ func (g *gate) errLocked() error {
 	if full != nil {
 		return fmt.Errorf("%w: %w", ErrFull, full)
 	}
-	return nil
+	return cmp.Or(g.causes[applyStalled], g.causes[logStalled])
 }
 
 // has reports whether there is the trouble t.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"skerry.dev/skerry/blobstore/stall"
 )
 
 // A heartbeatTransport records when it sent the heartbeats that other nodes answered. VerifyLeader of hashicorp/raft
@@ -20,13 +22,17 @@ type heartbeatTransport struct {
 	lost    *watermark                    // reached whenever a heartbeat fails
 	asking  atomic.Int64                  // calls of VerifyLeader in progress
 	asked   *watermark                    // reached with each of them
-	stall   *stallWatch                   // of the log
+	stall   *stall.Watch                  // of the main loop
+	heard   atomic.Pointer[leaderContact] // nil before the first heartbeat
 	closing chan struct{}                 // closed by Close
 	raft    atomic.Pointer[running]       // nil before raft runs
 
 	screened chan hraft.RPC // see Node.screen
 
-	silence time.Duration // after this time without an answer, a node counts as unreachable
+	silence  time.Duration // after this time without an answer, a node counts as unreachable
+	stallMax time.Duration // see stallElections
+
+	pinged atomic.Pointer[time.Time] // see pingMainLoop; nil before the first ping
 
 	mu      sync.Mutex // guards the fields below
 	last    map[hraft.ServerID]heartbeat
@@ -57,9 +63,10 @@ func (c *heartbeatTransport) AppendEntries(id hraft.ServerID, target hraft.Serve
 	var told notice
 	if isHeartbeat(req) {
 		c.waitForHeartbeat(id, req.Term)
+		c.pingMainLoop()
 	}
-	if c.stall.hangs() {
-		return errStalled
+	if c.stall.Exceeds(c.stallMax) {
+		return errLogStalled
 	}
 	if err := c.waitForDemotion(id, req); err != nil {
 		return err
@@ -131,6 +138,9 @@ func (c *heartbeatTransport) SetHeartbeatHandler(handle func(hraft.RPC)) {
 		if role == hraft.Shutdown { // connections end a little later
 			rpc.Respond(nil, ErrClosed)
 			return
+		}
+		if req.Term >= term {
+			c.heard.Store(&leaderContact{string(req.ID), time.Now()})
 		}
 		if req.Term < term || req.Term == term && role == hraft.Follower {
 			handle(rpc)

@@ -6,9 +6,12 @@ import (
 	"log/slog"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"skerry.dev/skerry/blobstore/stall"
 )
 
 // newTestTransport is the transport of a node whose log ends with entry 10, and which runs no raft.
@@ -29,7 +32,9 @@ func newTestTransport(t *testing.T, id string, s *standing) *heartbeatTransport 
 		logs:    &logStore{tail: newWatermark(10)},
 		closing: make(chan struct{}),
 	}
+	t.Cleanup(func() { close(n.closing) })
 	n.newTransport()
+	n.heartbeats.stallMax = time.Hour // no main loop takes the pings
 	raft := running(s)
 	n.heartbeats.raft.Store(&raft)
 	t.Cleanup(func() { _ = n.heartbeats.Close() })
@@ -150,17 +155,22 @@ func TestLeaderWithAHangingDiskIsSilent(t *testing.T) {
 		want       error
 	}{
 		{"an append takes a while", 0, time.Second, nil},
-		{"an append hangs", 0, time.Minute, errStalled},
+		{"an append hangs", 0, time.Minute, errLogStalled},
 		{"all appends are slow", 40 * time.Second, time.Minute, nil},
 	} {
 		leader, follower := newTestTransport(t, "n1", newStanding(20)), newTestTransport(t, "n2", newStanding(0))
 		follower.SetHeartbeatHandler(func(rpc hraft.RPC) {
 			rpc.Respond(&hraft.AppendEntriesResponse{Term: 3, Success: true}, nil)
 		})
-		began := time.Now().Add(-test.runs)
-		leader.stall.least = 10 * time.Second
-		leader.stall.last.Store(int64(test.last))
-		leader.stall.begun.Store(&began)
+		leader.stallMax = 10 * time.Second
+		synctest.Test(t, func(*testing.T) { // the watch keeps the time that it has counted
+			leader.stall = new(stall.Watch)
+			leader.stall.Begin()
+			<-time.After(test.last)
+			leader.stall.End()
+			leader.stall.Begin()
+			<-time.After(test.runs)
+		})
 		req := &hraft.AppendEntriesRequest{RPCHeader: hraft.RPCHeader{Addr: []byte("n1")}, Term: 3}
 		err := leader.AppendEntries("n2", follower.LocalAddr(), req, &hraft.AppendEntriesResponse{})
 		if !errors.Is(err, test.want) {

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skerry.dev/skerry/blobstore/durable"
+	"skerry.dev/skerry/blobstore/stall"
 	"skerry.dev/skerry/test/crash/point"
 )
 
@@ -36,7 +37,7 @@ type logStore struct {
 	full        func(error) // called with the cause when the disk is full, and with nil when it is not any more
 	meta        segmentList // shared by all instances of wal
 	appends     prometheus.Histogram
-	stall       stallWatch
+	stall       stall.Watch // of the appends, and of the main loop that makes them
 
 	command atomic.Uint64                // index of the last entry that reaches the state machine
 	shared  atomic.Bool                  // a configuration with other voters was appended since the log was opened
@@ -78,7 +79,6 @@ func openLog(cfg Config, full func(error)) (*logStore, error) {
 		dir: dir, node: cfg.NodeID, segmentSize: cfg.SegmentSize, log: &logger{log: cfg.Log, name: "wal"},
 		grown: make(chan struct{}, 1), grownBytes: cfg.SnapshotBytes, full: full,
 		meta: segmentList{&metadb.BoltMetaDB{}}, appends: newAppends(),
-		stall: stallWatch{least: stallElections * cfg.Election},
 	}
 	w, err := s.open(allOf)
 	if err != nil {
@@ -164,7 +164,8 @@ func (s *logStore) StoreLogs(entries []*hraft.Log) error {
 		return nil
 	}
 	defer since(s.appends, time.Now())
-	defer s.stall.begin()()
+	s.stall.Begin()
+	defer s.stall.End()
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	if err := s.recoverLocked(); err != nil {

@@ -28,7 +28,7 @@ const roundMax = 2 * time.Second
 // ReadIndex repeats the request until the context ends, and then returns ErrNoLeader if no leader has answered. It
 // returns ErrClosed if the node is closed. A diverged node returns ErrNoLeader and ErrDiverged immediately.
 func (n *Node) ReadIndex(ctx context.Context) error {
-	if n.decidesAlone() {
+	if n.decidesAlone() && !n.Diverged() {
 		if n.fsm.applied.index.Load() >= n.replayed {
 			return nil
 		}
@@ -104,7 +104,7 @@ func (n *Node) confirm() (uint64, error) {
 	index, begin := n.committed(), time.Now()
 	for confirmed := false; !confirmed; {
 		// Each VerifyLeader also makes hashicorp/raft send a heartbeat at once.
-		err := n.verifyLeader(ctx, nil)
+		err := n.verifyLeader(ctx)
 		if err != nil {
 			return 0, fmt.Errorf("%w: %w", ErrNoLeader, err)
 		}
@@ -118,32 +118,14 @@ func (n *Node) confirm() (uint64, error) {
 }
 
 // verifyLeader has a majority confirm that this node leads. The goroutine that appends entries also answers it.
-func (n *Node) verifyLeader(ctx context.Context, trouble <-chan struct{}) error {
+func (n *Node) verifyLeader(ctx context.Context) error {
 	if h := n.heartbeats; h != nil {
 		h.asking.Add(1)
 		defer h.asking.Add(-1)
 		h.asked.reach(0)
 	}
-	_, err := n.await(ctx, trouble, func(time.Duration) hraft.Future { return n.raft.VerifyLeader() })
+	_, err := n.await(ctx, nil, func(time.Duration) hraft.Future { return n.raft.VerifyLeader() })
 	return err
-}
-
-// Probe checks that the node answers and applies what was committed before the call, whether there is a leader or not.
-// It writes nothing. If it returns the error of the context, an append or the state machine hangs. Any other error is
-// the reason why commands are refused; the node itself does not hang.
-func (n *Node) Probe(ctx context.Context) error {
-	trouble, err := n.gate.enter()
-	if err == nil {
-		// The goroutine that appends entries also answers this, whether the node leads or not.
-		err = n.verifyLeader(ctx, trouble)
-	}
-	if errors.Is(err, errTrouble) {
-		err = n.gate.err()
-	}
-	if err != nil && !errors.Is(err, ErrNoLeader) { // ErrNoLeader is an answer too
-		return fmt.Errorf("probe: %w", err)
-	}
-	return n.waitReached(ctx, n.committed())
 }
 
 // committed returns an index up to which all entries are committed. If possible, it is the index of the last entry

@@ -153,15 +153,13 @@ func TestFullDiskDoesNotKeepANodeFromStarting(t *testing.T) {
 	})
 }
 
-func TestProbeOfAFullLogSaysSo(t *testing.T) {
+func TestStatusOfAFullLogSaysSo(t *testing.T) {
 	h := newHome(t)
 	smallDisk(t, h, "8m")
 	n, _ := h.ready(t)
 	fill(t, h.cfg.Dir)
 	untilFull(t, n, 64<<10)
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	if err := n.Probe(ctx); !errors.Is(err, raft.ErrFull) {
-		t.Errorf("probe: %v, want ErrFull", err)
+	if err := n.Status().Err; !errors.Is(err, raft.ErrFull) {
+		t.Errorf("status: %v, want ErrFull", err)
 	}
 }

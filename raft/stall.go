@@ -2,40 +2,93 @@ package raft
 
 import (
 	"errors"
-	"sync/atomic"
+	"fmt"
 	"time"
+
+	hraft "github.com/hashicorp/raft"
+
+	"skerry.dev/skerry/blobstore/stall"
 )
 
-// errStalled is returned instead of sending a message of a leader whose log hangs.
-var errStalled = errors.New("the disk of this leader does not answer")
+var (
+	errLogStalled   = fmt.Errorf("the metadata log %w", stall.ErrStalled)
+	errApplyStalled = fmt.Errorf("the metadata database %w", stall.ErrStalled)
+)
 
-// stallElections times Config.Election is the shortest time after which an append to the log counts as hanging.
-const stallElections = 6
-
-// A stallWatch notices that an append to the log hangs, because the disk does not answer.
+// stallElections times Config.Election is the shortest time without progress after which a leader falls silent.
 //
 // hashicorp/raft appends in its main loop, but it sends heartbeats from other goroutines. So the followers would wait
-// for a leader that can do nothing. The transport therefore sends nothing during such an append, and the followers
-// elect another leader. The old leader learns of it when its disk answers.
-type stallWatch struct {
-	least time.Duration             // 0 means that nothing counts as hanging
-	begun atomic.Pointer[time.Time] // when the append in progress began; nil if there is none
-	last  atomic.Int64              // how long the last append took, in nanoseconds
+// for a leader that can do nothing, and a transfer needs the main loop, too. The transport therefore sends nothing, and
+// the followers elect another leader.
+const stallElections = 6
+
+// Stalled returns a [stall.ErrStalled] while commands are refused because the log or the state machine hangs. It reads
+// only memory.
+func (n *Node) Stalled() error {
+	if err := n.gate.err(); errors.Is(err, stall.ErrStalled) {
+		return err
+	}
+	return nil
 }
 
-// begin records the begin of an append. The caller must call end after it.
-func (w *stallWatch) begin() (end func()) {
-	at := time.Now()
-	w.begun.Store(&at)
-	return func() {
-		w.last.Store(int64(time.Since(at)))
-		w.begun.Store(nil)
+// refuseWhileStalled returns the function for [stall.Watch.Changed] that shuts the gate during a stall.
+func (n *Node) refuseWhileStalled(t trouble, cause error) func(stalled bool) {
+	return func(stalled bool) {
+		if stalled {
+			n.gate.set(t, cause)
+			n.cfg.Log.Error("stall detected, refusing commands", "err", cause)
+			return
+		}
+		n.gate.set(t, nil)
+		n.cfg.Log.Info("stall ended", "was", cause)
 	}
 }
 
-// hangs reports whether the append in progress hangs. It may take twice as long as the last one. Otherwise a cluster in
-// which all disks are slow would never have a leader for long enough.
-func (w *stallWatch) hangs() bool {
-	at := w.begun.Load()
-	return at != nil && w.least > 0 && time.Since(*at) > max(w.least, 2*time.Duration(w.last.Load()))
+// applyWatched is StateMachine.Apply under the stall rule.
+func (m *fsm) applyWatched(indexes []uint64, commands [][]byte, position []byte) ([][]byte, error) {
+	m.stall.Begin()
+	defer m.stall.End()
+	return m.sm.Apply(indexes, commands, position)
+}
+
+// pingMainLoop gives the main loop of a leader an operation to finish, so that a hang outside an append is noticed,
+// too. The loop rejects the empty request without any effect. Heartbeats call pingMainLoop, so it needs no timer.
+func (c *heartbeatTransport) pingMainLoop() {
+	if last := c.pinged.Load(); last != nil && time.Since(*last) < c.silence || c.stall.Waiting() > 0 {
+		return
+	}
+	c.pinged.Store(new(time.Now()))
+	c.stall.Begin()
+	go func() { // ends with the ping or the node
+		defer c.stall.EndUntimed()
+		select {
+		case c.screened <- hraft.RPC{RespChan: make(chan hraft.RPCResponse, 1)}:
+		case <-c.closing:
+		}
+	}()
+}
+
+// A leaderContact is the last heartbeat that this node has received.
+type leaderContact struct {
+	id string
+	at time.Time
+}
+
+// LiveLeader returns the ID of a leader that has shown a sign of life recently, and after the given time. Otherwise it
+// returns "". The sign is a heartbeat, or on the leader itself the responses of a quorum. Unlike [Node.Leadership], the
+// result is current even if the disk of this node hangs.
+func (n *Node) LiveLeader(after time.Time) string {
+	c := n.heartbeats
+	if c == nil {
+		return ""
+	}
+	after = later(after, time.Now().Add(-c.silence))
+	if heard := c.heard.Load(); heard != nil && heard.at.After(after) {
+		return heard.id
+	}
+	conf := n.raft.GetConfiguration().Configuration()
+	if n.raft.State() == hraft.Leader && c.since(after, n.raft.CurrentTerm(), n.cfg.NodeID, conf) {
+		return n.cfg.NodeID
+	}
+	return ""
 }

@@ -215,6 +215,8 @@ func (n *Node) run() error {
 		}
 	}
 	n.vote.failed = n.voteFailed
+	n.logs.stall.Changed = n.refuseWhileStalled(logStalled, errLogStalled)
+	n.fsm.stall.Changed = n.refuseWhileStalled(applyStalled, errApplyStalled)
 	n.batches = &batcher{apply: func(command []byte, timeout time.Duration) hraft.ApplyFuture {
 		return untilClosed(n.raft.Apply(command, timeout), n.closing)
 	}}

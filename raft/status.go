@@ -16,7 +16,7 @@ type Status struct {
 	AppliedIndex uint64 // last entry that reached the state machine
 	DurableIndex uint64 // last checkpoint
 	Voters       int
-	Err          error // why commands are refused: ErrFull, ErrStopped, ErrDiverged or ErrClosed; nil if they are accepted
+	Err          error // why commands are refused, such as ErrFull or a stall; nil if they are accepted
 }
 
 // Status returns the current state of the node.

@@ -67,8 +67,8 @@ func (n *Node) transferTo(m Member) hraft.Future {
 	return n.raft.LeadershipTransferToServer(hraft.ServerID(m.ID), hraft.ServerAddress(m.Address))
 }
 
-// transferTarget returns the voter that should lead after this node. It must be reachable and eligible. A witness is
-// chosen only if there is no other; among the rest, the longest log wins.
+// transferTarget returns the voter that should lead after this node. It must be reachable, eligible and healthy. A
+// witness is chosen only if there is no other; among the rest, the longest log wins.
 func (n *Node) transferTarget() (best Member, found bool) {
 	better := func(a, b Member) bool {
 		if wa, wb := n.serverInfo(a.ID).Witness, n.serverInfo(b.ID).Witness; wa != wb {
@@ -77,7 +77,8 @@ func (n *Node) transferTarget() (best Member, found bool) {
 		return a.LastIndex > b.LastIndex
 	}
 	for _, m := range n.Members() {
-		if !m.Voter || !m.Reachable || m.ID == n.cfg.NodeID || n.serverInfo(m.ID).Ineligible {
+		info := n.serverInfo(m.ID)
+		if !m.Voter || !m.Reachable || m.ID == n.cfg.NodeID || info.Ineligible || info.Unhealthy {
 			continue
 		}
 		if !found || better(m, best) {

@@ -18,6 +18,7 @@ type ServerInfo struct {
 	Zone       string // votes are distributed over the zones
 	Witness    bool   // votes, but leads only if no other voter can
 	Ineligible bool   // must not vote or lead, because it is leaving or defective
+	Unhealthy  bool   // keeps its vote, but should not lead now
 }
 
 // VoterRules define which members vote. A majority of the voters must be reachable to commit a change, so an even
