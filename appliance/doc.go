@@ -19,7 +19,7 @@
 //
 //	api/         the protocol for operators     outcome · health
 //	registry/    the protocol for clients       deletion
-//	remote/      the client for other registries
+//	remote/      the client for registries      source
 //	auth/        credentials and roles          ldap
 //	trust/       signatures
 //	oci/         the parsers of all ways in     manifest · naming · payload · fileset · graph

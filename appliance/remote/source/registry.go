@@ -1,0 +1,110 @@
+// Package source makes a repository of another registry a [graph.Source], with as few requests as possible.
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/remote"
+)
+
+// Client is the part of [remote.Client] that a [Registry] needs.
+type Client interface {
+	Tags(ctx context.Context, r remote.Repository) ([]string, error)
+	TagPage(ctx context.Context, r remote.Repository) (tags []string, more bool, err error)
+	Current(ctx context.Context, r remote.Repository, tag string) (digest.Digest, error)
+	Manifest(ctx context.Context, r remote.Repository, d digest.Digest) (mediaType string, payload []byte, err error)
+	ListReferrers(ctx context.Context, r remote.Repository, d digest.Digest) ([]ocispec.Descriptor, error)
+	Has(ctx context.Context, r remote.Repository, d digest.Digest, size int64) (bool, error)
+}
+
+// A Registry is a repository of another registry. It remembers the tags, and whether there is a referrers API, so use a
+// new one for each run. It is safe for concurrent use.
+type Registry struct {
+	Client Client
+	// Ask calls f with the repository, or with its mirrors in turn. It may repeat a call that has failed.
+	Ask func(ctx context.Context, f func(remote.Repository) error) error
+	// NoTagList requests each tag, without a look at the list of tags. That is cheaper for a single manifest.
+	NoTagList bool
+
+	lists   sync.Map // from the name of a repository to its *tagList
+	hasAPI  sync.Map // from the name of a repository to whether it has the referrers API
+	doubted sync.Map // the tags that are requested even if they are not listed
+}
+
+// Manifest implements [graph.Source].
+func (s *Registry) Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error) {
+	err = s.Ask(ctx, func(r remote.Repository) (err error) {
+		mediaType, payload, err = s.Client.Manifest(ctx, r, d)
+		return err
+	})
+	var e *remote.Error
+	if errors.As(err, &e) && e.Status == http.StatusNotFound {
+		err = graph.Absent(err)
+	}
+	return mediaType, payload, err
+}
+
+// Resolve implements [graph.Source].
+func (s *Registry) Resolve(ctx context.Context, tag string) (d digest.Digest, err error) {
+	var stale error
+	err = s.Ask(ctx, func(r remote.Repository) (err error) {
+		d, err = s.resolveAt(ctx, r, tag)
+		if d != "" && errors.Is(err, remote.ErrStale) {
+			stale = err
+			return nil
+		}
+		return err
+	})
+	switch err = cmp.Or(err, stale); {
+	case errors.Is(err, remote.ErrStale):
+		return d, graph.Stale(err)
+	case remote.Absent(err):
+		return "", graph.Absent(err)
+	}
+	return d, err
+}
+
+// Referrers implements [graph.Source].
+func (s *Registry) Referrers(ctx context.Context, d digest.Digest) (all []ocispec.Descriptor, err error) {
+	var incomplete error
+	err = s.Ask(ctx, func(r remote.Repository) (err error) {
+		if has, known := s.hasAPI.Load(r.Name); known && has != any(true) {
+			return nil
+		}
+		switch all, err = s.Client.ListReferrers(ctx, r, d); {
+		case errors.Is(err, remote.ErrNoReferrers):
+			s.hasAPI.LoadOrStore(r.Name, false)
+			return nil
+		case errors.Is(err, remote.ErrStale):
+			incomplete = graph.Stale(err)
+		case errors.Is(err, plain.ErrLimit):
+			incomplete = err
+		case err != nil:
+			return err
+		}
+		s.hasAPI.Store(r.Name, true)
+		return nil
+	})
+	return all, cmp.Or(err, incomplete)
+}
+
+// StatBlob returns nil if the repository has a blob, and [graph.ErrAbsent] if it does not.
+func (s *Registry) StatBlob(ctx context.Context, b ocispec.Descriptor) error {
+	err := s.Ask(ctx, func(r remote.Repository) error {
+		_, err := s.Client.Has(ctx, r, b.Digest, b.Size) // the download checks the size
+		return err
+	})
+	if remote.Absent(err) {
+		return graph.Absent(err)
+	}
+	return err
+}

@@ -1,0 +1,97 @@
+package source
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/trust"
+	"skerry.dev/skerry/meta"
+)
+
+// A list is valid for listFor, and that long again for each pageTags of its tags. It expires because a run may take
+// hours, in which images are pushed and signed.
+const (
+	listFor  = time.Minute
+	pageTags = 1000
+)
+
+// A tagList has the attachment tags of one repository. It saves four requests for each manifest.
+type tagList struct {
+	mu       sync.Mutex // held during the request, because other callers need the response too
+	attached map[string]bool
+	expires  time.Time
+	long     bool // it may need several pages
+	unusable bool // it is incomplete, stale or refused
+}
+
+// Tags is [remote.Client.Tags]. The Registry then needs no request of its own for the list.
+func (s *Registry) Tags(ctx context.Context, r remote.Repository) ([]string, error) {
+	tags, err := s.Client.Tags(ctx, r)
+	l := s.listOf(r)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.long = true
+	l.set(tags, err == nil)
+	return tags, err
+}
+
+// Doubt makes the Registry request the signature tag of an image even if it is not listed. Some proxies list only the
+// tags that they have cached. If the tag exists, the list is no longer used.
+func (s *Registry) Doubt(image digest.Digest) { s.doubted.Store(trust.Tag(image), true) }
+
+// resolveAt resolves a tag in one repository. It sends no request for an attachment tag that is not listed.
+func (s *Registry) resolveAt(ctx context.Context, r remote.Repository, tag string) (digest.Digest, error) {
+	l := s.listOf(r)
+	if s.NoTagList || meta.Tag(tag).AttachedTo() == "" || l.mayHave(ctx, s.Client, r, tag) {
+		return s.Client.Current(ctx, r, tag)
+	}
+	if _, doubted := s.doubted.Load(tag); !doubted {
+		return "", &remote.Error{From: r.Name, Status: http.StatusNotFound}
+	}
+	d, err := s.Client.Current(ctx, r, tag)
+	if d != "" {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.unusable = true
+	}
+	return d, err
+}
+
+func (s *Registry) listOf(r remote.Repository) *tagList {
+	found, _ := s.lists.LoadOrStore(r.Name, &tagList{})
+	l, _ := found.(*tagList)
+	return l
+}
+
+// mayHave returns false only if a complete and current list lacks the tag.
+func (l *tagList) mayHave(ctx context.Context, c Client, r remote.Repository, tag string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.unusable || time.Now().Before(l.expires):
+	case l.long:
+		tags, err := c.Tags(ctx, r)
+		l.set(tags, err == nil)
+	default:
+		tags, more, err := c.TagPage(ctx, r)
+		l.set(tags, err == nil && !more)
+	}
+	return l.unusable || l.attached[tag]
+}
+
+// set replaces the list. The caller must hold mu.
+func (l *tagList) set(tags []string, complete bool) {
+	l.unusable = !complete
+	l.expires = time.Now().Add(listFor * time.Duration(1+len(tags)/pageTags))
+	l.attached = map[string]bool{}
+	for _, tag := range tags {
+		if meta.Tag(tag).AttachedTo() != "" {
+			l.attached[tag] = true
+		}
+	}
+}
