@@ -3,8 +3,6 @@ package meta
 import (
 	"errors"
 	"fmt"
-
-	"go.etcd.io/bbolt"
 )
 
 // A stateRecord is the one record that nearly every command changes: what has
@@ -62,12 +60,12 @@ type guards struct{ noBarrier, noLease, noCeiling, noMissing, noRecheck bool }
 
 // apply applies one command. It depends only on the database and the command (I10), so the same log leads to the same
 // state however it is cut into batches. If apply returns an error, the node must stop. A refusal is a result.
-func (c *change) apply(tx *bbolt.Tx, index uint64, command []byte, sums *sumBook) ([]byte, error) {
+func (c *change) apply(tx *txn, index uint64, command []byte, sums *sumBook) ([]byte, error) {
 	t, body, err := splitCommand(command)
 	if err != nil {
 		return nil, err
 	}
-	*c = change{tx: &txn{Tx: tx}, entry: index, guard: c.guard, sums: sums, level: t.level, revised: t.has(revision)}
+	*c = change{tx: tx, entry: index, guard: c.guard, sums: sums, level: t.level, revised: t.has(revision)}
 	defer func() { c.tx, c.sums = nil, nil }() // an idle DB must not keep the memory of its last batch
 	if c.state, err = getState(c.tx); err != nil {
 		return nil, err

@@ -102,7 +102,7 @@ func (db *DB) Blob(repo RepoName, d digest.Digest) (b Blob, err error) {
 	if err != nil {
 		return Blob{}, err
 	}
-	err = db.view(func(tx *txn) error {
+	err = db.viewPull(func(tx *txn) error {
 		r, err := findRepo(tx, repo)
 		if err != nil {
 			return err
@@ -115,7 +115,11 @@ func (db *DB) Blob(repo RepoName, d digest.Digest) (b Blob, err error) {
 		if link == nil {
 			return ErrNotFound
 		}
-		size, lease, err := unpackBlobHead(bucket(tx, bucketBlobs).Get(keyID(i)))
+		record := bucket(tx, bucketBlobs).Get(keyID(i))
+		if tx.confirm && !bytes.HasSuffix(record, packed) {
+			return errUnconfirmed
+		}
+		size, lease, err := unpackBlobHead(record)
 		b = Blob{Digest: d, Size: size, Lease: time.UnixMilli(lease), Remote: claimed(link)}
 		b.Fetched = len(link) > 0 && !b.Remote
 		return err

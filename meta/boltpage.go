@@ -15,7 +15,8 @@ import (
 const (
 	boltHeader   = 16
 	boltMagic    = 0xED0CDAED
-	boltFreelist = boltHeader + 16 + 16
+	boltRoot     = boltHeader + 16
+	boltFreelist = boltRoot + 16
 	boltPages    = boltFreelist + 8
 	boltMetaSize = boltPages + 24
 	noFreelist   = ^uint64(0)
@@ -23,9 +24,13 @@ const (
 	boltFreelistFlag = 0x10
 )
 
+// errMetaPage is returned if bbolt has silently gone back to the transaction before the last.
+var errMetaPage = errors.New("the newest meta page is invalid")
+
 // A boltMeta has the fields of a meta page that this package needs.
 type boltMeta struct {
 	pageSize int64
+	root     uint64 // page number
 	freelist uint64 // page number, or noFreelist
 	size     int64  // of the database in bytes; the file must not be shorter
 }
@@ -44,7 +49,7 @@ func readMeta(metas []byte) (m boltMeta, err error) {
 	if pages < 2 || pages > uint64(maxInt)/uint64(pageSize) {
 		return m, fmt.Errorf("the meta page has an invalid page count: %d", pages)
 	}
-	m = boltMeta{pageSize: int64(pageSize), freelist: u.Uint64(metas[boltFreelist:])}
+	m = boltMeta{pageSize: int64(pageSize), root: u.Uint64(metas[boltRoot:]), freelist: u.Uint64(metas[boltFreelist:])}
 	m.size = int64(pages) * m.pageSize
 	return m, nil
 }
@@ -85,7 +90,7 @@ func findFreelist(r io.ReaderAt, m boltMeta) (at, pages int64, err error) {
 	}
 	head := make([]byte, boltHeader+8)
 	at = int64(m.freelist) * m.pageSize
-	if _, err := r.ReadAt(head, at); err != nil {
+	if err := readAt(r, head, at); err != nil {
 		return 0, 0, fmt.Errorf("read freelist: %w", err)
 	}
 	u := binary.NativeEndian
@@ -103,24 +108,31 @@ func findFreelist(r io.ReaderAt, m boltMeta) (at, pages int64, err error) {
 	return at, pages, nil
 }
 
-// checkFreelist checks the freelist of m and returns its length. If a page were listed twice or did not exist, the
-// next write would destroy data in use.
-func checkFreelist(r io.ReaderAt, m boltMeta) (pages int64, err error) {
-	at, pages, err := findFreelist(r, m)
-	if err != nil {
-		return 0, err
+// checkFreelist checks the freelist, if there is one, against the pages that r has read. If a page were in use, listed
+// twice or did not exist, the next write would destroy data.
+func (r *pageReader) checkFreelist() error {
+	at, pages, err := findFreelist(r.file, r.meta)
+	if err != nil || r.meta.freelist == noFreelist {
+		return err
 	}
-	ids := make([]byte, 8*pages)
-	if _, err := r.ReadAt(ids, at); err != nil {
-		return 0, fmt.Errorf("read freelist: %w", err)
+	start := int64(r.meta.freelist) * r.meta.pageSize
+	p := make(boltPage, at-start+8*pages)
+	if err := readAt(r.file, p, start); err != nil {
+		return err
 	}
-	last := uint64(1) // the meta pages are never free
-	for ; len(ids) > 0; ids = ids[8:] {
-		id := binary.NativeEndian.Uint64(ids)
-		if id <= last || id >= uint64(m.size/m.pageSize) {
-			return 0, fmt.Errorf("the freelist has page %d after page %d", id, last)
+	if err := r.reach(r.meta.freelist, p.overflow()); err != nil {
+		return err
+	}
+	last := uint64(0)
+	for ids := p[at-start:]; len(ids) > 0; ids = ids[8:] {
+		n := binary.NativeEndian.Uint64(ids)
+		if n <= last {
+			return fmt.Errorf("the freelist has page %d after page %d", n, last)
 		}
-		last = id
+		if err := r.reach(n, 0); err != nil {
+			return err
+		}
+		last = n
 	}
-	return pages, nil
+	return nil
 }

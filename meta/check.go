@@ -16,15 +16,19 @@ type Problem struct {
 	What      string
 }
 
-// Check walks every invariant of the database, at one instant, and yields what
+// Check runs [DB.Verify]. It then walks every invariant, at one instant, and yields what
 // is broken; an error, last, when it could not go on. Contents are hashed. It
 // reads everything there is, beside whatever else goes on.
 func (db *DB) Check(ctx context.Context) iter.Seq2[Problem, error] {
 	return func(yield func(Problem, error) bool) {
-		err := db.view(func(tx *txn) error {
-			c := &checker{ctx: ctx, tx: tx, yield: yield, links: map[repoID]uint64{}, servers: map[string]NodeID{}}
-			return c.run()
-		})
+		err := db.Verify(ctx)
+		if errors.Is(err, ErrDamaged) {
+			yield(Problem{Invariant: "I14", Where: "metadata", What: err.Error()}, nil)
+			return
+		}
+		if err == nil {
+			err = db.checkRecords(ctx, yield)
+		}
 		if err == nil {
 			err = db.checkSums(ctx, yield)
 		}
@@ -32,6 +36,13 @@ func (db *DB) Check(ctx context.Context) iter.Seq2[Problem, error] {
 			yield(Problem{}, fmt.Errorf("check: %w", err))
 		}
 	}
+}
+
+func (db *DB) checkRecords(ctx context.Context, yield func(Problem, error) bool) error {
+	return db.view(func(tx *txn) error {
+		c := &checker{ctx: ctx, tx: tx, yield: yield, links: map[repoID]uint64{}, servers: map[string]NodeID{}}
+		return c.run()
+	})
 }
 
 // errStopped says that whoever ranges over the problems has seen enough.

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -9,7 +10,6 @@ import (
 	"syscall"
 	"time"
 
-	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
@@ -26,7 +26,12 @@ func (db *DB) Checkpoint(index uint64, position []byte) (err error) {
 	if h == nil {
 		return ErrClosed
 	}
+	if err := db.corruption(); err != nil {
+		return err
+	}
 	begun := time.Now()
+	db.checkpointing.Store(&begun)
+	defer db.checkpointing.Store(nil)
 	m, written, err := db.freeze(h, index, position)
 	if err == nil && written == 0 {
 		return nil
@@ -42,6 +47,14 @@ func (db *DB) Checkpoint(index uint64, position []byte) (err error) {
 	}
 	db.setDurable(m)
 	return nil
+}
+
+// Checkpointing returns when the running checkpoint began, or the zero time. It reads only memory.
+func (db *DB) Checkpointing() time.Time {
+	if begun := db.checkpointing.Load(); begun != nil {
+		return *begun
+	}
+	return time.Time{}
 }
 
 // freeze commits a transaction with the freelist, so that the next start need not search the file for free pages. It
@@ -75,7 +88,7 @@ func (db *DB) freeze(h *handle, index uint64, position []byte) (m logPosition, w
 func (db *DB) commitFreelist(h *handle, m logPosition) error {
 	h.bolt.NoFreelistSync = false
 	defer func() { h.bolt.NoFreelistSync = true }()
-	return db.updateOn(h, db.freelistRoom(h), func(tx *bbolt.Tx) error { return putLogPosition(tx, m) })
+	return db.updateOn(h, db.freelistRoom(h), func(tx *txn) error { return putLogPosition(tx.Tx, m) })
 }
 
 // save makes the newest pin of h the durable state.
@@ -89,6 +102,7 @@ func (db *DB) save(h *handle, m logPosition) error {
 	metas, free, err := h.frozen()
 	if err != nil {
 		h.unpinNewest()
+		db.requestScan()
 		return fmt.Errorf("read checkpoint: %w", err)
 	}
 	if err := h.sync(); err != nil {
@@ -108,7 +122,7 @@ func (db *DB) save(h *handle, m logPosition) error {
 	h.unpin(len(h.pins) - db.seam.kept())
 	c.reserveTemp(db.cfg.Dir, db.seam.extend)
 	db.writing.Lock()
-	h.free = max(0, free-db.dirty.Load())
+	h.free.Store(max(0, free-db.dirty.Load()))
 	db.writing.Unlock()
 	return nil
 }
@@ -144,7 +158,7 @@ func (h *handle) unpinNewest() {
 }
 
 // update runs fn in one write transaction on the current file. The caller must hold writing.
-func (db *DB) update(need int64, fn func(*bbolt.Tx) error) error {
+func (db *DB) update(need int64, fn func(*txn) error) error {
 	h := db.current.Load() // replaced only with writing locked
 	if h == nil {
 		return ErrClosed
@@ -154,9 +168,9 @@ func (db *DB) update(need int64, fn func(*bbolt.Tx) error) error {
 
 // updateOn runs fn in one write transaction, which may need as many bytes of new pages as need. It changes everything
 // or nothing. The caller must hold writing.
-func (db *DB) updateOn(h *handle, need int64, fn func(*bbolt.Tx) error) (err error) {
-	if db.stale != nil {
-		return db.stale
+func (db *DB) updateOn(h *handle, need int64, fn func(*txn) error) (err error) {
+	if err := cmp.Or(db.corruption(), db.stale); err != nil {
+		return err
 	}
 	tx, err := h.bolt.Begin(true)
 	if err != nil {
@@ -167,15 +181,24 @@ func (db *DB) updateOn(h *handle, need int64, fn func(*bbolt.Tx) error) (err err
 		debug.SetPanicOnFault(faults)
 		if p := recover(); p != nil {
 			_ = tx.Rollback()
-			err = mustDamage(h.name, p)
+			err = db.explainPanic(h, p)
 			db.stale = err // stop writing to this file
 		}
+		db.suspect(err)
 	}()
+	if tx.ID() != h.txID+1 {
+		_ = tx.Rollback()
+		return scanError(h.name, errMetaPage)
+	}
 	if err := h.reserve(tx.Size(), need, db.seam.extend); err != nil {
 		_ = tx.Rollback()
 		return err
 	}
-	if err := fn(tx); err != nil {
+	next := h.seal
+	if err = fn(&txn{Tx: tx, totals: &next.totals}); err == nil {
+		err = next.store(tx)
+	}
+	if err != nil {
 		_ = tx.Rollback()
 		return err
 	}
@@ -186,11 +209,14 @@ func (db *DB) updateOn(h *handle, need int64, fn func(*bbolt.Tx) error) (err err
 	if err := tx.Commit(); err != nil {
 		return full(fmt.Errorf("commit transaction: %w", err))
 	}
+	h.seal = next
+	h.txID++
 	h.readers.outdate() // later reads see this transaction
 	stats := tx.Stats()
 	written := stats.GetPageAlloc()
 	db.dirty.Add(written + pageSize) // the meta page is written too
-	h.free = max(0, h.free-written)  // if the pages came from the end of the file, the next checkpoint corrects this
+	// If the pages came from the end of the file, the next checkpoint corrects this.
+	h.free.Store(max(0, h.free.Load()-written))
 	return nil
 }
 

@@ -151,6 +151,9 @@ func (c *collection) sweep(ctx context.Context) error {
 	if err := c.renewLeases(ctx); err != nil {
 		return err
 	}
+	if err := c.confirm(ctx, now); err != nil {
+		return err
+	}
 	for chunk := range slices.Chunk(c.garbage, batch) {
 		if err := c.condemn(ctx, condemn{Blobs: c.untouched(chunk)}); err != nil {
 			return err
@@ -166,6 +169,23 @@ func (c *collection) sweep(ctx context.Context) error {
 			return err
 		}
 	}
+	return nil
+}
+
+// confirm keeps only the garbage that is found again after the deletion was approved.
+func (c *collection) confirm(ctx context.Context, now int64) error {
+	if len(c.garbage)+len(c.orphans) == 0 {
+		return nil
+	}
+	if err := c.store.ApproveDeletion(ctx); err != nil {
+		return err
+	}
+	again := collection{store: c.store, want: c.want, begun: c.begun}
+	if err := c.store.view(func(tx *txn) error { return again.decide(ctx, tx, now) }); err != nil {
+		return fmt.Errorf("mark again: %w", err)
+	}
+	c.garbage = confirmed(c.garbage, again.garbage, func(g garbage) uint64 { return g.id })
+	c.orphans = confirmed(c.orphans, again.orphans, func(i uint64) uint64 { return i })
 	return nil
 }
 
@@ -215,7 +235,10 @@ func (c *collection) expire(ctx context.Context) error {
 		return err
 	}
 	graves, tags, err := c.expired(ctx, c.store.now().UnixMilli())
-	if err != nil {
+	if err != nil || len(graves)+len(tags) == 0 {
+		return err
+	}
+	if err := c.store.ApproveDeletion(ctx); err != nil { // the command checks each grace again
 		return err
 	}
 	propose := func(cmd expire) error {

@@ -12,14 +12,14 @@ import (
 //nolint:gochecknoglobals // a constant whose type has no literal; built on first use, immutable
 var theCommands = sync.OnceValue(func() *commandIndex {
 	return newCommandIndex([]commandType{
-		{1, "LinkBlob", 1, 0, by((*change).linkBlob)},
-		{2, "MountBlob", 1, 0, by((*change).mountBlob)},
-		{3, "UnlinkBlob", 1, 0, by((*change).unlinkBlob)},
-		{4, "PutManifest", 1, 0, by((*change).putManifest)},
-		{5, "DeleteTag", 1, 0, by((*change).deleteTag)},
-		{6, "DeleteManifest", 1, 0, by((*change).deleteManifest)},
-		{7, "Undelete", 1, 0, by((*change).undeleteManifest)},
-		{8, "UndeleteTag", 1, 0, by((*change).undeleteTag)},
+		{1, "LinkBlob", 1, changesImages, by((*change).linkBlob)},
+		{2, "MountBlob", 1, changesImages, by((*change).mountBlob)},
+		{3, "UnlinkBlob", 1, changesImages, by((*change).unlinkBlob)},
+		{4, "PutManifest", 1, changesImages, by((*change).putManifest)},
+		{5, "DeleteTag", 1, changesImages, by((*change).deleteTag)},
+		{6, "DeleteManifest", 1, changesImages, by((*change).deleteManifest)},
+		{7, "Undelete", 1, changesImages, by((*change).undeleteManifest)},
+		{8, "UndeleteTag", 1, changesImages, by((*change).undeleteTag)},
 		{9, "SetTagRules", 1, spreads, by((*change).setTagRules)},
 		{10, "PutAccount", 1, spreads | changesAccess, by((*change).putAccount)},
 		{11, "DeleteAccount", 1, spreads | changesAccess, by((*change).deleteAccount)},
@@ -48,28 +48,28 @@ var theCommands = sync.OnceValue(func() *commandIndex {
 		{53, "DropHolder", 2, 0, by((*change).dropHolder)},
 		{54, "SweptBy", 2, 0, by((*change).sweptBy)},
 		{60, "SetPlace", 3, 0, by((*change).setPlace)},
-		{61, "StoreBlob", 3, 0, by((*change).storeBlob)},
+		{61, "StoreBlob", 3, changesImages, by((*change).storeBlob)},
 		{70, "OpenOutbox", 4, 0, by((*change).openOutbox)},
 		{71, "FillOutbox", 4, 0, by((*change).fillOutbox)},
 		{72, "Sent", 4, 0, by((*change).sent)},
-		{73, "FollowTag", 4, 0, by((*change).followTag)},
+		{73, "FollowTag", 4, changesImages, by((*change).followTag)},
 		{74, "RenewGraves", 4, 0, by((*change).renewTombstones)},
-		{75, "Import", 4, 0, by((*change).importManifest)},
-		{76, "FetchBlob", 4, 0, by((*change).fetchBlob)},
+		{75, "Import", 4, changesImages, by((*change).importManifest)},
+		{76, "FetchBlob", 4, changesImages, by((*change).fetchBlob)},
 		{80, "Evict", 5, 0, by((*change).evict)},
-		{90, "ImportAgain", 6, 0, by((*change).importAgain)},
+		{90, "ImportAgain", 6, changesImages, by((*change).importAgain)},
 		{100, "ExpireNow", 7, 0, by((*change).expireNow)},
 		{101, "CondemnNow", 7, 0, by((*change).condemnNow)},
 		{110, "SetQuotas", 8, spreads, by((*change).setQuotas)},
 		{111, "CountPulls", 8, 0, by((*change).countPulls)},
-		{120, "PutManifest2", 9, revision, by((*change).putManifest)},
-		{121, "DeleteManifest2", 9, revision, by((*change).deleteManifest)},
-		{122, "Undelete2", 9, revision, by((*change).undeleteManifest)},
-		{123, "UndeleteTag2", 9, revision, by((*change).undeleteTag)},
-		{124, "FollowTag2", 9, revision, by((*change).followTag)},
-		{125, "Import2", 9, revision, by((*change).importManifest)},
+		{120, "PutManifest2", 9, changesImages | revision, by((*change).putManifest)},
+		{121, "DeleteManifest2", 9, changesImages | revision, by((*change).deleteManifest)},
+		{122, "Undelete2", 9, changesImages | revision, by((*change).undeleteManifest)},
+		{123, "UndeleteTag2", 9, changesImages | revision, by((*change).undeleteTag)},
+		{124, "FollowTag2", 9, changesImages | revision, by((*change).followTag)},
+		{125, "Import2", 9, changesImages | revision, by((*change).importManifest)},
 		{130, "SetClock", 10, stepsClock | changesAccess | changesResources | changesNodes, by((*change).setClock)},
-		{140, "MoveTags", 11, 0, by((*change).moveTags)},
+		{140, "MoveTags", 11, changesImages, by((*change).moveTags)},
 		{150, "ReplaceAccount", 11, spreads | changesAccess, by((*change).replaceAccount)},
 	})
 })
@@ -94,6 +94,7 @@ const (
 	changesAccess                      // it changes the result of [DB.Access]
 	changesResources                   // it changes configuration objects
 	changesNodes                       // it changes the result of [DB.Nodes]
+	changesImages                      // its result depends on the large buckets; see startGate
 	stepsClock                         // it sets the clock itself, and only if it succeeds
 	revision                           // it has the body of an older command, but the rules in revised.go
 )

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"slices"
@@ -81,10 +82,15 @@ type DB struct {
 	waiting   atomic.Pointer[chan struct{}] // see Changed; nil while nobody waits
 
 	verifier verifier // of manifests
+	findings *findings
+	start    *startGate // nil if OpenDB has scanned everything
+	recent   totalsLog
 
 	current atomic.Pointer[handle] // what reads and writes use; nil once closed
 
 	saving sync.Mutex // one checkpoint or install at a time, across their syncs; taken before writing
+
+	checkpointing atomic.Pointer[time.Time] // see Checkpointing
 
 	writing sync.Mutex // one writer; held for a transaction, never across a sync of its pages
 	stale   error      // guarded by writing: why nothing may be written any more
@@ -101,10 +107,15 @@ type DB struct {
 // A seam is what the engine calls of the state machine proper and of the system, and what its tests
 // put in its place.
 type seam struct {
-	create   func(*bbolt.Tx) error
-	apply    func(tx *bbolt.Tx, index uint64, command []byte, sums *sumBook) ([]byte, error)
-	at       func(name string) // a crash point is passed
-	extend   extender
+	create func(*bbolt.Tx) error
+	apply  func(tx *txn, index uint64, command []byte, sums *sumBook) ([]byte, error)
+	at     func(name string) // a crash point is passed
+	extend extender
+	read   func(file io.ReaderAt, b []byte, at int64) (int, error) // of a scan
+
+	beforeFirstScan func() // in the background
+
+	scanMax  int64 // see scanAtOpenMax
 	mapBytes int64 // first size of the map
 	pageSize int   // of a new database
 	noPin    bool  // tests only: the checkpoint is not pinned
@@ -114,7 +125,8 @@ type seam struct {
 func engineSeam() seam {
 	return seam{
 		create: createBuckets, apply: new(change).apply, at: point.At, extend: extend,
-		mapBytes: mapBytes, pageSize: pageSize,
+		mapBytes: mapBytes, pageSize: pageSize, read: io.ReaderAt.ReadAt, scanMax: scanAtOpenMax,
+		beforeFirstScan: func() {},
 	}
 }
 
@@ -129,7 +141,8 @@ func (s seam) kept() int {
 // OpenDB opens the database in cfg.Dir, as the last checkpoint left it, or creates an empty one in a
 // directory that holds none. What was applied after that checkpoint is the log's to apply again.
 //
-// ErrInUse, ErrDamaged.
+// It verifies a small database at once. Of a large one it verifies the small buckets, and the others in the background.
+// It returns [ErrDamaged] for corruption, [ErrUnreadable] for a read error, and [ErrInUse].
 func OpenDB(cfg DBConfig) (*DB, error) {
 	return openDB(cfg, engineSeam())
 }
@@ -137,6 +150,7 @@ func OpenDB(cfg DBConfig) (*DB, error) {
 func openDB(cfg DBConfig, s seam) (_ *DB, err error) {
 	db := &DB{cfg: cfg.withDefaults(), seam: s, metrics: newMetrics(), due: make(chan struct{}, 1)}
 	db.log = db.cfg.Log
+	db.findings = newFindings()
 	defer func() {
 		if err != nil && db.lock != nil {
 			_ = durable.Unlock(db.lock)
@@ -152,7 +166,7 @@ func openDB(cfg DBConfig, s seam) (_ *DB, err error) {
 	if err != nil {
 		return nil, err
 	}
-	h, m, err := db.openHandle(cur)
+	h, m, err := db.openHandle(cur, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -166,10 +180,16 @@ func openDB(cfg DBConfig, s seam) (_ *DB, err error) {
 	db.applied, db.durable = m, m
 	db.current.Store(h)
 	db.sums.saved = findSums(cfg.Dir, cur.encode())
+	db.sums.seed = checksum(sumsStamp(cur.encode()))
 	db.streams.reset(m.index)
 	db.sweep(cur.name)
 	cur.reserveTemp(cfg.Dir, s.extend)
-	return db, nil
+	db.recent.reset(m.index, &h.seal)
+	if h.unverified != nil {
+		db.beginFirstScan(h)
+		return db, nil
+	}
+	return db, db.record(nil)
 }
 
 // Close takes a last checkpoint, so that the next start has nothing to replay, waits for running
@@ -209,28 +229,31 @@ func (db *DB) Apply(indexes []uint64, commands [][]byte, position []byte) (resul
 	next := db.follow(indexes, len(commands), position)
 	results = make([][]byte, len(commands))
 	nodes, clock, sums := db.nodes.Load(), db.clock.Load(), db.sumBook()
-	err = db.update(room(commands), func(tx *bbolt.Tx) error {
+	after := make([]totalAt, len(commands))
+	err = db.update(room(commands), func(tx *txn) error {
 		for i, c := range commands {
 			if results[i], err = db.seam.apply(tx, indexes[i], c, sums); err != nil {
 				return fmt.Errorf("apply entry %d: %w", indexes[i], err)
 			}
+			after[i] = totalAt{indexes[i], tx.totals.combined()}
 		}
 		if slices.ContainsFunc(commands, changesNodes.in) {
-			all, err := readNodes(&txn{Tx: tx})
+			all, err := readNodes(tx)
 			if err != nil {
 				return err
 			}
 			nodes = &all
 		}
-		if clock, err = clock.after(tx, sums); err != nil {
+		if clock, err = clock.after(tx.Tx, sums); err != nil {
 			return err
 		}
-		return putLogPosition(tx, next)
+		return putLogPosition(tx.Tx, next)
 	})
 	db.followSums(sums, err)
 	if err != nil {
 		return nil, err
 	}
+	db.recent.add(after)
 	db.setApplied(next)
 	db.nodes.Store(nodes)
 	db.clock.Store(clock)
@@ -295,12 +318,18 @@ func (db *DB) setDurable(m logPosition) {
 }
 
 // Run takes checkpoints until ctx ends: at most one every CheckpointEvery while something is new, and
-// one at once when CheckpointBytes were written. It is for one goroutine.
+// one at once when CheckpointBytes were written. It also scans the database daily, and after errors that suggest
+// corruption. It does not return for corruption; see [DB.Corrupted]. It is for one goroutine.
 //
 // A checkpoint that finds no space is tried again, and said once. Run returns an error when the disk
 // left it open what arrived (ErrStale): then the process must start anew. While the file system is read-only,
 // Run does not return for that, because reads go on and a new process would find nothing better.
 func (db *DB) Run(ctx context.Context) error {
+	var scanning sync.WaitGroup
+	defer scanning.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	scanning.Go(func() { db.scanLoop(ctx) })
 	tick := time.NewTicker(db.cfg.CheckpointEvery)
 	defer tick.Stop()
 	failing := false
@@ -319,6 +348,7 @@ func (db *DB) Run(ctx context.Context) error {
 		switch {
 		case errors.Is(err, ErrClosed), errors.Is(err, ErrStale) && !readOnly(db.cfg.Dir):
 			return err
+		case db.corruption() != nil: // the scan has logged it
 		case err != nil:
 			if !failing {
 				db.log.ErrorContext(ctx, "checkpoint failed, keeping the last one", "err", err)

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"bytes"
+	"io"
 	"os"
 
 	"go.etcd.io/bbolt"
@@ -19,6 +20,11 @@ type Seam struct {
 	NoRoll   bool
 	NoExtend bool                 // as on a file system that cannot reserve blocks
 	Reserves func(from, to int64) // with NoExtend: is told of each attempt
+
+	Large bool                                                    // the first scan runs in the background
+	Read  func(file io.ReaderAt, b []byte, at int64) (int, error) // of a scan
+
+	BeforeFirstScan func()
 }
 
 // OpenSeam is OpenDB with parts of it replaced.
@@ -29,11 +35,20 @@ func OpenSeam(cfg DBConfig, s Seam) (*DB, error) {
 		in.create = s.Create
 	}
 	if s.Apply != nil {
-		in.apply = func(tx *bbolt.Tx, index uint64, command []byte, _ *sumBook) ([]byte, error) {
-			return s.Apply(tx, index, command)
+		in.apply = func(tx *txn, index uint64, command []byte, _ *sumBook) ([]byte, error) {
+			return s.Apply(tx.Tx, index, command)
 		}
 	} else {
 		in.apply = (&change{guard: allBut(s.Without)}).apply
+	}
+	if s.Large {
+		in.scanMax = 0
+	}
+	if s.Read != nil {
+		in.read = s.Read
+	}
+	if s.BeforeFirstScan != nil {
+		in.beforeFirstScan = s.BeforeFirstScan
 	}
 	if s.At != nil {
 		in.at = s.At
@@ -73,7 +88,7 @@ func Recode(b []byte) (name string, again []byte, err error) {
 		return "", nil, err
 	}
 	if m, err := readMeta(c.metas); err == nil {
-		_, _ = checkFreelist(bytes.NewReader(c.metas), m) // must not panic
+		_, _, _ = findFreelist(bytes.NewReader(c.metas), m) // must not panic
 	}
 	return c.name, c.encode(), nil
 }

@@ -53,7 +53,8 @@ type evictReply struct {
 
 // Evict removes the bytes of these blobs from all nodes. It returns the number and the size of the removed blobs,
 // each counted once. The conditions are checked again when the command is applied. A blob stays if it was pushed, if
-// a push refers to it, or if a client learned of it within the grace (I1, I3).
+// a push refers to it, or if a client learned of it within the grace (I1, I3). The caller must call
+// [DB.ApproveDeletion] first.
 func (s *Store) Evict(ctx context.Context, ids []uint64) (blobs, bytes int64, err error) {
 	for chunk := range slices.Chunk(ids, batch) {
 		var reply evictReply

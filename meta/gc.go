@@ -2,8 +2,6 @@ package meta
 
 import (
 	"bytes"
-
-	"go.etcd.io/bbolt"
 )
 
 // Garbage collection consists of these commands:
@@ -177,7 +175,7 @@ func (c *change) condemnContent(i id) error {
 		return nil
 	}
 	for _, drop := range []struct {
-		b   *bbolt.Bucket
+		b   table
 		key []byte
 	}{
 		{bucket(c.tx, bucketDigests), keyDigest(kindManifest, packed)},

@@ -28,16 +28,21 @@ const (
 type handle struct {
 	name     string
 	bolt     *bbolt.DB
-	file     *os.File    // a descriptor of this package for the same file, used for meta pages, allocation and sync
-	pins     []*bbolt.Tx // guarded by DB.saving: read transactions that protect the pages of checkpoints, oldest first
-	mapped   int64       // size of the memory map; the file must not become larger
-	reserved int64       // guarded by DB.writing: up to this offset the file has allocated blocks
-	synced   int64       // guarded by DB.saving: size of the file at the last sync
-	free     int64       // guarded by DB.writing: free bytes in the file, or fewer
+	file     *os.File     // a descriptor of this package for the same file, used for meta pages, allocation and sync
+	pins     []*bbolt.Tx  // guarded by DB.saving: read transactions that protect the pages of checkpoints, oldest first
+	mapped   int64        // size of the memory map; the file must not become larger
+	reserved int64        // guarded by DB.writing: up to this offset the file has allocated blocks
+	synced   int64        // guarded by DB.saving: size of the file at the last sync
+	free     atomic.Int64 // changed with DB.writing: free bytes in the file, or fewer
 	readers  readers
 	users    atomic.Int64
 	once     sync.Once
 	closed   chan struct{} // closed when the file is closed
+
+	seal       seal      // guarded by DB.writing: the checksums of the last transaction
+	txID       int       // guarded by DB.writing: the id of the last transaction
+	createdID  int       // the id of the transaction that created the missing buckets
+	unverified *bbolt.Tx // the state as opened, until the first scan takes it; nil if it was scanned completely
 }
 
 // retired is added to the users of a retired handle. It is far below any number of readers.
@@ -142,6 +147,9 @@ const maxInt = int64(^uint(0) >> 1)
 
 // hold returns the current handle after calling acquire.
 func (db *DB) hold() (*handle, error) {
+	if err := db.corruption(); err != nil {
+		return nil, err
+	}
 	for {
 		h := db.current.Load()
 		if h == nil {
@@ -171,8 +179,18 @@ func (db *DB) view(fn func(tx *txn) error) (err error) {
 		p := recover()
 		h.readers.put(r) // a panic leaves the reader intact, because it only reads
 		if p != nil {
-			err = mustDamage(h.name, p)
+			db.requestScan()
+			err = db.explainPanic(h, p)
+		}
+		if corrupt := db.corruption(); corrupt != nil { // fn may have waited for the scan
+			err = corrupt
+		} else if err != nil {
+			db.suspect(err)
 		}
 	}()
+	r.tx.gate, r.tx.confirm = nil, false
+	if db.start.closed() {
+		r.tx.gate = db.start
+	}
 	return fn(&r.tx)
 }

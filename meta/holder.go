@@ -125,7 +125,7 @@ type dropHolderReply struct {
 
 // DropHolder records that node n does not have these blobs any more. It returns the blobs for which this took effect;
 // the rule refused the others. Only now may the caller delete the bytes. It must first lock the blob and check again
-// that [DB.HeldBy] returns false.
+// that [DB.HeldBy] returns false. With [Surplus], the caller must call [DB.ApproveDeletion] first.
 //
 // Blobs that n did not have and unknown blobs are also returned, so the request may be repeated.
 func (s *Store) DropHolder(

@@ -1,7 +1,7 @@
 package meta
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -29,7 +29,7 @@ func (db *DB) Install(path string) error {
 	if err != nil {
 		return fmt.Errorf("install database: %w", err)
 	}
-	c, err := inspect(f)
+	c, scanned, err := inspect(f)
 	if err != nil {
 		return fmt.Errorf("install %s: %w", path, err)
 	}
@@ -46,7 +46,7 @@ func (db *DB) Install(path string) error {
 	}
 	// A crash before the rename of CURRENT leaves an unused file, which the next start removes.
 	db.seam.at("install.received")
-	h, m, err := db.openHandle(c)
+	h, m, err := db.openHandle(c, scanned)
 	if err != nil {
 		return errors.Join(err, os.Remove(file))
 	}
@@ -64,7 +64,7 @@ func (db *DB) Install(path string) error {
 		db.log.Warn("cannot remove the old database file, the next start tries again", "file", old.name, "err", err)
 	}
 	go db.countSums(nil) // ends with the database
-	return nil
+	return db.record(nil)
 }
 
 // replace makes h the current database, first on the disk by the rename of CURRENT, and then in memory. h was opened
@@ -73,8 +73,8 @@ func (db *DB) Install(path string) error {
 func (db *DB) replace(h *handle, c current, m logPosition, nodes []Node, clock *ClockState) error {
 	db.writing.Lock()
 	defer db.writing.Unlock()
-	if db.stale != nil {
-		return errors.Join(db.stale, db.discard(h))
+	if err := cmp.Or(db.corruption(), db.stale); err != nil {
+		return errors.Join(err, db.discard(h))
 	}
 	err := durable.SyncDir(db.cfg.Dir) // the directory entry must be durable before CURRENT refers to it
 	if err == nil {
@@ -90,6 +90,7 @@ func (db *DB) replace(h *handle, c current, m logPosition, nodes []Node, clock *
 	}
 	c.reserveTemp(db.cfg.Dir, db.seam.extend)
 	db.seam.at("install.renamed")
+	db.recent.reset(m.index, &h.seal)
 	db.setApplied(m)
 	db.setDurable(m)
 	db.dirty.Store(0)
@@ -128,13 +129,13 @@ func CheckFile(path string) error {
 
 // CheckOpenFile is [CheckFile] for an open file. It closes f.
 func CheckOpenFile(f *os.File) error {
-	_, err := inspect(f)
+	_, _, err := inspect(f)
 	return err
 }
 
 // inspect is [CheckOpenFile], and returns the content of CURRENT, except the name. It takes a second per GB.
 // That is acceptable, because the file came over a network or from an archive.
-func inspect(f *os.File) (c current, err error) {
+func inspect(f *os.File) (c current, s *scan, err error) {
 	defer f.Close()
 	faults := debug.SetPanicOnFault(true)
 	defer func() {
@@ -145,64 +146,35 @@ func inspect(f *os.File) (c current, err error) {
 	}()
 	info, err := f.Stat()
 	if err != nil {
-		return c, err
+		return c, nil, err
 	}
 	if info.Size() == 0 { // bbolt would initialize the file
-		return c, fmt.Errorf("%w: the file is empty", ErrDamaged)
+		return c, nil, fmt.Errorf("%w: the file is empty", ErrDamaged)
 	}
 	b, err := bbolt.Open(f.Name(), 0, &bbolt.Options{
 		ReadOnly: true, Timeout: time.Second, NoStatistics: true,
 		OpenFile: func(string, int, os.FileMode) (*os.File, error) { return f, nil }, // the name may lead elsewhere by now
 	})
 	if errors.As(err, new(syscall.Errno)) {
-		return c, fmt.Errorf("lock and map the database: %w", err)
+		return c, nil, fmt.Errorf("lock and map the database: %w", err)
 	}
 	if err != nil {
-		return c, fmt.Errorf("%w: %w", ErrDamaged, err)
+		return c, nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	defer b.Close() // nothing was written
-	err = b.View(func(tx *bbolt.Tx) error {
-		if info.Size() < tx.Size() { // reading a mapped page after the end of the file would be a fault
+	err = b.View(func(tx *bbolt.Tx) (err error) {
+		if info.Size() < tx.Size() {
 			return fmt.Errorf("the file has only %d bytes of %d", info.Size(), tx.Size())
 		}
-		if err := walk(tx); err != nil {
-			return err
-		}
-		m, err := getLogPosition(tx)
-		if err != nil {
-			return err
-		}
-		c.index = m.index
-		c.metas, err = metasOf(tx)
+		c.metas, s, err = scanTx(f, tx)
 		return err
 	})
+	if errors.Is(err, ErrUnreadable) {
+		return c, nil, err
+	}
 	if err != nil {
-		return c, fmt.Errorf("%w: %w", ErrDamaged, err)
+		return c, nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	c.pageSize = len(c.metas) / 2
-	return c, nil
-}
-
-// walk reads every key of every bucket and checks their order.
-func walk(tx *bbolt.Tx) error { return walkCursor(tx.Cursor(), tx.Bucket) }
-
-func walkCursor(c *bbolt.Cursor, child func([]byte) *bbolt.Bucket) error {
-	var last []byte
-	for k, v := c.First(); k != nil; k, v = c.Next() {
-		if last != nil && bytes.Compare(last, k) >= 0 {
-			return fmt.Errorf("key %x is stored after key %x", k, last)
-		}
-		last = k
-		if v != nil {
-			continue
-		}
-		b := child(k)
-		if b == nil {
-			return fmt.Errorf("bucket %x cannot be opened", k)
-		}
-		if err := walkCursor(b.Cursor(), b.Bucket); err != nil {
-			return fmt.Errorf("bucket %s: %w", k, err)
-		}
-	}
-	return nil
+	c.index, c.pageSize = s.mark.index, len(c.metas)/2
+	return c, s, nil
 }

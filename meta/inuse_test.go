@@ -97,10 +97,10 @@ func TestWhatComesIntoUseDuringARunStays(t *testing.T) {
 	away := errors.New("the API is away")
 	u, asked := used{}, 0
 	report, err := w.Prune(t.Context(), meta.Prune{InUse: func(context.Context) (meta.InUse, error) {
-		switch asked++; asked {
-		case 2:
+		switch asked++; asked { // the first three questions choose the candidates
+		case 5:
 			u["b@"+string(old["b"])] = true
-		case 3:
+		case 6:
 			return nil, away
 		}
 		return u, nil

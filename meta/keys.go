@@ -10,7 +10,7 @@ import (
 // A bucketName identifies a bucket of the database. FORMAT.md describes their content.
 type bucketName uint8
 
-// The buckets, in the order of FORMAT.md.
+// The buckets, in the order of FORMAT.md. Stored checksums have their numbers, so a new bucket must be the last.
 const (
 	bucketSystem    bucketName = iota // version of this format, and the stateRecord
 	bucketNames                       // repository name → repository id
@@ -81,6 +81,15 @@ func (b bucketName) String() string {
 	}[b]
 }
 
+func parseBucketName(key string) (bucketName, bool) {
+	for name := range bucketCount {
+		if name.String() == key {
+			return name, true
+		}
+	}
+	return bucketCount, false
+}
+
 // appendFill is the fill factor of buckets whose keys only grow. By default, bbolt splits pages in the middle.
 const appendFill = 0.95
 
@@ -119,33 +128,42 @@ func createBuckets(tx *bbolt.Tx) error {
 type txn struct {
 	*bbolt.Tx
 	opened [bucketCount]*bbolt.Bucket
+
+	totals  *totals    // of a write transaction
+	gate    *startGate // of a read that began during the first scan
+	confirm bool       // the read passes the gate, and must confirm each lookup by a second record
 }
 
 // bucket returns a bucket and opens it if needed.
-func bucket(tx *txn, name bucketName) *bbolt.Bucket {
+func bucket(tx *txn, name bucketName) table {
+	if tx.gate != nil && !tx.confirm && !name.small() {
+		tx.gate.wait()
+		tx.gate = nil
+	}
 	if tx.opened[name] == nil {
 		tx.opened[name] = tx.Bucket([]byte(name.String()))
 	}
-	return tx.opened[name]
+	return table{tx.opened[name], tx, name}
 }
 
 // appending returns a bucket whose new keys are the largest. It must not be used if keys grow only within a
 // repository, as in bucketManifests. Otherwise full pages would be split again and again.
-func appending(tx *txn, name bucketName) *bbolt.Bucket {
+func appending(tx *txn, name bucketName) table {
 	b := bucket(tx, name)
 	b.FillPercent = appendFill // the setting is not stored in the file, so each transaction sets it
 	return b
 }
 
 // emptied deletes everything in a bucket and returns it.
-func emptied(tx *txn, name bucketName) (*bbolt.Bucket, error) {
+func emptied(tx *txn, name bucketName) (table, error) {
+	tx.totals[name] -= bucket(tx, name).total()
 	key := []byte(name.String())
 	if err := tx.DeleteBucket(key); err != nil {
-		return nil, err
+		return table{}, err
 	}
 	var err error
 	tx.opened[name], err = tx.CreateBucket(key)
-	return tx.opened[name], err
+	return bucket(tx, name), err
 }
 
 // A repoID identifies a repository in keys. Ids are never reused.

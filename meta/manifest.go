@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	"go.etcd.io/bbolt"
 )
 
 // manifestMax is the size of the largest manifest, in bytes.
@@ -189,7 +188,7 @@ func readManifest(v []byte) (m Manifest, size int64, err error) {
 
 // loadManifest is readManifest, with the verified payload if withPayload is true.
 func (db *DB) loadManifest(tx *txn, key manifestKey, v []byte, withPayload bool) (Manifest, int64, error) {
-	if !withPayload {
+	if !withPayload && !tx.confirm {
 		return readManifest(v)
 	}
 	payload, err := db.verifier.payload(tx, key, v)
@@ -197,7 +196,9 @@ func (db *DB) loadManifest(tx *txn, key manifestKey, v []byte, withPayload bool)
 		return Manifest{}, 0, err
 	}
 	m, size, err := readManifest(v)
-	m.Payload = append([]byte{}, payload...)
+	if withPayload {
+		m.Payload = append([]byte{}, payload...)
+	}
 	return m, size, err
 }
 
@@ -219,7 +220,7 @@ func (db *DB) manifest(repo RepoName, d digest.Digest, withPayload bool) (m Mani
 	if err != nil {
 		return m, 0, err
 	}
-	err = db.view(func(tx *txn) error {
+	err = db.viewPull(func(tx *txn) error {
 		r, err := findRepo(tx, repo)
 		if err != nil {
 			return err
@@ -229,7 +230,7 @@ func (db *DB) manifest(repo RepoName, d digest.Digest, withPayload bool) (m Mani
 			return ErrNotFound
 		}
 		m, size, err = db.loadManifest(tx, manifestKey{r, i}, v, withPayload)
-		if err == nil && withPayload && m.Digest != d {
+		if err == nil && (withPayload || tx.confirm) && m.Digest != d {
 			return fmt.Errorf("%s@%s leads to %s: %w", repo, d, m.Digest, ErrCorrupt)
 		}
 		return err
@@ -371,7 +372,7 @@ func (c *change) setChildState(r repoID, packed []byte, state byte) error {
 }
 
 // putNew writes a value only if it has changed, because every write copies a page.
-func putNew(b *bbolt.Bucket, key, value []byte) error {
+func putNew(b table, key, value []byte) error {
 	if old := b.Get(key); old != nil && bytes.Equal(old, value) {
 		return nil
 	}

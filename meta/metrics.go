@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"errors"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,10 +12,11 @@ type metrics struct {
 	applies            prometheus.Histogram
 	checkpoints        prometheus.Histogram
 	checkpointFailures prometheus.Counter
+	scans              *prometheus.CounterVec
 }
 
 func newMetrics() *metrics {
-	return &metrics{
+	m := &metrics{
 		applies: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "skerry_meta_transaction_duration_seconds",
 			Help:    "Duration of the transactions that apply commands. Each applies a batch.",
@@ -29,7 +31,15 @@ func newMetrics() *metrics {
 			Name: "skerry_meta_checkpoint_failures_total",
 			Help: "Failed checkpoints. The last good one stays valid, and the log has all later changes.",
 		}),
+		scans: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "skerry_meta_scans_total",
+			Help: "Scans that compare the metadata with its checksums.",
+		}, []string{"result"}),
 	}
+	for _, result := range []string{"ok", "corrupt", "unknown"} {
+		m.scans.WithLabelValues(result)
+	}
+	return m
 }
 
 // applied records the duration of a transaction.
@@ -43,10 +53,46 @@ func (m *metrics) checkpointed(begun time.Time, err error) {
 	}
 }
 
+// scanned counts a scan.
+func (m *metrics) scanned(err error) {
+	result := "ok"
+	if errors.Is(err, ErrDamaged) {
+		result = "corrupt"
+	} else if err != nil {
+		result = "unknown"
+	}
+	m.scans.WithLabelValues(result).Inc()
+}
+
+// integrityGauges returns [DB.Integrity] as metrics.
+func (db *DB) integrityGauges() []prometheus.Collector {
+	flag := func(name, help string, of func(Integrity) error) prometheus.Collector {
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+			if of(db.Integrity()) != nil {
+				return 1
+			}
+			return 0
+		})
+	}
+	return []prometheus.Collector{
+		flag("skerry_meta_corrupt", "1 if the metadata of this node is corrupt.",
+			func(i Integrity) error { return i.Corrupt }),
+		flag("skerry_meta_unverified", "1 if the last scan of the metadata could not run, or the first one takes long.",
+			func(i Integrity) error { return i.Unknown }),
+		flag("skerry_meta_deletion_suspended", "1 if nothing is deleted, because the metadata cannot be trusted.",
+			func(i Integrity) error { return errors.Join(i.Corrupt, i.Unknown, i.Suspended) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "skerry_meta_verified_timestamp_seconds",
+			Help: "Time of the last scan that found the metadata intact; 0 before the first.",
+		}, func() float64 { return float64(max(0, db.Integrity().Verified.Unix())) }),
+	}
+}
+
 // Collectors returns the metrics of the database. Each collection reads the counters in one short transaction.
 func (db *DB) Collectors() []prometheus.Collector {
 	m := db.metrics
-	return []prometheus.Collector{m.applies, m.checkpoints, m.checkpointFailures, contents{db, contentsOf()}, quotas{db}}
+	return append(db.integrityGauges(),
+		m.applies, m.checkpoints, m.checkpointFailures, m.scans, contents{db, contentsOf()}, quotas{db})
 }
 
 // A contents collects the counters of the database.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
-	"go.etcd.io/bbolt"
 )
 
 // allBut returns the guards but one; "" is all of them.
@@ -110,7 +109,7 @@ func Transcode(command []byte) ([]byte, error) {
 // Records returns the keys and values of a bucket.
 func (db *DB) Records(name string) (keys, values [][]byte, err error) {
 	err = db.view(func(tx *txn) error {
-		for k, v := range under(tx.Bucket([]byte(name)), nil) {
+		for k, v := range under(bucketCalled(tx, name), nil) {
 			keys, values = append(keys, bytes.Clone(k)), append(values, bytes.Clone(v))
 		}
 		return nil
@@ -118,16 +117,33 @@ func (db *DB) Records(name string) (keys, values [][]byte, err error) {
 	return keys, values, err
 }
 
-// Write puts a record past all rules; nil deletes it.
+// Write puts a record past all rules, but with a valid checksum; nil deletes it.
 func (db *DB) Write(name string, key, value []byte) error {
-	db.writing.Lock()
-	defer db.writing.Unlock()
-	return db.update(1<<20, func(tx *bbolt.Tx) error {
+	return db.offLog(func(tx *txn) error {
 		if value == nil {
-			return tx.Bucket([]byte(name)).Delete(key)
+			return bucketCalled(tx, name).Delete(key)
 		}
-		return tx.Bucket([]byte(name)).Put(key, value)
+		return bucketCalled(tx, name).Put(key, value)
 	})
+}
+
+// Corrupt puts a record without a change of the checksum.
+func (db *DB) Corrupt(name string, key, value []byte) error {
+	return db.offLog(func(tx *txn) error { return bucketCalled(tx, name).Bucket.Put(key, value) })
+}
+
+// AsOlderRelease stops updating the stored checksums. With never, it also deletes them.
+func (db *DB) AsOlderRelease(never bool) error {
+	db.current.Load().seal.known = false
+	if !never {
+		return nil
+	}
+	return db.offLog(func(tx *txn) error { return tx.Bucket(engineBucket).Delete([]byte(sealKey)) })
+}
+
+func bucketCalled(tx *txn, key string) table {
+	name, _ := parseBucketName(key)
+	return bucket(tx, name)
 }
 
 // Fits asks the quotas whether repo may have a manifest of 1 KB with these blobs and a tag.

@@ -3,6 +3,7 @@ package meta
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -64,64 +65,128 @@ type PrunedItem struct {
 // The report then has what was done before.
 func (s *Store) Prune(ctx context.Context, p Prune) (PruneReport, error) {
 	report := PruneReport{DryRun: p.DryRun}
-	last := ""
-	for {
-		names, more, err := s.Repositories(last, pruneRepositories)
-		if err != nil {
-			return report, fmt.Errorf("prune: %w", err)
+	candidates, err := s.pruneCandidates(ctx, p, &report)
+	if err != nil || len(candidates) == 0 {
+		return report, err
+	}
+	if p.DryRun {
+		for _, c := range candidates {
+			c.addTo(&report)
 		}
-		for _, name := range names {
-			if err := ctx.Err(); err != nil {
-				return report, fmt.Errorf("prune: %w", err)
-			}
-			if err := s.pruneRepository(ctx, p, name, &report); err != nil {
-				return report, fmt.Errorf("prune %s: %w", name, err)
-			}
-			last = string(name)
-		}
-		if !more {
-			return report, nil
+		return report, nil
+	}
+	if err := s.ApproveDeletion(ctx); err != nil {
+		return report, fmt.Errorf("prune: %w", err)
+	}
+	for _, c := range candidates {
+		if err := s.pruneRepository(ctx, p, c.repo, c.decision, &report); err != nil {
+			return report, fmt.Errorf("prune %s: %w", c.repo, err)
 		}
 	}
+	return report, nil
 }
 
 // pruneRepositories is how many names are read at once.
 const pruneRepositories = 1000
 
-// pruneRepository decides for one repository and applies the decision.
-func (s *Store) pruneRepository(ctx context.Context, p Prune, name RepoName, report *PruneReport) error {
+// A pruneCandidate is a repository from which something is to be removed.
+type pruneCandidate struct {
+	repo RepoName
+	decision
+}
+
+// pruneCandidates decides for all repositories.
+func (s *Store) pruneCandidates(ctx context.Context, p Prune, report *PruneReport) (all []pruneCandidate, err error) {
+	for last := ""; ; {
+		names, more, err := s.Repositories(last, pruneRepositories)
+		if err != nil {
+			return nil, fmt.Errorf("prune: %w", err)
+		}
+		for _, name := range names {
+			d, err := s.decidePrune(ctx, p, name, report)
+			if err != nil {
+				return nil, fmt.Errorf("prune %s: %w", name, err)
+			}
+			if len(d.revisions)+len(d.manifests) > 0 {
+				all = append(all, pruneCandidate{name, d})
+			}
+			last = string(name)
+		}
+		if !more {
+			return all, nil
+		}
+	}
+}
+
+// decidePrune decides for one repository. It adds unreadable records to the report.
+func (s *Store) decidePrune(ctx context.Context, p Prune, name RepoName, report *PruneReport) (d decision, err error) {
+	if err := ctx.Err(); err != nil {
+		return d, err
+	}
 	var inUse InUse
 	if p.InUse != nil {
-		var err error
 		if inUse, err = p.InUse(ctx); err != nil {
-			return err
+			return d, err
 		}
 	}
 	view, err := s.readRepoView(name, inUse != nil || p.Held != nil)
-	if err != nil {
-		return err
-	}
-	if view == nil { // the repository was removed meanwhile
-		return nil
+	if err != nil || view == nil { // nil: the repository was removed meanwhile
+		return d, err
 	}
 	if len(view.problems) > 0 {
+		s.requestScan()
 		report.Problems = append(report.Problems, view.problems...)
-		return nil
+		return d, nil
 	}
 	now := s.now()
 	if p.DryRun && !p.At.IsZero() {
 		now = p.At
 	}
-	removed := view.decide(p, inUse, s.Clock().Before(now, p.KeepYoungerThan))
-	if p.DryRun {
-		for _, r := range removed.revisions {
-			report.Revisions = append(report.Revisions, r.items...)
-		}
-		for _, m := range removed.manifests {
-			report.Manifests = append(report.Manifests, m.item)
-		}
-		return nil
+	return view.decide(p, inUse, s.Clock().Before(now, p.KeepYoungerThan)), nil
+}
+
+func (d decision) addTo(report *PruneReport) {
+	for _, r := range d.revisions {
+		report.Revisions = append(report.Revisions, r.items...)
 	}
+	for _, m := range d.manifests {
+		report.Manifests = append(report.Manifests, m.item)
+	}
+}
+
+// within returns the part of d that first has, too.
+func (d decision) within(first decision) decision {
+	both := decision{manifests: confirmed(d.manifests, first.manifests, func(m prunedManifest) string {
+		return string(m.packed)
+	})}
+	chosen := map[Tag][]int64{}
+	for _, r := range first.revisions {
+		chosen[r.tag] = r.generations
+	}
+	for _, r := range d.revisions {
+		common := prunedRevisions{tag: r.tag}
+		for i, generation := range r.generations {
+			if slices.Contains(chosen[r.tag], generation) {
+				common.generations = append(common.generations, generation)
+				common.items = append(common.items, r.items[i])
+			}
+		}
+		if len(common.items) > 0 {
+			both.revisions = append(both.revisions, common)
+		}
+	}
+	return both
+}
+
+// pruneRepository decides again for one repository, and removes what both decisions have.
+func (s *Store) pruneRepository(
+	ctx context.Context, p Prune, name RepoName, first decision, report *PruneReport,
+) error {
+	second, err := s.decidePrune(ctx, p, name, report)
+	if err != nil {
+		return err
+	}
+	removed := second.within(first)
 	for _, r := range removed.revisions {
 		c := pruneTag{s.stamp(p.Actor), string(name), string(r.tag), r.generations}
 		if err := s.propose(ctx, c, nil); err != nil {

@@ -44,6 +44,9 @@ func lockDir(dir string) (*os.File, error) {
 func (db *DB) findCurrent() (current, error) {
 	path := filepath.Join(db.cfg.Dir, currentName)
 	b, err := os.ReadFile(path)
+	if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) {
+		return current{}, fmt.Errorf("%w: %w", ErrUnreadable, err)
+	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return current{}, fmt.Errorf("read database state: %w", err)
 	}
@@ -82,15 +85,7 @@ func (db *DB) create() error {
 		return err
 	}
 	c := current{name: fileName(1), pageSize: b.Info().PageSize}
-	err = b.Update(func(tx *bbolt.Tx) error {
-		if _, err := tx.CreateBucket(engineBucket); err != nil {
-			return err
-		}
-		if err := putLogPosition(tx, logPosition{}); err != nil {
-			return err
-		}
-		return db.seam.create(tx)
-	})
+	err = b.Update(db.initialize)
 	if err == nil {
 		err = b.View(func(tx *bbolt.Tx) (err error) {
 			c.metas, err = metasOf(tx)
@@ -115,6 +110,24 @@ func (db *DB) create() error {
 	return durable.SyncDir(filepath.Dir(db.cfg.Dir))
 }
 
+// initialize writes the first transaction of a new database.
+func (db *DB) initialize(tx *bbolt.Tx) error {
+	if _, err := tx.CreateBucket(engineBucket); err != nil {
+		return err
+	}
+	if err := putLogPosition(tx, logPosition{}); err != nil {
+		return err
+	}
+	if err := db.seam.create(tx); err != nil {
+		return err
+	}
+	s := seal{known: true}
+	if system := bucket(&txn{Tx: tx}, bucketSystem); system.Bucket != nil { // only this bucket begins with a record
+		s.totals[bucketSystem] = system.total()
+	}
+	return s.store(tx)
+}
+
 // finishCreate renames a newly created database file to its name in CURRENT.
 func (db *DB) finishCreate(c current) error {
 	path := filepath.Join(db.cfg.Dir, c.name)
@@ -131,8 +144,9 @@ func (db *DB) finishCreate(c current) error {
 	return nil
 }
 
-// openHandle opens the database file in the state that c describes, and pins that state.
-func (db *DB) openHandle(c current) (_ *handle, m logPosition, err error) {
+// openHandle opens the database file in the state that c describes, and pins that state. scanned is the result of a
+// complete scan of that state, or nil.
+func (db *DB) openHandle(c current, scanned *scan) (_ *handle, m logPosition, err error) {
 	if err := db.finishCreate(c); err != nil {
 		return nil, m, err
 	}
@@ -152,7 +166,11 @@ func (db *DB) openHandle(c current) (_ *handle, m logPosition, err error) {
 			h.abandon()
 		}
 	}()
-	if replaced, err = db.rollBack(h, path, c); err != nil {
+	complete, err := db.openFile(h, path, c, scanned)
+	if err != nil {
+		return nil, m, err
+	}
+	if replaced, err = db.rollBack(h, c); err != nil {
 		return nil, m, err
 	}
 	if h.bolt, h.mapped, err = openBolt(path, h.reserved, db.seam.mapBytes); err != nil {
@@ -162,42 +180,75 @@ func (db *DB) openHandle(c current) (_ *handle, m logPosition, err error) {
 		return nil, m, fmt.Errorf("pin checkpoint: %w", err)
 	}
 	h.unpin(1 - db.seam.kept())
-	if err := h.bolt.View(func(tx *bbolt.Tx) (err error) { m, err = glance(tx); return err }); err != nil {
+	if err := h.bolt.View(func(tx *bbolt.Tx) (err error) { m, err = getLogPosition(tx); return err }); err != nil {
 		return nil, m, damage("%s: %v", path, err)
 	}
 	if m.index != c.index && !db.seam.noRoll {
 		return nil, m, damage("%s is at entry %d, but %s at %d", path, m.index, currentName, c.index)
 	}
-	// Create buckets that this version of the program has added. If there are none, the transaction writes only one meta
-	// page, which has its block. So this works on a full disk.
-	if err := h.bolt.Update(db.seam.create); err != nil {
-		return nil, m, fmt.Errorf("create buckets: %w", err)
+	if !complete {
+		if h.unverified, err = h.bolt.Begin(false); err != nil {
+			return nil, m, fmt.Errorf("begin read: %w", err)
+		}
 	}
-	return h, m, nil
+	return h, m, db.addBuckets(h)
+}
+
+// addBuckets creates buckets that this version of the program has added. If there are none, the transaction writes only
+// one meta page, which has its block. So this works on a full disk.
+func (db *DB) addBuckets(h *handle) error {
+	err := h.bolt.Update(func(tx *bbolt.Tx) error {
+		h.txID, h.createdID = tx.ID(), tx.ID()
+		return db.seam.create(tx)
+	})
+	if errors.Is(err, ErrCorrupt) {
+		return scanError(h.name, err)
+	}
+	if err != nil {
+		return fmt.Errorf("create buckets: %w", err)
+	}
+	return nil
+}
+
+// openFile opens the file of h, and verifies the checkpoint before bbolt reads it. It reports whether all buckets are
+// verified.
+func (db *DB) openFile(h *handle, path string, c current, scanned *scan) (complete bool, err error) {
+	m, err := readMeta(c.metas)
+	if err != nil {
+		return false, damage("%s: %v", currentName, err)
+	}
+	if h.file, err = os.OpenFile(path, os.O_RDWR, 0); err != nil {
+		return false, fmt.Errorf("open database file: %w", err)
+	}
+	info, err := h.file.Stat()
+	if err != nil {
+		return false, fmt.Errorf("open database file: %w", err)
+	}
+	if info.Size() < m.size {
+		return false, damage("%s has only %d bytes of %d", path, info.Size(), m.size)
+	}
+	// Without a freelist, bbolt walks all pages in a goroutine whose panic cannot be recovered.
+	complete = scanned != nil || m.size < db.seam.scanMax || m.freelist == noFreelist
+	if scanned == nil {
+		file := readerFunc(func(b []byte, at int64) (int, error) { return db.seam.read(h.file, b, at) })
+		scanned, err = scanFile(file, m, func(name bucketName) bool { return complete || name.small() })
+		if err != nil {
+			return false, scanError(path, err)
+		}
+	}
+	h.seal = scanned.stored
+	if complete && !h.seal.known {
+		h.seal.adopt(scanned.found, totals{})
+	}
+	_, pages, err := findFreelist(h.file, m)
+	h.reserved, h.synced = info.Size(), info.Size()
+	h.free.Store(pages * m.pageSize)
+	return complete, scanError(path, err)
 }
 
 // rollBack writes the meta pages of the checkpoint into the file. Every start does this, even after a clean stop.
 // Later pages may be incomplete, and the log has their changes. It returns the pages that it has replaced.
-func (db *DB) rollBack(h *handle, path string, c current) (replaced []byte, err error) {
-	m, err := readMeta(c.metas)
-	if err != nil {
-		return nil, damage("%s: %v", currentName, err)
-	}
-	if h.file, err = os.OpenFile(path, os.O_RDWR, 0); err != nil {
-		return nil, fmt.Errorf("open database file: %w", err)
-	}
-	info, err := h.file.Stat()
-	if err != nil {
-		return nil, fmt.Errorf("open database file: %w", err)
-	}
-	if info.Size() < m.size {
-		return nil, damage("%s has only %d bytes of %d", path, info.Size(), m.size)
-	}
-	pages, err := checkFreelist(h.file, m)
-	if err != nil {
-		return nil, damage("%s: %v", path, err)
-	}
-	h.reserved, h.synced, h.free = info.Size(), info.Size(), pages*m.pageSize
+func (db *DB) rollBack(h *handle, c current) (replaced []byte, err error) {
 	if db.seam.noRoll {
 		return nil, nil
 	}
@@ -222,6 +273,9 @@ func (h *handle) writeMetas(metas []byte) error {
 // abandon closes a handle that openHandle could not open completely.
 func (h *handle) abandon() {
 	h.unpin(len(h.pins))
+	if h.unverified != nil {
+		_ = h.unverified.Rollback()
+	}
 	if h.bolt != nil {
 		_ = h.bolt.Close()
 	}

@@ -3,8 +3,6 @@ package meta
 import (
 	"bytes"
 	"fmt"
-
-	"go.etcd.io/bbolt"
 )
 
 // A repoRecord is a repository. The first link or manifest creates it. It is removed when the repository is empty and
@@ -26,6 +24,11 @@ func findRepo(tx *txn, name RepoName) (repoID, error) {
 	r, ok := parseRepo(v)
 	if !ok {
 		return 0, fmt.Errorf("repository %s: %w", name, ErrCorrupt)
+	}
+	if tx.confirm {
+		if rec, err := getRepo(tx, r); err != nil || rec.Name != string(name) {
+			return 0, errUnconfirmed
+		}
 	}
 	return r, nil
 }
@@ -124,7 +127,7 @@ func (db *DB) Repositories(last string, n int) (names []RepoName, more bool, err
 
 // page returns up to n keys under prefix that follow last, both without the prefix. It reports whether others follow.
 // All names share one allocation.
-func page[T ~string](b *bbolt.Bucket, prefix, last []byte, n int) (names []T, more bool) {
+func page[T ~string](b table, prefix, last []byte, n int) (names []T, more bool) {
 	var all []byte
 	var ends []int
 	for k := range following(b, prefix, last) {
@@ -145,7 +148,7 @@ func page[T ~string](b *bbolt.Bucket, prefix, last []byte, n int) (names []T, mo
 
 // following iterates in order over the keys under prefix that follow last. Both last and the keys are without the
 // prefix. An empty last is before all keys. Keys and values are valid only within the transaction.
-func following(b *bbolt.Bucket, prefix, last []byte) func(yield func(rest, v []byte) bool) {
+func following(b table, prefix, last []byte) func(yield func(rest, v []byte) bool) {
 	return func(yield func(rest, v []byte) bool) {
 		c := b.Cursor()
 		start := append(bytes.Clone(prefix), last...)
@@ -162,12 +165,12 @@ func following(b *bbolt.Bucket, prefix, last []byte) func(yield func(rest, v []b
 }
 
 // hasPrefix reports whether any key begins with prefix.
-func hasPrefix(b *bbolt.Bucket, prefix []byte) bool {
+func hasPrefix(b table, prefix []byte) bool {
 	k, _ := b.Cursor().Seek(prefix)
 	return k != nil && bytes.HasPrefix(k, prefix)
 }
 
 // under iterates over all keys under prefix. The bucket must not change meanwhile.
-func under(b *bbolt.Bucket, prefix []byte) func(yield func(rest, v []byte) bool) {
+func under(b table, prefix []byte) func(yield func(rest, v []byte) bool) {
 	return following(b, prefix, nil)
 }

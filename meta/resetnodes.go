@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-
-	"go.etcd.io/bbolt"
 )
 
 // resetAtOnce is how many records one transaction of [DB.ResetNodes] reads.
@@ -68,7 +66,12 @@ func (db *DB) ResetNodes(ctx context.Context) error {
 func (db *DB) offLog(fn func(*txn) error) error {
 	db.writing.Lock()
 	defer db.writing.Unlock()
-	return db.update(roomAlways, func(tx *bbolt.Tx) error { return fn(&txn{Tx: tx}) })
+	if err := db.update(roomAlways, fn); err != nil {
+		return err
+	}
+	index, _ := db.Position()
+	db.recent.reset(index, &db.current.Load().seal)
+	return nil
 }
 
 // resetSome replaces up to resetAtOnce records after last by the results of reset. It returns the last key that it

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -46,7 +47,13 @@ func (db *DB) Snapshot() (*Snapshot, error) {
 		h.release()
 		return nil, fmt.Errorf("open snapshot: %w", err)
 	}
+	sealed := &sealedTx{h: h, tx: tx, txID: h.txID, seal: h.seal}
 	verify := sync.OnceValue(func() error {
+		if _, err := sealed.scan(db.stoppable(h.file, db.corruption)); err != nil {
+			db.requestScan() // the bad page may not be a part of the current state
+			return cmp.Or(db.corruption(), err)
+		}
+		// Checksums do not show what was corrupt before they were adopted.
 		return guarded(h.name, func() error {
 			_, corrupt := db.verifier.scan(&txn{Tx: tx}, nil, math.MaxInt)
 			return corrupt
@@ -55,11 +62,12 @@ func (db *DB) Snapshot() (*Snapshot, error) {
 	return &Snapshot{Index: m.index, Position: m.position, Size: tx.Size(), tx: tx, h: h, verify: verify}, nil
 }
 
-// Verify returns [ErrManifestCorrupt] if a repository has a corrupt manifest. Only the first call reads the manifests.
+// Verify scans the snapshot like [DB.Verify]. It also returns [ErrManifestCorrupt] if a repository has a corrupt
+// manifest. Only the first call reads the file.
 func (s *Snapshot) Verify() error { return s.verify() }
 
 // WriteTo writes a valid database file of Size bytes, which [DB.Install] accepts. If [Snapshot.Verify] fails, WriteTo
-// writes nothing, so that no peer or backup receives a corrupt manifest (I14).
+// writes nothing, so that no peer or backup receives corruption (I14).
 func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	if err := s.Verify(); err != nil {
 		return 0, fmt.Errorf("copy database: %w", err)

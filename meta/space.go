@@ -44,7 +44,7 @@ func roomOf(tx *bbolt.Tx, commands int64) int64 {
 // freelistRoom estimates how many bytes of new pages a transaction needs to write the freelist. Each page that is
 // free, or has become free since the last checkpoint, needs eight bytes.
 func (db *DB) freelistRoom(h *handle) int64 {
-	return roomAlways + (h.free+db.dirty.Load())/pageSize*8
+	return roomAlways + (h.free.Load()+db.dirty.Load())/pageSize*8
 }
 
 // reserve ensures that need bytes can be written to a database of size bytes. It extends the file in steps. On a full
@@ -67,7 +67,7 @@ func (h *handle) reserve(size, need int64, extend extender) error {
 			return nil // if allocation is not supported, the write itself reports a full disk
 		}
 	}
-	if h.free+h.reserved-size >= need/4 {
+	if h.free.Load()+h.reserved-size >= need/4 {
 		return nil
 	}
 	return full(fmt.Errorf("reserve space: %w", err))

@@ -30,10 +30,8 @@ func (db *DB) Stats() (st Stats, err error) {
 
 // freeBytes returns how many bytes of the file can be reused for new pages.
 func (db *DB) freeBytes() int64 {
-	db.writing.Lock()
-	defer db.writing.Unlock()
 	if h := db.current.Load(); h != nil {
-		return h.free
+		return h.free.Load()
 	}
 	return 0
 }

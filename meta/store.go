@@ -103,6 +103,11 @@ func (s *Store) proposeAs(ctx context.Context, t *commandType, body stamped, rep
 	if err := s.allowed(t, body); err != nil {
 		return err
 	}
+	if t.has(changesImages) {
+		if err := s.AwaitFirstScan(); err != nil {
+			return fmt.Errorf("%w: %w", ErrUnavailable, err)
+		}
+	}
 	command := encodeCommand(t, body)
 	if err := theCodec().dec.Unmarshal(command[envelopeSize:], t.newBody()); err != nil {
 		return fmt.Errorf("%w: %w", ErrName, err)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	"go.etcd.io/bbolt"
 )
 
 // StreamKind is the kind of the objects about image streams. Their namespace is empty, and their name is that of the
@@ -123,7 +122,7 @@ func (db *DB) StreamNames(prefix, last string, n int) (names []RepoName, more bo
 }
 
 // streamNames returns the first n names from the keys of a bucket. Before the names, the keys have the text key.
-func streamNames(b *bbolt.Bucket, key, prefix, last string, n int) (names []RepoName) {
+func streamNames(b table, key, prefix, last string, n int) (names []RepoName) {
 	for rest := range following(b, []byte(key+prefix), []byte(strings.TrimPrefix(last, prefix))) {
 		if len(names) == n {
 			break

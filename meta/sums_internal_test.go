@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
-
-	"go.etcd.io/bbolt"
 )
 
 // manyBlobs opens a database with so many blobs that a count has several pieces.
@@ -20,9 +18,9 @@ func manyBlobs(t *testing.T, dir string) *DB {
 	}
 	db.writing.Lock()
 	defer db.writing.Unlock()
-	err = db.update(1<<20, func(tx *bbolt.Tx) error {
+	err = db.update(1<<20, func(tx *txn) error {
 		for i := range id(2 * pieceRecords) {
-			if err := bucket(&txn{Tx: tx}, bucketBlobs).Put(keyID(i), blobRecord{packed: make([]byte, 33)}.pack()); err != nil {
+			if err := bucket(tx, bucketBlobs).Put(keyID(i), blobRecord{packed: make([]byte, 33)}.pack()); err != nil {
 				return err
 			}
 		}

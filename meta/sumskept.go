@@ -19,6 +19,7 @@ type keptSums struct {
 	now   *sums      // nil before they are read or counted, and after another state was installed
 	saved *os.File   // guarded by mu: has the sums of the last clean stop, which are current until something changes them
 	rest  int64      // guarded by mu: if now is not nil, where the rest of saved begins
+	seed  uint32     // the checksum of the stamp of saved
 
 	since *[]func(*sums) // guarded by DB.writing: what changed since the walk began; nil while nobody walks
 }
@@ -112,6 +113,9 @@ func (db *DB) walkFrom(ended func() error, h *handle, tx *bbolt.Tx) (s *sums, er
 	defer h.release()
 	defer func() { _ = tx.Rollback() }() // never fails: it is open, and reads
 	defer h.returnPages()                // while the transaction keeps the file where it is mapped
+	if err := db.AwaitFirstScan(); err != nil {
+		return nil, err
+	}
 	err = guarded(h.name, func() error {
 		s, err = walkSums(&txn{Tx: tx}, func() error {
 			if runtime.Gosched(); db.current.Load() != h {

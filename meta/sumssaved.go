@@ -15,14 +15,15 @@ import (
 //
 //	sums of repositories and namespaces · facts of ids · sumsVersion u8 · the content of CURRENT
 //
-// The first two parts begin with their length u64 and their CRC-32C u32. Lists of repositories need only the first.
+// The first two parts begin with their length u64 and their CRC-32C u32. Lists of repositories need only the first. Each
+// CRC is XORed with that of the stamp, so that a zeroed part or one of an older file does not match.
 const (
 	sumsName = "sums" + tempSuffix
 	partHead = 8 + 4
 )
 
 // sumsVersion must change with the format, and with the meaning of any sum.
-const sumsVersion = 1
+const sumsVersion = 2
 
 // sumsStamp identifies the state to which saved sums belong. It is the end of the file, so an incomplete file has none.
 func sumsStamp(current []byte) []byte { return append([]byte{sumsVersion}, current...) }
@@ -53,7 +54,7 @@ func (k *keptSums) load(all bool) {
 		return
 	}
 	if k.now == nil {
-		b, err := readPart(k.saved, 0)
+		b, err := readPart(k.saved, 0, k.seed)
 		if err != nil {
 			k.discard()
 			return
@@ -63,7 +64,7 @@ func (k *keptSums) load(all bool) {
 	if !all {
 		return
 	}
-	b, err := readPart(k.saved, k.rest)
+	b, err := readPart(k.saved, k.rest, k.seed)
 	if err != nil {
 		k.now = nil
 		k.discard()
@@ -80,7 +81,7 @@ func (k *keptSums) discard() {
 }
 
 // readPart returns the part that begins at an offset.
-func readPart(f *os.File, at int64) ([]byte, error) {
+func readPart(f *os.File, at int64, seed uint32) ([]byte, error) {
 	var head [partHead]byte
 	info, err := f.Stat()
 	if err == nil {
@@ -91,20 +92,20 @@ func readPart(f *os.File, at int64) ([]byte, error) {
 		return nil, errors.Join(err, ErrCorrupt)
 	}
 	b := make([]byte, n)
-	if _, err = f.ReadAt(b, at+partHead); err == nil && checksum(b) != binary.BigEndian.Uint32(head[8:]) {
+	if _, err = f.ReadAt(b, at+partHead); err == nil && checksum(b)^seed != binary.BigEndian.Uint32(head[8:]) {
 		err = ErrCorrupt
 	}
 	return b, err
 }
 
 // appendPart appends a part to b, which pack writes.
-func appendPart(b []byte, pack func(*packer)) []byte {
+func appendPart(b []byte, seed uint32, pack func(*packer)) []byte {
 	at := len(b)
 	p := packer{append(b, make([]byte, partHead)...)}
 	pack(&p)
 	part := p.b[at+partHead:]
 	binary.BigEndian.PutUint64(p.b[at:], uint64(len(part)))
-	binary.BigEndian.PutUint32(p.b[at+8:], checksum(part))
+	binary.BigEndian.PutUint32(p.b[at+8:], checksum(part)^seed)
 	return p.b
 }
 
@@ -128,7 +129,7 @@ func (db *DB) saveSums() (int, error) {
 	if f := findSums(db.cfg.Dir, current); f != nil {
 		return 0, f.Close()
 	}
-	b := db.packSums()
+	b := db.packSums(checksum(sumsStamp(current)))
 	if b == nil {
 		return 0, nil
 	}
@@ -140,7 +141,7 @@ func (db *DB) saveSums() (int, error) {
 }
 
 // packSums returns the sums of the durable state. It returns nil if they are not counted, or if there is a newer state.
-func (db *DB) packSums() []byte {
+func (db *DB) packSums(seed uint32) []byte {
 	db.writing.Lock()
 	defer db.writing.Unlock()
 	k := &db.sums
@@ -153,7 +154,7 @@ func (db *DB) packSums() []byte {
 		return nil
 	}
 	b := make([]byte, 0, 64*len(k.now.repos)+256*len(k.now.pages.packed)) // about as long as it will be
-	return appendPart(appendPart(b, k.now.pack), k.now.packIDs)
+	return appendPart(appendPart(b, seed, k.now.pack), seed, k.now.packIDs)
 }
 
 // An idleSaver saves the sums while nothing changes, so that a start after a crash mostly finds them, too.

@@ -157,6 +157,7 @@ func TestOtherSavedSumsAreCountedAgain(t *testing.T) {
 		"an earlier state": {change: func([]byte) []byte { return nil }},
 		"incomplete":       {change: func(b []byte) []byte { return b[:len(b)/2] }},
 		"damaged":          {change: func(b []byte) []byte { b[40]++; return b }, used: true},
+		"zeroed":           {change: func(b []byte) []byte { clear(b[:40]); return b }, used: true},
 		"too long":         {change: func(b []byte) []byte { b[0]++; return b }, used: true},
 		"damaged later":    {change: func(b []byte) []byte { b[len(b)-8240]++; return b }, used: true},
 		"empty":            {change: func([]byte) []byte { return []byte{} }},

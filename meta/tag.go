@@ -80,6 +80,9 @@ func findTag(tx *txn, repo RepoName, t Tag) (v []byte, key manifestKey, manifest
 	if manifest = getManifest(tx, r, key.id); manifest == nil {
 		return nil, key, nil, fmt.Errorf("tag %s:%s has no manifest: %w", repo, t, ErrCorrupt)
 	}
+	if tx.confirm && bucket(tx, bucketTagged).Get(keyTagged(r, key.id, t)) == nil {
+		return nil, key, nil, errUnconfirmed
+	}
 	return v, key, manifest, nil
 }
 
@@ -122,7 +125,7 @@ func (db *DB) StatTag(repo RepoName, tag Tag) (m Manifest, size int64, err error
 }
 
 func (db *DB) tagManifest(repo RepoName, tag Tag, withPayload bool) (m Manifest, size int64, err error) {
-	err = db.view(func(tx *txn) error {
+	err = db.viewPull(func(tx *txn) error {
 		_, key, manifest, err := findTag(tx, repo, tag)
 		if err != nil {
 			return err

@@ -86,7 +86,7 @@ func (v *verifier) matches(packed, payload []byte) bool {
 // end, and the error of the first corrupt manifest.
 func (v *verifier) scan(tx *txn, after []byte, n int) (last []byte, corrupt error) {
 	manifests := bucket(tx, bucketManifests)
-	if manifests == nil { // the engine also works without the buckets of a registry
+	if manifests.Bucket == nil { // the engine also works without the buckets of a registry
 		return nil, nil
 	}
 	for k, record := range following(manifests, nil, after) {

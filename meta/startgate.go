@@ -1,0 +1,102 @@
+package meta
+
+import (
+	"errors"
+	"time"
+)
+
+const (
+	// scanAtOpenMax is the size from which OpenDB verifies only the small buckets before it returns.
+	scanAtOpenMax = 16 << 20
+	// startWait is how long after the start requests wait for the first scan. After that, pulls matter more (I8).
+	startWait = 5 * time.Second
+)
+
+var (
+	errFirstScan   = errors.New("the first scan since the start has not finished")
+	errUnconfirmed = errors.New("records do not confirm each other")
+)
+
+// small reports whether a bucket does not grow with the images. A start needs these buckets, and verifies them first.
+func (b bucketName) small() bool {
+	switch b {
+	case bucketSystem, bucketRules, bucketAccounts, bucketSecrets, bucketLocks, bucketResources, bucketTokens,
+		bucketBindings, bucketNodes, bucketQuotas:
+		return true
+	default:
+		return false
+	}
+}
+
+// A startGate holds requests back during the first scan of a large database. A nil gate is open.
+type startGate struct {
+	scanned chan struct{} // closed when the scan has ended, with any result
+	until   time.Time
+}
+
+func (g *startGate) closed() bool {
+	if g == nil {
+		return false
+	}
+	select {
+	case <-g.scanned:
+		return false
+	default:
+		return time.Now().Before(g.until)
+	}
+}
+
+func (g *startGate) wait() {
+	if g.closed() {
+		select {
+		case <-g.scanned:
+		case <-time.After(time.Until(g.until)):
+		}
+	}
+}
+
+// beginFirstScan scans the checkpoint as it was opened, because that state has the freelist on which all writes rely.
+func (db *DB) beginFirstScan(h *handle) {
+	h.acquire()
+	s := &sealedTx{h: h, tx: h.unverified, txID: h.unverified.ID(), seal: h.seal}
+	h.unverified = nil
+	db.start = &startGate{scanned: make(chan struct{}), until: time.Now().Add(startWait)}
+	db.findings.turn <- struct{}{}
+	go func() { // cannot wait for Run, because reads before Run wait for it; Close ends it
+		db.seam.beforeFirstScan()
+		_ = db.scanCurrent(func() error { return nil }, s, false) // the findings have the error
+		close(db.start.scanned)
+		<-db.findings.turn
+	}()
+}
+
+// AwaitFirstScan waits until the database was scanned once, but only until five seconds after it was opened. It
+// returns [Integrity.Corrupt].
+func (db *DB) AwaitFirstScan() error {
+	db.start.wait()
+	return db.corruption()
+}
+
+// viewPull is view for the reads of a pull. They need not wait for the first scan if they succeed with tx.confirm set.
+// A failure waits, because no other record confirms an absence. So fn may be called twice.
+func (db *DB) viewPull(fn func(tx *txn) error) error {
+	if db.start.closed() {
+		err := db.view(func(tx *txn) error {
+			tx.confirm = true
+			return fn(tx)
+		})
+		if err == nil {
+			return nil
+		}
+	}
+	return db.view(fn)
+}
+
+// explainPanic is mustDamage, but blames any panic on corruption that the first scan confirms. Otherwise a corrupt
+// record could crash each start before the scan finds it.
+func (db *DB) explainPanic(h *handle, p any) error {
+	if err := db.AwaitFirstScan(); err != nil {
+		return err
+	}
+	return mustDamage(h.name, p)
+}
