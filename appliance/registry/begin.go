@@ -51,3 +51,23 @@ func beginWhile(
 	over = true
 	return f, begun, err
 }
+
+// headersFirst returns a writer that sends its headers immediately if b is in another registry. A range of such a blob
+// may wait longer than beginMax for the download.
+func headersFirst(w http.ResponseWriter, b meta.Blob) http.ResponseWriter {
+	if !b.Remote {
+		return w
+	}
+	return headerFlusher{w}
+}
+
+type headerFlusher struct{ http.ResponseWriter }
+
+// WriteHeader implements [http.ResponseWriter].
+func (f headerFlusher) WriteHeader(status int) {
+	f.ResponseWriter.WriteHeader(status)
+	_ = http.NewResponseController(f.ResponseWriter).Flush() // if this fails, the next write does, too
+}
+
+// Unwrap lets [http.ResponseController] use the original writer.
+func (f headerFlusher) Unwrap() http.ResponseWriter { return f.ResponseWriter }

@@ -150,7 +150,7 @@ func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) er
 	defer func() { _ = f.Close() }() // nothing was written
 	if conditional(req) {
 		blobHeaders(w.Header(), b, false)
-		http.ServeContent(tls.BulkWriter(w, req), req, "", time.Time{}, r.logged(req.Context(), b, f))
+		http.ServeContent(tls.BulkWriter(headersFirst(w, b), req), req, "", time.Time{}, r.logged(req.Context(), b, f))
 		r.sending(req, b, announced(w.Header()))
 		return nil
 	}

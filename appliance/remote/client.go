@@ -171,14 +171,16 @@ func (c *Client) Blob(
 	if err != nil {
 		return nil, 0, err
 	}
-	if body, size, err = blobOf(answer, offset, wanted); err != nil {
+	if body, size, err = c.blobOf(ctx, answer, offset, wanted); err != nil {
 		return nil, 0, &Error{From: r.Name, Err: err}
 	}
 	return body, size, nil
 }
 
 // blobOf returns the results of [Client.Blob] for an answer. After an error, the answer is closed.
-func blobOf(answer *http.Response, offset, wanted int64) (body io.ReadCloser, size int64, err error) {
+func (c *Client) blobOf(
+	ctx context.Context, answer *http.Response, offset, wanted int64,
+) (body io.ReadCloser, size int64, err error) {
 	if answer.ContentLength < 0 && strings.HasPrefix(answer.Header.Get("Content-Type"), "text/html") {
 		_ = answer.Body.Close()
 		return nil, 0, errors.New("sent a web page instead of a blob, perhaps a login page")
@@ -193,11 +195,49 @@ func blobOf(answer *http.Response, offset, wanted int64) (body io.ReadCloser, si
 	if partial {
 		return answer.Body, size, nil
 	}
-	if _, err := io.CopyN(io.Discard, answer.Body, offset); err != nil { // the registry does not support ranges
+	if err := c.skip(ctx, answer, offset); err != nil { // the registry does not support ranges
 		_ = answer.Body.Close()
 		return nil, 0, fmt.Errorf("read blob: %w", err)
 	}
 	return answer.Body, size, nil
+}
+
+// skip discards the first n bytes of a response, at the rate of its link.
+func (c *Client) skip(ctx context.Context, answer *http.Response, n int64) error {
+	const piece = 32 << 10
+	for ; n > 0; n -= piece {
+		got, err := io.CopyN(io.Discard, answer.Body, min(n, piece))
+		if err != nil {
+			return err
+		}
+		if link := c.cfg.Link(firstRequest(answer.Request).URL.Host); link != nil {
+			if err := link.await(ctx, int(got)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// A Range is a part of a blob.
+type Range struct {
+	Digest         digest.Digest
+	Size           int64 // of the entire blob
+	Offset, Length int64
+}
+
+// Range opens a part of a blob. It fails unless the registry sends exactly that part. The caller must close the body.
+func (c *Client) Range(ctx context.Context, r Repository, part Range) (io.ReadCloser, error) {
+	span := fmt.Sprintf("%d-%d", part.Offset, part.Offset+part.Length-1)
+	answer, err := c.ask(ctx, r, http.MethodGet, "blobs/"+part.Digest.String(), http.Header{"Range": {"bytes=" + span}})
+	if err != nil {
+		return nil, err
+	}
+	if answer.Header.Get("Content-Range") != fmt.Sprintf("bytes %s/%d", span, part.Size) {
+		_ = answer.Body.Close()
+		return nil, &Error{From: r.Name, Err: fmt.Errorf("the response is not the range %s of %s", span, part.Digest)}
+	}
+	return answer.Body, nil
 }
 
 // Has reports whether the repository has a blob of that size.

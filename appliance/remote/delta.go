@@ -85,7 +85,7 @@ func (c *Client) Delta(ctx context.Context, r Repository, q DeltaRequest, wanted
 		}
 		wanted = -1
 	}
-	if a.Body, a.Size, err = blobOf(answer, from, wanted); err == nil {
+	if a.Body, a.Size, err = c.blobOf(ctx, answer, from, wanted); err == nil {
 		if _, err = io.CopyN(io.Discard, a.Body, q.Offset-from); err != nil {
 			err = errors.Join(err, a.Body.Close())
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -43,13 +45,16 @@ var errHidden = errors.New("its name leads to an address of this machine alone, 
 // registry also cannot redirect to an address that is less public than its own, see [Network.refuse]. A proxy may have
 // any address.
 type Network struct {
+	// Log receives the downloads that stall. It may be replaced before the first request.
+	Log *slog.Logger
+
 	scopes lru.Cache[string, scope] // of registries, by host without port
 	dial   func(d *net.Dialer, ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // NewNetwork returns a Network without connections.
 func NewNetwork() *Network {
-	return &Network{lru.New[string, scope](hostsMax), (*net.Dialer).DialContext}
+	return &Network{slog.New(slog.DiscardHandler), lru.New[string, scope](hostsMax), (*net.Dialer).DialContext}
 }
 
 // of returns the scope of the address by which a registry was last reached. If the address is unknown, for example
@@ -136,24 +141,41 @@ func (n *Network) dialer(r route) func(ctx context.Context, network, address str
 
 // A Transport sends requests over a [Network]. It is safe for concurrent use.
 type Transport struct {
-	network    *Network
-	route      route
-	soon, late *http.Transport // late is for blobs
+	network  *Network
+	route    route
+	template *http.Transport // is only cloned
+	pool     atomic.Pointer[pool]
 }
 
 // Over returns a Transport that uses the TLS configuration of t, and takes ownership of t. If by is not empty, by is
 // the registry that redirects to the hosts which the Transport connects to.
 func (n *Network) Over(t *http.Transport, by string) *Transport {
 	r := route{by: by, insecure: t.TLSClientConfig != nil && t.TLSClientConfig.InsecureSkipVerify}
-	t.DialContext, t.ResponseHeaderTimeout = n.dialer(r), answerMax
-	t.MaxResponseHeaderBytes = headerBytesMax
-	late := t.Clone()
-	late.DialContext, late.ResponseHeaderTimeout = n.dialer(route{by: r.by, insecure: r.insecure, blobs: true}), BlobMax
-	return &Transport{network: n, route: r, soon: t, late: late}
+	return n.transport(t, r)
+}
+
+// transport returns a Transport for the hosts of a route.
+func (n *Network) transport(template *http.Transport, r route) *Transport {
+	template.DialContext = n.dialer(r)
+	template.ResponseHeaderTimeout = answerMax
+	template.MaxResponseHeaderBytes = headerBytesMax
+	t := &Transport{network: n, route: r, template: template}
+	t.pool.Store(t.newPool())
+	return t
+}
+
+// newPool returns a pool without connections.
+func (t *Transport) newPool() *pool {
+	blobs := t.route
+	blobs.blobs = true
+	late := t.template.Clone()
+	late.DialContext = t.network.dialer(blobs)
+	late.ResponseHeaderTimeout = 0 // see [Transport.download]
+	return &pool{soon: t.template.Clone(), late: late}
 }
 
 // RoundTrip implements [http.RoundTripper].
-func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t *Transport) RoundTrip(r *http.Request) (answer *http.Response, err error) {
 	if err := t.refuse(r.URL.Hostname()); err != nil {
 		return nil, err
 	}
@@ -162,11 +184,11 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		to = r.Clone(r.Context())
 		to.URL.Host, to.Host = at, at
 	}
-	over := t.soon
 	if forBlob(r) {
-		over = t.late
+		answer, err = t.download(to)
+	} else {
+		answer, err = t.send(t.pool.Load(), to)
 	}
-	answer, err := over.RoundTrip(to)
 	if err != nil {
 		return nil, err
 	}
@@ -189,17 +211,20 @@ func (t *Transport) refuse(host string) error {
 }
 
 // CloseIdleConnections closes the connections that no request uses.
-func (t *Transport) CloseIdleConnections() {
-	t.soon.CloseIdleConnections()
-	t.late.CloseIdleConnections()
-}
+func (t *Transport) CloseIdleConnections() { t.pool.Load().closeIdle() }
 
 // forBlob reports whether a request asks for a blob, or was redirected from such a request.
 func forBlob(r *http.Request) bool {
+	r = firstRequest(r)
+	return r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/blobs/")
+}
+
+// firstRequest returns the request that was redirected to r, or r itself.
+func firstRequest(r *http.Request) *http.Request {
 	for r.Response != nil && r.Response.Request != nil {
 		r = r.Response.Request
 	}
-	return r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/blobs/")
+	return r
 }
 
 // hostname returns host[:port] without the port, and without the brackets of an IPv6 address.

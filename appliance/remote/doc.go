@@ -12,8 +12,9 @@
 // fails again and again is not requested for a while. A registry that cannot be reached, or whose login fails in that
 // way, gets no requests at all for a while. An [Error] has the length of the pause.
 //
-// The Client repeats a request only with a new token. Callers repeat requests with a [Retry], after the failures that
-// are [Temporary]. [Client.Outage] tells since when a registry fails.
+// The Client repeats a request only with a new token, and a [Transport] only for a blob that does not begin. Callers
+// repeat requests with a [Retry], after the failures that are [Temporary]. [Client.Outage] tells since when a registry
+// fails.
 //
 // The package stores nothing that it reads. It compares manifests with their digests, but not blobs, which pass
 // through. appliance/doc/adr/0039-fetch-through-from-origins.md explains why it uses go-containerregistry.

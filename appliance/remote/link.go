@@ -322,6 +322,11 @@ func (l *Link) Add(n int64) { l.fresh.Add(n) }
 // Take counts n bytes that came for a client. It waits until the link has room for them, or until ctx ends.
 func (l *Link) Take(ctx context.Context, n int) error {
 	l.fresh.Add(int64(n))
+	return l.await(ctx, n)
+}
+
+// await is like Take, for bytes that are counted already.
+func (l *Link) await(ctx context.Context, n int) error {
 	for n > 0 && l.bound.Load() {
 		some, wait := l.allow(n, ForClient)
 		if n -= some; some > 0 {

@@ -116,11 +116,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 
 // redirected returns the host of r if another host has redirected the request there, and "" otherwise.
 func redirected(r *http.Request) string {
-	first := r
-	for first.Response != nil && first.Response.Request != nil {
-		first = first.Response.Request
-	}
-	if naming.SameHost(first.URL.Host, r.URL.Host) {
+	if naming.SameHost(firstRequest(r).URL.Host, r.URL.Host) {
 		return ""
 	}
 	return r.URL.Host

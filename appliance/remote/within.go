@@ -27,10 +27,7 @@ var (
 // have any address.
 func (n *Network) Within(t *http.Transport, reach Reach) *Transport {
 	limit := scope(reach)
-	r := route{within: &limit}
-	t.DialContext, t.ResponseHeaderTimeout = n.dialer(r), answerMax
-	t.MaxResponseHeaderBytes = headerBytesMax
-	return &Transport{network: n, route: r, soon: t, late: t}
+	return n.transport(t, route{within: &limit})
 }
 
 // refuseBeyond returns an error if ip is less public than limit.

@@ -165,6 +165,12 @@ func (c *Cache) source(rb meta.RemoteBlob, use remote.Priority) *replicate.Upstr
 			})
 			return body, size, err
 		},
+		Range: func(ctx context.Context, offset, length int64) (io.ReadCloser, error) {
+			part := remote.Range{Digest: rb.Digest, Size: rb.Size, Offset: offset, Length: length}
+			return c.fetch(ctx, rb.Origin, int(remote.ForClient), func(r remote.Repository) (io.ReadCloser, error) {
+				return c.Client.Range(ctx, r, part)
+			})
+		},
 		Retry: func() func(context.Context, error) bool {
 			var retry remote.Retry
 			return func(ctx context.Context, err error) bool { return retry.Again(ctx, err, remote.ShortFailure) }

@@ -48,8 +48,10 @@ type transportKey struct {
 }
 
 func newCredentials(cfg *Config) credentials {
+	network := remote.NewNetwork()
+	network.Log = cfg.Log
 	return credentials{
-		cfg: cfg, centre: new(atomic.Pointer[Centre]), network: remote.NewNetwork(),
+		cfg: cfg, centre: new(atomic.Pointer[Centre]), network: network,
 		known:      lru.New[meta.RepoName, streamLogins](loginsMax),
 		transports: lru.NewWithEvict(transportsMax, func(_ transportKey, t *remote.Transport) { t.CloseIdleConnections() }),
 	}

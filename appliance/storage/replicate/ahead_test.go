@@ -3,6 +3,8 @@ package replicate_test
 import (
 	"bytes"
 	"io"
+	mathrand "math/rand/v2"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +41,43 @@ func TestARangeOfAnotherRegistryDoesNotWaitForWhatIsBeforeIt(t *testing.T) {
 					t.Errorf("%d requests, want one for the blob and one for both ranges", n)
 				}
 			})
+		})
+	}
+}
+
+func TestRangesShareOneDownload(t *testing.T) {
+	const size = 4 * mib
+	b := content(1, size)
+	for seed := range uint64(4) {
+		synctest.Test(t, func(t *testing.T) {
+			n := newCluster(t, timing(), "").nodes[0]
+			blob := n.claim("a/b", "quay.example/a/b", b)
+			blob.noRanges = seed == 0
+			blob.half = func() { <-time.After(time.Minute) }
+			random := mathrand.New(mathrand.NewPCG(seed, 0))
+			var readers sync.WaitGroup
+			for range 24 {
+				at := size - 1 - random.IntN(size>>random.IntN(8))
+				got := make([]byte, 1+random.IntN(size-at))
+				readers.Go(func() {
+					f, err := n.Store().OpenFrom(t.Context(), blob.Blob, blob.upstream())
+					if err != nil {
+						t.Error(err)
+						return
+					}
+					defer func() { _ = f.Close() }()
+					if _, err := f.Seek(int64(at), io.SeekStart); err != nil {
+						t.Error(err)
+					}
+					if _, err := io.ReadFull(f, got); err != nil || !bytes.HasPrefix(b[at:], got) {
+						t.Errorf("seed %d: wrong bytes at %d (%v)", seed, at, err)
+					}
+				})
+			}
+			readers.Wait()
+			if asked, extra := blob.asked.Load(), blob.ranged.Load(); asked > 4 || extra > size/16 {
+				t.Errorf("seed %d: %d requests, and %d bytes beside the blob", seed, asked, extra)
+			}
 		})
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // aheadMax is how far ahead of the received bytes a reader may wait. A reader that wants bytes further ahead, such as
-// the end of a large layer, asks a node for these alone.
+// the end of a large layer, asks a node for these alone. An upstream is asked only for the [tail].
 const aheadMax = 8 << 20
 
 // aheadPauses times Config.Hedge is how long a reader waits for the bytes between the transfer and its range. This
@@ -27,6 +27,9 @@ type follower struct {
 	since time.Time       // when it began to wait for them; zero if it does not
 	done  <-chan struct{} // closed when the reader's context ends
 	cause func() error    // returns why the context ended
+
+	// tail is [Replicator.readTail]. It is nil if the blob comes from other nodes.
+	tail func(p []byte, off int64) (int, <-chan struct{})
 
 	// instead opens the blob in another way if the transfer ends with an error.
 	instead func(err error, off int64) (io.ReadSeekCloser, error)
@@ -79,6 +82,9 @@ func (f *follower) step(p []byte) (int, error) {
 		return n, nil
 	}
 	if err == nil && f.far() {
+		if f.tail != nil {
+			return f.stepAhead(p, wait)
+		}
 		err = errFar
 	}
 	if err != nil {
@@ -102,6 +108,22 @@ func (f *follower) step(p []byte) (int, error) {
 	case <-f.done:
 		return 0, f.cause()
 	}
+}
+
+// stepAhead is step for a reader that is far ahead of a transfer from an upstream. It gets no download of its own,
+// because the traffic would grow with the number of readers.
+func (f *follower) stepAhead(p []byte, arrived <-chan struct{}) (int, error) {
+	n, grown := f.tail(p, f.off)
+	if n > 0 || len(p) == 0 {
+		return n, nil
+	}
+	select {
+	case <-arrived:
+	case <-grown:
+	case <-f.done:
+		return 0, f.cause()
+	}
+	return 0, nil
 }
 
 // far reports whether the reader should no longer wait for the transfer.

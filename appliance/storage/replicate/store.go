@@ -200,6 +200,9 @@ func (r *Replicator) openAway(
 		return nil, fmt.Errorf("open blob %s: %w", c.Digest, errStopped)
 	}
 	f := &follower{tr: tr, ahead: aheadPauses * r.cfg.Hedge, done: ctx.Done(), cause: ctx.Err}
+	if from != nil {
+		f.tail = func(p []byte, off int64) (int, <-chan struct{}) { return r.readTail(ctx, tr, p, off) }
+	}
 	f.instead = func(err error, off int64) (io.ReadSeekCloser, error) {
 		if unkept(err) {
 			return r.openRest(ctx, tr, off)

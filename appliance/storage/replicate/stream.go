@@ -14,7 +14,7 @@ import (
 )
 
 // A stream reads a blob from other nodes without keeping it. It is used on a witness, on a full disk, and far ahead of
-// a transfer. It is not safe for concurrent use.
+// a transfer between nodes. It is not safe for concurrent use.
 type stream struct {
 	copies  meta.BlobCopies
 	foreign bool // whether it reads from an upstream

@@ -32,6 +32,8 @@ type transfer struct {
 
 	pushed atomic.Pointer[time.Time] // when a push last wanted it; nil if none did
 
+	tail tail // only of a transfer from an upstream
+
 	// Guarded by transfers.mu.
 	bucket  int           // in which it waits
 	element *list.Element // in the bucket; nil while it runs

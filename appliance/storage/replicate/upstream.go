@@ -21,6 +21,8 @@ type Upstream struct {
 	// must wait until the whole blob is verified. ctx also limits reading. The caller must close the body. The body may
 	// implement [Paced], and the error may be a [*LaterError]. urgency is the lowest of all who want the blob.
 	Open func(ctx context.Context, offset int64, urgency int) (body io.ReadCloser, size int64, err error)
+	// Range opens a part of the blob for a client. It fails if the upstream does not support ranges. It may be nil.
+	Range func(ctx context.Context, offset, length int64) (io.ReadCloser, error)
 	// Delta returns a shorter way to the blob, or nil if there is none. The only error is a [*LaterError]. If that way
 	// fails, the transfer continues with Open. Delta may be nil.
 	Delta func(ctx context.Context, urgency int) (Delta, error)
@@ -257,7 +259,18 @@ func (r *Replicator) pullFrom(ctx context.Context, tr *transfer, u *blobstore.Up
 		default:
 			return err
 		}
+		r.logResumed(ctx, tr, u.Size(), err)
 	}
+}
+
+// logResumed logs that a download from an upstream continues after err.
+func (r *Replicator) logResumed(ctx context.Context, tr *transfer, offset int64, err error) {
+	log := r.log.With("digest", tr.copies.Digest, "from", tr.from.Name, "offset", offset)
+	if errors.Is(err, context.Canceled) { // by the guarded reader
+		log.WarnContext(ctx, "download stalled, retrying on a new connection")
+		return
+	}
+	log.InfoContext(ctx, "download interrupted, resuming", "err", err)
 }
 
 // retry returns the result of Retry, or a function that never retries.

@@ -37,6 +37,9 @@ type foreign struct {
 	from  atomic.Int64  // where the last answer began
 	slow  chan struct{} // closed when it may answer; nil: at once
 	half  func()        // called when half of the first answer was read
+
+	noRanges bool
+	ranged   atomic.Int64 // how many bytes it has sent as ranges
 }
 
 var errGone = errors.New("no route to host")
@@ -85,6 +88,14 @@ func (f *foreign) upstream() *replicate.Upstream {
 				size = -1
 			}
 			return io.NopCloser(from), size, nil
+		},
+		Range: func(_ context.Context, offset, length int64) (io.ReadCloser, error) {
+			f.asked.Add(1)
+			if f.noRanges {
+				return nil, errors.ErrUnsupported
+			}
+			f.ranged.Add(length)
+			return io.NopCloser(bytes.NewReader(f.sends[offset:][:length])), nil
 		},
 		Kept: func(ctx context.Context) error { return f.n.meta.FetchedBlob(ctx, f.repo, f.Digest, f.Size) },
 		Recorded: func() bool {

@@ -1,0 +1,185 @@
+package remote
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+)
+
+// A link that changes its address, or a firewall that loses its state, kills all connections without a reset. This
+// file detects that, and replaces them.
+
+const (
+	// suspectAfter is how long a failed request must have waited, so that the other connections are replaced, too.
+	suspectAfter = 2 * time.Second
+	// silenceMax is how long a download may receive nothing. Then its request is sent again, or its body fails.
+	silenceMax = 45 * time.Second
+)
+
+// errStalled ends a download that receives nothing.
+var errStalled = errors.New("the connection stalled: no data was received")
+
+// A pool has the connections of a [Transport].
+type pool struct{ soon, late *http.Transport } // late is for blobs
+
+func (p *pool) closeIdle() {
+	p.soon.CloseIdleConnections()
+	p.late.CloseIdleConnections()
+}
+
+// retire replaces p, unless that has happened. Running requests continue. Closing the idle connections is not enough,
+// because HTTP/2 also sends new requests over a busy one.
+func (t *Transport) retire(p *pool) {
+	t.pool.CompareAndSwap(p, t.newPool())
+	p.closeIdle()
+}
+
+// send sends a request over a connection of p. It retires p if the request or its body fails after a silence.
+func (t *Transport) send(p *pool, r *http.Request) (*http.Response, error) {
+	over := p.soon
+	if forBlob(r) {
+		over = p.late
+	}
+	failed := func(waitingSince time.Time) {
+		if time.Since(waitingSince) >= suspectAfter {
+			t.retire(p)
+		}
+	}
+	began := time.Now()
+	answer, err := over.RoundTrip(r)
+	if err != nil {
+		failed(began)
+		return nil, err
+	}
+	answer.Body = watchedBody{answer.Body, failed}
+	return answer, nil
+}
+
+// A watchedBody reports reads that fail.
+type watchedBody struct {
+	io.ReadCloser
+	failed func(waitingSince time.Time)
+}
+
+// Read implements [io.Reader].
+func (b watchedBody) Read(p []byte) (int, error) {
+	began := time.Now()
+	n, err := b.ReadCloser.Read(p)
+	if err != nil && err != io.EOF {
+		b.failed(began)
+	}
+	return n, err
+}
+
+// download sends a request for a blob, and returns when the first byte has arrived. A dead connection looks like a
+// registry that fetches the blob first, see [BlobMax]. So the first request stays open, while a second one is sent over
+// a new connection after each silenceMax.
+func (t *Transport) download(r *http.Request) (*http.Response, error) {
+	first, second := t.attempt(r), &attempt{}
+	defer func() {
+		first.abandon()
+		second.abandon()
+	}()
+	late := time.After(BlobMax)
+	for {
+		select {
+		case <-first.done:
+			return first.take()
+		case <-second.done:
+			if second.err == nil && second.answer.StatusCode < http.StatusBadRequest {
+				return second.take()
+			}
+			second.abandon() // a busy registry may still respond to the first request
+		case <-late:
+			return nil, errStalled
+		case <-time.After(silenceMax):
+			t.network.Log.WarnContext(r.Context(), "download stalled, retrying on a new connection",
+				"host", r.URL.Host, "path", firstRequest(r).URL.Path)
+			second.abandon()
+			t.retire(t.pool.Load())
+			second = t.attempt(r)
+		}
+	}
+}
+
+// An attempt is one request for a blob.
+type attempt struct {
+	cancel context.CancelCauseFunc
+	done   chan struct{} // closed when answer or err is set; nil after take and abandon
+	answer *http.Response
+	err    error
+}
+
+// attempt sends r, and waits for the first byte of the response in the background.
+func (t *Transport) attempt(r *http.Request) *attempt {
+	ctx, cancel := context.WithCancelCause(r.Context())
+	a := &attempt{cancel: cancel, done: make(chan struct{})}
+	go func() { // take and abandon wait for it
+		defer close(a.done)
+		a.answer, a.err = t.send(t.pool.Load(), r.WithContext(ctx))
+		if a.err != nil {
+			cancel(nil)
+			return
+		}
+		a.answer.Body = awaitBody(a.answer.Body, cancel)
+	}()
+	return a
+}
+
+// take passes the response to the caller.
+func (a *attempt) take() (*http.Response, error) {
+	<-a.done
+	a.done = nil
+	return a.answer, a.err
+}
+
+// abandon ends the request, unless its response was taken.
+func (a *attempt) abandon() {
+	if a.done == nil {
+		return
+	}
+	a.cancel(nil)
+	if answer, err := a.take(); err == nil {
+		_ = answer.Body.Close() // nobody reads it
+	}
+}
+
+// A blobBody fails if a read receives nothing within silenceMax.
+type blobBody struct {
+	from   *bufio.Reader
+	err    error // of the first byte
+	body   io.Closer
+	cancel context.CancelCauseFunc
+	silent *time.Timer
+}
+
+// awaitBody returns when the first byte of body has arrived, or when body has ended.
+func awaitBody(body io.ReadCloser, cancel context.CancelCauseFunc) *blobBody {
+	b := &blobBody{from: bufio.NewReaderSize(body, 1), body: body, cancel: cancel} // larger reads bypass the buffer
+	_, b.err = b.from.Peek(1)
+	b.silent = time.AfterFunc(silenceMax, func() { cancel(errStalled) })
+	b.silent.Stop()
+	return b
+}
+
+// Read implements [io.Reader].
+func (b *blobBody) Read(p []byte) (int, error) {
+	if b.err != nil {
+		return 0, b.err
+	}
+	b.silent.Reset(silenceMax)
+	n, err := b.from.Read(p)
+	if !b.silent.Stop() {
+		err = errStalled
+	}
+	return n, err
+}
+
+// Close implements [io.Closer].
+func (b *blobBody) Close() error {
+	defer b.cancel(nil)
+	return b.body.Close()
+}
