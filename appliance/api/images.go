@@ -123,6 +123,7 @@ type TaggedImage struct {
 	Tag        meta.Tag      `json:"tag,omitempty"` // absent for images without a tag
 	Digest     digest.Digest `json:"digest,omitempty"`
 	Type       string        `json:"type,omitempty"` // set for artifacts such as Helm charts
+	Kind       string        `json:"kind,omitempty"` // see [ArtifactKind]
 	Platforms  []string      `json:"platforms"`
 	Bytes      int64         `json:"bytes"` // the size of all platforms; each blob counts once
 	Pushed     time.Time     `json:"pushed,omitzero"`
@@ -141,6 +142,7 @@ type Image struct {
 	Digest     digest.Digest `json:"digest"`
 	MediaType  string        `json:"mediaType"`
 	Type       string        `json:"type,omitempty"` // set for artifacts such as Helm charts
+	Kind       string        `json:"kind,omitempty"` // see [ArtifactKind]
 	Bytes      int64         `json:"bytes"`          // the size of all platforms; each blob counts once
 	Pushed     time.Time     `json:"pushed"`
 	PushedBy   string        `json:"pushedBy,omitempty"`
@@ -227,6 +229,7 @@ type TagChange struct {
 // A Referrer is an artifact that refers to an image.
 type Referrer struct {
 	Type   string        `json:"type"`
+	Kind   string        `json:"kind,omitempty"` // see [ArtifactKind]
 	Digest digest.Digest `json:"digest"`
 	Tag    meta.Tag      `json:"tag,omitempty"` // set for the artifacts that cosign finds by a tag
 	Bytes  int64         `json:"bytes"`         // the size of its manifest

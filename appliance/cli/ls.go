@@ -309,34 +309,13 @@ const platformsMax = 24
 
 func platforms(c *cli.Context, t api.TaggedImage) string {
 	if len(t.Platforms) == 0 {
-		if strings.HasPrefix(string(t.Tag), "sha256-") && strings.HasSuffix(string(t.Tag), ".sig") { // a tag of cosign
-			return "signature"
-		}
-		return artifact(t.Type)
+		return api.ArtifactLabel(t.Kind, t.Tag, t.Type)
 	}
 	all := strings.Join(t.Platforms, ",")
 	if len(all) <= platformsMax || untruncated(c) {
 		return all
 	}
 	return fmt.Sprintf("%s and %d more", t.Platforms[0], len(t.Platforms)-1)
-}
-
-// artifact returns the common name of a type of artifact.
-func artifact(mediaType string) string {
-	for _, known := range []struct{ part, name string }{
-		{"helm", "Helm chart"},
-		{"cosign", "signature"},
-		{"sigstore", "signature"},
-		{"notary", "signature"},
-		{"in-toto", "attestation"},
-		{"spdx", "SBOM"},
-		{"cyclonedx", "SBOM"},
-	} {
-		if strings.Contains(mediaType, known.part) {
-			return known.name
-		}
-	}
-	return strings.TrimPrefix(strings.TrimPrefix(mediaType, "application/"), "vnd.")
 }
 
 // shortAge returns how long ago t was, in one unit, as in 5m ago.

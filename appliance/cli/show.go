@@ -126,7 +126,7 @@ func imageRows(w io.Writer, i api.Image) {
 	row(w, "Image", name)
 	row(w, "Digest", i.Digest)
 	if i.Type != "" {
-		row(w, "Type", artifact(i.Type))
+		row(w, "Type", api.ArtifactLabel(i.Kind, i.Tag, i.Type))
 	}
 	row(w, "Size", size(i.Bytes))
 	row(w, "Pushed", strings.TrimSuffix(age(i.Pushed)+" by "+i.PushedBy, " by "))
@@ -241,7 +241,7 @@ func aboutRows(c *cli.Context, w io.Writer, i api.Image) {
 		row(w)
 		row(w, "REFERRER", "DIGEST")
 		for _, r := range i.Referrers {
-			row(w, artifact(r.Type), shortDigest(c, r.Digest))
+			row(w, api.ArtifactLabel(r.Kind, r.Tag, r.Type), shortDigest(c, r.Digest))
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
 )
@@ -82,24 +83,13 @@ func shortTag(t meta.Tag) string {
 	return strings.TrimSuffix(hash[:len("sha256-")+shortMax]+"…."+suffix, ".")
 }
 
-// artifact returns the common name of a type of artifact.
-func artifact(mediaType string) string {
-	for _, known := range []struct{ part, name string }{
-		{"helm", "Helm chart"},
-		{"cosign", "Signature"},
-		{"sigstore", "Signature"},
-		{"notary", "Signature"},
-		{"signature", "Signature"},
-		{"in-toto", "Attestation"},
-		{"attestation", "Attestation"},
-		{"spdx", "SBOM (SPDX)"},
-		{"cyclonedx", "SBOM (CycloneDX)"},
-	} {
-		if strings.Contains(mediaType, known.part) {
-			return known.name
-		}
+// artifact is [api.ArtifactLabel] as the console spells it.
+func artifact(kind string, tag meta.Tag, artifactType string) string {
+	label := api.ArtifactLabel(kind, tag, artifactType)
+	if label == api.KindSignature || label == api.KindAttestation {
+		return strings.ToUpper(label[:1]) + label[1:]
 	}
-	return cmp.Or(strings.TrimPrefix(strings.TrimPrefix(mediaType, "application/"), "vnd."), "Artifact")
+	return cmp.Or(label, "Artifact")
 }
 
 // artifactIcon returns the icon for the common name of an artifact.

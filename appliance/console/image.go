@@ -2,7 +2,6 @@ package console
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -94,7 +93,7 @@ func (v *visit) image(repo meta.RepoName, reference string) error {
 func (v *visit) pulls(i api.Image, name string) []command {
 	reference := v.at.Host + "/" + name
 	exact := v.at.Host + "/" + string(i.Repository) + "@" + i.Digest.String()
-	switch kind := artifact(i.Type); {
+	switch kind := artifact(i.Kind, i.Tag, i.Type); {
 	case i.Type == "":
 		return []command{
 			{"podman", plain.Command("podman", "pull", reference)},
@@ -102,7 +101,7 @@ func (v *visit) pulls(i api.Image, name string) []command {
 			{"Kubernetes: by digest, so that it never changes", "image: " + exact},
 			{"Reference alone", reference},
 		}
-	case kind == "Helm chart":
+	case kind == api.KindChart:
 		pull := plain.Command("helm", "pull", "oci://"+exact) // Helm refuses a tag that is no version
 		if version, is := naming.Version(string(i.Tag)); is {
 			pull = plain.Command("helm", "pull", "oci://"+v.at.Host+"/"+string(i.Repository), "--version", version)
@@ -213,13 +212,13 @@ func documents(detail catalog.Detail) (all []document) {
 
 // Signed reports whether the image has a signature. The console does not verify the signature.
 func (p imagePage) Signed() bool {
-	return slices.ContainsFunc(p.Referrers, func(r api.Referrer) bool { return artifact(r.Type) == "Signature" })
+	return slices.ContainsFunc(p.About(), func(a about) bool { return a.Kind == "Signature" })
 }
 
 // About returns the referrers of the image, with the common names of their types.
 func (p imagePage) About() (all []about) {
 	for _, r := range p.Referrers {
-		kind := artifact(r.Type)
+		kind := artifact(r.Kind, r.Tag, r.Type)
 		path := imagesRoot + string(p.Repository) + "@" + r.Digest.String()
 		all = append(all, about{r, kind, artifactIcon(kind), path})
 	}
@@ -236,5 +235,5 @@ func (p imagePage) What() string {
 	if p.Type == "" {
 		return ""
 	}
-	return cmp.Or(artifact(p.Type), "Artifact")
+	return artifact(p.Kind, p.Tag, p.Type)
 }

@@ -172,21 +172,13 @@ func (p repositoryPage) Choice(i api.TaggedImage) choice {
 // What returns the platforms of an image without the prefix linux/, or the type of an artifact.
 func (p repositoryPage) What(i api.TaggedImage) string {
 	if len(i.Platforms) == 0 {
-		return artifact(cmp.Or(i.Type, kindOfTag(i.Tag)))
+		return artifact(i.Kind, i.Tag, i.Type)
 	}
 	var names []string
 	for _, name := range i.Platforms {
 		names = append(names, strings.TrimPrefix(name, "linux/"))
 	}
 	return strings.Join(names, ", ")
-}
-
-// kindOfTag returns "signature" for the tag of a cosign signature, and "" for other tags.
-func kindOfTag(tag meta.Tag) string {
-	if strings.HasPrefix(string(tag), "sha256-") && strings.HasSuffix(string(tag), ".sig") {
-		return "signature"
-	}
-	return ""
 }
 
 // Signature returns the label of a signed image. It is not green, because the console does not verify signatures.

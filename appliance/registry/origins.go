@@ -27,9 +27,10 @@ type Origins interface {
 	// be stale. age is how long ago the upstream last confirmed it, or 0 if that is unknown.
 	Refresh(r *http.Request, repo meta.RepoName, tag meta.Tag) (age time.Duration, err error)
 	// Tags returns the tags that a cached repository has in its upstream, in bytewise order. If is is false, the local
-	// tags must be used instead. If there is also an error, the upstream may have others.
+	// tags must be used instead. If there is an error, the upstream may have others.
 	Tags(r *http.Request, repo meta.RepoName) (tags []meta.Tag, is bool, err error)
-	// Refer imports the referrers that subject has in the upstream of repo.
+	// Refer imports the referrers that subject has in the upstream of repo. If it returns an error, the local list may be
+	// stale. With [ErrUnlisted], it must not be served.
 	Refer(r *http.Request, repo meta.RepoName, subject digest.Digest) error
 	// Manifest imports a manifest that repo has in another registry: the one that tag names or, without a tag, the one
 	// with digest d. It returns [meta.ErrNotFound] if there is none.
@@ -41,6 +42,29 @@ type Origins interface {
 	// Node returns the node that fetches for repo, in the form of [Cluster.Node]. One node fetches for all, so that the
 	// content is transferred once.
 	Node(ctx context.Context, repo meta.RepoName) string
+}
+
+// ErrUnlisted means that the upstream has failed to list referrers, and that there is no earlier list.
+var ErrUnlisted = errors.New("the referrers are not cached, and the upstream did not list them")
+
+// refer updates the referrers of a cached manifest. If that fails, it adds a warning to the response, and may return a
+// fault. The fault is always temporary, because clients take other statuses for a registry without the referrers API.
+func (h *front) refer(w http.ResponseWriter, r *http.Request, t target) error {
+	err := h.origins.Refer(r, t.repo, t.digest)
+	if err != nil {
+		h.unasked(w)
+	}
+	if !errors.Is(err, ErrUnlisted) {
+		return nil
+	}
+	f := &fault{status: http.StatusServiceUnavailable, code: codeUnavailable, message: ErrUnlisted.Error(), cause: err}
+	if said, is := errors.AsType[*remote.Error](err); is {
+		f.message += ": " + said.Error()
+		if said.Status == http.StatusTooManyRequests {
+			f.status, f.code = said.Status, codeTooMany
+		}
+	}
+	return f
 }
 
 // pulled calls [Origins.Pulled], if there are origins.
@@ -98,7 +122,10 @@ func (h *front) tags(w http.ResponseWriter, r *http.Request, repo meta.RepoName,
 	if h.origins != nil {
 		var all []meta.Tag
 		var is bool
-		if all, is, unasked = h.origins.Tags(r, repo); is {
+		if all, is, unasked = h.origins.Tags(r, repo); unasked != nil {
+			h.unasked(w)
+		}
+		if is {
 			from, found := slices.BinarySearch(all, meta.Tag(last))
 			if found {
 				from++
@@ -106,13 +133,13 @@ func (h *front) tags(w http.ResponseWriter, r *http.Request, repo meta.RepoName,
 			all = all[from:]
 			return all[:min(n, len(all))], len(all) > n, nil
 		}
-		if unasked != nil {
-			h.unasked(w)
-		}
 	}
 	tags, more, err = h.meta.Tags(repo, last, n)
 	if unasked != nil && errors.Is(err, meta.ErrRepositoryUnknown) {
 		err = unasked // it is unknown whether the repository exists
+	}
+	if err == nil && len(tags) == 0 && last == "" && !remote.Absent(unasked) && !errors.Is(unasked, remote.ErrOffline) {
+		err = unasked // the images here were pulled by their digests
 	}
 	return tags, more, err
 }

@@ -29,8 +29,8 @@ func (h *front) getReferrers(w http.ResponseWriter, r *http.Request, t target) e
 	}
 	h.confirm(w, r)
 	if h.origins != nil && last == "" {
-		if err := h.origins.Refer(r, t.repo, t.digest); err != nil {
-			h.unasked(w)
+		if err := h.refer(w, r, t); err != nil {
+			return err
 		}
 	}
 	body, next, err := h.referrersPage(t, artifactType, last)

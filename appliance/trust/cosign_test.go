@@ -67,6 +67,7 @@ func TestWhatOnlyBelongsToAnImage(t *testing.T) {
 	some := `"digest": "` + digest.FromString("some").String() + `"`
 	subject := `"subject": {` + some + `}, `
 	runs := `"config": {"mediaType": "application/vnd.oci.image.config.v1+json", ` + some + `}`
+	layer := func(mediaType string) string { return `, "layers": [{"mediaType": "` + mediaType + `", ` + some + `}]` }
 	plain := `"config": {"mediaType": "text/plain", ` + some + `}`
 	for _, c := range []struct {
 		tag, manifest string
@@ -79,7 +80,12 @@ func TestWhatOnlyBelongsToAnImage(t *testing.T) {
 		{"", subject + `"manifests": []`, false},
 		{"latest", subject + plain, false},
 		{"sha256-short.sig", plain, false},
-		{trust.Tag(image), runs, true},
+		{trust.Tag(image), runs + layer("application/vnd.dev.cosign.simplesigning.v1+json"), true},
+		{trust.Tag(image), runs + layer("text/spdx"), true},
+		{trust.Tag(image), runs + layer("application/vnd.oci.image.layer.v1.tar+gzip"), false},
+		{trust.Tag(image), runs + layer("application/vnd.oci.image.layer.v1.tar+json"), false},
+		{trust.Tag(image), runs + layer("application/octet-stream"), false},
+		{trust.Tag(image), `"manifests": [{` + some + `}]`, false},
 		{strings.TrimSuffix(trust.Tag(image), ".sig"), runs, false},
 	} {
 		if got := trust.Attached(c.tag, []byte("{"+c.manifest+"}")); got != c.want {

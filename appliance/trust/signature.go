@@ -17,9 +17,11 @@ import (
 )
 
 const (
-	// signaturesMax is how many signatures of a manifest are read. signatureBytesMax is the largest size of one.
-	signaturesMax     = 64
-	signatureBytesMax = 1 << 20
+	// signaturesMax is how many signatures of a manifest are read. signatureBytesMax is the largest size of one, and
+	// signaturesBytesMax of all.
+	signaturesMax      = 1024
+	signaturesBytesMax = 32 << 20
+	signatureBytesMax  = 1 << 20
 )
 
 // These are the media types and annotations of cosign (SIGNATURE_SPEC.md and BUNDLE_SPEC.md).
@@ -29,6 +31,7 @@ const (
 	valueKey       = "dev.cosignproject.cosign/signature"
 	certificateKey = "dev.sigstore.cosign/certificate"
 	chainKey       = "dev.sigstore.cosign/chain"
+	predicateKey   = "dev.sigstore.bundle.predicateType"
 	logKey         = "dev.sigstore.cosign/bundle"
 )
 
@@ -86,14 +89,37 @@ func Signs(mediaType string) bool {
 // Such manifests need no signature, because clients verify them when they read them. With a tag, the tag must be one
 // that cosign derives from a digest. Without a tag, the manifest must refer to an image.
 func Attached(tag string, payload []byte) bool {
-	if tag != "" {
-		of, kind, _ := strings.Cut(tag, ".")
-		_, err := digest.Parse(strings.Replace(of, "-", ":", 1))
-		return err == nil && slices.Contains([]string{"sig", "att", "sbom"}, kind)
-	}
 	m, err := manifest.Read(payload)
-	return err == nil && m.Subject != nil && m.Config != nil && m.Config.MediaType != "" &&
-		!manifest.IsImageConfig(m.Config.MediaType)
+	if err != nil || m.Config == nil || len(m.Manifests) > 0 {
+		return false
+	}
+	artifact := m.Config.MediaType != "" && !manifest.IsImageConfig(m.Config.MediaType)
+	if tag == "" {
+		return artifact && m.Subject != nil
+	}
+	// cosign 2 gives its manifests the configuration of an image, so only their layers tell them apart.
+	return IsAttachmentTag(tag) && (artifact || !slices.ContainsFunc(m.Layers, mayBeFilesystem))
+}
+
+// IsAttachmentTag reports whether cosign derives tag from a digest.
+func IsAttachmentTag(tag string) bool {
+	of, kind, _ := strings.Cut(tag, ".")
+	_, err := digest.Parse(strings.Replace(of, "-", ":", 1))
+	return err == nil && slices.Contains([]string{"sig", "att", "sbom"}, kind)
+}
+
+// mayBeFilesystem reports whether a layer is anything but a document.
+func mayBeFilesystem(l ocispec.Descriptor) bool {
+	t := l.MediaType
+	document := Signs(t) || strings.HasPrefix(t, "text/") || strings.HasSuffix(t, "json") || strings.HasSuffix(t, "xml") ||
+		t == "application/vnd.cyclonedx"
+	return !document || strings.Contains(t, ".image.") // containerd ignores unknown suffixes of a layer's type
+}
+
+// Attests reports whether the annotations of a manifest declare an attestation of cosign 3, and not a signature.
+func Attests(annotations map[string]string) bool {
+	predicate := annotations[predicateKey]
+	return predicate != "" && predicate != signPredicate
 }
 
 // Read returns the signatures in a manifest. It calls blob for their contents, which need not be verified. A signature
@@ -105,9 +131,13 @@ func Read(payload []byte, blob func(ocispec.Descriptor) ([]byte, error)) (all []
 			return []Signature{{err: fmt.Errorf("read signatures: %w", err)}}, nil
 		}
 	}
-	for _, l := range m.Layers[:min(len(m.Layers), signaturesMax)] {
+	size := 0
+	for _, l := range m.Layers {
 		if !Signs(l.MediaType) {
 			continue
+		}
+		if len(all) == signaturesMax || size > signaturesBytesMax {
+			return append(all, Signature{err: fmt.Errorf("only the first %d signatures were read", len(all))}), nil
 		}
 		if l.Size > signatureBytesMax {
 			all = append(all, Signature{err: fmt.Errorf("the signature is larger than %d bytes", signatureBytesMax)})
@@ -117,18 +147,24 @@ func Read(payload []byte, blob func(ocispec.Descriptor) ([]byte, error)) (all []
 		if err != nil {
 			return nil, err
 		}
-		var s Signature
-		if l.MediaType == simpleType {
-			s, err = readSimple(content, l.Annotations)
-		} else {
-			s, err = readBundle(content)
-		}
-		if err != nil {
-			s = Signature{err: fmt.Errorf("read signature: %w", err)}
-		}
-		all = append(all, s)
+		size += len(content)
+		all = append(all, readLayer(l, content))
 	}
 	return all, nil
+}
+
+// readLayer parses the signature in a layer.
+func readLayer(l ocispec.Descriptor, content []byte) (s Signature) {
+	var err error
+	if l.MediaType == simpleType {
+		s, err = readSimple(content, l.Annotations)
+	} else {
+		s, err = readBundle(content)
+	}
+	if err != nil {
+		return Signature{err: fmt.Errorf("read signature: %w", err)}
+	}
+	return s
 }
 
 // readSimple parses a signature of skopeo, or of cosign before version 3.

@@ -104,11 +104,11 @@ func (p *Policy) Admit(
 			break
 		}
 		found, failed := more()
-		if failed != nil {
-			return v, fmt.Errorf("cannot read the signatures of %s@%s: %w", i.Repository, i.Digest, failed)
-		}
 		all = append(all, found...)
 		v, err = rules.Check(i, all, p.Cluster.Clock.Latest())
+		if err != nil && failed != nil { // the missing signatures may be valid
+			return v, fmt.Errorf("cannot read the signatures of %s@%s: %w", i.Repository, i.Digest, failed)
+		}
 	}
 	return v, err
 }

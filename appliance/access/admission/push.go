@@ -11,6 +11,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/trust"
@@ -20,12 +21,6 @@ import (
 
 // pushesKey is the key in the ConfigMap of the image policy that has "true" if the policy applies to pushes, too.
 const pushesKey = "pushes"
-
-// referrersLook is how many referrers of an image are searched for signatures.
-const referrersLook = 1000
-
-// signaturesMax is how many manifests of signatures are read.
-const signaturesMax = 16
 
 // MayTag returns an error if the image policy applies to pushes and refuses these tags for an image. It allows every
 // push by digest, because an image must be here before it can be signed. It also allows all local pushes, because the
@@ -78,34 +73,12 @@ func forPushes(data map[string][]byte) bool {
 }
 
 // signatures returns the signatures of an image that its repository here has.
-func (p *Policy) signatures(ctx context.Context, repo meta.RepoName, of digest.Digest) (
-	all []trust.Signature, err error,
-) {
-	refs, _, err := p.Meta.Referrers(repo, of, "", "", referrersLook)
-	if err != nil && !errors.Is(err, meta.ErrNotFound) {
-		return nil, err
+func (p *Policy) signatures(ctx context.Context, repo meta.RepoName, of digest.Digest) ([]trust.Signature, error) {
+	search := Search{
+		Source: graph.Stored{DB: p.Meta.DB, Repo: repo},
+		Blob:   func(b ocispec.Descriptor) ([]byte, error) { return p.readSigned(ctx, repo, b) },
 	}
-	var beside []digest.Digest
-	if tag, err := p.Meta.ResolveTag(repo, meta.Tag(trust.Tag(of))); err == nil {
-		beside = append(beside, tag.Digest)
-	}
-	for _, ref := range refs {
-		if trust.Beside(ref.ArtifactType) && len(beside) < signaturesMax {
-			beside = append(beside, ref.Digest)
-		}
-	}
-	for _, d := range beside {
-		m, err := p.Meta.Manifest(repo, d)
-		if err != nil {
-			return nil, err
-		}
-		found, err := trust.Read(m.Payload, func(b ocispec.Descriptor) ([]byte, error) { return p.readSigned(ctx, repo, b) })
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, found...)
-	}
-	return all, nil
+	return search.Run(ctx, of)
 }
 
 // readSigned reads a blob of a signature. If the repository does not have the blob, or the blob is larger than its

@@ -1,24 +1,23 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/meta"
 )
 
 const (
-	// referrersMax is how many referrers of an image are listed.
-	referrersMax = 100
 	// configPatience is how long an image may wait for the configurations of its platforms.
 	configPatience = 5 * time.Second
 	// configsBytesMax is how many bytes of configurations are read for all platforms of an image.
@@ -57,6 +56,7 @@ func (c *Catalog) Image(ctx context.Context, v api.Viewer, repo meta.RepoName, r
 	}
 	i.Digest, i.MediaType, i.Pushed, i.PushedBy = m.Digest, m.MediaType, m.Pushed, actor(v, m.Actor)
 	i.Type, i.Bytes, i.Platforms = o.kind, o.bytes(), o.platforms
+	i.Kind = cmp.Or(o.label, api.ArtifactKind(i.Tag, "", nil))
 	p, err := c.Meta.ImagePulls(repo, i.Tag, i.Digest)
 	if err != nil {
 		return i, err
@@ -152,18 +152,20 @@ func (c *Catalog) addTagged(v api.Viewer, i *api.Image) error {
 
 // referrers lists the artifacts that refer to d: by their subject, or by a tag as cosign makes it.
 func (c *Catalog) referrers(repo meta.RepoName, d digest.Digest) ([]api.Referrer, error) {
-	found, _, err := c.Meta.Referrers(repo, d, "", "", referrersMax)
+	found, _, err := c.Meta.Referrers(repo, d, "", "", graph.ManifestsMax)
 	if err != nil {
 		return nil, err
 	}
 	all := make([]api.Referrer, 0, len(found))
 	for _, r := range found {
-		all = append(all, api.Referrer{Type: r.ArtifactType, Digest: r.Digest, Bytes: r.Size})
+		kind := api.ArtifactKind("", r.ArtifactType, r.Annotations)
+		all = append(all, api.Referrer{Type: r.ArtifactType, Kind: kind, Digest: r.Digest, Bytes: r.Size})
 	}
-	for _, kind := range []struct{ suffix, name string }{
-		{".sig", "signature"}, {".att", "attestation"}, {".sbom", "SBOM"},
-	} {
-		tag := meta.Tag(strings.Replace(d.String(), ":", "-", 1) + kind.suffix)
+	for _, tag := range meta.AttachedTags(d) {
+		kind := api.ArtifactKind(tag, "", nil)
+		if kind == "" { // the fallback index
+			continue
+		}
 		info, err := c.Meta.ResolveTag(repo, tag)
 		if meta.Absent(err) {
 			continue
@@ -171,7 +173,7 @@ func (c *Catalog) referrers(repo meta.RepoName, d digest.Digest) ([]api.Referrer
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, api.Referrer{Type: kind.name, Digest: info.Digest, Tag: tag, Bytes: info.Size})
+		all = append(all, api.Referrer{Type: kind, Kind: kind, Digest: info.Digest, Tag: tag, Bytes: info.Size})
 	}
 	return all, nil
 }

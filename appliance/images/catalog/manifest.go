@@ -36,6 +36,7 @@ const (
 // An outline is a manifest with everything below it.
 type outline struct {
 	kind      string // of an artifact that is no image, else ""
+	label     string // its [api.ArtifactKind], without regard to tags
 	platforms []api.Platform
 	configs   []digest.Digest // of the platforms; "" if there is no configuration of an image
 	blobs     map[digest.Digest]int64
@@ -112,6 +113,7 @@ func (c *Catalog) add(
 	}
 	if !manifest.IsImageConfig(config.MediaType) {
 		o.kind, config.Digest = cmp.Or(o.kind, cut(cmp.Or(m.ArtifactType, in.ArtifactType, config.MediaType))), ""
+		o.label = cmp.Or(o.label, api.ArtifactKind("", o.kind, in.Annotations))
 	}
 	o.platforms, o.configs = append(o.platforms, p), append(o.configs, config.Digest)
 	return nil

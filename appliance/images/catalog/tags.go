@@ -81,9 +81,9 @@ type describer struct {
 
 // A summary is the part of an outline that a list shows.
 type summary struct {
-	kind, actor string
-	bytes       int64
-	platforms   []platform
+	kind, label, actor string
+	bytes              int64
+	platforms          []platform
 }
 
 // describe adds what a list shows of an image, except the platforms, which it returns for addPlatforms.
@@ -105,11 +105,12 @@ func (d *describer) describe(ctx context.Context, i *api.TaggedImage) ([]platfor
 		if err != nil {
 			return nil, fmt.Errorf("read image %s in %s: %w", m.Digest, i.Repository, err)
 		}
-		s = summary{o.kind, m.Actor, o.bytes(), o.brief()}
+		s = summary{o.kind, o.label, m.Actor, o.bytes(), o.brief()}
 		d.known[i.Digest], d.read = s, d.read+o.partsBytes
 	}
 	p, err := d.pulls(i.Tag, i.Digest)
 	i.Type, i.Bytes, i.LastPulled, i.Pulls = s.kind, s.bytes, p.Last, p.Count
+	i.Kind = cmp.Or(s.label, api.ArtifactKind(i.Tag, "", nil))
 	i.PushedBy = cmp.Or(i.PushedBy, s.actor)
 	return s.platforms, err
 }

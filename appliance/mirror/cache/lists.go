@@ -7,25 +7,18 @@ import (
 	"slices"
 	"time"
 
-	"github.com/opencontainers/go-digest"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
-
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
 
-const (
-	// listsMax is how many tag lists of upstream repositories are remembered.
-	listsMax = 16
-	// refersMax is how many referrers of an image are imported.
-	refersMax = 100
-)
+// listsMax is how many tag lists of upstream repositories are remembered.
+const listsMax = 16
 
 // A tagList has the tags of an upstream repository.
 type tagList struct {
 	tags []meta.Tag // in bytewise order
 	next time.Time  // when to ask again
-	err  error      // why the upstream did not list them
+	err  error      // why the upstream did not list them, or why they may be stale
 }
 
 // Tags implements [registry.Origins].
@@ -50,14 +43,17 @@ func (c *Cache) Tags(r *http.Request, repo meta.RepoName) (tags []meta.Tag, is b
 			return nil, false, err
 		}
 	}
-	return list.tags, list.err == nil, list.err
+	return list.tags, list.err == nil || len(list.tags) > 0, list.err
 }
 
 // listTags asks the upstream for the tags of a cached repository. It leaves out names that are no valid tags here.
 func (c *Cache) listTags(ctx context.Context, of cachedRepo, here bool) (list tagList) {
 	var names []string
-	list.err = c.askNames(ctx, of.At, here, func(r remote.Repository) (err error) {
-		names, err = c.Client.Tags(ctx, r)
+	list.err = c.askNames(ctx, of.At, here, func(r remote.Repository) error {
+		listed, err := c.Client.Tags(ctx, r)
+		if err == nil || errors.Is(err, remote.ErrStale) {
+			names = listed
+		}
 		return err
 	})
 	if list.next = time.Now().Add(of.FreshFor); list.err != nil {
@@ -70,42 +66,4 @@ func (c *Cache) listTags(ctx context.Context, of cachedRepo, here bool) (list ta
 	}
 	slices.Sort(list.tags)
 	return list
-}
-
-// Refer implements [registry.Origins].
-func (c *Cache) Refer(r *http.Request, repo meta.RepoName, subject digest.Digest) error {
-	of, is := c.cached(repo)
-	if !is || c.onlyIfCached(r) {
-		return nil
-	}
-	_, _, missing := c.Meta.StatManifest(repo, subject)
-	failed, err := lookOnce(r.Context(), c.lookups, "referrers of "+string(repo)+"@"+subject.String(), missing == nil,
-		func(ctx context.Context) error { return c.importReferrers(ctx, of, repo, subject, missing == nil) })
-	return errors.Join(err, failed)
-}
-
-// importReferrers imports the referrers of subject that are missing here.
-func (c *Cache) importReferrers(
-	ctx context.Context, of cachedRepo, repo meta.RepoName, subject digest.Digest, here bool,
-) error {
-	var all []ocispec.Descriptor
-	err := c.askNames(ctx, of.At, here, func(r remote.Repository) (err error) {
-		all, err = c.Client.Referrers(ctx, r, subject)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	for _, ref := range all[:min(len(all), refersMax)] {
-		if _, _, missing := c.Meta.StatManifest(repo, ref.Digest); missing == nil {
-			continue
-		}
-		if !c.Leadership.HasLeader() {
-			return errNoLeader
-		}
-		if err := c.ImportFrom(ctx, repo, "", ref.Digest, of.At); err != nil {
-			return err
-		}
-	}
-	return nil
 }

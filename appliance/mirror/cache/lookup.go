@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"skerry.dev/skerry/appliance/lru"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
@@ -21,15 +22,17 @@ import (
 // upstream is asked for its current digest. If the upstream does not answer, the client gets the image that is here.
 type lookups struct {
 	running singleflight.Group
-	last    lru.Cache[string, lookup] // by repository and tag
+	last    lru.Cache[string, lookup] // by repository, and tag or subject
 	lists   lru.Cache[meta.RepoName, tagList]
 }
 
-// lookup is the result of the last lookup of a tag in an upstream.
+// lookup is the result of the last lookup of a tag, or of a list of referrers, in an upstream.
 type lookup struct {
 	known time.Time // when the upstream last answered; zero if it has not answered since this process started
 	err   error     // why the later lookups failed
 	next  time.Time // when to look again
+
+	referrers int // how many were here afterwards
 }
 
 const (
@@ -141,29 +144,34 @@ func (l lookup) age() time.Duration {
 // look updates a tag to the image that it names in the upstream, and returns the result for lookups.last.
 func (c *Cache) look(ctx context.Context, of cachedRepo, repo meta.RepoName, tag meta.Tag, last lookup) lookup {
 	err := c.follows(ctx, of, repo, tag)
+	if err != nil {
+		c.Log.DebugContext(ctx, "cached tag not refreshed", "repo", repo, "tag", tag, "err", err)
+	}
+	return last.after(err, of.FreshFor)
+}
+
+// after returns the state after another lookup, which has ended with err.
+func (l lookup) after(err error, freshFor time.Duration) lookup {
 	if err == nil {
 		now := time.Now()
-		return lookup{known: now, next: now.Add(of.FreshFor)}
+		return lookup{known: now, next: now.Add(freshFor)}
 	}
 	var said *remote.Error
 	pause := absentFor
-	if errors.As(err, &said) {
+	switch {
+	case errors.Is(err, remote.ErrStale), graph.Incomplete(err): // the upstream has responded
+		pause = freshFor
+	case errors.As(err, &said):
 		pause = max(pause, said.RetryAfter)
-	} else if errors.Is(err, errNoLeader) {
+	case errors.Is(err, errNoLeader):
 		pause = noLeaderFor
 	}
-	c.Log.DebugContext(ctx, "cached tag not refreshed", "repo", repo, "tag", tag, "err", err)
-	return lookup{known: last.known, err: err, next: time.Now().Add(min(pause, cmp.Or(of.FreshFor, pause)))}
+	return lookup{known: l.known, err: err, next: time.Now().Add(min(pause, cmp.Or(freshFor, pause)))}
 }
 
 // Resolve returns the digest that a tag has in the repository at, or in a mirror of that repository.
-func (c *Cache) Resolve(ctx context.Context, at meta.Origin, tag string) (digest.Digest, error) {
-	return c.resolve(ctx, at, tag, false)
-}
-
-// resolve is [Cache.Resolve]. here is as for [Cache.askNames].
-func (c *Cache) resolve(ctx context.Context, at meta.Origin, tag string, here bool) (d digest.Digest, err error) {
-	err = c.askNames(ctx, at, here, func(r remote.Repository) (err error) {
+func (c *Cache) Resolve(ctx context.Context, at meta.Origin, tag string) (d digest.Digest, err error) {
+	err = c.AskNames(ctx, at, func(r remote.Repository) (err error) {
 		d, err = c.Client.Resolve(ctx, r, tag)
 		return err
 	})
@@ -176,14 +184,22 @@ func (c *Cache) follows(ctx context.Context, of cachedRepo, repo meta.RepoName, 
 	if err != nil { // the tag is new here: fetching the manifest directly saves a request for its digest
 		return c.importTagged(ctx, of, repo, tag)
 	}
-	d, err := c.resolve(ctx, of.At, string(tag), true)
+	var d digest.Digest
+	var stale error // the upstream is a cache, too, and could not confirm d
+	err = c.askNames(ctx, of.At, true, func(r remote.Repository) (err error) {
+		if d, err = c.Client.Current(ctx, r, string(tag)); d == "" {
+			return err
+		}
+		stale = err
+		return nil
+	})
 	if err != nil || now.Digest == d {
-		return err
+		return cmp.Or(err, stale)
 	}
 	if !c.Leadership.HasLeader() {
 		return errNoLeader
 	}
-	return c.ImportFrom(ctx, repo, tag, d, of.At)
+	return cmp.Or(c.ImportFrom(ctx, repo, tag, d, of.At), stale)
 }
 
 // importTagged imports the manifest that a tag names in the upstream. It needs one request.

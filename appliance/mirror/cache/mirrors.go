@@ -108,11 +108,18 @@ func (c *Cache) askEach(
 		if !elsewhere(err) {
 			return err
 		}
-		if errors.Is(first, remote.ErrOurs) || errors.Is(first, meta.ErrNotFound) {
+		if errors.Is(first, remote.ErrOurs) || errors.Is(first, meta.ErrNotFound) || remote.Absent(first) && busy(err) {
 			first = err
 		}
 	}
 	return first
+}
+
+// busy reports whether a registry has responded that it cannot serve a request now. It may have what its mirror lacks.
+// An unreachable registry does not count, because disconnected sites reach only the mirror.
+func busy(err error) bool {
+	var said *remote.Error
+	return errors.As(err, &said) && said.Status != 0 && remote.Temporary(err)
 }
 
 // elsewhere reports whether another registry may succeed after one has failed with err.

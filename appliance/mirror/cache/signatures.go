@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,22 +10,28 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/access/admission"
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
 )
 
-// referrersMax is how many referrers of an image are searched for signatures.
-const referrersMax = 16
+// keptBlobMax is the size of the largest blob that is stored together with a signature.
+const keptBlobMax = 1 << 20
 
 // trusted asks the image policy whether a manifest of another registry may come in. It searches the signatures in the
-// registry that has the manifest.
+// registry that has the manifest. A cache keeps the signatures, so that clients can verify them without the upstream.
 func (c *Cache) trusted(ctx context.Context, i meta.Import) (trust.Verdict, error) {
 	if trust.Attached(string(i.Tag), i.Payload) {
 		return trust.Verdict{}, nil
 	}
 	image := trust.Image{Repository: i.Origin.Name, Digest: i.Digest}
-	if of, is := c.cached(i.Repo); is && sameRepository(of.At, i.Origin) { // otherwise the tags may differ
+	of, is := c.cached(i.Repo)
+	cached := is && sameRepository(of.At, i.Origin)
+	if cached { // otherwise the tags may differ
 		image.Tag = string(i.Tag)
 	}
 	if i.Tag == "" {
@@ -40,65 +47,128 @@ func (c *Cache) trusted(ctx context.Context, i meta.Import) (trust.Verdict, erro
 			return trust.Verdict{}, err
 		}
 	}
-	return c.Admit(image,
-		func() ([]trust.Signature, error) { return c.beside(ctx, i, c.tagged) },
-		func() ([]trust.Signature, error) { return c.beside(ctx, i, c.referring) })
+	var manifests []graph.Node
+	v, err := c.Admit(image, func() (all []trust.Signature, err error) {
+		all, manifests, err = c.signatures(ctx, i, image)
+		return all, err
+	})
+	if err == nil && cached {
+		c.keepSignatures(ctx, i, manifests)
+	}
+	return v, err
 }
 
-// beside returns the signatures in the manifests that list returns. Without any, the result is empty and no error.
-func (c *Cache) beside(
-	ctx context.Context, i meta.Import,
-	list func(context.Context, remote.Repository, digest.Digest) ([]digest.Digest, error),
-) (all []trust.Signature, err error) {
+// signatures searches an origin and its mirrors until the signatures suffice for the image. It also returns their
+// manifests. With an error, there may be more signatures.
+func (c *Cache) signatures(
+	ctx context.Context, i meta.Import, image trust.Image,
+) (all []trust.Signature, manifests []graph.Node, err error) {
+	enough := func(found []trust.Signature) bool {
+		_, err := c.Admit(image, func() ([]trust.Signature, error) { return found, nil })
+		return err == nil
+	}
 	err = c.Ask(ctx, i.Origin, func(r remote.Repository) error {
-		manifests, err := list(ctx, r, i.Digest)
+		search := admission.Search{
+			Source: c.graphOf(r, i.Repo), Enough: enough,
+			Blob: func(b ocispec.Descriptor) ([]byte, error) { return c.small(ctx, r, b) },
+		}
+		found, err := search.Run(ctx, image.Digest)
+		if len(found) > 0 {
+			all, manifests = found, search.Found
+		}
+		if enough(found) {
+			return nil
+		}
+		return cmp.Or(err, meta.ErrNotFound) // a mirror may have the image without its signatures
+	})
+	if errors.Is(err, meta.ErrNotFound) {
+		err = nil
+	}
+	return all, manifests, err
+}
+
+// graphOf returns one repository of another registry as a source of attachments for repo.
+func (c *Cache) graphOf(r remote.Repository, repo meta.RepoName) graph.Source {
+	ask := func(_ context.Context, f func(remote.Repository) error) error { return f(r) }
+	return localFirst{
+		Source: &source.Registry{Client: c.Client, Ask: ask, NoTagList: true},
+		local:  graph.Stored{DB: c.Meta.DB, Repo: repo},
+	}
+}
+
+// localFirst does not request the manifests that are here, because registries count such requests.
+type localFirst struct {
+	graph.Source
+	local graph.Stored
+}
+
+// Manifest implements [graph.Source].
+func (s localFirst) Manifest(ctx context.Context, d digest.Digest) (string, []byte, error) {
+	if mediaType, payload, err := s.local.Manifest(ctx, d); err == nil {
+		return mediaType, payload, nil
+	}
+	return s.Source.Manifest(ctx, d)
+}
+
+// keepSignatures stores the signatures of an image. A failure is only logged, because a full disk must not stop pulls.
+func (c *Cache) keepSignatures(ctx context.Context, image meta.Import, manifests []graph.Node) {
+	for _, n := range manifests {
+		if err := c.keepSignature(ctx, image, n); err != nil {
+			c.Log.WarnContext(ctx, "cannot store verified signature", "repo", image.Repo, "digest", n.Digest, "err", err)
+		}
+	}
+}
+
+// keepSignature stores a manifest of signatures, with its tag and its blobs.
+func (c *Cache) keepSignature(ctx context.Context, image meta.Import, n graph.Node) error {
+	i := meta.Import{
+		Repo: image.Repo, Digest: n.Digest, MediaType: n.MediaType, Payload: n.Payload,
+		Origin: image.Origin, Actor: image.Actor, Again: true, Limited: image.Limited,
+	}
+	if len(n.Tags) > 0 {
+		i.Tag = meta.Tag(n.Tags[0])
+	}
+	if !trust.Attached(string(i.Tag), i.Payload) { // put would search the signatures of the signature
+		return errors.New("the manifest is also a runnable image")
+	}
+	if !c.stored(i) {
+		if err := c.put(ctx, i); err != nil {
+			return err
+		}
+	}
+	m := manifest.Stored(n.Payload)
+	for _, b := range append(m.Layers, *m.Config) { // an attached manifest has a configuration
+		if b.Size > keptBlobMax {
+			continue
+		}
+		f, err := c.OpenClaimed(ctx, i.Repo, b.Digest)
 		if err != nil {
 			return err
 		}
-		for _, d := range manifests {
-			_, payload, err := c.Client.Manifest(ctx, r, d)
-			if err != nil {
-				return err
-			}
-			found, err := trust.Read(payload, func(b ocispec.Descriptor) ([]byte, error) { return c.small(ctx, r, b) })
-			if err != nil {
-				return err
-			}
-			all = append(all, found...)
-		}
-		if len(all) == 0 {
-			return meta.ErrNotFound // a mirror may have the image without its signatures
-		}
-		return nil
-	})
-	if errors.Is(err, meta.ErrNotFound) || remote.Absent(err) {
-		return nil, nil
-	}
-	return all, err
-}
-
-// tagged returns the manifest of signatures whose tag cosign and skopeo derive from the digest of the image.
-func (c *Cache) tagged(ctx context.Context, r remote.Repository, of digest.Digest) ([]digest.Digest, error) {
-	d, err := c.Client.Resolve(ctx, r, trust.Tag(of))
-	return []digest.Digest{d}, err
-}
-
-// referring returns the manifests of signatures that refer to the image.
-func (c *Cache) referring(
-	ctx context.Context, r remote.Repository, to digest.Digest,
-) (all []digest.Digest, err error) {
-	list, err := c.Client.Referrers(ctx, r, to)
-	for _, d := range list {
-		if trust.Beside(d.ArtifactType) && len(all) < referrersMax {
-			all = append(all, d.Digest)
+		_, err = io.Copy(io.Discard, f)
+		if err := errors.Join(err, f.Close()); err != nil {
+			return err
 		}
 	}
-	return all, err
+	return nil
+}
+
+// stored reports whether a manifest is here, with its tag if it has one.
+func (c *Cache) stored(i meta.Import) bool {
+	if i.Tag == "" {
+		_, _, err := c.Meta.StatManifest(i.Repo, i.Digest)
+		return err == nil
+	}
+	now, err := c.Meta.ResolveTag(i.Repo, i.Tag)
+	return err == nil && now.Digest == i.Digest
 }
 
 // small reads a blob into memory. The caller must have checked its size.
 func (c *Cache) small(ctx context.Context, r remote.Repository, b ocispec.Descriptor) ([]byte, error) {
 	body, _, err := c.Client.Blob(ctx, r, b.Digest, 0, -1)
+	if remote.Absent(err) {
+		return nil, nil // this signature is not valid, but another one may be
+	}
 	if err != nil {
 		return nil, err
 	}

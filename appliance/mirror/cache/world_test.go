@@ -251,7 +251,7 @@ func (g *registry) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, syscall.ECONNRESET
 		case status > 0:
 			w.WriteHeader(status)
-		case !has:
+		case !has, strings.Contains(r.URL.Path, "/referrers/"):
 			w.WriteHeader(http.StatusNotFound)
 		default:
 			w.Header().Set("Content-Type", imageType)

@@ -105,7 +105,7 @@ func (v *View) tagged(ctx context.Context, repo meta.RepoName, wanted func(tag s
 			return nil, err
 		}
 		for _, tag := range tags {
-			if last = string(tag); !wanted(last) || trust.Attached(last, nil) {
+			if last = string(tag); !wanted(last) || trust.IsAttachmentTag(last) {
 				continue
 			}
 			info, err := v.s.cfg.Meta.ResolveTag(repo, tag)

@@ -1,0 +1,169 @@
+package cache
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/trust"
+	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/meta"
+)
+
+const (
+	// emptyListKind is the kind of the records of cached manifests for which the upstream has listed no referrers. The
+	// namespace of a record is the repository, and its name is the digest.
+	emptyListKind = "EmptyReferrers"
+	// emptyListsEvery is how often the records of deleted manifests are removed.
+	emptyListsEvery = 6 * time.Hour
+)
+
+// Refer implements [registry.Origins].
+func (c *Cache) Refer(r *http.Request, repo meta.RepoName, subject digest.Digest) error {
+	of, is := c.cached(repo)
+	if !is || c.onlyIfCached(r) || of.Offline && c.cameComplete(repo, subject) {
+		return nil
+	}
+	servable := func() bool { return fromRuntime(r) || c.hasList(repo, subject) }
+	err := c.refreshReferrers(r.Context(), of, subject, servable())
+	if err == nil || of.Offline || errors.Is(err, remote.ErrBlocked) || graph.Incomplete(err) || servable() {
+		return err
+	}
+	return fmt.Errorf("%w: %w", registry.ErrUnlisted, err)
+}
+
+// fromRuntime reports whether a request comes from containerd or from Docker on top of it. They list referrers during a
+// pull, which must not fail because the upstream is unreachable (I8).
+func fromRuntime(r *http.Request) bool { return strings.Contains(r.UserAgent(), "containerd") }
+
+// cameComplete reports whether a user or a rollout has brought a manifest, and so its referrers, too.
+func (c *Cache) cameComplete(repo meta.RepoName, d digest.Digest) bool {
+	m, _, err := c.Meta.StatManifest(repo, d)
+	return err == nil && m.Actor != importer
+}
+
+// hasList reports whether this registry has an earlier list of the referrers of subject, which may be empty.
+func (c *Cache) hasList(repo meta.RepoName, subject digest.Digest) bool {
+	_, err := c.Meta.Resource(emptyListKind, string(repo), subject.String())
+	return err == nil || c.countReferrers(repo, subject, 1) > 0 || c.cameComplete(repo, subject)
+}
+
+// countReferrers returns how many referrers of subject are here, up to most.
+func (c *Cache) countReferrers(repo meta.RepoName, subject digest.Digest, most int) int {
+	here, _, _ := c.Meta.Referrers(repo, subject, "", "", max(most, 1)) // after an error, the upstream is asked
+	return len(here)
+}
+
+// refreshReferrers imports the referrers of subject, unless the last list is still fresh. here is as for [lookOnce].
+func (c *Cache) refreshReferrers(ctx context.Context, of cachedRepo, subject digest.Digest, here bool) error {
+	repo := of.At.Via
+	key := string(repo) + "@" + subject.String()
+	failed, err := lookOnce(ctx, c.lookups, key, here, func(ctx context.Context) error {
+		last, _ := c.lookups.last.Get(key)
+		deleted := c.countReferrers(repo, subject, last.referrers) < last.referrers
+		if deleted || !time.Now().Before(last.next) {
+			last = last.after(c.importReferrers(ctx, of, subject, here), of.FreshFor)
+			last.referrers = c.countReferrers(repo, subject, graph.ManifestsMax)
+			c.lookups.last.Add(key, last)
+		}
+		if last.err == nil && last.referrers == 0 {
+			c.recordEmptyList(ctx, repo, subject)
+		}
+		return last.err
+	})
+	return errors.Join(err, failed)
+}
+
+// importReferrers imports the referrers of subject that are missing here. If it leaves some out, the error is
+// [graph.Incomplete].
+func (c *Cache) importReferrers(ctx context.Context, of cachedRepo, subject digest.Digest, here bool) error {
+	all, incomplete := c.listReferrers(ctx, of.At, subject, here)
+	if incomplete != nil && !graph.Incomplete(incomplete) {
+		return incomplete
+	}
+	repo := of.At.Via
+	for _, ref := range all {
+		if _, _, missing := c.Meta.StatManifest(repo, ref.Digest); missing == nil {
+			continue
+		}
+		if !c.Leadership.HasLeader() {
+			return errNoLeader
+		}
+		switch err := c.ImportFrom(ctx, repo, "", ref.Digest, of.At); {
+		case remote.Absent(err), trust.Refused(err), errors.Is(err, manifest.ErrInvalid):
+			incomplete = graph.Stale(err) // one bad referrer must not hide the others
+		case err != nil:
+			return err
+		}
+	}
+	return incomplete
+}
+
+// listReferrers asks an upstream or its mirrors for the referrers of subject.
+func (c *Cache) listReferrers(
+	ctx context.Context, at meta.Origin, subject digest.Digest, here bool,
+) (all []graph.Attachment, err error) {
+	list := func(r remote.Repository) error {
+		found, err := graph.Referrers(ctx, c.graphOf(r, at.Via), subject)
+		all = append(all, found...)
+		return err
+	}
+	err = c.askNames(ctx, at, here, list)
+	if errors.Is(err, remote.ErrMirrored) { // there are only mirrors for digests
+		err = c.Ask(ctx, at, list)
+	}
+	return all, err
+}
+
+// recordEmptyList records that a cached manifest has no referrers. So all nodes can respond without the upstream, also
+// after a restart.
+func (c *Cache) recordEmptyList(ctx context.Context, repo meta.RepoName, subject digest.Digest) {
+	_, _, missing := c.Meta.StatManifest(repo, subject)
+	if missing != nil || c.hasList(repo, subject) || !c.Leadership.HasLeader() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, staleAfter)
+	defer cancel()
+	record := meta.Resource{Kind: emptyListKind, Namespace: string(repo), Name: subject.String(), Doc: []byte("{}")}
+	if _, err := c.Meta.PutResource(ctx, record); err != nil { // the next request tries again
+		c.Log.DebugContext(ctx, "cannot record empty list of referrers", "repo", repo, "digest", subject, "err", err)
+	}
+}
+
+// emptyListsLoop lets the leader remove the records of deleted manifests, until ctx ends.
+func (c *Cache) emptyListsLoop(ctx context.Context) error {
+	for wait.For(ctx, emptyListsEvery) {
+		if !c.Leadership.Leading() {
+			continue
+		}
+		if err := c.pruneEmptyLists(ctx); err != nil && ctx.Err() == nil {
+			c.Log.WarnContext(ctx, "cannot prune empty lists of referrers", "err", err)
+		}
+	}
+	return nil
+}
+
+func (c *Cache) pruneEmptyLists(ctx context.Context) error {
+	records, err := c.Meta.Resources(emptyListKind)
+	if err != nil {
+		return err
+	}
+	for _, r := range records {
+		if _, _, err := c.Meta.StatManifest(meta.RepoName(r.Namespace), digest.Digest(r.Name)); !meta.Absent(err) {
+			continue
+		}
+		if err := c.Meta.DeleteResource(ctx, r.Kind, r.Namespace, r.Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
