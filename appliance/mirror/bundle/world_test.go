@@ -134,10 +134,14 @@ func (s *site) push(repository, tag string, seed uint64, subject *ocispec.Descri
 		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest, Subject: subject,
 	}
 	random := rand.NewChaCha8([32]byte{byte(seed)})
+	layerType := ocispec.MediaTypeImageLayer
+	if strings.HasPrefix(tag, "sha256-") { // an attachment has no filesystem
+		layerType = "application/vnd.dsse.envelope.v1+json"
+	}
 	for _, size := range sizes {
 		layer := make([]byte, size)
 		_, _ = random.Read(layer) // never fails
-		m.Layers = append(m.Layers, s.blob(repository, ocispec.MediaTypeImageLayer, layer))
+		m.Layers = append(m.Layers, s.blob(repository, layerType, layer))
 	}
 	config := fmt.Appendf(nil, `{"architecture":"amd64","os":"linux","author":"%d"}`, seed)
 	m.Config = s.blob(repository, ocispec.MediaTypeImageConfig, config)

@@ -74,6 +74,7 @@ func TestASlowUpstreamIsNotWaitedForWhenTheImageIsHere(t *testing.T) {
 		old := w.far.put("1", "a")
 		w.far.answer(10 * time.Second)
 		w.takes(10*time.Second, func() { w.must(w.cache.Manifest(w.request(), app, "1", "")) }) // nothing is here yet
+		w.must(w.cache.Refer(w.request(), app, old))
 		moved := w.far.put("1", "b")
 		w.takes(3*time.Second, func() {
 			if got, err := w.refresh("1"); got != old || !errors.As(err, new(*remote.Error)) {

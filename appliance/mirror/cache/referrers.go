@@ -71,7 +71,7 @@ func (c *Cache) refreshReferrers(ctx context.Context, of cachedRepo, subject dig
 		last, _ := c.lookups.last.Get(key)
 		deleted := c.countReferrers(repo, subject, last.referrers) < last.referrers
 		if deleted || !time.Now().Before(last.next) {
-			last = last.after(c.importReferrers(ctx, of, subject, here), of.FreshFor)
+			last = last.after(c.importReferrers(ctx, of, subject), of.FreshFor)
 			last.referrers = c.countReferrers(repo, subject, graph.ManifestsMax)
 			c.lookups.last.Add(key, last)
 		}
@@ -85,8 +85,8 @@ func (c *Cache) refreshReferrers(ctx context.Context, of cachedRepo, subject dig
 
 // importReferrers imports the referrers of subject that are missing here. If it leaves some out, the error is
 // [graph.Incomplete].
-func (c *Cache) importReferrers(ctx context.Context, of cachedRepo, subject digest.Digest, here bool) error {
-	all, incomplete := c.listReferrers(ctx, of.At, subject, here)
+func (c *Cache) importReferrers(ctx context.Context, of cachedRepo, subject digest.Digest) error {
+	all, incomplete := c.listReferrers(ctx, of.At, subject)
 	if incomplete != nil && !graph.Incomplete(incomplete) {
 		return incomplete
 	}
@@ -110,14 +110,15 @@ func (c *Cache) importReferrers(ctx context.Context, of cachedRepo, subject dige
 
 // listReferrers asks an upstream or its mirrors for the referrers of subject.
 func (c *Cache) listReferrers(
-	ctx context.Context, at meta.Origin, subject digest.Digest, here bool,
+	ctx context.Context, at meta.Origin, subject digest.Digest,
 ) (all []graph.Attachment, err error) {
 	list := func(r remote.Repository) error {
 		found, err := graph.Referrers(ctx, c.graphOf(r, at.Via), subject)
 		all = append(all, found...)
 		return err
 	}
-	err = c.askNames(ctx, at, here, list)
+	_, _, missing := c.Meta.StatManifest(at.Via, subject)
+	err = c.askNames(ctx, at, missing == nil, list)
 	if errors.Is(err, remote.ErrMirrored) { // there are only mirrors for digests
 		err = c.Ask(ctx, at, list)
 	}
