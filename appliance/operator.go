@@ -56,6 +56,7 @@ func (a *Appliance) operator() operator {
 }
 
 func (o operator) Status(ctx context.Context) (api.Status, error) {
+	_ = o.a.meta.AwaitFirstScan() // the status has the result
 	s, err := o.a.parts().Status(ctx)
 	s.Pruning, s.Sites = o.a.gc.PruningStatus(ctx), o.a.sites.Summary(ctx)
 	lost := slices.Concat(o.a.storage.LostBlobs(), s.Quarantined, s.Missing)

@@ -99,7 +99,7 @@ func failure(err error) *Failure {
 	case errors.Is(err, ErrUnsure):
 		code, reason, message = http.StatusServiceUnavailable, "ServiceUnavailable", auth.Sentence(err)
 	case errors.Is(err, meta.ErrUnavailable), errors.Is(err, blobstore.ErrUnavailable),
-		errors.Is(err, context.DeadlineExceeded):
+		errors.Is(err, meta.ErrSuspended), errors.Is(err, meta.ErrDamaged), errors.Is(err, context.DeadlineExceeded):
 		code, reason = http.StatusServiceUnavailable, "ServiceUnavailable"
 	}
 	// Remove the kind of the error from the message, because the reason has it already.

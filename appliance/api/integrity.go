@@ -5,6 +5,10 @@ const (
 	NodeDiverged     = "NodeDiverged"     // the leader lacks log entries that the node has applied
 	ManifestsCorrupt = "ManifestsCorrupt" // stored manifests do not match their digests
 	BlobsUnreadable  = "BlobsUnreadable"  // the disk fails to read the files of some blobs
+
+	MetadataUnverified = "MetadataUnverified" // the scan of the metadata could not run, or has not finished
+	MetadataDiffers    = "MetadataDiffers"    // another node has other metadata at the same log index
+	DeletionSuspended  = "DeletionSuspended"  // the metadata that an older release wrote is inconsistent
 )
 
 // An IntegrityProblem is corruption or a read error that a node has found in its own data.

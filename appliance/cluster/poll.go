@@ -38,6 +38,7 @@ type NodeStatus struct {
 	Evicted    peer.Evictions
 	Stuck      string // why the node cannot leave the cluster; "" unless it is trying to
 	Integrity  []peer.Problem
+	metadata   comparison
 }
 
 const (
@@ -57,6 +58,7 @@ func (c *Cluster) pollLoop(ctx context.Context) error {
 			polls.Go(func() { c.Poll(ctx, n) }) // waited for below, and bounded by its timeout
 		}
 		polls.Wait()
+		c.guardDeletion(ctx)
 		c.setClock(ctx)
 		c.Polled()
 		select {
@@ -95,8 +97,10 @@ func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 	if !s.Shared.IsZero() {
 		seen.shared = s.Shared.Add(-seen.Latency / 2)
 	}
+	applied := c.Node.Status().AppliedIndex
 	c.mu.Lock()
 	before := c.seen[n.ID]
+	seen.metadata = before.metadata.next(s.Total, applied, c.db.TotalAt)
 	c.seen[n.ID] = seen
 	c.mu.Unlock()
 	if before.cause != nil {

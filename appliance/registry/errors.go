@@ -211,6 +211,11 @@ func translateState(err error) *fault {
 			status: http.StatusInternalServerError, code: codeUnknown, cause: err,
 			message: "the manifest is corrupt on this node; push the image again to repair it",
 		}
+	case errors.Is(err, meta.ErrDamaged):
+		return &fault{
+			status: http.StatusServiceUnavailable, code: codeUnavailable, cause: err,
+			message: "the metadata of this node is corrupt; try again, or ask an administrator to run \"skerry status\"",
+		}
 	case errors.Is(err, blobstore.ErrBusy):
 		return &fault{
 			status: http.StatusConflict, code: codeUploadInvalid,

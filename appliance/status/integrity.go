@@ -1,12 +1,15 @@
 package status
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster/peer"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 // IntegrityProblems returns the corruption and the read errors that this node has found. Each message names the node,
@@ -19,6 +22,21 @@ func (p *Parts) IntegrityProblems() (all []peer.Problem) {
 		add(api.NodeDiverged, "has acknowledged changes that the leader lacks, so it serves only pulls, which are stale. "+
 			"Another node was reverted to a snapshot, or its disk has lost writes. Copy the missing images from "+
 			p.Settings.Node+", then remove it and let it join again: see \"A node has diverged\" in cluster-repair.md.")
+	}
+	if others := p.Cluster.Differing(); len(others) > 0 {
+		add(api.MetadataDiffers, "has other metadata than "+firstOf(others)+", so no node deletes garbage. "+
+			"Replace the node that differs from the others: see \"Nodes have different metadata\" in cluster-repair.md.")
+	}
+	scans := p.Meta.Integrity()
+	if errors.Is(scans.Unknown, meta.ErrUnreadable) {
+		add(api.MetadataUnverified, "cannot verify its metadata, so it deletes no garbage: "+
+			datadir.Named(scans.Unknown.Error())+". Check the disk. After ten minutes, the metadata counts as corrupt.")
+	} else if scans.Unknown != nil {
+		add(api.MetadataUnverified, "is still verifying its metadata after the start. Deletion waits for the result.")
+	}
+	if errors.Is(scans.Suspended, meta.ErrInconsistent) {
+		add(api.DeletionSuspended, "deletes no garbage, because "+scans.Suspended.Error()+". Run \"skerry check\". "+
+			"Delete the affected images and push them again, or restore a backup. Then run \"skerry gc\".")
 	}
 	if corrupt := p.Meta.CorruptManifests(); len(corrupt) > 0 {
 		add(api.ManifestsCorrupt, "has manifests that do not match their digests: "+firstOf(corrupt)+". "+

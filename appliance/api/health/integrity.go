@@ -12,9 +12,17 @@ func integrity(problems []api.IntegrityProblem) (all []Finding) {
 		api.NodeDiverged:     "The nodes disagree about acknowledged changes.",
 		api.ManifestsCorrupt: "Some manifests are corrupt.",
 		api.BlobsUnreadable:  "Some layers cannot be read.",
+
+		api.MetadataUnverified: "It is unknown whether the metadata is intact.",
+		api.MetadataDiffers:    "The nodes have different metadata.",
+		api.DeletionSuspended:  "Garbage collection is suspended.",
 	}
 	for _, p := range problems {
-		all = append(all, Finding{Critical, p.Reason, cmp.Or(titles[p.Reason], "A node has corrupt data."), p.Message})
+		level := Critical
+		if p.Reason == api.MetadataUnverified || p.Reason == api.DeletionSuspended { // pulls and pushes work
+			level = Warning
+		}
+		all = append(all, Finding{level, p.Reason, cmp.Or(titles[p.Reason], "A node has corrupt data."), p.Message})
 	}
 	return all
 }

@@ -100,11 +100,20 @@ type Status struct {
 	// Integrity has the corruption and the read errors that it has found. Older versions send none.
 	Integrity []Problem `json:"integrity,omitempty"`
 
+	// Total is zero if its metadata has no checksums, as with older versions.
+	Total Total `json:"total,omitzero"`
+
 	Kubernetes bool        `json:"kubernetes,omitempty"` // whether it is connected to a Kubernetes cluster
 	InUse      InUseStatus `json:"inUse,omitzero"`       // only set on the leader
 
 	Excess  Excess    `json:"crowd,omitzero"`   // what must be evicted from its disk
 	Evicted Evictions `json:"evicted,omitzero"` // only set on the leader
+}
+
+// A Total is the checksum of all metadata at a log index.
+type Total struct {
+	Index uint64 `json:"index"`
+	Sum   uint64 `json:"sum"`
 }
 
 // A Problem of a node appears in the status of all nodes.

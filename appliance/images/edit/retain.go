@@ -34,6 +34,8 @@ type retention struct {
 	clock meta.ClockState
 	wrong error     // why ages cannot be told; nil if they can
 	since time.Time // pulls are counted since then; zero if they are not counted yet
+
+	chosen map[meta.RepoName]map[meta.Tag]bool // the tags that were due at the first decision
 }
 
 // Retain implements [api.EditOperator]. Tags that no rule matches, protected tags and images of the Kubernetes cluster
@@ -53,9 +55,13 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 	}
 	run := &retention{
 		Editor: e, r: r, q: q, actor: actor, rules: rules, guard: e.Guard(usedWithin), since: since,
+		chosen: map[meta.RepoName]map[meta.Tag]bool{},
 	}
 	changing, err := run.foresee(r.Context(), &report)
-	if err != nil || q.DryRun {
+	if err != nil || q.DryRun || len(changing) == 0 {
+		return report, err
+	}
+	if err := e.Meta.ApproveDeletion(r.Context()); err != nil {
 		return report, err
 	}
 	for _, name := range changing {
@@ -95,6 +101,16 @@ func (n *retention) foresee(ctx context.Context, report *api.RetentionReport) (c
 		report.FreedBytes, err = n.Meta.FreedWith(gone, func(meta.RepoName) bool { return true })
 	}
 	return changing, err
+}
+
+func deletedTags(all []api.RetainedTag) map[meta.Tag]bool {
+	tags := map[meta.Tag]bool{}
+	for _, t := range all {
+		if t.Delete {
+			tags[t.Tag] = true
+		}
+	}
+	return tags
 }
 
 // count returns how many tags go.
@@ -189,6 +205,9 @@ func (n *retention) judge(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) (
 	for at, tags := range by {
 		all = append(all, n.apply(n.rules[at], tags)...)
 	}
+	if n.chosen[p.Repo] == nil {
+		n.chosen[p.Repo] = deletedTags(all)
+	}
 	return all, nil
 }
 
@@ -242,6 +261,8 @@ func (n *retention) apply(rule resource.RetentionRule, tags []candidate) []api.R
 				n.since.UTC().Format(time.DateOnly), short(rule.Pulled))
 		case rule.Suspend && n.q.Scheduled:
 			c.Reason = "the policy is suspended"
+		case n.chosen[c.Repository] != nil && !n.chosen[c.Repository][c.Tag]:
+			c.Reason = "the tag was not due when this run began"
 		default:
 			c.Delete, c.Reason = true, why(rule)
 		}
@@ -280,10 +301,7 @@ func why(r resource.RetentionRule) string {
 // decide plans the deletion of tags. It returns the decisions with those tags that must stay for another reason.
 // rollouts may be nil.
 func decide(p *deletion.Plan, all []api.RetainedTag, rollouts meta.InUse) []api.RetainedTag {
-	goes := map[meta.Tag]bool{}
-	for _, t := range all {
-		goes[t.Tag] = t.Delete
-	}
+	goes := deletedTags(all)
 	p.Decide(deletion.Choice{Tag: func(t meta.Tag) (chosen, exactly bool) { return goes[t], false }})
 	refused := make(map[string]error, len(p.Refused))
 	for _, r := range p.Refused {

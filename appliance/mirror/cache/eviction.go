@@ -52,18 +52,34 @@ func (e *eviction) run(ctx context.Context) error {
 		if at := slices.IndexFunc(all, func(b meta.Evictable) bool { return b.Used.After(young) }); at >= 0 {
 			all = all[:at]
 		}
-		for len(all) > 0 && len(e.rooms) > 0 {
-			var batch []meta.Evictable
-			batch, all = e.next(all)
-			if err := e.evict(ctx, e.availableUpstream(ctx, batch)); err != nil {
-				return err
-			}
+		if err := e.evictPage(ctx, all); err != nil {
+			return err
 		}
 		if e.done == done && len(e.unresponsive) == mute {
 			return e.stuck()
 		}
 	}
 	return nil
+}
+
+// evictPage evicts candidates in batches, until there is enough room. One scan of the metadata approves all of them.
+func (e *eviction) evictPage(ctx context.Context, all []meta.Evictable) error {
+	approve := sync.OnceValue(func() error { return e.evictor.cfg.Meta.ApproveDeletion(ctx) })
+	for len(all) > 0 && len(e.rooms) > 0 {
+		var batch []meta.Evictable
+		batch, all = e.next(all)
+		batch = e.availableUpstream(ctx, batch)
+		if len(batch) == 0 {
+			continue
+		}
+		if err := approve(); err != nil {
+			return err
+		}
+		if err := e.evict(ctx, batch); err != nil {
+			return err
+		}
+	}
+	return e.evictor.cfg.GC.Sweep(ctx)
 }
 
 // stuck returns errNothingToEvict. If the cluster has several nodes, the error names the nodes that are too full.
@@ -178,5 +194,5 @@ func (e *eviction) evict(ctx context.Context, all []meta.Evictable) error {
 	}
 	e.evictor.blobs.Add(float64(blobs))
 	e.evictor.bytes.Add(float64(bytes))
-	return errors.Join(err, e.evictor.cfg.GC.Sweep(ctx))
+	return err
 }

@@ -184,6 +184,12 @@ func (s Source) backupMetadata(
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	info.Index = snap.Index
+	if err := ar.addJSON(archiveHead, info); err != nil {
+		return nil, err
+	}
+	if err := snap.Verify(); err != nil {
+		return nil, errors.Join(err, ar.addReason(err.Error()))
+	}
 	for b, err := range snap.AllBlobs() {
 		if err != nil {
 			return nil, err
@@ -192,12 +198,6 @@ func (s Source) backupMetadata(
 			return nil, err
 		}
 		blobs = append(blobs, archivedBlob{b.Digest, b.Size})
-	}
-	if err := ar.addJSON(archiveHead, info); err != nil {
-		return nil, err
-	}
-	if err := snap.Verify(); err != nil {
-		return nil, errors.Join(err, ar.addReason(err.Error()))
 	}
 	if ar.skip != nil {
 		var list []byte

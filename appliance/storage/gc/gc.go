@@ -61,6 +61,8 @@ type Collector struct {
 	sweepSoon  chan struct{} // signals that garbage was collected; has room for one signal
 	Pruned     lastPrune     // for the status
 	relief     relief        // for the errors of refused pushes
+
+	approved atomic.Pointer[[]uint64] // see approveTrash
 }
 
 // New returns a Collector. It does nothing by itself; [Collector.Run] starts its schedules.

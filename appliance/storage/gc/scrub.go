@@ -16,7 +16,7 @@ import (
 
 // Scrub reads every blob on this disk and compares it with its digest (I6). It moves damaged blobs to the quarantine,
 // and fetches them again if possible. It removes files that the metadata does not know, which unfinished pushes leave
-// behind. It also verifies the manifests.
+// behind. It also verifies the metadata.
 func (g *Collector) Scrub(
 	ctx context.Context, q api.ScrubRequest, progress func(api.ScrubReport),
 ) (api.ScrubReport, error) {
@@ -37,6 +37,9 @@ func (g *Collector) scrubAfter(
 	if err := g.Storage.LocationError(); err != nil {
 		return report, err
 	}
+	if err := g.Meta.Verify(ctx); err != nil {
+		return report, err
+	}
 	report.CorruptManifests, err = g.Meta.VerifyManifests(ctx)
 	if err != nil {
 		return report, err
@@ -53,10 +56,11 @@ func (g *Collector) scrubAfter(
 	g.Storage.Lost(ctx, report.Missing...)
 	g.Storage.NoteMissing(report.Missing)
 	rate := blobstore.NewRate(q.BytesPerSecond)
+	orphans := g.approveOrphans(ctx, after)
 	var failed error // of the first file that could not be read
 	for info, err := range g.Storage.Blobs.All(ctx) {
 		if err == nil && info.Digest > after {
-			if err = g.scrubOne(ctx, info, rate, &report); err == nil {
+			if err = g.scrubOne(ctx, info, orphans[info.Digest], rate, &report); err == nil {
 				progress(report, info.Digest)
 			}
 		}
@@ -72,16 +76,19 @@ func (g *Collector) scrubAfter(
 	return report, failed
 }
 
-// scrubOne verifies one blob, and adds the result to the report.
+// scrubOne verifies one blob, and adds the result to the report. If orphan is set, the blob may be removed.
 func (g *Collector) scrubOne(
-	ctx context.Context, b blobstore.Info, rate *blobstore.Rate, report *api.ScrubReport,
+	ctx context.Context, b blobstore.Info, orphan bool, rate *blobstore.Rate, report *api.ScrubReport,
 ) error {
 	keep, err := g.keeps(b.Digest)
 	if err != nil {
 		return err
 	}
-	if !keep {
+	if !keep && orphan {
 		return g.removeOrphan(ctx, b, report)
+	}
+	if !keep {
+		return nil
 	}
 	err = g.Storage.Blobs.Verify(ctx, b.Digest, rate)
 	switch {
@@ -101,9 +108,42 @@ func (g *Collector) scrubOne(
 	return nil
 }
 
+// orphansMax limits the memory of a scrub. The next scrub removes further orphans.
+const orphansMax = 100_000
+
+// approveOrphans returns the blobs after a digest that the metadata does not know, and that may be removed. It leaves
+// out blobs with errors, which the scrub reports when it reaches them.
+func (g *Collector) approveOrphans(ctx context.Context, after digest.Digest) map[digest.Digest]bool {
+	orphans := map[digest.Digest]bool{}
+	for b, err := range g.Storage.Blobs.All(ctx) {
+		if err != nil && !g.goesOn(ctx, err) || len(orphans) == orphansMax {
+			break
+		}
+		if err != nil || b.Digest <= after || g.young(b) {
+			continue
+		}
+		if keep, err := g.keeps(b.Digest); err == nil && !keep {
+			orphans[b.Digest] = true
+		}
+	}
+	if len(orphans) == 0 {
+		return nil
+	}
+	if err := g.Meta.ApproveDeletion(ctx); err != nil {
+		g.Log.WarnContext(ctx, "keeping unknown blobs", "blobs", len(orphans), "err", err)
+		return nil
+	}
+	return orphans
+}
+
+// young reports whether a running push may have stored b.
+func (g *Collector) young(b blobstore.Info) bool {
+	return b.Time.After(g.Cluster.Clock.FileBefore(g.Settings.OrphanAge))
+}
+
 // removeOrphan removes a blob that the metadata does not know, if it is old enough and no backup runs.
 func (g *Collector) removeOrphan(ctx context.Context, b blobstore.Info, report *api.ScrubReport) error {
-	if b.Time.After(g.Cluster.Clock.FileBefore(g.Settings.OrphanAge)) || g.caughtUp(ctx) != nil {
+	if g.young(b) || g.Meta.Integrity().Suspended != nil || g.caughtUp(ctx) != nil {
 		return nil
 	}
 	done, may := g.Storage.MayRemove()
@@ -177,6 +217,9 @@ func (g *Collector) Check(ctx context.Context, found func(meta.Problem)) error {
 			return err
 		}
 		found(p)
+	}
+	if g.Meta.Integrity().Corrupt != nil {
+		return nil // it was reported, and the list of blobs cannot be trusted
 	}
 	return g.Expected(ctx, func(b meta.Blob, present bool) {
 		if !present {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -38,8 +39,8 @@ func (g *Collector) sweepLoop(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			g.Log.WarnContext(ctx, "sweep failed", "err", err)
 			pause = sweepAgain
-			if errors.Is(err, storage.ErrNotLocked) || g.goesOn(ctx, err) { // these take longer than seconds
-				pause = sweepEvery
+			if errors.Is(err, storage.ErrNotLocked) || errors.Is(err, meta.ErrSuspended) || g.goesOn(ctx, err) {
+				pause = sweepEvery // these take longer than seconds
 			}
 		}
 		timer := time.NewTimer(pause)
@@ -96,6 +97,10 @@ func (g *Collector) sweep(ctx context.Context) (left bool, err error) {
 	if err := g.caughtUp(ctx); err != nil {
 		return false, fmt.Errorf("sweep: %w", err)
 	}
+	approved, err := g.approveTrash(ctx)
+	if err != nil {
+		return false, fmt.Errorf("sweep: %w", err)
+	}
 	var after uint64
 	var failed error // of the first blob that could not be removed
 	for {
@@ -104,7 +109,7 @@ func (g *Collector) sweep(ctx context.Context) (left bool, err error) {
 			return left, errors.Join(failed, err)
 		}
 		after = items[len(items)-1].ID
-		gone, err := g.unlink(ctx, items)
+		gone, err := g.unlink(ctx, items, approved)
 		left = left || len(gone) < len(items)
 		if err != nil && g.goesOn(ctx, err) {
 			failed, err = cmp.Or(failed, fmt.Errorf("sweep: %w", err)), nil
@@ -118,10 +123,51 @@ func (g *Collector) sweep(ctx context.Context) (left bool, err error) {
 	}
 }
 
-// unlink removes blobs, and returns the IDs of those that are gone. It goes on after an error that concerns only one
-// file, and returns the first such error.
-func (g *Collector) unlink(ctx context.Context, items []meta.TrashItem) (gone []uint64, failed error) {
+// approveTrash returns the sorted IDs of the trash that may be removed. Blobs that the last sweep has left need no new
+// scan, because sweeps repeat every few seconds while such a blob is in use.
+func (g *Collector) approveTrash(ctx context.Context) (ids []uint64, err error) {
+	for after := uint64(0); ; after = ids[len(ids)-1] {
+		items, err := g.Meta.Trash(g.Meta.Self(), after, sweepBatch)
+		if err != nil {
+			return nil, err
+		}
+		if len(items) == 0 {
+			break
+		}
+		for _, item := range items {
+			ids = append(ids, item.ID)
+		}
+		if ids[len(ids)-1] <= after {
+			break
+		} // the keys are corrupt, which the scan reports
+	}
+	var before []uint64
+	if last, scans := g.approved.Load(), g.Meta.Integrity(); last != nil && cmp.Or(scans.Unknown, scans.Suspended) == nil {
+		before = *last
+	}
+	if slices.ContainsFunc(ids, func(id uint64) bool { return !inSorted(before, id) }) {
+		if err := g.Meta.ApproveDeletion(ctx); err != nil {
+			return nil, err
+		}
+	}
+	g.approved.Store(&ids)
+	return ids, nil
+}
+
+func inSorted(ids []uint64, id uint64) bool {
+	_, found := slices.BinarySearch(ids, id)
+	return found
+}
+
+// unlink removes the approved blobs, and returns the IDs of those that are gone. It goes on after an error that
+// concerns only one file, and returns the first such error.
+func (g *Collector) unlink(
+	ctx context.Context, items []meta.TrashItem, approved []uint64,
+) (gone []uint64, failed error) {
 	for _, item := range items {
+		if !inSorted(approved, item.ID) {
+			continue
+		}
 		freed, err := g.Storage.Blobs.Remove(ctx, item.Digest, func() (bool, error) { return g.keeps(item.Digest) })
 		switch {
 		case errors.Is(err, blobstore.ErrPinned):

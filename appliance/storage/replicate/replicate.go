@@ -39,6 +39,7 @@ type Meta interface {
 	CopiesAfter(after uint64, n int) ([]meta.BlobCopies, error)
 	HeldBy(n meta.NodeID, d digest.Digest) (bool, error)
 	Changed() <-chan struct{}
+	ApproveDeletion(ctx context.Context) error
 	AddHolder(ctx context.Context, n meta.NodeID, ds []digest.Digest) error
 	DropHolder(ctx context.Context, n meta.NodeID, ds []digest.Digest, rule meta.DropRule) ([]digest.Digest, error)
 }

@@ -265,6 +265,7 @@ const drainPause = 100 * time.Millisecond
 func (r *Replicator) scan(ctx context.Context, steady bool) (report Report, err error) {
 	r.scans.begin()
 	var few, lost []digest.Digest
+	var drops []meta.BlobCopies
 	for after := uint64(0); ; {
 		page, err := r.cfg.Meta.CopiesAfter(after, scanPage)
 		if err != nil {
@@ -285,9 +286,10 @@ func (r *Replicator) scan(ctx context.Context, steady bool) (report Report, err 
 				lost = append(lost, c.Digest)
 			}
 		}
-		if err := r.dropSurplus(ctx, v, surplus, steady, &report); err != nil {
-			return report, err
-		}
+		drops = r.appendDroppable(ctx, drops, v, surplus, steady)
+	}
+	if err := r.dropSurplus(ctx, drops, &report); err != nil {
+		return report, err
 	}
 	report.At = time.Now()
 	r.metrics.scanned(report)
@@ -372,21 +374,45 @@ func (r *Replicator) cut(v view, c meta.BlobCopies) bool {
 	})
 }
 
-// dropSurplus drops copies that nobody needs. The metadata checks the command when it applies it, so that enough copies
-// stay if several nodes drop the same blob at once (I1).
-func (r *Replicator) dropSurplus(
-	ctx context.Context, v view, surplus []meta.BlobCopies, steady bool, report *Report,
-) error {
-	var ds []digest.Digest
-	of := make(map[digest.Digest]meta.BlobCopies, len(surplus))
+// dropsMax limits the memory of a scan. The next scan drops further copies.
+const dropsMax = 100_000
+
+// appendDroppable appends the surplus copies that need not wait any longer.
+func (r *Replicator) appendDroppable(
+	ctx context.Context, drops []meta.BlobCopies, v view, surplus []meta.BlobCopies, steady bool,
+) []meta.BlobCopies {
 	for _, c := range surplus {
-		if !v.keeper() || steady && r.aged(ctx, c.Digest) {
-			ds = append(ds, c.Digest)
-			of[c.Digest] = c
+		if len(drops) < dropsMax && (!v.keeper() || steady && r.aged(ctx, c.Digest)) {
+			drops = append(drops, c)
 		}
 	}
-	if len(ds) == 0 {
-		return nil
+	return drops
+}
+
+// dropSurplus drops copies that nobody needs. The metadata checks the command when it applies it, so that enough copies
+// stay if several nodes drop the same blob at once (I1).
+func (r *Replicator) dropSurplus(ctx context.Context, surplus []meta.BlobCopies, report *Report) error {
+	// A node that leaves needs no approval, because its removal may be what ends a suspension.
+	if len(surplus) > 0 && r.look().keeper() {
+		if err := r.cfg.Meta.ApproveDeletion(ctx); err != nil {
+			r.log.DebugContext(ctx, "keeping surplus copies", "err", err) // the status has the reason
+			return ctx.Err()
+		}
+	}
+	for page := range slices.Chunk(surplus, scanPage) {
+		if err := r.dropPage(ctx, r.look(), page, report); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Replicator) dropPage(ctx context.Context, v view, page []meta.BlobCopies, report *Report) error {
+	var ds []digest.Digest
+	of := make(map[digest.Digest]meta.BlobCopies, len(page))
+	for _, c := range page {
+		ds = append(ds, c.Digest)
+		of[c.Digest] = c
 	}
 	rule := meta.Surplus{Copies: max(v.rule.Copies, 1), Zones: v.rule.Zones}
 	dropped, err := r.cfg.Meta.DropHolder(ctx, v.self, ds, rule)

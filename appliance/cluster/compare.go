@@ -1,0 +1,81 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cluster/peer"
+	"skerry.dev/skerry/meta"
+)
+
+// A comparison is what the polls have shown about the metadata of another node (I10, I14). It stays as it is while the
+// node is unreachable or sends no checksum.
+type comparison struct {
+	differs bool
+	ahead   peer.Total // a state that this node had not reached at the last poll
+}
+
+// next compares the checksum of a response with the one that this node had at the same index.
+func (c comparison) next(theirs peer.Total, applied uint64, totalAt func(uint64) (uint64, bool)) comparison {
+	result := comparison{differs: c.differs}
+	for _, t := range []peer.Total{c.ahead, theirs} {
+		if t.Index == 0 {
+			continue
+		}
+		if t.Index > applied {
+			result.ahead = t
+		} else if ours, known := totalAt(t.Index); known {
+			result.differs = ours != t.Sum
+		}
+	}
+	return result
+}
+
+// Total returns the checksum of the metadata of this node, or zero if it has none yet. It reads only memory.
+func (c *Cluster) Total() peer.Total {
+	index := c.Node.Status().AppliedIndex
+	if sum, known := c.db.TotalAt(index); known {
+		return peer.Total{Index: index, Sum: sum}
+	}
+	return peer.Total{}
+}
+
+// Differing returns the names of the nodes that have other metadata than this one at the same log index.
+func (c *Cluster) Differing() (names []string) {
+	for _, n := range c.Others() {
+		if seen, _ := c.LastStatus(n.ID); seen.metadata.differs {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// disagrees reports whether the node differs from this one, or has reported that it differs from another.
+func (s NodeStatus) disagrees() bool {
+	return s.metadata.differs || slices.ContainsFunc(s.Integrity, func(p peer.Problem) bool {
+		return p.Reason == api.NodeDiverged || p.Reason == api.MetadataDiffers
+	})
+}
+
+// guardDeletion suspends deletion while any nodes disagree. One of them may have the only record of an acknowledged
+// push, whose blobs the others take for garbage.
+func (c *Cluster) guardDeletion(ctx context.Context) {
+	names := Names(slices.DeleteFunc(c.Others(), func(n meta.Node) bool {
+		seen, _ := c.LastStatus(n.ID)
+		return !seen.disagrees()
+	}))
+	if c.Node.Diverged() {
+		names = append(names, c.Settings.Node)
+	}
+	var reason error
+	if len(names) > 0 {
+		reason = fmt.Errorf("nodes disagree about the metadata (%s); run \"skerry status\"", strings.Join(names, ", "))
+		if c.db.Integrity().Suspended == nil {
+			c.Log.ErrorContext(ctx, "nodes disagree about the metadata, suspending deletion", "nodes", names)
+		}
+	}
+	c.db.SuspendDeletion(reason)
+}
