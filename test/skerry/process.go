@@ -8,7 +8,9 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -24,6 +26,12 @@ const lastWords = time.Second
 // serving matches the log line that has the server's address.
 var serving = regexp.MustCompile(`\bmsg="?serving"?\s.*\baddr=(\S+)`)
 
+// alarm matches the log lines that report corrupt metadata or a corrupt log.
+var alarm = regexp.MustCompile(`msg="[^"]*\b(metadata|spare copy|log|vote)\b[^"]* (corrupt|repaired|differs)`)
+
+// unrepaired is in the log of a process that does not start to serve, because its metadata is corrupt.
+const unrepaired = `msg="cannot repair metadata yet"`
+
 // A process is one run of the program.
 type process struct {
 	cmd  *exec.Cmd
@@ -31,6 +39,9 @@ type process struct {
 	done chan struct{} // closed when it has ended and err is set
 	err  error         // the result of cmd.Wait
 	log  tail
+
+	alarm atomic.Pointer[string] // the first report of corruption
+	stuck chan struct{}          // has a value after a repair has failed
 }
 
 // launch starts the program and follows its log.
@@ -44,7 +55,10 @@ func launch(o Options) (*process, error) {
 		"serve", "--data", o.Data, "--listen", o.Listen, "--tls", mode,
 		"--disk-soft", "100", "--disk-high", "100", "--disk-critical", "100",
 	}, o.Args...)
-	p := &process{cmd: exec.Command(o.Binary, args...), addr: make(chan string, 1), done: make(chan struct{})}
+	p := &process{
+		cmd:  exec.Command(o.Binary, args...),
+		addr: make(chan string, 1), done: make(chan struct{}), stuck: make(chan struct{}, 1),
+	}
 	p.cmd.Env = append(os.Environ(), o.Env...)
 	// Kill the child with its parent, because a test that panics or times out cannot clean up.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -89,6 +103,12 @@ func (p *process) follow(r io.Reader) {
 			told = true
 			p.addr <- m[1]
 		}
+		if !strings.Contains(line, "level=INFO") && alarm.MatchString(line) {
+			p.alarm.CompareAndSwap(nil, &line)
+		}
+		if strings.Contains(line, unrepaired) && len(p.stuck) == 0 {
+			p.stuck <- struct{}{}
+		}
 		if err != nil {
 			return
 		}
@@ -102,6 +122,8 @@ func (p *process) address(patience time.Duration) (string, error) {
 		return addr, nil
 	case <-p.done:
 		return "", fmt.Errorf("ended before it served: %w\n%s", p.err, &p.log)
+	case <-p.stuck:
+		return "", fmt.Errorf("cannot repair its metadata\n%s", &p.log)
 	case <-time.After(patience):
 		return "", fmt.Errorf("does not serve after %s\n%s", patience, &p.log)
 	}

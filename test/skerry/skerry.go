@@ -41,6 +41,9 @@ type Options struct {
 	Ready time.Duration
 	// Drain is how long the server may take to exit after SIGTERM. The default is a minute.
 	Drain time.Duration
+	// Corrupted means that the test corrupts the metadata or the log. Otherwise a report of corruption is a false alarm,
+	// and fails the test.
+	Corrupted bool
 }
 
 // A Server is a data directory and the process that serves it, if that is running. A restart does not change the
@@ -107,16 +110,24 @@ func (s *Server) Restart() {
 	}
 }
 
-// TryRestart is like Restart, but returns an error instead of failing the test. It is for a process that may exit
-// before it is ready.
-func (s *Server) TryRestart() error {
+// Launch kills the process if it is running, and starts another one. It does not wait for that one.
+func (s *Server) Launch() error {
 	s.Kill()
 	p, err := launch(s.Options)
 	if err != nil {
 		return err
 	}
 	s.proc = p
-	addr, err := p.address(s.Options.Ready)
+	return nil
+}
+
+// TryRestart is like Restart, but returns an error instead of failing the test. It is for a process that may exit
+// before it is ready.
+func (s *Server) TryRestart() error {
+	if err := s.Launch(); err != nil {
+		return err
+	}
+	addr, err := s.proc.address(s.Options.Ready)
 	if err != nil {
 		return err
 	}
@@ -152,8 +163,12 @@ func (s *Server) Stop() {
 // Kill ends the process at once, with SIGKILL. It does nothing when the process
 // does not run.
 func (s *Server) Kill() {
-	if s.proc != nil {
-		s.proc.kill()
+	if s.proc == nil {
+		return
+	}
+	s.proc.kill()
+	if line := s.proc.alarm.Swap(nil); line != nil && !s.Options.Corrupted {
+		s.t.Errorf("false alarm: %s", *line)
 	}
 }
 
@@ -165,6 +180,9 @@ func (s *Server) SetClock(ahead time.Duration) {
 		s.t.Fatal(err)
 	}
 }
+
+// Alarmed reports whether the current process has logged corrupt metadata or a corrupt log.
+func (s *Server) Alarmed() bool { return s.proc.alarm.Load() != nil }
 
 // Done returns a channel that is closed when the current process has ended.
 func (s *Server) Done() <-chan struct{} { return s.proc.done }
