@@ -3,14 +3,11 @@ package raft
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
-
-	hraft "github.com/hashicorp/raft"
 )
 
 const (
@@ -25,15 +22,16 @@ const (
 //
 // Everything up to the stored index may be applied. The file is written when raft passes an entry to the state
 // machine, so a majority has the entry. No leader will ever replace it, nor an entry before it. This node has the
-// entry too: it syncs an entry before it acknowledges it, and only then can the entry be passed on.
+// entry too: it syncs an entry before it acknowledges it, and only then can the entry be passed on. So a log that
+// ends before it is corrupt, even if its last append looks interrupted.
 //
 // The file itself is not synced. A kill leaves the last write. A power loss leaves the last write, an older one, or a
 // damaged file. With an older one, some entries are shown only after the other nodes confirm them. A damaged file is
 // ignored.
 //
 // The file has a magic, the index and the term of the entry, and a checksum, all big endian. The checksum includes the
-// node's id. The file is ignored if it belongs to another node or is torn. The same holds if the log does not have the
-// entry with this term.
+// node's id. The file is ignored if it belongs to another node or is torn. The same holds if the log has the entry
+// with another term.
 type commitFile struct {
 	path string
 	node string
@@ -73,24 +71,20 @@ func (a *commitFile) write(index, term uint64) (err error) {
 	return err
 }
 
-// read returns the stored index and term, or zeros if there is no valid file.
-func (a *commitFile) read() (index, term uint64, err error) {
+// read returns the stored entry, or zeros if there is no valid file.
+func (a *commitFile) read() entryID {
 	b, err := os.ReadFile(a.path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, 0, nil
-	}
-	if err != nil {
-		return 0, 0, fmt.Errorf("read commit index: %w", err)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		a.log.Warn("cannot read commit index", "err", err)
 	}
 	if len(b) != agreedSize {
-		return 0, 0, nil
+		return entryID{}
 	}
-	index = binary.BigEndian.Uint64(b[len(agreedMagic):])
-	term = binary.BigEndian.Uint64(b[len(agreedMagic)+8:])
-	if string(b) != string(a.encode(index, term)) {
-		return 0, 0, nil
+	id := decodeIDs(b[len(agreedMagic):])[0]
+	if string(b) != string(a.encode(id.index, id.term)) {
+		return entryID{}
 	}
-	return index, term, nil
+	return id
 }
 
 func (a *commitFile) encode(index, term uint64) []byte {
@@ -111,28 +105,54 @@ func (a *commitFile) close() error {
 // committedIndex returns the stored commit index if the log, which ends with last, has the same entry. It returns 0 if
 // there is none, or if the state machine has applied everything up to it.
 func (n *Node) committedIndex(at position, last uint64) (uint64, error) {
-	index, term, err := n.commits.read()
-	if err != nil || index <= at.index || index > last {
-		return 0, err
-	}
-	var e hraft.Log
-	if err := n.logs.GetLog(index, &e); err != nil {
-		return 0, fmt.Errorf("read entry %d: %w", index, err)
-	}
-	if e.Term != term {
-		n.cfg.Log.Warn("saved commit index does not match the log", "index", index, "term", term, "have", e.Term)
+	agreed := n.commits.read()
+	if agreed.index <= at.index {
 		return 0, nil
 	}
-	return index, nil
+	if agreed.index > last { // the node has halted, and replays what is left
+		return last, nil
+	}
+	have, err := n.logs.entryID(agreed.index)
+	if err != nil {
+		return 0, err
+	}
+	if have != agreed {
+		n.cfg.Log.Warn("saved commit index does not match the log",
+			"index", agreed.index, "term", agreed.term, "have", have.term)
+		return 0, nil
+	}
+	return agreed.index, nil
 }
 
-// decidesAlone reports whether this node is the only voter, before these entries and after each of them. In that case
-// every entry in its log is committed, so nothing has to be stored.
-func (m *fsm) decidesAlone(entries []*hraft.Log) bool {
-	for _, e := range entries {
-		if e.Type == hraft.LogConfiguration && !soleVoter(hraft.DecodeConfiguration(e.Data), m.agreed.node) {
-			return false
+// keyLogEnd is the key in the voteFile for the last entry at the time of Close.
+const keyLogEnd = "LogEnd"
+
+// saveLogEnd protects the last entries of a closed log. A sole voter includes them in its checkpoint if they are no
+// commands. Any other node may have acknowledged them without learning that they are committed, so it stores the last.
+func (n *Node) saveLogEnd() error {
+	if n.decidesAlone() {
+		if n.Halted() != nil || n.fsm.applied.index.Load() < n.logs.command.Load() {
+			return nil
 		}
+		return n.checkpointAt(n.raft.CommitIndex())
 	}
-	return soleVoter(m.pos.conf, m.agreed.node)
+	newest := n.logs.newest.Load()
+	if newest == nil {
+		return nil
+	}
+	e := (*newest)[len(*newest)-1]
+	if e.Index != n.logs.reach || e.Index <= n.fsm.applied.index.Load() {
+		return nil
+	}
+	return n.vote.set(keyLogEnd, encodeIDs(entryID{e.Index, e.Term}))
+}
+
+// knownEnd returns an index that log or checkpoint must reach. The entry of saveLogEnd counts only during its own
+// term, because a later leader may replace it.
+func (n *Node) knownEnd() uint64 {
+	end := n.commits.read().index
+	if saved := decodeIDs(n.vote.get(keyLogEnd)); len(saved) == 1 && saved[0].term == n.vote.term() {
+		return max(end, saved[0].index)
+	}
+	return end
 }

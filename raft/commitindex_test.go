@@ -133,9 +133,7 @@ func TestNoteThatIsNotOfThisLogCountsForNothing(t *testing.T) {
 			"half new":     {append(append([]byte(nil), good[:12]...), note(1<<40, 1)[12:]...), 0},
 			"too long":     {append(append([]byte(nil), good...), 0), 0},
 			"another node": {foreign, 0},
-			"too high":     {note(status.LastIndex+1, status.Term), 0},
 			"other term":   {note(status.LastIndex, status.Term+1), 0},
-			"most":         {note(math.MaxUint64, math.MaxUint64), 0},
 		} {
 			left := members[2].killedCopy(t)
 			path := filepath.Join(left.cfg.Dir, "agreed")
@@ -155,15 +153,15 @@ func TestNoteThatIsNotOfThisLogCountsForNothing(t *testing.T) {
 	})
 }
 
-func TestNodeAloneNotesNothing(t *testing.T) {
+func TestNodeAloneNeedsNoNote(t *testing.T) {
 	inFakeTime(t, func(t *testing.T) {
 		m := newMember(t, "n1.d1", false, never)
 		if err := m.node.WaitLeader(soon(t)); err != nil {
 			t.Fatal(err)
 		}
 		propose(t, m.node, "a")
-		if _, err := os.Stat(filepath.Join(m.cfg.Dir, "agreed")); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("a note: %v", err)
+		if err := os.Remove(filepath.Join(m.cfg.Dir, "agreed")); err != nil {
+			t.Fatal(err)
 		}
 		left := m.killedCopy(t)
 		left.startCutOff(t)
@@ -180,9 +178,13 @@ func TestNoteThatCannotBeWrittenStopsNothing(t *testing.T) {
 		if err := m.node.WaitLeader(soon(t)); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.Mkdir(filepath.Join(m.cfg.Dir, "agreed"), 0o700); err != nil {
+		closeNode(t, m.node)
+		path := filepath.Join(m.cfg.Dir, "agreed")
+		if err := errors.Join(os.RemoveAll(path), os.Mkdir(path, 0o700)); err != nil {
 			t.Fatal(err)
 		}
+		m.restart(t)
+		leading(t, m)
 		other := newMember(t, "n2.d2", true)
 		if err := m.node.AddVoter(other.cfg.NodeID, other.cfg.Address); err != nil {
 			t.Fatal(err)

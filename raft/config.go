@@ -3,8 +3,10 @@ package raft
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"time"
 )
@@ -81,9 +83,15 @@ type Config struct {
 	// snapshot. 0 means 16384, or 128 without a Listener.
 	TrailingLogs uint64
 
+	// Retain, if not nil, is called before each truncation of the log, and returns the last entry that may be deleted.
+	// It may block. A received snapshot and the repair of a corrupt log ignore it.
+	Retain func() uint64
+
 	// Election is how long a node waits without a leader before it starts an election; 0 means 500 ms. With slow links,
 	// it should be at least ten round trips. A single node never waits for it. See raftConfig for the consequences.
 	Election time.Duration
+
+	faults func(*os.File) io.ReaderAt // lets tests inject read errors into the checks of segments
 }
 
 // withDefaults returns c with every zero value replaced.

@@ -27,32 +27,8 @@ func (e entryID) contradicts(other entryID) bool {
 	return e.index <= other.index && e.term > other.term || e.index >= other.index && e.term < other.term
 }
 
-// Consumer implements hraft.Transport. It returns the requests that screen has passed.
-func (c *heartbeatTransport) Consumer() <-chan hraft.RPC { return c.screened }
-
-// screen passes the requests of other nodes to raft until this node closes. It stops raft if the leader lacks an entry
-// that this node has applied. hashicorp/raft would truncate the log, while the effect of the entry would remain.
-func (n *Node) screen() {
-	for {
-		var rpc hraft.RPC
-		select {
-		case rpc = <-n.heartbeats.idTransport.Consumer():
-		case <-n.down:
-			return
-		}
-		if n.gate.has(diverged) || n.checkLeader(rpc) != nil {
-			rpc.Respond(nil, ErrDiverged)
-			continue
-		}
-		select {
-		case n.heartbeats.screened <- rpc:
-		case <-n.down:
-			return
-		}
-	}
-}
-
 // checkLeader stops raft and returns ErrDiverged if the request contradicts the last applied entry.
+// hashicorp/raft would truncate the log, while the effect of the entry would remain.
 func (n *Node) checkLeader(rpc hraft.RPC) error {
 	applied := *n.fsm.last.Load() // before the term, so that the entry was committed in this term or earlier
 	theirs, found := contradiction(rpc.Command, applied, n.raft.CurrentTerm())
@@ -75,6 +51,11 @@ func contradiction(request any, applied entryID, term uint64) (theirs entryID, f
 	switch req := request.(type) {
 	case *hraft.InstallSnapshotRequest:
 		theirs = entryID{req.LastLogIndex, req.LastLogTerm}
+		for _, start := range sentTermStarts(req) {
+			if start.contradicts(applied) {
+				theirs = start
+			}
+		}
 		return theirs, req.Term >= term && theirs.contradicts(applied)
 	case *hraft.AppendEntriesRequest:
 		theirs = entryID{req.PrevLogEntry, req.PrevLogTerm}

@@ -59,6 +59,7 @@ func TestNodeStopsIfTheLeaderLacksAnAppliedEntry(t *testing.T) {
 		"leader has a shorter log":  {10, 1, 1000},
 		"node has compacted":        {50, 1, 20},
 		"leader has compacted, too": {60, 40, 20},
+		"snapshot is newer":         {1, 100, 20},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inFakeTime(t, func(t *testing.T) {

@@ -36,6 +36,9 @@
 //	diverged     exists if a leader lacked an applied entry; see [ErrDiverged]
 //	received/    snapshots that are being received
 //
+// Each entry has a checksum, which is verified at each read. Log and vote are also verified at a start, and daily. The
+// node repairs them if that loses nothing after the checkpoint. Otherwise it halts; see [Node.Damage].
+//
 // With more voters, a follower forwards commands and read requests to the leader through [Peers]. It answers when its
 // own state machine has caught up. Reads are always confirmed by a majority and never rely on a lease:
 //

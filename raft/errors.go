@@ -56,13 +56,19 @@ var (
 	// ErrInUse is returned if another process uses the directory.
 	ErrInUse = errors.New("directory in use by another process")
 
-	// ErrDamaged is returned if the log or the vote was durable once and is damaged now. The node does not repair it. The
-	// operator has to restore a backup, or remove the node and let it join again.
+	// ErrDamaged is returned if the vote, or an entry after the checkpoint, was durable once and is corrupt or unreadable
+	// now. See [Node.Damage].
 	ErrDamaged = errors.New("log damaged")
+
+	// ErrVoteLost is the ErrDamaged of the vote. No snapshot repairs it, because the node could vote twice in one term.
+	ErrVoteLost = fmt.Errorf("%w: the file \"vote\" has no valid copy of the last vote", ErrDamaged)
 
 	// ErrMismatch is returned if the log and the state machine do not belong together, because one of them was removed,
 	// replaced or restored alone.
 	ErrMismatch = errors.New("log and state machine do not match")
+
+	// ErrBehind is the ErrMismatch of a state machine that ends before the log begins.
+	ErrBehind = fmt.Errorf("%w", ErrMismatch)
 )
 
 // translate converts an error of hashicorp/raft about a command into one of this package. It returns ErrNoLeader only

@@ -2,7 +2,9 @@ package raft
 
 import (
 	"errors"
+	"io"
 	"log/slog"
+	"os"
 	"testing"
 
 	hraft "github.com/hashicorp/raft"
@@ -50,9 +52,9 @@ func (n *Node) AddVoter(id, address string) error {
 	return n.raft.AddVoter(hraft.ServerID(id), hraft.ServerAddress(address), 0, 0).Error()
 }
 
-// Barrier waits until everything before it went through the state machine, or
+// Drain waits until everything before it went through the state machine, or
 // was refused by it.
-func (n *Node) Barrier() error { return n.raft.Barrier(0).Error() }
+func (n *Node) Drain() error { return n.raft.Barrier(0).Error() }
 
 // Unready has the node forget that it is ready to lead, as after a barrier that was refused.
 func (n *Node) Unready() {
@@ -76,7 +78,7 @@ func SealTail(tb testing.TB, dir string, segmentSize int) (noops int) {
 	}
 	before := len(state.Segments)
 	log := &logger{log: slog.New(slog.DiscardHandler)}
-	s := &logStore{dir: dir, segmentSize: segmentSize, log: log, full: func(error) {}, meta: segmentList{meta}}
+	s := &logStore{dir: dir, segmentSize: segmentSize, log: log, full: func(error) {}}
 	w, err := s.openOver(frozen{meta})
 	if err != nil {
 		tb.Fatal(err)
@@ -109,7 +111,8 @@ func SealTail(tb testing.TB, dir string, segmentSize int) (noops int) {
 func FailAppend(tb testing.TB, dir string) (last uint64) {
 	tb.Helper()
 	cfg := Config{NodeID: "n", Dir: dir, Log: slog.New(slog.DiscardHandler), SegmentSize: 1 << 16}.withDefaults()
-	s, err := openLog(cfg, func(error) {})
+	s := newLogStore(cfg, func(error) {}, func() uint64 { return 0 })
+	err := s.start(logCheck{dir: dir, upTo: noLimit})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -138,16 +141,14 @@ func FailAppend(tb testing.TB, dir string) (last uint64) {
 	return last
 }
 
-// Repair makes the tail of a log good.
-func Repair(tb testing.TB, dir string) error {
-	tb.Helper()
-	meta := segmentList{&metadb.BoltMetaDB{}}
-	err := repairTail(dir, meta, allOf)
-	if err := meta.BoltMetaDB.Close(); err != nil {
-		tb.Fatal(err)
-	}
+// CheckLog verifies all files of a log, and changes nothing.
+func CheckLog(dir string) error {
+	_, err := logCheck{dir: dir, checkpoint: noLimit - 1, upTo: noLimit}.run()
 	return err
 }
+
+// InjectFaults makes the checks of the log read its segments through wrap.
+func (c *Config) InjectFaults(wrap func(*os.File) io.ReaderAt) { c.faults = wrap }
 
 // Agreed is what a node notes of the last entry that is agreed.
 func Agreed(node string, index, term uint64) []byte {

@@ -57,9 +57,8 @@ func (m *fsm) ApplyBatch(entries []*hraft.Log) []any {
 	defer m.mu.Unlock()
 	defer since(m.applies, time.Now())
 	answers := make([]any, len(entries))
-	if last := entries[len(entries)-1]; !m.decidesAlone(entries) {
-		m.agreed.note(last.Index, last.Term) // before the effect becomes visible
-	}
+	last := entries[len(entries)-1]
+	m.agreed.note(last.Index, last.Term) // before the effect becomes visible
 	results, err := m.applyLocked(entries, m.applyPatiently)
 	if err != nil {
 		m.stopLocked(err)
@@ -214,6 +213,7 @@ func (m *fsm) Restore(r io.ReadCloser) error {
 	}
 	m.pos, m.stored = pos, true
 	m.publishLocked()
+	m.agreed.note(pos.index, pos.term)
 	m.log.Info("installed snapshot", "index", pos.index, "term", pos.term)
 	return nil
 }

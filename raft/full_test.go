@@ -148,7 +148,7 @@ func TestNothingIsAppliedBehindARefusedEntry(t *testing.T) {
 		eventually(t, "the others are in the log", func() bool { return n.Status().LastIndex == before+20 })
 		close(release)
 		work.Wait()
-		if err := n.Barrier(); err != nil { // behind all of them
+		if err := n.Drain(); err != nil { // behind all of them
 			t.Fatal(err)
 		}
 		if len(l.entries()) != 0 {

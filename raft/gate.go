@@ -18,6 +18,7 @@ const (
 	applyStalled                // the state machine hangs
 	stopped                     // the state machine rejected an entry; permanent
 	diverged                    // the leader lacks an applied entry; permanent
+	damaged                     // the vote or an entry is lost; permanent
 	closed                      // the node is closed; permanent
 	troubles
 )
@@ -70,6 +71,8 @@ func (g *gate) errLocked() error {
 		return ErrClosed
 	case g.causes[diverged] != nil:
 		return ErrDiverged
+	case g.causes[damaged] != nil:
+		return g.causes[damaged]
 	case g.causes[stopped] != nil:
 		return fmt.Errorf("%w: %w", ErrStopped, g.causes[stopped])
 	}
@@ -81,8 +84,11 @@ func (g *gate) errLocked() error {
 }
 
 // has reports whether there is the trouble t.
-func (g *gate) has(t trouble) bool {
+func (g *gate) has(t trouble) bool { return g.cause(t) != nil }
+
+// cause returns the cause of the trouble t, or nil.
+func (g *gate) cause(t trouble) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.causes[t] != nil
+	return g.causes[t]
 }

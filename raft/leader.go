@@ -58,8 +58,8 @@ func (l *leader) readyIn(term uint64) bool {
 func (n *Node) Leadership() (now Leadership, changed <-chan struct{}) { return n.leader.state() }
 
 // watch follows changes of the leader. It also helps a single node to recover after its disk was full, and runs
-// autopilot on a leader. Only screen, watch, the goroutines that it starts, and those of the libraries run as long as
-// the node. It begins in Start and ends in Close.
+// autopilot on a leader. Only screen, verifyLoop, watch, the goroutines that they start, and those of the libraries run
+// as long as the node. It begins in Start and ends in Close.
 func (n *Node) watch(changes <-chan hraft.Observation, care func()) {
 	defer n.watching.Done()
 	n.noteLeader() // changes before the observer was registered
@@ -102,6 +102,9 @@ func (n *Node) watch(changes <-chan hraft.Observation, care func()) {
 // needsRecovery reports whether only recoverLeadership can help this node. A leader whose log is full is about to step
 // down, which may not be visible yet. So a full log is checked first.
 func (n *Node) needsRecovery() bool {
+	if n.Halted() != nil {
+		return false
+	}
 	if n.gate.has(logFull) {
 		return true
 	}

@@ -3,6 +3,8 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,7 +12,6 @@ import (
 	hraft "github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/fs"
-	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 	"github.com/prometheus/client_golang/prometheus"
@@ -34,8 +35,11 @@ type logStore struct {
 	log         *logger
 	grown       chan struct{} // receives a value when enough bytes were appended to truncate the log
 	grownBytes  int64
-	full        func(error) // called with the cause when the disk is full, and with nil when it is not any more
-	meta        segmentList // shared by all instances of wal
+	full        func(error)                // called with the cause when the disk is full, and with nil when it is not any more
+	checkpoint  func() uint64              // returns the last entry that is durable in the state machine
+	suspect     chan struct{}              // receives a value when a read has failed
+	faults      func(*os.File) io.ReaderAt // Config.faults
+	repairs     prometheus.Counter
 	appends     prometheus.Histogram
 	stall       stall.Watch // of the appends, and of the main loop that makes them
 
@@ -44,11 +48,12 @@ type logStore struct {
 	tail    *watermark                   // index of the last entry; nil without a Listener
 	newest  atomic.Pointer[[]*hraft.Log] // the entries of the last append; never changed
 
-	reading sync.RWMutex // guards wal; locked for writing only while wal is replaced
-	wal     *wal.WAL
+	reading sync.RWMutex   // guards wal; locked for writing only while wal is replaced
+	wal     hraft.LogStore // of raft-wal; in memory if the node has halted at its start
 
 	writing sync.Mutex // serialises appends, truncations and reopening; guards the fields below
 	last    uint64     // index of the last successfully appended entry
+	reach   uint64     // last, or 0 if a failed truncation may have removed that entry
 	bytes   int64      // appended since the log was truncated, or since grown received a value
 	broken  bool       // an append failed; reopen the log before the next one
 }
@@ -58,48 +63,80 @@ var (
 	_ hraft.MonotonicLogStore = (*logStore)(nil)
 )
 
-// A segmentList is the list of segments of raft-wal. It ignores Close, because raft-wal would close the list with each
-// log that uses it.
-type segmentList struct{ *metadb.BoltMetaDB }
-
-// CommitState implements types.MetaStore. A crash before it, after an append that sealed a segment, leaves a sealed
-// segment without a successor; see repairTail.
-func (l segmentList) CommitState(s types.PersistentState) error {
-	point.At("raft.before-rotate")
-	return l.BoltMetaDB.CommitState(s)
+// newLogStore returns a store that is not open yet.
+func newLogStore(cfg Config, full func(error), checkpoint func() uint64) *logStore {
+	return &logStore{
+		dir: cfg.Dir, node: cfg.NodeID, segmentSize: cfg.SegmentSize, log: &logger{log: cfg.Log, name: "wal"},
+		grown: make(chan struct{}, 1), grownBytes: cfg.SnapshotBytes, full: full, checkpoint: checkpoint,
+		suspect: make(chan struct{}, 1), faults: cfg.faults, appends: newAppends(), repairs: newRepairs(),
+	}
 }
 
-// Close implements types.MetaStore. It does nothing; logStore.close closes the list.
-func (segmentList) Close() error { return nil }
-
-// openLog opens the log in dir, or creates it.
-func openLog(cfg Config, full func(error)) (*logStore, error) {
-	dir := cfg.Dir
-	s := &logStore{
-		dir: dir, node: cfg.NodeID, segmentSize: cfg.SegmentSize, log: &logger{log: cfg.Log, name: "wal"},
-		grown: make(chan struct{}, 1), grownBytes: cfg.SnapshotBytes, full: full,
-		meta: segmentList{&metadb.BoltMetaDB{}}, appends: newAppends(),
+// start opens the log, or creates it. If the check fails, it rewrites the log first.
+func (s *logStore) start(check logCheck) error {
+	log, err := check.run()
+	if isCorrupt(err) {
+		cause := err
+		if err = s.rewriteLocked(check, cause); isUnwritable(err) && !errors.Is(err, ErrDamaged) {
+			return fmt.Errorf("%w; the repair failed: %w", unreadableAsDamage(cause), err)
+		}
+		if err == nil {
+			log, err = check.run()
+		}
 	}
-	w, err := s.open(allOf)
 	if err != nil {
-		_ = s.meta.BoltMetaDB.Close()
-		return nil, fmt.Errorf("open log in %s: %w", dir, err)
+		return unreadableAsDamage(err)
 	}
-	s.wal = w
-	if s.last, err = w.LastIndex(); err != nil {
-		return nil, errors.Join(fmt.Errorf("open log in %s: %w", dir, err), s.close())
+	w, err := s.open(log)
+	if err != nil {
+		return fmt.Errorf("open log in %s: %w", s.dir, err)
 	}
-	return s, nil
+	s.wal, s.broken = w, false
+	return s.readEndLocked()
 }
 
-// open opens the log, without the entries after upTo. Another instance may be open already. raft-wal syncs the
-// directory entry of a segment only at its first append, and not when it finds the segment after a crash. So open
-// syncs it before anything relies on the segment.
-func (s *logStore) open(upTo uint64) (*wal.WAL, error) {
-	if err := repairTail(s.dir, s.meta, upTo); err != nil {
+// rewriteLocked repairs the files of a log that has failed a check. The log must be reopened before the next append.
+func (s *logStore) rewriteLocked(check logCheck, cause error) error {
+	r, err := check.planRewrite()
+	if err != nil {
+		return err
+	}
+	if err := room(s.dir, roomMin); err != nil {
+		return err
+	}
+	s.broken = true
+	if err := r.apply(s.segmentSize); err != nil {
+		return fmt.Errorf("rewrite log: %w", err)
+	}
+	s.repairs.Inc()
+	s.log.log.Warn("repaired log, no change is lost", "first_index", r.first, "err", cause)
+	return nil
+}
+
+// checkLocked returns a check of the open log.
+func (s *logStore) checkLocked() logCheck {
+	_ = s.wal.DeleteRange(noLimit, noLimit) // deletes nothing, but waits until raft-wal has begun its next segment
+	return logCheck{dir: s.dir, checkpoint: s.checkpoint(), reach: s.reach, upTo: s.last, faults: s.faults}
+}
+
+// readEndLocked updates last and reach.
+func (s *logStore) readEndLocked() error {
+	last, err := s.wal.LastIndex()
+	if err != nil {
+		return fmt.Errorf("read log: %w", err)
+	}
+	s.last, s.reach = last, last
+	return nil
+}
+
+// open opens a log. Another instance may be open already. raft-wal syncs the directory entry of a segment only at its
+// first append, and not when it finds the segment after a crash. So open syncs it before anything relies on the
+// segment.
+func (s *logStore) open(log checkedLog) (*wal.WAL, error) {
+	if err := repairTail(s.dir, log); err != nil {
 		return nil, err
 	}
-	w, err := s.openOver(s.meta)
+	w, err := s.openOver(segmentList{s.dir})
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +161,14 @@ func (s *logStore) reopenLocked() error {
 	}
 	// Entries of the failed append that did reach the disk were never acknowledged. raft reuses their indexes, so they
 	// must be removed.
-	w, err := s.open(s.last)
+	check := s.checkLocked()
+	check.quick = true
+	log, err := check.run()
+	if err != nil {
+		s.requestVerify()
+		return fmt.Errorf("reopen log: %w", err)
+	}
+	w, err := s.open(log)
 	if err != nil {
 		return fmt.Errorf("reopen log: %w", err)
 	}
@@ -133,7 +177,7 @@ func (s *logStore) reopenLocked() error {
 	s.wal = w
 	s.reading.Unlock()
 	s.broken = false
-	return old.Close()
+	return errors.Join(s.readEndLocked(), closeLog(old))
 }
 
 // recover repairs the log after a failed append, and reports the result to s.full.
@@ -171,6 +215,7 @@ func (s *logStore) StoreLogs(entries []*hraft.Log) error {
 	if err := s.recoverLocked(); err != nil {
 		return err
 	}
+	addSums(entries)
 	err := s.wal.StoreLogs(entries)
 	if err != nil {
 		// Try once more with a reopened log. The disk may have been full only at the moment when the next segment was
@@ -195,7 +240,7 @@ func (s *logStore) StoreLogs(entries []*hraft.Log) error {
 // appendedLocked updates what the node needs to know about the log.
 func (s *logStore) appendedLocked(entries []*hraft.Log) {
 	for _, e := range entries {
-		s.last = e.Index
+		s.last, s.reach = e.Index, e.Index
 		s.bytes += int64(len(e.Data))
 		if e.Type == hraft.LogConfiguration && !soleVoter(hraft.DecodeConfiguration(e.Data), s.node) {
 			s.shared.Store(true) // before any other node learns of the configuration
@@ -232,18 +277,21 @@ func (s *logStore) DeleteRange(first, last uint64) error {
 	point.At("raft.before-truncate")
 	if err := s.wal.DeleteRange(first, last); err != nil {
 		s.broken = true
+		if last >= s.last {
+			s.reach = 0
+		}
 		return fmt.Errorf("truncate log: %w", err)
 	}
 	point.At("raft.truncated")
 	s.bytes = 0
-	var err error
-	if s.last, err = s.wal.LastIndex(); err != nil {
-		return fmt.Errorf("truncate log: %w", err)
+	if err := s.readEndLocked(); err != nil {
+		return err
 	}
 	return s.findCommand(1)
 }
 
 // findCommand searches backwards, from the end to the index from, for the last entry that reaches the state machine.
+// An unreadable entry may be that one.
 func (s *logStore) findCommand(from uint64) error {
 	first, err := s.FirstIndex()
 	if err != nil {
@@ -255,10 +303,7 @@ func (s *logStore) findCommand(from uint64) error {
 	}
 	var e hraft.Log
 	for ; i > 0 && i >= max(from, first); i-- {
-		if err := s.GetLog(i, &e); err != nil {
-			return fmt.Errorf("read entry %d: %w", i, err)
-		}
-		if reachesMachine(e.Type) {
+		if err := s.GetLog(i, &e); err != nil || reachesMachine(e.Type) {
 			s.command.Store(i)
 			return nil
 		}
@@ -286,20 +331,47 @@ func (s *logStore) LastIndex() (uint64, error) {
 	return s.wal.LastIndex()
 }
 
-// GetLog implements hraft.LogStore.
+// GetLog implements hraft.LogStore. It verifies the entry, which raft-wal does not.
 func (s *logStore) GetLog(index uint64, entry *hraft.Log) error {
 	s.reading.RLock()
 	defer s.reading.RUnlock()
-	err := s.wal.GetLog(index, entry)
+	err := readChecked(entry, func() error { return s.wal.GetLog(index, entry) })
 	if errors.Is(err, wal.ErrNotFound) {
 		return hraft.ErrLogNotFound
 	}
+	if err == nil && entry.Index != index {
+		err = fmt.Errorf("%w: entry %d has the index %d", ErrDamaged, index, entry.Index)
+	}
+	if err != nil {
+		s.requestVerify()
+	}
 	return err
+}
+
+// entryID reads the term of an entry.
+func (s *logStore) entryID(index uint64) (entryID, error) {
+	var e hraft.Log
+	if err := s.GetLog(index, &e); err != nil {
+		return entryID{}, fmt.Errorf("read entry %d: %w", index, err)
+	}
+	return entryID{index, e.Term}, nil
+}
+
+func (s *logStore) requestVerify() {
+	select {
+	case s.suspect <- struct{}{}:
+	default: // the last value was not received yet
+	}
 }
 
 // IsMonotonic implements hraft.MonotonicLogStore. It returns true, because the log has no gaps.
 func (s *logStore) IsMonotonic() bool { return true }
 
-func (s *logStore) close() error {
-	return errors.Join(s.wal.Close(), s.meta.BoltMetaDB.Close())
+func (s *logStore) close() error { return closeLog(s.wal) }
+
+func closeLog(log hraft.LogStore) error {
+	if w, ok := log.(*wal.WAL); ok {
+		return w.Close()
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -34,12 +35,18 @@ func newApplies() prometheus.Histogram {
 		"Time to apply a batch of entries, including waits for room on a full disk.")
 }
 
+func newRepairs() prometheus.Counter {
+	return prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "skerry_raft_log_repairs_total", Help: "Repairs of a corrupt log that lost no change and needed no peer.",
+	})
+}
+
 // since records the time that has passed since begun.
 func since(h prometheus.Histogram, begun time.Time) { h.Observe(time.Since(begun).Seconds()) }
 
 // Collectors returns the metrics of the node. The gauges are read at each collection.
 func (n *Node) Collectors() []prometheus.Collector {
-	return []prometheus.Collector{n.proposals, n.logs.appends, n.fsm.applies, newGauges(n)}
+	return []prometheus.Collector{n.proposals, n.logs.appends, n.logs.repairs, n.fsm.applies, newGauges(n)}
 }
 
 // gauges collect the state of a node.
@@ -76,6 +83,8 @@ func valuesOf() []value {
 			func(s Status) float64 { return one(s.Leading) }),
 		v("accepting", "1 while commands are accepted, 0 while a full disk or a stopped state machine prevents it.",
 			func(s Status) float64 { return one(s.Err == nil) }),
+		v("log_corrupt", "1 while this node serves only reads because it has lost a log entry or its vote.",
+			func(s Status) float64 { return one(errors.Is(s.Err, ErrDamaged)) }),
 		v("term", "Term of the last election.", func(s Status) float64 { return float64(s.Term) }),
 		v("voters", "Nodes that count for the majority.", func(s Status) float64 { return float64(s.Voters) }),
 		v("first_index", "Index of the first entry in the log, 0 when it is empty.",

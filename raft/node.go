@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -52,12 +53,18 @@ type Node struct {
 	handed   time.Time     // when this node last tried to step down because it is not suitable; owned by autopilot
 	changing chan struct{} // full until a change of members is committed; waiting for a mutex would stop fake time
 
+	started     atomic.Bool // raft reads the log from its own goroutines
+	restartable atomic.Bool
+	unverified  atomic.Pointer[error] // why the last verification of the log failed
+	rejected    atomic.Pointer[error] // why the last entries of the leader were rejected
+	counted     byteCount
+
 	closing   chan struct{}       // closed by Close
 	down      chan struct{}       // closed by Close when raft has ended
 	shutdown  func() hraft.Future // ends raft without waiting; may be repeated
 	closeOnce sync.Once
 	closeErr  error
-	watching  sync.WaitGroup // the goroutines of watch and screen
+	watching  sync.WaitGroup // the goroutines of watch, screen and verifyLoop
 }
 
 // decidesAlone reports whether this node has been the only voter since it was started.
@@ -110,7 +117,7 @@ func (n *Node) close() error {
 	err := n.shutdown().Error()
 	close(n.down)
 	n.watching.Wait()
-	if cerr := n.fsm.checkpoint(0, 0); cerr != nil && !errors.Is(cerr, ErrClosed) {
+	if cerr := errors.Join(n.saveLogEnd(), n.fsm.checkpoint(0, 0)); cerr != nil && !errors.Is(cerr, ErrClosed) {
 		// Nothing is lost, because the log has all entries.
 		n.cfg.Log.Warn("cannot take the last checkpoint, the next start takes longer", "err", cerr)
 	}

@@ -53,6 +53,20 @@ func decodePosition(b []byte) (p position, err error) {
 	return p, nil
 }
 
+// storedPosition is decodePosition for a state machine, which has none before its first entry.
+func storedPosition(b []byte) (position, error) {
+	if b == nil {
+		return position{}, nil
+	}
+	return decodePosition(b)
+}
+
+// durablePosition returns the position of the last checkpoint.
+func (n *Node) durablePosition() (position, error) {
+	_, b := n.sm.Durable()
+	return storedPosition(b)
+}
+
 // snapshotMeta returns the position in the form that hashicorp/raft uses.
 func (p position) snapshotMeta(id string, size int64) *hraft.SnapshotMeta {
 	return &hraft.SnapshotMeta{

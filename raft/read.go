@@ -26,17 +26,17 @@ const roundMax = 2 * time.Second
 // the disk and works after the state machine has stopped.
 //
 // ReadIndex repeats the request until the context ends, and then returns ErrNoLeader if no leader has answered. It
-// returns ErrClosed if the node is closed. A diverged node returns ErrNoLeader and ErrDiverged immediately.
+// returns ErrClosed if the node is closed. A halted node returns ErrNoLeader and its cause immediately.
 func (n *Node) ReadIndex(ctx context.Context) error {
-	if n.decidesAlone() && !n.Diverged() {
+	if n.decidesAlone() && n.Halted() == nil {
 		if n.fsm.applied.index.Load() >= n.replayed {
 			return nil
 		}
 		return n.waitApplied(ctx, n.replayed)
 	}
 	for {
-		if n.Diverged() {
-			return fmt.Errorf("read index: %w: %w", ErrNoLeader, ErrDiverged)
+		if cause := n.Halted(); cause != nil {
+			return fmt.Errorf("read index: %w: %w", ErrNoLeader, cause)
 		}
 		_, changed := n.leader.state()
 		index, err := n.readIndexOnce(ctx)

@@ -28,10 +28,7 @@ func Recover(cfg Config, sm StateMachine) (err error) {
 			err = fmt.Errorf("recover: %w", err)
 		}
 	}()
-	if err := n.openDir(); err != nil {
-		return err
-	}
-	at, err := n.reconcile()
+	at, err := n.open(readNeeded)
 	if err != nil {
 		return err
 	}

@@ -93,12 +93,12 @@ func TestLogBeyondItsStateMachineIsRefused(t *testing.T) {
 		h := cutting(t)
 		n, _ := h.ready(t)
 		for i := range 100 {
-			propose(t, n, fmt.Sprint("c", i))
+			propose(t, n, string(sized(i, 1<<10)))
 		}
-		eventually(t, "log is cut", func() bool { return n.Status().FirstIndex > 1 })
+		eventually(t, "the first segment is gone", func() bool { return n.Status().FirstIndex > 50 })
 		closeNode(t, n)
 		_, err := raft.Start(h.cfg, openLedger(t, t.TempDir())) // an empty database
-		if !errors.Is(err, raft.ErrMismatch) {
+		if !errors.Is(err, raft.ErrMismatch) || !errors.Is(err, raft.ErrBehind) {
 			t.Errorf("start: %v", err)
 		}
 	})

@@ -21,7 +21,8 @@ type Standing struct {
 
 // Replay applies the log to the state machine, up to the last entry that is known to be committed. It is for tools
 // that inspect a node that is not running. There is no election and no network. Log and vote do not change, except
-// that the remains of an interrupted append are removed. Replay takes no checkpoint.
+// that the remains of an interrupted append are removed, and that corruption is repaired as by Start. Replay verifies
+// the entire log, and takes no checkpoint.
 //
 // It returns ErrInUse if another process uses the directory, ErrMismatch if there is no log, and ErrDamaged if the log
 // is damaged.
@@ -38,10 +39,7 @@ func Replay(cfg Config, sm StateMachine) (_ Standing, err error) {
 	if _, err := os.Stat(cfg.Dir); err != nil {
 		return Standing{}, fmt.Errorf("%w: there is no log: %w", ErrMismatch, err)
 	}
-	if err := n.openDir(); err != nil {
-		return Standing{}, err
-	}
-	at, err := n.reconcile()
+	at, err := n.open(readAll)
 	if err != nil {
 		return Standing{}, err
 	}

@@ -17,7 +17,8 @@ import (
 // WaitLeader before the first command, and ReadIndex before the first read.
 //
 // Start returns ErrInUse if another process uses the directory. It returns ErrMismatch if log and state machine do not
-// belong together, and ErrDamaged if the log or the vote is damaged.
+// belong together. Start repairs corruption that loses nothing. After a loss it returns a halted node, see
+// [Node.Damage], or ErrDamaged if the state machine would be empty.
 func Start(cfg Config, sm StateMachine) (_ *Node, err error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -34,10 +35,10 @@ func Start(cfg Config, sm StateMachine) (_ *Node, err error) {
 			err = errors.Join(fmt.Errorf("start raft: %w", err), n.release())
 		}
 	}()
-	if err := n.openDir(); err != nil {
-		return nil, err
+	at, err := n.open(readNeeded)
+	if errors.Is(err, ErrDamaged) {
+		err = n.openHalted(at, err)
 	}
-	at, err := n.reconcile()
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +61,44 @@ func Start(cfg Config, sm StateMachine) (_ *Node, err error) {
 	return n, nil
 }
 
-// openDir opens the files in the directory.
+// An extent is how much of the log is verified when it is opened.
+type extent int
+
+const (
+	readNeeded extent = iota // the segments from the checkpoint on
+	readAll
+)
+
+// open opens vote and log, and returns the position of the state machine, also with ErrDamaged.
+func (n *Node) open(verify extent) (at position, err error) {
+	if at, err = n.durablePosition(); err != nil {
+		return at, err
+	}
+	n.logs = newLogStore(n.cfg, n.noteLogFull, func() uint64 {
+		now, _ := n.durablePosition() // 0 protects all entries
+		return now.index
+	})
+	if err := n.openDir(); err != nil {
+		return at, err
+	}
+	check := n.startCheck(at)
+	check.quick = verify == readNeeded
+	if err := n.logs.start(check); err != nil {
+		return at, err
+	}
+	return at, n.reconcile(at)
+}
+
+// startCheck returns the check of a log that is not open.
+func (n *Node) startCheck(at position) logCheck {
+	check := logCheck{dir: n.cfg.Dir, checkpoint: at.index, upTo: noLimit, quick: true, faults: n.cfg.faults}
+	if end := n.knownEnd(); end > at.index {
+		check.reach = end
+	}
+	return check
+}
+
+// openDir locks the directory and opens the vote.
 func (n *Node) openDir() (err error) {
 	if err := durable.MkdirAll(n.cfg.Dir, 0o700); err != nil {
 		return fmt.Errorf("create log directory: %w", err)
@@ -68,11 +106,10 @@ func (n *Node) openDir() (err error) {
 	if n.lock, err = lockDir(n.cfg.Dir); err != nil {
 		return err
 	}
-	if n.vote, err = openVote(n.cfg.Dir); err != nil {
-		return err
-	}
 	n.commits = newCommitFile(n.cfg)
-	n.logs, err = openLog(n.cfg, n.noteLogFull)
+	if n.vote, err = openVote(n.cfg.Dir); err != nil {
+		n.vote = &voteFile{} // for a halted node
+	}
 	return err
 }
 
@@ -96,61 +133,39 @@ func (n *Node) voteFailed(cause error) bool {
 	case news:
 		n.cfg.Log.Error("cannot write vote, refusing commands", "err", cause)
 	}
-	select {
-	case <-time.After(roomEvery):
-		return true
-	case <-n.closing:
-		return false
-	}
+	return n.pause(roomEvery)
 }
 
-// reconcile checks that log and state machine match, and returns the position of the state machine. It repairs only
-// what an interrupted installation of a snapshot leaves: a log that ends before the snapshot, or contradicts it. All
-// entries of such a log were superseded by the snapshot or never committed. Any other mismatch was caused from
-// outside, and is an error.
-func (n *Node) reconcile() (at position, err error) {
-	if _, b := n.sm.Durable(); b != nil {
-		if at, err = decodePosition(b); err != nil {
-			return at, err
-		}
-	}
+// reconcile checks that vote, log and state machine match. It repairs only what an interrupted installation of a
+// snapshot leaves: a log that ends before the snapshot, or contradicts it. All entries of such a log were superseded by
+// the snapshot or never committed. Any other mismatch was caused from outside, and is an error.
+func (n *Node) reconcile(at position) error {
 	first, err := n.logs.FirstIndex()
 	if err != nil {
-		return at, fmt.Errorf("read log: %w", err)
+		return fmt.Errorf("read log: %w", err)
 	}
-	last, err := n.logs.LastIndex()
-	if err != nil {
-		return at, fmt.Errorf("read log: %w", err)
-	}
-	highest := at.term
-	var e hraft.Log
-	if last > 0 {
-		if err := n.logs.GetLog(last, &e); err != nil {
-			return at, fmt.Errorf("read entry %d: %w", last, err)
-		}
-		highest = max(highest, e.Term)
-	}
-	switch {
-	case last == 0 && at.index == 0 && n.vote.term() > 1 && !n.cfg.Join:
-		return at, fmt.Errorf("%w: %s was at term %d, but the log is missing; restore a backup",
-			ErrMismatch, n.cfg.Dir, n.vote.term())
-	case n.vote.term() < highest:
-		return at, fmt.Errorf("%w: %s was at term %d, but its file \"vote\" is at %d; check whether it was replaced",
-			ErrMismatch, n.cfg.Dir, highest, n.vote.term())
-	case first > at.index+1:
-		return at, fmt.Errorf("%w: the log in %s begins with entry %d, but the state machine ends with %d",
-			ErrMismatch, n.cfg.Dir, first, at.index)
-	case last > 0 && last < at.index:
-		return at, n.logs.DeleteRange(first, last)
-	case last > 0 && first <= at.index:
-		if err := n.logs.GetLog(at.index, &e); err != nil {
-			return at, fmt.Errorf("read entry %d: %w", at.index, err)
-		}
-		if e.Term != at.term {
-			return at, n.logs.DeleteRange(first, last)
+	var last entryID
+	if n.logs.last > 0 {
+		if last, err = n.logs.entryID(n.logs.last); err != nil {
+			return err
 		}
 	}
-	return at, nil
+	switch term := n.vote.term(); {
+	case last.index == 0 && at.index == 0 && term > 1 && !n.cfg.Join:
+		return fmt.Errorf("%w: %s was at term %d, but the log is missing; restore a backup", ErrMismatch, n.cfg.Dir, term)
+	case term > 0 && term < last.term:
+		return fmt.Errorf("%w: it is at term %d, and the log at %d", ErrVoteLost, term, last.term)
+	case term < max(at.term, last.term):
+		return fmt.Errorf("%w: %s was at term %d, but its file \"vote\" is at %d; check whether it was replaced",
+			ErrMismatch, n.cfg.Dir, max(at.term, last.term), term)
+	case last.index == 0 || first > at.index:
+		return nil
+	case last.index >= at.index:
+		if have, err := n.logs.entryID(at.index); err != nil || have.term == at.term {
+			return err
+		}
+	}
+	return n.logs.DeleteRange(first, last.index)
 }
 
 // bootstrap turns an empty directory into a cluster of one: the first entry names the voter. A crash before that
@@ -206,11 +221,11 @@ func (n *Node) run() error {
 	if err != nil {
 		return err
 	}
-	logs := hraft.LogStore(n.logs)
+	logs := hraft.LogStore(guardedLog{n.logs, n})
 	if n.cfg.Listener != nil {
 		n.logs.tail = newWatermark(n.logs.last)
 		// The cache serves followers, which mostly read the newest entries.
-		if logs, err = hraft.NewLogCache(maxBatch, n.logs); err != nil {
+		if logs, err = hraft.NewLogCache(maxBatch, logs); err != nil {
 			return err
 		}
 	}
@@ -221,15 +236,14 @@ func (n *Node) run() error {
 		return untilClosed(n.raft.Apply(command, timeout), n.closing)
 	}}
 	n.transport = n.newTransport()
-	n.raft, err = hraft.NewRaft(n.raftConfig(), n.fsm, logs, n.vote, snapshots, n.transport)
-	if err != nil {
+	if err := n.newRaft(logs, snapshots); err != nil {
 		if t, ok := n.transport.(hraft.WithClose); ok {
 			err = errors.Join(err, t.Close())
 		}
 		return err
 	}
 	n.shutdown = sync.OnceValue(n.raft.Shutdown)
-	if n.Diverged() {
+	if n.Halted() != nil {
 		n.shutdown()
 	}
 	if n.heartbeats != nil {
@@ -247,8 +261,33 @@ func (n *Node) run() error {
 	}))
 	n.watching.Add(1)
 	go n.watch(changes, n.autopilot)
-	n.campaign()
+	n.watching.Go(n.verifyLoop)
+	if n.Halted() == nil {
+		n.campaign()
+	}
 	return nil
+}
+
+// newRaft starts hashicorp/raft, which panics if it cannot read an entry.
+func (n *Node) newRaft(logs hraft.LogStore, snapshots hraft.SnapshotStore) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("read log: %v", r)
+		}
+	}()
+	cfg := n.raftConfig()
+	vote := hraft.StableStore(n.vote)
+	if n.Damage() != nil { // raft must neither write nor campaign before it is shut down
+		vote = hraft.NewInmemStore()
+		cfg.HeartbeatTimeout, cfg.ElectionTimeout = time.Hour, time.Hour
+	}
+	transport := n.transport
+	if n.heartbeats != nil {
+		transport = termsTransport{n.heartbeats, n}
+	}
+	n.raft, err = hraft.NewRaft(cfg, n.fsm, logs, vote, snapshots, transport)
+	n.started.Store(true)
+	return err
 }
 
 // raftConfig returns the configuration for hashicorp/raft.

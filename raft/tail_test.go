@@ -144,16 +144,17 @@ func TestDamagedLogIsRefused(t *testing.T) {
 	}
 	for i := range lastAppend {
 		whole.write(t, i, []byte{whole.b[i] ^ 1})
-		if err := raft.Repair(t, h.cfg.Dir); !errors.Is(err, raft.ErrDamaged) {
+		if err := raft.CheckLog(h.cfg.Dir); !errors.Is(err, raft.ErrDamaged) {
 			t.Errorf("byte %d of %d: %v", i, whole.end, err)
 		}
 		whole.write(t, i, whole.b[i:i+1])
 	}
-	if err := raft.Repair(t, h.cfg.Dir); err != nil {
+	if err := raft.CheckLog(h.cfg.Dir); err != nil {
 		t.Errorf("undamaged: %v", err)
 	}
 	whole.write(t, 200, make([]byte, 300)) // a block that the disk forgot
-	if _, err := raft.Start(h.cfg, openLedger(t, filepath.Join(h.dir, "db"))); !errors.Is(err, raft.ErrDamaged) {
+	n, _ := h.start(t)
+	if err := n.Damage(); !errors.Is(err, raft.ErrDamaged) {
 		t.Errorf("start: %v", err)
 	}
 }
@@ -171,7 +172,7 @@ func TestVoteSurvivesATornWrite(t *testing.T) {
 			t.Fatal(err)
 		}
 		term, err := raft.ReadTerm(dir)
-		if err != nil || term != 7 && term != 8 {
+		if err != nil || term != 8 {
 			t.Errorf("slot %d torn: term %d, %v", i, term, err)
 		}
 	}

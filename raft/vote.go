@@ -1,10 +1,12 @@
 package raft
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -19,7 +21,8 @@ import (
 )
 
 const (
-	voteSlot  = 4096 // bytes; a disk writes this much at once
+	voteName  = "vote" // in Config.Dir
+	voteSlot  = 4096   // bytes; a disk writes this much at once
 	voteMagic = "skerryvote1\n"
 )
 
@@ -32,7 +35,7 @@ var errVoteTooLarge = errors.New("vote file: values exceed one slot")
 // The file has two slots of 4 KiB, which are written alternately and in place. So a change costs one sync, and needs
 // no new space on a full disk, where raft would panic. A slot has the magic, a sequence number, the values, and a
 // checksum of all that. The valid slot with the higher number counts. A crash during a write leaves the other slot
-// intact.
+// intact. After the sync, the slot is copied over the other one, so that corruption cannot revive an older vote.
 type voteFile struct {
 	f *os.File
 	// failed, if not nil, is called with the error of each failed write, and with nil after the next success. If it
@@ -48,7 +51,7 @@ var _ hraft.StableStore = (*voteFile)(nil)
 
 // openVote opens the vote file in dir. If there is none, it creates one durably.
 func openVote(dir string) (*voteFile, error) {
-	path := filepath.Join(dir, "vote")
+	path := filepath.Join(dir, voteName)
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if errors.Is(err, os.ErrNotExist) {
 		if err := createVote(path); err != nil {
@@ -62,34 +65,81 @@ func openVote(dir string) (*voteFile, error) {
 	v := &voteFile{f: f, values: map[string][]byte{}}
 	if err := v.load(); err != nil {
 		_ = f.Close()
-		return nil, fmt.Errorf("read %s: %w", path, err)
+		return nil, err
 	}
+	_ = v.repair() // best effort, because a full disk must not prevent a start; verifyLoop repeats it
 	return v, nil
 }
 
-// createVote writes a file with one empty valid slot. A crash leaves no vote file, or a valid one.
+// createVote writes a file with two empty valid slots. A crash leaves no vote file, or a valid one.
 func createVote(path string) error {
 	b, err := encodeVote(0, nil)
 	if err != nil {
 		return err
 	}
-	return durable.WriteFile(path, append(b, make([]byte, voteSlot)...), 0o600)
+	return durable.WriteFile(path, append(b, b...), 0o600)
 }
 
 func (v *voteFile) load() error {
-	b := make([]byte, 2*voteSlot)
-	if _, err := v.f.ReadAt(b, 0); err != nil {
-		return err
-	}
+	failure := ErrVoteLost
 	found := false
-	for i := range 2 {
-		seq, values, ok := decodeVote(b[i*voteSlot : (i+1)*voteSlot])
-		if ok && (!found || seq > v.seq) {
+	for i := range uint64(2) {
+		b, err := v.readSlot(i)
+		if isUnreadable(err) {
+			failure = fmt.Errorf("%w: %w", ErrVoteLost, err)
+		} else if err != nil && !errors.Is(err, io.EOF) {
+			return fmt.Errorf("read vote: %w", err)
+		}
+		if seq, values, ok := decodeVote(b); ok && (!found || seq > v.seq) {
 			v.seq, v.values, found = seq, values, true
 		}
 	}
 	if !found {
-		return fmt.Errorf("%w: both copies of the vote are damaged; remove the node and let it join again", ErrDamaged)
+		return failure
+	}
+	return nil
+}
+
+// slotOffset returns the offset of the slot that is written first for a sequence number.
+func slotOffset(seq uint64) int64 { return int64(seq%2) * voteSlot }
+
+func (v *voteFile) readSlot(seq uint64) ([]byte, error) {
+	b := make([]byte, voteSlot)
+	_, err := v.f.ReadAt(b, slotOffset(seq))
+	return b, err
+}
+
+// repair rewrites each slot that does not have the current values.
+func (v *voteFile) repair() error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	want, err := encodeVote(v.seq, v.values)
+	if err != nil {
+		return err
+	}
+	dropCache(v.f)
+	for _, seq := range []uint64{v.seq, v.seq + 1} {
+		if have, err := v.readSlot(seq); err == nil && bytes.Equal(have, want) {
+			continue
+		}
+		if err := datasync(v.f); err != nil { // the other slot must survive a crash during the write
+			return fmt.Errorf("sync vote: %w", err)
+		}
+		if err := v.writeSlot(seq, want); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeSlot writes a slot durably.
+func (v *voteFile) writeSlot(seq uint64, b []byte) error {
+	if _, err := v.f.WriteAt(b, slotOffset(seq)); err != nil {
+		return fmt.Errorf("write vote: %w", err)
+	}
+	point.At("raft.vote-written")
+	if err := datasync(v.f); err != nil {
+		return fmt.Errorf("sync vote: %w", err)
 	}
 	return nil
 }
@@ -120,15 +170,12 @@ func (v *voteFile) set(key string, value []byte) error {
 	if err != nil {
 		return err
 	}
-	// Write the other slot, because a crash during the write must leave the current one intact.
-	if _, err := v.f.WriteAt(b, int64((v.seq+1)%2)*voteSlot); err != nil {
-		return fmt.Errorf("write vote: %w", err)
-	}
-	point.At("raft.vote-written")
-	if err := datasync(v.f); err != nil {
-		return fmt.Errorf("sync vote: %w", err)
+	// Overwrite the copy first, because a crash during the write must leave the synced slot intact.
+	if err := v.writeSlot(v.seq+1, b); err != nil {
+		return err
 	}
 	v.seq, v.values = v.seq+1, next
+	_, _ = v.f.WriteAt(b, slotOffset(v.seq+1)) // the value is durable already, and repair repeats the copy
 	return nil
 }
 
@@ -173,7 +220,12 @@ func (v *voteFile) term() uint64 {
 // keyTerm returns the key that hashicorp/raft uses for the current term.
 func keyTerm() []byte { return []byte("CurrentTerm") }
 
-func (v *voteFile) close() error { return v.f.Close() }
+func (v *voteFile) close() error {
+	if v.f == nil {
+		return nil
+	}
+	return v.f.Close()
+}
 
 // encodeVote encodes one slot.
 func encodeVote(seq uint64, values map[string][]byte) ([]byte, error) {
