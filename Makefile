@@ -23,13 +23,15 @@ CHAOS   ?= 1h
 SEED    ?=
 NODES   ?= 3
 FAULT   ?=
+# make corruption: the faults for each kind of file.
+FAULTS  ?= 2000
 # JSON=-json makes the test targets report events, which test/tally counts.
 JSON    ?=
 # The stages of make test, and the rest of make test-all. Of those joined by +, two run at once: some compute, and
 # others mostly wait. Tests of the cluster measure how long clients wait, so only lint runs beside them, with a low
 # priority.
 OWN      = unit+crash+conformance
-REST     = packages tools race+storage+kube+clients+packaging+console+system+powerloss+directories+sites+alerts+acme+boot kubelet cluster+lint
+REST     = packages tools race+storage+kube+clients+packaging+console+system+powerloss+corruption-slice+directories+sites+alerts+acme+boot kubelet cluster+lint
 
 DEV      = $$(packaging/tools/install packaging/tools)
 LINTER   = $$(packaging/tools/conda golangci-lint=2.12.2)
@@ -142,7 +144,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -vet=off -race -gcflags=golang.org/x/crypto/blowfish=-race=false
 
 .DEFAULT_GOAL := check
-.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites directories storage kube kubelet alerts console crash powerloss upgrades cluster chaos dist image packaging vm clean
+.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites directories storage kube kubelet alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -329,6 +331,14 @@ powerloss: build ## cut the power of its disk, a FUSE file system, and look at w
 	@packaging/tools/packages $(FUSE)
 	$(TAGGED),crash -timeout 30m ./test/crash/powerloss
 	$(TAGGED),crash $(ASROOT) -timeout 15m ./test/crash/volume
+
+corruption: build ## flipped bits, lost blocks and read errors in each kind of file (FAULTS, SEED); prints the outcomes
+	@packaging/tools/packages $(FUSE)
+	$(TAGGED),crash -v -timeout 0 ./test/corruption -args -faults $(FAULTS) -seed $(or $(SEED),1) -workers 8
+
+corruption-slice: build ## the first ten of these faults
+	@packaging/tools/packages $(FUSE)
+	$(TAGGED),crash -timeout 15m ./test/corruption
 
 chaos: build ## an hour of chaos (CHAOS) among three nodes (NODES); it tells its SEED, to repeat it
 	@packaging/tools/packages $(NETNS)

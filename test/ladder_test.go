@@ -92,6 +92,7 @@ var ladder = map[string][]string{
 	"test/cluster":         {"test/line", "test/skerry"},
 	"test/conformance":     {"test/skerry"},
 	"test/console":         {"test/skerry"},
+	"test/corruption":      {"test/skerry"},
 	"test/crash":           {"test/crash/ledger", "test/skerry"},
 	"test/crash/ledger":    {"test/skerry"},
 	"test/crash/point":     {},
@@ -141,7 +142,7 @@ var doors = map[string][]string{
 	"github.com/docker/":                      {"appliance/remote"}, // where docker keeps logins
 	"github.com/google/gnostic-models/":       {"kube/apiserver"},
 	"github.com/google/go-containerregistry/": {"appliance/remote"}, // logs in to other registries
-	"github.com/hanwen/go-fuse/":              {"test/crash/powerloss"},
+	"github.com/hanwen/go-fuse/":              {"test/corruption", "test/crash/powerloss"},
 	"github.com/hashicorp/raft":               {"raft"},
 	"github.com/munnerz/goautoneg":            {"kube/apiserver"},
 	"github.com/openshift/api/": {
