@@ -140,8 +140,10 @@ UNRACED  = TestScripts TestWhatIsPrintedHasNamesInLowerCamelCase TestHiddenIsLik
 UNRACED += TestNodesFindEachOtherAtNewAddresses TestAddressesChange
 # By default a program under the race detector sleeps for a second at its end, and tests run hundreds. It makes a
 # password cost a second of CPU, and finds nothing in its hash.
+# One thread runs the tests: in Go 1.26, all timers of a synctest bubble share one context of the race detector, which
+# crashes if two threads fire them at once. The detector finds races by the order of events, so it needs no second thread.
 RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON) -buildvcs=false -tags $(SMALLER) \
-           -vet=off -race -gcflags=golang.org/x/crypto/blowfish=-race=false
+           -vet=off -cpu=1 -race -gcflags=golang.org/x/crypto/blowfish=-race=false
 
 .DEFAULT_GOAL := check
 .PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites directories storage kube kubelet alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean

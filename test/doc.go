@@ -10,6 +10,7 @@
 //	kubelet/      its StatefulSet under a real kubelet, installed by the manual
 //	alerts/       alert rules and the dashboard, by promtool
 //	crash/        kills the process at the worst instants and reopens it
+//	corruption/   flipped bits, lost blocks and read errors in each file of a data directory
 //	vm/           the package on a virtual machine: upgrade, late disk and power cuts
 //	promises/     what later releases keep: names, and data directories of earlier releases
 //	bench/        the same work against Skerry and its peers
