@@ -37,8 +37,8 @@
 //
 // # Sums
 //
-// The content of each repository and namespace is summed up in memory; see [DB.RepositoryUsage]. The first read walks
-// the database. After that, each applied command updates the sums. They are neither on the disk nor in the log.
+// The content of each repository and namespace is summed up in memory; see [DB.RepositoryUsage]. The first read loads
+// the saved sums, or walks the database. Each applied command then updates them. They are not in the log.
 //
 // # Image streams
 //

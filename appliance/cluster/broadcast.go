@@ -14,7 +14,7 @@ import (
 // A node that does not answer may have confirmed more blobs since its last answer. So automatic collections wait until
 // the grace has passed. After that, or if an operator forces a collection, a client can lose a confirmed blob. Then the
 // registry refuses its manifest, and the client pushes the blob again. Manifests that the registry has accepted are
-// never at risk (ADR 24).
+// never at risk (ADR 22).
 
 // Limits for calls to other nodes.
 const (

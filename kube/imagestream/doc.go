@@ -13,7 +13,7 @@
 //
 // Changes that the cluster refuses are set aside, and no longer count as newer than the stream. If the stream moves the
 // tag afterwards, the refused change is dropped. A change whose attempts keep failing with any other error is set aside
-// too, so that operators see the error. But it still counts as newer than the stream (ADR 73).
+// too, so that operators see the error. But it still counts as newer than the stream (ADR 32).
 //
 // Only one node does this at a time. There is no state to hand over. A message leaves the outbox when the cluster has
 // accepted it, and the next node first checks which messages have arrived already.

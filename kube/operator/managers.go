@@ -65,7 +65,7 @@ func has(fields map[string]any, path ...string) bool {
 }
 
 // release gives up the fields of the StatefulSet that manifests set as well. Otherwise a server-side apply of a
-// manifest, as by Helm 4, would end with a conflict (ADR 74). The values stay as they are.
+// manifest, as by Helm 4, would end with a conflict (ADR 37). The values stay as they are.
 func (o *Operator) release(ctx context.Context, set *unstructured.Unstructured) error {
 	entries, _, _ := unstructured.NestedSlice(set.Object, "metadata", "managedFields")
 	kept, changed := released(entries)
