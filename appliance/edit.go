@@ -18,6 +18,7 @@ func (a *Appliance) editor() *edit.Editor {
 		Grace: func() time.Duration { return a.live.Now().Grace },
 		Rules: a.objects.RetentionRules, Guard: a.sites.RetentionGuard, Stream: a.kubernetes.CreateStream,
 		GraphData: a.objects.GraphData, OfRollouts: a.sites.OfRollouts, Keepers: a.sites.Keepers,
+		AsksUpstream: func(repo meta.RepoName) bool { return a.cache.Asks(repo) },
 	})
 }
 

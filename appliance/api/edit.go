@@ -96,6 +96,10 @@ type CopiedImage struct {
 	Was        digest.Digest `json:"was,omitempty"` // the previous image of the tag; absent for a new tag
 	Manifests  int           `json:"manifests"`     // the number of manifests copied from another repository
 	Blobs      int           `json:"blobs"`         // the number of blobs linked from another repository
+	// Lacking names the parts of the image that were not copied.
+	Lacking []string `json:"lacking,omitempty"`
+	// Notes names the foreign layers that the source lacks. Clients download them from their URLs.
+	Notes []string `json:"notes,omitempty"`
 }
 
 const (

@@ -42,7 +42,10 @@ type ImportReport struct {
 	TotalBytes int64           `json:"totalBytes"` // the size of all blobs to download, as far as known
 	// Lacking lists the images that have none of the selected platforms, and the patterns that match no tag. If several
 	// tags are imported, it also lists the tags whose images the source cannot deliver.
+	// It also names each part that an imported image lacks.
 	Lacking []string `json:"lacking,omitempty"`
+	// Notes names the foreign layers that the source lacks. Clients download them from their URLs.
+	Notes []string `json:"notes,omitempty"`
 	// Also lists other images that Source may mean. It is set only if Source names no registry.
 	Also []string `json:"also,omitempty"`
 }

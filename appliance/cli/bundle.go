@@ -124,6 +124,7 @@ func bundleCreate(c *cli.Context) error {
 	}
 	result.Index, result.Lacking = x, lacking.Images
 	err = show(c, result, func(w io.Writer) { result.print(w, dir) })
+	printNotes(c, x.Foreign)
 	return errors.Join(err, notCarried(c, lacking.Images))
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -43,7 +44,7 @@ func copyCommand() *cli.Command {
 			if err != nil {
 				return unknown(err, "image", args[0], "ls")
 			}
-			return show(c, i, func(w io.Writer) { taggedRows(w, i) })
+			return errors.Join(show(c, i, func(w io.Writer) { taggedRows(w, i) }), notCopied(c, i))
 		},
 	}
 }
@@ -96,7 +97,17 @@ func addTags(c *cli.Context, source string, targets []string) error {
 	if err != nil && len(all) == 0 {
 		return unknown(err, "image", source, plain.Command("ls", repo))
 	}
-	return errors.Join(show(c, all, func(w io.Writer) { taggedRows(w, all...) }), err)
+	return errors.Join(show(c, all, func(w io.Writer) { taggedRows(w, all...) }), cmp.Or(err, notCopied(c, all...)))
+}
+
+// notCopied lists the parts that copies have left out, as [notCarried] does.
+func notCopied(c *cli.Context, all ...api.CopiedImage) error {
+	var lacking []string
+	for _, i := range all {
+		printNotes(c, i.Notes)
+		lacking = append(lacking, i.Lacking...)
+	}
+	return notCarried(c, lacking)
 }
 
 func tagRevertCommand() *cli.Command {

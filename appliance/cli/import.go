@@ -73,6 +73,7 @@ func importImages(c *cli.Context) error {
 		}
 		row(w, count(len(r.Images), "image")+", "+size(r.Bytes)+" transferred")
 	})
+	printNotes(c, r.Notes)
 	return errors.Join(err, notCarried(c, r.Lacking))
 }
 
@@ -85,4 +86,11 @@ func notCarried(c *cli.Context, all []string) error {
 		return errFound
 	}
 	return nil
+}
+
+// printNotes prints messages that do not change the exit code on standard error.
+func printNotes(c *cli.Context, notes []string) {
+	for _, note := range notes {
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "Note: %s\n", note)
+	}
 }

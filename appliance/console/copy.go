@@ -44,6 +44,11 @@ func (v *visit) pointed(i api.CopiedImage, to string) error {
 	if i.Was != "" && i.Was != i.Digest {
 		r.Lines = []string{"Before, it pointed to " + short(i.Was) + "."}
 	}
+	for _, why := range i.Lacking {
+		r.Sign = "warn"
+		r.Lines = append(r.Lines, "Left out: "+why)
+	}
+	r.Lines = append(r.Lines, i.Notes...)
 	return v.done(to, r)
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -93,7 +94,7 @@ func importReport(r api.ImportReport) (out report) {
 		}
 		out.add(row{imagesRoot + name, name, []string{"is here"}})
 	}
-	for _, why := range r.Lacking {
+	for _, why := range slices.Concat(r.Lacking, r.Notes) {
 		out.add(row{Name: why, Cells: []string{"left out"}})
 	}
 	for _, name := range r.Also {

@@ -10,16 +10,9 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/meta"
-)
-
-const (
-	// nestedMax is how deep indexes and artifacts may refer to each other for a copy to have all of them.
-	nestedMax = 8
-	// referrersPage is how many artifacts about an image are read at once.
-	referrersPage = 100
 )
 
 // CopyImage implements [api.EditOperator].
@@ -54,7 +47,7 @@ func (e *Editor) CopyImage(r *http.Request, q api.CopyRequest) (i api.CopiedImag
 	i = api.CopiedImage{Repository: to, Tag: meta.Tag(target.tag), Digest: m.Digest}
 	if from != to {
 		c := copying{Editor: e, r: r, from: from, to: to, seen: map[digest.Digest]bool{}, image: &i}
-		if err := c.all(m, nestedMax); err != nil {
+		if err := c.all(source.text); err != nil {
 			return i, fmt.Errorf("copy %s to %s: %w", source.text, to, err)
 		}
 	}
@@ -91,97 +84,53 @@ type copying struct {
 	image    *api.CopiedImage
 }
 
-// all copies a manifest, then what refers to it. The image policy looks for signatures when the tag is set.
-func (c *copying) all(m meta.Manifest, depth int) error {
-	if c.seen[m.Digest] {
-		return nil
-	}
-	if depth == 0 {
-		return fmt.Errorf("%w: manifest %s: more than %d manifests refer to each other in a row",
-			api.ErrConflict, m.Digest, nestedMax)
-	}
-	c.seen[m.Digest] = true
-	says := manifest.Stored(m.Payload).References()
-	blobs := append(says.Blobs, says.Foreign...)
-	for _, either := range says.Either {
-		if _, _, err := c.Meta.StatManifest(c.from, either.Digest); err == nil {
-			says.Manifests = append(says.Manifests, either.Digest)
-		} else {
-			blobs = append(blobs, either.Digest)
-		}
-	}
-	if err := c.children(says.Manifests, depth-1); err != nil {
+// all copies the image with the given name, except its own tag. The image policy looks for signatures when that is set.
+func (c *copying) all(name string) error {
+	ctx := c.r.Context()
+	from := served{Stored: graph.Stored{DB: c.Meta.DB, Repo: c.from}, editor: c.Editor, r: c.r}
+	g, err := graph.Walk(ctx, from, c.image.Digest, graph.Options{})
+	if err != nil {
 		return err
 	}
-	for n, d := range blobs {
-		if err := c.link(d); errors.Is(err, meta.ErrNotFound) && n >= len(says.Blobs) {
-			continue // it may lie elsewhere
+	for _, n := range g.Nodes {
+		if err := c.node(&g, n); err != nil {
+			return err
+		}
+	}
+	for _, n := range g.Fallbacks { // the policy may forbid these tags; the referrers API lists the same manifests
+		if err := c.node(&g, n); err != nil && !errors.Is(err, api.ErrForbidden) {
+			return err
+		}
+	}
+	c.image.Lacking, c.image.Notes = g.Lacking(name), g.Notes(name)
+	if gaps := c.image.Lacking; len(gaps) > 0 {
+		c.Log.WarnContext(ctx, "copy incomplete", "repo", c.to, "count", len(gaps), "first", gaps[0])
+	}
+	return nil
+}
+
+// node copies one manifest with its blobs and its attachment tags.
+func (c *copying) node(g *graph.Graph, n graph.Node) error {
+	for _, b := range n.Blobs {
+		if err := c.link(b.Digest); err != nil {
+			return err
+		}
+	}
+	for _, b := range n.Optional {
+		if err := c.link(b.Digest); errors.Is(err, meta.ErrNotFound) {
+			g.MarkAbsent(n, b, err)
 		} else if err != nil {
 			return err
 		}
 	}
 	_, err := c.ask(c.r, question{
-		method: http.MethodPut, path: string(c.to) + "/manifests/" + m.Digest.String(), kind: m.MediaType, body: m.Payload,
+		method: http.MethodPut, path: string(c.to) + "/manifests/" + n.Digest.String(), query: url.Values{"tag": n.Tags},
+		kind: n.MediaType, body: n.Payload,
 	})
-	if err != nil {
-		return err
+	if err == nil {
+		c.image.Manifests++
 	}
-	c.image.Manifests++
-	return c.referrers(m.Digest, depth-1)
-}
-
-// children copies the manifests that an index lists, as far as the source has them.
-func (c *copying) children(all []digest.Digest, depth int) error {
-	for _, child := range all {
-		m, err := c.manifest(c.r, c.from, child.String())
-		if errors.Is(err, meta.ErrNotFound) {
-			continue
-		}
-		if err == nil {
-			err = c.all(m, depth)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// referrers copies signatures and other artifacts about an image, also those that cosign finds by a tag.
-func (c *copying) referrers(of digest.Digest, depth int) error {
-	for last, more := digest.Digest(""), true; more; {
-		page, rest, err := c.Meta.Referrers(c.from, of, "", last, referrersPage)
-		if err != nil {
-			return err
-		}
-		for _, ref := range page {
-			last = ref.Digest
-			m, err := c.manifest(c.r, c.from, ref.Digest.String())
-			if err == nil {
-				err = c.all(m, depth)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		more = rest
-	}
-	for _, t := range meta.AttachedTags(of) {
-		m, err := c.Meta.TagManifest(c.from, t)
-		if meta.Absent(err) {
-			continue
-		}
-		if err == nil {
-			err = c.all(m, depth)
-		}
-		if err == nil {
-			_, err = c.setTag(c.r, c.to, t, m)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 // link lets the target read a blob of the source. If the source is a cache that does not have the blob yet, the

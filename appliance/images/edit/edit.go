@@ -52,6 +52,8 @@ type Config struct {
 	Keepers func(ctx context.Context) ([]deletion.Keeper, error)
 	// Stream creates an image stream in the Kubernetes cluster.
 	Stream func(ctx context.Context, repo meta.RepoName, q api.StreamRequest) error
+	// AsksUpstream reports whether a repository is a cache that is not offline.
+	AsksUpstream func(repo meta.RepoName) bool
 	// ReadOnly reports whether nothing may be changed now.
 	ReadOnly func() bool
 }

@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/trust"
+	"skerry.dev/skerry/meta"
 )
 
 // An Arrival is an image that is about to be loaded, with the data that the image policy needs to check its signatures.
@@ -53,9 +54,8 @@ func (m arriving) about() digest.Digest {
 		return m.subject
 	}
 	for _, tag := range m.Tags {
-		if isAttached(tag) {
-			name, _, _ := strings.Cut(tag, ".")
-			return digest.Digest(strings.Replace(name, "-", ":", 1))
+		if image := meta.Tag(tag).About(m.Digest); image != "" {
+			return image
 		}
 	}
 	return ""

@@ -245,7 +245,10 @@ func TestBundleOfACacheWhoseUpstreamIsAway(t *testing.T) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return true
 	})
-	dir, _ := create(t, near, request("a:1"))
+	dir := t.TempDir()
+	if why := createLacking(t, near, dir, request("a:1")); len(why) != 1 || !strings.Contains(why[0], "is stale") {
+		t.Errorf("the signatures are unknown, but left out is %q", why)
+	}
 	load(t, dir, far)
 	far.holds("a", "1", cached)
 	_, err := near.creator().Create(t.Context(), t.TempDir(), request("a:2"))

@@ -9,9 +9,9 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// OrCached sends requests to this registry. If the registry cannot reach the upstream for a manifest, OrCached repeats
-// the request for the cache only. So a bundle of cached images does not wait for the upstream, and gets only the cached
-// signatures. A request for a blob that is not in the cache still waits.
+// OrCached sends requests to this registry. If the registry cannot reach the upstream for a manifest or for
+// referrers, OrCached repeats the request for the cache only, and marks attachments as stale. So a bundle of cached
+// images does not wait for the upstream. A request for a blob that is not in the cache still waits.
 type OrCached struct{ http.RoundTripper }
 
 var errAway = errors.New("it is not in this registry, and its upstream does not answer")
@@ -20,7 +20,8 @@ var errAway = errors.New("it is not in this registry, and its upstream does not 
 func (t OrCached) RoundTrip(r *http.Request) (*http.Response, error) {
 	first, err := t.RoundTripper.RoundTrip(r)
 	directory, name := path.Split(r.URL.Path)
-	if err != nil || first.StatusCode != http.StatusServiceUnavailable || path.Base(directory) != "manifests" ||
+	kind := path.Base(directory)
+	if err != nil || first.StatusCode != http.StatusServiceUnavailable || kind != "manifests" && kind != "referrers" ||
 		!strings.Contains(first.Header.Get("Warning"), "upstream") { // the 503 has another cause
 		return first, err
 	}
@@ -34,6 +35,9 @@ func (t OrCached) RoundTrip(r *http.Request) (*http.Response, error) {
 	if cached.StatusCode == http.StatusNotFound && !isAttached(name) {
 		_ = cached.Body.Close() // errAway replaces the answer
 		return nil, remote.Lasting{Err: errAway}
+	}
+	if kind == "referrers" || isAttached(name) {
+		cached.Header.Set("Warning", `110 - "Response is Stale"`)
 	}
 	cached.Request = r
 	return cached, nil

@@ -8,21 +8,25 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"golang.org/x/sync/errgroup"
 
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/remote/source"
 )
 
 const (
 	// collectWorkers is how many image references are resolved at once. The workers mostly wait for answers.
 	collectWorkers = 4
-	// depthMax limits the nesting of indexes, and of manifests that are attached to attached manifests.
-	depthMax = 8
+	// depthMax limits the nesting of indexes.
+	depthMax = graph.DepthMax
 )
 
 // Registries gives access to the registries from which images are read.
@@ -48,11 +52,26 @@ func (r Registries) repository(from, name string) remote.Repository {
 	return remote.Repository{Name: from, Insecure: insecure, Logins: r.Logins}
 }
 
+// source returns a repository for walks. It repeats requests after temporary failures.
+func (r Registries) source(at remote.Repository) *source.Registry {
+	return &source.Registry{Client: r.Client, Ask: func(ctx context.Context, f func(remote.Repository) error) error {
+		_, err := patiently(ctx, r, at, func() (struct{}, error) { return struct{}{}, f(at) })
+		return err
+	}}
+}
+
+// A collection reads the manifests for one bundle. It is safe for concurrent use.
+type collection struct {
+	Registries
+	sources sync.Map // from the name of a repository to its *source.Registry, so that its images share one list of tags
+}
+
 // A found holds the collected content of one repository.
 type found struct {
 	Repository
 	payloads map[digest.Digest][]byte // the bytes of the manifests
 	lacking  []string                 // messages about the images that were left out
+	notes    []string                 // messages about foreign layers
 	blobs    []ocispec.Descriptor     // in the order in which they are needed
 	failed   error                    // why an image in lacking could not be read; may be nil
 }
@@ -64,11 +83,12 @@ var errNoTagFits = errors.New("tags of the repository fits")
 // leaves out the images that it cannot read, but fails if no other image remains.
 func collect(ctx context.Context, from Registries, wanted []reference, platforms []Platform) ([]*found, error) {
 	results := make([]*found, len(wanted))
+	all := &collection{Registries: from}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(collectWorkers)
 	for i, r := range wanted {
 		g.Go(func() (err error) {
-			results[i], err = from.collectOrLeave(ctx, r, platforms)
+			results[i], err = all.collectOrLeave(ctx, r, platforms)
 			return err
 		})
 	}
@@ -88,7 +108,7 @@ func collect(ctx context.Context, from Registries, wanted []reference, platforms
 // collectOrLeave reads the manifests for one reference. If that fails, the result has only the reason. It returns an
 // error if ctx has ended, or if an argument of the command names an image that this registry does not have. The user
 // can correct such a name at once.
-func (r Registries) collectOrLeave(ctx context.Context, one reference, platforms []Platform) (*found, error) {
+func (r *collection) collectOrLeave(ctx context.Context, one reference, platforms []Platform) (*found, error) {
 	f, err := r.collect(ctx, one, platforms)
 	if missing(err) && one.or != nil {
 		f, err = r.collect(ctx, *one.or, platforms)
@@ -114,21 +134,20 @@ func (r Registries) collectOrLeave(ctx context.Context, one reference, platforms
 }
 
 // collect reads the manifests for one reference.
-func (r Registries) collect(ctx context.Context, one reference, platforms []Platform) (*found, error) {
+func (r *collection) collect(ctx context.Context, one reference, platforms []Platform) (*found, error) {
 	if len(platforms) == 0 {
 		platforms = one.platforms
 	}
+	at := r.repository(one.from, one.name)
+	shared, _ := r.sources.LoadOrStore(at.Name, r.source(at))
+	registry, _ := shared.(*source.Registry)
 	c := collector{
-		from: r, at: r.repository(one.from, one.name), platforms: platforms, made: one.made,
+		from: r.Registries, at: at, platforms: platforms, source: withMade{registry, one.made},
 		found: &found{
 			Repository: Repository{Name: one.name, From: one.from, Origin: one.origin}, payloads: map[digest.Digest][]byte{},
 		},
 	}
-	err := c.reference(ctx, one)
-	if err != nil {
-		c.forget(0, 0)
-	}
-	return c.found, err
+	return c.found, c.reference(ctx, one)
 }
 
 // merge combines the results that belong to the same repository.
@@ -146,6 +165,7 @@ func merge(all []*found) (merged []*found) {
 		}
 		to.blobs = append(to.blobs, f.blobs...)
 		to.lacking = append(to.lacking, f.lacking...)
+		to.notes = append(to.notes, f.notes...)
 	}
 	return merged
 }
@@ -167,21 +187,13 @@ func (f *found) add(m Manifest, payload []byte) {
 	}
 }
 
-// forget removes all but the first manifests and blobs, because the others belong to an image that is left out.
-func (f *found) forget(manifests, blobs int) {
-	for _, m := range f.Manifests[manifests:] {
-		delete(f.payloads, m.Digest)
-	}
-	f.Manifests, f.blobs = f.Manifests[:manifests], f.blobs[:blobs]
-}
-
 // A collector reads manifests of one repository.
 type collector struct {
 	*found
 	from      Registries
 	at        remote.Repository
 	platforms []Platform
-	made      made
+	source    withMade
 }
 
 func (c *collector) reference(ctx context.Context, r reference) error {
@@ -190,26 +202,20 @@ func (c *collector) reference(ctx context.Context, r reference) error {
 		if r.tag != "" {
 			tags = []string{r.tag}
 		}
-		return c.image(ctx, r.digest, Manifest{Tags: tags, Remark: r.remark}, 0)
+		return c.image(ctx, Manifest{Digest: r.digest, Tags: tags, Remark: r.remark})
 	}
 	tags, err := c.tags(ctx, r.tag)
 	if err != nil {
 		return err
 	}
 	for _, tag := range r.unblocked(tags) {
-		manifests, blobs := len(c.Manifests), len(c.blobs)
-		d, err := c.resolve(ctx, tag)
-		gone := remote.Absent(err) // some registries still list the tags of deleted images
-		if err == nil {
-			err = c.image(ctx, d, Manifest{Tags: []string{tag}}, 0)
-		}
+		gone, err := c.tagged(ctx, tag)
 		if err == nil {
 			continue
 		}
 		if !isPattern(r.tag) || ctx.Err() != nil {
 			return err
 		}
-		c.forget(manifests, blobs)
 		c.lacking = append(c.lacking, fmt.Sprintf("%s:%s: %v", c.Name, tag, err))
 		if !gone && !errors.Is(err, remote.ErrSchema1) {
 			c.failed = fmt.Errorf("image %s:%s: %w", c.Name, tag, err)
@@ -223,20 +229,24 @@ func (c *collector) tags(ctx context.Context, pattern string) ([]string, error) 
 	if !isPattern(pattern) {
 		return []string{pattern}, nil
 	}
-	all, err := patiently(ctx, c.from, c.at, func() ([]string, error) { return c.from.Client.Tags(ctx, c.at) })
-	if err != nil {
+	all, err := patiently(ctx, c.from, c.at, func() ([]string, error) { return c.source.Tags(ctx, c.at) })
+	if len(all) > 0 && errors.Is(err, remote.ErrStale) {
+		c.lacking = append(c.lacking, fmt.Sprintf("new tags of %s: %v", c.Name, remote.ErrStale))
+	} else if err != nil {
 		return nil, err
 	}
-	if tags := matching(pattern, all); len(tags) > 0 {
+	var tags []string
+	for _, tag := range matching(pattern, all) {
+		if attached, err := graph.IsAttachmentTag(ctx, c.source, tag); err != nil {
+			return nil, err
+		} else if !attached {
+			tags = append(tags, tag)
+		}
+	}
+	if len(tags) > 0 {
 		return tags, nil
 	}
 	return nil, fmt.Errorf("none of the %d %w", len(all), errNoTagFits)
-}
-
-func (c *collector) resolve(ctx context.Context, tag string) (digest.Digest, error) {
-	return patiently(ctx, c.from, c.at, func() (digest.Digest, error) {
-		return c.from.Client.Resolve(ctx, c.at, tag)
-	})
 }
 
 func missing(err error) bool {
@@ -244,82 +254,109 @@ func missing(err error) bool {
 	return errors.As(err, &e) && e.Status == http.StatusNotFound
 }
 
-// image collects the manifest d with its children, its blobs and the manifests that are attached to it. m gives the
-// tags of the manifest, and whether it is a child.
-func (c *collector) image(ctx context.Context, d digest.Digest, m Manifest, depth int) error {
-	m.Digest = d
-	if payload, known := c.payloads[d]; known {
-		c.add(m, payload)
+// tagged collects the image of a tag. gone means that the tag is absent; some registries list those of deleted images.
+func (c *collector) tagged(ctx context.Context, tag string) (gone bool, err error) {
+	d, err := patiently(ctx, c.from, c.at, func() (digest.Digest, error) { return c.from.Client.Current(ctx, c.at, tag) })
+	if d != "" && errors.Is(err, remote.ErrStale) {
+		c.lacking = append(c.lacking, fmt.Sprintf("changes of %s:%s: %v", c.Name, tag, remote.ErrStale))
+	} else if err != nil {
+		return remote.Absent(err), err
+	}
+	return false, c.image(ctx, Manifest{Digest: d, Tags: []string{tag}})
+}
+
+// errOtherPlatforms ends the walk of an image that runs on none of the requested platforms.
+var errOtherPlatforms = errors.New("the image is for other platforms")
+
+// image collects an image with everything that belongs to it. After an error, it has added no manifest.
+func (c *collector) image(ctx context.Context, root Manifest) error {
+	if payload, known := c.payloads[root.Digest]; known {
+		c.add(root, payload)
 		return nil
 	}
-	if depth > depthMax {
-		return fmt.Errorf("manifest %s: indexes are nested deeper than %d", d, depthMax)
+	c.source.Doubt(root.Digest)
+	g, err := graph.Walk(ctx, c.source, root.Digest, graph.Options{
+		Platform: source.Filter(remotePlatforms(c.platforms)),
+		Visit:    func(ctx context.Context, n graph.Node) error { return c.check(ctx, root, n) },
+	})
+	switch {
+	case errors.Is(err, errOtherPlatforms):
+		return nil
+	case err != nil:
+		return err
+	case missing(g.Hollow()):
+		c.lacking = append(c.lacking, root.name(c.Name)+": the registry has the index, but none of its images")
+		return nil
+	case g.Hollow() != nil:
+		return g.Hollow()
 	}
-	mediaType, payload, refs, err := c.manifest(ctx, d)
-	if err != nil {
+	if err := c.dropAbsentBlobs(ctx, &g); err != nil {
 		return err
 	}
-	m.MediaType = mediaType
-	made := c.made.content[d] != nil
-	if depth == 0 && len(c.platforms) > 0 && (!made || len(refs.manifests) > 0) {
-		if why, err := c.lacks(ctx, m, payload); err != nil || why != "" {
-			c.lacking = append(c.lacking, why)
-			return err
-		}
+	c.addGraph(root, g)
+	return nil
+}
+
+// check validates a manifest of the walk, and compares the platforms of the root with the requested ones.
+func (c *collector) check(ctx context.Context, root Manifest, n graph.Node) error {
+	refs, err := parseManifest(n.Payload)
+	switch made := c.source.content[n.Digest] != nil; {
+	case err != nil && n.Attached:
+		return graph.Absent(err)
+	case err != nil:
+		return fmt.Errorf("manifest %s: %w", n.Digest, err)
+	case n.Digest != root.Digest || len(c.platforms) == 0 || made && len(refs.manifests) == 0:
+		return nil
 	}
-	if there, err := c.children(ctx, m, refs, depth); err != nil || !there {
+	why, err := c.lacks(ctx, root, n.Payload)
+	if err != nil || why == "" {
 		return err
 	}
-	c.blobs = append(c.blobs, refs.blobs...)
-	c.add(m, payload)
-	if slices.ContainsFunc(m.Tags, isAttached) || made {
-		return nil // signatures are not signed themselves, and no registry knows a made manifest
-	}
-	return c.attached(ctx, d, depth)
+	c.lacking = append(c.lacking, why)
+	return errOtherPlatforms
 }
 
-// manifest reads and parses the manifest d.
-func (c *collector) manifest(
-	ctx context.Context, d digest.Digest,
-) (mediaType string, payload []byte, refs references, err error) {
-	if payload = c.made.content[d]; payload == nil {
-		payload, err = patiently(ctx, c.from, c.at, func() (payload []byte, err error) {
-			mediaType, payload, err = c.from.Client.Manifest(ctx, c.at, d)
-			return payload, err
-		})
-		if err != nil {
-			return "", nil, refs, err
+// dropAbsentBlobs removes the optional blobs that the registry lacks from the nodes.
+func (c *collector) dropAbsentBlobs(ctx context.Context, g *graph.Graph) error {
+	for i, n := range g.Nodes {
+		g.Nodes[i].Optional = nil
+		for _, b := range n.Optional {
+			switch err := c.source.StatBlob(ctx, b); {
+			case errors.Is(err, graph.ErrAbsent):
+				g.MarkAbsent(n, b, err)
+			case err != nil:
+				return err
+			default:
+				g.Nodes[i].Optional = append(g.Nodes[i].Optional, b)
+			}
 		}
 	}
-	if refs, err = parseManifest(payload); err != nil {
-		return "", nil, refs, fmt.Errorf("manifest %s: %w", d, err)
-	}
-	return refs.typeOf(mediaType), payload, refs, nil
+	return nil
 }
 
-// children collects the images that an index lists. Registries accept an index without some of its images, for example
-// if only one platform was copied. Such images are recorded in lacking. If all images are missing, children returns
-// false. For a nested index it then also returns the error of the last image.
-func (c *collector) children(ctx context.Context, m Manifest, refs references, depth int) (there bool, err error) {
-	all := keep(c.platforms, refs.manifests)
-	var lost []ocispec.Descriptor
-	for _, child := range all {
-		err = c.image(ctx, child.Digest, Manifest{Child: true}, depth+1)
-		if missing(err) {
-			lost = append(lost, child)
-		} else if err != nil {
-			return false, err
+// addGraph adds the manifests, the blobs and the gaps of an image.
+func (f *found) addGraph(root Manifest, g graph.Graph) {
+	for _, n := range g.Nodes {
+		m := Manifest{Digest: n.Digest, Tags: n.Tags, Child: n.Entry && len(n.Tags) == 0}
+		if n.Digest == root.Digest {
+			m.Tags, m.Remark = slices.Concat(root.Tags, n.Tags), root.Remark
 		}
+		m.MediaType = referencesOf(manifest.Stored(n.Payload)).typeOf(n.MediaType)
+		for _, b := range n.Optional {
+			m.Optional = append(m.Optional, b.Digest)
+		}
+		f.blobs = append(append(f.blobs, n.Blobs...), n.Optional...)
+		f.add(m, n.Payload)
 	}
-	if len(lost) == 0 {
-		return true, nil
+	for _, gap := range g.Gaps { // the errors of the client may name [Registries.Here], which is not a real host
+		if errors.Is(gap.Err, remote.ErrStale) {
+			gap.Err = remote.ErrStale
+		} else if missing(gap.Err) {
+			gap.Err = errors.New("the registry does not have it")
+		}
+		f.lacking = append(f.lacking, gap.Describe(root.name(f.Name)))
 	}
-	there = len(lost) < len(all)
-	if !there && depth > 0 {
-		return false, err
-	}
-	c.lacking = append(c.lacking, incomplete(m.name(c.Name), lost, there)...)
-	return there, nil
+	f.notes = append(f.notes, g.Notes(root.name(f.Name))...)
 }
 
 // lacks returns a message if the image runs on none of the requested platforms, and "" otherwise.
@@ -328,54 +365,4 @@ func (c *collector) lacks(ctx context.Context, m Manifest, payload []byte) (stri
 		return c.from.Client.Listed(ctx, c.at, payload)
 	})
 	return lacking(m.name(c.Name), images, c.platforms), err
-}
-
-// attached collects the signatures, attestations, SBOMs and other manifests that refer to d. It finds them as OCI
-// referrers and under cosign's tags. It resolves each of these tags instead of listing all tags, because a repository
-// may have a million.
-func (c *collector) attached(ctx context.Context, d digest.Digest, depth int) error {
-	var referrers []ocispec.Descriptor
-	tags := attachedTags(d)
-	named := make([]digest.Digest, len(tags))
-	g, asking := errgroup.WithContext(ctx)
-	g.Go(func() (err error) {
-		referrers, err = patiently(asking, c.from, c.at, func() ([]ocispec.Descriptor, error) {
-			return c.from.Client.Referrers(asking, c.at, d)
-		})
-		return present(err)
-	})
-	for i, tag := range tags {
-		g.Go(func() (err error) {
-			named[i], err = c.resolve(asking, tag)
-			return present(err)
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return err
-	}
-	for _, artifact := range c.made.attached[d] {
-		referrers = append(referrers, ocispec.Descriptor{Digest: artifact})
-	}
-	for _, r := range referrers {
-		if err := c.image(ctx, r.Digest, Manifest{}, depth+1); err != nil && !missing(err) {
-			return err
-		}
-	}
-	for i, tag := range tags {
-		if named[i] == "" {
-			continue
-		}
-		if err := c.image(ctx, named[i], Manifest{Tags: []string{tag}}, depth+1); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// present returns err, or nil if err means that an image has no signatures or referrers.
-func present(err error) error {
-	if remote.Absent(err) {
-		return nil
-	}
-	return err
 }

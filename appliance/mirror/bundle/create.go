@@ -196,6 +196,7 @@ func (c Creator) begin(ctx context.Context, dir string, q Request) (*state, erro
 	s.Files, s.Summary = named.Files, named.Summary
 	for _, r := range repositories {
 		s.Lacking = append(s.Lacking, r.lacking...)
+		s.Index.Foreign = append(s.Index.Foreign, r.notes...)
 	}
 	repositories = slices.DeleteFunc(repositories, func(r *found) bool { return len(r.Manifests) == 0 })
 	if len(repositories) == 0 && len(s.Lacking) > 0 {

@@ -74,6 +74,7 @@ func (o *loading) read(s *shelf, r Repository) []arriving {
 			o.damage(s.name, m, err.Error())
 			continue
 		}
+		refs.require(func(d digest.Digest) bool { return m.carries(d) || o.offered[d] && !r.has(d) })
 		one := arriving{Manifest: m, references: refs, attached: attached(m, payload)}
 		if one.attached {
 			one.payload = payload // needed to check signatures
@@ -238,15 +239,13 @@ func (o *loading) base(ctx context.Context) error {
 func (o *loading) missing(
 	ctx context.Context, there func(context.Context, []*shelf, digest.Digest) (bool, error),
 ) (missing []digest.Digest, err error) {
-	here := map[digest.Digest]bool{}
 	for _, b := range o.from.Blobs() {
-		here[b.Digest] = true
 		if o.wanted[b.Digest] != nil {
 			o.total.Add(b.Size)
 		}
 	}
 	for d, shelves := range o.wanted {
-		if here[d] {
+		if o.offered[d] {
 			continue
 		}
 		if is, err := there(ctx, shelves, d); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -106,7 +107,7 @@ func (x *extender) manifest(ctx context.Context, image string, depth int) (ocisp
 func (x *extender) children(ctx context.Context, old []ocispec.Descriptor, depth int) ([]ocispec.Descriptor, error) {
 	all := make([]ocispec.Descriptor, 0, len(old))
 	for _, child := range old {
-		if child.Annotations[annotationAbout] != "" || child.Platform != nil && child.Platform.OS == "unknown" {
+		if graph.IsAttestation(child) {
 			continue
 		}
 		now, err := x.manifest(ctx, x.repository+"@"+child.Digest.String(), depth+1)

@@ -164,6 +164,7 @@ func (w *writer) learnSources() error {
 			if err != nil {
 				return err
 			}
+			refs.require(m.carries)
 			for _, b := range refs.blobs {
 				if _, known := w.sources[b.Digest]; !known {
 					w.sources[b.Digest] = from

@@ -106,7 +106,7 @@ func (s *search) manifest(ctx context.Context, repository string, d digest.Diges
 		return err
 	}
 	refs := referencesOf(manifest.Stored(payload))
-	for _, b := range refs.blobs {
+	for _, b := range slices.Concat(refs.blobs, refs.optional) {
 		if s.blobs[b.Digest] {
 			continue
 		}

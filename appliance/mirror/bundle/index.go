@@ -43,6 +43,8 @@ type Index struct {
 	Parts        []Part       `json:"parts"`
 	// Base identifies the list of the blobs that the bundle leaves out. It is nil if the bundle stands alone.
 	Base *Base `json:"base,omitempty"`
+	// Foreign has a message for each foreign layer that its source lacked.
+	Foreign []string `json:"foreign,omitempty"`
 }
 
 // A Repository holds the manifests that are loaded into the repository Name.
@@ -62,7 +64,12 @@ type Manifest struct {
 	Tags      []string      `json:"tags,omitempty"`
 	Child     bool          `json:"child,omitempty"`  // it is included only because an index lists it
 	Remark    string        `json:"remark,omitempty"` // see [Made]
+	// Optional lists the foreign layers, and other blobs that a registry does not require, which the source had.
+	Optional []digest.Digest `json:"optional,omitempty"`
 }
+
+// carries reports whether an optional blob travels with the manifest.
+func (m Manifest) carries(blob digest.Digest) bool { return slices.Contains(m.Optional, blob) }
 
 // A Blob is the position of a blob or a manifest in the archive.
 type Blob struct {

@@ -83,6 +83,7 @@ type loading struct {
 	from        Source
 	shelves     []*shelf
 	wanted      map[digest.Digest][]*shelf // the repositories that need each blob
+	offered     map[digest.Digest]bool     // the blobs of the source
 	flawed      map[string]int             // the position in report.Damaged of each name from [Flawed]
 	done, total atomic.Int64               // bytes
 
@@ -94,7 +95,13 @@ func newLoading(l Loader, from Source) *loading {
 	if l.Progress == nil {
 		l.Progress = func(int64, int64) {}
 	}
-	return &loading{Loader: l, from: from, wanted: map[digest.Digest][]*shelf{}, flawed: map[string]int{}}
+	offered := map[digest.Digest]bool{}
+	for _, b := range from.Blobs() {
+		offered[b.Digest] = true
+	}
+	return &loading{
+		Loader: l, from: from, offered: offered, wanted: map[digest.Digest][]*shelf{}, flawed: map[string]int{},
+	}
 }
 
 // A shelf holds the state of one repository during a load.
@@ -151,6 +158,7 @@ func (o *loading) plan(ctx context.Context) error {
 // shelve queues a manifest, and records the blobs for which it waits.
 func (o *loading) shelve(s *shelf, m arriving) {
 	w := &waiting{Manifest: m.Manifest, lists: m.manifests, blobs: m.blobs}
+	w.push = len(m.Optional) > 0 // an earlier push without these blobs does not keep them
 	if m.attached {
 		w.about = m.about()
 	}

@@ -226,7 +226,7 @@ func TestSignaturesComeWithTheirImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	blobs := len(i.blobs) + len(signature.blobs) + 1
-	want := []string{list.Digest.String(), signature.Digest.String(), i.Digest.String()}
+	want := []string{signature.Digest.String(), list.Digest.String(), i.Digest.String()}
 	if len(came) != blobs+3 || !slices.Equal(came[blobs:], want) {
 		t.Errorf("there came %q, want %d blobs and then %q", came, blobs, want)
 	}

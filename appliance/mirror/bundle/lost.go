@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/opencontainers/go-digest"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
 // A lostError is returned for a blob that its registry no longer has, or delivers with wrong bytes. Old registries
@@ -92,6 +91,7 @@ func (s *state) withoutLost(dir string) error {
 			if err != nil {
 				return err
 			}
+			refs.require(m.carries)
 			lost, whole := s.lostOf(refs, why)
 			if whole {
 				why[m.Digest] = lost[0].Why
@@ -149,19 +149,4 @@ func (s *state) removeParts(dir string) error {
 			return err
 		}
 	}
-}
-
-// incomplete returns messages about the children of an index that its registry does not have. there is true if the
-// registry has at least one other child.
-func incomplete(name string, lost []ocispec.Descriptor, there bool) (why []string) {
-	if !there {
-		return []string{name + ": the registry has the index, but none of its images"}
-	}
-	for _, d := range lost {
-		about := func(other ocispec.Descriptor) bool { return d.Annotations[annotationAbout] == other.Digest.String() }
-		if !slices.ContainsFunc(lost, about) { // the attestation of a missing image needs no message of its own
-			why = append(why, part(d)+" of "+name+": the registry does not have it")
-		}
-	}
-	return why
 }

@@ -12,7 +12,10 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/remote/source"
+	"skerry.dev/skerry/meta"
 )
 
 // madeName is the file in which an unfinished bundle keeps the content that no registry has.
@@ -32,6 +35,37 @@ type Made struct {
 type made struct {
 	content  map[digest.Digest][]byte
 	attached map[digest.Digest][]digest.Digest // the artifacts of each subject
+}
+
+// withMade is the [graph.Source] for a repository together with the made content, which no registry knows.
+type withMade struct {
+	*source.Registry
+	made
+}
+
+func (s withMade) Manifest(ctx context.Context, d digest.Digest) (string, []byte, error) {
+	if payload := s.content[d]; payload != nil {
+		return "", payload, nil
+	}
+	return s.Registry.Manifest(ctx, d)
+}
+
+func (s withMade) Resolve(ctx context.Context, tag string) (digest.Digest, error) {
+	if s.content[meta.Tag(tag).AttachedTo()] != nil {
+		return "", graph.ErrAbsent
+	}
+	return s.Registry.Resolve(ctx, tag)
+}
+
+func (s withMade) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
+	if s.content[d] != nil {
+		return nil, nil
+	}
+	all, err := s.Registry.Referrers(ctx, d)
+	for _, artifact := range s.attached[d] {
+		all = append(all, ocispec.Descriptor{Digest: artifact})
+	}
+	return all, err
 }
 
 // references returns the references to all images of the list.
@@ -118,14 +152,22 @@ func (r Registries) Manifest(ctx context.Context, image string) (ocispec.Descrip
 	if err != nil {
 		return ocispec.Descriptor{}, nil, err
 	}
-	c, d := collector{from: r, at: r.repository(ref.from, ref.name)}, ref.digest
+	at, d := r.repository(ref.from, ref.name), ref.digest
 	if d == "" {
-		if d, err = c.resolve(ctx, ref.tag); err != nil {
+		d, err = patiently(ctx, r, at, func() (digest.Digest, error) { return r.Client.Resolve(ctx, at, ref.tag) })
+		if err != nil {
 			return ocispec.Descriptor{}, nil, err
 		}
 	}
-	mediaType, payload, _, err := c.manifest(ctx, d)
-	return ocispec.Descriptor{MediaType: mediaType, Digest: d, Size: int64(len(payload))}, payload, err
+	mediaType, payload, err := r.source(at).Manifest(ctx, d)
+	if err != nil {
+		return ocispec.Descriptor{}, nil, err
+	}
+	refs, err := parseManifest(payload)
+	if err != nil {
+		return ocispec.Descriptor{}, nil, fmt.Errorf("manifest %s: %w", d, err)
+	}
+	return ocispec.Descriptor{MediaType: refs.typeOf(mediaType), Digest: d, Size: int64(len(payload))}, payload, nil
 }
 
 // blobBytesMax limits the blobs that are read into memory.

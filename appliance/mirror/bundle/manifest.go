@@ -1,12 +1,12 @@
 package bundle
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 )
 
@@ -14,6 +14,7 @@ import (
 type references struct {
 	mediaType string // "" if the manifest has no mediaType field
 	blobs     []ocispec.Descriptor
+	optional  []ocispec.Descriptor // see [graph.Node]
 	manifests []ocispec.Descriptor // the children of an index; a registry accepts the index without them
 	subject   digest.Digest        // the manifest to which this manifest is attached, or ""
 	artifact  string               // the artifactType, or else the media type of the configuration
@@ -28,31 +29,24 @@ func parseManifest(payload []byte) (references, error) {
 	return referencesOf(m), nil
 }
 
-// referencesOf returns the references of a manifest. It leaves out foreign layers, because registries do not store
-// them.
+// referencesOf returns the references of a manifest.
 func referencesOf(m manifest.Manifest) references {
-	r := references{mediaType: m.MediaType, artifact: m.ArtifactType}
-	if m.Subject != nil {
-		r.subject = m.Subject.Digest
+	r, parts := m.References(), graph.PartsOf(m, func(ocispec.Descriptor) bool { return false })
+	return references{
+		mediaType: r.MediaType, subject: r.Subject, artifact: r.ArtifactType,
+		blobs: parts.Blobs, optional: parts.Optional, manifests: parts.Entries,
 	}
-	if m.Config != nil {
-		r.blobs = append(r.blobs, *m.Config)
-		r.artifact = cmp.Or(r.artifact, m.Config.MediaType)
-	}
-	for _, d := range m.Layers {
-		if !manifest.IsForeign(d.MediaType) {
-			r.blobs = append(r.blobs, d)
+}
+
+// require adds the optional blobs that travel to the blobs. Other entries of an unknown type count as manifests.
+func (r *references) require(travels func(digest.Digest) bool) {
+	for _, b := range r.optional {
+		if travels(b.Digest) {
+			r.blobs = append(r.blobs, b)
+		} else if !manifest.IsForeign(b.MediaType) {
+			r.manifests = append(r.manifests, b)
 		}
 	}
-	r.blobs = append(r.blobs, m.Blobs...)
-	for _, d := range m.Manifests {
-		if manifest.IsManifest(d.MediaType) {
-			r.manifests = append(r.manifests, d)
-		} else {
-			r.blobs = append(r.blobs, d) // build caches are indexes of layers
-		}
-	}
-	return r
 }
 
 // typeOf returns the media type of the manifest. The manifest's own field wins, because the declared type sent may be

@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/meta"
 )
 
 // A reference selects images by a tag, by a pattern for tags, or by a digest.
@@ -73,12 +74,11 @@ func RepositoryOf(image string) (string, error) {
 // isPattern reports whether a tag is a pattern: * matches any characters, ? one character, [a-z] one from the range.
 func isPattern(tag string) bool { return strings.ContainsAny(tag, "*?[") }
 
-// matching returns the tags that match a pattern. It leaves out the tags of attachments such as signatures, because
-// they are collected with their images.
+// matching returns the tags that match a pattern.
 func matching(pattern string, tags []string) []string {
 	return slices.DeleteFunc(slices.Clone(tags), func(tag string) bool {
 		ok, err := path.Match(pattern, tag)
-		return !ok || err != nil || isAttached(tag)
+		return !ok || err != nil
 	})
 }
 
@@ -90,18 +90,4 @@ func (r reference) unblocked(tags []string) []string {
 
 // isAttached reports whether a tag names an attachment of another image, by cosign's convention or by the Referrers Tag
 // Schema of the OCI specification.
-func isAttached(tag string) bool {
-	for _, alg := range []digest.Algorithm{digest.SHA256, digest.SHA512} {
-		rest, is := strings.CutPrefix(tag, alg.String()+"-")
-		if is && len(rest) >= 2*alg.Size() && alg.Validate(rest[:2*alg.Size()]) == nil {
-			return true
-		}
-	}
-	return false
-}
-
-// attachedTags returns the tags under which cosign stores the signatures, attestations and SBOMs of d.
-func attachedTags(d digest.Digest) []string {
-	name := d.Algorithm().String() + "-" + d.Encoded()
-	return []string{name + ".sig", name + ".att", name + ".sbom"}
-}
+func isAttached(tag string) bool { return meta.Tag(tag).AttachedTo() != "" }

@@ -1,19 +1,24 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
 )
@@ -37,6 +42,8 @@ const (
 type Wanted struct {
 	Repo    meta.RepoName
 	Tag     meta.Tag // to set to the manifest; may be empty
+	Later   meta.Tag // the tag that the manifest is to get later; the image policy judges it with that tag
+	Amend   bool     // the manifest is here and admitted, and only its record is completed
 	Digest  digest.Digest
 	Named   meta.Tag      // the tag of the image stream that names the manifest; empty if there is none or it is unknown
 	Again   bool          // import the manifest even if it was deleted here
@@ -155,7 +162,7 @@ func (c *Cache) ImportWanted(ctx context.Context, w Wanted, all ...meta.Origin) 
 					return err
 				}
 			}
-			return c.put(ctx, meta.Import{
+			return c.putWanted(ctx, w, meta.Import{
 				Repo: w.Repo, Tag: w.Tag, Digest: w.Digest, MediaType: m.MediaType, Payload: m.Payload, Origin: at,
 				Actor: w.by(), Again: w.Again, Limited: w.Limited,
 			})
@@ -171,7 +178,10 @@ func (c *Cache) ImportWanted(ctx context.Context, w Wanted, all ...meta.Origin) 
 }
 
 // put stores a manifest of another registry, if the image policy admits it, and records that in the audit log.
-func (c *Cache) put(ctx context.Context, i meta.Import) error {
+func (c *Cache) put(ctx context.Context, i meta.Import) error { return c.putWanted(ctx, Wanted{}, i) }
+
+// putWanted is put with the options Later and Amend of w.
+func (c *Cache) putWanted(ctx context.Context, w Wanted, i meta.Import) error {
 	if !strings.HasPrefix(i.MediaType, "application/vnd.") {
 		i.MediaType = "" // a plain file server may send any type; then the payload decides
 	}
@@ -184,30 +194,57 @@ func (c *Cache) put(ctx context.Context, i meta.Import) error {
 	if err != nil {
 		return fmt.Errorf("import manifest from %s: %w", i.Origin.Name, err)
 	}
-	m, sizes := parsed.References(), parsed.Sizes()
-	i.MediaType, i.Manifests = m.MediaType, m.Manifests
-	i.Subject, i.ArtifactType, i.Annotations = m.Subject, m.ArtifactType, m.Annotations
-	for _, e := range m.Either {
-		if e.Sparse {
-			i.Manifests = append(i.Manifests, e.Digest)
-		} else {
-			m.Blobs = append(m.Blobs, e.Digest)
-		}
+	if err := c.addReferences(ctx, &i, parsed); err != nil {
+		return err
 	}
-	for _, d := range m.Blobs {
-		if sizes[d] == 0 && d != d.Algorithm().FromBytes(nil) { // no download could bring this blob
-			return fmt.Errorf("import manifest from %s: %w: blob %s has the size 0, but is not empty",
-				i.Origin.Name, manifest.ErrInvalid, d)
-		}
-		i.Blobs = append(i.Blobs, meta.ImportedBlob{Digest: d, Size: sizes[d]})
+	if w.Amend {
+		return c.Meta.Import(ctx, i)
 	}
-	signed, err := c.trusted(ctx, i)
+	judged := i
+	judged.Tag = cmp.Or(i.Tag, w.Later)
+	signed, err := c.trusted(ctx, judged)
 	if err == nil {
 		err = c.Meta.Import(ctx, i)
 	}
 	if errors.Is(err, meta.ErrUnsettled) && ctx.Err() == nil { // the leader was lost meanwhile; a repetition is harmless
 		err = c.Meta.Import(ctx, i)
 	}
+	if err != nil {
+		i = judged // the record of a refusal names the tag
+	}
 	c.Audit(ctx, i, signed, err)
 	return err
+}
+
+// addReferences fills in what the manifest of an import refers to. It records a foreign layer only if the repository or
+// the origin has it.
+func (c *Cache) addReferences(ctx context.Context, i *meta.Import, m manifest.Manifest) error {
+	origin := source.Registry{Client: c.Client, Ask: func(ctx context.Context, f func(remote.Repository) error) error {
+		return c.Ask(ctx, i.Origin, f)
+	}}
+	var failed error
+	noBlob := func(b ocispec.Descriptor) bool {
+		if _, err := c.Meta.Blob(i.Repo, b.Digest); err == nil || failed != nil {
+			return false
+		}
+		err := origin.StatBlob(ctx, b)
+		if !errors.Is(err, graph.ErrAbsent) {
+			failed = err
+		}
+		return err != nil
+	}
+	r, parts := m.References(), graph.PartsOf(m, noBlob)
+	i.MediaType, i.ArtifactType = r.MediaType, r.ArtifactType
+	i.Subject, i.Annotations = r.Subject, r.Annotations
+	for _, e := range parts.Entries {
+		i.Manifests = append(i.Manifests, e.Digest)
+	}
+	for _, b := range slices.Concat(parts.Blobs, slices.DeleteFunc(parts.Optional, noBlob)) {
+		if b.Size == 0 && b.Digest != b.Digest.Algorithm().FromBytes(nil) { // no download could bring this blob
+			return fmt.Errorf("import manifest from %s: %w: blob %s has the size 0, but is not empty",
+				i.Origin.Name, manifest.ErrInvalid, b.Digest)
+		}
+		i.Blobs = append(i.Blobs, meta.ImportedBlob{Digest: b.Digest, Size: b.Size})
+	}
+	return failed
 }

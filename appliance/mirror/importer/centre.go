@@ -32,10 +32,7 @@ func (im *Importer) FromCentre(
 	}
 	for _, extra := range extras {
 		if _, _, err = i.Meta.StatManifest(repo, extra); meta.Absent(err) {
-			err = i.importByDigest(ctx, "", extra)
-		}
-		if err == nil {
-			err = i.importWhole(ctx, extra, referMax)
+			err = i.importParts(ctx, "", extra)
 		}
 		if err != nil {
 			return err

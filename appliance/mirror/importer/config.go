@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -58,11 +59,8 @@ type Upstreams interface {
 
 // Client reads from one of these registries. [remote.Client] implements it.
 type Client interface {
-	Tags(ctx context.Context, r remote.Repository) ([]string, error)
-	Resolve(ctx context.Context, r remote.Repository, tag string) (digest.Digest, error)
-	Manifest(ctx context.Context, r remote.Repository, d digest.Digest) (mediaType string, payload []byte, err error)
+	source.Client
 	Listed(ctx context.Context, r remote.Repository, payload []byte) ([]ocispec.Descriptor, error)
-	Referrers(ctx context.Context, r remote.Repository, d digest.Digest) ([]ocispec.Descriptor, error)
 }
 
 // Cache stores single manifests and blobs of other registries. [cache.Cache] implements it.

@@ -16,9 +16,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/mirror/cache"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -26,8 +27,6 @@ import (
 const (
 	// importBlobs is how many blobs all imports together fetch concurrently from one registry. Mirrors may fetch as many.
 	importBlobs = 5
-	// referMax is how many levels of referrers are imported: referrers of the image, referrers of these, and so on.
-	referMax = 3
 	// importEvery is the pause between two progress reports.
 	importEvery = 200 * time.Millisecond
 	// legacyImport is the import mode in which a tag names the image of one platform, and not an index.
@@ -52,23 +51,22 @@ type transfer struct {
 	progress  func(api.ImportReport) // never called concurrently; may be nil
 	last      meta.Manifest          // the last manifest that was read from the origin
 	name      string                 // of the image that is being imported, for the report
-	parts     map[visit]error        // of that image, with the results of their imports
+	scheduled bool                   // it is a run of a mirror
+	from      *source.Registry       // see [transfer.registry]
+	attached  sync.Map               // the attachment tags that the walks have found
+	// narrow, if not nil, wraps the source of each walk.
+	narrow func(graph.Source) graph.Source
 	// unfinished is the first temporary failure because of which an image of a list was left out. It may be nil.
 	unfinished error
 
 	mu     sync.Mutex // guards the rest
 	report api.ImportReport
+	gaps   []string  // the messages in report.Lacking about parts of images, and about stale responses
 	told   time.Time // when progress was last called
 }
 
-// A visit is a manifest, and the number of referrers that led to it.
-type visit struct {
-	digest digest.Digest
-	refers int
-}
-
-// A source says which images of a repository to import: a digest, one tag, or all tags for which tags returns true.
-type source struct {
+// A selection says which images of a repository to import: a digest, one tag, or all tags for which tags returns true.
+type selection struct {
 	tag    string
 	digest digest.Digest
 	tags   func(string) bool // nil if tag or digest is set
@@ -82,9 +80,6 @@ type slot struct {
 
 // counting is an [io.Writer] that counts the bytes written to it as downloaded.
 type counting struct{ i *transfer }
-
-// attachments returns the endings of the tags that cosign derives from the digest of an image.
-func attachments() []string { return []string{".sig", ".att", ".sbom"} }
 
 // Import implements [api.ImportOperator].
 func (im *Importer) Import(
@@ -101,11 +96,11 @@ func (im *Importer) ImportAsPush(ctx context.Context, q api.ImportRequest, actor
 
 // run imports what q asks for. prepare completes the transfer before it begins.
 func (im *Importer) run(ctx context.Context, q api.ImportRequest, prepare func(*transfer)) (api.ImportReport, error) {
-	source, also, err := im.Upstreams.Search(ctx, q.Source)
+	name, also, err := im.Upstreams.Search(ctx, q.Source)
 	if err != nil {
 		return api.ImportReport{}, err
 	}
-	q.Source = source
+	q.Source = name
 	i, from, err := im.newTransfer(q)
 	if err != nil {
 		return api.ImportReport{}, fmt.Errorf("%w: %w", api.ErrInvalid, err)
@@ -113,11 +108,14 @@ func (im *Importer) run(ctx context.Context, q api.ImportRequest, prepare func(*
 	prepare(i)
 	i.report.Also = also
 	err = i.all(ctx, from, q.Tag)
+	if len(i.gaps) > 0 {
+		im.Log.WarnContext(ctx, "import incomplete", "repo", i.repo, "count", len(i.gaps), "first", i.gaps[0])
+	}
 	return i.report, err
 }
 
 // all imports the images that from selects. If as is set, a single image gets that tag instead of its own.
-func (i *transfer) all(ctx context.Context, from source, as meta.Tag) error {
+func (i *transfer) all(ctx context.Context, from selection, as meta.Tag) error {
 	if from.digest != "" {
 		return i.image(ctx, cmp.Or(as, meta.Tag(from.tag)), from.digest)
 	}
@@ -128,12 +126,12 @@ func (i *transfer) all(ctx context.Context, from source, as meta.Tag) error {
 }
 
 // newTransfer checks a request and returns the transfer for it. Its errors are those of the request.
-func (im *Importer) newTransfer(q api.ImportRequest) (i *transfer, from source, err error) {
+func (im *Importer) newTransfer(q api.ImportRequest) (i *transfer, from selection, err error) {
 	repository, tag, d, err := remote.ParseReference(q.Source)
 	if err != nil {
 		return nil, from, err
 	}
-	from = source{tag: tag, digest: d}
+	from = selection{tag: tag, digest: d}
 	if filtered := len(q.Filter.Tags) > 0 || q.Filter.TagRegex != "" || q.Filter.Semver != ""; filtered {
 		if from.tags, err = q.Filter.Compile(); err != nil {
 			return nil, from, err
@@ -168,7 +166,6 @@ func (im *Importer) newTransfer(q api.ImportRequest) (i *transfer, from source, 
 // image imports one image, and sets the tag to it if as is given. If the image has none of the requested platforms,
 // image imports nothing and adds that to the report.
 func (i *transfer) image(ctx context.Context, as meta.Tag, d digest.Digest) error {
-	i.parts = map[visit]error{}
 	if i.name = i.at.Name + "@" + d.String(); as != "" {
 		i.name = i.at.Name + ":" + string(as)
 	}
@@ -181,46 +178,30 @@ func (i *transfer) image(ctx context.Context, as meta.Tag, d digest.Digest) erro
 			return err
 		}
 	}
-	if err := i.importImage(ctx, as, d); err != nil {
-		return err
+	var err error
+	if i.plan != nil {
+		err = i.countParts(ctx, d)
+	} else {
+		err = i.importParts(ctx, as, d)
 	}
-	if err := i.hold(ctx, as, d); err != nil {
+	if err != nil {
 		return err
 	}
 	i.mu.Lock()
+	defer i.mu.Unlock()
 	i.report.Images = append(i.report.Images, api.ImportedImage{Repository: i.repo, Tag: as, Digest: d})
-	i.mu.Unlock()
-	for _, end := range attachments() {
-		if err := i.attached(ctx, strings.Replace(d.String(), ":", "-", 1)+end); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 
-// importImage imports an image with all its parts, and sets the tag to it if as is given.
-func (i *transfer) importImage(ctx context.Context, as meta.Tag, d digest.Digest) error {
-	if now, err := i.Meta.ResolveTag(i.repo, as); as != "" && err == nil && now.Digest == d {
-		return i.importWhole(ctx, d, 0)
+// reportGap adds a message to the report. If a stale response is the cause, a mirror tries again soon.
+func (i *transfer) reportGap(message string, cause error) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.gaps = append(i.gaps, message)
+	i.report.Lacking = append(i.report.Lacking, message)
+	if i.unfinished == nil && errors.Is(cause, remote.ErrStale) {
+		i.unfinished = errors.New(message)
 	}
-	first := as
-	if host, _, _ := strings.Cut(i.at.Name, "/"); i.limited && !i.Objects.Ours(host) { // a local copy is one step
-		children, err := i.children(ctx, d)
-		if err != nil {
-			return err
-		}
-		if len(children) > 0 {
-			first = "" // a quota may refuse one of them, and then the tag must stay where it is
-		}
-	}
-	err := i.importByDigest(ctx, first, d)
-	if err == nil {
-		err = i.importWhole(ctx, d, 0)
-	}
-	if err == nil && first != as {
-		err = i.importByDigest(ctx, as, d)
-	}
-	return err
 }
 
 // lacks reports whether an image has none of the requested platforms. If so, it adds the platforms that the image has
@@ -241,7 +222,7 @@ func (i *transfer) lacks(ctx context.Context, d digest.Digest) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	has := remote.Lacks(images, platformsOf(i.platforms))
+	has := remote.Lacks(images, source.ParsePlatforms(i.platforms))
 	if len(has) == 0 {
 		return false, nil
 	}
@@ -252,33 +233,10 @@ func (i *transfer) lacks(ctx context.Context, d digest.Digest) (bool, error) {
 	return true, nil
 }
 
-// attached imports what one of cosign's tags names, if the origin has that tag. It also asks mirrors for digests,
-// because the tag is derived from the digest of the image.
-func (i *transfer) attached(ctx context.Context, name string) error {
-	var d digest.Digest
-	err := i.Upstreams.Ask(ctx, i.at, func(r remote.Repository) (err error) {
-		d, err = i.Client.Resolve(ctx, r, name)
-		return err
-	})
-	if remote.Absent(err) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if err := i.importByDigest(ctx, i.mayAttach(meta.Tag(name)), d); err != nil {
-		return err
-	}
-	if err := i.importWhole(ctx, d, referMax); err != nil {
-		return err
-	}
-	return i.hold(ctx, meta.Tag(name), d)
-}
-
 // hold records that a user imported the image, so that neither the pruner nor an eviction removes it. A mirrored image
 // needs no record, because the Upstream object demands it. Neither does the image of a rollout.
 func (i *transfer) hold(ctx context.Context, as meta.Tag, d digest.Digest) error {
-	if i.plan != nil || i.actor == "" || i.forCentre {
+	if i.actor == "" || i.forCentre {
 		return nil
 	}
 	return i.Keep(ctx, i.repo, as, d)
@@ -293,7 +251,7 @@ func (i *transfer) single(ctx context.Context, d digest.Digest) (digest.Digest, 
 	}
 	for _, platform := range slices.Concat(i.platforms, []string{"linux/" + runtime.GOARCH, "linux/amd64"}) {
 		for _, c := range children {
-			if isFor(c, []string{platform}) {
+			if source.Platforms([]string{platform})(c.Platform) {
 				return c.Digest, nil
 			}
 		}
@@ -319,10 +277,7 @@ func (i *transfer) read(ctx context.Context, d digest.Digest) (m meta.Manifest, 
 	if m, err = i.Meta.Manifest(i.repo, d); !meta.Absent(err) {
 		return m, err
 	}
-	err = i.Upstreams.Ask(ctx, i.at, func(r remote.Repository) (err error) {
-		m.MediaType, m.Payload, err = i.Client.Manifest(ctx, r, d)
-		return err
-	})
+	m.MediaType, m.Payload, err = i.registry().Manifest(ctx, d)
 	if err == nil {
 		m.Digest = d
 		i.last = m
@@ -330,81 +285,14 @@ func (i *transfer) read(ctx context.Context, d digest.Digest) (m meta.Manifest, 
 	return m, err
 }
 
-// isFor reports whether the entry c of an index is for one of the platforms. An entry without a platform is for all.
-func isFor(c ocispec.Descriptor, platforms []string) bool {
-	return len(platforms) == 0 ||
-		slices.ContainsFunc(platformsOf(platforms), func(p remote.Platform) bool { return p.Runs(c.Platform) })
-}
-
-// platformsOf parses the names of platforms. The caller has checked them, so invalid names cannot occur.
-func platformsOf(names []string) (all []remote.Platform) {
-	for _, name := range names {
-		if p, err := remote.ParsePlatform(name); err == nil {
-			all = append(all, p)
-		}
-	}
-	return all
-}
-
-// importByDigest imports a manifest without its blobs, and sets the tag to it if as is given. In a plan it does
-// nothing.
-func (i *transfer) importByDigest(ctx context.Context, as meta.Tag, d digest.Digest) error {
-	if i.plan != nil {
-		return nil
-	}
-	w := cache.Wanted{Repo: i.repo, Tag: as, Digest: d, Named: as, Again: true, Actor: i.actor, Limited: i.limited}
-	if i.last.Digest == d {
-		w.Read = i.last
-	}
-	return i.Cache.ImportWanted(ctx, w, i.at)
-}
-
-// importWhole imports everything that belongs to an imported manifest. refers is the number of referrers that led to
-// it; at referMax, its own referrers are left out.
-func (i *transfer) importWhole(ctx context.Context, d digest.Digest, refers int) error {
-	if i.plan != nil && !i.plan.first(string(i.repo), d) {
-		return nil
-	}
-	m, err := i.manifest(ctx, d)
-	if err != nil {
-		return err
-	}
-	content := manifest.Stored(m.Payload)
-	parsed := content.References()
-	if len(parsed.Manifests) > 0 {
-		if err := i.listed(ctx, content.Manifests, refers); err != nil {
-			return err
-		}
-	}
-	if i.plan != nil {
-		err = i.reckon(content.Sizes(), parsed.Blobs)
-	} else {
-		err = i.blobs(ctx, parsed.Blobs)
-	}
-	if err != nil || refers == referMax {
-		return err
-	}
-	var referrers []ocispec.Descriptor
-	err = i.Upstreams.Ask(ctx, i.at, func(r remote.Repository) (err error) {
-		referrers, err = i.Client.Referrers(ctx, r, d)
-		return err
-	})
-	for _, ref := range referrers {
-		if err == nil {
-			err = i.unlessLost(ref.Digest.String(), i.part(ctx, ref.Digest, refers+1))
-		}
-	}
-	return err
-}
-
 // blobs fetches the blobs that are not here yet, several at a time.
-func (i *transfer) blobs(ctx context.Context, all []digest.Digest) error {
+func (i *transfer) blobs(ctx context.Context, all []ocispec.Descriptor) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(importBlobs)
 	for _, d := range all {
-		b, err := i.Meta.Blob(i.repo, d)
+		b, err := i.Meta.Blob(i.repo, d.Digest)
 		if err != nil {
-			return errors.Join(err, g.Wait())
+			return errors.Join(fmt.Errorf("blob %s: %w", d.Digest, err), g.Wait())
 		}
 		if !b.Remote {
 			continue

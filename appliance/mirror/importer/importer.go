@@ -3,16 +3,19 @@ package importer
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/lru"
 )
 
 // An Importer copies images of other registries into this one: on request, and as the Upstream objects demand.
 type Importer struct {
 	Config
-	slots    sync.Map // from slot to chan struct{}, whose capacity limits the downloads
+	slots    sync.Map                     // from slot to chan struct{}, whose capacity limits the downloads
+	listed   lru.Cache[string, time.Time] // when a mirror last listed all referrers of an image
 	failures prometheus.Counter
 }
 
@@ -23,10 +26,11 @@ var (
 
 // New returns an Importer. It starts nothing; [Importer.Run] does.
 func New(cfg Config) *Importer {
-	return &Importer{Config: cfg, failures: prometheus.NewCounter(prometheus.CounterOpts{
+	failures := prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "skerry_mirror_failures_total",
 		Help: "Looks at mirrored repositories that did not bring them up to date.",
-	})}
+	})
+	return &Importer{Config: cfg, listed: lru.New[string, time.Time](listedMax), failures: failures}
 }
 
 // Run keeps the mirrored repositories of the Upstream objects up to date, until ctx ends. Only the leader does this.

@@ -2,77 +2,212 @@ package importer
 
 import (
 	"context"
-	"fmt"
+	"errors"
+	"slices"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/mirror/cache"
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/remote/source"
+	"skerry.dev/skerry/appliance/trust"
+	"skerry.dev/skerry/meta"
 )
 
-// attests is the annotation that names the image which an attestation of Docker's builder in an index is about.
-const attests = "vnd.docker.reference.digest"
-
-// listed imports the manifests of an index that are for the requested platforms. If the registry has only some of them,
-// it adds the others to the report. That is so for a mirror that has only one platform.
-func (i *transfer) listed(ctx context.Context, children []ocispec.Descriptor, refers int) (err error) {
-	var came bool
-	absent := map[string]error{} // by digest
-	for _, c := range children {
-		if !isFor(c, i.platforms) {
-			continue
-		}
-		one := i.part(ctx, c.Digest, refers)
-		switch {
-		case one == nil:
-			came = true
-		case lost(one):
-			absent[c.Digest.String()], err = one, one
-		default:
-			return one
-		}
-	}
-	if !came {
-		return err
-	}
-	for _, c := range children {
-		if absent[c.Annotations[attests]] == nil { // otherwise the attestation is absent with its image
-			_ = i.unlessLost(platformOf(c), absent[c.Digest.String()]) // returns nil for these errors
-		}
-	}
-	return nil
-}
-
-// platformOf returns the name of an entry of an index: its platform, or its digest if it has none.
-func platformOf(c ocispec.Descriptor) string {
-	if c.Platform == nil || c.Platform.OS == "" || c.Platform.OS == "unknown" {
-		return c.Digest.String()
-	}
-	return strings.TrimSuffix(c.Platform.OS+"/"+c.Platform.Architecture+"/"+c.Platform.Variant, "/")
-}
-
-// part imports a manifest that belongs to another one, and everything that belongs to it.
-// It does so once for each image, because a few indexes can list each other in millions of ways.
-func (i *transfer) part(ctx context.Context, d digest.Digest, refers int) (err error) {
-	if err, done := i.parts[visit{d, refers}]; done {
-		return err
-	}
-	defer func() { i.parts[visit{d, refers}] = err }()
-	if _, _, err := i.Meta.StatManifest(i.repo, d); err != nil {
-		if err := i.importByDigest(ctx, "", d); err != nil {
+// importParts imports an image with all its parts, and reports the gaps. It stores each manifest on arrival, so that an
+// interrupted run need not request it again. Then come the blobs, the attachment tags, and last the tag as.
+func (i *transfer) importParts(ctx context.Context, as meta.Tag, d digest.Digest) error {
+	if i.tagsFirst(as) {
+		if err := i.setTag(ctx, as, graph.Node{Descriptor: ocispec.Descriptor{Digest: d}}); err != nil {
 			return err
 		}
 	}
-	return i.importWhole(ctx, d, refers)
+	origin := i.originOf(d)
+	var root graph.Node
+	g, err := i.walk(ctx, origin, func(ctx context.Context, n graph.Node) error {
+		origin.arrived(n)
+		if n.Digest == d {
+			root = n
+			return i.storeRoot(ctx, as, n, origin.thorough)
+		}
+		return gapIfRejected(n, i.storePart(ctx, n, origin.thorough))
+	})
+	if err != nil {
+		return err
+	}
+	if err := i.fetchBlobs(ctx, &g); err != nil {
+		return err
+	}
+	if err := i.tagAttachments(ctx, &g); err != nil {
+		return err
+	}
+	if as != "" && !i.names(as, d) {
+		if err := i.setTag(ctx, as, root); err != nil {
+			return err
+		}
+		if err := i.fetchBlobs(ctx, &g); err != nil { // blobs may have been evicted while no tag protected them
+			return err
+		}
+	}
+	origin.finished(g)
+	i.reportGaps(g)
+	return i.hold(ctx, as, d)
 }
 
-// unlessLost returns err, which is the result of importing something that belongs to the current image. If the registry
-// has lost it, unlessLost adds it to the report instead, because the image is of use without it.
-func (i *transfer) unlessLost(what string, err error) error {
-	if !lost(err) {
-		return err
+// walk returns the graph of an image for the requested platforms. It fails if the origin has none of its images.
+func (i *transfer) walk(
+	ctx context.Context, from *origin, visit func(context.Context, graph.Node) error,
+) (graph.Graph, error) {
+	var s graph.Source = from
+	if i.narrow != nil {
+		s = i.narrow(s)
+	}
+	g, err := graph.Walk(ctx, s, from.root, graph.Options{Platform: source.Platforms(i.platforms), Visit: visit})
+	if err != nil {
+		return g, err
+	}
+	for _, n := range slices.Concat(g.Nodes, g.Fallbacks) {
+		for _, tag := range n.Tags {
+			i.attached.Store(tag, true)
+		}
+	}
+	return g, g.Hollow()
+}
+
+// tagsFirst reports whether the tag is set before the walk. A copy within this registry is one step, and an immutable
+// tag must fail before anything is downloaded.
+func (i *transfer) tagsFirst(as meta.Tag) bool {
+	if host, _, _ := strings.Cut(i.at.Name, "/"); i.Objects.Ours(host) {
+		return true
+	}
+	rules, _ := i.Meta.TagRules() // the last step checks them again
+	return i.hasTag(as) && slices.ContainsFunc(rules, func(r meta.TagRule) bool { return r.Protects(i.repo, as) })
+}
+
+// storeRoot stores the manifest of an image without its tag. The image policy judges it even if it is here already.
+func (i *transfer) storeRoot(ctx context.Context, as meta.Tag, n graph.Node, thorough bool) error {
+	if i.names(as, n.Digest) {
+		return i.amend(ctx, n, thorough)
+	}
+	return i.store(ctx, n, cache.Wanted{Later: as})
+}
+
+// storePart stores an entry or an attachment. An existing attachment tag moves only after the new blobs have arrived.
+func (i *transfer) storePart(ctx context.Context, n graph.Node, thorough bool) error {
+	if _, _, err := i.Meta.StatManifest(i.repo, n.Digest); err == nil {
+		return i.amend(ctx, n, thorough)
+	}
+	var tag meta.Tag
+	if len(n.Tags) > 0 {
+		tag = meta.Tag(n.Tags[0])
+	}
+	if i.hasTag(tag) {
+		return i.store(ctx, n, cache.Wanted{Later: tag})
+	}
+	return i.store(ctx, n, cache.Wanted{Tag: tag})
+}
+
+// amend stores a manifest again if its record may lack a blob. Version 1.1 recorded neither foreign layers nor the
+// configuration of a BuildKit cache.
+func (i *transfer) amend(ctx context.Context, n graph.Node, thorough bool) error {
+	unlinked := slices.ContainsFunc(n.Blobs, func(b ocispec.Descriptor) bool {
+		_, err := i.Meta.Blob(i.repo, b.Digest)
+		return meta.Absent(err)
+	})
+	if unlinked || thorough && len(n.Optional) > 0 {
+		return i.store(ctx, n, cache.Wanted{Amend: true})
+	}
+	return nil
+}
+
+// store imports a manifest without its blobs. w has only the options that differ between the calls.
+func (i *transfer) store(ctx context.Context, n graph.Node, w cache.Wanted) error {
+	w.Repo, w.Digest = i.repo, n.Digest
+	w.Actor, w.Limited = i.actor, i.limited
+	w.Named, w.Again = w.Tag, true
+	w.Read = meta.Manifest{Digest: n.Digest, MediaType: n.MediaType, Payload: n.Payload}
+	return i.Cache.ImportWanted(ctx, w, i.at)
+}
+
+// fetchBlobs downloads the blobs of a graph. A part with a blob that the origin has lost becomes a gap.
+func (i *transfer) fetchBlobs(ctx context.Context, g *graph.Graph) error {
+	for _, n := range slices.Clone(g.Nodes) {
+		blobs := slices.Clone(n.Blobs)
+		for _, b := range n.Optional { // these are linked if the origin has them
+			if _, err := i.Meta.Blob(i.repo, b.Digest); meta.Absent(err) {
+				g.MarkAbsent(n, b, graph.ErrAbsent)
+			} else {
+				blobs = append(blobs, b)
+			}
+		}
+		if err := i.blobs(ctx, blobs); lost(err) && n.Parent != "" {
+			g.Remove(n, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return g.Hollow()
+}
+
+// tagAttachments sets the attachment tags of a graph. A tag that is rejected here becomes a gap.
+func (i *transfer) tagAttachments(ctx context.Context, g *graph.Graph) error {
+	for _, n := range g.Nodes {
+		for _, name := range n.Tags {
+			err := i.setTag(ctx, i.mayAttach(meta.Tag(name)), n)
+			if err == nil {
+				err = i.hold(ctx, meta.Tag(name), n.Digest)
+			}
+			if rejected(err) {
+				g.Gaps = append(g.Gaps, n.Gap(err))
+			} else if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// setTag points a tag to a manifest. It does nothing for an empty tag.
+func (i *transfer) setTag(ctx context.Context, tag meta.Tag, n graph.Node) error {
+	if tag == "" || i.names(tag, n.Digest) {
+		return nil
+	}
+	return i.store(ctx, n, cache.Wanted{Tag: tag})
+}
+
+// names reports whether a tag points to d here.
+func (i *transfer) names(tag meta.Tag, d digest.Digest) bool {
+	now, err := i.Meta.ResolveTag(i.repo, tag)
+	return err == nil && now.Digest == d
+}
+
+func (i *transfer) hasTag(tag meta.Tag) bool {
+	_, err := i.Meta.ResolveTag(i.repo, tag)
+	return err == nil
+}
+
+// rejected reports whether this registry does not accept a manifest or its tag.
+func rejected(err error) bool {
+	return errors.Is(err, manifest.ErrInvalid) || trust.Refused(err) || errors.As(err, new(*meta.ImmutableError))
+}
+
+// gapIfRejected turns the rejection of an attachment into a gap, because the image is of use without it.
+func gapIfRejected(n graph.Node, err error) error {
+	if n.Attached && rejected(err) {
+		return graph.Absent(err)
+	}
+	return err
+}
+
+// reportGaps adds what the current image lacks to the report.
+func (i *transfer) reportGaps(g graph.Graph) {
+	for _, gap := range g.Gaps {
+		i.reportGap(gap.Describe(i.name), gap.Err)
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.report.Lacking = append(i.report.Lacking, fmt.Sprintf("%s of %s: %v", what, i.name, err))
-	return nil
+	i.report.Notes = append(i.report.Notes, g.Notes(i.name)...)
 }

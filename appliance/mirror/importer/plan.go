@@ -3,13 +3,16 @@ package importer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
@@ -33,7 +36,7 @@ type planned struct {
 // A planJob has the images that are to be copied from one repository.
 type planJob struct {
 	i    *transfer
-	from source
+	from selection
 }
 
 // first reports whether d has not been counted for place yet, and marks it as counted.
@@ -44,26 +47,47 @@ func (p *plan) first(place string, d digest.Digest) bool {
 	return !seen
 }
 
-// manifest returns a manifest of the repository. In a plan it may come from the origin, because nothing was imported.
-func (i *transfer) manifest(ctx context.Context, d digest.Digest) (meta.Manifest, error) {
-	m, err := i.Meta.Manifest(i.repo, d)
-	if i.plan == nil || !meta.Absent(err) {
-		return m, err
+// countParts counts the manifests and blobs of an image that would have to be fetched.
+func (i *transfer) countParts(ctx context.Context, d digest.Digest) error {
+	if !i.plan.first(fmt.Sprint(i.repo, i.platforms), d) {
+		return nil
 	}
-	m, err = i.read(ctx, d)
-	if !strings.HasPrefix(m.MediaType, "application/vnd.") {
-		m.MediaType = "" // as in an import, which takes the type from the payload
-	}
+	g, err := i.walk(ctx, i.originOf(d), i.countPart)
 	if err == nil {
-		_, err = manifest.Parse(m.MediaType, m.Payload) // the import would refuse it, too
+		i.reportGaps(g)
 	}
-	i.count(0, int64(len(m.Payload)))
-	return m, err
+	return err
+}
+
+// countPart counts one manifest with its blobs.
+func (i *transfer) countPart(ctx context.Context, n graph.Node) error {
+	if !i.plan.first(string(i.repo), n.Digest) {
+		return nil
+	}
+	if _, _, err := i.Meta.StatManifest(i.repo, n.Digest); meta.Absent(err) {
+		if !strings.HasPrefix(n.MediaType, "application/vnd.") {
+			n.MediaType = "" // as in an import, which takes the type from the payload
+		}
+		i.count(0, n.Size)
+		if _, err := manifest.Parse(n.MediaType, n.Payload); err != nil {
+			return gapIfRejected(n, err)
+		}
+	}
+	blobs := slices.Clone(n.Blobs)
+	for _, b := range n.Optional {
+		if err := i.registry().StatBlob(ctx, b); err == nil {
+			blobs = append(blobs, b)
+		} else if !errors.Is(err, graph.ErrAbsent) {
+			return err
+		}
+	}
+	return i.reckon(blobs)
 }
 
 // reckon counts the blobs of a manifest that would have to be fetched. It must agree with [cache.Cache.Download].
-func (i *transfer) reckon(sizes map[digest.Digest]int64, all []digest.Digest) error {
-	for _, d := range all {
+func (i *transfer) reckon(all []ocispec.Descriptor) error {
+	for _, blob := range all {
+		d := blob.Digest
 		b, err := i.Meta.Blob(i.repo, d)
 		if err == nil && !b.Remote {
 			continue
@@ -81,13 +105,13 @@ func (i *transfer) reckon(sizes map[digest.Digest]int64, all []digest.Digest) er
 		if came || !i.plan.first(i.at.Registry(), d) {
 			continue
 		}
-		i.count(0, sizes[d])
+		i.count(0, blob.Size)
 		copies, err := i.Meta.Copies(d)
 		if err != nil {
 			return err
 		}
 		if held := len(copies) > 0 && len(copies[0].Holders) > 0; !held && i.plan.first("", d) {
-			i.plan.disk += sizes[d]
+			i.plan.disk += blob.Size
 		}
 	}
 	return nil
@@ -200,7 +224,7 @@ func (im *Importer) plannedMirrors(u resource.Upstream) *planned {
 		i := &transfer{
 			Importer: im, repo: repo, at: meta.Origin{Name: at, Via: repo}, platforms: m.Platforms, newest: m.Newest,
 		}
-		p.jobs = append(p.jobs, planJob{i, source{tags: m.Tags}})
+		p.jobs = append(p.jobs, planJob{i, selection{tags: m.Tags}})
 	}
 	return p
 }

@@ -56,7 +56,7 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 	}
 	i := &transfer{
 		Importer: im, repo: repo, at: meta.Origin{Name: at, Via: repo}, platforms: m.Platforms, use: remote.ForMirror,
-		newest: m.Newest,
+		newest: m.Newest, scheduled: true,
 	}
 	err := i.tags(ctx, m.Tags)
 	if ctx.Err() != nil || errors.Is(err, meta.ErrUnavailable) { // another node may lead now
@@ -66,7 +66,7 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 		err = fmt.Errorf("none of the %d tags can be copied; the first error is: %s", len(r.Lacking), r.Lacking[0])
 	}
 	err = cmp.Or(err, i.unfinished)
-	im.Cache.NoteMirror(ctx, repo, err)
+	im.Cache.NoteMirror(ctx, repo, cmp.Or(err, i.incomplete()))
 	if err != nil {
 		im.failures.Inc()
 		im.Log.WarnContext(ctx, "mirror not updated", "repo", repo, "err", err)
@@ -77,6 +77,18 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 	}
 	im.Log.InfoContext(ctx, "mirror updated", "repo", repo, "images", len(i.report.Images), "bytes", i.report.Bytes)
 	return m.Every
+}
+
+// incomplete returns an error that names the first gap of the run, or nil.
+func (i *transfer) incomplete() error {
+	switch n := len(i.gaps); n {
+	case 0:
+		return nil
+	case 1:
+		return fmt.Errorf("a part is missing: %s", i.gaps[0])
+	default:
+		return fmt.Errorf("%d parts are missing; the first is %s", n, i.gaps[0])
+	}
 }
 
 // whileOpen calls stop if the link to the upstream of repo is closed to mirrors for long, so that other mirrors need

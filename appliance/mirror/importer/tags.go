@@ -11,9 +11,8 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
-	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -23,7 +22,11 @@ import (
 func (i *transfer) tags(ctx context.Context, fits func(string) bool) error {
 	var names []string
 	err := i.Upstreams.AskNames(ctx, i.at, func(r remote.Repository) (err error) {
-		names, err = i.Client.Tags(ctx, r)
+		names, err = i.registry().Tags(ctx, r)
+		if len(names) > 0 && errors.Is(err, remote.ErrStale) {
+			i.reportGap(fmt.Sprintf("new tags of %v", err), err)
+			return nil
+		}
 		return err
 	})
 	if err != nil {
@@ -39,12 +42,12 @@ func (i *transfer) tags(ctx context.Context, fits func(string) bool) error {
 		}
 		names = names[:min(len(names), i.newest)]
 	}
+	// Attachment tags come last, so that the walks of their images have found them.
+	slices.SortStableFunc(names, func(a, b string) int {
+		return cmp.Compare(len(meta.Tag(a).AttachedTo()), len(meta.Tag(b).AttachedTo()))
+	})
 	for _, name := range names {
-		ends := func(end string) bool { return strings.HasSuffix(name, end) }
-		if slices.ContainsFunc(attachments(), ends) {
-			continue // it is imported with its image
-		}
-		if fits(name) {
+		if _, done := i.attached.Load(name); !done && fits(name) {
 			if err := i.oneOf(ctx, name); err != nil {
 				return err
 			}
@@ -78,7 +81,13 @@ func (i *transfer) oneOf(ctx context.Context, name string) error {
 	as, err := meta.ParseTag(name)
 	gone := err != nil
 	if err == nil {
-		d, err = i.Upstreams.Resolve(ctx, i.at, name)
+		var attached bool
+		if attached, err = graph.IsAttachmentTag(ctx, i.registry(), name); attached {
+			return nil
+		}
+	}
+	if err == nil {
+		d, err = i.current(ctx, name)
 		gone = remote.Absent(err)
 	}
 	if err == nil {
@@ -97,9 +106,7 @@ func (i *transfer) oneOf(ctx context.Context, name string) error {
 // ofOneImage reports whether err says nothing about other images of the repository: the registry does not deliver all
 // that belongs to the image, or the image is not valid, or the image policy or a rule for tags refuses it.
 func ofOneImage(err error) bool {
-	var immutable *meta.ImmutableError
-	return lost(err) || remote.OfOneObject(err) || errors.Is(err, manifest.ErrInvalid) || trust.Refused(err) ||
-		errors.As(err, &immutable)
+	return lost(err) || remote.OfOneObject(err) || rejected(err) || errors.Is(err, graph.ErrAbsent)
 }
 
 // lost reports whether a registry does not have a manifest or a blob of an image, or has a blob with other bytes. Old
@@ -111,7 +118,7 @@ func lost(err error) bool {
 
 // tag imports the image that a tag names, and sets the tag as to it, or the same tag if as is empty.
 func (i *transfer) tag(ctx context.Context, name string, as meta.Tag) error {
-	d, err := i.Upstreams.Resolve(ctx, i.at, name)
+	d, err := i.current(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -119,4 +126,17 @@ func (i *transfer) tag(ctx context.Context, name string, as meta.Tag) error {
 		return err
 	}
 	return i.image(ctx, as, d)
+}
+
+// current resolves the tag of an image. It uses a stale response, but reports it.
+func (i *transfer) current(ctx context.Context, name string) (d digest.Digest, err error) {
+	err = i.Upstreams.AskNames(ctx, i.at, func(r remote.Repository) (err error) {
+		d, err = i.Client.Current(ctx, r, name)
+		if d != "" && errors.Is(err, remote.ErrStale) {
+			i.reportGap(fmt.Sprintf("changes of tag %s of %v", name, err), err)
+			return nil
+		}
+		return err
+	})
+	return d, err
 }

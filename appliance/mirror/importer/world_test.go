@@ -50,7 +50,7 @@ func inWorld(t *testing.T, test func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, meta: metatest.Open(t)}
 		w.far.tags, w.far.manifests = map[string]digest.Digest{}, map[digest.Digest][]byte{}
-		w.store.meta, w.store.far = w.meta, &w.far
+		w.store.meta = w.meta
 		w.node.set(resource.Upstream{})
 		w.importer = importer.New(importer.Config{
 			Log: slog.New(slog.DiscardHandler), Meta: w.meta, Objects: &w.node, Cluster: &w.node, Links: &w.node,
@@ -114,6 +114,10 @@ type registry struct {
 	tags      map[string]digest.Digest
 	manifests map[digest.Digest][]byte
 	failures  sync.Map // the errors of manifests, by digest
+	// gets counts the requests for manifests, and lookups all others.
+	gets, lookups atomic.Int64
+	listError     error // comes with each list of referrers
+	unlisted      bool  // the list of tags has no attachment tags
 }
 
 var errMissing = &remote.Error{From: source, Status: http.StatusNotFound}
@@ -157,15 +161,28 @@ func (g *registry) lose(d digest.Digest) {
 func (g *registry) Tags(context.Context, remote.Repository) ([]string, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.lookups.Add(1)
 	if len(g.tags) == 0 {
 		return nil, errMissing
 	}
-	return slices.Sorted(maps.Keys(g.tags)), nil
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(g.tags)), func(tag string) bool {
+		return g.unlisted && meta.Tag(tag).AttachedTo() != ""
+	}), nil
 }
 
-func (g *registry) Resolve(_ context.Context, _ remote.Repository, tag string) (digest.Digest, error) {
+func (g *registry) TagPage(ctx context.Context, r remote.Repository) ([]string, bool, error) {
+	tags, err := g.Tags(ctx, r)
+	return tags, false, err
+}
+
+func (*registry) Has(context.Context, remote.Repository, digest.Digest, int64) (bool, error) {
+	return false, errMissing
+}
+
+func (g *registry) Current(_ context.Context, _ remote.Repository, tag string) (digest.Digest, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.lookups.Add(1)
 	if g.tags[tag] == "" {
 		return "", errMissing
 	}
@@ -175,6 +192,7 @@ func (g *registry) Resolve(_ context.Context, _ remote.Repository, tag string) (
 func (g *registry) Manifest(_ context.Context, _ remote.Repository, d digest.Digest) (string, []byte, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.gets.Add(1)
 	if err, fails := g.failures.Load(d); fails {
 		return "", nil, err.(error)
 	}
@@ -188,17 +206,18 @@ func (*registry) Listed(_ context.Context, _ remote.Repository, payload []byte) 
 	return manifest.Stored(payload).Manifests, nil
 }
 
-func (g *registry) Referrers(
+func (g *registry) ListReferrers(
 	_ context.Context, _ remote.Repository, subject digest.Digest,
 ) (all []ocispec.Descriptor, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.lookups.Add(1)
 	for d, payload := range g.manifests {
 		if manifest.Stored(payload).References().Subject == subject {
 			all = append(all, ocispec.Descriptor{Digest: d})
 		}
 	}
-	return all, nil
+	return all, g.listError
 }
 
 // upstreams implements [importer.Upstreams], without mirrors and without a search list.
@@ -209,7 +228,7 @@ func (upstreams) Search(_ context.Context, name string) (string, []string, error
 }
 
 func (u upstreams) Resolve(ctx context.Context, at meta.Origin, tag string) (digest.Digest, error) {
-	return u.far.Resolve(ctx, remote.Repository{Name: at.Name}, tag)
+	return u.far.Current(ctx, remote.Repository{Name: at.Name}, tag)
 }
 
 func (upstreams) Ask(_ context.Context, at meta.Origin, f func(remote.Repository) error) error {
@@ -223,7 +242,6 @@ func (u upstreams) AskNames(ctx context.Context, at meta.Origin, f func(remote.R
 // A store implements [importer.Cache].
 type store struct {
 	meta    *meta.Store
-	far     *registry
 	takes   atomic.Int64 // the duration of a download
 	failure atomic.Bool  // the last update of the mirror has failed
 }
@@ -238,10 +256,7 @@ func (s *store) NoteMirror(_ context.Context, _ meta.RepoName, err error) {
 }
 
 func (s *store) ImportWanted(ctx context.Context, w cache.Wanted, all ...meta.Origin) error {
-	_, payload, err := s.far.Manifest(ctx, remote.Repository{}, w.Digest)
-	if err != nil {
-		return err
-	}
+	payload := w.Read.Payload
 	parsed, err := manifest.Parse("", payload)
 	if err != nil {
 		return err

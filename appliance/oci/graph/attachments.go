@@ -38,6 +38,17 @@ func Referrers(ctx context.Context, s Source, d digest.Digest) ([]Attachment, er
 // FallbackTag returns the tag under which clients list the referrers of d in a registry without the referrers API.
 func FallbackTag(d digest.Digest) meta.Tag { return meta.AttachedTags(d)[0] }
 
+// IsAttachmentTag reports whether a tag only travels with its image, so that a pattern must not select it. It asks the
+// source only about a bare tag, which may also name an image.
+func IsAttachmentTag(ctx context.Context, s Source, tag string) (bool, error) {
+	l := lookup{source: s, subject: meta.Tag(tag).AttachedTo()}
+	if l.subject == "" || meta.Tag(tag) != FallbackTag(l.subject) {
+		return l.subject != "", nil
+	}
+	err := l.resolve(ctx, meta.Tag(tag))
+	return l.fallback != nil, err
+}
+
 // A lookup finds the attachments of one manifest.
 type lookup struct {
 	source  Source

@@ -38,6 +38,15 @@ type Node struct {
 	Optional []ocispec.Descriptor
 }
 
+// Gap returns the gap that n leaves if it cannot be had.
+func (n Node) Gap(why error) Gap {
+	g := Gap{Digest: n.Digest, Parent: n.Parent, Platform: n.Platform, Entry: n.Entry, Attached: n.Attached, Err: why}
+	if len(n.Tags) > 0 {
+		g.Tag = n.Tags[0]
+	}
+	return g
+}
+
 // A Gap is a part of an image that cannot be had. Its fields are those of a [Node].
 type Gap struct {
 	Digest   digest.Digest // empty if the attachments of Parent are not all known
@@ -70,11 +79,18 @@ func (g Gap) Describe(image string) string {
 func (g *Graph) MarkAbsent(n Node, blob ocispec.Descriptor, why error) {
 	switch {
 	case slices.Contains(g.Foreign, blob.Digest):
+	case slices.ContainsFunc(g.Gaps, func(known Gap) bool { return known.Digest == blob.Digest }):
 	case manifest.IsForeign(blob.MediaType):
 		g.Foreign = append(g.Foreign, blob.Digest)
 	case !manifest.IsManifest(blob.MediaType):
 		g.Gaps = append(g.Gaps, Gap{Digest: blob.Digest, Parent: n.Digest, Entry: true, Attached: n.Attached, Err: why})
 	}
+}
+
+// Remove turns a node into a gap.
+func (g *Graph) Remove(n Node, why error) {
+	g.Nodes = slices.DeleteFunc(g.Nodes, func(other Node) bool { return other.Digest == n.Digest })
+	g.Gaps = append(g.Gaps, n.Gap(why))
 }
 
 // Hollow returns the error of a gap if the root is an index of which no image is left. Otherwise it returns nil.

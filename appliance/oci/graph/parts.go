@@ -49,13 +49,13 @@ func PartsOf(m manifest.Manifest, isManifest func(ocispec.Descriptor) bool) (p P
 func (o Options) links(entries []ocispec.Descriptor) (all []link) {
 	selected := map[string][]*ocispec.Platform{} // by digest; one image may serve several platforms
 	for _, e := range entries {
-		if !isAttestation(e) && (e.Platform == nil || o.Platform == nil || o.Platform(e.Platform)) {
+		if !IsAttestation(e) && (e.Platform == nil || o.Platform == nil || o.Platform(e.Platform)) {
 			selected[e.Digest.String()] = append(selected[e.Digest.String()], e.Platform)
 			all = append(all, link{to: e.Digest, entry: true, platform: e.Platform})
 		}
 	}
 	for _, e := range entries {
-		if o.NoAttachments || !isAttestation(e) {
+		if o.NoAttachments || !IsAttestation(e) {
 			continue
 		}
 		l := link{to: e.Digest, entry: true, attached: true, attests: e.Annotations[attests]}
@@ -70,8 +70,8 @@ func (o Options) links(entries []ocispec.Descriptor) (all []link) {
 	return all
 }
 
-// isAttestation reports whether an entry of an index describes another entry, and cannot run.
-func isAttestation(e ocispec.Descriptor) bool {
+// IsAttestation reports whether an entry of an index describes another entry, and cannot run.
+func IsAttestation(e ocispec.Descriptor) bool {
 	if e.Platform == nil {
 		return e.Annotations[attests] != ""
 	}

@@ -34,9 +34,9 @@ type Options struct {
 	Platform func(*ocispec.Platform) bool
 	// NoAttachments selects only what a pull needs. It also leaves out attestations.
 	NoAttachments bool
-	// Visit, if not nil, is called with each manifest as soon as it is read, and never concurrently. An index comes before
-	// its entries. The node describes only the first way to the manifest. [ErrAbsent] turns the manifest into a gap, and
-	// other errors end the walk.
+	// Visit, if not nil, is called with each manifest as soon as it is read, and never concurrently. No call of the source
+	// runs meanwhile. An index comes before its entries. The node describes only the ways to it that are known so far.
+	// [ErrAbsent] turns the manifest into a gap, and other errors end the walk.
 	Visit func(context.Context, Node) error
 }
 
@@ -195,7 +195,7 @@ func (w *walker) follow(from *vertex, l link) {
 		if len(w.order) == ManifestsMax {
 			if !w.full {
 				to.err = plain.Limitf("the image is over the limit of %d manifests", ManifestsMax)
-				w.graph.Gaps = append(w.graph.Gaps, to.gap())
+				w.graph.Gaps = append(w.graph.Gaps, to.Gap(to.err))
 			}
 			w.full = true
 			return
@@ -235,7 +235,7 @@ func (w *walker) result() Graph {
 		case v.err == nil:
 			w.emit(v)
 		case image == nil || image.err == nil || image.attests != "": // otherwise the gap of its image stands for both
-			w.graph.Gaps = append(w.graph.Gaps, v.gap())
+			w.graph.Gaps = append(w.graph.Gaps, v.Gap(v.err))
 		}
 	}
 	return w.graph
@@ -253,12 +253,4 @@ func (w *walker) emit(v *vertex) {
 		}
 	}
 	w.graph.Nodes = append(w.graph.Nodes, v.Node)
-}
-
-func (v *vertex) gap() Gap {
-	g := Gap{Digest: v.Digest, Parent: v.Parent, Platform: v.Platform, Entry: v.Entry, Attached: v.Attached, Err: v.err}
-	if len(v.Tags) > 0 {
-		g.Tag = v.Tags[0]
-	}
-	return g
 }

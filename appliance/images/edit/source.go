@@ -1,0 +1,67 @@
+package edit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/meta"
+)
+
+// served is the [graph.Source] for a repository as the registry serves it to the caller of r. So the source of a copy
+// may be a cache that does not have all parts yet.
+type served struct {
+	graph.Stored
+	editor *Editor
+	r      *http.Request
+}
+
+func (s served) Manifest(ctx context.Context, d digest.Digest) (string, []byte, error) {
+	m, err := s.editor.manifest(s.r.WithContext(ctx), s.Repo, d.String())
+	if errors.Is(err, meta.ErrNotFound) {
+		err = graph.Absent(err)
+	}
+	return m.MediaType, m.Payload, err
+}
+
+func (s served) Resolve(ctx context.Context, tag string) (digest.Digest, error) {
+	var stale error
+	if t := meta.Tag(tag); t != graph.FallbackTag(t.AttachedTo()) { // a cache reads that tag for its list of referrers
+		stale = s.refresh(ctx, "/manifests/"+tag)
+	}
+	d, err := s.Stored.Resolve(ctx, tag)
+	if err != nil && !errors.Is(err, graph.ErrAbsent) {
+		return "", err
+	}
+	return d, cmp.Or(stale, err)
+}
+
+func (s served) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
+	stale := s.refresh(ctx, "/referrers/"+d.String())
+	all, err := s.Stored.Referrers(ctx, d)
+	return all, cmp.Or(err, stale)
+}
+
+// refresh makes a cache fetch a tag or a list of referrers. It returns [graph.ErrStale] if that fails, because a copy
+// of a cached image must not depend on the upstream.
+func (s served) refresh(ctx context.Context, path string) error {
+	if !s.editor.AsksUpstream(s.Repo) {
+		return nil
+	}
+	a, err := s.editor.ask(s.r.WithContext(ctx), question{method: http.MethodGet, path: string(s.Repo) + path})
+	switch {
+	case errors.Is(err, meta.ErrNotFound):
+	case err != nil:
+		return graph.Stale(err)
+	case strings.HasPrefix(a.head.Get("Warning"), "110 "):
+		return fmt.Errorf("%w; copy the image again when the upstream responds", graph.ErrStale)
+	}
+	return nil
+}

@@ -1,0 +1,106 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/remote/source"
+	"skerry.dev/skerry/meta"
+)
+
+const (
+	// relistEvery is how often a mirror lists the referrers of all manifests of an image. It is also how long an image
+	// counts as new.
+	relistEvery = 24 * time.Hour
+	// listedMax is for how many images the time of that list is remembered.
+	listedMax = 50_000
+)
+
+// An origin is the [graph.Source] for one image. It reads manifests from the local repository first.
+//
+// An import lists the referrers of every manifest. A mirror does that daily, after a restart, and whenever a new part
+// arrives. During the first day of an image, its other runs list those of the index, the platforms and the referrers.
+type origin struct {
+	*source.Registry
+	i     *transfer
+	local graph.Stored
+	root  digest.Digest
+
+	thorough bool                   // all referrers are listed
+	changed  bool                   // a new manifest has arrived, so they are listed from now on
+	young    bool                   // the image is in its first day
+	watched  map[digest.Digest]bool // the manifests whose referrers are listed in any case
+}
+
+// registry returns the repository from which the transfer reads.
+func (i *transfer) registry() *source.Registry {
+	if i.from == nil {
+		i.from = &source.Registry{Client: i.Client, Ask: func(ctx context.Context, f func(remote.Repository) error) error {
+			return i.Upstreams.Ask(ctx, i.at, f)
+		}}
+	}
+	return i.from
+}
+
+func (i *transfer) originOf(root digest.Digest) *origin {
+	o := &origin{
+		Registry: i.registry(), i: i, local: graph.Stored{DB: i.Meta.DB, Repo: i.repo}, root: root,
+		watched: map[digest.Digest]bool{},
+	}
+	o.Doubt(root)
+	listed, known := i.listed.Get(o.key())
+	o.thorough = !i.scheduled || !known || time.Since(listed) >= relistEvery
+	m, _, err := i.Meta.StatManifest(i.repo, root)
+	o.young = err != nil || time.Since(m.Pushed) < relistEvery
+	return o
+}
+
+func (o *origin) key() string { return fmt.Sprintf("%s@%s %v", o.i.repo, o.root, o.i.platforms) }
+
+// Manifest implements [graph.Source].
+func (o *origin) Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error) {
+	if last := o.i.last; last.Digest == d {
+		return last.MediaType, last.Payload, nil
+	}
+	if mediaType, payload, err = o.local.Manifest(ctx, d); !errors.Is(err, graph.ErrAbsent) {
+		return mediaType, payload, err
+	}
+	return o.Registry.Manifest(ctx, d)
+}
+
+// Referrers implements [graph.Source].
+func (o *origin) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
+	if o.thorough || o.changed || o.watched[d] {
+		return o.Registry.Referrers(ctx, d)
+	}
+	return o.local.Referrers(ctx, d)
+}
+
+// arrived must be called with each manifest of the walk, before it is stored.
+func (o *origin) arrived(n graph.Node) {
+	if _, _, err := o.i.Meta.StatManifest(o.i.repo, n.Digest); meta.Absent(err) {
+		o.changed = true
+		o.i.listed.Remove(o.key()) // this run may fail, and has skipped the manifests before n
+	}
+	o.watched[n.Digest] = o.young && (!n.Attached || !n.Entry && len(n.Tags) == 0)
+}
+
+// finished records the result of the walk. After a gap in the attachments, the next run must find the gap again.
+func (o *origin) finished(g graph.Graph) {
+	for _, gap := range g.Gaps {
+		if gap.Attached {
+			o.i.listed.Remove(o.key())
+			return
+		}
+	}
+	if o.thorough && o.i.scheduled {
+		o.i.listed.Add(o.key(), time.Now())
+	}
+}
