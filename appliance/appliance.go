@@ -195,7 +195,8 @@ func openStores(
 	a.cluster = cluster.New(cluster.Config{
 		Settings: cfg, Version: Version(), Live: &a.live, Dir: a.dir, Log: log, Clock: clock, Kube: a.kube,
 		Offline: offline, Listener: a.publicListener, Polled: a.nodesPolled,
-		Usage: a.storage.Usage, Location: a.storage.SharedLocation, Waiting: a.waitFor,
+		Usage: a.storage.Usage, Pressure: a.storage.LastPressure,
+		Location: a.storage.SharedLocation, Waiting: a.waitFor,
 	})
 	err = a.openCluster(ctx)
 	a.publicListener = a.cluster.Listener // which also accepts other nodes now

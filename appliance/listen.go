@@ -45,7 +45,7 @@ func (a *Appliance) public() http.Handler {
 	rest := console.Handler(console.Config{
 		Off: a.cfg.ConsoleOff, CA: a.CA() != nil, Log: a.log, Operator: a.operator(), Catalog: a.catalog,
 		Authority: a.access.Authority, View: a.access.Views, Pushable: a.server.Pushable,
-		Changeable: a.server.UnderLeader, Control: control, Now: a.cluster.Clock.Latest,
+		Changeable: a.server.UnderLeader, Control: a.server.Audited(control), Now: a.cluster.Clock.Latest,
 		Cluster: registryCluster{a}, Jobs: a.jobs, Live: &a.live, Activities: a.access.Activities,
 		HasSites: a.sites.IsCentre,
 	}, http.HandlerFunc(a.server.ServeProbe))

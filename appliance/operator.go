@@ -57,7 +57,11 @@ func (a *Appliance) operator() operator {
 
 func (o operator) Status(ctx context.Context) (api.Status, error) {
 	_ = o.a.meta.AwaitFirstScan() // the status has the result
+	o.a.cluster.Refresh(ctx)
 	s, err := o.a.parts().Status(ctx)
+	if s.Partial {
+		return s, err
+	}
 	s.Pruning, s.Sites = o.a.gc.PruningStatus(ctx), o.a.sites.Summary(ctx)
 	lost := slices.Concat(o.a.storage.LostBlobs(), s.Quarantined, s.Missing)
 	if err != nil || len(lost) == 0 {

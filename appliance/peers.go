@@ -11,7 +11,6 @@ import (
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/server"
-	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
 
@@ -43,12 +42,7 @@ func (a *Appliance) peerStatus(context.Context) peer.Status {
 	if s.Leading {
 		status.InUse, status.Evicted = a.kubernetes.InUseStatus(), peer.Evictions(a.cache.Evictor.Evicted())
 	}
-	if usage, err := a.storage.Blobs.Usage(); err == nil {
-		status.Capacity = usage.Total
-		if usage.State < blobstore.High {
-			status.Free = usage.Free
-		}
-	}
+	a.parts().AddHealth(&status)
 	return status
 }
 

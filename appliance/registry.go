@@ -92,6 +92,11 @@ var _ registry.Cluster = registryCluster{}
 // Confirm implements [registry.Cluster].
 func (c registryCluster) Confirm(ctx context.Context) error { return c.a.cluster.Confirm(ctx) }
 
+// ConfirmRead implements [registry.Cluster].
+func (c registryCluster) ConfirmRead(ctx context.Context) (stale bool, err error) {
+	return c.a.cluster.ConfirmRead(ctx)
+}
+
 // Linked implements [registry.Cluster].
 func (c registryCluster) Linked(d digest.Digest, _ int64) {
 	if c.a.storage.Copies != nil {

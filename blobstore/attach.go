@@ -92,8 +92,8 @@ func (s *Store) Detach(why error, size int64) {
 	s.sessions.dropIdle() // their open files would keep the disk busy
 }
 
-// Err returns an [ErrDisk] if the store is detached, or if a write has failed since the last Check. It reads only
-// memory.
+// Err returns an [ErrDisk] if the store is detached or stalled, or if a write has failed since the last Check. It reads
+// only memory.
 func (s *Store) Err() error {
 	if err := s.attached.Load().err; err != nil {
 		return err
@@ -101,8 +101,12 @@ func (s *Store) Err() error {
 	if err := s.suspect.Load(); err != nil {
 		return *err
 	}
-	return nil
+	return s.Stalled()
 }
+
+// Stalled returns an [ErrDisk] while system calls hang. It reads only memory. A single long call is no stall, provided
+// that [Store.Check] is called every few seconds.
+func (s *Store) Stalled() error { return s.watches.err() }
 
 // Check returns an [ErrDisk] unless the store is attached and its disk works. After an I/O error, or if write is true,
 // it writes a file to find that out. A full disk is no error here.
@@ -113,6 +117,8 @@ func (s *Store) Check(write bool) error {
 	suspect := s.suspect.Load()
 	var err error
 	switch {
+	case s.watches.suspect():
+		err = s.probe()
 	case s.doubted.Swap(false) || suspect != nil || write:
 		if err = s.prepare(); err == nil {
 			err = s.probe()
@@ -127,16 +133,22 @@ func (s *Store) Check(write bool) error {
 	return nil
 }
 
-// probe writes a file durably and removes it.
+// probe writes a file durably and removes it. It runs even on a stalled disk, and its success ends the stall.
 func (s *Store) probe() error {
 	s.probing.Lock()
 	defer s.probing.Unlock()
-	f, err := s.os.open(probeFile, unix.O_CREAT|unix.O_WRONLY)
-	if err == nil {
-		if _, err = f.WriteString("probe\n"); err == nil {
-			err = s.os.sync(f)
+	var f *os.File
+	err := s.watches.writes.Time(func() (err error) {
+		if f, err = s.os.open(probeFile, unix.O_CREAT|unix.O_WRONLY); err == nil {
+			_, err = f.WriteString("probe\n")
 		}
-		_, _ = f.Close(), s.os.remove(probeFile) // the next probe reuses a file that stays
+		return err
+	})
+	if err == nil {
+		err = s.watches.syncs.Time(func() error { return s.os.sync(f) })
+	}
+	if f != nil { // the next probe reuses a file that stays
+		_ = s.watches.writes.Time(func() error { return errors.Join(f.Close(), s.os.remove(probeFile)) })
 	}
 	if noRoom(err) {
 		return nil
@@ -197,6 +209,9 @@ func (s *Store) leadsTo(dir fs.FileInfo) error {
 func (s *Store) changeable() error {
 	if s.cfg.ReadOnly != nil {
 		return fmt.Errorf("%w: %w", ErrFull, s.cfg.ReadOnly)
+	}
+	if err := s.Stalled(); err != nil {
+		return err
 	}
 	return s.present()
 }

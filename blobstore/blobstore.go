@@ -15,6 +15,8 @@ import (
 
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/blobstore/stall"
 )
 
 // Errors that callers can test with [errors.Is].
@@ -33,7 +35,7 @@ var (
 	// ErrUnavailable is returned if the blobs are not on this disk, and their storage did not answer in time. The caller
 	// may try again.
 	ErrUnavailable = errors.New("storage unavailable")
-	// ErrDisk is returned if the disk is not mounted or fails. Such an error is also an ErrUnavailable.
+	// ErrDisk is returned if the disk is not mounted, fails or hangs. Such an error is also an ErrUnavailable.
 	ErrDisk = errors.New("the disk for blobs cannot be used")
 	// ErrRefused is returned if the blobs are not on this disk, and their storage refuses the request. Credentials,
 	// bucket or a setting are wrong. Trying again does not help until an operator has corrected them.
@@ -76,6 +78,8 @@ type Store struct {
 	disk disk   // writes, with metrics; tests replace it
 
 	metrics *metrics
+	watches *watches
+	scrapes stall.Calls
 
 	attached atomic.Pointer[attachment]
 	suspect  atomic.Pointer[error] // of the last write that the disk has failed; nil after a successful Check
@@ -123,11 +127,13 @@ func Open(cfg Config) (*Store, error) {
 // open is Open with the disk for writes as a parameter.
 func open(cfg Config, from osDisk, to disk) (*Store, error) {
 	m := newMetrics()
+	w := newWatches(cfg.Log)
 	s := &Store{
 		cfg:      cfg,
 		log:      cfg.Log,
 		os:       from,
-		disk:     timed{to, m},
+		disk:     watched{w, timed{to, m}},
+		watches:  w,
 		metrics:  m,
 		readAt:   (*os.File).ReadAt,
 		sessions: sessions{byKey: make(map[uploadKey]*session)},
@@ -228,7 +234,11 @@ func (s *Store) Open(_ context.Context, d digest.Digest) (io.ReadSeekCloser, err
 	if err := s.retryRead(b); err != nil {
 		return nil, fmt.Errorf("open blob %s: %w", d, err)
 	}
-	f, err := s.os.open(b.path(), unix.O_RDONLY)
+	var f *os.File
+	err = s.watches.read(func() error {
+		f, err = s.os.open(b.path(), unix.O_RDONLY)
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("open blob %s: %w", d, s.readError(err))
 	}
@@ -259,7 +269,11 @@ func (s *Store) Read(ctx context.Context, d digest.Digest, size int64, p []byte)
 
 // readAll reads the file of b, which must be one byte shorter than p, and checks it.
 func (s *Store) readAll(b blobName, p []byte) error {
-	n, err := s.os.read(b.path(), p)
+	var n int
+	err := s.watches.read(func() (err error) {
+		n, err = s.os.read(b.path(), p)
+		return err
+	})
 	if err != nil {
 		return err
 	}

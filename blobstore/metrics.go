@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"skerry.dev/skerry/blobstore/stall"
 )
 
 // metrics are the metrics of a Store. The counters with labels are resolved in advance, so that counting allocates no
@@ -109,7 +111,7 @@ func (c gauges) Collect(to chan<- prometheus.Metric) {
 	for i, percent := range []int{cfg.Soft, cfg.High, cfg.Critical} {
 		gauge(c.watermark, float64(percent)/100, (Soft + Pressure(i)).String())
 	}
-	if usage, err := c.store.Usage(); err != nil {
+	if usage, err := stall.Call(&c.store.scrapes, stall.Brief, c.store.Usage); err != nil {
 		to <- prometheus.NewInvalidMetric(c.size, err)
 	} else {
 		gauge(c.size, float64(usage.Total))
@@ -125,14 +127,16 @@ func (c gauges) Collect(to chan<- prometheus.Metric) {
 	if gauge(c.usable, one(usable)); !usable {
 		return
 	}
-	if names, err := c.store.names(uploadsDir); err != nil {
+	uploads := func() ([]string, error) { return c.store.names(uploadsDir) }
+	if names, err := stall.Call(&c.store.scrapes, stall.Brief, uploads); err != nil {
 		to <- prometheus.NewInvalidMetric(c.uploads, err)
 	} else {
 		held := c.store.sessions.held()
 		gauge(c.uploads, float64(held), "receiving")
 		gauge(c.uploads, float64(max(0, len(names)-held)), "waiting")
 	}
-	if aside, err := c.store.Quarantined(context.Background()); err != nil {
+	quarantined := func() ([]Info, error) { return c.store.Quarantined(context.Background()) }
+	if aside, err := stall.Call(&c.store.scrapes, stall.Brief, quarantined); err != nil {
 		to <- prometheus.NewInvalidMetric(c.asideBlobs, err)
 	} else {
 		var bytes int64

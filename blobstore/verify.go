@@ -85,7 +85,9 @@ func (s *Store) rehash(ctx context.Context, f *os.File, b blobName, r *Rate) (ba
 	h := b.alg.Hash()
 	var off, dropped int64
 	for {
+		s.watches.reads.Begin()
 		n, err := s.readAt(f, buf[:], off)
+		s.watches.reads.End()
 		_, _ = h.Write(buf[:n]) // never fails
 		s.metrics.verified.Add(float64(n))
 		off += int64(n)

@@ -61,7 +61,7 @@ func (a *Control) Open(ctx context.Context) (err error) {
 	if a.oidc, err = a.Settings.OIDC.Open(a.Log); err != nil {
 		return err
 	}
-	if a.Audit, err = openAudit(a.Settings.AuditLog, a.Log); err != nil {
+	if a.Audit, err = openAudit(a.Settings.AuditLog, a.Log, a.Settings.Output); err != nil {
 		return err
 	}
 	a.Audit.recent.now = a.Cluster.Clock.Now
@@ -84,7 +84,8 @@ func (a *Control) Open(ctx context.Context) (err error) {
 
 // Collectors returns the metrics of logins, and of limited requests.
 func (a *Control) Collectors() []prometheus.Collector {
-	return append(a.Authority.Collectors(), a.rates.refused, a.Directories, a.Audit.gauge())
+	return append(a.Authority.Collectors(), a.rates.refused, a.Directories, a.Audit.gauge(),
+		droppedLines("audit", a.Audit.records), droppedLines("log", a.Settings.Output.Lines))
 }
 
 // Problems returns what makes the registry degraded in the audit log and the directories. It may be called before Open.

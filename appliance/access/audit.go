@@ -14,9 +14,11 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/trust"
+	"skerry.dev/skerry/blobstore/stall"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -27,18 +29,25 @@ const auditMessage = "audit"
 // auditNameMax limits the length, in bytes, of a user name in the record of a failed login.
 const auditNameMax = 255
 
+var errAuditFull = errors.New("the audit log is blocked and its queue is full, so changes are refused; " +
+	"skerry status names the cause")
+
 // An auditLog records pushes, deletes, refused logins, and the requests of administrators.
 type auditLog struct {
-	log  *slog.Logger
-	file *auditFile // nil if the records go to the ordinary log
+	log     *slog.Logger
+	file    *auditFile   // nil if the records go to the ordinary log
+	queue   *stall.Queue // in front of file; nil without it
+	records *stall.Lane  // gets the output of log; nil if that has no queue
+	calls   stall.Calls  // reopen and close the file
 
 	recent activityLog
 }
 
 // openAudit opens the file at path, which gets records as JSON lines. If path is empty, the records go to log.
-func openAudit(path string, log *slog.Logger) (*auditLog, error) {
+func openAudit(path string, log *slog.Logger, output config.Output) (*auditLog, error) {
+	log = cmp.Or(output.Audit, log)
 	if path == "" {
-		return &auditLog{log: log}, nil
+		return &auditLog{log: log, records: output.Records}, nil
 	}
 	f := &auditFile{path: path, log: log}
 	err := f.reopen()
@@ -46,13 +55,36 @@ func openAudit(path string, log *slog.Logger) (*auditLog, error) {
 	if err != nil && !ofDisk { // a bad disk must not stop the pulls
 		return nil, err
 	}
-	return &auditLog{log: slog.New(slog.NewJSONHandler(f, nil)), file: f}, nil
+	queue := stall.NewQueue(f)
+	records := queue.NewLane()
+	return &auditLog{log: slog.New(slog.NewJSONHandler(records, nil)), file: f, queue: queue, records: records}, nil
+}
+
+// Full returns an error while the queue has no room for the records of new changes. It may be called before Open.
+func (a *auditLog) Full() error {
+	if a != nil && a.records != nil && a.records.Full() {
+		return errAuditFull
+	}
+	return nil
+}
+
+// Blocked reports whether the output of the records takes none, or too few.
+func (a *auditLog) Blocked() bool { return a.records != nil && a.records.Blocked() }
+
+// briefly runs an operation of the file, but does not wait for a hung disk.
+func (a *auditLog) briefly(operation func() error) error {
+	_, err := stall.Call(&a.calls, stall.Brief, func() (struct{}, error) { return struct{}{}, operation() })
+	if errors.Is(err, stall.ErrTimeout) {
+		a.file.log.Warn("the audit log does not respond", "file", a.file.path)
+		return nil
+	}
+	return err
 }
 
 // reopen opens the audit file again, after logrotate has renamed it. If that fails, the old file stays in use.
 func (a *auditLog) reopen() {
 	if a.file != nil {
-		_ = a.file.reopen() // problems reports the error
+		_ = a.briefly(a.file.reopen) // problems reports the error
 	}
 }
 
@@ -60,6 +92,10 @@ func (a *auditLog) reopen() {
 func (a *auditLog) problems() []resource.Problem {
 	if a.file == nil {
 		return nil
+	}
+	if a.Blocked() {
+		return []resource.Problem{{Reason: "AuditLogFailing", Message: "writes to " + a.file.path + " hang, so audit " +
+			"records are queued, and changes are refused when the queue is full; check the disk of the file"}}
 	}
 	if p := a.file.problem.Load(); p != nil {
 		return []resource.Problem{*p}
@@ -82,12 +118,28 @@ func (a *auditLog) gauge() prometheus.Collector {
 	}, func() float64 { return float64(len(a.problems())) })
 }
 
-// close closes the audit file, if there is one.
+// droppedLines returns the metric of a lane, which may be nil.
+func droppedLines(kind string, lane *stall.Lane) prometheus.Collector {
+	return prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "skerry_log_dropped_lines_total", ConstLabels: prometheus.Labels{"kind": kind},
+		Help: "Log lines and audit records that were dropped, because their output was blocked.",
+	}, func() float64 {
+		if lane == nil {
+			return 0
+		}
+		return float64(lane.Dropped())
+	})
+}
+
+// close closes the audit file, if there is one. Records that the file does not take in time go to the ordinary log.
 func (a *auditLog) close() error {
 	if a.file == nil {
 		return nil
 	}
-	return a.file.close()
+	for _, record := range a.queue.Flush() {
+		a.file.divert(record)
+	}
+	return a.briefly(a.file.close)
 }
 
 // loginFailed records a login that failed or was refused.

@@ -48,9 +48,14 @@ func (f *auditFile) Write(p []byte) (int, error) {
 	f.reportLocked()
 	if !written {
 		f.diverted++
-		f.log.Error(auditMessage, "record", string(bytes.TrimSpace(p))) // no log level drops errors
+		f.divert(p)
 	}
 	return len(p), nil
+}
+
+// divert writes a record to the ordinary log.
+func (f *auditFile) divert(record []byte) {
+	f.log.Error(auditMessage, "record", string(bytes.TrimSpace(record))) // no log level drops errors
 }
 
 // appendLocked writes a record, and reports whether the file has it. If only a part of a record was written, the next

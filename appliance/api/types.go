@@ -79,6 +79,12 @@ type Status struct {
 	Disk       DiskStatus    `json:"disk"`
 	TLS        TLSStatus     `json:"tls"`
 	Storage    StorageStatus `json:"storage"`
+	// Unknown lists the checks that could not run, each with the cause.
+	Unknown []string `json:"unknown,omitempty"`
+	// Partial is set if the status has only what the node knows without reading its disk. Contents is then zero.
+	Partial bool `json:"partial,omitempty"`
+	// Behind is set while this node refuses pulls by tag, because it applies the changes of the leader too late.
+	Behind bool `json:"behind,omitempty"`
 	// Cluster is absent on a single node.
 	Cluster *ClusterStatus `json:"cluster,omitempty"`
 	// Kubernetes is absent without a Kubernetes cluster.
@@ -172,6 +178,8 @@ type ClusterStatus struct {
 	Nodes  int      `json:"nodes"`            // the number of members
 	Away   []string `json:"away,omitempty"`   // the names of the nodes that do not respond
 	Leader string   `json:"leader,omitempty"` // the name of the leader; without a leader, nothing can be changed
+	// CutFrom is the name of the leader of the other nodes, if this node has no leader.
+	CutFrom string `json:"cutFrom,omitempty"`
 	// Copied lists the nodes that were started a second time in the last minutes, from a copy of their data directory. The
 	// cluster has refused the copies.
 	Copied []string `json:"copied,omitempty"`

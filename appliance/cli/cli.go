@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config/setting"
+	"skerry.dev/skerry/blobstore/stall"
 )
 
 // Exit codes.
@@ -43,6 +44,10 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	err := flagBeforeCommand(app.Commands, args)
 	if err == nil {
 		err = app.RunContext(ctx, flagsFirst(app, args))
+	}
+	if queue, ok := app.Metadata[metaQueue].(*stall.Queue); ok {
+		defer queue.Flush()
+		stderr = screen{queued{queue.NewLane(), raw(stderr)}}
 	}
 	if toJournal(raw(stderr)) {
 		stderr = journalErrors{stderr}
@@ -77,6 +82,9 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 
 // metaArgs is the key of the original command line, a []string, in the metadata of the app.
 const metaArgs = "args"
+
+// metaQueue is the key of the *stall.Queue in front of the standard error, if the command uses one.
+const metaQueue = "queue"
 
 func newApp(stdout, stderr io.Writer) *cli.App {
 	app := &cli.App{

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/blobstore/stall"
 )
 
 // level is the log level in force. The level of the Config object, if there is one, overrides the level in the settings
@@ -60,9 +61,18 @@ func (t timed) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// A queued writer is a lane of the queue in front of an output.
+type queued struct {
+	*stall.Lane
+	output io.Writer
+}
+
 // toJournal reports whether w is connected to the journal of systemd. systemd names that stream in JOURNAL_STREAM; see
 // systemd.exec(5).
 func toJournal(w io.Writer) bool {
+	if q, ok := w.(queued); ok {
+		w = q.output
+	}
 	f, ok := w.(*os.File)
 	if !ok {
 		return false

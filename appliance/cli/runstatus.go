@@ -54,7 +54,7 @@ func firstFinding(v health.Verdict, err error) *string {
 	if err != nil {
 		return new("the state is unknown: " + err.Error())
 	}
-	recent := []string{"RequestsRefused", "NoQuorum", "ReadOnly", "WritesRefused", "DiskPressure"}
+	recent := []string{"RequestsRefused", "NoQuorum", "LeaderUnreachable", "ReadOnly", "WritesRefused", "DiskPressure"}
 	for _, f := range v.Findings {
 		if f.Level != health.Note && !slices.Contains(recent, f.Reason) {
 			return new(fmt.Sprintf("%s: %s %s", f.Reason, f.Title, f.Text))

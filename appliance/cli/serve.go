@@ -20,10 +20,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/appliance/trace"
+	"skerry.dev/skerry/blobstore/stall"
 	"skerry.dev/skerry/tls/certfile"
 )
 
@@ -54,19 +56,21 @@ func serve(c *cli.Context) error {
 		return err
 	}
 	defer supervisor.close()
-	if err := serveUnder(c, supervisor); err != nil {
+	queue := stall.NewQueue(raw(c.App.ErrWriter)) // a blocked output must not block the registry
+	c.App.Metadata[metaQueue] = queue
+	if err := serveUnder(c, supervisor, queue); err != nil {
 		supervisor.fail(c.Context, err)
 		return err
 	}
 	return nil
 }
 
-func serveUnder(c *cli.Context, supervisor *supervisor) (err error) {
+func serveUnder(c *cli.Context, supervisor *supervisor, queue *stall.Queue) (err error) {
 	paceHeap()
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
-	p, err := newProcess(c, supervisor, hangup)
+	p, err := newProcess(c, supervisor, hangup, queue)
 	if err != nil {
 		return err
 	}
@@ -96,7 +100,7 @@ func serveUnder(c *cli.Context, supervisor *supervisor) (err error) {
 		p.log.WarnContext(c.Context, "configuration", "warning", x.Keys[0]+": "+x.Text)
 	}
 	if !toJournal(raw(c.App.ErrWriter)) {
-		greet(c.App.ErrWriter, p.appliance, p.conf.values.Data, p.conf.values.TLSCert)
+		greet(screen{p.conf.values.Output.Lines}, p.appliance, p.conf.values.Data, p.conf.values.TLSCert)
 	}
 	serving := []any{"addr", p.appliance.Addr().String(), "tls", p.appliance.TLS()}
 	if fingerprint, err := appliance.Fingerprint(p.appliance.CA()); err == nil { // fails without an own CA
@@ -145,14 +149,19 @@ func mountNotes() string {
 }
 
 // newProcess reads the configuration, and sets up the logger.
-func newProcess(c *cli.Context, supervisor *supervisor, hangup <-chan os.Signal) (*process, error) {
+func newProcess(c *cli.Context, supervisor *supervisor, hangup <-chan os.Signal, queue *stall.Queue) (*process, error) {
 	conf, err := load(c)
 	if err != nil {
 		return nil, conf.withPathAdvice(err)
 	}
 	p := &process{supervisor: supervisor, hangup: hangup, conf: conf}
 	p.level.machine.Set(conf.level())
-	p.log = newCopiedLogger(c.App.ErrWriter, &p.recent, conf.values.LogFormat, &p.level)
+	logTo := func(lane *stall.Lane) *slog.Logger {
+		return newCopiedLogger(queued{lane, raw(c.App.ErrWriter)}, &p.recent, conf.values.LogFormat, &p.level)
+	}
+	lines, records := queue.NewLane(), queue.NewLane()
+	p.log = logTo(lines)
+	conf.values.Output = config.Output{Lines: lines, Records: records, Audit: logTo(records)}
 	appliance.LogKubernetes(p.log)
 	conf.logWarnings(c.Context, p.log)
 	p.load = func() (*configuration, error) { return load(c) }

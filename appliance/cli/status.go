@@ -44,54 +44,61 @@ func status(c *cli.Context) error {
 
 		Health health.Verdict `json:"health"`
 	}{s, verdict}
-	return show(c, judged, func(w io.Writer) {
-		row(w, "State", verdict.Summary)
-		row(w, "Node", s.Node)
-		row(w, "Images", cmp.Or(s.Host, "HOST")+"/…") // an older registry does not report its host
-		if s.Zone != "" {
-			row(w, "Zone", s.Zone)
-		}
-		row(w, "Version", s.Version)
-		row(w, "Started", age(s.Started))
-		row(w, "Reads", yes(s.ReadReady))
-		row(w, "Writes", yes(s.WriteReady), s.WriteError)
-		row(w, "Disk", size(s.Disk.Free)+" free of "+size(s.Disk.Total), "pressure "+s.Disk.Pressure)
-		evictionRows(w, s.Disk.Evicted)
-		row(w, "TLS", s.TLS.Mode, s.TLS.Error)
-		for _, c := range s.TLS.Certificates {
-			row(w, "Certificate", strings.Join(c.Names, " "), c.From, until(c.NotAfter), c.Error)
-		}
-		if s.Storage.Kind != string(config.StorageLocal) {
-			row(w, "Blobs in", s.Storage.Location, s.Storage.Error)
-		}
+	return show(c, judged, func(w io.Writer) { statusRows(w, s, verdict, c.String("output") == "wide") })
+}
+
+func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
+	row(w, "State", verdict.Summary)
+	row(w, "Node", s.Node)
+	row(w, "Images", cmp.Or(s.Host, "HOST")+"/…") // an older registry does not report its host
+	if s.Zone != "" {
+		row(w, "Zone", s.Zone)
+	}
+	row(w, "Version", s.Version)
+	row(w, "Started", age(s.Started))
+	row(w, "Reads", yes(s.ReadReady))
+	row(w, "Writes", yes(s.WriteReady), s.WriteError)
+	row(w, "Disk", size(s.Disk.Free)+" free of "+size(s.Disk.Total), "pressure "+s.Disk.Pressure)
+	if s.Partial {
 		clusterRows(w, s.Cluster)
-		kubernetesRows(w, s.Kubernetes)
-		if s.Policy != nil && s.Policy.Error == "" {
-			row(w, "Image policy", "in force")
-		}
-		upstreamRows(w, s.Upstreams)
-		zoneRows(w, s.Zones)
-		ldapRows(w, s.LDAP)
-		deltaRow(w, s.Deltas)
-		row(w, "Repositories", s.Contents.Repositories)
-		row(w, "Tags", s.Contents.Tags)
-		row(w, "Manifests", s.Contents.Manifests)
-		row(w, "Blobs", s.Contents.Blobs, size(s.Contents.BlobBytes))
-		row(w, "Metadata", size(s.Contents.DatabaseBytes))
-		pruningRows(w, s.Pruning)
-		backupRows(w, s.Backup)
-		clockRows(w, s.Clock)
-		for _, d := range s.Quarantined {
-			row(w, "Quarantined", d)
-		}
-		for _, l := range s.Lacking {
-			row(w, "Push again", l.Image)
-		}
-		if s.Kubernetes != nil || c.String("output") == "wide" {
-			conditionRows(w, s.Conditions)
-		}
 		findingRows(w, verdict.Findings)
-	})
+		return
+	}
+	evictionRows(w, s.Disk.Evicted)
+	row(w, "TLS", s.TLS.Mode, s.TLS.Error)
+	for _, c := range s.TLS.Certificates {
+		row(w, "Certificate", strings.Join(c.Names, " "), c.From, until(c.NotAfter), c.Error)
+	}
+	if s.Storage.Kind != string(config.StorageLocal) {
+		row(w, "Blobs in", s.Storage.Location, s.Storage.Error)
+	}
+	clusterRows(w, s.Cluster)
+	kubernetesRows(w, s.Kubernetes)
+	if s.Policy != nil && s.Policy.Error == "" {
+		row(w, "Image policy", "in force")
+	}
+	upstreamRows(w, s.Upstreams)
+	zoneRows(w, s.Zones)
+	ldapRows(w, s.LDAP)
+	deltaRow(w, s.Deltas)
+	row(w, "Repositories", s.Contents.Repositories)
+	row(w, "Tags", s.Contents.Tags)
+	row(w, "Manifests", s.Contents.Manifests)
+	row(w, "Blobs", s.Contents.Blobs, size(s.Contents.BlobBytes))
+	row(w, "Metadata", size(s.Contents.DatabaseBytes))
+	pruningRows(w, s.Pruning)
+	backupRows(w, s.Backup)
+	clockRows(w, s.Clock)
+	for _, d := range s.Quarantined {
+		row(w, "Quarantined", d)
+	}
+	for _, l := range s.Lacking {
+		row(w, "Push again", l.Image)
+	}
+	if s.Kubernetes != nil || wide {
+		conditionRows(w, s.Conditions)
+	}
+	findingRows(w, verdict.Findings)
 }
 
 // findingRows lists the problems of the registry, each with its cause or remedy.
@@ -130,6 +137,9 @@ func clusterRows(w io.Writer, c *api.ClusterStatus) {
 	leader := "no leader: pushes and other changes are refused"
 	if c.Leader != "" {
 		leader = "leader " + c.Leader
+	}
+	if c.CutFrom != "" {
+		leader = "leader " + c.CutFrom + " is unreachable: this node refuses changes"
 	}
 	row(w, "Cluster", fmt.Sprintf("%d of %d nodes answer", c.Nodes-len(c.Away), c.Nodes), leader)
 	if len(c.Away) > 0 {

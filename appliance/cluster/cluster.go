@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -36,6 +37,7 @@ type Config struct {
 	Listener net.Listener  // the public listener, which other nodes use as well; nil if Offline
 
 	Usage    func() (blobstore.Usage, error)        // returns the usage of the disk
+	Pressure func() blobstore.Pressure              // returns its pressure, from memory
 	Location func() string                          // returns the location of the blobs, which all nodes must share
 	Polled   func()                                 // is called after each poll of the other nodes
 	Waiting  func(ctx context.Context, what string) // is called while Open waits for something; may be nil
@@ -75,6 +77,8 @@ type Cluster struct {
 	verdict    atomic.Pointer[verdict] // on the address of this node; never nil
 	rivalry    atomic.Pointer[rivalry] // with other registries among the peers; never nil
 	pollNow    chan struct{}           // gets a value if the next poll should not wait
+
+	refusedRead atomic.Pointer[time.Time] // see RefusesReads
 
 	mu   sync.Mutex                 // guards seen
 	seen map[meta.NodeID]NodeStatus // as of the last poll

@@ -14,6 +14,7 @@ func (c *Cluster) Facts() (f resource.Cluster) {
 	}
 	now, _ := c.Node.Leadership()
 	f.Nodes, f.Leaderless = len(others)+1, now.Leader.ID == ""
+	f.CutFrom = c.leaderElsewhere()
 	c.mu.Lock()
 	for _, n := range others {
 		switch seen := c.seen[n.ID]; {
@@ -21,6 +22,8 @@ func (c *Cluster) Facts() (f resource.Cluster) {
 			f.Refusing++
 		case seen.away(f.Leaderless):
 			f.Away = append(f.Away, n.Name)
+		case seen.cause != nil:
+			f.Silent = append(f.Silent, n.Name)
 		}
 	}
 	c.mu.Unlock()
@@ -31,5 +34,5 @@ func (c *Cluster) Facts() (f resource.Cluster) {
 // away reports whether the node counts as away. A node that was never polled does not, because this node has just
 // started. Without a leader, one poll without an answer is enough, because the operator looks for the missing nodes.
 func (s NodeStatus) away(leaderless bool) bool {
-	return !s.At.IsZero() && time.Since(s.At) >= seenWithin || leaderless && s.cause != nil
+	return s.cause != nil && (leaderless || time.Since(s.At) >= seenWithin)
 }

@@ -200,6 +200,7 @@ func (r roster) ServerInfo(server string) (raft.ServerInfo, bool) {
 	return raft.ServerInfo{
 		Zone: n.Zone, Witness: n.Role == meta.RoleWitness || leaving,
 		Ineligible: n.Gone() || leaving && r.cluster.active() >= votersMin,
+		Unhealthy:  r.cluster.unfitToLead(server),
 	}, true
 }
 

@@ -3,8 +3,6 @@ package cluster
 import (
 	"errors"
 	"time"
-
-	"skerry.dev/skerry/raft"
 )
 
 // electionMax is the duration of an election from which changes count as refused.
@@ -22,6 +20,8 @@ var (
 		"if that lasts, run skerry status on the other nodes")
 	errDiverged = errors.New("this node has diverged from its cluster, so nothing can be changed here; " +
 		"use another node, and run skerry status")
+	errLeaderElsewhere = errors.New("the other nodes have a leader, but it cannot reach this node, so nothing can be " +
+		"changed here; use another node, and check the network and the firewall")
 	errLeaderCutOff = errors.New("this node cannot connect to the leader, so nothing can be changed; " +
 		"skerry status names the cause")
 )
@@ -46,7 +46,7 @@ func (c *Cluster) MajorityError() error {
 	if now == c.atStart && now.Leader.ID == "" {
 		return c.NoMajority()
 	}
-	if n, err := c.db.Node(now.Leader.ID); err == nil && n.Server != c.Server && !c.Reachable(n.ID) {
+	if c.UnreachableLeader() != "" {
 		return errLeaderCutOff
 	}
 	return c.LeaderError()
@@ -61,6 +61,9 @@ func (c *Cluster) NoMajority() error {
 	if c.Node.Diverged() {
 		return errDiverged
 	}
+	if c.leaderElsewhere() != "" {
+		return errLeaderElsewhere
+	}
 	now, _ := c.Node.Leadership()
 	voters, answering, refusing := 0, 0, 0
 	for _, m := range c.Node.Members() {
@@ -68,8 +71,8 @@ func (c *Cluster) NoMajority() error {
 			continue
 		}
 		voters++
-		switch seen := c.statusOf(m); {
-		case m.ID == c.Server, seen.cause == nil && seen.asked.After(now.Since):
+		switch seen := c.statusOf(m.ID); {
+		case m.ID == c.Server, seen.respondedAfter(now.Since):
 			answering++
 		case seen.refuses():
 			refusing++
@@ -86,9 +89,9 @@ func (c *Cluster) NoMajority() error {
 	return errMajorityAway
 }
 
-// statusOf returns the state of a member of the log as of the last poll, or the zero value.
-func (c *Cluster) statusOf(m raft.Member) (seen NodeStatus) {
-	if n, err := c.db.Node(m.ID); err == nil {
+// statusOf returns the state of a server as of the last poll, or the zero value.
+func (c *Cluster) statusOf(server string) (seen NodeStatus) {
+	if n, err := c.db.Node(server); err == nil {
 		seen, _ = c.LastStatus(n.ID)
 	}
 	return seen

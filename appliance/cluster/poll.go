@@ -26,8 +26,14 @@ type NodeStatus struct {
 	shared    time.Time // the time that the node went by then; zero if it sent none
 	detours   []string  // see [Cluster.Detours]
 
-	cause  *cause // why the last poll failed; nil if it did not
-	dialed string // the address of that poll
+	applied                   uint64
+	leader, unreachableLeader string // see [peer.Status]
+	unhealthy                 bool
+	Problems                  []peer.Problem // nil after a failed poll
+
+	failures int    // polls in a row without a response
+	cause    *cause // why the last poll failed; nil if it did not
+	dialed   string // the address of that poll
 	// NeverAnswered is set if the node was recorded, but there is no sign that it ever took part. It does not count for
 	// the copies of blobs.
 	NeverAnswered bool
@@ -44,6 +50,8 @@ type NodeStatus struct {
 const (
 	pollEvery   = 5 * time.Second
 	pollTimeout = 3 * time.Second
+	// retryTimeout is how long Refresh waits for a node that did not respond before.
+	retryTimeout = 500 * time.Millisecond
 )
 
 // pollLoop polls the other nodes until ctx ends. Each round also compares the clocks.
@@ -73,6 +81,24 @@ func (c *Cluster) pollLoop(ctx context.Context) error {
 // PollSoon starts the next round of polls without the usual pause.
 func (c *Cluster) PollSoon() { signal(c.pollNow) }
 
+// Refresh polls all other nodes, so that a status does not count a node that has just failed (I15).
+func (c *Cluster) Refresh(ctx context.Context) {
+	if c.Client == nil {
+		return
+	}
+	brief, cancel := context.WithTimeout(ctx, retryTimeout)
+	defer cancel()
+	var polls sync.WaitGroup
+	for _, n := range c.Others() {
+		if c.PollFailed(n.ID) {
+			polls.Go(func() { c.Poll(brief, n) })
+		} else {
+			polls.Go(func() { c.Poll(ctx, n) })
+		}
+	}
+	polls.Wait()
+}
+
 // Poll asks n for its state, and keeps the answer for [Cluster.LastStatus]. If there is none, it keeps the cause.
 func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 	asking, cancel := context.WithTimeout(ctx, pollTimeout)
@@ -80,7 +106,11 @@ func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 	begun, here := time.Now(), c.Node.Status().AppliedIndex
 	s, err := c.Client.Status(asking, PeerOf(n))
 	if err != nil {
-		if ctx.Err() == nil { // otherwise the caller has given up, which is no fault of the node
+		switch {
+		case ctx.Err() != nil: // the caller has given up, which is no fault of the node
+		case time.Since(begun) > 2*pollTimeout: // this process was paused
+			c.PollSoon()
+		default:
 			c.pollFailed(ctx, n, begun, err)
 		}
 		return
@@ -90,6 +120,8 @@ func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 		Version: s.Version, behind: here - min(here, s.Applied), clock: s.Time, detours: s.Detours,
 		Kubernetes: s.Kubernetes, InUse: s.InUse, Excess: s.Excess, Evicted: s.Evicted, Stuck: s.Stuck,
 		Integrity: s.Integrity,
+		applied:   s.Applied, leader: s.Leader, unreachableLeader: s.UnreachableLeader, unhealthy: s.Unhealthy,
+		Problems: s.Problems,
 	}
 	if !s.Time.IsZero() { // the node read its clock about half way through the poll
 		seen.clock = s.Time.Add(-seen.Latency / 2)
@@ -121,14 +153,23 @@ func (c *Cluster) pollFailed(ctx context.Context, n meta.Node, begun time.Time, 
 
 	c.mu.Lock()
 	seen, known := c.seen[n.ID]
+	if seen.respondedAfter(begun) { // a later poll has overtaken this one
+		c.mu.Unlock()
+		return
+	}
 	if !known {
 		seen.At = begun // a silent node counts as reachable for seenWithin after the first poll
 		seen.NeverAnswered = unproven && !c.routed(n.Server)
 	}
 	news := seen.cause == nil || *seen.cause != why
 	seen.asked, seen.cause, seen.dialed = begun, &why, address
+	seen.Problems = nil
+	seen.failures++
 	c.seen[n.ID] = seen
 	c.mu.Unlock()
+	if leader, _ := c.Leader(); leader.ID == n.ID && seen.failures < cutOffPolls {
+		c.PollSoon()
+	}
 	if news {
 		c.Log.WarnContext(ctx, "cannot reach node", "node", n.Name, "address", address, "because", why.text,
 			"remedy", why.remedyFor(n), "err", err)
@@ -177,7 +218,7 @@ func (c *Cluster) AddStatus(m *api.Member, n meta.Node) {
 	if m.Problem = seen.trouble(n); !known || seen.Latency == 0 {
 		return
 	}
-	m.Seen, m.Reachable, m.Free = seen.At, time.Since(seen.At) < seenWithin, seen.Free
+	m.Seen, m.Reachable, m.Free = seen.At, seen.cause == nil, seen.Free
 	m.Capacity = max(seen.Capacity, m.Capacity)
 	if !seen.clock.IsZero() {
 		m.ClockAhead = seen.ahead(c.Clock).Seconds()

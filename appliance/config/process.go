@@ -14,5 +14,6 @@ type Process struct {
 func (c Config) In(started Config) Config {
 	c.Verbosity, c.Clock, c.Reread = started.Verbosity, started.Clock, started.Reread
 	c.Process, c.Traces = started.Process, started.Traces
+	c.Output = started.Output
 	return c
 }

@@ -42,10 +42,7 @@ func (h *front) headBlob(w http.ResponseWriter, r *http.Request, t target) error
 	if _, err := h.allow(w, r, Access{t.repo, Pull}); err != nil {
 		return err
 	}
-	b, err := h.meta.Blob(t.repo, t.digest)
-	if h.missed(w, r, err) {
-		b, err = h.meta.Blob(t.repo, t.digest)
-	}
+	b, err := h.confirmedBlob(w, r, t.repo, t.digest)
 	if err != nil {
 		return err
 	}
@@ -118,10 +115,7 @@ func (r repository) sentDelta(w http.ResponseWriter, req *http.Request, b meta.B
 
 // serve is getBlob after the authorization.
 func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) error {
-	b, err := r.meta.Blob(r.name, t.digest)
-	if r.missed(w, req, err) {
-		b, err = r.meta.Blob(r.name, t.digest)
-	}
+	b, err := r.confirmedBlob(w, req, r.name, t.digest)
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,9 @@ func (h *front) getCatalog(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	h.confirm(w, r)
+	if err := h.confirm(w, r); err != nil {
+		return err
+	}
 	var names []meta.RepoName
 	more := false
 	if p.n > 0 {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -14,14 +13,13 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// confirmTimeout is how long a read waits for the confirmation that it is not stale (I5).
-const confirmTimeout = 250 * time.Millisecond
-
 // A Cluster is what a registry needs of the other nodes. It must be safe for concurrent use.
 type Cluster interface {
-	// Confirm returns when the metadata here has everything that any node has acknowledged before the call. If it returns
-	// an error, reads may be stale, and the answers say so.
+	// Confirm returns when the metadata here has everything that any node has acknowledged before the call.
 	Confirm(ctx context.Context) error
+	// ConfirmRead is Confirm for pulls (I5). If no leader can confirm them, it reports that reads may be stale. It returns
+	// an error if there is a leader, but this node does not catch up in time.
+	ConfirmRead(ctx context.Context) (stale bool, err error)
 	// Linked is called with a blob that was pushed to this node and is in the metadata. Now it can be copied to other
 	// nodes. It must not block.
 	Linked(d digest.Digest, size int64)
@@ -47,16 +45,24 @@ var ErrCopies = errors.New("not enough copies")
 //nolint:gochecknoglobals // Go has no constant slices
 var valueStale = []string{`110 skerry "Response is Stale: this node cannot ask the others"`}
 
-// confirm makes sure that the following reads are not stale. If it cannot, it adds a warning to the answer.
-func (n *namespace) confirm(w http.ResponseWriter, r *http.Request) {
+// confirm makes sure that the following reads are not stale. Without a leader, it adds a warning to the response. It
+// returns an error if this node is behind its leader.
+func (n *namespace) confirm(w http.ResponseWriter, r *http.Request) error {
 	if n.cluster == nil {
-		return
+		return nil
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), confirmTimeout)
-	defer cancel()
-	if err := n.cluster.Confirm(ctx); err != nil {
+	stale, err := n.cluster.ConfirmRead(r.Context())
+	if stale {
 		w.Header()["Warning"] = valueStale
 		n.metrics.readStale.Inc()
+	}
+	if err == nil || errors.Is(err, context.Canceled) {
+		return err
+	}
+	n.metrics.readBehind.Inc()
+	return &fault{
+		status: http.StatusServiceUnavailable, code: codeUnavailable, cause: fmt.Errorf("%w: %w", meta.ErrUnavailable, err),
+		message: "this node is behind the other nodes; try again, or use another node",
 	}
 }
 
@@ -72,14 +78,24 @@ func (n *namespace) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// missed reports whether a lookup by digest must be repeated, because it found nothing and this node was not up to
-// date. A lookup that finds something needs no confirmation, because digests never change their content.
-func (n *namespace) missed(w http.ResponseWriter, r *http.Request, err error) bool {
-	if n.cluster == nil || !errors.Is(err, meta.ErrNotFound) && !errors.Is(err, meta.ErrRepositoryUnknown) {
-		return false
+// missed reports whether a lookup by digest must be confirmed and repeated, because it found nothing. A lookup that
+// finds something needs no confirmation, because digests never change their content.
+func (n *namespace) missed(err error) bool {
+	return n.cluster != nil && (errors.Is(err, meta.ErrNotFound) || errors.Is(err, meta.ErrRepositoryUnknown))
+}
+
+// confirmedBlob returns the metadata of a blob, even if it was just pushed to another node.
+func (n *namespace) confirmedBlob(
+	w http.ResponseWriter, r *http.Request, repo meta.RepoName, d digest.Digest,
+) (meta.Blob, error) {
+	b, err := n.meta.Blob(repo, d)
+	if !n.missed(err) {
+		return b, err
 	}
-	n.confirm(w, r)
-	return true
+	if err := n.confirm(w, r); err != nil {
+		return meta.Blob{}, err
+	}
+	return n.meta.Blob(repo, d)
 }
 
 // linked lets the other nodes copy a blob that was pushed here.

@@ -22,6 +22,7 @@ import (
 type others struct {
 	mu      sync.Mutex // guards the rest
 	confirm func() error
+	behind  error // the error of ConfirmRead
 	spread  func(blobs []digest.Digest) error
 	linked  []digest.Digest
 	passed  []string // node, method and path of what was forwarded
@@ -40,6 +41,10 @@ func (o *others) Confirm(context.Context) error {
 		return nil
 	}
 	return o.confirm()
+}
+
+func (o *others) ConfirmRead(ctx context.Context) (stale bool, err error) {
+	return o.Confirm(ctx) != nil, o.behind
 }
 
 func (o *others) Linked(d digest.Digest, _ int64) {
@@ -93,6 +98,20 @@ func TestReadsThatNobodyConfirmsSaySo(t *testing.T) {
 	}
 	// What has a digest cannot be stale.
 	w.do("GET", "/v2/team/app/manifests/"+d.String(), nil).want(200).wantHead("Warning", "")
+}
+
+func TestANodeThatIsBehindServesNoOldTagAndNoFalse404(t *testing.T) {
+	o := &others{}
+	w := withOthers(t, o)
+	d, unknown := w.pushImage("team/app", "v1").String(), digest.FromString("just pushed").String()
+	o.behind = errAway
+	for _, path := range []string{"manifests/v1", "tags/list", "referrers/" + d, "manifests/" + unknown} {
+		w.do("GET", "/v2/team/app/"+path, nil).want(503)
+	}
+	w.do("GET", "/v2/_catalog", nil).want(503)
+	w.do("GET", "/v2/team/app/blobs/"+unknown, nil).want(503)
+	w.do("HEAD", "/v2/team/app/blobs/"+unknown, nil).want(503)
+	w.do("GET", "/v2/team/app/manifests/"+d, nil).want(200)
 }
 
 // mirrored finds images also in a cache of another registry, which has none.

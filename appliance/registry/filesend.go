@@ -35,10 +35,7 @@ type arriving interface{ AwaitVerified() error }
 // sendFile serves a file or one range of it. Firmware checks no digests, so it sends only bytes of a verified blob
 // (I6). It never redirects, because UEFI does not follow.
 func (h *front) sendFile(w http.ResponseWriter, r *http.Request, q *fileRequest, f fileset.File) error {
-	b, err := h.meta.Blob(q.repo, f.Digest)
-	if h.missed(w, r, err) {
-		b, err = h.meta.Blob(q.repo, f.Digest)
-	}
+	b, err := h.confirmedBlob(w, r, q.repo, f.Digest)
 	if errors.Is(err, meta.ErrNotFound) {
 		return &fault{
 			status:  http.StatusNotFound,

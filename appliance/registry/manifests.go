@@ -55,11 +55,16 @@ func (h *front) lookUp(
 	w http.ResponseWriter, r *http.Request, t target, stat bool,
 ) (m meta.Manifest, size int64, err error) {
 	if t.digest == "" {
-		h.confirm(w, r)
+		if err := h.confirm(w, r); err != nil {
+			return meta.Manifest{}, 0, err
+		}
 		h.refresh(w, r, t)
 	}
 	m, size, err = h.findManifest(t, stat)
-	if t.digest != "" && h.missed(w, r, err) {
+	if t.digest != "" && h.missed(err) {
+		if err := h.confirm(w, r); err != nil {
+			return meta.Manifest{}, 0, err
+		}
 		m, size, err = h.findManifest(t, stat)
 	}
 	if err != nil {

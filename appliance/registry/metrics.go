@@ -19,7 +19,8 @@ type Metrics struct {
 	received   *prometheus.CounterVec
 	sent       *prometheus.CounterVec
 
-	readStale prometheus.Counter
+	readBehind prometheus.Counter
+	readStale  prometheus.Counter
 
 	byRoute [kinds][methodCount]*series // nil if a route does not support the method
 
@@ -87,6 +88,10 @@ func NewMetrics() *Metrics {
 			"blobs and tags.", "object", "operation"),
 		received: counters("received_bytes_total", "Bytes of blobs and manifests received from clients.", "object"),
 		sent:     counters("sent_bytes_total", "Bytes of blobs, manifests and other answers sent to clients.", "object"),
+		readBehind: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "skerry_registry_behind_reads_total",
+			Help: "Reads that got 503, because this node did not apply the changes of its leader within five seconds.",
+		}),
 		readStale: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "skerry_registry_stale_reads_total",
 			Help: "Answers that no other node could confirm, and that said so (Warning: 110).",
@@ -138,7 +143,7 @@ func (m *Metrics) resolve() {
 // Collectors returns the metrics, which the caller must register.
 func (m *Metrics) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{
-		m.requests, m.durations, m.operations, m.received, m.sent, m.readStale,
+		m.requests, m.durations, m.operations, m.received, m.sent, m.readBehind, m.readStale,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skerry_registry_requests_in_flight",
 			Help: "Requests that are being answered.",

@@ -27,7 +27,9 @@ func (h *front) getReferrers(w http.ResponseWriter, r *http.Request, t target) e
 			return err
 		}
 	}
-	h.confirm(w, r)
+	if err := h.confirm(w, r); err != nil {
+		return err
+	}
 	if h.origins != nil && last == "" {
 		if err := h.refer(w, r, t); err != nil {
 			return err

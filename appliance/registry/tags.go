@@ -16,7 +16,9 @@ func (h *front) getTags(w http.ResponseWriter, r *http.Request, t target) error 
 	if err != nil {
 		return err
 	}
-	h.confirm(w, r)
+	if err := h.confirm(w, r); err != nil {
+		return err
+	}
 	tags, more, err := h.tags(w, r, t.repo, p.last, max(p.n, 1)) // n=0 must also check that the repository exists
 	if err != nil {
 		return err

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"skerry.dev/skerry/blobstore/stall"
 )
 
 // Collectors returns the metrics of the probes and of damaged blobs, as of the time of the scrape.
@@ -15,6 +17,8 @@ func (s *Server) Collectors() []prometheus.Collector {
 			[]string{"of"}, nil),
 		check: prometheus.NewDesc("skerry_health_check_ok",
 			"1 while a check of /readyz/writes is passed, 0 while it fails.", []string{"check"}, nil),
+		stalled: prometheus.NewDesc("skerry_health_stalled",
+			"1 while operations of a component wait, and none has finished for too long.", []string{"component"}, nil),
 		damaged: prometheus.NewDesc("skerry_scrub_damaged_blobs",
 			"Blobs whose bytes are in quarantine, that something refers to, and that were not pushed again.", nil, nil),
 		period: prometheus.NewDesc("skerry_scrub_period_seconds",
@@ -24,14 +28,15 @@ func (s *Server) Collectors() []prometheus.Collector {
 
 // healthGauges collect the results of the probes, and the number of damaged blobs.
 type healthGauges struct {
-	server                        *Server
-	ready, check, damaged, period *prometheus.Desc
+	server                                 *Server
+	ready, check, stalled, damaged, period *prometheus.Desc
 }
 
 // Describe implements [prometheus.Collector].
 func (h healthGauges) Describe(to chan<- *prometheus.Desc) {
 	to <- h.ready
 	to <- h.check
+	to <- h.stalled
 	to <- h.damaged
 	to <- h.period
 }
@@ -55,7 +60,20 @@ func (h healthGauges) Collect(to chan<- prometheus.Metric) {
 	gauge(h.ready, reads, "reads")
 	gauge(h.ready, writes, "writes")
 	gauge(h.period, h.server.Live.Now().ScrubPeriod.Seconds())
-	if n, err := h.server.Storage.Damaged(context.Background()); err != nil {
+	for component, stalled := range map[string]bool{
+		"disk":       h.server.Storage.DiskStalled() != nil,
+		"metadata":   h.server.Cluster.Node.Stalled() != nil,
+		"log-output": h.server.Settings.Output.Blocked(),
+		"audit-log":  h.server.Access.Audit.Blocked(),
+	} {
+		value := 0.0
+		if stalled {
+			value = 1
+		}
+		gauge(h.stalled, value, component)
+	}
+	damaged := func() (int, error) { return h.server.Storage.Damaged(context.Background()) }
+	if n, err := stall.Call(&h.server.Storage.Inquiries, 2*stall.Brief, damaged); err != nil {
 		to <- prometheus.NewInvalidMetric(h.damaged, err)
 	} else {
 		gauge(h.damaged, float64(n))

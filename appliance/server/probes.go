@@ -32,8 +32,8 @@ func (s *Server) readable() []check {
 		check{"shutdown", s.notClosing},
 		check{"management-state", s.Objects.NotRemoved},
 		check{"one-registry", s.Cluster.Yields},
-		check{"metadata", func() error { _, err := s.Meta.Stats(); return err }},
-		check{"storage", func() error { _, err := s.Storage.Blobs.Usage(); return err }},
+		check{"metadata", func() error { _, err := s.Meta.Stats(); return cmp.Or(err, s.Cluster.BehindError()) }},
+		check{"storage", func() error { _, err := s.Storage.LastUsage(); return err }},
 	)
 }
 
@@ -49,6 +49,8 @@ func (s *Server) writingAlone() []check {
 		{"log", func() error { return s.Cluster.Node.Status().Err }},
 		{"majority", s.Cluster.MajorityError},
 		{"copies", s.Storage.CopiesError},
+		{"open-files", s.Storage.DescriptorError},
+		{"audit-log", s.Access.Audit.Full},
 	}
 }
 
@@ -93,9 +95,12 @@ func (s *Server) notReadOnly() error {
 	return nil
 }
 
-// diskTakesUploads returns an error if the disk is missing, fails, or is too full for uploads.
+// diskTakesUploads returns an error if the disk is missing, fails, hangs, or is too full for uploads.
 func (s *Server) diskTakesUploads() error {
-	return cmp.Or(s.Storage.DiskError(), s.GC.RoomForUploads())
+	if err := s.Storage.DiskError(); err != nil {
+		return err
+	}
+	return s.GC.RoomForUploads()
 }
 
 // Pushable returns why a complete push would be refused now, or nil. It reads only memory.
@@ -179,7 +184,7 @@ func report(probe string, checks []check, exclude []string) (list []byte, ok boo
 func (s *Server) WriteError() error {
 	return cmp.Or(
 		s.Cluster.Dir.Unwritable(), s.diskTakesUploads(), s.Storage.Err(), s.Cluster.Node.Status().Err,
-		s.Cluster.MajorityError(), s.Storage.CopiesError(),
+		s.Cluster.MajorityError(), s.Storage.CopiesError(), s.Storage.DescriptorError(), s.Access.Audit.Full(),
 	)
 }
 

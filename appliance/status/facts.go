@@ -160,10 +160,11 @@ func (p *Parts) ProblemsKey() string {
 		p.Server.WriteError())
 }
 
-// problems returns what the parts of this node report as wrong. They read only memory.
+// problems returns what the parts of this node, and the other nodes, report as wrong. It reads only memory.
 func (p *Parts) problems() []resource.Problem {
-	return slices.Concat(p.Cluster.RivalProblems(), p.integrityConditions(), p.Storage.Problems(),
-		p.Cluster.ClockProblems(), p.tlsProblems(), p.Backups.Problems(), p.Members.Problems(), p.Access.Problems())
+	all := slices.Concat(p.Cluster.RivalProblems(), p.integrityConditions(), p.ownProblems(), p.Storage.OtherDisks(),
+		p.Cluster.ClockProblems(), p.Members.Problems())
+	return append(all, p.peerProblems(all)...)
 }
 
 // text returns the text of an error, or "" for nil.

@@ -3,78 +3,141 @@ package status
 import (
 	"context"
 	"errors"
+	"slices"
+	"time"
+
+	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/build"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/blobstore"
+	"skerry.dev/skerry/blobstore/stall"
 )
 
-// Status returns the state of the registry, without the parts that are too costly for each scrape of the metrics.
+// These limit how long a status waits for the disk. Requests to an object store have shorter timeouts of their own.
+const (
+	diskWait    = 8 * time.Second
+	bucketWait  = 20 * time.Second
+	stalledWait = 2 * time.Second
+)
+
+// Status returns the state of the registry, without the parts that are too costly for each scrape of the metrics. If
+// the disk does not respond, the status is partial.
 func (p *Parts) Status(ctx context.Context) (api.Status, error) {
+	limit := diskWait
+	switch {
+	case p.Storage.Stalled() != nil:
+		limit = stalledWait
+	case p.Storage.Bucket != nil:
+		limit = bucketWait
+	}
+	s, err := stall.Call(&p.Storage.Inquiries, limit, func() (api.Status, error) { return p.fromDisk(ctx) })
+	if errors.Is(err, stall.ErrTimeout) {
+		s = p.fromMemory()
+		s.Partial = true
+		s.Unknown = []string{"cannot read the data directory: " + text(err) + "; check its disk and the load of the machine"}
+		return s, nil
+	}
+	return s, err
+}
+
+// fromMemory returns the part of the status that needs no disk.
+func (p *Parts) fromMemory() api.Status {
+	usage, _ := p.Storage.LastUsage() // fromDisk reports the error
+	refusal := p.Server.Pushable()
+	return api.Status{
+		Version: build.Version(), Node: p.Settings.Node, Started: p.Started, Address: p.Addr.String(),
+		Leader: p.Cluster.Node.Status().Leading, ReadOnly: p.Objects.ReadOnly(), ReadReady: p.Server.Refused() == nil,
+		WriteReady: refusal == nil, WriteError: text(refusal),
+		Behind:     p.Cluster.RefusesReads() || p.Cluster.BehindError() != nil,
+		Disk:       p.diskStatus(usage),
+		Storage:    p.Storage.Status(),
+		Cluster:    p.clusterStatus(),
+		Integrity:  p.clusterIntegrity(),
+		AuditError: p.Access.Audit.Failure(),
+	}
+}
+
+func (p *Parts) diskStatus(usage blobstore.Usage) api.DiskStatus {
+	return api.DiskStatus{
+		Total: usage.Total, Free: usage.Free, Reserve: usage.Reserve, Pressure: usage.State.String(),
+		LacksBlobs: p.Storage.LacksBlobs(),
+	}
+}
+
+// fromDisk returns the entire status. It hangs if the disk does.
+func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 	usage, err := p.Storage.Blobs.Usage()
 	if err != nil {
 		return api.Status{}, err
 	}
-	contents, err := p.Meta.Stats()
+	damaged, err := p.damagedBlobs(ctx) // first, because it may find that the storage fails
+	s := p.fromMemory()
 	if err != nil {
+		s.Unknown = append(s.Unknown, "cannot list the damaged layers: "+text(err))
+	}
+	s.Quarantined = damaged
+	s.Missing = p.Storage.Missing(ctx, damaged)
+	if s.Contents, err = p.Meta.Stats(); err != nil {
 		return api.Status{}, err
 	}
-	damaged, err := p.Storage.Quarantined(ctx)
-	if err != nil {
+	if s.Conditions, err = p.Objects.Conditions(); err != nil {
 		return api.Status{}, err
-	}
-	conditions, err := p.Objects.Conditions()
-	if err != nil {
-		return api.Status{}, err
-	}
-	s := api.Status{
-		Version: build.Version(), Node: p.Settings.Node, Zone: p.Cluster.ZoneNow(""), Started: p.Started,
-		Address: p.Addr.String(), Host: p.Objects.ImageHost(), Leader: p.Cluster.Node.Status().Leading,
-		ReadOnly: p.Objects.ReadOnly(), ReadReady: p.Server.Refused() == nil, Disk: api.DiskStatus{
-			Total: usage.Total, Free: usage.Free, Reserve: usage.Reserve, Pressure: usage.State.String(),
-			Ephemeral: datadir.Volatile(p.Dir.Origin), Evicted: p.Cache.Evictor.Status(),
-			Unreadable: p.Storage.Unreadable.Now(), LacksBlobs: p.Storage.LacksBlobs(),
-		},
-		TLS:        p.tlsStatus(),
-		Storage:    p.Storage.Status(),
-		Cluster:    p.clusterStatus(),
-		Kubernetes: p.Kubernetes.Status(),
-		Policy:     p.Policy.Status(),
-		Contents:   contents,
-		Clock:      p.Cluster.Clock.Status().Text,
-		Backup:     p.Backups.Status(),
-		Conditions: conditions,
-		Upstreams:  p.Cache.UpstreamStatus(),
-		Zones:      p.Cache.ZoneStatus(),
-		Deltas:     p.Deltas.Status(),
-		Updates:    p.Updates.Status(ctx),
-		AuditError: p.Access.Audit.Failure(),
-		LDAP:       p.Access.Directories.Status(),
 	}
 	if s.Webhooks, err = p.Webhooks.Status(); err != nil {
 		return api.Status{}, err
 	}
-	for _, b := range damaged {
-		if _, err := p.Storage.Blobs.Stat(ctx, b.Digest); !errors.Is(err, blobstore.ErrNotFound) {
-			continue // it was pushed again, or fetched
-		}
-		if missed, err := p.Storage.Missed(b.Digest); err != nil {
-			return api.Status{}, err
-		} else if missed {
-			s.Quarantined = append(s.Quarantined, b.Digest)
-		}
-	}
-	s.Integrity = p.clusterIntegrity()
-	s.Missing = p.Storage.Missing(ctx, s.Quarantined)
+	s.Disk = p.diskStatus(usage)
+	s.Disk.Ephemeral = datadir.Volatile(p.Dir.Origin)
+	s.Disk.Evicted = p.Cache.Evictor.Status()
+	s.Disk.Unreadable = p.Storage.Unreadable.Now()
 	if s.Disk.Unreadable != nil {
 		s.Disk.Remedy = datadir.GiveBack(p.Dir.Origin)
 	}
-	if err := p.Server.Pushable(); err != nil {
-		s.WriteError = text(err)
-	}
-	s.WriteReady = s.WriteError == ""
+	p.addServices(ctx, &s)
 	return s, nil
+}
+
+// addServices adds the state of the parts that report their failures in it.
+func (p *Parts) addServices(ctx context.Context, s *api.Status) {
+	s.Zone = p.Cluster.ZoneNow("")
+	s.Host = p.Objects.ImageHost()
+	s.TLS = p.tlsStatus()
+	s.Kubernetes = p.Kubernetes.Status()
+	s.Policy = p.Policy.Status()
+	s.Clock = p.Cluster.Clock.Status().Text
+	s.Backup = p.Backups.Status()
+	s.Upstreams = p.Cache.UpstreamStatus()
+	s.Zones = p.Cache.ZoneStatus()
+	s.Deltas = p.Deltas.Status()
+	s.Updates = p.Updates.Status(ctx)
+	s.LDAP = p.Access.Directories.Status()
+}
+
+// damagedBlobs returns the blobs in quarantine that are still needed.
+func (p *Parts) damagedBlobs(ctx context.Context) (all []digest.Digest, err error) {
+	quarantined, err := p.Storage.Quarantined(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range quarantined {
+		_, err := p.Storage.Blobs.Stat(ctx, b.Digest)
+		if err == nil {
+			continue // it was pushed again, or fetched
+		}
+		if !errors.Is(err, blobstore.ErrNotFound) {
+			return all, err
+		}
+		missed, err := p.Storage.Missed(b.Digest)
+		if err != nil {
+			return all, err
+		}
+		if missed {
+			all = append(all, b.Digest)
+		}
+	}
+	return all, nil
 }
 
 // clusterStatus returns the state of the cluster, or nil on a single node.
@@ -84,7 +147,8 @@ func (p *Parts) clusterStatus() *api.ClusterStatus {
 		return nil
 	}
 	s := &api.ClusterStatus{
-		Nodes: c.Nodes, Away: c.Away, Copied: c.Copied, Clocks: c.Clocks, CopiesMissing: c.Few(), Lost: c.Lost, Cut: c.Cut,
+		Nodes: c.Nodes, Away: slices.Sorted(slices.Values(slices.Concat(c.Away, c.Silent))), CutFrom: c.CutFrom,
+		Copied: c.Copied, Clocks: c.Clocks, CopiesMissing: c.Few(), Lost: c.Lost, Cut: c.Cut,
 	}
 	if n, known := p.Cluster.Leader(); known {
 		s.Leader = n.Name

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -182,33 +183,34 @@ func (s *Store) NoteMissing(ds []digest.Digest) {
 	s.missing.Store(new(slices.Clone(ds[:min(len(ds), missingMax)])))
 }
 
-// Missing returns the blobs that the last scrub did not find and that are still missing, except the blobs in known. A
-// restart forgets them until the next scrub. In a cluster Missing returns none, because the replicator reports them.
-func (s *Store) Missing(ctx context.Context, known []digest.Digest) (all []digest.Digest) {
-	noted := s.missing.Load()
-	if noted == nil || s.Bucket == nil && len(s.Cluster.Others()) > 0 {
+// Missing returns the blobs that the last scrub, a check or a pull did not find and that are still missing, except the
+// blobs in known. A restart forgets them. In a cluster Missing returns none, because the replicator reports them.
+func (s *Store) Missing(ctx context.Context, known []digest.Digest) []digest.Digest {
+	if s.Bucket == nil && len(s.Cluster.Others()) > 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	for _, d := range *noted {
-		if _, err := s.Blobs.Stat(ctx, d); !errors.Is(err, blobstore.ErrNotFound) || slices.Contains(known, d) {
+	all := s.Copies.Missing(ctx)
+	for _, d := range *cmp.Or(s.missing.Load(), new([]digest.Digest)) {
+		if _, err := s.Blobs.Stat(ctx, d); !errors.Is(err, blobstore.ErrNotFound) || slices.Contains(all, d) {
 			continue
 		}
 		if missed, err := s.Missed(d); missed || err != nil {
 			all = append(all, d)
 		}
 	}
-	return all
+	all = slices.DeleteFunc(all, func(d digest.Digest) bool { return slices.Contains(known, d) })
+	return all[:min(len(all), missingMax)]
 }
 
-// Quarantined returns the blobs in quarantine. If an object store does not answer, it returns none, because [Store.Err]
-// reports that.
+// Quarantined returns the blobs in quarantine. While [Store.Err] or [Store.DiskError] reports why they cannot be
+// listed, it returns none.
 func (s *Store) Quarantined(ctx context.Context) ([]blobstore.Info, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, statusTimeout, blobstore.ErrUnavailable)
 	defer cancel()
 	infos, err := s.Blobs.Quarantined(ctx)
-	if Away(err) {
+	if Away(err) && cmp.Or(s.Err(), s.DiskError()) != nil {
 		return nil, nil
 	}
 	return infos, err

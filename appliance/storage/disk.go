@@ -55,11 +55,12 @@ func (s *Store) diskLoop(ctx context.Context) error {
 	var purged time.Time
 	tried := time.Now()
 	for {
-		if err := s.Dir.Check(); errors.Is(err, datadir.ErrReplaced) {
+		if err := s.dirWatch.Time(s.Dir.Check); errors.Is(err, datadir.ErrReplaced) {
 			return fmt.Errorf("%w; this process stops, and the next start uses what is there now", err)
 		}
 		s.watchDisk()
-		full := blobstore.Pressure(s.Pressure.Load()) >= blobstore.High
+		s.dirWatch.followCheckpoint(s.Meta.Checkpointing(), s.testMetadataDisk)
+		full := s.LastPressure() >= blobstore.High
 		if now := time.Now(); full && now.Sub(purged) > purgeIdleEvery {
 			s.purgeIdle(ctx)
 			purged = now
@@ -86,7 +87,10 @@ func (s *Store) watchDisk() {
 // and takes the reserve back later.
 func (s *Store) WatchDisk() error {
 	s.checkDisk()
+	s.dirWatch.Begin()
 	usage, err := s.Blobs.Usage()
+	s.dirWatch.End()
+	s.presence.measured.Store(&measuredUsage{usage, err})
 	if err != nil {
 		return err
 	}
@@ -105,6 +109,15 @@ func (s *Store) WatchDisk() error {
 	}
 	return s.Blobs.Relieve()
 }
+
+// LastUsage returns the usage of the disk as of the last check. It reads only memory.
+func (s *Store) LastUsage() (blobstore.Usage, error) {
+	m := s.presence.measured.Load()
+	return m.usage, m.err
+}
+
+// LastPressure returns the pressure of the disk as of the last check.
+func (s *Store) LastPressure() blobstore.Pressure { return blobstore.Pressure(s.Pressure.Load()) }
 
 // shortage returns the problem if uploads are refused although the disk has free bytes. Otherwise it returns nil.
 func shortage(usage blobstore.Usage) *resource.Problem {
@@ -134,10 +147,10 @@ func (s *Store) TakesWrites() error {
 	if err := s.Dir.Unwritable(); err != nil {
 		return fmt.Errorf("%w: %w", blobstore.ErrFull, err)
 	}
-	if err := s.DiskError(); err != nil {
+	if err := cmp.Or(s.DiskError(), s.Stalled()); err != nil {
 		return err
 	}
-	if blobstore.Pressure(s.Pressure.Load()) >= blobstore.Critical {
+	if s.LastPressure() >= blobstore.Critical {
 		return fmt.Errorf("%w: only deletes are accepted; %s", blobstore.ErrFull,
 			cmp.Or(s.Shortage(), "run skerry gc --now to free space"))
 	}

@@ -148,8 +148,8 @@ func (s *Store) readNotes() {
 	s.notes.update(all, s.Cluster.Self(), time.Now())
 }
 
-// otherDisks returns a problem for each other node whose disk cannot be used.
-func (s *Store) otherDisks() (all []resource.Problem) {
+// OtherDisks returns a problem for each other node whose disk cannot be used.
+func (s *Store) OtherDisks() (all []resource.Problem) {
 	for _, n := range s.Cluster.Others() {
 		if _, since := s.notes.of(n.ID); !since.IsZero() {
 			all = append(all, resource.Problem{Reason: reasonMissing, Message: fmt.Sprintf(

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +12,8 @@ import (
 
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/blobstore"
+	"skerry.dev/skerry/blobstore/stall"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -21,6 +24,7 @@ const (
 	reasonBlobs   = "BlobsMissing"
 	reasonInodes  = "NoInodes"
 	reasonQuota   = "DiskQuotaUsedUp"
+	reasonFiles   = "NoFileDescriptors"
 )
 
 // thoroughEvery is how often the disk is tested by a write, and its blobs are compared with the metadata.
@@ -28,6 +32,15 @@ const thoroughEvery = time.Minute
 
 // errUndecided is the state of a directory without a known mark until the metadata is open.
 var errUndecided = errors.New("it has not been compared with the metadata yet")
+
+var errNoDescriptors = errors.New("the process has no free file descriptors: raise its limit (LimitNOFILE, " +
+	"ulimit -n) or fs.file-max, or find the client that keeps connections open")
+
+// A measuredUsage is a result of [Store.Usage].
+type measuredUsage struct {
+	usage blobstore.Usage
+	err   error
+}
 
 // A missingError is the reason why the directory at the path of the blobs is not the one that this node needs.
 type missingError struct{ error }
@@ -38,13 +51,22 @@ type presence struct {
 	thorough time.Time  // of the last thorough check
 	logged   string     // the last problem in the log; "" after the disk is back
 
-	trouble  atomic.Pointer[resource.Problem] // nil if the last check found nothing
-	shortage atomic.Pointer[resource.Problem] // nil unless the inodes or a quota decide the pressure
+	trouble       atomic.Pointer[resource.Problem] // nil if the last check found nothing
+	shortage      atomic.Pointer[resource.Problem] // nil unless the inodes or a quota decide the pressure
+	measured      atomic.Pointer[measuredUsage]    // of the last check; never nil after New
+	noDescriptors atomic.Bool                      // the last check could not open a file
 }
 
-// DiskError returns a [blobstore.ErrDisk] while the disk for blobs and uploads is missing or fails. It reads only
-// memory.
-func (s *Store) DiskError() error { return s.local.Err() }
+// DiskError returns an error while the disk for blobs and uploads is missing, fails or hangs. It reads only memory.
+func (s *Store) DiskError() error { return cmp.Or(s.local.Err(), s.dirWatch.err()) }
+
+// DescriptorError returns an error while the process cannot open files. It reads only memory.
+func (s *Store) DescriptorError() error {
+	if s.presence.noDescriptors.Load() {
+		return errNoDescriptors
+	}
+	return nil
+}
 
 // LacksBlobs reports whether the disk with the only copy of the blobs is missing, or has lost most of them. It reads
 // only memory.
@@ -60,6 +82,9 @@ func (s *Store) diskProblems() (all []resource.Problem) {
 			all = append(all, *p)
 		}
 	}
+	if err := s.DescriptorError(); err != nil {
+		all = append(all, resource.Problem{Reason: reasonFiles, Message: err.Error()})
+	}
 	return all
 }
 
@@ -69,10 +94,13 @@ func (s *Store) checkDisk() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	thorough := time.Since(p.thorough) >= thoroughEvery
-	disk, err := s.findDisk()
-	attached := false
-	if err == nil && s.local.Check(thorough) != nil {
-		err, attached = s.local.Attach(disk.Info), true
+	attached, err := s.attachDisk(thorough)
+	exhausted := datadir.NoDescriptors(err)
+	if before := p.noDescriptors.Swap(exhausted); exhausted && !before {
+		s.Log.Error("no free file descriptors", "err", err)
+	}
+	if inconclusive(err) {
+		return
 	}
 	if err != nil {
 		s.loseDiskLocked(err)
@@ -90,6 +118,25 @@ func (s *Store) checkDisk() {
 		p.thorough = time.Now()
 		s.compareBlobsLocked(thorough)
 	}
+}
+
+// attachDisk checks the disk, and attaches the blob store anew if the check fails. It reports whether it did.
+func (s *Store) attachDisk(thorough bool) (attached bool, err error) {
+	s.dirWatch.Begin()
+	disk, err := s.findDisk()
+	s.dirWatch.End()
+	if err != nil {
+		return false, err
+	}
+	if err := s.local.Check(thorough); err == nil || inconclusive(err) {
+		return false, err
+	}
+	return true, s.local.Attach(disk.Info)
+}
+
+// inconclusive reports whether an error of a check does not show that the disk has failed.
+func inconclusive(err error) bool {
+	return datadir.NoDescriptors(err) || errors.Is(err, stall.ErrStalled)
 }
 
 // loseDiskLocked detaches the blob store, and reports why.
@@ -206,7 +253,10 @@ func (s *Store) justRestored(disk datadir.Disk) bool {
 // the replicator fetch them.
 func (s *Store) compareBlobsLocked(repair bool) {
 	found, err := s.sample()
-	if err != nil || !found.mostMissing() { // after an error of the disk, the next check reports it
+	if err != nil { // the last finding stands, and the next check reports an error of the disk
+		return
+	}
+	if !found.mostMissing() {
 		s.presence.trouble.Store(nil)
 		return
 	}

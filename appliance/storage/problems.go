@@ -4,7 +4,7 @@ import "skerry.dev/skerry/kube/resource"
 
 // Problems returns what is wrong with the storage of this node. It reads only memory.
 func (s *Store) Problems() []resource.Problem {
-	all := append(s.diskProblems(), s.otherDisks()...)
+	all := s.diskProblems()
 	if why := s.bucketWriteError(); why != "" {
 		all = append(all, resource.Problem{Reason: "BucketWritesFail", Message: why})
 	}

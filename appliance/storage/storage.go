@@ -8,9 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/opencontainers/go-digest"
+	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config"
@@ -19,6 +18,7 @@ import (
 	"skerry.dev/skerry/appliance/storage/replicate"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/object"
+	"skerry.dev/skerry/blobstore/stall"
 	"skerry.dev/skerry/meta"
 )
 
@@ -60,6 +60,10 @@ type Store struct {
 
 	presence presence
 	notes    notes
+	dirWatch dirWatch
+
+	// Inquiries runs the parts of the status and of the metrics that read the disk.
+	Inquiries stall.Calls
 
 	Pending      pendingLinks                    // pushed blobs whose links may have failed
 	Pressure     atomic.Int64                    // the blobstore.Pressure of the disk, checked every second
@@ -80,6 +84,7 @@ func New(cfg Config) (*Store, error) {
 		Pending: pendingLinks{some: make(chan struct{}, 1)},
 	}
 	s.notes.machine = thisMachine()
+	s.dirWatch.Changed = s.logStall
 	s.warnEphemeral()
 	return s, s.openDisk()
 }

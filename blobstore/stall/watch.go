@@ -37,6 +37,13 @@ type Watch struct {
 	timer   *time.Timer   // calls count while operations wait
 }
 
+// Time runs one operation, and returns its error.
+func (w *Watch) Time(operation func() error) error {
+	w.Begin()
+	defer w.End()
+	return operation()
+}
+
 // Begin records the start of an operation. The caller must call End or EndUntimed after it.
 func (w *Watch) Begin() {
 	w.mu.Lock()

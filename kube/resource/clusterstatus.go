@@ -11,6 +11,8 @@ import (
 type Cluster struct {
 	Nodes      int      // including this node
 	Away       []string // names of the nodes that do not answer
+	Silent     []string // other nodes that missed the last poll; they may only be restarting
+	CutFrom    string   // the leader of the other nodes, if this node has none
 	Refusing   int      // nodes that answer, but refuse to work with this node
 	Copied     []string // nodes that were started twice, with their addresses
 	Clocks     []string // nodes whose clocks are wrong, and by how much
@@ -32,9 +34,9 @@ func (c Cluster) available() operatorv1.OperatorCondition {
 	switch {
 	case c.Leaderless:
 		return condition("Available", true, "ReadsOnly", "The registry serves pulls; pushes wait for a majority of its nodes")
-	case len(c.Away)+c.Refusing > 0:
+	case len(c.Away)+len(c.Silent)+c.Refusing > 0:
 		return condition("Available", true, "MinimumAvailability",
-			fmt.Sprintf("The registry has minimum availability: %d of %d nodes answer", c.ready(), c.Nodes))
+			fmt.Sprintf("The registry has minimum availability: %d of %d nodes answer", c.ready()-len(c.Silent), c.Nodes))
 	}
 	return condition("Available", true, "Ready", fmt.Sprintf("The registry is ready: all %d nodes answer", c.Nodes))
 }

@@ -140,7 +140,10 @@ func (c Config) degraded(f ConfigFacts) operatorv1.OperatorCondition {
 	for _, p := range f.Problems {
 		add(p.Reason, p.Message)
 	}
-	if f.Cluster.Leaderless { // before WritesRefused, which follows from it
+	switch { // before WritesRefused, which follows from these
+	case f.Cluster.CutFrom != "":
+		add("LeaderUnreachable", "This node is cut off from the leader "+f.Cluster.CutFrom+": its pulls may be stale")
+	case f.Cluster.Leaderless:
 		add("NoQuorum", "No majority of the nodes agrees on a leader: pushes and deletes are refused, pulls may be stale")
 	}
 	if f.Writes != "" {

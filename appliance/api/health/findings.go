@@ -18,14 +18,25 @@ func service(s api.Status) []Finding {
 	switch {
 	case !s.ReadReady:
 		return []Finding{{Critical, "RequestsRefused", "This node refuses all requests.", s.WriteError}}
+	case s.Cluster != nil && s.Cluster.CutFrom != "":
+		title := "This node is cut off from the leader " + s.Cluster.CutFrom + "."
+		return []Finding{{Critical, "LeaderUnreachable", title, s.WriteError}}
 	case s.Cluster != nil && s.Cluster.Leader == "":
-		return []Finding{{Critical, "NoQuorum", "The nodes have no leader.", s.WriteError}}
+		return []Finding{{Critical, "NoQuorum", "This node reaches no leader.", s.WriteError}}
 	case s.ReadOnly:
 		return []Finding{{Warning, "ReadOnly", "The registry is set to read-only.", s.WriteError}}
 	case !s.WriteReady:
 		return []Finding{{Critical, "WritesRefused", "Pushes are refused.", s.WriteError}}
 	}
 	return nil
+}
+
+// unknown returns a finding for each check that could not run (I15).
+func unknown(checks []string) (all []Finding) {
+	for _, check := range checks {
+		all = append(all, Finding{Warning, "StateUnknown", "A part of the state is unknown.", check})
+	}
+	return all
 }
 
 func data(s api.Status) (all []Finding) {

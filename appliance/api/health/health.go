@@ -42,7 +42,7 @@ func Judge(s api.Status, now time.Time) Verdict {
 		integrity(s.Integrity),
 		service(s), data(s), disk(s.Disk), Cluster(s.Cluster), certificates(s.TLS, now), upstreams(s.Upstreams),
 		webhooks(s.Webhooks), kubernetes(s.Kubernetes), policy(s.Policy), backups(s.Backup), updates(s.Updates),
-		directories(s.LDAP), sites(s.Sites), audit(s.AuditError),
+		directories(s.LDAP), sites(s.Sites), audit(s.AuditError), unknown(s.Unknown),
 	), s.Conditions)
 	slices.SortStableFunc(all, func(a, b Finding) int { return a.Level.rank() - b.Level.rank() })
 	if len(all) == 0 || all[0].Level == Note {
@@ -54,12 +54,14 @@ func Judge(s api.Status, now time.Time) Verdict {
 // Service returns a sentence about pulls and pushes. It has no names or numbers, so all users may read it.
 func Service(s api.Status) string {
 	incomplete := len(s.Quarantined)+len(s.Missing)+len(s.Lacking)+len(s.Disk.Unreadable)+len(s.Integrity) > 0 ||
-		s.Disk.LacksBlobs || s.Cluster != nil && s.Cluster.Lost+s.Cluster.Cut > 0
+		s.Partial || s.Behind || s.Disk.LacksBlobs || s.Cluster != nil && s.Cluster.Lost+s.Cluster.Cut > 0
 	switch {
 	case !s.ReadReady:
 		return "Images cannot be pulled here."
 	case s.Storage.Error != "":
 		return "Pulls and pushes can fail."
+	case s.Partial && s.WriteReady:
+		return "It is unknown whether images can be pulled and pushed."
 	case incomplete && !s.WriteReady:
 		return "Pulls of some images can fail, and pushes are refused."
 	case incomplete:
@@ -119,14 +121,15 @@ func meaning(c api.Condition) (level Level, title string) {
 // condition change, the problem is listed twice.
 func restates(line, reason string) bool {
 	words, known := map[string]string{
-		"NoQuorum":      "No majority of the nodes agrees",
-		"NodesAway":     " nodes do not answer: ",
-		"NodeCopied":    "Started a second time",
-		"ClocksDiffer":  "Clocks differ from",
-		"BlobsLost":     "Blobs that are on no node",
-		"BlobsCutOff":   "Blobs that are only on nodes",
-		"CopiesMissing": "Blobs with fewer copies",
-		"DataEphemeral": "the data directory is in memory",
+		"NoQuorum":          "No majority of the nodes agrees",
+		"LeaderUnreachable": "This node is cut off from the leader",
+		"NodesAway":         " nodes do not answer: ",
+		"NodeCopied":        "Started a second time",
+		"ClocksDiffer":      "Clocks differ from",
+		"BlobsLost":         "Blobs that are on no node",
+		"BlobsCutOff":       "Blobs that are only on nodes",
+		"CopiesMissing":     "Blobs with fewer copies",
+		"DataEphemeral":     "the data directory is in memory",
 	}[reason]
 	return known && strings.Contains(line, words)
 }

@@ -38,9 +38,12 @@ func TestEachProblemIsAFinding(t *testing.T) {
 		"ok": func(s *api.Status) {
 			s.TLS.Certificates = []api.Certificate{{From: "acme", NotAfter: &soon}}
 		},
-		"ok EventsGivenUp":         func(s *api.Status) { s.Webhooks[0].DeadLetters = 1 },
-		"critical RequestsRefused": func(s *api.Status) { s.ReadReady = false },
-		"critical WritesRefused":   func(s *api.Status) { s.WriteReady = false },
+		"ok EventsGivenUp":           func(s *api.Status) { s.Webhooks[0].DeadLetters = 1 },
+		"critical RequestsRefused":   func(s *api.Status) { s.ReadReady = false },
+		"critical WritesRefused":     func(s *api.Status) { s.WriteReady = false },
+		"critical LeaderUnreachable": func(s *api.Status) { s.Cluster.Leader, s.Cluster.CutFrom = "", "n2" },
+		"warning StateUnknown":       func(s *api.Status) { s.Unknown = []string{"no response"} },
+
 		"critical NoQuorum":        func(s *api.Status) { s.Cluster.Leader = "" },
 		"critical BlobsDamaged":    func(s *api.Status) { s.Quarantined = []digest.Digest{"sha256:0"} },
 		"critical BlobsLost":       func(s *api.Status) { s.Cluster.Lost = 1 },

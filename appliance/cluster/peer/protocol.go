@@ -103,6 +103,15 @@ type Status struct {
 	// Total is zero if its metadata has no checksums, as with older versions.
 	Total Total `json:"total,omitzero"`
 
+	// Problems has its other problems. Their messages do not name the node.
+	Problems []Problem `json:"problems,omitempty"`
+
+	// Unhealthy is set while it cannot commit changes, so that it should not become the leader.
+	Unhealthy bool `json:"unhealthy,omitempty"`
+
+	// UnreachableLeader is the server ID of its leader, if it cannot connect to that node.
+	UnreachableLeader string `json:"unreachableLeader,omitempty"`
+
 	Kubernetes bool        `json:"kubernetes,omitempty"` // whether it is connected to a Kubernetes cluster
 	InUse      InUseStatus `json:"inUse,omitzero"`       // only set on the leader
 

@@ -36,6 +36,9 @@ const (
 // NoRoom reports whether err comes from a disk without free bytes or inodes, or from a quota that is used up.
 func NoRoom(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
 
+// NoDescriptors reports whether err means that the process or the machine has no free file descriptors.
+func NoDescriptors(err error) bool { return errors.Is(err, unix.EMFILE) || errors.Is(err, unix.ENFILE) }
+
 // OpenOrCopy is [Open], but also accepts a directory on a read-only file system. For that it returns the result of
 // [Copy].
 func OpenOrCopy(path string, log *slog.Logger) (*Dir, error) {

@@ -41,6 +41,8 @@ func LookAtDisk(data string) (Disk, error) {
 	var record diskRecord
 	if b, err := os.ReadFile(filepath.Join(data, storageDisk)); err == nil { // without it, the blobs are compared
 		d.Recorded = json.Unmarshal(b, &record) == nil
+	} else if NoDescriptors(err) {
+		return d, err
 	}
 	d.id, d.WasMount = record.ID, record.Mount
 	if _, err := resolve(dir); err != nil {

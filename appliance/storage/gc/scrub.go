@@ -223,6 +223,9 @@ func (g *Collector) Check(ctx context.Context, found func(meta.Problem)) error {
 	}
 	return g.Expected(ctx, func(b meta.Blob, present bool) {
 		if !present {
+			if g.Storage.Copies != nil {
+				g.Storage.Copies.NoteMissing(b.Digest)
+			}
 			found(meta.Problem{
 				Invariant: "I1", Where: "blob " + b.Digest.String(),
 				What: fmt.Sprintf("%d bytes should be stored and are not: push or restore the blob again", b.Size),

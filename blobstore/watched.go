@@ -1,0 +1,149 @@
+package blobstore
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"skerry.dev/skerry/blobstore/stall"
+)
+
+// threadsMax limits the changes that run at a time, and the reads of a stalled disk. Each blocked system call holds a
+// thread.
+const threadsMax = 128
+
+var errStalled error = diskError{fmt.Errorf("it %w; see its errors with dmesg, and check its connection and whether "+
+	"its file system is frozen", stall.ErrStalled)}
+
+// watches time the system calls of a store. Each kind has its own, because the page cache completes reads and writes
+// while syncs hang, and a frozen file system completes syncs while writes hang.
+type watches struct {
+	reads, writes, syncs stall.Watch
+
+	threads chan struct{} // has a value for each running change
+}
+
+func newWatches(log *slog.Logger) *watches {
+	w := &watches{threads: make(chan struct{}, threadsMax)}
+	for kind, watch := range map[string]*stall.Watch{"read": &w.reads, "write": &w.writes, "sync": &w.syncs} {
+		watch.Changed = func(stalled bool) {
+			if stalled {
+				log.Error("the disk for blobs is stalled, refusing uploads", "operation", kind)
+				return
+			}
+			log.Info("the disk for blobs responds again", "operation", kind)
+		}
+	}
+	return w
+}
+
+// err returns an [ErrDisk] while the disk is stalled.
+func (w *watches) err() error {
+	if w.reads.Stalled() || w.writes.Stalled() || w.syncs.Stalled() {
+		return errStalled
+	}
+	return nil
+}
+
+// suspect reports whether changes have waited for so long that a test write is due. If that finishes, the disk is only
+// slow.
+func (w *watches) suspect() bool { return max(w.writes.Waited(), w.syncs.Waited()) >= stall.Suspect }
+
+// change runs a system call that changes files, unless the disk is stalled.
+func (w *watches) change(watch *stall.Watch, call func() error) error {
+	if err := w.takeThread(); err != nil {
+		return err
+	}
+	defer func() { <-w.threads }()
+	return watch.Time(call)
+}
+
+func (w *watches) takeThread() error {
+	for w.err() == nil {
+		select {
+		case w.threads <- struct{}{}: // without the cost of a timer
+			return nil
+		default:
+		}
+		select {
+		case w.threads <- struct{}{}:
+			return nil
+		case <-time.After(time.Second):
+		}
+	}
+	return errStalled
+}
+
+// read runs a system call that reads. A stalled disk may still serve reads, so it is refused only if many hang.
+func (w *watches) read(call func() error) error {
+	if w.err() != nil && w.reads.Waiting() >= threadsMax {
+		return errStalled
+	}
+	return w.reads.Time(call)
+}
+
+// A watched disk applies the stall rule to all changes.
+type watched struct {
+	*watches
+	disk disk
+}
+
+func (d watched) create(name string) (f *os.File, err error) {
+	err = d.change(&d.writes, func() error {
+		f, err = d.disk.create(name)
+		return err
+	})
+	return f, err
+}
+
+func (d watched) adopt(path, name string) (f *os.File, err error) {
+	err = d.change(&d.writes, func() error {
+		f, err = d.disk.adopt(path, name)
+		return err
+	})
+	return f, err
+}
+
+func (d watched) write(f *os.File, p []byte, off int64) (n int, err error) {
+	err = d.change(&d.writes, func() error {
+		n, err = d.disk.write(f, p, off)
+		return err
+	})
+	return n, err
+}
+
+func (d watched) allocate(f *os.File, off, n int64) error {
+	return d.change(&d.writes, func() error { return d.disk.allocate(f, off, n) })
+}
+
+func (d watched) truncate(f *os.File, size int64) error {
+	return d.change(&d.writes, func() error { return d.disk.truncate(f, size) })
+}
+
+func (d watched) flush(f *os.File) {
+	_ = d.change(&d.writes, func() error { // the next write reports a stall
+		d.disk.flush(f)
+		return nil
+	})
+}
+
+func (d watched) mkdir(name string) error {
+	return d.change(&d.writes, func() error { return d.disk.mkdir(name) })
+}
+
+func (d watched) rename(from, to string) error {
+	return d.change(&d.writes, func() error { return d.disk.rename(from, to) })
+}
+
+func (d watched) remove(name string) error {
+	return d.change(&d.writes, func() error { return d.disk.remove(name) })
+}
+
+func (d watched) sync(f *os.File) error {
+	return d.change(&d.syncs, func() error { return d.disk.sync(f) })
+}
+
+func (d watched) syncDir(name string) error {
+	return d.change(&d.syncs, func() error { return d.disk.syncDir(name) })
+}
