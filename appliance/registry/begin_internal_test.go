@@ -3,6 +3,7 @@ package registry
 import (
 	"errors"
 	"io"
+	"net/http"
 	"net/http/httptest"
 	"testing"
 	"testing/synctest"
@@ -28,5 +29,15 @@ func TestTheAnswerBeginsBeforeTheBlob(t *testing.T) {
 				t.Errorf("after %v: begun %t, flushed %t, length %q (%v)", c.takes, begun, w.Flushed, length, err)
 			}
 		})
+	}
+}
+
+func TestTheHeadersOfARangeDoNotWaitForTheDownload(t *testing.T) {
+	for _, remote := range []bool{false, true} {
+		w := httptest.NewRecorder()
+		headersFirst(w, meta.Blob{Remote: remote}).WriteHeader(http.StatusPartialContent)
+		if w.Flushed != remote {
+			t.Errorf("remote %t: flushed %t", remote, w.Flushed)
+		}
 	}
 }
