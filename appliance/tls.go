@@ -26,11 +26,7 @@ func (a *Appliance) openTLS() (err error) {
 		cfg.Files = &tls.Files{Cert: a.cfg.TLSCert, Key: a.cfg.TLSKey}
 	}
 	if a.cfg.TLS == config.TLSACME {
-		id, err := a.dir.NodeID(a.cfg.Node)
-		if err != nil {
-			return err
-		}
-		cfg.ACME = a.cfg.ACMEServer(a.cluster.Certificates(id))
+		cfg.ACME = a.cfg.ACMEServer(a.cluster.Certificates(a.cluster.Server))
 	}
 	if a.tls, err = tls.OpenPublic(cfg); err != nil {
 		return fmt.Errorf("open certificates: %w", err)

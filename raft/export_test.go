@@ -161,3 +161,11 @@ func (n *Node) BlockMainLoop() (release func()) {
 	n.heartbeats.screened <- hraft.RPC{RespChan: response}
 	return func() { <-response }
 }
+
+// OfferCorrupt passes an entry with a wrong checksum to the node, as an older leader would.
+func (n *Node) OfferCorrupt() error {
+	e := &hraft.Log{Index: 1, Term: 1}
+	addSums([]*hraft.Log{e})
+	e.Term = 1 << 20
+	return n.admit(hraft.RPC{Command: &hraft.AppendEntriesRequest{Term: n.raft.CurrentTerm(), Entries: []*hraft.Log{e}}})
+}

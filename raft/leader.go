@@ -136,6 +136,7 @@ func (n *Node) cutLog() {
 // noteLeader records the current leader. If it is this node, it accepts commands after it has applied everything that
 // former leaders committed.
 func (n *Node) noteLeader() {
+	n.rejected.Store(nil) // it was about the former leader
 	address, id := n.raft.LeaderWithID()
 	to := Server{ID: string(id), Address: string(address)}
 	if to.ID == n.cfg.NodeID && n.raft.State() != hraft.Leader {

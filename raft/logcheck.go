@@ -67,6 +67,9 @@ func (c logCheck) run() (log checkedLog, err error) {
 			first, last = log.list.Segments[0].MinIndex, end
 		}
 	}
+	if last == 0 { // a rewrite leaves no entry if the last one is corrupt and in the checkpoint
+		last = min(log.tail.last, c.checkpoint)
+	}
 	if last < c.reach {
 		return log, fmt.Errorf("%w: the log ends before entry %d", ErrDamaged, c.reach)
 	}

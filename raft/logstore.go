@@ -109,7 +109,7 @@ func (s *logStore) rewriteLocked(check logCheck, cause error) error {
 		return fmt.Errorf("rewrite log: %w", err)
 	}
 	s.repairs.Inc()
-	s.log.log.Warn("repaired log, no change is lost", "first_index", r.first, "err", cause)
+	s.log.log.Warn("log repaired, no change is lost", "first_index", r.first, "err", cause)
 	return nil
 }
 

@@ -55,6 +55,7 @@ func Start(cfg Config, sm StateMachine) (_ *Node, err error) {
 	if err := n.loadDiverged(); err != nil {
 		return nil, err
 	}
+	n.saveOwner()
 	if err := n.run(); err != nil {
 		return nil, err
 	}

@@ -102,9 +102,6 @@ func (n *Node) verifyPatiently() {
 // verify reads log and vote from the disk, and repairs them. Earlier attempts have been failing for the given time.
 func (n *Node) verify(failing time.Duration) error {
 	err := n.logs.verify(n.closing)
-	if errors.Is(err, ErrDamaged) { // a truncation may have disturbed it
-		err = n.logs.verify(n.closing)
-	}
 	if errors.Is(err, ErrDamaged) || isUnreadable(err) && failing >= unreadableMax {
 		err = n.repairLog()
 	}
@@ -141,17 +138,35 @@ func (n *Node) LogWarning() error {
 	return nil
 }
 
-// verify checks all segments. Appends continue meanwhile.
+// VerifyLog reads the entire log from the disk. If that fails, the node starts a repair.
+func (n *Node) VerifyLog() error {
+	if err := n.Damage(); err != nil {
+		return err
+	}
+	err := n.logs.verify(n.closing)
+	if err != nil {
+		n.logs.requestVerify()
+	}
+	return err
+}
+
+// verify checks all segments. Appends and truncations continue meanwhile, and can disturb the check. So it is repeated
+// without them if it finds corruption.
 func (s *logStore) verify(closing <-chan struct{}) error {
 	s.writing.Lock()
 	check := s.checkLocked()
 	s.writing.Unlock()
 	check.closing = closing
-	_, err := check.run()
+	if _, err := check.run(); !errors.Is(err, ErrDamaged) {
+		return err
+	}
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	_, err := s.checkLocked().run()
 	return err
 }
 
-// repair rewrites and reopens the log, if it fails a check during which nothing changes it.
+// repair rewrites and reopens the log, if it still fails the check.
 func (s *logStore) repair() error {
 	s.writing.Lock()
 	defer s.writing.Unlock()

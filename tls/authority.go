@@ -23,6 +23,9 @@ const (
 	authorityLast  = year // remaining validity at which the certificate is renewed
 )
 
+// caName begins the name of each authority that this package creates.
+const caName = "Skerry CA "
+
 // An authority is a CA key with its certificate. It is immutable.
 type authority struct {
 	key  *ecdsa.PrivateKey
@@ -63,7 +66,7 @@ func selfSigned(key *ecdsa.PrivateKey, end time.Time) (*authority, error) {
 	template := &x509.Certificate{
 		SerialNumber: new(big.Int).SetBytes(serial[:16]),
 		// The name is derived from the key, so that a renewed certificate belongs to the same authority.
-		Subject:               pkix.Name{CommonName: "Skerry CA " + hex.EncodeToString(id[:4])},
+		Subject:               pkix.Name{CommonName: caName + hex.EncodeToString(id[:4])},
 		NotBefore:             time.Unix(0, 0),
 		NotAfter:              end,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -84,6 +85,16 @@ func (k *caStore) settle() {
 	k.last, k.interim = nil, false
 }
 
+// putBack is the remedy for a corrupt file of the authority.
+const putBack = "copy the file from another node or a backup"
+
+// CheckAuthority returns the error that a start would give for the authority in dir. It writes nothing.
+func CheckAuthority(dir string) error {
+	k := caStore{dir: dir, log: slog.New(slog.DiscardHandler)}
+	_, err := k.open(time.Now())
+	return err
+}
+
 // open reads the authority, or creates it in memory. The caller must hold k.mu.
 func (k *caStore) open(now time.Time) (*authority, error) {
 	keyPath, certPath := filepath.Join(k.dir, caKeyFile), filepath.Join(k.dir, caCertFile)
@@ -105,7 +116,8 @@ func (k *caStore) open(now time.Time) (*authority, error) {
 	}
 	key, err := parseKey(keyPEM)
 	if err != nil {
-		return nil, fmt.Errorf("read authority: %s is damaged: %w", keyPath, err)
+		return nil, fmt.Errorf("read authority: %s is damaged: %w; %s, or remove it and %s and install the new "+
+			"authority on all clients", keyPath, err, putBack, caCertFile)
 	}
 	if certPEM == nil {
 		k.log.Info("certificate authority created", "file", certPath)
@@ -121,7 +133,8 @@ func (k *caStore) open(now time.Time) (*authority, error) {
 			certPath, keyPath)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read authority: %s is damaged: %w", certPath, err)
+		return nil, fmt.Errorf("read authority: %s is damaged: %w; %s, or remove it to get a new certificate for "+
+			"the same key", certPath, err, putBack)
 	}
 	return a, nil
 }
@@ -134,6 +147,12 @@ func parseAuthority(key *ecdsa.PrivateKey, certPEM []byte) (*authority, error) {
 	}
 	if !key.PublicKey.Equal(cert.PublicKey) {
 		return nil, ErrAuthority
+	}
+	// Only the signature shows a flipped bit in the other fields. An operator's certificate may have another issuer.
+	if strings.HasPrefix(cert.Subject.CommonName, caName) || strings.HasPrefix(cert.Issuer.CommonName, caName) {
+		if err := cert.CheckSignatureFrom(cert); err != nil {
+			return nil, err
+		}
 	}
 	return &authority{key, cert, certPEM}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
 	"strings"
 )
 
@@ -22,11 +23,10 @@ const (
 //
 // A stored ID that is invalid is replaced, unless the log has it already; see [Dir.CheckNodeID].
 func (d *Dir) NodeID(node string) (string, error) {
-	b, err := os.ReadFile(d.Join(nodeID))
+	id, err := d.StoredNodeID()
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("read node id: %w", err)
+		return "", err
 	}
-	id := strings.TrimSpace(string(b))
 	if err == nil && (validID(id) || d.has(Raft) || d.has(Member)) {
 		return id, nil
 	}
@@ -37,7 +37,31 @@ func (d *Dir) NodeID(node string) (string, error) {
 		return r
 	}, node)
 	id = name[:min(len(name), idNameMax)] + "." + strings.ToLower(rand.Text())
-	return id, d.Write(nodeID, id+"\n")
+	return id, d.WriteNodeID(id)
+}
+
+// NodeIDFile returns the path of the file with the ID.
+func (d *Dir) NodeIDFile() string { return d.Join(nodeID) }
+
+// StoredNodeID returns the content of that file.
+func (d *Dir) StoredNodeID() (string, error) {
+	b, err := os.ReadFile(d.NodeIDFile())
+	if err != nil {
+		return "", fmt.Errorf("read node id: %w", err)
+	}
+	return strings.TrimSpace(string(b)), nil
+}
+
+// WriteNodeID replaces the content of that file.
+func (d *Dir) WriteNodeID(id string) error { return d.Write(nodeID, id+"\n") }
+
+// randomHalves matches the two halves of the random part of an ID.
+var randomHalves = regexp.MustCompile(`\.([a-z2-7]{13})([a-z2-7]{13})$`)
+
+// IsOtherNode reports whether id belongs to another node than own does, and so is not a corrupt copy of it.
+func IsOtherNode(id, own string) bool {
+	halves := randomHalves.FindStringSubmatch(id)
+	return halves != nil && !strings.Contains(own, halves[1]) && !strings.Contains(own, halves[2])
 }
 
 // CheckNodeID returns an error if other nodes cannot know this one by id. Such an ID works only without TLS.
