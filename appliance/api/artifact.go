@@ -9,12 +9,13 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// These are results of [ArtifactKind]. The kind of an SBOM may be followed by its format, as in "SBOM (SPDX)".
+// These are the kinds of artifacts. The kind of an SBOM may be followed by its format, as in "SBOM (SPDX)".
 const (
 	KindSignature   = "signature"
 	KindAttestation = "attestation"
 	KindSBOM        = "SBOM"
 	KindChart       = "Helm chart"
+	KindBundle      = "Sigstore bundle" // a signature or an attestation whose content cannot be read
 )
 
 // ArtifactKind returns the common name of an artifact, or "" if it has none. Each argument may be empty.

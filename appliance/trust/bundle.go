@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
 // signPredicate is the type of the statement by which cosign signs an image. Statements of other types are
@@ -41,6 +43,31 @@ type bundleDocument struct {
 // rawBytes is a certificate in a bundle.
 type rawBytes struct {
 	DER []byte `json:"rawBytes"`
+}
+
+// errAttestation is returned for a statement that is no signature.
+var errAttestation = errors.New("this is an attestation")
+
+// IsBundle reports whether a media type is that of a Sigstore bundle.
+func IsBundle(mediaType string) bool { return strings.HasPrefix(mediaType, bundleType) }
+
+// BundleAttests reports whether the bundle in a layer is an attestation, and not a signature. It verifies nothing.
+func BundleAttests(layer ocispec.Descriptor, blob func(ocispec.Descriptor) ([]byte, error)) (bool, error) {
+	if layer.Size > signatureBytesMax {
+		return true, nil
+	}
+	text, err := blob(layer)
+	if err != nil {
+		return false, err
+	}
+	s, err := readBundle(text)
+	if err == nil {
+		_, err = s.claim()
+	}
+	if errors.Is(err, errAttestation) {
+		return true, nil
+	}
+	return false, err
 }
 
 // readBundle parses a signature in the format that cosign uses since version 3.
@@ -88,7 +115,7 @@ func readStatement(payload []byte) (c claim, err error) {
 		return c, fmt.Errorf("read signed statement: %w", err)
 	}
 	if s.Predicate != signPredicate {
-		return c, fmt.Errorf("this is an attestation (%s), not a signature", s.Predicate)
+		return c, fmt.Errorf("%w (%s), not a signature", errAttestation, s.Predicate)
 	}
 	for _, one := range s.Subjects {
 		for algorithm, hex := range one.Digests {

@@ -34,13 +34,14 @@ type Config struct {
 type Catalog struct {
 	Config
 	platforms lru.Cache[digest.Digest, string] // by the digest of the image configuration
+	kinds     lru.Cache[digest.Digest, string] // of Sigstore bundles, by the digest of the manifest
 	scans     chan struct{}                    // holds a token for each running request that reads all names
 }
 
 var _ api.ImagesOperator = (*Catalog)(nil)
 
 const (
-	// platformsMax is the number of platforms that are cached.
+	// platformsMax is the number of platforms, and of kinds, that are cached.
 	platformsMax = 8192
 	// scansMax is the number of requests that may read all names at the same time. Other requests wait.
 	scansMax = 2
@@ -49,7 +50,8 @@ const (
 // New returns a Catalog.
 func New(cfg Config) *Catalog {
 	platforms := lru.New[digest.Digest, string](platformsMax)
-	return &Catalog{Config: cfg, platforms: platforms, scans: make(chan struct{}, scansMax)}
+	kinds := lru.New[digest.Digest, string](platformsMax)
+	return &Catalog{Config: cfg, platforms: platforms, kinds: kinds, scans: make(chan struct{}, scansMax)}
 }
 
 // scan waits until the caller may read all names. The caller must call done at the end.

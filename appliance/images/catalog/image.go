@@ -66,7 +66,7 @@ func (c *Catalog) Image(ctx context.Context, v api.Viewer, repo meta.RepoName, r
 	if err := c.addTagged(v, &i); err != nil {
 		return i, err
 	}
-	if i.Referrers, err = c.referrers(repo, m.Digest); err != nil {
+	if i.Referrers, err = c.referrers(ctx, repo, m.Digest); err != nil {
 		return i, err
 	}
 	if v.Admin && !c.Shared() {
@@ -151,14 +151,16 @@ func (c *Catalog) addTagged(v api.Viewer, i *api.Image) error {
 }
 
 // referrers lists the artifacts that refer to d: by their subject, or by a tag as cosign makes it.
-func (c *Catalog) referrers(repo meta.RepoName, d digest.Digest) ([]api.Referrer, error) {
+func (c *Catalog) referrers(ctx context.Context, repo meta.RepoName, d digest.Digest) ([]api.Referrer, error) {
+	ctx, cancel := context.WithTimeout(ctx, configPatience)
+	defer cancel()
 	found, _, err := c.Meta.Referrers(repo, d, "", "", graph.ManifestsMax)
 	if err != nil {
 		return nil, err
 	}
 	all := make([]api.Referrer, 0, len(found))
 	for _, r := range found {
-		kind := api.ArtifactKind("", r.ArtifactType, r.Annotations)
+		kind := c.kindOf(ctx, repo, r)
 		all = append(all, api.Referrer{Type: r.ArtifactType, Kind: kind, Digest: r.Digest, Bytes: r.Size})
 	}
 	for _, tag := range meta.AttachedTags(d) {

@@ -113,7 +113,11 @@ func (c *Catalog) add(
 	}
 	if !manifest.IsImageConfig(config.MediaType) {
 		o.kind, config.Digest = cmp.Or(o.kind, cut(cmp.Or(m.ArtifactType, in.ArtifactType, config.MediaType))), ""
-		o.label = cmp.Or(o.label, api.ArtifactKind("", o.kind, in.Annotations))
+		if o.label == "" {
+			o.label = c.kindOf(ctx, repo, ocispec.Descriptor{
+				Digest: m.Digest, ArtifactType: o.kind, Annotations: in.Annotations,
+			})
+		}
 	}
 	o.platforms, o.configs = append(o.platforms, p), append(o.configs, config.Digest)
 	return nil
