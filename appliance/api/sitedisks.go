@@ -46,6 +46,8 @@ type SiteDisk struct {
 	Without []digest.Digest `json:"without,omitempty"`
 	// Notes say why the disk may lack images that its writer expects.
 	Notes []string `json:"notes,omitempty"`
+	// Lacking names the images that rollouts select, but that are not completely at the centre.
+	Lacking []string `json:"lacking,omitempty"`
 }
 
 // A DiskImage is an image that must travel on a disk.
@@ -59,6 +61,31 @@ type DiskImage struct {
 	With []digest.Digest `json:"with,omitempty"`
 	// Rollout names the rollout that needs the image. Only a site sets it.
 	Rollout string `json:"rollout,omitempty"`
+	// Attached replaces With if the centre has listed the attachments. Only a site sets it.
+	Attached *Attachments `json:"attached,omitempty"`
+}
+
+// Attachments are the parts of an image at the centre that its digest does not determine.
+type Attachments struct {
+	Manifests []Attachment `json:"manifests,omitempty"`
+	// Optional lists the foreign layers, and the entries of unknown types, that the centre has.
+	Optional []digest.Digest `json:"optional,omitempty"`
+	// Absent lists manifests that belong to the image, but that the centre lacks.
+	Absent []digest.Digest `json:"absent,omitempty"`
+	// Truncated names the limit that the image exceeds, if any.
+	Truncated string `json:"truncated,omitempty"`
+}
+
+// Empty reports whether a lists nothing. a may be nil.
+func (a *Attachments) Empty() bool {
+	return a == nil || len(a.Manifests)+len(a.Optional)+len(a.Absent) == 0 && a.Truncated == ""
+}
+
+// An Attachment is a signature, an attestation or an SBOM. It has an attachment tag, or it is a referrer of Subject.
+type Attachment struct {
+	Digest  digest.Digest `json:"digest"`
+	Tag     meta.Tag      `json:"tag,omitempty"`
+	Subject digest.Digest `json:"subject,omitempty"`
 }
 
 // SiteReported is the result of a report that has come on a disk.
@@ -86,8 +113,8 @@ type CentreDisk struct {
 	Full    string       `json:"full,omitempty"` // why the blobs of the request do not fit
 }
 
-// diskBodyMax limits a [CentreDiskRequest], in bytes. It has whole revisions.
-const diskBodyMax = 32 << 20
+// diskBodyMax limits a [CentreDiskRequest], in bytes. It has whole revisions and lists of attachments.
+const diskBodyMax = 64 << 20
 
 func (h *handler) siteDiskRoutes() []route {
 	take := func(w http.ResponseWriter, r *http.Request, _ string) error {

@@ -209,6 +209,7 @@ type SitesSummary struct {
 	Held     bool            `json:"held,omitempty"`
 	Failed   int             `json:"failed,omitempty"` // the number of sites
 	Degraded []RolloutStatus `json:"degraded,omitempty"`
+	Unknown  string          `json:"unknown,omitempty"` // why the other fields may lack a problem
 }
 
 // The actions of a [CentreChange].

@@ -79,7 +79,8 @@ func siteWrite(c *cli.Context) error {
 		return m.broken(err)
 	}
 	m.end()
-	if result.Notes = append(result.Notes, content.Notes...); content.Held {
+	result.Notes = slices.Concat(result.Notes, content.Notes, result.Foreign)
+	if content.Held {
 		result.Notes = append(result.Notes, "the disk has only the withdrawals, because "+sites.HeldProblem)
 	}
 	others, _ := d.Sites() // they are only for a note

@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -28,11 +29,14 @@ func (s *Revisions) Had(r *Report, wanted *Wanted, state digest.Digest) (all []I
 		}
 	}
 	for _, got := range r.Rollouts {
-		reported, err := s.Get(got.Revision)
+		reported, err := s.Images(got.Revision, got.Attached)
+		if err != nil { // of an unknown list, no attachment counts
+			reported, err = s.Images(got.Revision, "")
+		}
 		if err != nil { // of an unknown revision, nothing counts
 			continue
 		}
-		for n, i := range reported.Images {
+		for n, i := range reported {
 			if !got.Missing.Has(n) && !skipped[i.Ref()] {
 				all = append(all, i)
 			}
@@ -41,18 +45,20 @@ func (s *Revisions) Had(r *Report, wanted *Wanted, state digest.Digest) (all []I
 	return all
 }
 
-// Lacking returns the images of a revision that a site must get, if it has the images in had.
-func (j *Judge) Lacking(wanted digest.Digest, had []Image) ([]Image, error) {
-	revision, err := j.revisions.Get(wanted)
+// Lacking returns the images of a rollout that a site must get, if it has the images in had.
+func (j *Judge) Lacking(wanted Rollout, had []Image) ([]Image, error) {
+	images, err := j.revisions.Images(wanted.Revision, wanted.Attached)
 	if err != nil {
 		return nil, err
 	}
-	key := func(i Image) string { return fmt.Sprint(i.Ref(), i.Without, i.Extras) }
+	key := func(i Image) string {
+		return fmt.Sprint(i.Ref(), i.Without, i.Extras, *cmp.Or(i.Attached, &api.Attachments{}))
+	}
 	has := make(map[string]bool, len(had))
 	for _, i := range had {
 		has[key(i)] = true
 	}
-	return slices.DeleteFunc(slices.Clone(revision.Images), func(i Image) bool {
+	return slices.DeleteFunc(slices.Clone(images), func(i Image) bool {
 		return has[key(i)] || j.withdrawn[i.Ref()]
 	}), nil
 }
@@ -64,7 +70,8 @@ func (i Image) OnDisk(platforms []string) api.DiskImage {
 	}
 }
 
-// Entries returns the manifests of an index that a site with these platforms needs. Other manifests have none.
+// Entries returns the manifests of an index that a site of release 1.1.0 demands for these platforms. They include the
+// attestations of all platforms.
 func Entries(payload []byte, platforms []string) (all []digest.Digest) {
 	for _, entry := range manifest.Stored(payload).Manifests {
 		if runs(platforms, entry.Platform) && manifest.IsManifest(entry.MediaType) {

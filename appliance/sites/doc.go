@@ -4,6 +4,7 @@
 //	site ── Report ──▶ centre     what the site has, and what has failed
 //	site ◀── State ─── centre     the revisions that the site must have, and the withdrawals
 //	site ◀─ Revision ─ centre     names, tags, digests and sizes; the images come through /v2/
+//	site ◀─── List ─── centre     the signatures and other attachments of these images
 //
 // The site always asks, and the centre never calls a site. No message depends on the way that it travels. An [Order]
 // tells an old message from a new one without a clock. A [Judge] turns a report into a row of the table, in the same

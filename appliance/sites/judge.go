@@ -17,6 +17,9 @@ const missingNamesMax = 100
 // notYet is why a site waits whose report is about an older state.
 const notYet = "the site has not taken the latest changes yet"
 
+// olderSite is the note for a site of release 1.1.0 whose images have attachments.
+const olderSite = "the site does not check the list of attachments, so signatures may be missing; upgrade this site"
+
 // A Judge turns reports into rows of the table. One goroutine uses it for one table.
 type Judge struct {
 	revisions *Revisions
@@ -60,6 +63,13 @@ func (j *Judge) Row(wanted *Wanted, state digest.Digest, r *Report, seen time.Ti
 	for _, want := range wanted.Rollouts {
 		got := r.Rollout(want.Name)
 		c := j.count(want.Revision, got, wanted.Spec.Platforms)
+		switch {
+		case got.Revision == "" || want.Attached == "" || want.Attached == cmp.Or(got.Attached, EmptyList):
+		case got.Attached == "" && !r.Unlisted:
+			row.Notes = append(slices.Clip(r.Notes), olderSite)
+		case !got.Missing.Any():
+			got.Waits = cmp.Or(got.Waits, notYet)
+		}
 		one := judgeRollout(want, got, c)
 		row.Ready, row.Images, row.ToComeBytes = row.Ready+c.ready, row.Images+c.images, row.ToComeBytes+c.toCome
 		row.Rollouts = append(row.Rollouts, one)
@@ -84,8 +94,8 @@ func (j *Judge) Row(wanted *Wanted, state digest.Digest, r *Report, seen time.Ti
 	if r.Problem != "" {
 		row.State, row.Problem = api.StateFailed, r.Problem
 	}
-	if row.Problem == "" && len(r.Notes) > 0 {
-		row.Problem = r.Notes[0]
+	if row.Problem == "" && len(row.Notes) > 0 {
+		row.Problem = row.Notes[0]
 	}
 	return row
 }

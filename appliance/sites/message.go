@@ -80,6 +80,8 @@ type Rollout struct {
 	Revision digest.Digest            `json:"revision,omitempty"` // empty until the rollout has one
 	Paused   bool                     `json:"paused,omitempty"`
 	Windows  []resource.RolloutWindow `json:"windows,omitempty"`
+	// Attached names the [List] for Revision. A centre of release 1.1.0 sends none.
+	Attached digest.Digest `json:"attached,omitempty"`
 }
 
 // A Report is what a site tells its centre.
@@ -90,6 +92,8 @@ type Report struct {
 	Rollouts []RolloutReport `json:"rollouts,omitempty"`
 	// Withdrawals are those that the site keeps although the last state lacked them.
 	Withdrawals []api.Withdrawal `json:"withdrawals,omitempty"`
+	// Unlisted asks for the full state, because the stored one names no list for a rollout. Release 1.1.0 drops that name.
+	Unlisted bool `json:"unlisted,omitempty"`
 
 	CanFetch     bool   `json:"canFetch,omitempty"`
 	ToComeBytes  int64  `json:"toComeBytes,omitempty"`
@@ -108,7 +112,8 @@ type Report struct {
 type RolloutReport struct {
 	Name     string        `json:"name"`
 	Revision digest.Digest `json:"revision,omitempty"`
-	Missing  Bits          `json:"missing,omitempty"` // by the position of the image in the revision
+	Attached digest.Digest `json:"attached,omitempty"` // the list that the site has checked
+	Missing  Bits          `json:"missing,omitempty"`  // by the position of the image in the revision
 	Problems []string      `json:"problems,omitempty"`
 	Waits    string        `json:"waits,omitempty"` // why the site does not go on, although nothing has failed
 }
@@ -153,7 +158,7 @@ func (r *Report) Trim() {
 	r.Rollouts = first(r.Rollouts, rolloutsMax)
 	for i := range r.Rollouts {
 		o := &r.Rollouts[i]
-		cut(wordBytesMax, &o.Name, (*string)(&o.Revision))
+		cut(wordBytesMax, &o.Name, (*string)(&o.Revision), (*string)(&o.Attached))
 		cut(textBytesMax, &o.Waits)
 		o.Missing, o.Problems = first(o.Missing, resource.RolloutImagesMax/8+1), texts(o.Problems)
 	}

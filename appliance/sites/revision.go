@@ -9,6 +9,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
@@ -40,8 +41,10 @@ type Image struct {
 	Platforms map[string]int64 `json:"platforms,omitempty"`
 	// Without lists the manifests of an index that the centre does not have either.
 	Without []digest.Digest `json:"without,omitempty"`
-	// Extras lists the signatures and the other artifacts that belong to the image.
+	// Extras lists some attachments of the image itself. Sites of release 1.1.0 know no others.
 	Extras []digest.Digest `json:"extras,omitempty"`
+	// Attached is the entry of the image in a [List], and no part of the revision. It is nil if there is no list.
+	Attached *api.Attachments `json:"-"`
 }
 
 // A Ref identifies an image, whatever its tags are.
@@ -64,6 +67,28 @@ func (i Image) Name() Name { return Name{i.Repository, i.Tag} }
 
 // String returns the image as people name it.
 func (i Image) String() string { return string(i.Repository) + ":" + string(i.Tag) }
+
+// Attachments returns the attachments for all platforms. Without a list, the extras count as referrers of the image.
+// The caller must not change the result.
+func (i Image) Attachments() (all []api.Attachment) {
+	if i.Attached != nil {
+		return i.Attached.Manifests
+	}
+	for _, d := range i.Extras {
+		all = append(all, api.Attachment{Digest: d, Subject: i.Digest})
+	}
+	return all
+}
+
+// TaggedAttachments returns the attachments that have tags.
+func (i Image) TaggedAttachments() (all []Image) {
+	for _, a := range i.Attachments() {
+		if a.Tag != "" {
+			all = append(all, Image{Repository: i.Repository, Tag: a.Tag, Digest: a.Digest})
+		}
+	}
+	return all
+}
 
 // SizeFor returns how many bytes a site with these platforms needs at most. No platforms mean all.
 func (i Image) SizeFor(platforms []string) int64 {
@@ -115,7 +140,7 @@ type Set struct {
 	names map[Name]bool
 }
 
-// Add adds images with their tags and their extras.
+// Add adds images with their tags and their attachments.
 func (s *Set) Add(images []Image) {
 	if s.refs == nil && len(images) > 0 {
 		s.refs, s.names = map[Ref]bool{}, map[Name]bool{}
@@ -124,6 +149,12 @@ func (s *Set) Add(images []Image) {
 		s.refs[i.Ref()], s.names[i.Name()] = true, true
 		for _, d := range i.Extras {
 			s.refs[Ref{i.Repository, d}] = true
+		}
+		for _, a := range i.Attachments() {
+			s.refs[Ref{i.Repository, a.Digest}] = true
+			if a.Tag != "" {
+				s.names[Name{i.Repository, a.Tag}] = true
+			}
 		}
 	}
 }

@@ -2,14 +2,17 @@ package sites
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
@@ -89,22 +92,14 @@ func unpack(stored []byte) ([]byte, error) {
 	return plain.ReadAll(z, "the record", RecordBytesMax)
 }
 
-// Revisions are the stored revisions of a centre or of a site. They are safe for concurrent use.
-type Revisions struct {
-	meta   *meta.Store
-	kind   string
-	parsed lru.Cache[digest.Digest, *Revision]
+// records are the records of one kind that are named by the digests of their JSON.
+type records struct {
+	meta *meta.Store
+	kind string
 }
 
-// NewRevisions returns the revisions that are records of one kind.
-func NewRevisions(store *meta.Store, kind string) *Revisions {
-	const parsedMax = 64
-	parsed := lru.New[digest.Digest, *Revision](parsedMax)
-	return &Revisions{store, kind, parsed}
-}
-
-// Put stores the JSON of a revision, unless it is there. It returns [meta.ErrName] if the revision is too large.
-func (s *Revisions) Put(ctx context.Context, doc []byte) error {
+// Put stores a document, unless it is there. It returns [meta.ErrName] if the document is too large.
+func (s records) Put(ctx context.Context, doc []byte) error {
 	d := digest.FromBytes(doc)
 	if s.Has(d) {
 		return nil
@@ -113,19 +108,42 @@ func (s *Revisions) Put(ctx context.Context, doc []byte) error {
 	return err
 }
 
-// Has reports whether a revision is stored.
-func (s *Revisions) Has(d digest.Digest) bool {
+// Has reports whether a document is stored.
+func (s records) Has(d digest.Digest) bool {
 	_, err := s.meta.Resource(s.kind, "", d.String())
 	return err == nil
 }
 
-// JSON returns a revision as it travels, or [meta.ErrNotFound].
-func (s *Revisions) JSON(d digest.Digest) ([]byte, error) {
+// JSON returns a document as it travels, or [meta.ErrNotFound].
+func (s records) JSON(d digest.Digest) ([]byte, error) {
 	r, err := s.meta.Resource(s.kind, "", d.String())
 	if err != nil {
-		return nil, fmt.Errorf("revision %.80s: %w", d, err)
+		return nil, fmt.Errorf("%s %.80s: %w", s.kind, d, err)
 	}
 	return unpack(r.Doc)
+}
+
+// Sweep deletes all documents except those in keep.
+func (s records) Sweep(ctx context.Context, keep map[digest.Digest]bool) error {
+	return Sweep(ctx, s.meta, s.kind, func(name string) bool { return keep[digest.Digest(name)] })
+}
+
+// Revisions are the stored revisions of a centre or of a site. They are safe for concurrent use.
+type Revisions struct {
+	records
+	Lists  Lists
+	parsed lru.Cache[digest.Digest, *Revision]
+	listed lru.Cache[[2]digest.Digest, []Image] // by revision and list
+}
+
+// NewRevisions returns the revisions that are records of one kind. Their lists have another kind, because a leader of
+// release 1.1.0 would delete them as unused revisions.
+func NewRevisions(store *meta.Store, kind string) *Revisions {
+	const parsedMax, listedMax = 64, 16
+	return &Revisions{
+		records: records{store, kind}, Lists: Lists{records{store, kind + "Attachments"}},
+		parsed: lru.New[digest.Digest, *Revision](parsedMax), listed: lru.New[[2]digest.Digest, []Image](listedMax),
+	}
 }
 
 // Get returns a revision, or [meta.ErrNotFound]. For the empty digest, it returns a revision without images.
@@ -147,7 +165,28 @@ func (s *Revisions) Get(d digest.Digest) (*Revision, error) {
 	return r, err
 }
 
-// Sweep deletes all revisions except those in keep.
-func (s *Revisions) Sweep(ctx context.Context, keep map[digest.Digest]bool) error {
-	return Sweep(ctx, s.meta, s.kind, func(name string) bool { return keep[digest.Digest(name)] })
+// Images returns the images of a revision with their attachments in a list, or [meta.ErrNotFound]. Both digests may be
+// empty. The caller must not change the result.
+func (s *Revisions) Images(revision, list digest.Digest) ([]Image, error) {
+	r, err := s.Get(revision)
+	if err != nil {
+		return nil, err
+	}
+	if list == "" {
+		return r.Images, nil
+	}
+	key := [2]digest.Digest{revision, list}
+	if images, known := s.listed.Get(key); known {
+		return images, nil
+	}
+	attached, err := Reader(s.Lists.JSON).List(list)
+	if err != nil {
+		return nil, err
+	}
+	images, none := slices.Clone(r.Images), new(api.Attachments)
+	for n, i := range images {
+		images[n].Attached = cmp.Or(attached[i.Ref()], none)
+	}
+	s.listed.Add(key, images)
+	return images, nil
 }

@@ -1,120 +1,93 @@
 package sites
 
 import (
+	"context"
+	"errors"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"skerry.dev/skerry/appliance/oci/manifest"
-	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
-// A Survey is what a registry has of one image.
+// errNotAtCentre is the error of a gap that no download can close.
+var errNotAtCentre = errors.New("the centre does not have it")
+
+// A Survey is what a site has of one image.
 type Survey struct {
-	Absent    []digest.Digest  // the manifests that are not here
-	Size      int64            // of the blobs of the other manifests, in bytes
-	Platforms map[string]int64 // the part of Size that belongs to the entries of an index, by platform
-	Remote    int              // the number of these blobs that are not here
-	ToCome    int64            // their size in bytes
+	graph.Graph        // its gaps are the parts that the centre cannot deliver
+	Lacks       string // names a part that the site must still get; empty if there is none
+	ToCome      int64  // an estimate, in bytes
 }
 
-// A surveyor walks through one image.
-type surveyor struct {
-	Survey
-	db        *meta.DB
-	repo      meta.RepoName
-	platforms []string
-	seen      map[digest.Digest]bool // manifests and blobs
-}
-
-// Inspect surveys manifests of a repository with all their parts. Of an index it takes only the entries for the
-// platforms; no platforms mean all.
-func Inspect(db *meta.DB, repo meta.RepoName, platforms []string, manifests ...digest.Digest) (Survey, error) {
-	s := surveyor{db: db, repo: repo, platforms: platforms, seen: map[digest.Digest]bool{}}
-	for _, d := range manifests {
-		if err := s.manifest(ocispec.Descriptor{Digest: d}, true); err != nil {
-			return Survey{}, err
-		}
-	}
-	return s.Survey, nil
-}
-
-// Lacks reports whether a site lacks a part of an image, and about how many bytes are still to come.
-func (i Image) Lacks(db *meta.DB, platforms []string) (lacks bool, toCome int64, err error) {
-	s, err := Inspect(db, i.Repository, platforms, append([]digest.Digest{i.Digest}, i.Extras...)...)
-	if slices.ContainsFunc(s.Absent, func(d digest.Digest) bool { return !slices.Contains(i.Without, d) }) {
-		return true, max(i.SizeFor(platforms)-s.Size, 0) + s.ToCome, err
-	}
-	// An index is of no use if the centre has none of its entries for these platforms.
-	return s.Remote > 0 || len(s.Absent) > 0 && len(s.Platforms) == 0, s.ToCome, err
-}
-
-func (s *surveyor) manifest(of ocispec.Descriptor, top bool) error {
-	if s.seen[of.Digest] {
-		return nil
-	}
-	stored, err := s.db.Manifest(s.repo, of.Digest)
-	if meta.Absent(err) && !top && !manifest.IsManifest(of.MediaType) { // an index may list blobs
-		if _, err := s.db.Blob(s.repo, of.Digest); err == nil {
-			return s.blob(of.Digest)
-		}
-	}
-	s.seen[of.Digest] = true
-	if meta.Absent(err) {
-		s.Absent = append(s.Absent, of.Digest)
-		return nil
+// Survey compares the image with the metadata of a site that has these platforms.
+func (i Image) Survey(ctx context.Context, db *meta.DB, platforms []string) (Survey, error) {
+	g, err := i.Walk(ctx, graph.Stored{DB: db, Repo: i.Repository}, platforms)
+	if errors.Is(err, graph.ErrAbsent) {
+		return Survey{Lacks: i.Digest.String(), ToCome: i.SizeFor(platforms)}, nil
 	}
 	if err != nil {
-		return err
+		return Survey{}, err
 	}
-	m := manifest.Stored(stored.Payload)
-	for _, d := range m.References().Blobs {
-		if err := s.blob(d); err != nil {
-			return err
+	s := Survey{Graph: g}
+	hollow := g.Hollow() != nil // an index is of no use without an entry for these platforms
+	for n, gap := range s.Gaps {
+		switch {
+		case errors.Is(gap.Err, plain.ErrLimit):
+		case i.undeliverable(gap) && !hollow:
+			s.Gaps[n].Err = errNotAtCentre
+		default:
+			s.Lacks = gap.Name()
 		}
 	}
-	return s.entries(m.Manifests)
+	lacksManifest := s.Lacks != ""
+	var known int64
+	for d, size := range s.requiredBlobs(i) {
+		b, err := db.Blob(i.Repository, d)
+		if err != nil && !meta.Absent(err) {
+			return Survey{}, err
+		}
+		if err != nil || b.Remote {
+			s.Lacks = max(s.Lacks, d.String()) // the same one each time
+			s.ToCome += size
+		}
+		known += size
+	}
+	if lacksManifest {
+		s.ToCome += max(i.SizeFor(platforms)-known, 0)
+	}
+	return s, nil
 }
 
-func (s *surveyor) entries(all []ocispec.Descriptor) error {
-	for _, entry := range all {
-		if !runs(s.platforms, entry.Platform) {
-			continue
-		}
-		size, absent := s.Size, len(s.Absent)
-		if err := s.manifest(entry, false); err != nil {
-			return err
-		}
-		if len(s.Absent) > absent {
-			continue
-		}
-		name := "unknown/unknown"
-		if p := entry.Platform; p != nil {
-			name = remote.Platform{OS: p.OS, Architecture: p.Architecture, Variant: p.Variant}.String()
-		}
-		if s.Platforms == nil {
-			s.Platforms = map[string]int64{}
-		}
-		s.Platforms[name] += s.Size - size
+// undeliverable reports whether the centre has not promised a missing manifest.
+func (i Image) undeliverable(gap graph.Gap) bool {
+	switch {
+	case slices.Contains(i.Without, gap.Digest):
+		return true
+	case i.Attached == nil:
+		return !gap.Entry && !slices.Contains(i.Extras, gap.Digest)
 	}
-	return nil
+	return slices.Contains(i.Attached.Absent, gap.Digest)
 }
 
-func (s *surveyor) blob(d digest.Digest) error {
-	if s.seen[d] {
-		return nil
+// requiredBlobs returns the sizes of the blobs that the site must have. It marks those that the centre lacks as absent.
+func (s *Survey) requiredBlobs(i Image) map[digest.Digest]int64 {
+	sizes := map[digest.Digest]int64{}
+	for _, n := range s.Nodes {
+		for _, b := range n.Blobs {
+			sizes[b.Digest] = b.Size
+		}
+		for _, b := range n.Optional {
+			switch {
+			case i.Attached == nil:
+			case slices.Contains(i.Attached.Optional, b.Digest):
+				sizes[b.Digest] = b.Size
+			default:
+				s.MarkAbsent(n, b, errNotAtCentre)
+			}
+		}
 	}
-	s.seen[d] = true
-	b, err := s.db.Blob(s.repo, d)
-	if err != nil && !meta.Absent(err) {
-		return err
-	}
-	s.Size += b.Size
-	if err != nil || b.Remote {
-		s.Remote++
-		s.ToCome += b.Size
-	}
-	return nil
+	return sizes
 }

@@ -12,6 +12,9 @@ func sites(s *api.SitesSummary) (all []Finding) {
 	if s == nil {
 		return nil
 	}
+	if s.Unknown != "" {
+		all = append(all, Finding{Warning, "SitesUnknown", "The state of the rollouts is unknown.", s.Unknown})
+	}
 	own := cmp.Or(s.Own, &api.CentreStatus{})
 	if own.State == api.StateFailed {
 		all = append(all, Finding{

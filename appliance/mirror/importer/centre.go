@@ -7,63 +7,72 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
 
+// A CentreRequest says how a site fetches the images of its rollouts.
+type CentreRequest struct {
+	Actor     string
+	Platforms []string
+	// ByRollout reports whether the actor of a tag is a rollout. Other tags are local, and do not move.
+	ByRollout func(actor string) bool
+}
+
+// A CentreImage is an image of a rollout.
+type CentreImage struct {
+	Repository meta.RepoName
+	Digest     digest.Digest
+	// Narrow wraps the repository of the centre, so that it has the attachments that the rollout lists.
+	Narrow func(graph.Source) graph.Source
+}
+
 // FromCentre copies an image of the centre into the repository of the same name, with all that belongs to it. It sets
-// only the tags of signatures, and of these none that another actor has set. It also copies the manifests in extras,
-// which the tags of the centre may no longer name.
-func (im *Importer) FromCentre(
-	ctx context.Context, actor string, repo meta.RepoName, d digest.Digest, extras []digest.Digest, platforms []string,
-) error {
-	at, err := im.Cache.AtCentre(repo)
+// only the tags of attachments. If parts cannot be had, it copies the others and returns an error that names them.
+func (im *Importer) FromCentre(ctx context.Context, q CentreRequest, image CentreImage) error {
+	i, err := im.centreTransfer(q, image)
 	if err != nil {
 		return err
 	}
-	i := &transfer{
-		Importer: im, repo: repo, at: at, platforms: platforms, use: remote.ForMirror, actor: actor, forCentre: true,
-	}
-	if err := i.image(ctx, "", d); err != nil {
+	if err := i.image(ctx, "", image.Digest); err != nil || len(i.report.Lacking) == 0 {
 		return err
 	}
-	if len(i.report.Images) == 0 {
-		return errors.New(strings.TrimPrefix(strings.Join(i.report.Lacking, "; "), i.name+": "))
-	}
-	for _, extra := range extras {
-		if _, _, err = i.Meta.StatManifest(repo, extra); meta.Absent(err) {
-			err = i.importParts(ctx, "", extra)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return errors.New(strings.TrimPrefix(strings.Join(i.report.Lacking, "; "), i.name+": "))
 }
 
 // NeedFromCentre returns how many bytes of blobs that no disk here has these images of the centre need.
-func (im *Importer) NeedFromCentre(
-	ctx context.Context, images map[meta.RepoName][]digest.Digest, platforms []string,
-) (int64, error) {
+func (im *Importer) NeedFromCentre(ctx context.Context, q CentreRequest, images []CentreImage) (int64, error) {
 	p := &plan{seen: map[string]struct{}{}}
-	for repo, all := range images {
-		at, err := im.Cache.AtCentre(repo)
+	for _, image := range images {
+		i, err := im.centreTransfer(q, image)
 		if err != nil {
 			return 0, err
 		}
-		for _, d := range all {
-			i := &transfer{Importer: im, repo: repo, at: at, platforms: platforms, plan: p}
-			if err := i.image(ctx, "", d); err != nil && !lost(err) {
-				return 0, err
-			}
+		i.plan = p
+		if err := i.image(ctx, "", image.Digest); err != nil && !lost(err) {
+			return 0, err
 		}
 	}
 	return p.disk, nil
 }
 
+func (im *Importer) centreTransfer(q CentreRequest, image CentreImage) (*transfer, error) {
+	at, err := im.Cache.AtCentre(image.Repository)
+	if err != nil {
+		return nil, err
+	}
+	i := &transfer{
+		Importer: im, repo: image.Repository, at: at, platforms: q.Platforms, use: remote.ForMirror, actor: q.Actor,
+		byRollout: q.ByRollout, narrow: image.Narrow,
+	}
+	i.registry().NoTagList = true // a centre denies it to its sites
+	return i, nil
+}
+
 // mayAttach returns the tag of a signature, or "" if the tag is a local one that an image of the centre must not move.
 func (i *transfer) mayAttach(t meta.Tag) meta.Tag {
-	if now, err := i.Meta.ResolveTag(i.repo, t); i.forCentre && err == nil && !strings.HasPrefix(now.Actor, i.actor+": ") {
+	if now, err := i.Meta.ResolveTag(i.repo, t); i.byRollout != nil && err == nil && !i.byRollout(now.Actor) {
 		return ""
 	}
 	return t

@@ -42,7 +42,7 @@ type transfer struct {
 	platforms []string
 	filter    resource.TagFilter // of an import of more than one tag
 	newest    int                // of a mirror: if not 0, only so many of the highest versions are imported
-	forCentre bool               // the image is for a rollout of the centre
+	byRollout func(string) bool  // see [CentreRequest]; nil unless the image is for a rollout
 	legacy    bool
 	limited   bool // the quotas apply, as to a push
 	use       remote.Priority
@@ -236,7 +236,7 @@ func (i *transfer) lacks(ctx context.Context, d digest.Digest) (bool, error) {
 // hold records that a user imported the image, so that neither the pruner nor an eviction removes it. A mirrored image
 // needs no record, because the Upstream object demands it. Neither does the image of a rollout.
 func (i *transfer) hold(ctx context.Context, as meta.Tag, d digest.Digest) error {
-	if i.actor == "" || i.forCentre {
+	if i.actor == "" || i.byRollout != nil {
 		return nil
 	}
 	return i.Keep(ctx, i.repo, as, d)

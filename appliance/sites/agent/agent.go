@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/opencontainers/go-digest"
-
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/wait"
@@ -209,7 +207,7 @@ func (a *Agent) round(ctx context.Context, next *schedule) (pause time.Duration,
 func news(sent, now sites.Report) bool {
 	gist := func(r sites.Report) (all []any) {
 		for _, o := range r.Rollouts {
-			all = append(all, o.Name, o.Revision, o.Missing.Any(), len(o.Problems), o.Waits)
+			all = append(all, o.Name, o.Revision, o.Attached, o.Missing.Any(), len(o.Problems), o.Waits)
 		}
 		return append(all, r.State, r.CanFetch, r.Paused, r.Held, r.Problem == "", len(r.Notes), len(r.Withdrawals))
 	}
@@ -219,24 +217,12 @@ func news(sent, now sites.Report) bool {
 // Protect adds the images of the stored revisions to a set. Any node may call it.
 func (a *Agent) Protect(set *sites.Set) error {
 	l, err := a.ledger()
-	for d := range l.revisions() {
-		revision, err := a.revisions.Get(d)
+	for c := range l.contents() {
+		images, err := a.revisions.Images(c.revision, c.list)
 		if err != nil {
 			return err
 		}
-		set.Add(revision.Images)
+		set.Add(images)
 	}
 	return err
-}
-
-// revisions returns the revisions that the site needs.
-func (l *ledger) revisions() map[digest.Digest]bool {
-	all := map[digest.Digest]bool{}
-	for _, r := range l.Wanted.Rollouts {
-		all[r.Revision] = true
-	}
-	for _, p := range l.Progress {
-		all[p.Revision] = true
-	}
-	return all
 }

@@ -64,6 +64,9 @@ func (*world) Need(context.Context, []sites.Image, []string) (int64, error) { re
 func payload(content string) []byte { return []byte(`{"annotations":{"of":"` + content + `"}}`) }
 
 func (w *world) Fetch(ctx context.Context, i sites.Image, _ []string) error {
+	for _, a := range i.TaggedAttachments() {
+		_ = w.Fetch(ctx, a, nil) // a gap does not stop the rest
+	}
 	for _, content := range strings.Fields("1 2 3 4") {
 		if digest.FromBytes(payload(content)) == i.Digest {
 			return w.Meta.PutManifest(ctx, meta.PutManifest{
@@ -92,9 +95,16 @@ func (w *world) want(images string, withdrawals ...api.Withdrawal) api.CentreSta
 	w.state.Counter++
 	w.state.State, w.term.turns = d, []string{"base"}
 	w.state.Wanted = &sites.Wanted{
-		Site: "ship", Rollouts: []sites.Rollout{{Name: "base", Revision: d}}, Withdrawals: withdrawals,
+		Site: "ship", Rollouts: []sites.Rollout{{Name: "base", Revision: d, Attached: sites.EmptyList}},
+		Withdrawals: withdrawals,
 	}
-	w.must(w.take(w.t.Context(), "ship", w.state, map[digest.Digest][]byte{d: doc}))
+	return w.follow(sites.Documents{d: doc})
+}
+
+// follow gives the site w.state, and returns its row after the download.
+func (w *world) follow(docs sites.Documents) api.CentreStatus {
+	w.t.Helper()
+	w.must(w.take(w.t.Context(), "ship", w.state, docs))
 	p, err := w.pass(w.t.Context())
 	w.must(err)
 	if w.steer(w.t.Context(), p); w.downloads.done != nil {

@@ -108,5 +108,5 @@ func (a *Agent) dropLedger(ctx context.Context) error {
 	if err := a.Meta.DeleteResource(ctx, ledgerKind, "", ledgerName); err != nil && !errors.Is(err, meta.ErrNotFound) {
 		return err
 	}
-	return a.revisions.Sweep(ctx, nil)
+	return a.sweep(ctx, &ledger{})
 }

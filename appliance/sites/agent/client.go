@@ -137,7 +137,7 @@ func (a *Agent) sync(ctx context.Context, p *pass) (every time.Duration, failed 
 	return l.Wanted.Spec.Interval(), err != nil
 }
 
-// exchange sends a report, and returns the state with the revisions that the site lacks. If a revision does not come,
+// exchange sends a report, and returns the state with the documents that the site lacks. If a document does not come,
 // it returns the state together with the error.
 func (a *Agent) exchange(ctx context.Context, p *pass) (s sites.State, docs map[digest.Digest][]byte, err error) {
 	epoch, err := a.Meta.BeginEpoch(ctx)
@@ -160,12 +160,24 @@ func (a *Agent) exchange(ctx context.Context, p *pass) (s sites.State, docs map[
 	if err := json.Unmarshal(answer, &s); err != nil || s.State == "" || s.Epoch == "" {
 		return sites.State{}, nil, fmt.Errorf("the answer of %s is not that of a centre; check the proxies", p.login.URL)
 	}
-	docs = map[digest.Digest][]byte{}
-	for _, r := range cmp.Or(s.Wanted, &sites.Wanted{}).Rollouts {
-		if r.Revision.Validate() != nil || a.revisions.Has(r.Revision) {
-			continue
+	docs = sites.Documents{}
+	fetch := func(d digest.Digest) ([]byte, error) {
+		return c.ask(ctx, api.RevisionsPath+d.String(), nil, revisionMax)
+	}
+	fetchPart := func(d digest.Digest) ([]byte, error) { // stores it at once, so that a long list survives a bad link
+		doc, err := fetch(d)
+		if err == nil && digest.FromBytes(doc) == d {
+			err = a.revisions.Lists.Put(ctx, doc)
 		}
-		if docs[r.Revision], err = c.ask(ctx, api.RevisionsPath+r.Revision.String(), nil, revisionMax); err != nil {
+		return doc, err
+	}
+	for _, r := range cmp.Or(s.Wanted, &sites.Wanted{}).Rollouts {
+		if r.Revision.Validate() == nil && !a.revisions.Has(r.Revision) {
+			if docs[r.Revision], err = fetch(r.Revision); err != nil {
+				break
+			}
+		}
+		if err = a.revisions.Lists.Or(fetchPart).Collect(r.Attached, docs); err != nil {
 			break
 		}
 	}

@@ -69,7 +69,7 @@ func (a *Agent) ReadDisk(ctx context.Context, q api.CentreDiskRequest) (d api.Ce
 	for _, j := range p.jobs {
 		for _, i := range j.missing {
 			if on := i.OnDisk(p.l.Wanted.Spec.Platforms); !p.stopped(j) {
-				on.Rollout = j.Name
+				on.Rollout, on.Attached = j.Name, i.Attached
 				d.Missing = append(d.Missing, on)
 			}
 		}
@@ -129,6 +129,8 @@ func (a *Agent) takeSigned(ctx context.Context, l *Login, q api.CentreDiskReques
 		return refusal{errors.New("the disk is older than the state that this site has; use a newer disk")}
 	case errors.Is(err, sites.ErrEpoch):
 		return refusal{fmt.Errorf("%w; take this disk with its report to the centre, and write it again", err)}
+	case errors.Is(err, sites.ErrList):
+		return refusal{fmt.Errorf("%w; run skerry site write at the centre again", err)}
 	case is:
 		a.term.refusal = why.Error()
 	case err == nil:

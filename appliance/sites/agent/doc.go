@@ -3,7 +3,7 @@
 // A pass applies the stored state as far as the images are here. Each stage may be repeated, also after a crash:
 //
 //  1. Withdrawn images go, with their tags.
-//  2. A new tag appears as soon as its image is complete.
+//  2. A new tag appears as soon as its image is complete, with all attachments and their tags.
 //  3. The existing tags of a rollout move or go in one log entry, when the whole revision is here and a window is open.
 //  4. The images that only earlier revisions named go.
 //

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -158,10 +159,7 @@ func (a *Agent) download(ctx context.Context, j *job, images []sites.Image, plat
 	}
 	ok, inRow := true, 0
 	for _, i := range images {
-		err := a.Line.Fetch(ctx, i, platforms)
-		if lacks, _, _ := i.Lacks(a.Meta.DB, platforms); err == nil && lacks {
-			err = fmt.Errorf("the centre has not sent all its parts; run skerry rollout status %s there", j.Name)
-		}
+		err := a.fetch(ctx, j, i, platforms)
 		if ctx.Err() != nil {
 			return false
 		}
@@ -179,6 +177,17 @@ func (a *Agent) download(ctx context.Context, j *job, images []sites.Image, plat
 		}
 	}
 	return ok
+}
+
+// fetch fetches an image, and checks that it is complete. The pass reports the parts that the centre lacks itself.
+func (a *Agent) fetch(ctx context.Context, j *job, i sites.Image, platforms []string) error {
+	failed := a.Line.Fetch(ctx, i, platforms)
+	s, err := i.Survey(ctx, a.Meta.DB, platforms)
+	if err != nil || s.Lacks == "" {
+		return err
+	}
+	return cmp.Or(failed,
+		fmt.Errorf("the centre has not sent its part %s; run skerry rollout status %s there", s.Lacks, j.Name))
 }
 
 func (d *downloads) record(ref sites.Ref, err error) {

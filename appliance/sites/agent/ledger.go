@@ -49,6 +49,7 @@ type withdrawal struct {
 // progress is how far a rollout is.
 type progress struct {
 	Revision digest.Digest `json:"revision,omitempty"` // that the site applies; the state may name a newer one
+	Attached digest.Digest `json:"attached,omitempty"` // the list for Revision
 	// Leftovers are the tags and images of earlier revisions that are still to be removed.
 	Leftovers []sites.Image `json:"leftovers,omitempty"`
 }
@@ -66,7 +67,40 @@ func (a *Agent) save(ctx context.Context, l *ledger) error {
 	if err := sites.Put(ctx, a.Meta, ledgerKind, ledgerName, l); err != nil {
 		return err
 	}
-	return a.revisions.Sweep(ctx, l.revisions())
+	return a.sweep(ctx, l)
+}
+
+// sweep deletes the revisions and the lists that a ledger does not need.
+func (a *Agent) sweep(ctx context.Context, l *ledger) error {
+	revisions := map[digest.Digest]bool{}
+	var lists []digest.Digest
+	for c := range l.contents() {
+		revisions[c.revision] = true
+		lists = append(lists, c.list)
+	}
+	return errors.Join(a.revisions.Sweep(ctx, revisions), a.revisions.Lists.Keep(ctx, lists))
+}
+
+// A content is a revision with its list of attachments.
+type content struct{ revision, list digest.Digest }
+
+// contents returns what the site applies, and what it must apply next.
+func (l *ledger) contents() map[content]bool {
+	all := map[content]bool{}
+	for _, r := range l.Wanted.Rollouts {
+		all[content{r.Revision, r.Attached}] = true
+	}
+	for _, p := range l.Progress {
+		all[content{p.Revision, p.Attached}] = true
+	}
+	return all
+}
+
+// unlisted reports whether the state has a revision without a list of attachments.
+func (l *ledger) unlisted() bool {
+	return slices.ContainsFunc(l.Wanted.Rollouts, func(r sites.Rollout) bool {
+		return r.Revision != "" && r.Attached == ""
+	})
 }
 
 func (l *ledger) paused(now time.Time) bool {
@@ -95,7 +129,7 @@ type refusal struct{ error }
 // Unwrap returns the reason.
 func (r refusal) Unwrap() error { return r.error }
 
-// take stores an authentic state for the site called name. docs has the JSON of the revisions that are not stored yet.
+// take stores an authentic state for the site called name. docs has the revisions and lists that are not stored yet.
 // If one of them is missing, take stores only the withdrawals. The caller must hold a.mu.
 func (a *Agent) take(ctx context.Context, name string, s sites.State, docs map[digest.Digest][]byte) error {
 	l, err := a.ledger()
@@ -145,7 +179,11 @@ func (a *Agent) adopt(ctx context.Context, l *ledger, s sites.State, docs map[di
 	}
 	keys := map[string]bool{}
 	for _, r := range s.Rollouts {
-		if keys[keyOf(r)] = true; r.Revision == "" || a.revisions.Has(r.Revision) {
+		keys[keyOf(r)] = true
+		if err := a.revisions.Lists.Store(ctx, r.Attached, docs); err != nil {
+			return fmt.Errorf("rollout %s: %w", r.Name, err)
+		}
+		if r.Revision == "" || a.revisions.Has(r.Revision) {
 			continue
 		}
 		if docs[r.Revision] == nil {

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/opencontainers/go-digest"
@@ -73,4 +74,17 @@ func TestARolloutThatIsCreatedAgainRemovesNothing(t *testing.T) {
 	p, err := w.pass(t.Context())
 	w.must(err)
 	w.is(p.status(), "Ready", "", "a=1 b=2")
+}
+
+func TestNoImageIsRemovedWhileDeletionIsSuspended(t *testing.T) {
+	w := newWorld(t)
+	w.want("a=1")
+	w.Meta.SuspendDeletion(errors.New("the nodes differ"))
+	w.is(w.want("a=2"), "Ready", "deletion is suspended", "a=2")
+	w.keeps("1")
+	w.Meta.SuspendDeletion(nil)
+	w.want("a=2")
+	if _, _, err := w.Meta.StatManifest("app", image("=1").Digest); !meta.Absent(err) {
+		t.Errorf("the image is still here: %v", err)
+	}
 }

@@ -8,8 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror/cache"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/kube/resource"
@@ -28,10 +31,13 @@ type pass struct {
 
 	jobs      []*job
 	withdrawn map[sites.Ref]bool
-	deciders  map[sites.Name]*job // the first rollout that names a tag
-	spared    map[sites.Name]bool // tags whose images in the revisions are withdrawn
-	named     sites.Set           // by any revision, without the withdrawn images
-	used      *usage              // nil until a removal needs it
+	deciders  map[sites.Name]*job          // the first rollout that names a tag
+	attached  map[sites.Name]digest.Digest // the manifest of each attachment tag, by its decider
+	spared    map[sites.Name]bool          // tags whose images in the revisions are withdrawn
+	named     sites.Set                    // by any revision, without the withdrawn images
+	used      *usage                       // nil until a removal needs it
+	scanned   bool                         // a removal has asked for approval
+	suspended error                        // why it was denied
 
 	report sites.Report
 }
@@ -45,6 +51,7 @@ type job struct {
 	toCome  int64
 	opens   time.Duration // until the next window; 0 if one is open
 	report  sites.RolloutReport
+	notes   []string // about parts that do not come, although nothing has failed
 }
 
 func (j *job) fail(format string, args ...any) {
@@ -99,6 +106,7 @@ func (p *pass) apply(ctx context.Context) error {
 // plan decides which revision each rollout applies, and which rollout decides each tag.
 func (p *pass) plan() error {
 	p.withdrawn, p.deciders, p.spared = map[sites.Ref]bool{}, map[sites.Name]*job{}, map[sites.Name]bool{}
+	p.attached = map[sites.Name]digest.Digest{}
 	for _, w := range p.l.Withdrawals {
 		p.withdrawn[sites.Ref{Repository: w.Repository, Digest: w.Digest}] = true
 	}
@@ -111,17 +119,17 @@ func (p *pass) plan() error {
 		for _, i := range j.images {
 			if p.withdrawn[i.Ref()] {
 				p.spared[i.Name()] = true
-			} else if p.deciders[i.Name()] == nil {
-				p.deciders[i.Name()] = j
+			} else {
+				p.claimTags(j, i)
 			}
 		}
 	}
-	for d := range p.l.revisions() {
-		revision, err := p.revisions.Get(d)
+	for c := range p.l.contents() {
+		images, err := p.revisions.Images(c.revision, c.list)
 		if err != nil {
 			return err
 		}
-		p.named.Add(slices.DeleteFunc(slices.Clone(revision.Images), func(i sites.Image) bool {
+		p.named.Add(slices.DeleteFunc(slices.Clone(images), func(i sites.Image) bool {
 			return p.withdrawn[i.Ref()]
 		}))
 	}
@@ -133,20 +141,21 @@ func (p *pass) newJob(r sites.Rollout) (*job, error) {
 	key := keyOf(r)
 	j := &job{Rollout: r, progress: cmp.Or(p.l.Progress[key], &progress{})}
 	p.l.Progress[key] = j.progress
-	applied, err := p.revisions.Get(j.progress.Revision)
-	if err != nil {
+	var err error
+	if j.images, err = p.revisions.Images(j.progress.Revision, j.progress.Attached); err != nil {
 		return nil, err
 	}
-	j.images = applied.Images
-	if r.Revision != j.progress.Revision && r.Revision != "" && !p.term.begun[key] {
-		newest, err := p.revisions.Get(r.Revision)
+	relisted := r.Revision == j.progress.Revision && r.Attached != j.progress.Attached
+	if relisted || r.Revision != j.progress.Revision && r.Revision != "" && !p.term.begun[key] {
+		newest, err := p.revisions.Images(r.Revision, r.Attached)
 		if err != nil {
 			return nil, err
 		}
-		j.Leftovers = p.leftovers(slices.Concat(j.Leftovers, j.images), newest.Images)
-		j.progress.Revision, j.images, p.dirty = r.Revision, newest.Images, true
+		j.Leftovers = p.leftovers(slices.Concat(j.Leftovers, j.images, j.superseded(newest)), newest)
+		j.progress.Revision, j.progress.Attached = r.Revision, r.Attached
+		j.images, p.dirty = newest, true
 	}
-	j.report = sites.RolloutReport{Name: r.Name, Revision: j.progress.Revision}
+	j.report = sites.RolloutReport{Name: r.Name, Revision: j.progress.Revision, Attached: j.progress.Attached}
 	windows, err := resource.SiteSpec{
 		Link: resource.WindowsAsLink(r.Windows), TimeZone: p.l.Wanted.Spec.TimeZone,
 	}.LinkAt(p.now)
@@ -178,11 +187,8 @@ func (p *pass) leftovers(earlier, next []sites.Image) (all []sites.Image) {
 func (p *pass) stopped(j *job) bool { return p.frozen || p.l.Wanted.Hold || j.Paused }
 
 // work applies one rollout.
-func (p *pass) work(ctx context.Context, j *job) error {
-	moves, pending, err := p.survey(ctx, j)
-	if err != nil {
-		return err
-	}
+func (p *pass) work(ctx context.Context, j *job) (err error) {
+	moves, pending := p.survey(ctx, j)
 	drops := p.drops(ctx, j)
 	complete := len(j.missing) == 0 && !pending
 	switch due := len(moves)+len(drops) > 0; {
@@ -214,19 +220,23 @@ func (p *pass) abandons(j *job) bool {
 }
 
 // survey finds the missing images, and creates the new tags of the others. It returns the moves of existing tags.
-// pending is true if a complete image did not get its tag.
-func (p *pass) survey(ctx context.Context, j *job) (moves []meta.TagMove, pending bool, err error) {
+// pending is true if a complete image did not get its tag, or if an image cannot be checked.
+func (p *pass) survey(ctx context.Context, j *job) (moves []meta.TagMove, pending bool) {
 	counted := map[sites.Ref]bool{}
 	for n, i := range j.images {
 		if p.withdrawn[i.Ref()] {
 			continue
 		}
-		lacks, toCome, err := i.Lacks(p.Meta.DB, p.l.Wanted.Spec.Platforms)
+		i, s, err := p.surveyImage(ctx, j, i)
 		if err != nil {
-			return nil, false, err
+			j.report.Missing.Add(n) // an image that cannot be checked must not count as ready
+			j.fail("%s: %v", i, err)
+			pending = true
+			continue
 		}
-		if !lacks {
-			move, ok := p.tag(ctx, j, i)
+		if s.Lacks == "" {
+			p.reportGaps(j, i, s)
+			move, ok := p.tag(ctx, j, i, s.Nodes)
 			moves, pending = append(moves, move...), pending || !ok
 			continue
 		}
@@ -234,7 +244,7 @@ func (p *pass) survey(ctx context.Context, j *job) (moves []meta.TagMove, pendin
 		if counted[i.Ref()] {
 			continue
 		}
-		counted[i.Ref()], j.missing, j.toCome = true, append(j.missing, i), j.toCome+toCome
+		counted[i.Ref()], j.missing, j.toCome = true, append(j.missing, i), j.toCome+s.ToCome
 		if why := p.downloads.failure(i.Ref()); why != "" {
 			j.fail("%s: %s", i, why)
 		}
@@ -242,15 +252,38 @@ func (p *pass) survey(ctx context.Context, j *job) (moves []meta.TagMove, pendin
 	if full := p.downloads.shortage(keyOf(j.Rollout)); full != "" && len(j.missing) > 0 {
 		j.report.Problems = append([]string{full}, j.report.Problems...)
 	}
-	return moves, pending, nil
+	return moves, pending
 }
 
-// tag gives a complete image its tag if that is new. If the tag exists with another image, tag returns the move. ok is
-// false if the image has neither its tag nor a move; a local tag does not count, because it must not stop the others.
-func (p *pass) tag(ctx context.Context, j *job, i sites.Image) (move []meta.TagMove, ok bool) {
+// surveyImage returns an image as the site requires it, and what the site has of it.
+func (p *pass) surveyImage(ctx context.Context, j *job, i sites.Image) (sites.Image, sites.Survey, error) {
+	i, err := p.required(j, i)
+	if err != nil {
+		return i, sites.Survey{}, err
+	}
+	// The survey is local. If an impatient caller could end it, the site would seem to have failed.
+	s, err := i.Survey(context.WithoutCancel(ctx), p.Meta.DB, p.l.Wanted.Spec.Platforms)
+	return i, s, err
+}
+
+// tag gives a complete image the tags of its attachments, and then its own tag if that is new. If its tag exists with
+// another image, tag returns the move. ok is false if the image has neither its tags nor a move.
+func (p *pass) tag(ctx context.Context, j *job, i sites.Image, nodes []graph.Node) (move []meta.TagMove, ok bool) {
+	if !p.attach(ctx, j, i.Repository, nodes) {
+		return nil, false
+	}
 	if p.deciders[i.Name()] != j {
 		return nil, true
 	}
+	if move, ok = p.moveFor(ctx, j, i, true); len(move) == 0 || move[0].Was != "" {
+		return move, ok
+	}
+	return nil, !p.stopped(j) && p.move(ctx, j, move)
+}
+
+// moveFor returns the move that gives a manifest its tag, if it needs one. With judged, the image policy must admit the
+// manifest. ok is false after a failure; a local tag does not count, because it must not stop the others.
+func (p *pass) moveFor(ctx context.Context, j *job, i sites.Image, judged bool) (move []meta.TagMove, ok bool) {
 	now, err := p.Meta.ResolveTag(i.Repository, i.Tag)
 	switch {
 	case meta.Absent(err):
@@ -260,19 +293,21 @@ func (p *pass) tag(ctx context.Context, j *job, i sites.Image) (move []meta.TagM
 	case now.Digest == i.Digest:
 		return nil, true
 	case !sites.ByRollout(now.Actor):
-		j.fail("%s is a local tag, which %s has set to another image; delete the tag at the site to follow the centre",
-			i, now.Actor)
+		j.fail("%s", localTag(i, now.Actor))
 		return nil, true
 	}
-	if err := p.Admit(ctx, p.login.Host(), i); err != nil {
-		j.fail("%s: %v", i, err)
-		return nil, false
+	if judged {
+		if err := p.Admit(ctx, p.login.Host(), i); err != nil {
+			j.fail("%s: %v", i, err)
+			return nil, false
+		}
 	}
-	move = []meta.TagMove{{Repo: i.Repository, Tag: i.Tag, Was: now.Digest, To: i.Digest}}
-	if now.Digest != "" {
-		return move, true
-	}
-	return nil, !p.stopped(j) && p.move(ctx, j, move)
+	return []meta.TagMove{{Repo: i.Repository, Tag: i.Tag, Was: now.Digest, To: i.Digest}}, true
+}
+
+func localTag(i sites.Image, actor string) string {
+	return fmt.Sprintf("%s is a local tag, which %s has set to another image; "+
+		"delete the tag at the site to follow the centre", i, actor)
 }
 
 // move changes tags together, and reports whether it has succeeded.
@@ -341,6 +376,12 @@ func (p *pass) finish(unwritable, failed error) {
 	if len(r.Withdrawals) > 0 {
 		r.Notes = append(r.Notes, fmt.Sprintf("%s stays withdrawn, although the centre has lost the withdrawal",
 			r.Withdrawals[0]))
+	}
+	for _, j := range p.jobs {
+		r.Notes = append(r.Notes, j.summary()...)
+	}
+	if r.Unlisted = p.l.unlisted(); r.Unlisted {
+		r.Notes = append(r.Notes, unlistedNote)
 	}
 	r.ReadySeconds = int64(p.readyIn(opens).Seconds())
 	r.Trim()

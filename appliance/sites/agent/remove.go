@@ -154,6 +154,12 @@ func (p *pass) remove(ctx context.Context, ref sites.Ref) (stays string, err err
 		return "another image needs it", nil
 	case p.frozen:
 		return notRemoved, nil
+	case !p.scanned: // decide again afterwards, because the scan may take minutes (I14)
+		p.scanned, p.used = true, nil
+		p.suspended = p.Meta.ApproveDeletion(ctx)
+		return p.remove(ctx, ref)
+	case p.suspended != nil:
+		return p.suspended.Error(), nil
 	}
 	run := deletion.Run{Meta: p.Meta, Actor: sites.Actor, Done: func(r deletion.Result) {
 		if r.Digest == ref.Digest && !r.Gone {

@@ -2,12 +2,13 @@
 //
 //	centre.pub                the public key of the centre; the token of a site has its hash
 //	sites/NAME.json, .sig     the state of a site, signed by the centre
-//	revisions/DIGEST.json     the revisions that the states name
+//	revisions/DIGEST.json     the revisions and the lists of attachments that the states name
 //	bundle.json, part-*.tar   a bundle of the images that the sites lack, without their tags
 //	images.txt                the images that this bundle must have, and the layers that it leaves out
 //	write-not-finished        an empty file that exists until the centre has written all of the above
 //	reports/NAME.json, .sig   the report of a site, signed by the site
 //
 // The registries check the signatures, in the packages agent and centre. The bundle needs no signature, because a site
-// loads only the digests that its revisions name.
+// loads only the digests that its revisions and lists name. A centre of release 1.1.0 writes no lists; then a site
+// also loads the attachments that it finds in the bundle.
 package carrier

@@ -137,12 +137,16 @@ func (d Disk) State(site string) (q api.CentreDiskRequest, err error) {
 	}
 	q = api.CentreDiskRequest{State: &signed, Revisions: map[digest.Digest][]byte{}}
 	var s sites.State
-	_ = json.Unmarshal(signed.Text, &s) // the registry refuses a damaged state
+	_ = json.Unmarshal(signed.Text, &s) // the registry refuses a damaged state or list
+	document := sites.Reader(func(of digest.Digest) ([]byte, error) { return read(d.revision(of)) })
 	for _, r := range cmp.Or(s.Wanted, &sites.Wanted{}).Rollouts {
 		if r.Revision.Validate() != nil {
 			continue
 		}
-		if q.Revisions[r.Revision], err = read(d.revision(r.Revision)); err != nil {
+		if q.Revisions[r.Revision], err = document(r.Revision); err != nil {
+			return q, err
+		}
+		if err := document.Collect(r.Attached, q.Revisions); err != nil && !errors.Is(err, sites.ErrList) {
 			return q, err
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -17,13 +16,11 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/mirror/bundle"
-	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
 )
-
-// attachedTag matches the tags under which cosign stores what belongs to an image.
-var attachedTag = regexp.MustCompile(`^(sha256|sha512)-([0-9a-f]{64,})\.(sig|att|sbom)$`)
 
 // A Room returns why blobs of these sizes do not fit into the registry of a site, or "".
 type Room func(ctx context.Context, sizes map[digest.Digest]int64) (full string, err error)
@@ -83,19 +80,26 @@ func (d Disk) load(
 func fitting(
 	ctx context.Context, b *bundle.Bundle, room Room, missing []api.DiskImage,
 ) (s *selection, full string, err error) {
-	sizes, rollouts := map[digest.Digest]int64{}, map[string][]api.DiskImage{}
-	for _, blob := range b.Blobs() {
-		sizes[blob.Digest] = blob.Size
+	s = &selection{
+		Bundle: b, sources: map[meta.RepoName]graph.Source{}, sizes: map[digest.Digest]int64{},
+		needed: map[sites.Ref][]string{}, blobs: map[digest.Digest]int64{},
 	}
+	for _, r := range b.Repositories() {
+		s.sources[meta.RepoName(r.Name)] = readable{bundle.Graph(b, r)}
+	}
+	for _, blob := range b.Blobs() {
+		s.sizes[blob.Digest] = blob.Size
+	}
+	rollouts := map[string][]api.DiskImage{}
 	for _, i := range missing {
 		rollouts[i.Rollout] = append(rollouts[i.Rollout], i)
 	}
-	s = &selection{Bundle: b, needed: map[sites.Ref]bool{}, blobs: map[digest.Digest]int64{}}
 	for _, name := range slices.Sorted(maps.Keys(rollouts)) {
-		more := &selection{Bundle: b, needed: maps.Clone(s.needed), blobs: maps.Clone(s.blobs)}
+		more := *s
+		more.needed, more.blobs = maps.Clone(s.needed), maps.Clone(s.blobs)
 		for _, i := range rollouts[name] {
-			for _, m := range append([]digest.Digest{i.Digest}, i.With...) {
-				more.need(sites.Ref{Repository: i.Repository, Digest: m}, i.Platforms, sizes)
+			if err := more.need(ctx, i); err != nil {
+				return nil, "", err
 			}
 		}
 		why := ""
@@ -105,7 +109,7 @@ func fitting(
 			}
 		}
 		if full = cmp.Or(full, why); why == "" {
-			s = more
+			s = &more
 		}
 	}
 	return s, full, nil
@@ -114,7 +118,9 @@ func fitting(
 // A selection is the part of a bundle that one site needs.
 type selection struct {
 	*bundle.Bundle
-	needed       map[sites.Ref]bool
+	sources      map[meta.RepoName]graph.Source
+	sizes        map[digest.Digest]int64 // of all blobs of the bundle
+	needed       map[sites.Ref][]string  // the manifests, with their attachment tags
 	blobs        map[digest.Digest]int64 // the sizes of the blobs that the bundle has for the needed manifests
 	repositories []bundle.Repository
 }
@@ -128,32 +134,47 @@ func (s *selection) Repositories() []bundle.Repository { return s.repositories }
 // Made implements [bundle.Source]. The order of the states decides what is newer, and no clock.
 func (s *selection) Made() time.Time { return time.Time{} }
 
-// need selects a manifest with its entries for the platforms. sizes has all blobs of the bundle.
-func (s *selection) need(ref sites.Ref, platforms []string, sizes map[digest.Digest]int64) {
-	if s.needed[ref] {
-		return
+// need selects the parts of an image that the bundle has. The site reports the others as missing.
+func (s *selection) need(ctx context.Context, on api.DiskImage) error {
+	from := s.sources[on.Repository]
+	if from == nil {
+		return nil
 	}
-	s.needed[ref] = true
-	payload, err := s.Document(ref.Digest)
-	if err != nil { // the load reports a damaged manifest, and the site reports a missing one
-		return
+	i := sites.Image{Repository: on.Repository, Digest: on.Digest, Extras: on.With, Attached: on.Attached}
+	g, err := i.Walk(ctx, from, on.Platforms)
+	if err != nil && !errors.Is(err, graph.ErrAbsent) {
+		return err
 	}
-	for _, d := range manifest.Stored(payload).References().Blobs {
-		if size, here := sizes[d]; here {
-			s.blobs[d] = size
+	for _, n := range g.Nodes {
+		ref := sites.Ref{Repository: i.Repository, Digest: n.Digest}
+		// The site sets the other tags itself, if its image policy admits the manifest.
+		exempt := slices.DeleteFunc(n.Tags, func(tag string) bool { return !trust.Attached(tag, n.Payload) })
+		s.needed[ref] = slices.Concat(s.needed[ref], exempt)
+		for _, b := range slices.Concat(n.Blobs, n.Optional) {
+			if size, here := s.sizes[b.Digest]; here {
+				s.blobs[b.Digest] = size
+			}
 		}
 	}
-	for _, entry := range sites.Entries(payload, platforms) {
-		s.need(sites.Ref{Repository: ref.Repository, Digest: entry}, platforms, sizes)
+	return nil
+}
+
+// readable lets a walk pass over a corrupt manifest. The manifest is selected without parts, so the load reports it.
+type readable struct{ graph.Source }
+
+// Manifest implements [graph.Source].
+func (r readable) Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error) {
+	mediaType, payload, err = r.Source.Manifest(ctx, d)
+	if err != nil && !errors.Is(err, graph.ErrAbsent) {
+		return "", nil, nil
 	}
+	return mediaType, payload, err
 }
 
 // add adds the needed manifests of a repository.
 func (s *selection) add(ctx context.Context, to bundle.Target, r bundle.Repository) (err error) {
-	needed := func(d digest.Digest) bool { return s.needed[sites.Ref{Repository: meta.RepoName(r.Name), Digest: d}] }
-	foreign := func(tag string) bool {
-		parts := attachedTag.FindStringSubmatch(tag)
-		if err != nil || parts == nil || !needed(digest.Digest(parts[1]+":"+parts[2])) {
+	local := func(tag string) bool {
+		if err != nil {
 			return true
 		}
 		var actor string
@@ -165,8 +186,8 @@ func (s *selection) add(ctx context.Context, to bundle.Target, r bundle.Reposito
 	}
 	kept := bundle.Repository{Name: r.Name}
 	for _, m := range r.Manifests {
-		if needed(m.Digest) {
-			m.Tags = slices.DeleteFunc(slices.Clone(m.Tags), foreign)
+		if tags, needed := s.needed[sites.Ref{Repository: meta.RepoName(r.Name), Digest: m.Digest}]; needed {
+			m.Tags = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(tags))), local)
 			kept.Manifests = append(kept.Manifests, m)
 		}
 	}

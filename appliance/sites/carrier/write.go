@@ -20,7 +20,8 @@ const listName = "images.txt"
 type Written struct {
 	Images  int      `json:"images"`
 	Bytes   int64    `json:"bytes"`
-	Lacking []string `json:"lacking,omitempty"` // why images are left out
+	Lacking []string `json:"lacking,omitempty"` // why images or their parts are left out
+	Foreign []string `json:"-"`                 // notes about the foreign layers that the centre lacks
 }
 
 // Check returns an error if a write would destroy files that the centre with this key has not written.
@@ -64,33 +65,29 @@ func (d Disk) Write(ctx context.Context, c bundle.Creator, content api.SiteDisk)
 		if err != nil && !errors.As(err, &lacking) {
 			return w, err
 		}
-		var whole bool
-		if w, whole = written(x, content.Images); !whole { // an index of which the centre lacks platforms is no failure
-			w.Lacking = lacking.Images
-		}
+		w = written(x, content.Images)
+		w.Lacking = lacking.Images
 	}
+	w.Lacking = append(w.Lacking, content.Lacking...)
 	return w, durable.Remove(d.path(writingName))
 }
 
 func nameOf(i api.DiskImage, d digest.Digest) string { return string(i.Repository) + "@" + d.String() }
 
-// written counts the images that a bundle has, and reports whether these are all.
-func written(x bundle.Index, images []api.DiskImage) (w Written, whole bool) {
+// written counts the images that a bundle has.
+func written(x bundle.Index, images []api.DiskImage) Written {
 	has, counted := map[string]bool{}, map[string]bool{}
 	for _, r := range x.Repositories {
 		for _, m := range r.Manifests {
 			has[r.Name+"@"+m.Digest.String()] = true
 		}
 	}
-	whole = true
 	for _, i := range images {
 		if name := nameOf(i, i.Digest); has[name] {
 			counted[name] = true
-		} else {
-			whole = false
 		}
 	}
-	return Written{Images: len(counted), Bytes: x.Bytes()}, whole
+	return Written{Images: len(counted), Bytes: x.Bytes(), Foreign: x.Foreign}
 }
 
 // wantedOf names each manifest once, and the entries of an index before the index.

@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror/bundle"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/sites"
 )
 
@@ -33,6 +34,7 @@ func (c *Centre) Disk(ctx context.Context, q api.SiteDiskRequest) (d api.SiteDis
 		}
 	}
 	d.Without, d.Notes = layers.sorted(), slices.Compact(slices.Sorted(slices.Values(d.Notes)))
+	d.Lacking = slices.Compact(slices.Sorted(slices.Values(d.Lacking)))
 	id, _, err := c.standing()
 	d.CentreKey = id.PublicKey
 	return d, err
@@ -54,7 +56,7 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, al
 		return err
 	}
 	if !state.Hold {
-		d.Notes = append(d.Notes, surprises(name, rollouts)...)
+		addSurprises(d, name, rollouts)
 	}
 	last := cmp.Or(c.lastContact(s, l.SecretHash), &contact{})
 	state.Order = last.Peer.Order(state.Epoch, state.Counter)
@@ -70,53 +72,63 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, al
 		if d.Revisions[r.Revision], err = c.revisions.JSON(r.Revision); err != nil {
 			return err
 		}
-		lacking, err := judge.Lacking(r.Revision, had)
+		if err := sites.Reader(c.revisions.Lists.JSON).Collect(r.Attached, d.Revisions); err != nil {
+			return err
+		}
+		lacking, err := judge.Lacking(r, had)
 		if err != nil {
 			return err
 		}
 		needed = append(needed, lacking...)
 	}
 	for _, i := range needed {
-		d.Images = append(d.Images, c.onDisk(i, state.Spec.Platforms))
+		d.Images = append(d.Images, c.onDisk(ctx, i, state.Spec.Platforms))
 	}
 	if !whole(&last.Report) { // the last disk may have failed for a layer that the site has lost
 		had = nil
 	}
-	layers.add(c.Meta.DB, state.Spec.Platforms, needed, had)
+	layers.add(ctx, c.Meta.DB, state.Spec.Platforms, needed, had)
 	d.States[name], err = c.sign(state)
 	return err
 }
 
-// surprises returns why a site with these rollouts may not get the newest images. Its disk may travel for weeks, so the
+// addSurprises notes why a site with these rollouts may not get the newest images. Its disk may travel for weeks, so the
 // writer must learn that now.
-func surprises(site string, rollouts []*rollout) (all []string) {
+func addSurprises(d *api.SiteDisk, site string, rollouts []*rollout) {
 	if len(rollouts) == 0 {
-		return []string{"no rollout selects " + site + "; run skerry rollout status"}
+		d.Notes = append(d.Notes, "no rollout selects "+site+"; run skerry rollout status")
 	}
 	for _, r := range rollouts {
-		if r.told.Paused {
-			all = append(all, "sites load nothing for the rollout "+r.Name+", because it is paused")
-		} else if r.history.Problem != "" {
-			all = append(all, "the rollout "+r.Name+" may lack images: "+r.history.Problem)
+		switch {
+		case r.told.Paused:
+			d.Notes = append(d.Notes, "sites load nothing for the rollout "+r.Name+", because it is paused")
+		case r.history.awaitsImage():
+			d.Lacking = append(d.Lacking, "the changes of the rollout "+r.Name+": "+r.history.Problem)
+		case r.history.Problem != "":
+			d.Notes = append(d.Notes, "the rollout "+r.Name+" may lack images: "+r.history.Problem)
 		}
 	}
-	return all
 }
 
-// onDisk names the entries of an index one by one, because a bundle selects platforms more strictly than a site.
-func (c *Centre) onDisk(i sites.Image, platforms []string) api.DiskImage {
-	m, err := c.Meta.Manifest(i.Repository, i.Digest)
+// onDisk names the manifests that the walk of the bundle may miss: attachments whose tags move before the disk is
+// written, and the entries that a site of release 1.1.0 demands.
+func (c *Centre) onDisk(ctx context.Context, i sites.Image, platforms []string) api.DiskImage {
+	on := i.OnDisk(nil)
+	g, err := i.Walk(ctx, graph.Stored{DB: c.Meta.DB, Repo: i.Repository}, platforms)
 	if err != nil { // the writer of the bundle reports it
-		return i.OnDisk(nil)
+		return on
 	}
-	entries := sites.Entries(m.Payload, platforms)
-	if len(entries) == len(sites.Entries(m.Payload, nil)) {
-		return i.OnDisk(nil)
+	for _, n := range g.Nodes {
+		if len(n.Tags) > 0 {
+			on.With = append(on.With, n.Digest)
+		}
+		if entries := sites.Entries(n.Payload, platforms); len(entries) < len(sites.Entries(n.Payload, nil)) {
+			on.Platforms = platforms
+			on.With = append(on.With, slices.DeleteFunc(entries, func(d digest.Digest) bool {
+				return slices.Contains(i.Without, d)
+			})...)
+		}
 	}
-	on := i.OnDisk(platforms)
-	on.With = append(on.With, slices.DeleteFunc(entries, func(d digest.Digest) bool {
-		return slices.Contains(i.Without, d)
-	})...)
 	return on
 }
 

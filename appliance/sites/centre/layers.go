@@ -1,11 +1,13 @@
 package centre
 
 import (
+	"context"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/meta"
 )
@@ -19,12 +21,12 @@ const spareFrom = 1 << 20
 type spareLayers map[digest.Digest]bool
 
 // add adds a site that has the images in had, and must get those in needed.
-func (s spareLayers) add(db *meta.DB, platforms []string, needed, had []sites.Image) {
-	layers := largeLayers(db, platforms, needed)
+func (s spareLayers) add(ctx context.Context, db *meta.DB, platforms []string, needed, had []sites.Image) {
+	layers := largeLayers(ctx, db, platforms, needed)
 	if len(layers) == 0 {
 		return
 	}
-	there := largeLayers(db, platforms, had)
+	there := largeLayers(ctx, db, platforms, had)
 	for d := range layers {
 		others, known := s[d]
 		s[d] = there[d] && (others || !known)
@@ -42,26 +44,19 @@ func (s spareLayers) sorted() (all []digest.Digest) {
 	return all
 }
 
-// largeLayers returns the large layers of images and their extras. It skips the manifests that the centre has deleted.
-func largeLayers(db *meta.DB, platforms []string, images []sites.Image) map[digest.Digest]bool {
-	layers, seen := map[digest.Digest]bool{}, map[sites.Ref]bool{}
+// largeLayers returns the large layers that a site has if it has the images. It skips the images that cannot be read,
+// so a disk carries their layers. It also skips foreign layers, because a load cannot tell that one was left out.
+func largeLayers(ctx context.Context, db *meta.DB, platforms []string, images []sites.Image) map[digest.Digest]bool {
+	layers := map[digest.Digest]bool{}
 	for _, i := range images {
-		for rest := append([]digest.Digest{i.Digest}, i.Extras...); len(rest) > 0; rest = rest[1:] {
-			ref := sites.Ref{Repository: i.Repository, Digest: rest[0]}
-			if seen[ref] || slices.Contains(i.Without, ref.Digest) {
-				continue
-			}
-			seen[ref] = true
-			m, err := db.Manifest(ref.Repository, ref.Digest)
-			if err != nil {
-				continue
-			}
-			for _, layer := range manifest.Stored(m.Payload).Layers {
-				if layer.Size >= spareFrom {
-					layers[layer.Digest] = true
+		i.Attached = &api.Attachments{Manifests: i.Attachments()} // without a list, a site has checked only the extras
+		g, _ := i.Walk(ctx, graph.Stored{DB: db, Repo: i.Repository}, platforms)
+		for _, n := range g.Nodes {
+			for _, b := range n.Blobs {
+				if b.Size >= spareFrom && !slices.Contains(i.Without, n.Digest) {
+					layers[b.Digest] = true
 				}
 			}
-			rest = append(rest, sites.Entries(m.Payload, platforms)...)
 		}
 	}
 	return layers

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// revisionsKept is how many revisions of a rollout are stored. Sites may still work on an earlier one.
+	// revisionsKept is how many revisions and lists of a rollout are stored. Sites may still work on an earlier one.
 	revisionsKept = 10
 	// referrersMax limits the referrers of an image that a revision lists.
 	referrersMax = 16
@@ -68,14 +68,16 @@ func (c *Centre) resolveAll(ctx context.Context) error {
 	return err
 }
 
-// sweep deletes the histories of deleted rollouts, and the revisions that no history has.
+// sweep deletes the histories of deleted rollouts, and the revisions and lists that no history has.
 func (c *Centre) sweep(ctx context.Context) error {
 	v, err := c.view()
 	if err != nil {
 		return err
 	}
 	keep := map[digest.Digest]bool{}
+	var lists []digest.Digest
 	for _, r := range v.rollouts {
+		lists = append(lists, r.history.Lists...)
 		for _, d := range r.history.Revisions {
 			keep[d] = true
 		}
@@ -83,16 +85,19 @@ func (c *Centre) sweep(ctx context.Context) error {
 	if err := sites.Sweep(ctx, c.Meta, historyKind, func(name string) bool { return v.rollout(name) != nil }); err != nil {
 		return err
 	}
-	return c.revisions.Sweep(ctx, keep)
+	return errors.Join(c.revisions.Sweep(ctx, keep), c.revisions.Lists.Keep(ctx, lists))
 }
 
 // resolve updates the history of a rollout. The guards do not stop the revision accepted. The caller must hold
 // c.changing.
 func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest) error {
-	h := history{UID: r.history.UID, Revisions: r.history.Revisions}
+	h := history{UID: r.history.UID, Revisions: r.history.Revisions, Lists: r.history.Lists}
 	var err error
 	if !r.Spec.Paused {
 		err = c.advance(ctx, r, &h, accepted)
+	}
+	if failed := c.relist(ctx, &h); failed != nil { // a revision must not go out with the list of another one
+		h.Revisions, err = r.history.Revisions, failed
 	}
 	why, stalled := errors.AsType[stall](err)
 	if err != nil && !stalled {
@@ -149,9 +154,14 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *history, accepted d
 	} else if err != nil {
 		return err
 	}
-	earlier := slices.DeleteFunc(slices.Clone(h.Revisions), func(e digest.Digest) bool { return e == d })
-	h.Revisions = append([]digest.Digest{d}, earlier[:min(len(earlier), revisionsKept-1)]...)
+	h.Revisions = promote(h.Revisions, d)
 	return nil
+}
+
+// promote returns the newest digests of a history, with d as the first.
+func promote(all []digest.Digest, d digest.Digest) []digest.Digest {
+	earlier := slices.DeleteFunc(slices.Clone(all), func(e digest.Digest) bool { return e == d })
+	return append([]digest.Digest{d}, earlier[:min(len(earlier), revisionsKept-1)]...)
 }
 
 // loss describes a change that removes so much from the sites that it may be a typo. It returns "" for other changes.
@@ -250,18 +260,16 @@ func (c *Centre) image(name sites.Name, known map[sites.Ref]sites.Image) (i site
 		before.Tag = i.Tag
 		return before, nil
 	}
-	s, err := sites.Inspect(c.Meta.DB, i.Repository, nil, append([]digest.Digest{i.Digest}, i.Extras...)...)
-	if err == nil && (s.Remote > 0 || len(s.Absent) > 0 && len(s.Platforms) == 0) {
+	usable, err := measure(c.Meta.DB, &i)
+	if err == nil && !usable {
 		err = stall{api.StateWaiting, fmt.Sprintf("%s is not completely here; push it again, or run skerry import", i)}
 	}
-	i.Size, i.Platforms, i.Without = s.Size, s.Platforms, s.Absent
 	return i, err
 }
 
-// extras returns the manifests under cosign's tags for an image, and its referrers.
+// extras returns the manifests under cosign's tags for an image, and its first referrers, as release 1.1.0 does.
 func (c *Centre) extras(of sites.Ref) (all []digest.Digest, err error) {
-	for _, end := range []string{".sig", ".att", ".sbom"} {
-		name := meta.Tag(of.Digest.Algorithm().String() + "-" + of.Digest.Encoded() + end)
+	for _, name := range meta.AttachedTags(of.Digest)[1:] { // without the fallback tag
 		if _, err := meta.ParseTag(string(name)); err != nil {
 			break // a long digest has no such tags
 		}

@@ -16,17 +16,28 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// Revision returns the JSON of a revision for the site that has the secret. It returns [api.ErrForbidden] unless the
-// revision is of one of the site's rollouts. Any node may call it.
+// Revision returns the JSON of a revision, or of a document of a list, for the site that has the secret. It returns
+// [api.ErrForbidden] unless the document is of one of the site's rollouts. Any node may call it.
 func (c *Centre) Revision(secret string, d digest.Digest) ([]byte, error) {
 	s, rollouts, err := c.rightsOf(secret)
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(rollouts, func(r *rollout) bool { return slices.Contains(r.history.Revisions, d) }) {
+	var lists []digest.Digest
+	for _, r := range rollouts {
+		if slices.Contains(r.history.Revisions, d) {
+			return c.revisions.JSON(d)
+		}
+		lists = append(lists, r.history.Lists...)
+	}
+	names, err := c.revisions.Lists.Names(lists)
+	if err != nil {
+		return nil, err
+	}
+	if !names[d] {
 		return nil, fmt.Errorf("%w: no rollout of the site %s has this revision", api.ErrForbidden, s.name)
 	}
-	return c.revisions.JSON(d)
+	return c.revisions.Lists.JSON(d)
 }
 
 // rightsOf returns the site that has a secret, and the rollouts whose images it may read. While the centre holds, there

@@ -64,7 +64,8 @@ func (c *Centre) Sync(ctx context.Context, q Sync) (state sites.State, err error
 			c.Log.WarnContext(ctx, "cannot save the reports of sites", "err", err)
 		}
 	}
-	if r.State == state.State {
+	listed := slices.ContainsFunc(rollouts, func(o *rollout) bool { return o.told.Attached != "" })
+	if r.State == state.State && (!r.Unlisted || !listed) {
 		state.Wanted = nil
 	}
 	return state, nil

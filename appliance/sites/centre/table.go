@@ -53,6 +53,9 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 	if last.outdated(t.epoch) {
 		sites.Worsen(&row, api.StateWaiting, "the site has taken no state since the restore of the centre")
 	}
+	if t.stalled != nil && len(wanted.Rollouts) > 0 {
+		sites.Worsen(&row, api.StateWaiting, "the rollouts cannot be updated: "+t.stalled.Error())
+	}
 	if row.Labels = s.labels; last.Disk {
 		byDisk(&row)
 	}

@@ -39,6 +39,7 @@ type rollout struct {
 type history struct {
 	UID       string          `json:"uid"`                 // of the object; the record of an earlier object does not count
 	Revisions []digest.Digest `json:"revisions,omitempty"` // the present one first
+	Lists     []digest.Digest `json:"lists,omitempty"`     // of attachments; the present one first
 	// State and Problem say why the present revision is not what the object asks for.
 	State   string `json:"state,omitempty"`
 	Problem string `json:"problem,omitempty"`
@@ -52,6 +53,16 @@ func (h history) present() digest.Digest {
 	}
 	return h.Revisions[0]
 }
+
+func (h history) list() digest.Digest {
+	if len(h.Lists) == 0 {
+		return ""
+	}
+	return h.Lists[0]
+}
+
+// awaitsImage reports whether the next revision waits for an image that is not completely here.
+func (h history) awaitsImage() bool { return h.State == api.StateWaiting && h.Pending == "" }
 
 // view returns the present view. Any node may call it.
 func (c *Centre) view() (*view, error) {
@@ -102,11 +113,9 @@ func (c *Centre) readRollout(object meta.Resource, before *rollout) (*rollout, e
 	if r.history.UID != string(r.UID) {
 		r.history = history{UID: string(r.UID)}
 	}
-	revision, err := c.revisions.Get(r.history.present())
-	if err != nil {
+	if r.images, err = c.revisions.Images(r.history.present(), r.history.list()); err != nil {
 		return nil, err
 	}
-	r.images = revision.Images
 	r.names.Add(r.images)
 	for _, i := range r.images {
 		r.repos[i.Repository] = true
@@ -115,6 +124,10 @@ func (c *Centre) readRollout(object meta.Resource, before *rollout) (*rollout, e
 		Name: r.Name, ID: string(r.UID), Revision: r.history.present(), Paused: r.Spec.Paused, Windows: r.Spec.Windows,
 	}
 	told, err := json.Marshal(r.told)
+	r.told.Attached = r.history.list()
+	if r.told.Attached != sites.EmptyList { // otherwise an upgrade of the centre would outdate all reports
+		told = append(told, r.told.Attached...)
+	}
 	r.hash = digest.FromBytes(told)
 	return r, err
 }

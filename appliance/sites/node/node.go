@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/opencontainers/go-digest"
-
 	"skerry.dev/skerry/appliance/access/admission"
 	"skerry.dev/skerry/appliance/build"
 	"skerry.dev/skerry/appliance/cluster"
@@ -203,16 +201,24 @@ func (l line) Connect(login *agent.Login, limits *resource.Link) *remote.Link {
 
 // Fetch implements [agent.Line].
 func (l line) Fetch(ctx context.Context, i sites.Image, platforms []string) error {
-	return l.Later().Importer.FromCentre(ctx, sites.Actor, i.Repository, i.Digest, i.Extras, platforms)
+	return l.Later().Importer.FromCentre(ctx, centreRequest(platforms), centreImage(i))
 }
 
 // Need implements [agent.Line].
 func (l line) Need(ctx context.Context, images []sites.Image, platforms []string) (int64, error) {
-	all := map[meta.RepoName][]digest.Digest{}
-	for _, i := range images {
-		all[i.Repository] = append(all[i.Repository], i.Digest)
+	all := make([]importer.CentreImage, len(images))
+	for n, i := range images {
+		all[n] = centreImage(i)
 	}
-	return l.Later().Importer.NeedFromCentre(ctx, all, platforms)
+	return l.Later().Importer.NeedFromCentre(ctx, centreRequest(platforms), all)
+}
+
+func centreRequest(platforms []string) importer.CentreRequest {
+	return importer.CentreRequest{Actor: sites.Actor, Platforms: platforms, ByRollout: sites.ByRollout}
+}
+
+func centreImage(i sites.Image) importer.CentreImage {
+	return importer.CentreImage{Repository: i.Repository, Digest: i.Digest, Narrow: i.Source}
 }
 
 // disk implements [agent.Disk].

@@ -2,12 +2,13 @@ package node
 
 import (
 	"context"
+	"errors"
 
 	"skerry.dev/skerry/appliance/api"
 )
 
 // Summary returns what the status of the registry says about sites. It returns nil if the registry is neither a site
-// nor a centre. It leaves out what the leader does not answer in time; the status reports a missing leader itself.
+// nor a centre. A failed query is named in the result, unless no node leads; the status reports that itself.
 func (s *Sites) Summary(ctx context.Context) *api.SitesSummary {
 	site, centre := s.AsSite.Joined(), s.AsCentre.Begun()
 	if !site && !centre {
@@ -16,17 +17,28 @@ func (s *Sites) Summary(ctx context.Context) *api.SitesSummary {
 	ctx, cancel := context.WithTimeout(ctx, briefMax)
 	defer cancel()
 	sum := new(api.SitesSummary)
+	succeeded := func(err error) bool {
+		if _, led := s.Cluster.Leader(); err != nil && led && !errors.Is(err, errNoLeader) {
+			sum.Unknown = err.Error()
+		}
+		return err == nil
+	}
 	if site {
-		if own, err := s.Centre(ctx); err == nil {
+		if own, err := s.Centre(ctx); succeeded(err) {
 			sum.Own = &own
 		}
 	}
 	if !centre {
 		return sum
 	}
-	failed, _ := s.Sites(ctx, api.SitesQuery{State: api.StateFailed})
-	all, _ := s.Rollouts(ctx, "")
-	sum.Failed, sum.Held = len(failed), all.Hold != nil
+	all, err := s.Rollouts(ctx, "")
+	if !succeeded(err) {
+		return sum
+	}
+	if failed, err := s.Sites(ctx, api.SitesQuery{State: api.StateFailed}); succeeded(err) {
+		sum.Failed = len(failed)
+	}
+	sum.Held = all.Hold != nil
 	for _, r := range all.Rollouts {
 		if r.State == api.StateDegraded {
 			sum.Degraded = append(sum.Degraded, r)

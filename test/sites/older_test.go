@@ -1,0 +1,82 @@
+//go:build sites && older
+
+package sites_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/test/skerry"
+)
+
+// older returns the program of release 1.1.0, which make upgrades builds.
+func older(t *testing.T) string {
+	t.Helper()
+	return filepath.Join(skerry.ModuleRoot(t), "bin", "upgrade", "older")
+}
+
+func upgrade(all ...*registry) {
+	for _, r := range all {
+		r.Stop()
+		r.Options.Binary = skerry.Binary(r.t)
+		r.Restart()
+	}
+}
+
+func (r *registry) revision(rollout string) string {
+	r.t.Helper()
+	var got struct{ Rollouts []struct{ Revision string } }
+	r.json(&got, "rollout", "status", rollout)
+	return got.Rollouts[0].Revision
+}
+
+func TestOlderSitesFollowANewCentreAndCatchUp(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, older(t), older(t))
+	c := f.centre
+	index, platform := c.attach("1", "index"), c.attach("arm64", "platform")
+	c.Must("create", "rollout", "base", "team/app:1")
+	f.delivers("", index, absent(platform))
+
+	upgrade(c)
+	c.Must("create", "rollout", "same", "team/app:1")
+	if before, now := c.revision("base"), c.revision("same"); before != now {
+		t.Errorf("the same images are the revision %s, and were %s", now, before)
+	}
+	c.Must("copy", "team/app:1", "team/copy")
+	c.Must("create", "rollout", "copy", "team/copy")
+	attestation := strings.Replace(c.digest("team/app:amd64-att"), "team/app", "team/copy", 1) + "=for amd64-att"
+	f.delivers("upgrade this site", c.attach("1", "again"), attestation)
+
+	upgrade(f.ship, f.mine)
+	f.delivers("", platform)
+}
+
+func TestOlderCentreServesNewSites(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, older(t), "")
+	c := f.centre
+	index, platform := c.attach("1", "index"), c.attach("arm64", "platform")
+	c.Must("create", "rollout", "base", "team/app:1")
+	f.delivers("upgrade the centre", index, platform)
+	f.delivers("upgrade the centre", c.attach("1", "again"))
+
+	late := c.attach("arm64", "late")
+	upgrade(c)
+	f.delivers("", late)
+}
+
+func TestOlderSitesGetTheirForeignLayers(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, older(t), older(t))
+	c, image := f.centre, "team/windows:1=a foreign layer"
+	c.Must("patch", "site", "ship", "-p", `{"spec":{"platforms":null}}`)
+	c.pushLayer(image, "application/vnd.oci.image.layer.nondistributable.v1.tar", "")
+	c.Must("create", "rollout", "base", "team/windows")
+	f.delivers("")
+	upgrade(c, f.ship, f.mine)
+	f.delivers("", image)
+	c.Kill()
+	f.ship.has(image)
+}
