@@ -3,8 +3,10 @@
 package clients
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -64,8 +66,8 @@ func TestSignaturesHoldAfterEveryRoute(t *testing.T) {
 	}
 
 	arm64 := loaded.run("crane", "digest", "--platform", "linux/arm64", loaded.ref("team/copy:1"))
-	loaded.skerry("rm", "--yes", "team/copy:"+strings.Replace(arm64, ":", "-", 1)+".sig")
-	says(t, loaded.refuse("skopeo", loaded.signedPull(source, "team/copy:1", "arm64")...), "A signature was required")
+	loaded.skerry("rm", "team/copy:"+strings.Replace(arm64, ":", "-", 1)+".sig")
+	says(t, loaded.refuse(sigstoreSkopeo(), loaded.signedPull(source, "team/copy:1", "arm64")...), "A signature was required")
 }
 
 // pushSignedIndex pushes team/app:1. cosign signs the index and each platform, by tags and by referrers.
@@ -101,6 +103,9 @@ func (b *box) awaitOutput(text string, args ...string) {
 	})
 }
 
+// sigstoreSkopeo returns a skopeo that knows sigstoreSigned. Debian builds its own without it.
+func sigstoreSkopeo() string { return cmp.Or(os.Getenv("SIGSTORE_SKOPEO"), "skopeo") }
+
 // signedPull returns the arguments with which skopeo pulls one platform, if the signer has signed it.
 func (b *box) signedPull(signer *box, name, arch string) []string {
 	b.t.Helper()
@@ -121,7 +126,7 @@ func (b *box) acceptSigned(signer *box, name string) {
 	b.input(b.Password, "cosign", "login", b.Addr, "-u", b.User, "--password-stdin")
 	verify := []string{"--key", signer.path("cosign.pub"), "--insecure-ignore-tlog", b.ref(name)}
 	for _, arch := range routeArchitectures {
-		b.run("skopeo", b.signedPull(signer, name, arch)...)
+		b.run(sigstoreSkopeo(), b.signedPull(signer, name, arch)...)
 		verify = append(verify, b.run("crane", "digest", "--full-ref", "--platform", "linux/"+arch, b.ref(name)))
 	}
 	for flag, kind := range map[string]string{

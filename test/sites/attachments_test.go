@@ -108,7 +108,7 @@ func TestLateSignaturesOfPlatformsComeAndGo(t *testing.T) {
 	f.mine.says(1, "invalid list of attachments", "site", "read", broken)
 	f.delivers("", first, absent(other))
 	c.write(f.disk, 0, "mine")
-	if out, code := c.Run("rm", "--yes", absent(first)); code == 0 || !strings.Contains(out, "the rollout base") {
+	if out, code := c.Run("rm", absent(first)); code == 0 || !strings.Contains(out, "the rollout base") {
 		t.Errorf("the centre deletes a signature of a rollout: exit code %d\n%s", code, out)
 	}
 

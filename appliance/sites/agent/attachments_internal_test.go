@@ -41,6 +41,7 @@ func TestAnImageGetsItsTagAfterItsAttachments(t *testing.T) {
 	w.is(w.wantSigned(signatureTag()+"=lost"), "Failed", "has not sent its part "+signatureTag(), "")
 	w.refused = image("=2").Digest
 	w.is(w.wantSigned(bare+"=2"), "Failed", bare+": not signed", "")
+	w.refused = ""
 	w.is(w.wantSigned(signatureTag()+"=2"), "Ready", "", "a=1 "+signatureTag()+"=2")
 	var set sites.Set
 	w.must(w.Protect(&set))

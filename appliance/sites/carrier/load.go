@@ -147,9 +147,11 @@ func (s *selection) need(ctx context.Context, on api.DiskImage) error {
 	}
 	for _, n := range g.Nodes {
 		ref := sites.Ref{Repository: i.Repository, Digest: n.Digest}
-		// The site sets the other tags itself, if its image policy admits the manifest.
-		exempt := slices.DeleteFunc(n.Tags, func(tag string) bool { return !trust.Attached(tag, n.Payload) })
-		s.needed[ref] = slices.Concat(s.needed[ref], exempt)
+		// With a list, the site sets the other tags itself, if its image policy admits the manifest.
+		tags := slices.DeleteFunc(n.Tags, func(tag string) bool {
+			return !trust.IsAttachmentTag(tag) || i.Attached != nil && !trust.Attached(tag, n.Payload)
+		})
+		s.needed[ref] = slices.Concat(s.needed[ref], tags)
 		for _, b := range slices.Concat(n.Blobs, n.Optional) {
 			if size, here := s.sizes[b.Digest]; here {
 				s.blobs[b.Digest] = size
