@@ -57,7 +57,7 @@ func (a *Appliance) openMetrics() error {
 		all = append(all, a.tls.Collectors()...)
 	}
 	for _, c := range all {
-		if err := m.all.Register(c); err != nil {
+		if err := m.all.Register(a.server.Bounded(c)); err != nil {
 			return fmt.Errorf("register metrics: %w", err)
 		}
 	}

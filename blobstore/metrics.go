@@ -2,6 +2,7 @@ package blobstore
 
 import (
 	"context"
+	"errors"
 	"os"
 	"time"
 
@@ -111,7 +112,8 @@ func (c gauges) Collect(to chan<- prometheus.Metric) {
 	for i, percent := range []int{cfg.Soft, cfg.High, cfg.Critical} {
 		gauge(c.watermark, float64(percent)/100, (Soft + Pressure(i)).String())
 	}
-	if usage, err := stall.Call(&c.store.scrapes, stall.Brief, c.store.Usage); err != nil {
+	usage, err := stall.Call(&c.store.scrapes, stall.Brief, c.store.Usage)
+	if err != nil {
 		to <- prometheus.NewInvalidMetric(c.size, err)
 	} else {
 		gauge(c.size, float64(usage.Total))
@@ -124,7 +126,7 @@ func (c gauges) Collect(to chan<- prometheus.Metric) {
 		}
 	}
 	usable := c.store.Err() == nil
-	if gauge(c.usable, one(usable)); !usable {
+	if gauge(c.usable, one(usable)); !usable || errors.Is(err, stall.ErrTimeout) {
 		return
 	}
 	uploads := func() ([]string, error) { return c.store.names(uploadsDir) }

@@ -81,6 +81,11 @@ func (v *visit) forAdmin(p *overviewPage) error {
 	}
 	verdict := health.Judge(s, p.Time)
 	p.State = state{signOf(verdict.Level), verdict.Summary}
+	if s.Partial { // the figures are unknown, and asking for more would hang
+		p.About = "Skerry " + s.Version
+		p.Notices = noticesOf(verdict.Findings)
+		return nil
+	}
 	p.About = fmt.Sprintf("%s, %s · %s · Skerry %s", many(s.Contents.Repositories, "repository", "repositories"),
 		many(s.Contents.Tags, "tag", "tags"), lastBackup(s.Backup), s.Version)
 	access, err := v.Operator.For(v.r)

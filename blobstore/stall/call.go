@@ -3,6 +3,7 @@ package stall
 import (
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"sync"
 	"time"
 )
@@ -36,7 +37,7 @@ func Call[T any](c *Calls, limit time.Duration, f func() (T, error)) (T, error) 
 		case start <- struct{}{}:
 			start = nil
 			go func() { // ends with f
-				value, err = f()
+				value, err = recovering(f)
 				<-c.running
 				close(done)
 			}()
@@ -48,4 +49,14 @@ func Call[T any](c *Calls, limit time.Duration, f func() (T, error)) (T, error) 
 	}
 	var unknown T
 	return unknown, fmt.Errorf("%w within %v", ErrTimeout, limit)
+}
+
+// recovering returns a panic of f as an error. The HTTP server would have kept it from ending the process.
+func recovering[T any](f func() (T, error)) (value T, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+		}
+	}()
+	return f()
 }

@@ -99,6 +99,13 @@ func TestHungCallsDoNotPileUp(t *testing.T) {
 	})
 }
 
+func TestAPanicInACallIsAnError(t *testing.T) {
+	_, err := stall.Call(new(stall.Calls), time.Hour, func() (int, error) { panic("bad page") })
+	if err == nil || !strings.Contains(err.Error(), "bad page") {
+		t.Errorf("got %v", err)
+	}
+}
+
 // A valve blocks writes until open is closed.
 type valve struct {
 	open chan struct{}

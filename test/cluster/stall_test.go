@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"skerry.dev/skerry/blobstore/stall"
 )
 
 const (
@@ -49,6 +52,64 @@ func TestAStalledDiskHoldsUpNoOtherNode(t *testing.T) {
 			c.eventually(n.name+" follows", func() error { return n.pulls("last", last) })
 		}
 	}
+}
+
+// TestAHungNodeSaysSo stalls the disk of a follower until all nodes report it.
+func TestAHungNodeSaysSo(t *testing.T) {
+	t.Parallel()
+	c := newClusterOnDisks(t, "a", "b", "c")
+	leader := c.leader(c.nodes[0])
+	hung := c.without(leader)[0]
+	answer := sync.OnceFunc(hung.disk.answer)
+	t.Cleanup(answer)
+	hung.disk.hang()
+	var img *image
+	c.eventually("the others take a push", func() (err error) {
+		img, err = leader.tryPush("team/app", "v1")
+		return err
+	})
+	<-time.After(stall.Limit)
+	c.statusHas(hung, "is stalled")
+	c.statusHas(leader, "node "+hung.name+": the metadata log is stalled")
+	for _, path := range []string{"/v2/team/app/manifests/v1", "/readyz", "/readyz/writes"} {
+		c.eventually(path+" is refused", func() error {
+			if status, _, _, err := hung.try(http.MethodGet, path, nil, nil); status != http.StatusServiceUnavailable {
+				return fmt.Errorf("status %d: %w", status, err)
+			}
+			return nil
+		})
+	}
+	answer()
+	c.eventually("the node catches up", func() error { return hung.pulls("v1", img) })
+}
+
+// TestALeaderThatNobodyCanConnectToStepsDown lets the heartbeats of the leader through, so that no election begins.
+func TestALeaderThatNobodyCanConnectToStepsDown(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, "a", "b", "c")
+	old := c.leader(c.nodes[0])
+	rest := c.without(old)
+	for _, n := range rest {
+		old.host.closePort(n.host, "5000")
+	}
+	c.statusHas(rest[0], "2 of 3 nodes answer")
+	c.statusHas(old, "This node is cut off from the leader")
+	c.eventually("the others take a push", func() error {
+		_, err := rest[0].tryPush("team/app", "v1")
+		return err
+	})
+}
+
+// statusHas waits until the status of n contains text.
+func (c *cluster) statusHas(n *node, text string) {
+	c.t.Helper()
+	c.eventually(fmt.Sprintf("the status of %s has %q", n.name, text), func() error {
+		out, err := n.attempt("status")
+		if err == nil && !strings.Contains(out, text) {
+			return fmt.Errorf("it is\n%s", out)
+		}
+		return err
+	})
 }
 
 // useUntil pushes images to n and pulls them, together with the images in before. It fails the test if a push or a pull
