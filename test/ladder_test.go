@@ -48,8 +48,10 @@ var ladder = map[string][]string{
 		"appliance/api", "appliance/api/health", "appliance/auth", "appliance/config", "appliance/images/catalog",
 		"kube/resource", "meta",
 	},
-	"appliance/mirror/archive":        {"appliance/mirror/bundle", "appliance/oci/payload"},
-	"appliance/mirror/bundle":         {"appliance/auth", "appliance/remote", "appliance/trust", "meta"},
+	"appliance/mirror/archive": {"appliance/mirror/bundle", "appliance/oci/payload"},
+	"appliance/mirror/bundle": {
+		"appliance/auth", "appliance/oci/graph", "appliance/remote", "appliance/remote/source", "appliance/trust", "meta",
+	},
 	"appliance/mirror/imageset/chart": {},
 	"appliance/mirror/nodeconfig":     {},
 	"appliance/mirror/release":        {"appliance/trust"}, // no network, no files
@@ -104,6 +106,7 @@ var ladder = map[string][]string{
 	"test/kubelet/machine": {"test/skerry"},
 	"test/line":            {},
 	"test/refused":         {},
+	"test/routes":          {"test/skerry"},
 	"test/packaging":       {"test/skerry"},
 	"test/clock":           {},
 	"test/promises":        {},
