@@ -133,13 +133,18 @@ func (o *loading) askFor(ctx context.Context, r Repository, into string, m *arri
 	return named, nil
 }
 
-// signatures returns the signatures that the source has for a manifest, up to signatureBytesMax.
+// signatures returns the signatures that the source has for a manifest, up to signatureBytesMax. The smallest come
+// first, because attestations have the same type and would use up the limit.
 func (o *loading) signatures(of digest.Digest, all []arriving) (found []Signature) {
-	left := int64(signatureBytesMax)
+	var candidates []arriving
 	for _, m := range all {
-		if !m.attached || m.about() != of || !slices.Contains(m.Tags, trust.Tag(of)) && !trust.Beside(m.artifact) {
-			continue
+		if m.attached && m.about() == of && (slices.Contains(m.Tags, trust.Tag(of)) || trust.Beside(m.artifact)) {
+			candidates = append(candidates, m)
 		}
+	}
+	slices.SortStableFunc(candidates, func(a, b arriving) int { return cmp.Compare(a.blobBytes(), b.blobBytes()) })
+	left := int64(signatureBytesMax)
+	for _, m := range candidates {
 		if left -= int64(len(m.payload)); left < 0 {
 			break
 		}
@@ -156,4 +161,11 @@ func (o *loading) signatures(of digest.Digest, all []arriving) (found []Signatur
 		found = append(found, s)
 	}
 	return found
+}
+
+func (m arriving) blobBytes() (sum int64) {
+	for _, b := range m.blobs {
+		sum += b.Size
+	}
+	return sum
 }

@@ -68,3 +68,32 @@ func TestOnlyWhatIsAdmittedComesIn(t *testing.T) {
 		t.Errorf("%d bytes were sent, want %d and some configurations", r.Bytes, want)
 	}
 }
+
+func TestAttestationsDoNotCrowdOutTheSignature(t *testing.T) {
+	const kind = "application/vnd.dev.sigstore.bundle.v0.3+json"
+	near, far := newSite(t), newSite(t)
+	image := near.push("a", "1", 1, nil, 10)
+	attach := func(tag string, size int) ocispec.Descriptor {
+		layer := near.blob("a", kind, []byte(strings.Repeat("x", size)))
+		near.manifest("a", tag, ocispec.MediaTypeImageManifest, ocispec.Manifest{
+			Versioned: specs.Versioned{SchemaVersion: 2}, ArtifactType: kind, Subject: &image.Descriptor,
+			Config: near.blob("a", ocispec.MediaTypeEmptyJSON, []byte("{}")), Layers: []ocispec.Descriptor{layer},
+		})
+		return layer
+	}
+	attach("sha256-"+image.Digest.Encoded()+".att", 510<<10) // its tag puts it first in the bundle
+	signature := attach("", 4<<10)
+	dir, _ := create(t, near, request("a:1"))
+	b, err := bundle.Open(dir, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	signed := false
+	l := bundle.Loader{To: far.target(), Admit: func(_ context.Context, a bundle.Arrival) (string, error) {
+		signed = slices.ContainsFunc(a.Signatures, func(s bundle.Signature) bool { return s.Blobs[signature.Digest] != nil })
+		return "", nil
+	}}
+	if _, err := l.Load(t.Context(), b); err != nil || !signed {
+		t.Errorf("the policy has seen the signature: %t (%v)", signed, err)
+	}
+}
