@@ -17,8 +17,7 @@ func (a *Appliance) editor() *edit.Editor {
 		Now: a.cluster.Clock.Now, ClockWrong: a.cluster.Clock.Wrong, InUse: a.inUse,
 		Grace: func() time.Duration { return a.live.Now().Grace },
 		Rules: a.objects.RetentionRules, Guard: a.sites.RetentionGuard, Stream: a.kubernetes.CreateStream,
-		GraphData: a.objects.GraphData, OfRollouts: a.sites.OfRollouts, Keepers: a.sites.Keepers,
-		AsksUpstream: func(repo meta.RepoName) bool { return a.cache.Asks(repo) },
+		GraphData: a.objects.GraphData, OfRollouts: a.sites.OfRollouts, Keepers: a.sites.Keepers, Cache: a.cache,
 	})
 }
 

@@ -3,6 +3,7 @@ package edit
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
 
@@ -144,7 +146,7 @@ func (c *copying) link(d digest.Digest) error {
 		return fmt.Errorf("blob %s: %w", d, err)
 	}
 	if b.Remote {
-		if _, err := c.ask(c.r, question{method: http.MethodGet, path: string(c.from) + "/blobs/" + d.String()}); err != nil {
+		if err := c.Cache.Download(c.r.Context(), c.from, d, remote.ForClient, io.Discard); err != nil {
 			return fmt.Errorf("fetch blob %s: %w", d, err)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/registry/deletion"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -27,6 +28,7 @@ type Config struct {
 	Meta     *meta.Store
 	Log      *slog.Logger
 	Registry http.Handler // serves /v2/
+	Cache    Cache
 	Auth     registry.Authorizer
 	Audit    func(r *http.Request, e registry.Event)
 	// Confirm returns nil when this node knows what the other nodes had agreed on before the call.
@@ -52,10 +54,16 @@ type Config struct {
 	Keepers func(ctx context.Context) ([]deletion.Keeper, error)
 	// Stream creates an image stream in the Kubernetes cluster.
 	Stream func(ctx context.Context, repo meta.RepoName, q api.StreamRequest) error
-	// AsksUpstream reports whether a repository is a cache that is not offline.
-	AsksUpstream func(repo meta.RepoName) bool
 	// ReadOnly reports whether nothing may be changed now.
 	ReadOnly func() bool
+}
+
+// Cache fetches from upstreams. Package cache implements it.
+type Cache interface {
+	// Asks reports whether a repository is a cache that is not offline.
+	Asks(repo meta.RepoName) bool
+	// Download returns when the metadata records the blob as stored.
+	Download(ctx context.Context, repo meta.RepoName, d digest.Digest, use remote.Priority, progress io.Writer) error
 }
 
 // An Editor implements [api.EditOperator]. It is safe for concurrent use.

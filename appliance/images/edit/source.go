@@ -52,7 +52,7 @@ func (s served) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Descr
 // refresh makes a cache fetch a tag or a list of referrers. It returns [graph.ErrStale] if that fails, because a copy
 // of a cached image must not depend on the upstream.
 func (s served) refresh(ctx context.Context, path string) error {
-	if !s.editor.AsksUpstream(s.Repo) {
+	if !s.editor.Cache.Asks(s.Repo) {
 		return nil
 	}
 	a, err := s.editor.ask(s.r.WithContext(ctx), question{method: http.MethodGet, path: string(s.Repo) + path})
