@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -92,9 +93,11 @@ type Appliance struct {
 	starting   *server.Starting        // has the local socket while Open waits; nil if it has not waited
 
 	gates     map[string]*server.PausableListener // all listeners by name, below TLS
-	reopening chan struct{}                       // closed by prepareReopen
-	next      *storage.Location                   // for the next appliance; written before that, read after Run
-	kept      sockets                             // for the next appliance; written with next, closed by Close
+	reopening chan struct{}                       // closed by keepSockets
+	keeping   sync.Mutex                          // serializes keepSockets
+	cause     error                               // for the next appliance; see prepareRepair
+	next      *storage.Location                   // for the next appliance; read after Run
+	kept      sockets                             // for the next appliance; closed by Close
 }
 
 // Version returns the version of this program.
@@ -104,11 +107,12 @@ func Version() string { return build.Version() }
 func LogKubernetes(l *slog.Logger) { kube.LogTo(l) }
 
 // Open opens all parts of a node, from the disk up to the listeners. The caller must call Run once and then Close. If
-// Open returns an error, it has closed all parts again.
+// Open returns an error, it has closed all parts again. If the metadata is corrupt, Open responds with 503 until it
+// has repaired it, or until ctx ends.
 //
 // Each step uses only the parts that are opened above it. If a part calls a later one at run time, it gets a function.
 func Open(ctx context.Context, cfg config.Config, log *slog.Logger) (*Appliance, error) {
-	return openOnAnyDisk(ctx, cfg, handover{started: time.Now()}, log)
+	return openRepaired(ctx, cfg, handover{started: time.Now()}, log)
 }
 
 // open is Open for any appliance of this process. If from is not nil, the appliance takes over its sockets and storage.
@@ -146,9 +150,8 @@ func open(ctx context.Context, cfg config.Config, from *handover, log *slog.Logg
 	return a, nil
 }
 
-// openStores opens the parts that hold the data. They are enough to inspect the data, but not to serve it. If offline
-// is true, openStores connects to no other node and changes nothing.
-func openStores(
+// openDisk opens the parts below the metadata.
+func openDisk(
 	ctx context.Context, cfg config.Config, from *handover, log *slog.Logger, offline bool,
 ) (_ *Appliance, err error) {
 	if cfg, err = cfg.WithDefaults(); err != nil {
@@ -198,6 +201,23 @@ func openStores(
 		Usage: a.storage.Usage, Pressure: a.storage.LastPressure,
 		Location: a.storage.SharedLocation, Waiting: a.waitFor,
 	})
+	return a, nil
+}
+
+// openStores opens the parts that hold the data. They are enough to inspect the data, but not to serve it. If offline
+// is true, openStores connects to no other node and changes nothing.
+func openStores(
+	ctx context.Context, cfg config.Config, from *handover, log *slog.Logger, offline bool,
+) (_ *Appliance, err error) {
+	a, err := openDisk(ctx, cfg, from, log, offline)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(datadir.NamedError(err), a.Close())
+		}
+	}()
 	err = a.openCluster(ctx)
 	a.publicListener = a.cluster.Listener // which also accepts other nodes now
 	if err != nil {
@@ -207,7 +227,7 @@ func openStores(
 
 	// The configuration objects in the metadata, and the blobs.
 	a.objects = objects.New(objects.Config{
-		Settings: cfg, Live: &a.live, Dir: a.dir, Log: log, Cluster: a.cluster, Meta: a.meta, Addr: a.addr,
+		Settings: a.cfg, Live: &a.live, Dir: a.dir, Log: log, Cluster: a.cluster, Meta: a.meta, Addr: a.addr,
 		Facts: status.Facts(a.parts), Changed: a.objectsChanged, Check: a.checkObject,
 		Kubernetes: a.cluster.Kube != nil, Now: a.cluster.Clock.Now,
 	})
@@ -334,7 +354,8 @@ func (a *Appliance) MetricsAddr() net.Addr {
 }
 
 // Run serves requests until ctx ends, and then completes the running requests. If the blobs move to another storage,
-// Run completes the running requests, too, and returns [ErrReopen]. Then the caller must call [Appliance.Reopen].
+// or the metadata needs a repair, Run also completes them, and returns [ErrReopen].
+// Then the caller must call [Appliance.Reopen].
 //
 // Run owns every goroutine of the appliance. All of them have ended when it returns.
 func (a *Appliance) Run(ctx context.Context) error {
@@ -375,7 +396,10 @@ func (a *Appliance) Run(ctx context.Context) error {
 	g.Go(func() error { return a.kubernetes.Run(ctx) })
 	g.Go(func() error { return a.jobs.Run(ctx) })
 	g.Go(func() error { return a.kubeAPI.Run(ctx) })
-	return datadir.NamedError(g.Wait())
+	if err := g.Wait(); a.cause == nil {
+		return datadir.NamedError(err)
+	}
+	return ErrReopen // whichever part has met the corruption first
 }
 
 // Close closes all parts in reverse order. It may be called after a failed Open, and after Run has returned.

@@ -14,7 +14,7 @@
 //	access/      who may do what, the audit     admission · directory
 //	storage/     blobs on disks or in a bucket  replicate · gc · backup
 //	objects/     the configuration that all nodes share
-//	cluster/     the other nodes, and the log   peer · bootstrap · membership · clock
+//	cluster/     the other nodes, and the log   peer · bootstrap · membership · clock · spare
 //	config/      the settings of one node       setting · datadir · service · foreign
 //
 //	api/         the protocol for operators     outcome · health

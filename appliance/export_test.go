@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/raft"
 )
 
 // Expected calls f with each blob that the metadata says is on the disk.
@@ -20,6 +21,12 @@ func (a *Appliance) Expected(ctx context.Context, f func(b meta.Blob, present bo
 
 // PollSoon has the other nodes asked for their state at once.
 func (a *Appliance) PollSoon() { a.cluster.PollSoon() }
+
+// LogStatus returns the state of the log.
+func (a *Appliance) LogStatus() raft.Status { return a.cluster.Node.Status() }
+
+// VerifyMetadata scans the database.
+func (a *Appliance) VerifyMetadata(ctx context.Context) error { return a.meta.Verify(ctx) }
 
 // Stats are the metadata's counters.
 func (a *Appliance) Stats() (meta.Stats, error) { return a.meta.Stats() }

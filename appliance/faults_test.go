@@ -62,8 +62,8 @@ func TestReadOnlyRefusesWritesAndServesReads(t *testing.T) {
 }
 
 // A registry must not come up empty, or with a part of the truth, because a
-// file is damaged: it refuses and says what to do.
-func TestDamagedDataRefusesToStart(t *testing.T) {
+// file is damaged: it repairs the file, or reports the loss.
+func TestDamagedDataIsRepairedOrReported(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
@@ -85,12 +85,14 @@ func TestDamagedDataRefusesToStart(t *testing.T) {
 			if err := c.harm(data); err != nil {
 				t.Fatal(err)
 			}
-			a, err := appliance.Open(t.Context(), appliance.Config{Data: data, Listen: "127.0.0.1:0"}, quiet())
-			if err == nil {
-				t.Fatal("it started", a.Close())
+			n = start(t, appliance.Config{Data: data})
+			n.want(http.StatusOK, http.MethodGet, "/v2/a/b/manifests/1", "", nil)
+			want := `"source":"the log"`
+			if strings.HasPrefix(c.name, "log gone") {
+				want = "LogCorrupt"
 			}
-			if !strings.Contains(err.Error(), "restore") {
-				t.Errorf("the error does not say what to do: %v", err)
+			if status := n.status(); !strings.Contains(status, want) {
+				t.Errorf("the status lacks %s: %s", want, status)
 			}
 		})
 	}

@@ -5,15 +5,15 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 	"testing"
-
-	"github.com/opencontainers/go-digest"
+	"time"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api/health"
 )
 
-func TestCorruptManifestIsReportedUntilAPushRepairsIt(t *testing.T) {
+func TestACorruptManifestIsRepairedAtTheStart(t *testing.T) {
 	t.Parallel()
 	cfg := appliance.Config{Data: filepath.Join(t.TempDir(), "data")}
 	layer := []byte("layer")
@@ -34,16 +34,16 @@ func TestCorruptManifestIsReportedUntilAPushRepairsIt(t *testing.T) {
 	}
 
 	n = start(t, cfg)
-	name := "a/b@" + digest.FromBytes(manifestOf(layer)).String()
-	report := n.want(http.StatusOK, http.MethodPost, "/apis/skerry.dev/v1/scrub", "application/json", []byte("{}"))
-	if !strings.Contains(report, name) {
-		t.Errorf("scrub: %s", report)
+	if got := n.want(http.StatusOK, http.MethodGet, "/v2/a/b/manifests/1", "", nil); got != string(manifestOf(layer)) {
+		t.Errorf("manifest: %s", got)
 	}
-	if status := n.status(); !strings.Contains(status, "ManifestsCorrupt") || !strings.Contains(status, name) {
-		t.Errorf("status: %s", status)
+	s, err := n.client().Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
 	}
-	n.want(http.StatusInternalServerError, http.MethodGet, "/v2/a/b/manifests/1", "", nil)
-	n.push("a/b", "1", layer)
-	n.want(http.StatusOK, http.MethodGet, "/v2/a/b/manifests/1", "", nil)
-	eventually(t, "the status is healthy", func() bool { return !strings.Contains(n.status(), "ManifestsCorrupt") })
+	findings := health.Judge(s, time.Now()).Findings
+	noted := func(f health.Finding) bool { return f.Reason == "MetadataRepaired" && f.Level == health.Note }
+	if len(s.Integrity) > 0 || !slices.ContainsFunc(findings, noted) {
+		t.Errorf("findings: %v", findings)
+	}
 }

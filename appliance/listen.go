@@ -172,7 +172,7 @@ func (a *Appliance) serve(ctx context.Context) error {
 	}
 	g.Go(func() error {
 		<-ctx.Done()
-		return a.server.Drain(ctx, servers...)
+		return errors.Join(a.prepareRepair(ctx), a.server.Drain(ctx, servers...))
 	})
 	return errors.Join(g.Wait(), stopScrapers())
 }

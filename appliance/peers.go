@@ -19,8 +19,8 @@ func (a *Appliance) peerHandler() *http.Server {
 	return peer.Server(a.cfg.Traces.Handler(peer.Handler(peer.Config{
 		Agreement: a.cluster.Node, Confirm: a.cluster.Confirm, Status: a.peerStatus, Public: a.forwarded(),
 		Blob: a.storage.LocalBlob, RequestFetch: a.storage.Fetch, Accept: a.storage.Accept,
-		LockBlob: a.storage.LockBlob,
-		Renew:    a.meta.RenewTouched, Sweep: a.gc.SweepSoon, Release: a.gc.Release,
+		LockBlob: a.storage.LockBlob, Snapshot: a.cluster.SendSnapshot,
+		Renew: a.meta.RenewTouched, Sweep: a.gc.SweepSoon, Release: a.gc.Release,
 		InUse: a.kubernetes.AnswerInUse, Pulled: a.cache.Evictor.LastPulls, Sites: a.sites.AnswerNode,
 		Diagnose: a.collector(a.operator()).Node,
 		Join:     a.members.Joins(), Client: a.cluster.Client, Hello: a.cluster.Hello, Secret: a.cluster.Secret,

@@ -13,6 +13,8 @@ import (
 	"skerry.dev/skerry/appliance/images/webhook"
 	kubeapi "skerry.dev/skerry/appliance/kubernetes/api"
 	"skerry.dev/skerry/appliance/mirror/cache"
+	"skerry.dev/skerry/appliance/mirror/delta/child"
+	"skerry.dev/skerry/appliance/mirror/delta/exchange"
 	"skerry.dev/skerry/appliance/mirror/importer"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/storage/replicate"
@@ -131,4 +133,13 @@ func (c registryCluster) Node() string { return cluster.UploadNode(c.a.cluster.S
 // Forward implements [registry.Cluster].
 func (c registryCluster) Forward(w http.ResponseWriter, r *http.Request, node string) error {
 	return c.a.cluster.Forward(w, r, node)
+}
+
+// openDeltas opens the two ends of deltas: for the registries that pull from this one, and for its upstreams.
+func (a *Appliance) openDeltas() {
+	cfg := exchange.Config{
+		Log: a.log, Meta: a.meta, Uploads: a.storage.Bytes(), Open: a.storage.OpenOnce, ReadBlob: a.storage.ReadBlob,
+		Compare: a.storage.Comparer.Compare, Usage: a.storage.Usage, Fits: child.Fits,
+	}
+	a.sender, a.receiver = exchange.NewSender(cfg), exchange.NewReceiver(cfg)
 }

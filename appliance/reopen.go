@@ -15,8 +15,8 @@ import (
 	"skerry.dev/skerry/appliance/wait"
 )
 
-// ErrReopen is the result of [Appliance.Run] if the blobs move to another storage. The caller must then call
-// [Appliance.Reopen].
+// ErrReopen is the result of [Appliance.Run] if the blobs move to another storage, or the metadata needs a repair.
+// The caller must then call [Appliance.Reopen].
 var ErrReopen = storage.ErrReopen
 
 // acceptGrace is the time that an accepted connection has to reach the HTTP server before the appliance reopens.
@@ -42,6 +42,7 @@ type handover struct {
 	sockets sockets
 	started time.Time
 	noRoom  error // of an attempt to open the data directory itself; nil if there was none
+	cause   error // why the metadata was closed, or does not open; may be nil
 }
 
 // openOnAnyDisk is open. If the disk is too full for that, the appliance serves pulls from a copy of the metadata, and
@@ -127,8 +128,13 @@ func (a *Appliance) queue(ctx context.Context) {
 	a.traffic.AwaitAccepted(ctx)
 }
 
-// prepareReopen keeps the sockets open for the next appliance, and starts the end of Run with [ErrReopen].
-func (a *Appliance) prepareReopen(ctx context.Context, next storage.Location) error {
+// keepSockets keeps the sockets open for the next appliance. Further calls do nothing.
+func (a *Appliance) keepSockets() error {
+	a.keeping.Lock()
+	defer a.keeping.Unlock()
+	if a.kept != nil {
+		return nil
+	}
 	kept := sockets{}
 	for name, g := range a.gates {
 		s, ok := g.Listener.(interface{ File() (*os.File, error) })
@@ -142,13 +148,22 @@ func (a *Appliance) prepareReopen(ctx context.Context, next storage.Location) er
 		kept[name] = f
 	}
 	a.dir.KeepSocket()
-	if a.kept = kept; a.dir.ReadOnly() {
+	a.kept = kept
+	close(a.reopening)
+	return nil
+}
+
+// prepareReopen starts the end of Run with [ErrReopen], for the storage.
+func (a *Appliance) prepareReopen(ctx context.Context, next storage.Location) error {
+	if err := a.keepSockets(); err != nil {
+		return err
+	}
+	if a.dir.ReadOnly() {
 		a.log.InfoContext(ctx, "reopening the data directory, its disk has room again")
 	} else {
 		a.log.InfoContext(ctx, "reopening with another storage", "from", a.storage.Location.Name, "to", next.Name)
 		a.next = &next
 	}
-	close(a.reopening)
 	return nil
 }
 
@@ -162,15 +177,8 @@ func (a *Appliance) Reopen(ctx context.Context) (*Appliance, error) {
 	cfg, kept := a.live.Now(), a.kept
 	a.kept = nil
 	a.objects.NoteTransitions(ctx)
-	if err := a.Close(); err != nil {
+	if err := a.Close(); err != nil && a.cause == nil { // a corrupt database closes with an error
 		return nil, errors.Join(err, kept.close())
 	}
-	next, err := openOnAnyDisk(ctx, cfg, handover{next: a.next, sockets: kept, started: a.started}, a.log)
-	if err != nil {
-		return nil, errors.Join(err, kept.close())
-	}
-	if err := kept.close(); err != nil {
-		return nil, errors.Join(err, next.Close())
-	}
-	return next, nil
+	return openRepaired(ctx, cfg, handover{next: a.next, sockets: kept, started: a.started, cause: a.cause}, a.log)
 }

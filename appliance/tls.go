@@ -25,7 +25,7 @@ func (a *Appliance) openTLS() (err error) {
 	if a.cfg.TLS == config.TLSFiles {
 		cfg.Files = &tls.Files{Cert: a.cfg.TLSCert, Key: a.cfg.TLSKey}
 	}
-	if a.cfg.TLS == config.TLSACME {
+	if a.cfg.TLS == config.TLSACME && a.meta != nil { // the metadata has these certificates
 		cfg.ACME = a.cfg.ACMEServer(a.cluster.Certificates(a.cluster.Server))
 	}
 	if a.tls, err = tls.OpenPublic(cfg); err != nil {

@@ -8,80 +8,109 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
+	"strings"
 	"time"
 
 	"go.etcd.io/bbolt"
 
 	"skerry.dev/skerry/blobstore/durable"
+	"skerry.dev/skerry/test/crash/point"
 )
 
 const (
-	repairDir  = "repair"   // where Repair builds the new database
-	keptSuffix = ".damaged" // of a database file that Repair has replaced
-	// copyBatch is the number of bytes that Repair copies in one transaction.
+	repairDir  = "repair"   // where a repair builds the new database
+	keptSuffix = ".damaged" // of a database file that a repair has replaced
+	// copyBatch is the number of bytes that Salvage copies in one transaction.
 	copyBatch = 32 << 20
 )
 
-// Repair replaces a database that does not open because of [ErrDamaged]. It returns false and no error if the database
-// opens. replay must apply the log to a database, and must fail if the log does not continue that database.
+// Rebuild replaces the database in dir, which must be closed, by the file that a [Snapshot] wrote. If snapshot is nil,
+// the new database begins empty. fit must return an error unless the log continues the new database, and may apply
+// the log to it.
 //
-// Repair first replays the log into an empty database, which gives the exact state. If the start of the log was
-// discarded, it uses the database file as the file describes itself, without CURRENT. The result must pass [DB.Check].
-// Otherwise nothing changes. The old file is kept.
-func Repair(ctx context.Context, cfg DBConfig, replay func(*DB) error) (repaired bool, err error) {
-	db, err := OpenDB(cfg)
-	if err == nil {
-		return false, db.Close()
-	}
-	if !errors.Is(err, ErrDamaged) {
-		return false, err
-	}
-	lock, err := lockDir(cfg.Dir)
-	if err != nil {
-		return false, err
-	}
-	r := repair{dir: cfg.Dir, scratch: filepath.Join(cfg.Dir, repairDir), replay: replay}
-	defer func() { err = errors.Join(err, os.RemoveAll(r.scratch), durable.Unlock(lock)) }()
-	files, err := filesIn(cfg.Dir)
-	if err != nil {
-		return false, err
-	}
-	r.old = slices.DeleteFunc(files, func(name string) bool { return !isDatabase(name) })
-	if logErr := r.build(ctx, func(*DB) error { return nil }); logErr != nil {
-		if fileErr := r.build(ctx, r.installOld); fileErr != nil {
-			return false, fmt.Errorf("the metadata cannot be repaired, and is unchanged; restore a backup with skerry "+
-				"restore\nfrom the log: %w\nfrom the database file: %w", logErr, fileErr)
+// The result must pass [DB.Verify]. Otherwise the database in dir does not change. The old file is kept until the
+// next repair. After a crash, the caller must repeat the repair unless the database opens and passes Verify.
+func Rebuild(ctx context.Context, dir string, snapshot io.Reader, fit func(*DB) error) error {
+	return replaceDB(ctx, dir, func(r repair, db *DB) error {
+		if snapshot != nil {
+			if err := r.install(db, snapshot); err != nil {
+				return err
+			}
 		}
-	}
-	if err := r.publish(); err != nil {
-		return false, fmt.Errorf("replace the database: %w", err)
-	}
-	return true, nil
+		return fit(db)
+	})
 }
 
-// A repair is one call of [Repair].
+// Salvage is [Rebuild] from the database file as the file describes itself, without CURRENT. That state was never
+// synced as a whole, so the result must also pass [DB.Check].
+func Salvage(ctx context.Context, dir string, fit func(*DB) error) error {
+	return replaceDB(ctx, dir, func(r repair, db *DB) error {
+		if err := r.installOld(db); err != nil {
+			return err
+		}
+		if err := fit(db); err != nil {
+			return err
+		}
+		for p, err := range db.Check(ctx) {
+			if err != nil {
+				return err
+			}
+			return fmt.Errorf("%s: %s", p.Where, p.What)
+		}
+		return nil
+	})
+}
+
+// VerifyDisk is [DB.Verify], and then scans again without the page cache, which may hide a fault of the disk.
+func (db *DB) VerifyDisk(ctx context.Context) error { return db.verify(ctx, true) }
+
+// A repair is one call of replaceDB.
 type repair struct {
 	dir     string
 	scratch string
 	old     []string // the database files in dir, oldest first
-	replay  func(*DB) error
 }
 
-// build creates a database in the scratch directory, lets seed fill it, replays the log, and checks the result.
-func (r repair) build(ctx context.Context, seed func(*DB) error) (err error) {
-	if err := os.RemoveAll(r.scratch); err != nil {
+// replaceDB lets fill build a database in a scratch directory, and makes it the database of dir.
+func replaceDB(ctx context.Context, dir string, fill func(repair, *DB) error) (err error) {
+	lock, err := lockDir(dir)
+	if err != nil {
 		return err
 	}
+	r := repair{dir: dir, scratch: filepath.Join(dir, repairDir)}
+	defer func() { err = errors.Join(err, os.RemoveAll(r.scratch), durable.Unlock(lock)) }()
+	files, err := filesIn(dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range files {
+		switch {
+		case isDatabase(name):
+			r.old = append(r.old, name)
+		case name == repairDir, strings.HasSuffix(name, keptSuffix): // earlier repairs must not fill the disk
+			if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+				return err
+			}
+		}
+	}
+	if err := r.build(ctx, fill); err != nil {
+		return err
+	}
+	point.At("repair.built")
+	if err := r.publish(); err != nil {
+		return fmt.Errorf("replace the database: %w", err)
+	}
+	return nil
+}
+
+// build creates a database in the scratch directory, calls fill, and verifies the result.
+func (r repair) build(ctx context.Context, fill func(repair, *DB) error) (err error) {
 	db, err := OpenDB(DBConfig{Dir: r.scratch})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	if err := seed(db); err != nil {
-		return err
-	}
-	if err := r.replay(db); err != nil {
+	if err := fill(r, db); err != nil {
 		return err
 	}
 	if err := db.Checkpoint(0, nil); err != nil {
@@ -90,13 +119,16 @@ func (r repair) build(ctx context.Context, seed func(*DB) error) (err error) {
 	if index, _ := db.Durable(); index == 0 {
 		return errors.New("it has no committed entry")
 	}
-	for p, err := range db.Check(ctx) {
-		if err != nil {
-			return err
-		}
-		return fmt.Errorf("%s: %s", p.Where, p.What)
+	return db.Verify(ctx)
+}
+
+// install fills db with a snapshot.
+func (r repair) install(db *DB, snapshot io.Reader) error {
+	path := filepath.Join(r.scratch, "snapshot"+tempSuffix)
+	if err := durable.WriteInPlace(path, snapshot, os.O_EXCL, 0o600); err != nil {
+		return err
 	}
-	return nil
+	return db.Install(path)
 }
 
 // installOld fills db with the records of the newest old file.
@@ -108,7 +140,7 @@ func (r repair) installOld(db *DB) error {
 	if r.overwritten(path) {
 		return errors.New("its first pages are those of " + currentName + ", with which it does not open")
 	}
-	if err := CheckFile(path); err != nil {
+	if err := CheckFile(path); err != nil && !errors.Is(err, errFreelist) { // the copy gets a new freelist
 		return err
 	}
 	copied := filepath.Join(r.scratch, "copy"+tempSuffix)
@@ -152,7 +184,7 @@ func copyRecords(to, from string) (err error) {
 }
 
 // publish makes the database in the scratch directory the current one. After a crash before CURRENT is replaced, the
-// new file is the newest old file of the next Repair.
+// new file is the newest old file of the next repair.
 func (r repair) publish() error {
 	c, err := readCurrent(r.scratch)
 	if err != nil {
@@ -165,12 +197,14 @@ func (r repair) publish() error {
 	if err := durable.Rename(built, filepath.Join(r.dir, c.name)); err != nil {
 		return err
 	}
+	point.At("repair.moved")
 	for _, name := range r.old { // a start would remove them
 		path := filepath.Join(r.dir, name)
 		if err := durable.Rename(path, path+keptSuffix); err != nil {
 			return err
 		}
 	}
+	point.At("repair.old-kept")
 	if err := c.writeTemp(r.dir); err != nil {
 		return err
 	}

@@ -100,6 +100,8 @@ type Status struct {
 	Backup *BackupStatus `json:"backup,omitempty"`
 	// Integrity has the corruption and the read errors that this node and the other nodes have found.
 	Integrity []IntegrityProblem `json:"integrity,omitempty"`
+	// Repair is about the repair of the metadata of this node.
+	Repair RepairStatus `json:"repair,omitzero"`
 	// Conditions are the conditions of the object config.imageregistry/cluster.
 	Conditions []Condition `json:"conditions"`
 	// Upstreams are the registries that this registry caches.

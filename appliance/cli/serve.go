@@ -170,7 +170,7 @@ func newProcess(c *cli.Context, supervisor *supervisor, hangup <-chan os.Signal,
 	}
 	conf.values.Reread, conf.values.Verbosity = p.reload, p.level.asked.Store
 	conf.values.Process = p.describe
-	conf.values.Waiting = supervisor.status
+	conf.values.Waiting, conf.values.Repairing = supervisor.status, supervisor.repairing
 	p.inForce.Store(conf)
 	return p, nil
 }

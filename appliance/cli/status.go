@@ -50,6 +50,10 @@ func status(c *cli.Context) error {
 func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 	row(w, "State", verdict.Summary)
 	row(w, "Node", s.Node)
+	if s.Repair.Pending { // the rest is unknown
+		findingRows(w, verdict.Findings)
+		return
+	}
 	row(w, "Images", cmp.Or(s.Host, "HOST")+"/…") // an older registry does not report its host
 	if s.Zone != "" {
 		row(w, "Zone", s.Zone)

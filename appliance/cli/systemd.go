@@ -59,6 +59,12 @@ func (s *supervisor) ready(status string) {
 	s.tell("READY=1\nSTATUS=%s", statusLine(status))
 }
 
+// repairing keeps systemd from ending a process that repairs its metadata, however long that takes.
+func (s *supervisor) repairing(status string) {
+	s.ready(status)
+	s.tell("WATCHDOG=1")
+}
+
 // failedStartPause is how long a service stays after its start has failed. systemd clears the status at each attempt,
 // so on a slow machine the reason would rarely be visible. A longer RestartSec= would also delay the restart
 // after a crash.

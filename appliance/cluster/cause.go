@@ -21,6 +21,8 @@ type cause struct {
 	text    string
 	remedy  string // NODE stands for the name of the node
 	answers bool   // a process answers at the address, so the node must not be taken for lost
+
+	corruption string // the message of a node that runs without its metadata
 }
 
 // moved is the remedy for a node that may have another address.
@@ -76,6 +78,9 @@ func refusalOf(err error) (c cause, ok bool) {
 	switch {
 	case errors.Is(err, tls.ErrBusy), errors.Is(err, tls.ErrNoCluster):
 		return c, false
+	case errors.Is(err, errCorrupt):
+		c.text, c.remedy = "the node waits for the repair of its metadata", "If that lasts, run skerry status on NODE"
+		c.corruption = corruptionIn(err)
 	case errors.Is(err, tls.ErrOtherAuthority):
 		c.text = "the node has another CA than this one"
 		c.remedy = "Copy tls/ca.key and tls/ca.crt of the data directory from a node with the CA of the cluster to the " +

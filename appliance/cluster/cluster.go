@@ -13,7 +13,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster/peer"
+	"skerry.dev/skerry/appliance/cluster/spare"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/remote"
@@ -57,6 +59,9 @@ type Cluster struct {
 	Member   *Member         // nil if this node founded its cluster
 	Secret   peer.Secret     // with which nodes may join; if empty, they need a token
 	db       *meta.DB        // the metadata as far as this node knows it
+	metaDir  string          // the directory of db
+	repaired *api.Repair     // the last repair of db; nil if there was none
+	spare    *spare.Keeper   // nil if Offline, or if Dir is read-only
 	logDir   string          // the directory of Node
 	Node     *raft.Node      // the log of all changes; nil if Offline
 	standing raft.Standing   // the state of the log; set if Offline
@@ -73,6 +78,8 @@ type Cluster struct {
 	routes     *routes                 // where the other nodes answer
 	names      names                   // how they are found without DNS
 	pods       pods                    // the StatefulSet of this node
+	savedPeers peerList                // owned by savePeerList
+	restartLog atomic.Bool             // see ReopenCause
 	stopSearch func()                  // ends the search for other nodes; nil if it was not started
 	verdict    atomic.Pointer[verdict] // on the address of this node; never nil
 	rivalry    atomic.Pointer[rivalry] // with other registries among the peers; never nil
@@ -110,11 +117,7 @@ func (c *Cluster) Open(ctx context.Context) (err error) {
 	if err := c.enter(ctx); err != nil {
 		return err
 	}
-	dir, err := c.Dir.Sub(datadir.Meta)
-	if err != nil {
-		return fmt.Errorf("open metadata: %w", err)
-	}
-	if c.db, err = meta.OpenDB(meta.DBConfig{Dir: dir, Log: c.Log}); err != nil {
+	if err := c.openDB(); err != nil {
 		return fmt.Errorf("open metadata: %w", err)
 	}
 	c.known.Store(c.db)
@@ -128,11 +131,11 @@ func (c *Cluster) Open(ctx context.Context) (err error) {
 		c.loadAddresses()
 		c.startSearch(ctx)
 	}
-	return c.agree(ctx)
+	return c.withCorruption(ctx, c.agree(ctx))
 }
 
 // Run polls the other nodes and watches the log until ctx ends. It returns an error if only a restart of the process
-// can help, or if another process has the same server ID.
+// can help, if there is a [Cluster.ReopenCause], or if another process has the same server ID.
 func (c *Cluster) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.duplicateLoop(ctx) })
@@ -143,6 +146,9 @@ func (c *Cluster) Run(ctx context.Context) error {
 	g.Go(func() error { return c.resumeLoop(ctx) })
 	g.Go(func() error { return c.keepTime(ctx) })
 	g.Go(func() error { return c.logLoop(ctx) })
+	g.Go(func() error { return c.corruptionLoop(ctx) })
+	g.Go(func() error { return c.haltedLogLoop(ctx) })
+	g.Go(func() error { return c.spareLoop(ctx) })
 	return g.Wait()
 }
 
@@ -155,6 +161,7 @@ func (c *Cluster) Close() error {
 	var errs []error
 	if c.Node != nil {
 		errs = append(errs, c.Node.Close())
+		c.savePeerList()
 	}
 	if c.Peers != nil {
 		errs = append(errs, c.Client.Close(), c.Peers.Close())

@@ -40,10 +40,11 @@ func readMember(d *datadir.Dir) (*Member, error) {
 	return m, nil
 }
 
-// founded reports whether this data directory has metadata, or is about to get some.
+// founded reports whether this data directory has or had metadata, or is about to get some.
 func founded(d *datadir.Dir) bool {
-	_, err := os.Stat(d.Join(datadir.Meta))
-	return err == nil
+	_, metaErr := os.Stat(d.Join(datadir.Meta))
+	_, logErr := os.Stat(d.Join(datadir.Raft))
+	return metaErr == nil || logErr == nil
 }
 
 // found marks this data directory as the first one of a new cluster. After this, the node never joins another cluster,

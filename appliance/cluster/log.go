@@ -32,6 +32,9 @@ func (c *Cluster) logConfig() raft.Config {
 	}
 	cfg.NodeID, cfg.Address, cfg.Witness = c.Server, c.address, c.Settings.Witness
 	cfg.Join, cfg.Voters.Stable = c.Member != nil, c.Settings.VoteAfter
+	if c.spare != nil {
+		cfg.Retain = c.spare.Retain
+	}
 	if c.Peers == nil || c.Dir.ReadOnly() { // a read-only node takes no part in the cluster
 		return cfg
 	}
@@ -155,7 +158,7 @@ const catchUpMax = time.Second
 func (c *Cluster) logLoop(ctx context.Context) error {
 	for wait.For(ctx, time.Second) {
 		if err := c.Node.Status().Err; errors.Is(err, raft.ErrStopped) && !errors.Is(err, meta.ErrCommand) {
-			return fmt.Errorf("the metadata log has stopped; restart the registry: %w", err)
+			return c.withCorruption(ctx, fmt.Errorf("the metadata log has stopped; restart the registry: %w", err))
 		}
 	}
 	return nil

@@ -4,7 +4,7 @@ import "github.com/prometheus/client_golang/prometheus"
 
 // Collectors returns the metrics of the nodes, as this node sees them at the time of the scrape.
 func (c *Cluster) Collectors() []prometheus.Collector {
-	return []prometheus.Collector{gauges{
+	return append(c.repairCollectors(), gauges{
 		cluster: c,
 		nodes: prometheus.NewDesc("skerry_cluster_nodes",
 			"Nodes of the cluster, this one included, that answer this one, and that do not (away).", []string{"state"}, nil),
@@ -12,7 +12,7 @@ func (c *Cluster) Collectors() []prometheus.Collector {
 			"1 while this node knows a leader, so that changes can be agreed on; 0 while it serves reads only.", nil, nil),
 		clock: prometheus.NewDesc("skerry_cluster_clock_offset_seconds",
 			"How far this machine's clock is ahead of the one that the nodes go by; 0 up to 2 s.", nil, nil),
-	}}
+	})
 }
 
 // gauges collect the state of the nodes.

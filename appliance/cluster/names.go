@@ -115,6 +115,7 @@ func (c *Cluster) nameLoop(ctx context.Context) error {
 	var checked time.Time
 	for c.Client != nil && wait.For(ctx, addressEvery) {
 		c.saveAddresses(ctx)
+		c.savePeerList()
 		if time.Since(checked) >= pollEvery {
 			c.checkDNS(ctx)
 			checked = time.Now()

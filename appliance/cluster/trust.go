@@ -118,6 +118,7 @@ func PeerErrors() []peer.Sentinel {
 		{Code: "pinned", Err: blobstore.ErrPinned, Status: http.StatusConflict},
 		{Code: "place", Err: meta.ErrPlace, Status: http.StatusConflict},
 		{Code: "in-use-unknown", Err: usage.ErrUnknown},
+		corruptSentinel(),
 	}
 }
 

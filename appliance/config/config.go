@@ -160,6 +160,9 @@ type Config struct {
 	// Waiting, if not nil, gets a message whenever the start has to wait, for example for other nodes.
 	Waiting func(message string)
 
+	// Repairing, if not nil, gets the state twice a second while the node runs without its metadata.
+	Repairing func(message string)
+
 	// Output is the queue of the logger, if it has one.
 	Output Output
 

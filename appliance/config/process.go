@@ -14,6 +14,7 @@ type Process struct {
 func (c Config) In(started Config) Config {
 	c.Verbosity, c.Clock, c.Reread = started.Verbosity, started.Clock, started.Reread
 	c.Process, c.Traces = started.Process, started.Traces
+	c.Waiting, c.Repairing = started.Waiting, started.Repairing
 	c.Output = started.Output
 	return c
 }

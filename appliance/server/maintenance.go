@@ -44,10 +44,14 @@ func Maintenance(ctx context.Context, s config.Config, log *slog.Logger) error {
 }
 
 func answerInMaintenance(w http.ResponseWriter, r *http.Request) {
-	switch r.URL.Path {
-	case "/healthz", "/livez", "/readyz/start":
+	if keepsRunning(r) {
 		_, _ = fmt.Fprintln(w, "ok") // the client may be gone
-	default:
-		Deny(w, http.StatusServiceUnavailable, "UNAVAILABLE", "this node is in maintenance")
+		return
 	}
+	Deny(w, http.StatusServiceUnavailable, "UNAVAILABLE", "this node is in maintenance")
+}
+
+// keepsRunning reports whether r is a probe that must succeed, or else kubelet restarts the process.
+func keepsRunning(r *http.Request) bool {
+	return r.URL.Path == "/healthz" || r.URL.Path == "/livez" || r.URL.Path == "/readyz/start"
 }

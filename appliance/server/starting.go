@@ -41,7 +41,11 @@ func (s *Starting) Close() {
 }
 
 func (s *Starting) reject(w http.ResponseWriter, r *http.Request) {
-	message := *s.message.Load()
+	rejectStarting(w, r, *s.message.Load())
+}
+
+// rejectStarting responds to a command that needs an open registry.
+func rejectStarting(w http.ResponseWriter, r *http.Request, message string) {
 	if strings.HasPrefix(r.URL.Path, "/v2") {
 		Deny(w, http.StatusServiceUnavailable, "UNAVAILABLE", message)
 		return

@@ -60,6 +60,9 @@ func (p *Parts) clusterIntegrity() (all []api.IntegrityProblem) {
 	for _, problem := range problems {
 		all = append(all, api.IntegrityProblem(problem))
 	}
+	for _, message := range p.Cluster.CorruptPeers() {
+		all = append(all, api.IntegrityProblem{Reason: api.MetadataCorrupt, Message: message})
+	}
 	return all
 }
 

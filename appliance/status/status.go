@@ -78,6 +78,7 @@ func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 		s.Unknown = append(s.Unknown, "cannot list the damaged layers: "+text(err))
 	}
 	s.Quarantined = damaged
+	s.Repair = p.Cluster.RepairStatus()
 	s.Missing = p.Storage.Missing(ctx, damaged)
 	if s.Contents, err = p.Meta.Stats(); err != nil {
 		return api.Status{}, err

@@ -56,6 +56,14 @@ var scenarios = map[string]func(t *testing.T, program, name string){
 	"install.received":           inRestore,
 	"install.renamed":            inRestore,
 	"install.opened":             inRestore,
+	"repair.marked":              inRepair,
+	"repair.built":               inRepair,
+	"repair.moved":               inRepair,
+	"repair.old-kept":            inRepair,
+	"repair.installed":           inRepair,
+	"repair.unmarked":            inRepair,
+	"spare.written":              inSpareCopy,
+	"spare.renamed":              inSpareCopy,
 	"snapshot.installed":         nil, // another node's snapshot: raft's own tests of three nodes
 }
 

@@ -4,12 +4,18 @@ package crash_test
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"skerry.dev/skerry/test/crash/ledger"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -39,8 +45,16 @@ func TestMetadataWithAForeignCheckpointIsRepaired(t *testing.T) {
 				writeMeta(t, s, "db-*.db", append(bytes.Clone(metas), readMeta(t, s, "db-*.db")[len(metas):]...))
 			}
 			before := readMeta(t, s, "db-*.db")
-			if s.TryRestart() == nil || !strings.Contains(s.Log(), "skerry check --repair") {
-				t.Fatalf("the start does not name the remedy:\n%s", s.Log())
+			if c.shortLog { // otherwise the start would repair it
+				harm(t, os.RemoveAll(filepath.Join(s.Options.Data, "spare"))) // that release has none
+				if s.TryRestart() == nil {
+					t.Fatal("it started")
+				}
+				status := s.Must("status", "--data", s.Options.Data)
+				if !strings.Contains(status, "MetadataCorrupt") || !strings.Contains(status, "skerry check --repair") {
+					t.Fatalf("the status lacks the reason or the remedy:\n%s", status)
+				}
+				s.Stop()
 			}
 			out, code := s.Run("check", "--repair", "--data", s.Options.Data)
 			if c.shortLog && c.overwritten {
@@ -68,12 +82,57 @@ func TestMetadataWithAForeignCheckpointIsRepaired(t *testing.T) {
 	}
 }
 
+// withSpareCopy starts a registry whose log alone cannot repair it.
+func withSpareCopy(t *testing.T, program string) (*skerry.Server, []*ledger.Ledger) {
+	args := append(slices.Clone(short), "--log-segment-bytes", "8192", "--disk-high", "100", "--disk-critical", "100")
+	s, ls := deadly(t, program, args...), ledger.NewSet(workers)
+	s.Options.Corrupted = true
+	w := ledger.NewWorker(ledger.NewClient(s), ls[0], rand.New(rand.NewPCG(5, 6)))
+	s.Await("a truncated log", func() error {
+		harm(t, w.Push(t.Context(), "latest"))
+		if first, _ := filepath.Glob(filepath.Join(s.Options.Data, "raft", "*0000000001-*.wal")); len(first) > 0 {
+			return errors.New("it has its first segment")
+		}
+		return nil
+	})
+	return s, ls
+}
+
+func corruptDatabase(t *testing.T, s *skerry.Server) {
+	writeMeta(t, s, "db-*.db", bytes.ReplaceAll(readMeta(t, s, "db-*.db"), []byte("admin"), []byte("admio")))
+}
+
+// inRepair dies during a repair; the next start completes it.
+func inRepair(t *testing.T, program, name string) {
+	s, ls := withSpareCopy(t, program)
+	s.Stop()
+	corruptDatabase(t, s)
+	s.Options.Env = []string{"SKERRY_CRASH_AT=" + name}
+	_ = s.TryRestart() // it dies before it is ready
+	disarm(t, s)
+	verifyAll(t, s, ls, true)
+	checked(t, s)
+}
+
+// inSpareCopy dies while the spare copy is renewed; what is left repairs the metadata.
+func inSpareCopy(t *testing.T, program, name string) {
+	s, ls := withSpareCopy(t, program)
+	arm(s, name, 1)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	work(ctx, t, s, ls, func() {})
+	corruptDatabase(t, s)
+	disarm(t, s)
+	verifyAll(t, s, ls, true)
+	checked(t, s)
+}
+
 const repairedImages = 6
 
 // withImages starts a registry with some images. If shortLog is true, the log lacks half of them.
 func withImages(t *testing.T, shortLog bool) *skerry.Server {
 	t.Helper()
-	s := skerry.Start(t, skerry.Options{})
+	s := skerry.Start(t, skerry.Options{Corrupted: true})
 	for n := range repairedImages {
 		if shortLog && n == repairedImages/2 {
 			backup, data := filepath.Join(t.TempDir(), "backup.tar"), t.TempDir()

@@ -43,7 +43,11 @@ func Judge(s api.Status, now time.Time) Verdict {
 		service(s), data(s), disk(s.Disk), Cluster(s.Cluster), certificates(s.TLS, now), upstreams(s.Upstreams),
 		webhooks(s.Webhooks), kubernetes(s.Kubernetes), policy(s.Policy), backups(s.Backup), updates(s.Updates),
 		directories(s.LDAP), sites(s.Sites), audit(s.AuditError), unknown(s.Unknown),
+		repairs(s.Repair, now),
 	), s.Conditions)
+	if s.Repair.Pending { // the other fields are unknown
+		all = integrity(s.Integrity)
+	}
 	slices.SortStableFunc(all, func(a, b Finding) int { return a.Level.rank() - b.Level.rank() })
 	if len(all) == 0 || all[0].Level == Note {
 		return Verdict{OK, "All is well: images can be pulled and pushed.", all}

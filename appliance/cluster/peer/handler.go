@@ -69,6 +69,9 @@ type Config struct {
 	// Diagnose returns an archive about the state of this node, without secrets.
 	Diagnose func(ctx context.Context) ([]byte, error)
 
+	// Snapshot sends the metadata to a node that repairs its own. It may be nil.
+	Snapshot SnapshotFunc
+
 	// Public answers the clients' requests that other nodes forward. [ForwardedClientOf] returns the client.
 	Public http.Handler
 
@@ -214,6 +217,8 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request, id identity) erro
 		call, method = h.pulled, http.MethodPost
 	case path == pathDiagnose:
 		call, method = h.diagnose, http.MethodPost
+	case path == pathSnapshot:
+		call, method = h.snapshot, http.MethodPost
 	case path == pathTry:
 		call, method = h.try, http.MethodPost
 	case path == pathJoin:

@@ -21,7 +21,7 @@ const (
 func callNames() map[string]string {
 	return map[string]string{
 		pathCommands: "command", pathReadIndex: "read-index", pathStatus: "status", pathBlobs: "blob", pathWant: "want",
-		pathCopies: "copies", pathConfirm: "confirm",
+		pathCopies: "copies", pathConfirm: "confirm", pathSnapshot: "snapshot",
 		pathRenew: "renew", pathSweep: "sweep", pathRelease: "release", pathPublic + "/": "client", pathJoin: "join",
 	}
 }

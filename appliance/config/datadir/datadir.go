@@ -24,6 +24,10 @@ const (
 	nodeID          = "node-id"          // the ID of the data directory among the servers of the cluster
 	AdminPassword   = "admin-password"   // the password of the account that the first start creates
 	Member          = "member"           // the cluster that the node joined; absent if the node founded it
+	Members         = "members"          // the other nodes, for a repair of the metadata
+	Corrupt         = "corrupt"          // marks metadata that waits for its repair
+	Repaired        = "repaired"         // the last repair of the metadata
+	Spare           = "spare"            // the data of package spare
 	Pulls           = "pulls"            // the times of the last pulls of cached blobs
 	Logins          = "logins"           // keyed hashes of the passwords that were verified
 	Scrub           = "scrub"            // the progress of the scrub

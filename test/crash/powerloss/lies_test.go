@@ -40,6 +40,7 @@ func TestPowerCutsNoticeASyncLeftOut(t *testing.T) {
 			for i := range patience {
 				seed := rand.Uint64()
 				m := newMachine(t, seed, o, short...)
+				m.s.Options.Corrupted = true
 				if err := m.live(inSequence); err != nil {
 					t.Logf("noticed after %d sequences and %d cuts: %.300v", i, len(m.story), err)
 					return

@@ -76,6 +76,9 @@ func (m *machine) start() error {
 	if err := m.s.TryRestart(); err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
+	if m.s.Alarmed() { // a repair must not hide a missing sync
+		return errors.New("the start has found corruption")
+	}
 	return m.verify()
 }
 

@@ -1,0 +1,139 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"skerry.dev/skerry/appliance/cluster/spare"
+	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/raft"
+)
+
+// The pause after a failed attempt doubles from retryMin. For the own disk, it ends at retryDiskMax.
+const retryMin, retryDiskMax = 500 * time.Millisecond, 5 * time.Minute
+
+// A source is a place from which the metadata may be restored.
+type source struct {
+	name     string
+	restore  func(context.Context) error
+	pauseMax time.Duration
+
+	err   error // of the last attempt
+	pause time.Duration
+	next  time.Time
+}
+
+// try calls restore if an attempt is due. Otherwise it returns the last result. A slow attempt extends the pause,
+// because it may have copied the entire database.
+func (s *source) try(ctx context.Context) error {
+	if begun := time.Now(); !begun.Before(s.next) {
+		s.err = s.restore(ctx)
+		s.pause = min(max(2*s.pause, retryMin), s.pauseMax)
+		s.next = time.Now().Add(s.pause + time.Since(begun))
+	}
+	return s.err
+}
+
+func (s *source) failure() string { return "from " + s.name + ": " + briefly(s.err) }
+
+// localSources returns the sources on the own disk, the last checkpoint first. Each gives the exact state.
+func (c *Cluster) localSources() []*source {
+	return []*source{
+		{name: "the last checkpoint", restore: c.verifyCheckpoint, pauseMax: retryDiskMax},
+		{name: "the spare copy", restore: c.restoreFromSpare, pauseMax: retryDiskMax},
+		{name: "the log", restore: c.restoreFromLog, pauseMax: retryDiskMax},
+	}
+}
+
+// openWithoutMetadata opens what the sources need.
+func (c *Cluster) openWithoutMetadata(ctx context.Context) (err error) {
+	if err := c.enter(ctx); err != nil {
+		return err
+	}
+	if c.metaDir, err = c.Dir.Sub(datadir.Meta); err != nil {
+		return err
+	}
+	return c.openLogDir()
+}
+
+// verifyCheckpoint returns nil if the database can stay. The fault may have been in memory or in pages after the
+// checkpoint, or a repair was interrupted just before its end.
+func (c *Cluster) verifyCheckpoint(ctx context.Context) (err error) {
+	db, err := meta.OpenDB(meta.DBConfig{Dir: c.metaDir})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	if err := db.VerifyDisk(ctx); err != nil {
+		return err
+	}
+	err = c.replayInto(db)
+	if users, _ := db.Accounts(); len(users) > 0 && errors.Is(err, raft.ErrDamaged) {
+		return nil // the node can serve pulls with a halted log
+	}
+	return err
+}
+
+func (c *Cluster) restoreFromSpare(ctx context.Context) error {
+	f, err := spare.Open(c.Dir.Join(datadir.Spare))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }() // only read
+	return meta.Rebuild(ctx, c.metaDir, f, func(db *meta.DB) error {
+		_, position := db.Durable()
+		if err := raft.Continues(c.logConfig(), position); err != nil { // a replay would discard such a log
+			return err
+		}
+		return c.replayInto(db)
+	})
+}
+
+func (c *Cluster) restoreFromLog(ctx context.Context) error {
+	err := meta.Rebuild(ctx, c.metaDir, nil, c.replayInto)
+	if errors.Is(err, raft.ErrBehind) {
+		return errors.New("its first entries were discarded")
+	}
+	return err
+}
+
+func (c *Cluster) replayInto(db *meta.DB) error {
+	_, err := raft.Replay(c.logConfig(), stateMachine{db})
+	return err
+}
+
+// RepairMetadata repairs the metadata of a stopped node from its own disk. Unlike a [Repair], it has no limit per hour,
+// and finally tries [meta.Salvage]. It returns false and no error if the metadata is intact.
+func RepairMetadata(ctx context.Context, data string, log *slog.Logger) (repaired bool, err error) {
+	err = withStopped(data, log, func(c *Cluster) error {
+		if err := c.openWithoutMetadata(ctx); err != nil {
+			return err
+		}
+		sources := append(c.localSources(), &source{name: "the database file", restore: func(ctx context.Context) error {
+			return meta.Salvage(ctx, c.metaDir, c.replayInto)
+		}})
+		cause := sources[0].try(ctx)
+		if marked := c.checkMarker(); cause == nil && marked != nil {
+			return c.finishRepair(ctx, marked, sources[0].name)
+		}
+		if !NeedsRepair(cause) {
+			return cause
+		}
+		var failures []string
+		for _, s := range sources[1:] {
+			if s.try(ctx) == nil {
+				repaired = true
+				return c.finishRepair(ctx, cause, s.name)
+			}
+			failures = append(failures, s.failure())
+		}
+		return fmt.Errorf("the metadata cannot be repaired from this disk, and is unchanged; start the node if it has "+
+			"peers, or else restore a backup with skerry restore\n%s", strings.Join(failures, "\n"))
+	})
+	return repaired, err
+}

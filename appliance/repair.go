@@ -1,0 +1,81 @@
+package appliance
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cluster"
+	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/server"
+	"skerry.dev/skerry/appliance/status"
+	"skerry.dev/skerry/appliance/wait"
+)
+
+// openRepaired is openOnAnyDisk, after a repair if the metadata is corrupt. It closes the sockets of from.
+func openRepaired(ctx context.Context, cfg Config, from handover, log *slog.Logger) (*Appliance, error) {
+	defer func() { _ = from.sockets.close() }() // the listeners have their own descriptors
+	for pause := time.Duration(0); ; pause = time.Second {
+		if cluster.NeedsRepair(from.cause) {
+			if err := repair(ctx, cfg, &from, log); err != nil {
+				return nil, err
+			}
+		}
+		a, err := openOnAnyDisk(ctx, cfg, from, log)
+		if !cluster.NeedsRepair(err) || !wait.For(ctx, pause) {
+			return a, err
+		}
+		from.cause = err
+	}
+}
+
+// repair runs an appliance without metadata until the metadata is repaired. It leaves its sockets in from.
+func repair(ctx context.Context, cfg Config, from *handover, log *slog.Logger) (err error) {
+	a, err := openDisk(ctx, cfg, from, log, false)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(datadir.NamedError(err), a.Close()) }()
+	r, err := a.cluster.OpenRepair(ctx, from.cause)
+	a.publicListener = a.cluster.Listener
+	if err != nil {
+		return err
+	}
+	if err := a.openTLS(); err != nil {
+		return err
+	}
+	if err := a.listen(ctx); err != nil {
+		return err
+	}
+	standIn := server.Repairing{Log: log, Status: func() api.Status { return a.parts().WithoutMetadata(r.Message()) }}
+	defer standIn.Close()
+	a.metrics.all.MustRegister(append(status.RepairCollectors(standIn.Status), buildInfo())...)
+	standIn.ServePublic(a.publicListener)
+	standIn.ServePublic(a.filesListener)
+	standIn.ServeLocal(a.socketListener)
+	standIn.ServeMetrics(a.metricsListener, a.metrics.handler(log))
+	if err := r.Run(ctx); err != nil {
+		return err
+	}
+	if err := a.keepSockets(); err != nil {
+		return err
+	}
+	from.sockets, a.kept = a.kept, from.sockets // Close closes the earlier ones
+	return nil
+}
+
+// prepareRepair starts the end of Run with [ErrReopen] if the metadata or its log needs that.
+func (a *Appliance) prepareRepair(ctx context.Context) error {
+	cause := a.cluster.ReopenCause()
+	if cause == nil {
+		return nil
+	}
+	a.log.WarnContext(ctx, "reopening the metadata", "because", cause)
+	if err := a.keepSockets(); err != nil {
+		return err
+	}
+	a.cause = datadir.NamedError(cause)
+	return nil
+}
