@@ -55,6 +55,8 @@ SYSTEMCA = /usr/sbin/update-ca-certificates=ca-certificates
 # Proxies that clients come through.
 PROXIES  = /usr/sbin/nginx=nginx /usr/lib/nginx/modules/ngx_stream_module.so=libnginx-mod-stream /usr/sbin/haproxy=haproxy caddy=caddy
 TRAEFIK  = $$(packaging/tools/conda traefik=3.7.1)
+# Debian builds skopeo and podman without sigstore.
+SIGSTORE = $$(packaging/tools/conda skopeo=1.22.0)
 OC       = $$(packaging/tools/conda openshift-cli=4.20.2)
 MORE     = $$(packaging/tools/conda docker-buildx=0.34.1 docker-compose=5.5.1 flux=2.8.8 trivy=0.70.0)
 TALOS    = $$(packaging/tools/conda talosctl=1.12.6)
@@ -146,7 +148,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -vet=off -cpu=1 -race -gcflags=golang.org/x/crypto/blowfish=-race=false
 
 .DEFAULT_GOAL := check
-.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites directories storage kube kubelet alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
+.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-older directories storage kube kubelet alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -180,7 +182,7 @@ packages: ## the Debian packages that tests need, if they are missing
 
 tools: ## the pinned programs that tests run, installed or built once and kept in ~/.cache/skerry-tools
 	@bin=$(LINTER) && bin=$(CRANE) && bin=$(PLANE) && bin=$(COREDNS) && bin=$(TRAEFIK) && bin=$(OC) && bin=$(PROMTOOL)
-	@bin=$(REGCTL) && bin=$(FAR) && bin=$(STANDINS)
+	@bin=$(REGCTL) && bin=$(FAR) && bin=$(STANDINS) && bin=$(SIGSTORE)
 	@bin=$$(packaging/tools/install test/clients/crictl) && bin=$$(packaging/tools/install test/storage/servers)
 	@bin=$$(packaging/tools/install test/clients/verifier)
 
@@ -266,7 +268,8 @@ conformance: build ## the OCI distribution specification, section by section, ag
 clients: build ## skopeo, podman, buildah, docker, ctr, crictl, crane, regctl, helm, cosign, oc, flux, trivy and oras-go against bin/skerry
 	@packaging/tools/packages $(DEBIAN) $(READERS) $(PROXIES) $(DOCKER) $(SYSTEMCA) $(UMOCI)
 	bin=$(CRANE) && regctl=$(REGCTL) && far=$(FAR) && traefik=$(TRAEFIK) && oc=$(OC) && more=$(MORE) && \
-	talos=$(TALOS) && ko=$(KO) && PATH="$$bin:$$regctl:$$far:$$traefik:$$oc:$$more:$$talos:$$ko:$$PATH" \
+	talos=$(TALOS) && ko=$(KO) && sigstore=$(SIGSTORE) && SIGSTORE_SKOPEO=$$sigstore/skopeo \
+	PATH="$$bin:$$regctl:$$far:$$traefik:$$oc:$$more:$$talos:$$ko:$$PATH" \
 	$(TAGGED),clients -timeout 20m ./test/clients
 
 bad-deltas: build ## 1,000 damaged and hostile deltas from mock senders; make clients sends one of each kind
@@ -305,6 +308,9 @@ directories: build ## logins by OpenLDAP and by Samba as a domain controller, on
 
 sites: build ## a centre and its sites: rollouts, crashes, withdrawals, restores and logins
 	$(TAGGED),sites -timeout 10m -parallel 4 ./test/sites
+
+sites-older: build upgrades ## centres and sites of release 1.1.0 with this version, in both directions
+	$(TAGGED),sites,older -run Older -timeout 10m ./test/sites
 
 storage: build ## blobs in S3, Google Cloud Storage and Azure, as versitygw, SeaweedFS, Garage, fake-gcs-server and Azurite serve them
 	@packaging/tools/packages $(NODE)

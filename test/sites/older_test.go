@@ -3,9 +3,13 @@
 package sites_test
 
 import (
+	"fmt"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/test/skerry"
 )
@@ -67,7 +71,7 @@ func TestOlderCentreServesNewSites(t *testing.T) {
 	f.delivers("", late)
 }
 
-func TestOlderSitesGetTheirForeignLayers(t *testing.T) {
+func TestOlderSitesGetAndKeepTheirForeignLayers(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, older(t), older(t))
 	c, image := f.centre, "team/windows:1=a foreign layer"
@@ -75,8 +79,23 @@ func TestOlderSitesGetTheirForeignLayers(t *testing.T) {
 	c.pushLayer(image, "application/vnd.oci.image.layer.nondistributable.v1.tar", "")
 	c.Must("create", "rollout", "base", "team/windows")
 	f.delivers("")
+	for _, s := range []*registry{f.ship, f.mine} {
+		s.Options.Args = append(s.Options.Args, "--grace", "5s")
+	}
 	upgrade(c, f.ship, f.mine)
 	f.delivers("", image)
 	c.Kill()
-	f.ship.has(image)
+	for _, s := range []*registry{f.ship, f.mine} { // a layer that no manifest records would be collected
+		s.push("team/other:1=garbage")
+		s.Must("rm", "team/other:1")
+		s.Await("a collection of what came after the layer", func() error {
+			s.Must("gc")
+			path := "/v2/team/other/blobs/" + digest.FromString("garbage").String()
+			if code, _, _ := s.Do(http.MethodGet, path, nil, nil); code != http.StatusNotFound {
+				return fmt.Errorf("the status is %d", code)
+			}
+			return nil
+		})
+		s.has(image)
+	}
 }
