@@ -10,13 +10,12 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/config"
 )
 
 func TestASingleNodeRepairsItsMetadata(t *testing.T) {
 	t.Parallel()
 	f := startFragile(t, 1)[0]
-	f.stop()
-	f.start()
 	for tag, harm := range map[string]func(){
 		"flipped":      func() { f.flip("meta/*.db", "precious") },
 		"no-current":   func() { f.remove("meta/CURRENT") },
@@ -158,17 +157,38 @@ func TestNodesRepairTheirMetadataFromPeers(t *testing.T) {
 	c.push("fourth")
 	b.remove("repaired")
 	b.pull("fourth")
+
+	// The last node does not know yet that it is corrupt, too. Its snapshot must not spread that.
+	a.stop()
+	b.stop()
+	a.remove("repaired")
+	a.flip("meta/*.db", "precious")
+	c.flip("meta/*.db", "schemaVersion")
+	a.start()
+	a.reports("cannot repair itself yet")
+	c.reports(`"pending":true`)
+}
+
+// A restored registry has the CA of its former cluster, but another history.
+func TestOnlyAMemberGetsASnapshot(t *testing.T) {
+	t.Parallel()
+	stranger := start(t, appliance.Config{Data: t.TempDir(), TLS: config.TLSSelf})
+	f := startFragile(t, 1)[0]
+	f.stop()
+	for _, name := range []string{"meta", "spare", "tls"} {
+		f.remove(name)
+	}
+	f.must(os.CopyFS(filepath.Join(f.cfg.Data, "tls"), os.DirFS(filepath.Join(stranger.data, "tls"))))
+	f.cfg.Peers = config.Peers{
+		Addresses: []string{f.cfg.Listen, stranger.a.Addr().String()}, Secret: config.NewClusterSecret(),
+	}
+	f.start()
+	f.reports("not a member of the cluster")
 }
 
 func TestACorruptLogIsReplacedByASnapshotOfTheLeader(t *testing.T) {
 	t.Parallel()
-	all := startFragile(t, 3)
-	for _, f := range all { // from now on, entries arrive in the log and not in a snapshot
-		f.stop()
-		f.start()
-		f.push("restarted-" + f.cfg.Node)
-	}
-	f := all[2]
+	f := startFragile(t, 3)[2]
 	for tag, database := range map[string]bool{"in-the-log": false, "in-both-files": true} {
 		f.stop()
 		restoreCheckpoint := f.save("meta")

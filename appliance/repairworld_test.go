@@ -64,8 +64,13 @@ func startFragile(t *testing.T, nodes int) (all []*fragile) {
 			first, _ := filepath.Glob(filepath.Join(f.cfg.Data, "raft", "*0000000001-*.wal"))
 			return len(first) == 0
 		})
+	}
+	for _, f := range all { // from now on, no log is truncated, and no node needs a snapshot
+		f.stop()
+		f.cfg.LogSegmentBytes, f.cfg.LogSnapshotEvery = mib, time.Hour
+		f.start()
+		f.push("restarted-" + f.cfg.Node)
 		f.pull("precious")
-		f.cfg.LogSnapshotEvery = time.Hour // after a restart, the test decides what the log has
 	}
 	return all
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-const restoreHint = "stop the registry and run `skerry check --repair`; if that fails, restore a backup with " +
-	"`skerry restore`, or give this node an empty directory and let it join again"
+const restoreHint = "a running registry repairs this automatically; if it cannot, see `skerry status`, " +
+	"or restore a backup with `skerry restore`"
 
 // damage returns an ErrDamaged with the problem and the remedy.
 func damage(format string, args ...any) error {

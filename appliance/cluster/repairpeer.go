@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -28,6 +27,9 @@ func (c *Cluster) SendSnapshot(
 	}
 	if c.Node.Diverged() {
 		return raft.ErrDiverged
+	}
+	if len(c.Differing()) > 1 {
+		return errors.New("its metadata differs from that of several nodes")
 	}
 	var index uint64
 	if barrier {
@@ -153,7 +155,9 @@ func (c *Cluster) replaceLog(ctx context.Context) error {
 		return err
 	}
 	if err := c.adopt(info, func() error { return c.db.Install(path) }); err != nil {
-		return fmt.Errorf("install the snapshot of the leader: %w", err)
+		c.Log.ErrorContext(ctx, "cannot install the snapshot of the leader", "err", err)
+		wait.For(ctx, retryDiskMax) // the reopened node tries again immediately
+		return err
 	}
 	return c.finishRepair(ctx, cause, "the leader")
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -103,6 +104,9 @@ func Room(dir string, percent int) (int64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
 		return 0, fmt.Errorf("measure the disk: %w", err)
+	}
+	if st.Blocks == 0 { // the file system has no limit, or reports none
+		return math.MaxInt64, nil
 	}
 	used, free := int64(st.Blocks-st.Bfree)*st.Frsize, int64(st.Bavail)*st.Frsize
 	return (used+free)/100*int64(percent) - used, nil
