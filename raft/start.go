@@ -205,7 +205,7 @@ func (n *Node) soleConfiguration() hraft.Configuration {
 // loadState determines whether this node is the only voter, and which index reads have to wait for.
 func (n *Node) loadState(at position) error {
 	n.alone = soleVoter(n.conf, n.cfg.NodeID)
-	if n.cfg.Listener == nil && len(n.conf.Servers) > 0 && !n.alone {
+	if n.cfg.Listener == nil && len(n.conf.Servers) > 0 && !n.alone && n.Damage() == nil {
 		return fmt.Errorf("%w: the log in %s belongs to %v, but this node is %q and has no connection to others",
 			ErrMismatch, n.cfg.Dir, n.conf.Servers, n.cfg.NodeID)
 	}

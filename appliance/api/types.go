@@ -182,6 +182,8 @@ type ClusterStatus struct {
 	Leader string   `json:"leader,omitempty"` // the name of the leader; without a leader, nothing can be changed
 	// CutFrom is the name of the leader of the other nodes, if this node has no leader.
 	CutFrom string `json:"cutFrom,omitempty"`
+	// Halted is true if this node ignores the leader, because it has diverged or its log is corrupt.
+	Halted bool `json:"halted,omitempty"`
 	// Copied lists the nodes that were started a second time in the last minutes, from a copy of their data directory. The
 	// cluster has refused the copies.
 	Copied []string `json:"copied,omitempty"`

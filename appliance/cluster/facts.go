@@ -13,7 +13,8 @@ func (c *Cluster) Facts() (f resource.Cluster) {
 		return f
 	}
 	now, _ := c.Node.Leadership()
-	f.Nodes, f.Leaderless = len(others)+1, now.Leader.ID == ""
+	f.Nodes = len(others) + 1
+	f.Leaderless = now.Leader.ID == "" && c.Node.Halted() == nil // a halted node ignores the leader
 	f.CutFrom = c.leaderElsewhere()
 	c.mu.Lock()
 	for _, n := range others {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"syscall"
 	"time"
 
 	"skerry.dev/skerry/appliance/cluster/peer"
@@ -31,13 +32,21 @@ func readMember(d *datadir.Dir) (*Member, error) {
 		return nil, nil //nolint:nilnil // a founder
 	}
 	m := new(Member)
-	if err == nil {
-		err = json.Unmarshal(b, m)
+	if errors.Is(err, syscall.EIO) || err == nil && json.Unmarshal(b, m) != nil {
+		err = fmt.Errorf("%w; remove it, and start with the settings for joining", errMemberCorrupt)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", d.Join(datadir.Member), err)
 	}
 	return m, nil
+}
+
+func writeMember(d *datadir.Dir, m *Member) error {
+	b, err := json.Marshal(m)
+	if err != nil {
+		return fmt.Errorf("encode membership: %w", err)
+	}
+	return d.Write(datadir.Member, string(b)+"\n")
 }
 
 // founded reports whether this data directory has or had metadata, or is about to get some.
@@ -75,13 +84,9 @@ func (c *Cluster) admitted(ctx context.Context, admission peer.Admission) error 
 		return fmt.Errorf("join the cluster: %w", err)
 	}
 	c.Member = &Member{Cluster: admission.Cluster, Node: meta.NodeID(admission.ID)}
-	b, err := json.Marshal(c.Member)
-	if err != nil {
-		return fmt.Errorf("encode membership: %w", err)
-	}
 	c.Log.InfoContext(ctx, "joined the cluster",
 		"cluster", admission.Cluster, "node", admission.ID, "members", len(admission.Members))
-	return c.Dir.Write(datadir.Member, string(b)+"\n")
+	return writeMember(c.Dir, c.Member)
 }
 
 // joinAgain is the pause between attempts to join, because the other node may still be starting.

@@ -62,11 +62,14 @@ func (c *Cluster) agree(ctx context.Context) (err error) {
 	if err := c.openLogDir(); err != nil {
 		return err
 	}
+	if err := c.checkID(); err != nil {
+		return err
+	}
 	if c.Offline {
 		return c.replay()
 	}
 	if c.Dir.ReadOnly() {
-		if err := c.secede(); err != nil {
+		if err := c.secede(); err != nil && !errors.Is(err, raft.ErrDamaged) { // a halted node does not vote either
 			return err
 		}
 	}
@@ -80,6 +83,10 @@ func (c *Cluster) agree(ctx context.Context) (err error) {
 		Spread: c.Spread,
 	})
 	c.following.Store(true)
+	if damage := c.Node.Damage(); damage != nil {
+		return c.checkServable(damage)
+	}
+	c.repairMember(ctx)
 	if len(c.Node.Members()) > 1 || c.Member != nil {
 		return c.catchUp(ctx)
 	}
@@ -90,6 +97,18 @@ func (c *Cluster) agree(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		return fmt.Errorf("wait for the metadata log: %w", err)
+	}
+	return nil
+}
+
+// checkServable returns the damage of a halted log if too little is left to serve pulls, or to find the peers.
+func (c *Cluster) checkServable(damage error) error {
+	accounts, err := c.Meta.Accounts()
+	if err != nil {
+		return err
+	}
+	if len(accounts) == 0 || c.hadPeers() && len(c.Others()) < max(1, len(c.readPeerList())) {
+		return withRemedy(damage)
 	}
 	return nil
 }

@@ -20,6 +20,8 @@ var (
 		"if that lasts, run skerry status on the other nodes")
 	errDiverged = errors.New("this node has diverged from its cluster, so nothing can be changed here; " +
 		"use another node, and run skerry status")
+	errLogCorrupt = errors.New("the metadata log of this node is corrupt, so nothing can be changed here; " +
+		"run skerry status")
 	errLeaderElsewhere = errors.New("the other nodes have a leader, but it cannot reach this node, so nothing can be " +
 		"changed here; use another node, and check the network and the firewall")
 	errLeaderCutOff = errors.New("this node cannot connect to the leader, so nothing can be changed; " +
@@ -29,6 +31,9 @@ var (
 // LeaderError returns an error if no node leads, and the time for an election is over. Then the metadata cannot be
 // changed. It reads only memory.
 func (c *Cluster) LeaderError() error {
+	if c.Node.Halted() != nil {
+		return c.NoMajority()
+	}
 	now, _ := c.Node.Leadership()
 	if now.Leader.ID != "" || time.Since(now.Since) < electionMax || c.SingleNode() {
 		return nil
@@ -60,6 +65,9 @@ func (c *Cluster) NoMajority() error {
 	}
 	if c.Node.Diverged() {
 		return errDiverged
+	}
+	if c.Node.Damage() != nil {
+		return errLogCorrupt
 	}
 	if c.leaderElsewhere() != "" {
 		return errLeaderElsewhere

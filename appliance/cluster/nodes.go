@@ -97,7 +97,7 @@ func (c *Cluster) OtherZone(n meta.Node) bool {
 // Confirm returns nil if this node has all entries that were committed before the call. Otherwise it returns
 // [raft.ErrNoLeader], or the error of the leader, after CallMax at most.
 func (c *Cluster) Confirm(ctx context.Context) error {
-	if c.SingleNode() {
+	if c.alwaysCurrent() {
 		return nil
 	}
 	if c.Dir.ReadOnly() { // the others may have gone on
@@ -106,6 +106,11 @@ func (c *Cluster) Confirm(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, CallMax)
 	defer cancel()
 	return c.Node.ReadIndex(ctx)
+}
+
+// alwaysCurrent reports whether reads need no confirmation.
+func (c *Cluster) alwaysCurrent() bool {
+	return c.SingleNode() && (c.Node == nil || c.Node.Damage() == nil)
 }
 
 // Refused asks the other nodes, and reports whether one of them refuses this node as removed.

@@ -25,7 +25,7 @@ var errBehind = errors.New("this node has not applied the changes of the leader 
 // ConfirmRead is [Cluster.Confirm] for pulls. While the leader is reachable, it waits until this node has caught up,
 // and returns an error after CallMax (I5). If waiting cannot help, it reports that the read may be stale (I8).
 func (c *Cluster) ConfirmRead(ctx context.Context) (stale bool, err error) {
-	if c.SingleNode() {
+	if c.alwaysCurrent() {
 		return false, nil
 	}
 	stale, err = confirmRead(ctx, c.Confirm, c.canCatchUp)

@@ -49,7 +49,8 @@ func (p proposer) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	case errors.Is(err, raft.ErrFull):
 		return nil, fmt.Errorf("%w: %w: %w", meta.ErrFull, meta.ErrUnsettled, err)
 	case errors.Is(err, raft.ErrStopped), errors.Is(err, raft.ErrClosed), errors.Is(err, raft.ErrDiverged),
-		errors.Is(err, stall.ErrStalled), errors.Is(err, raft.ErrOutcomeUnknown) && ctx.Err() == nil:
+		errors.Is(err, raft.ErrDamaged), errors.Is(err, stall.ErrStalled),
+		errors.Is(err, raft.ErrOutcomeUnknown) && ctx.Err() == nil:
 		return nil, fmt.Errorf("%w: %w: %w", meta.ErrUnavailable, meta.ErrUnsettled, err)
 	}
 	return nil, fmt.Errorf("%w: %w", meta.ErrUnsettled, err)

@@ -23,10 +23,7 @@ var ErrAlone = errors.New("other nodes cannot connect to this one because it ser
 // enter identifies this node, joins a cluster if the settings ask for it, and accepts connections of other nodes. It
 // must not need the metadata, which may only arrive later.
 func (c *Cluster) enter(ctx context.Context) (err error) {
-	if c.Server, err = c.Dir.NodeID(c.Settings.Node); err != nil {
-		return err
-	}
-	if c.Member, err = readMember(c.Dir); err != nil || c.Offline {
+	if err := c.loadIdentity(ctx); err != nil || c.Offline {
 		return err
 	}
 	if c.address, c.guessed, err = c.advertised(); err != nil {

@@ -23,6 +23,7 @@ func (p *Parts) IntegrityProblems() (all []peer.Problem) {
 			"Another node was reverted to a snapshot, or its disk has lost writes. Copy the missing images from "+
 			p.Settings.Node+", then remove it and let it join again: see \"A node has diverged\" in cluster-repair.md.")
 	}
+	p.logProblems(add)
 	if others := p.Cluster.Differing(); len(others) > 0 {
 		add(api.MetadataDiffers, "has other metadata than "+firstOf(others)+", so no node deletes garbage. "+
 			"Replace the node that differs from the others: see \"Nodes have different metadata\" in cluster-repair.md.")

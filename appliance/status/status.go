@@ -150,6 +150,7 @@ func (p *Parts) clusterStatus() *api.ClusterStatus {
 	s := &api.ClusterStatus{
 		Nodes: c.Nodes, Away: slices.Sorted(slices.Values(slices.Concat(c.Away, c.Silent))), CutFrom: c.CutFrom,
 		Copied: c.Copied, Clocks: c.Clocks, CopiesMissing: c.Few(), Lost: c.Lost, Cut: c.Cut,
+		Halted: p.Cluster.Node.Halted() != nil,
 	}
 	if n, known := p.Cluster.Leader(); known {
 		s.Leader = n.Name

@@ -21,7 +21,7 @@ func service(s api.Status) []Finding {
 	case s.Cluster != nil && s.Cluster.CutFrom != "":
 		title := "This node is cut off from the leader " + s.Cluster.CutFrom + "."
 		return []Finding{{Critical, "LeaderUnreachable", title, s.WriteError}}
-	case s.Cluster != nil && s.Cluster.Leader == "":
+	case s.Cluster != nil && s.Cluster.Leader == "" && !s.Cluster.Halted:
 		return []Finding{{Critical, "NoQuorum", "This node reaches no leader.", s.WriteError}}
 	case s.ReadOnly:
 		return []Finding{{Warning, "ReadOnly", "The registry is set to read-only.", s.WriteError}}

@@ -16,10 +16,14 @@ func integrity(problems []api.IntegrityProblem) (all []Finding) {
 		api.MetadataUnverified: "It is unknown whether the metadata is intact.",
 		api.MetadataDiffers:    "The nodes have different metadata.",
 		api.DeletionSuspended:  "Garbage collection is suspended.",
+
+		api.LogCorrupt:    "The metadata log of a node is corrupt.",
+		api.LogUnverified: "It is unknown whether the metadata log is intact.",
 	}
 	for _, p := range problems {
 		level := Critical
-		if p.Reason == api.MetadataUnverified || p.Reason == api.DeletionSuspended { // pulls and pushes work
+		switch p.Reason {
+		case api.MetadataUnverified, api.LogUnverified, api.DeletionSuspended: // pulls and pushes work
 			level = Warning
 		}
 		all = append(all, Finding{level, p.Reason, cmp.Or(titles[p.Reason], "A node has corrupt data."), p.Message})

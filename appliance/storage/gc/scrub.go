@@ -209,9 +209,10 @@ func (g *Collector) present(ctx context.Context, b meta.Blob) (present, known bo
 	return false, true, nil
 }
 
-// Check verifies the invariants of the metadata, and that each blob in it is on the disk with the right size. It calls
-// found with each problem.
+// Check verifies the files of the node, the invariants of the metadata, and that each blob is on the disk with the
+// right size. It calls found with each problem.
 func (g *Collector) Check(ctx context.Context, found func(meta.Problem)) error {
+	g.Cluster.CheckFiles(found)
 	for p, err := range g.Meta.Check(ctx) {
 		if err != nil {
 			return err

@@ -1,0 +1,32 @@
+package status
+
+import (
+	"errors"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/raft"
+)
+
+// logProblems calls add with the corruption and the read errors in the log of this node. It reads only memory.
+func (p *Parts) logProblems(add func(reason, message string)) {
+	if err := p.Cluster.Node.LogWarning(); err != nil {
+		add(api.LogUnverified, "cannot verify its metadata log: "+datadir.Named(err.Error())+". It keeps trying. "+
+			"Check its disk, or that of the leader if the error names it.")
+	}
+	damage := p.Cluster.Node.Damage()
+	if damage == nil {
+		return
+	}
+	remedy := "It gets a snapshot from the leader when the other nodes have a quorum and run 1.2.0 or later, " +
+		"at most once an hour"
+	switch {
+	case len(p.Cluster.Others()) == 0:
+		remedy = "The latest changes may be lost. Run skerry backup, and restore that or an earlier backup into a new " +
+			"data directory"
+	case errors.Is(damage, raft.ErrVoteLost):
+		remedy = "Remove the node, and let it join again with a new data directory"
+	}
+	add(api.LogCorrupt, "has a corrupt metadata log ("+datadir.Named(damage.Error())+"), so it serves only pulls, "+
+		"which may be stale. Check its disk. "+remedy+"; see corruption.md.")
+}
