@@ -4,6 +4,7 @@ package appliance_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -145,6 +146,20 @@ func TestNothingIsEvictedThatItsUpstreamDoesNotGive(t *testing.T) {
 		s.pull("plant/org/app", n)
 	}
 	soon(t, "it says why the disk stays full", func() bool { return s.evicted().Error != "" })
+	if e := s.evicted(); e.Blobs > 0 {
+		t.Errorf("%+v", e)
+	}
+}
+
+func TestNothingIsEvictedWhileDeletionIsSuspended(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "freshFor: 1h")
+	s.a.Metadata().SuspendDeletion(errors.New("nodes disagree"))
+	for n := range byte(14) {
+		s.far.putImage("org/app", fmt.Sprint(n), []byte("{}"), s.image(n))
+		s.pull("plant/org/app", n)
+	}
+	soon(t, "an eviction has run", func() bool { return s.evicted().Error != "" || s.evicted().Blobs > 0 })
 	if e := s.evicted(); e.Blobs > 0 {
 		t.Errorf("%+v", e)
 	}

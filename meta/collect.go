@@ -132,6 +132,9 @@ func (c *collection) run(ctx context.Context) error {
 		return fmt.Errorf("begin: %w", err)
 	}
 	err := c.sweep(ctx)
+	if err != nil && s.corruption() != nil {
+		return err
+	}
 	// End the epoch even after an error, so that pushes need not record their references any more. If this fails too, the
 	// next collection ends the epoch.
 	end := s.propose(context.WithoutCancel(ctx), gcEnd{s.stamp(""), c.begun.Epoch}, nil)

@@ -35,6 +35,12 @@
 // So every start uses the same recovery. Install, which replaces the whole state by a snapshot of another node, is
 // also one rename of CURRENT. FORMAT.md describes the layout, and ADR 0003 has the reasons and the numbers.
 //
+// # Integrity
+//
+// Each bucket has a checksum, and a scan compares the pages with them ([DB.Verify]). Scans run at the start, daily,
+// after a read that suggests corruption, at both ends of a snapshot, and before deletions ([DB.ApproveDeletion]). A
+// database with confirmed corruption refuses reads and writes ([DB.Corrupted]). A read error leaves the result unknown.
+//
 // # Sums
 //
 // The content of each repository and namespace is summed up in memory; see [DB.RepositoryUsage]. The first read loads

@@ -182,14 +182,16 @@ func (db *DB) view(fn func(tx *txn) error) (err error) {
 			db.requestScan()
 			err = db.explainPanic(h, p)
 		}
-		if corrupt := db.corruption(); corrupt != nil { // fn may have waited for the scan
+		if err != nil && suspicious(err) {
+			db.requestScan()
+			db.start.wait() // a start that fails must learn the cause
+		}
+		if corrupt := db.corruption(); corrupt != nil {
 			err = corrupt
-		} else if err != nil {
-			db.suspect(err)
 		}
 	}()
 	r.tx.gate, r.tx.confirm = nil, false
-	if db.start.closed() {
+	if db.start.holdsReads() {
 		r.tx.gate = db.start
 	}
 	return fn(&r.tx)

@@ -82,9 +82,12 @@ func (db *DB) corruption() error {
 	return nil
 }
 
-// suspect requests a scan if err may come from corruption.
+// suspicious reports whether err may come from corruption.
+func suspicious(err error) bool { return errors.Is(err, ErrDamaged) || errors.Is(err, ErrCorrupt) }
+
+// suspect requests a scan if err is suspicious.
 func (db *DB) suspect(err error) {
-	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrCorrupt) || errors.Is(err, ErrUnreadable) {
+	if suspicious(err) {
 		db.requestScan()
 	}
 }

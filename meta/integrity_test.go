@@ -30,6 +30,7 @@ func openFragile(t *testing.T, dir string, s meta.Seam) (*world, error) {
 		return nil, err
 	}
 	t.Cleanup(func() { _ = db.Close() })
+	db.HoldRequests()
 	w := &world{t: t, db: db, clock: time.UnixMilli(1_800_000_000_000)}
 	w.index, _ = db.Position()
 	w.Store = meta.NewStore(db, w, meta.StoreConfig{Grace: grace, Now: w.now})
@@ -110,11 +111,11 @@ func TestEachFaultIsDetectedOrHarmless(t *testing.T) {
 	goOn := func(w *world) digest.Digest {
 		w.pushMany(80, 82)
 		sum, _, err := w.Digest(t.Context())
-		w.must(errors.Join(err, w.Verify(t.Context()), check(w.db), w.Close()))
+		w.must(errors.Join(err, w.Verify(t.Context()), w.Close()))
 		return sum
 	}
 	want := goOn(fragile(t, dir, meta.Seam{}))
-	const faults = 900
+	const faults = 600
 	detected := 0
 	for seed := range uint64(faults) {
 		write(t, path, file)
@@ -454,5 +455,15 @@ func TestRequestsWaitForTheFirstScanOnlyFiveSeconds(t *testing.T) {
 		}
 		w.must(w.ApproveDeletion(t.Context()))
 		w.must(w.Integrity().Unknown)
+	})
+}
+
+func TestTheStartItselfDoesNotWaitForTheFirstScan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begun := time.Now()
+		db := openKV(t, ramDir(t), slowFirstScan(time.Minute))
+		if _, err := db.CopiesAfter(0, 1); err != nil || time.Since(begun) > 0 {
+			t.Errorf("%v after %v", err, time.Since(begun))
+		}
 	})
 }

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"errors"
+	"sync/atomic"
 	"time"
 )
 
@@ -32,6 +33,7 @@ func (b bucketName) small() bool {
 type startGate struct {
 	scanned chan struct{} // closed when the scan has ended, with any result
 	until   time.Time
+	serving atomic.Bool // see HoldRequests
 }
 
 func (g *startGate) closed() bool {
@@ -45,6 +47,9 @@ func (g *startGate) closed() bool {
 		return time.Now().Before(g.until)
 	}
 }
+
+// holdsReads reports whether a read must pass the gate.
+func (g *startGate) holdsReads() bool { return g.closed() && g.serving.Load() }
 
 func (g *startGate) wait() {
 	if g.closed() {
@@ -62,12 +67,20 @@ func (db *DB) beginFirstScan(h *handle) {
 	h.unverified = nil
 	db.start = &startGate{scanned: make(chan struct{}), until: time.Now().Add(startWait)}
 	db.findings.turn <- struct{}{}
-	go func() { // cannot wait for Run, because reads before Run wait for it; Close ends it
+	go func() { // cannot wait for Run, because errors before Run wait for it; Close ends it
 		db.seam.beforeFirstScan()
 		_ = db.scanCurrent(func() error { return nil }, s, false) // the findings have the error
 		close(db.start.scanned)
 		<-db.findings.turn
 	}()
+}
+
+// HoldRequests must be called before the node serves. From then on, reads of unverified buckets wait like
+// [DB.AwaitFirstScan], except successful pulls. The reads of the start itself must not wait, or no pull could pass.
+func (db *DB) HoldRequests() {
+	if db.start != nil {
+		db.start.serving.Store(true)
+	}
 }
 
 // AwaitFirstScan waits until the database was scanned once, but only until five seconds after it was opened. It
@@ -80,7 +93,7 @@ func (db *DB) AwaitFirstScan() error {
 // viewPull is view for the reads of a pull. They need not wait for the first scan if they succeed with tx.confirm set.
 // A failure waits, because no other record confirms an absence. So fn may be called twice.
 func (db *DB) viewPull(fn func(tx *txn) error) error {
-	if db.start.closed() {
+	if db.start.holdsReads() {
 		err := db.view(func(tx *txn) error {
 			tx.confirm = true
 			return fn(tx)

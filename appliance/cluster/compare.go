@@ -43,10 +43,11 @@ func (c *Cluster) Total() peer.Total {
 	return peer.Total{}
 }
 
-// Differing returns the names of the nodes that have other metadata than this one at the same log index.
+// Differing returns the names of the nodes that have other metadata than this one at the same log index. A diverged
+// node does not count, because it has a problem and a remedy of its own.
 func (c *Cluster) Differing() (names []string) {
 	for _, n := range c.Others() {
-		if seen, _ := c.LastStatus(n.ID); seen.metadata.differs {
+		if seen, _ := c.LastStatus(n.ID); seen.metadata.differs && !seen.reports(api.NodeDiverged) && !c.Node.Diverged() {
 			names = append(names, n.Name)
 		}
 	}
@@ -55,9 +56,11 @@ func (c *Cluster) Differing() (names []string) {
 
 // disagrees reports whether the node differs from this one, or has reported that it differs from another.
 func (s NodeStatus) disagrees() bool {
-	return s.metadata.differs || slices.ContainsFunc(s.Integrity, func(p peer.Problem) bool {
-		return p.Reason == api.NodeDiverged || p.Reason == api.MetadataDiffers
-	})
+	return s.metadata.differs || s.reports(api.NodeDiverged) || s.reports(api.MetadataDiffers)
+}
+
+func (s NodeStatus) reports(reason string) bool {
+	return slices.ContainsFunc(s.Integrity, func(p peer.Problem) bool { return p.Reason == reason })
 }
 
 // guardDeletion suspends deletion while any nodes disagree. One of them may have the only record of an acknowledged
@@ -74,7 +77,7 @@ func (c *Cluster) guardDeletion(ctx context.Context) {
 	if len(names) > 0 {
 		reason = fmt.Errorf("nodes disagree about the metadata (%s); run \"skerry status\"", strings.Join(names, ", "))
 		if c.db.Integrity().Suspended == nil {
-			c.Log.ErrorContext(ctx, "nodes disagree about the metadata, suspending deletion", "nodes", names)
+			c.Log.ErrorContext(ctx, "metadata differs between nodes, suspending deletion", "nodes", names)
 		}
 	}
 	c.db.SuspendDeletion(reason)
