@@ -28,6 +28,9 @@ func (a *Appliance) LogStatus() raft.Status { return a.cluster.Node.Status() }
 // VerifyMetadata scans the database.
 func (a *Appliance) VerifyMetadata(ctx context.Context) error { return a.meta.Verify(ctx) }
 
+// Metadata returns the store of this node.
+func (a *Appliance) Metadata() *meta.Store { return a.meta }
+
 // Stats are the metadata's counters.
 func (a *Appliance) Stats() (meta.Stats, error) { return a.meta.Stats() }
 

@@ -114,6 +114,9 @@ func (a *Appliance) listenPublic(ctx context.Context) (err error) {
 // listen starts to accept clients at the public address. It also opens the listeners for ACME challenges, for
 // firmware and for scrapers, and the local socket.
 func (a *Appliance) listen(ctx context.Context) (err error) {
+	if a.meta != nil { // nil during a repair
+		a.meta.HoldRequests()
+	}
 	if a.tls != nil {
 		a.publicListener = a.tls.Wrap(a.publicListener)
 	}
