@@ -29,6 +29,9 @@ func (p *Parts) IntegrityProblems() (all []peer.Problem) {
 			"Replace the node that differs from the others: see \"Nodes have different metadata\" in cluster-repair.md.")
 	}
 	scans := p.Meta.Integrity()
+	if scans.Corrupt != nil {
+		add(api.MetadataCorrupt, "has corrupt metadata. It repairs itself when its running requests have ended.")
+	}
 	if errors.Is(scans.Unknown, meta.ErrUnreadable) {
 		add(api.MetadataUnverified, "cannot verify its metadata, so it deletes no garbage: "+
 			datadir.Named(scans.Unknown.Error())+". Check the disk. After ten minutes, the metadata counts as corrupt.")

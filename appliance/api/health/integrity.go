@@ -14,6 +14,7 @@ func integrity(problems []api.IntegrityProblem) (all []Finding) {
 		api.BlobsUnreadable:  "Some layers cannot be read.",
 
 		api.MetadataUnverified: "It is unknown whether the metadata is intact.",
+		api.MetadataCorrupt:    "The metadata of a node is corrupt.",
 		api.MetadataDiffers:    "The nodes have different metadata.",
 		api.DeletionSuspended:  "Garbage collection is suspended.",
 

@@ -19,7 +19,7 @@ type Disk struct {
 	Inodes, FreeInodes   int64
 	Problem              string // see [api.DiskUsage]
 	// Directories of the data directory. Those on a disk that cannot be used are "".
-	Uploads, Quarantine, Metadata, Log string
+	Uploads, Quarantine, Metadata, Spare, Log string
 	// Blobs is the directory of the blobs, or "" if the disk has all blobs of the registry, so that their sizes are known.
 	Blobs string
 }
@@ -42,13 +42,15 @@ func (c *Catalog) DiskUsage(ctx context.Context, v api.Viewer) (u api.DiskUsage,
 		Inodes: d.Inodes, FreeInodes: d.FreeInodes, Problem: d.Problem,
 		Images: api.ImageBytes{Live: images.Live, Cached: images.Cached, Deleted: images.Deleted, Remote: images.Remote},
 	}
+	var spare int64
 	for dir, size := range map[string]*int64{
-		d.Uploads: &u.Uploads, d.Quarantine: &u.Quarantine, d.Metadata: &u.Metadata, d.Log: &u.Log,
+		d.Uploads: &u.Uploads, d.Quarantine: &u.Quarantine, d.Metadata: &u.Metadata, d.Spare: &spare, d.Log: &u.Log,
 	} {
 		if *size, err = allocated(ctx, dir); err != nil {
 			return u, fmt.Errorf("measure %s: %w", dir, err)
 		}
 	}
+	u.Metadata += spare
 	blobs := images.Live + images.Cached + images.Deleted
 	if u.ImagesHere = d.Blobs == ""; !u.ImagesHere {
 		if u.Blobs, err = allocated(ctx, d.Blobs); err != nil {
