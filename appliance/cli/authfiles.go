@@ -7,9 +7,9 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"regexp"
 	"slices"
 
+	"skerry.dev/skerry/appliance/mirror/nodeconfig"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
 )
@@ -44,23 +44,14 @@ func readLogins(file string) (remote.Keyring, error) {
 	return logins, nil
 }
 
-var (
-	helpersLine = regexp.MustCompile(`(?m)^\s*credential-helpers\s*=\s*\[([^\]]*)\]`)
-	quoted      = regexp.MustCompile(`["']([^"']+)["']`)
-)
-
 // credentialHelpers returns the helper programs that podman and skopeo use for all registries. It reads their names
 // from the containers-registries.conf(5) files in dirs.
 func credentialHelpers(dirs ...string) (all []string) {
 	for _, dir := range dirs {
 		more, _ := filepath.Glob(filepath.Join(dir, "registries.conf.d", "*.conf")) // fails only for a bad pattern
 		for _, file := range append([]string{filepath.Join(dir, "registries.conf")}, more...) {
-			text, _ := plain.ReadFile(file) // an unreadable file names no helpers
-			for _, line := range helpersLine.FindAllSubmatch(text, -1) {
-				for _, name := range quoted.FindAllSubmatch(line[1], -1) {
-					all = append(all, string(name[1]))
-				}
-			}
+			names, _ := nodeconfig.CredentialHelpers(file) // podman uses no helper of an invalid file
+			all = append(all, names...)
 		}
 	}
 	slices.Sort(all)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 )
 
@@ -43,15 +42,6 @@ func (s Site) k0s() Plan {
 	return p
 }
 
-var (
-	formatTwo = regexp.MustCompile(`(?m)^\s*version\s*=\s*2\b`)
-	// hostsPath matches the first directory of config_path in a table registry.
-	hostsPath = regexp.MustCompile(`(?m)^\s*\[plugins\..*\.registry\].*\n(?:\s*[^\s\[].*\n)*?\s*config_path\s*=\s*` +
-		`["'](/[^"':]*)`)
-	// oldTable matches the tables that containerd refuses together with config_path.
-	oldTable = regexp.MustCompile(`(?m)^\s*(\[plugins\..*\.registry\.(?:mirrors\..+|configs\..+\.tls)\])`)
-)
-
 // K0s reads the configuration of k0s. It returns an error if the plan for k0s would have no effect, or would stop
 // containerd, which k0s restarts by itself.
 func (m Machine) K0s() (setup K0sSetup, err error) {
@@ -60,7 +50,6 @@ func (m Machine) K0s() (setup K0sSetup, err error) {
 	if err != nil {
 		return setup, err
 	}
-	setup.Old = formatTwo.Match(own)
 	files := []string{main}
 	imports := own == nil || strings.Contains(string(own), "k0s_managed=true") ||
 		strings.Contains(string(own), k0sDir+"/*")
@@ -68,16 +57,8 @@ func (m Machine) K0s() (setup K0sSetup, err error) {
 		files = append(files, dropIns([]string{filepath.Join("/", m.Root, k0sDir)}, ".toml")...)
 	}
 	for _, file := range files {
-		text, err := read(file)
-		if err != nil {
+		if err := setup.addFile(file); err != nil {
 			return setup, err
-		}
-		if table := oldTable.FindSubmatch(text); table != nil {
-			return setup, fmt.Errorf("%s has the table %s, and containerd cannot pull with both that and hosts.toml: "+
-				"move its settings to %s/REGISTRY/hosts.toml, and remove the table", file, table[1], k0sHosts)
-		}
-		if dir := hostsPath.FindSubmatch(text); dir != nil && !strings.HasPrefix(string(text), Mark) {
-			setup.Hosts = filepath.Clean(string(dir[1]))
 		}
 	}
 	if !imports && setup.Hosts == "" {
@@ -85,4 +66,28 @@ func (m Machine) K0s() (setup K0sSetup, err error) {
 			"set config_path = %q in its table registry", main, k0sDir, k0sHosts)
 	}
 	return setup, nil
+}
+
+// addFile adds the settings of one configuration file of containerd.
+func (s *K0sSetup) addFile(file string) error {
+	text, err := read(file)
+	if err != nil {
+		return err
+	}
+	conf, err := parseContainerdConfig(string(text))
+	if err != nil {
+		return invalidTOML(file, err)
+	}
+	if strings.HasSuffix(file, k0sMain) {
+		s.Old = conf.Version == 2
+	}
+	if tables := conf.legacyTables(); len(tables) > 0 {
+		return fmt.Errorf("%s has the table [%s], and containerd cannot pull with both that and hosts.toml: "+
+			"move its settings to %s/REGISTRY/hosts.toml, and remove the table", file, tables[0], k0sHosts)
+	}
+	_, path := conf.configPath()
+	if dir, _, _ := strings.Cut(path, ":"); filepath.IsAbs(dir) && !strings.HasPrefix(string(text), Mark) {
+		s.Hosts = filepath.Clean(dir)
+	}
+	return nil
 }

@@ -24,6 +24,8 @@ func TestK0sKeepsTheSettingsOfItsMachine(t *testing.T) {
 		"own hosts":              {main: managed + "3\n", other: own, want: nodeconfig.K0sSetup{Hosts: "/srv/hosts"}},
 		"another config_path":    {other: registry + "]\n[plugins.'io.containerd.transfer.v1.local']\nconfig_path = '/x'\n"},
 		"own mirrors":            {other: registry + ".mirrors.\"docker.io\"]\n", refusal: "a.toml has the table"},
+		"dotted keys":            {other: registry + "]\nmirrors.'quay.io'.endpoint = []\n", refusal: `.mirrors."quay.io"],`},
+		"invalid":                {other: registry, refusal: "a.toml is invalid"},
 		"not managed":            {main: "version = 3\n", other: own, refusal: "not managed by k0s"},
 		"not managed, own hosts": {main: own, want: nodeconfig.K0sSetup{Hosts: "/srv/hosts"}},
 	} {

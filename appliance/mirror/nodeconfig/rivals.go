@@ -7,7 +7,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -109,10 +108,14 @@ func (m Machine) podmanRivals() (notes []string, lost bool) {
 // only the table that it reads last, and prefers one for a part of the registry. lost is true if such a table is in the
 // other file.
 func (v view) tablesTwice() (notes []string, lost bool) {
-	files, own := v.registries(), tables(v.ours())
+	files, own := v.registries(), v.installed().prefixes()
 	ours := slices.Index(files, v.ours())
 	for i, file := range files {
-		for _, prefix := range tables(file) {
+		conf, err := readRegistriesConf(file)
+		if err != nil {
+			notes = append(notes, err.Error())
+		}
+		for _, prefix := range conf.prefixes() {
 			switch {
 			case ours < 0 || i == ours:
 			case slices.Contains(own, prefix):
@@ -153,41 +156,15 @@ func (m Machine) Mirrors(registry string) (all []string) {
 		v.mode, v.uid = "rootless", strconv.Itoa(uid)
 	}
 	for _, file := range v.registries() {
-		content, _ := read(file)
-		for _, table := range strings.Split(string(content), "[[registry]]")[1:] {
-			own, mirrors, _ := strings.Cut(table, "[[registry.mirror]]")
-			if name := tableName(own); !below(name, registry) {
+		conf, _ := readRegistriesConf(file) // podman uses no mirror of an invalid file
+		for _, table := range conf.Registries {
+			if !below(table.Prefix, registry) {
 				continue
 			}
-			for _, found := range mirrorPlace.FindAllStringSubmatch(mirrors, -1) {
-				all = append(all, found[1])
+			for _, mirror := range table.Mirrors {
+				all = append(all, mirror.Location)
 			}
 		}
 	}
 	return all
-}
-
-var mirrorPlace = regexp.MustCompile(`(?m)^\s*location\s*=\s*["'](.+)["']`)
-
-// tables returns the prefixes of the registry tables in a file. As in containers-registries.conf(5), the prefix
-// defaults to the location.
-func tables(file string) (prefixes []string) {
-	content, _ := read(file) // an unreadable file counts as empty
-	for _, table := range strings.Split(string(content), "[[registry]]")[1:] {
-		table, _, _ = strings.Cut(table, "\n[")
-		if name := tableName(table); name != "" {
-			prefixes = append(prefixes, name)
-		}
-	}
-	return prefixes
-}
-
-// tableName returns the prefix of a registry's table or, without one, its location.
-func tableName(table string) string {
-	for _, key := range []string{"prefix", "location"} {
-		if m := regexp.MustCompile(`(?m)^\s*` + key + `\s*=\s*["'](.+)["']`).FindStringSubmatch(table); m != nil {
-			return m[1]
-		}
-	}
-	return ""
 }

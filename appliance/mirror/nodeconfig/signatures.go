@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -35,8 +34,6 @@ func (p policy) wants(kind, registry string) bool {
 // below reports whether name equals in or lies below it, as quay.io/team lies below quay.io.
 func below(name, in string) bool { return name == in || strings.HasPrefix(name, in+"/") }
 
-var mirrorHost = regexp.MustCompile(`(?m)^\[\[registry\.mirror\]\]\nlocation = "([^"/]+)`)
-
 // unsigned returns a note for each registry whose images podman would refuse from this mirror, because it would not
 // find their signatures. podman looks up containers-registries.d(5) by the mirror's name, not by the registry in the
 // image's name.
@@ -54,7 +51,7 @@ func (v view) unsigned() (notes []string) {
 			lines = append(lines, fmt.Sprintf("%q: {use-sigstore-attachments: true}", host))
 		}
 	}
-	for _, registry := range tables(v.ours()) {
+	for _, registry := range v.installed().prefixes() {
 		if slices.Contains(hosts, registry) {
 			continue
 		}
@@ -74,9 +71,11 @@ func (v view) unsigned() (notes []string) {
 
 // hosts returns the hosts of the installed mirrors.
 func (v view) hosts() (all []string) {
-	ours, _ := read(v.ours())
-	for _, found := range mirrorHost.FindAllStringSubmatch(string(ours), -1) {
-		all = append(all, found[1])
+	for _, table := range v.installed().Registries {
+		for _, mirror := range table.Mirrors {
+			host, _, _ := strings.Cut(mirror.Location, "/")
+			all = append(all, host)
+		}
 	}
 	slices.Sort(all)
 	return slices.Compact(all)

@@ -1,0 +1,66 @@
+package nodeconfig
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/BurntSushi/toml"
+
+	"skerry.dev/skerry/appliance/plain"
+)
+
+// A registriesConf has the settings of a containers-registries.conf(5) file that matter here.
+type registriesConf struct {
+	CredentialHelpers []string        `toml:"credential-helpers"`
+	Registries        []registryTable `toml:"registry"`
+}
+
+// A registryTable has the settings for the images below one prefix.
+type registryTable struct {
+	Prefix   string `toml:"prefix"`
+	Location string `toml:"location"`
+	Mirrors  []struct {
+		Location string `toml:"location"`
+	} `toml:"mirror"`
+}
+
+// readRegistriesConf parses a file. A missing or unreadable file counts as empty.
+func readRegistriesConf(file string) (registriesConf, error) {
+	text, _ := plain.ReadFile(file)
+	var conf registriesConf
+	if err := toml.Unmarshal(text, &conf); err != nil {
+		return registriesConf{}, invalidTOML(file, err)
+	}
+	for i, table := range conf.Registries {
+		conf.Registries[i].Prefix = cmp.Or(table.Prefix, table.Location)
+	}
+	return conf, nil
+}
+
+// invalidTOML returns the error for a file that the runtime cannot parse either.
+func invalidTOML(file string, err error) error {
+	return fmt.Errorf("%s is invalid: %w; correct the file, and run this command again", file, err)
+}
+
+// prefixes returns the prefixes of the registry tables.
+func (c registriesConf) prefixes() (all []string) {
+	for _, table := range c.Registries {
+		if table.Prefix != "" {
+			all = append(all, table.Prefix)
+		}
+	}
+	return all
+}
+
+// installed returns the settings in skerry.conf.
+func (v view) installed() registriesConf {
+	conf, _ := readRegistriesConf(v.ours()) // tablesTwice reports an invalid file
+	return conf
+}
+
+// CredentialHelpers returns the credential-helpers of a containers-registries.conf(5) file. It returns an error if the
+// file is invalid.
+func CredentialHelpers(file string) ([]string, error) {
+	conf, err := readRegistriesConf(file)
+	return conf.CredentialHelpers, err
+}
