@@ -89,8 +89,8 @@ func (g *Collector) Run(ctx context.Context) error {
 	loops, ctx := errgroup.WithContext(ctx)
 	loops.Go(func() error { return g.sweepLoop(ctx) })
 	loops.Go(func() error { return g.collectLoop(ctx) })
-	loops.Go(func() error { return g.pruneLoop(ctx) })
-	loops.Go(func() error { return g.retainLoop(ctx) })
+	loops.Go(func() error { return g.runOnSchedule(ctx, g.pruningJob(), g.Cluster.Leading) })
+	loops.Go(func() error { return g.runOnSchedule(ctx, g.retentionJob(), g.Cluster.Leading) })
 	loops.Go(func() error { return g.scrubLoop(ctx) })
 	return loops.Wait()
 }

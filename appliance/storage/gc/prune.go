@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/kube/usage"
 	"skerry.dev/skerry/meta"
@@ -52,43 +51,6 @@ func (l *lastPrune) Get() resource.PrunerRun {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.run
-}
-
-// pruneLoop runs the pruner on its schedule, until ctx ends. It reads the object every minute, so a new schedule needs
-// no restart. A run that was due while the node was stopped is not made up for.
-func (g *Collector) pruneLoop(ctx context.Context) error {
-	since := g.Cluster.Clock.Now() // the clock of the cluster, so that a new leader neither skips nor repeats a run
-	var waits error
-	for wait.For(ctx, time.Minute) {
-		p, err := g.Objects.Pruner()
-		if err != nil {
-			g.Log.WarnContext(ctx, "image pruner not read", "err", err)
-			continue
-		}
-		now := g.Cluster.Clock.Now()
-		if now.Before(since) || g.Cluster.Clock.Doubt() != nil {
-			since = now // a step of the clock makes no run due
-		}
-		if p.Suspend || now.Before(p.Next(since)) {
-			continue
-		}
-		if !g.Cluster.Leading() {
-			since, waits = now, nil
-			continue // the leader prunes
-		}
-		_, err = g.Prune(ctx, api.PruneRequest{}, prunerActor)
-		if errors.Is(err, usage.ErrUnknown) { // retry every minute until it is known what is in use
-			if waits == nil {
-				g.Log.WarnContext(ctx, "pruning postponed", "err", err)
-			}
-			waits = err
-			continue
-		}
-		if since, waits = now, nil; err != nil {
-			g.Log.WarnContext(ctx, "pruning failed", "err", err)
-		}
-	}
-	return nil
 }
 
 // retention returns the rules of a request. The ImagePruner supplies the rules that the request leaves out.
