@@ -2,19 +2,18 @@ package access
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 const (
 	// teamKind is the kind of the objects with the text of a team. Only this package uses them.
-	teamKind = "TeamText"
+	teamKind record.Kind[api.Team] = "TeamText"
 
 	teamTitleMax       = 100 // bytes
 	teamDescriptionMax = 500
@@ -22,14 +21,17 @@ const (
 
 // Teams implements api.DelegateOperator.
 func (o accounts) Teams(context.Context) ([]api.Team, error) {
-	stored, err := o.access.Meta.Resources(teamKind)
+	stored, err := teamKind.List(o.access.Meta.DB)
+	if err != nil {
+		return nil, err
+	}
 	teams := make([]api.Team, len(stored))
 	for i, s := range stored {
-		if err := json.Unmarshal(s.Doc, &teams[i]); err != nil {
-			return nil, fmt.Errorf("read the text of the team %s: %w", s.Name, err)
+		if teams[i], err = teamKind.Decode(s); err != nil {
+			return nil, err
 		}
 	}
-	return teams, err
+	return teams, nil
 }
 
 // SetTeam implements api.DelegateOperator.
@@ -43,17 +45,9 @@ func (o accounts) SetTeam(ctx context.Context, t api.Team, _ string) error {
 			teamTitleMax, teamDescriptionMax)
 	}
 	if t.Title == "" && t.Description == "" {
-		err := o.access.Meta.DeleteResource(ctx, teamKind, "", t.Name)
-		if errors.Is(err, meta.ErrNotFound) {
-			err = nil
-		}
-		return err
+		return teamKind.Delete(ctx, o.access.Meta, "", t.Name)
 	}
-	doc, err := json.Marshal(t)
-	if err == nil {
-		_, err = o.access.Meta.PutResource(ctx, meta.Resource{Kind: teamKind, Name: t.Name, Doc: doc})
-	}
-	return err
+	return teamKind.Put(ctx, o.access.Meta, "", t.Name, t)
 }
 
 // Teams implements api.DelegateOperator. It returns the teams from which the user may pull everything.

@@ -6,7 +6,6 @@ import (
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube"
 	kubeoperator "skerry.dev/skerry/kube/operator"
-	"skerry.dev/skerry/meta"
 )
 
 // keepLimits stores the cluster's limit ranges for images. It runs while this node leads.
@@ -20,14 +19,14 @@ func (i *Integration) keepLimits(ctx context.Context) error {
 
 // storeLimits stores what has changed.
 func (i *Integration) storeLimits(ctx context.Context, now map[kube.Name]string) error {
-	stored, err := i.Meta.Resources(objects.ClusterLimitsKind)
+	stored, err := objects.ClusterLimitsKind.List(i.Meta.DB)
 	if err != nil {
 		return err
 	}
 	for _, r := range stored {
 		name := kube.Name{Namespace: r.Namespace, Name: r.Name}
 		if doc, there := now[name]; !there {
-			err = i.Meta.DeleteResource(ctx, r.Kind, r.Namespace, r.Name)
+			err = objects.ClusterLimitsKind.Delete(ctx, i.Meta, r.Namespace, r.Name)
 		} else if doc == string(r.Doc) {
 			delete(now, name)
 		}
@@ -36,8 +35,7 @@ func (i *Integration) storeLimits(ctx context.Context, now map[kube.Name]string)
 		}
 	}
 	for name, doc := range now {
-		r := meta.Resource{Kind: objects.ClusterLimitsKind, Namespace: name.Namespace, Name: name.Name, Doc: []byte(doc)}
-		if _, err := i.Meta.PutResource(ctx, r); err != nil {
+		if err := objects.ClusterLimitsKind.Put(ctx, i.Meta, name.Namespace, name.Name, []byte(doc)); err != nil {
 			return err
 		}
 	}

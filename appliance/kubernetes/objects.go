@@ -66,7 +66,7 @@ func (reg registry) Note(ctx context.Context, came resource.Kubernetes) error {
 	if err != nil {
 		return fmt.Errorf("encode the state of the cluster's objects: %w", err)
 	}
-	have, err := reg.i.Meta.Resource(objects.ClusterObjectsKind, "", resource.SingleName)
+	have, err := objects.ClusterObjectsKind.Stored(reg.i.Meta.DB, "", resource.SingleName)
 	none := errors.Is(err, meta.ErrNotFound)
 	switch {
 	case err != nil && !none:
@@ -74,12 +74,9 @@ func (reg registry) Note(ctx context.Context, came resource.Kubernetes) error {
 	case len(came.Kinds) == 0 && none, bytes.Equal(have.Doc, next):
 		return nil
 	case len(came.Kinds) == 0:
-		return reg.i.Meta.DeleteResource(ctx, objects.ClusterObjectsKind, "", resource.SingleName)
+		return objects.ClusterObjectsKind.Delete(ctx, reg.i.Meta, "", resource.SingleName)
 	}
-	_, err = reg.i.Meta.PutResource(ctx, meta.Resource{
-		Kind: objects.ClusterObjectsKind, Name: resource.SingleName, Doc: next,
-	})
-	return notStored(err)
+	return notStored(objects.ClusterObjectsKind.Put(ctx, reg.i.Meta, "", resource.SingleName, came))
 }
 
 // Status implements [kubeoperator.Registry].

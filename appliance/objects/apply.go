@@ -12,12 +12,13 @@ import (
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 	"skerry.dev/skerry/tls"
 )
 
 const (
 	// inForceKind is the kind in the metadata of the Config that is in force while the object itself is Unmanaged.
-	inForceKind = "ConfigInForce"
+	inForceKind record.Kind[record.Text] = "ConfigInForce"
 	// applyTries limits how often an apply is repeated after a concurrent change of the object.
 	applyTries = 5
 )
@@ -196,8 +197,7 @@ func (o *Objects) keepInForce(ctx context.Context, k resource.Kind, old, next []
 	if err != nil || before.State == resource.Unmanaged || after.State != resource.Unmanaged {
 		return err
 	}
-	_, err = o.Meta.PutResource(ctx, meta.Resource{Kind: inForceKind, Name: resource.SingleName, Doc: old})
-	return err
+	return inForceKind.Put(ctx, o.Meta, "", resource.SingleName, old)
 }
 
 // InForce returns the Config that is in force. If the object is Unmanaged, that is the last Config that was not.
@@ -211,7 +211,7 @@ func (o *Objects) InForce() (resource.Config, error) {
 	if err != nil || c.State != resource.Unmanaged {
 		return c, err
 	}
-	r, err = o.Meta.Resource(inForceKind, "", resource.SingleName)
+	r, err = inForceKind.Stored(o.Meta.DB, "", resource.SingleName)
 	if errors.Is(err, meta.ErrNotFound) {
 		r.Doc, err = k.Default(o.Ephemeral())
 	}

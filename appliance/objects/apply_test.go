@@ -94,7 +94,7 @@ func TestTheDefaultPrunerRunsOnlyWithKubernetes(t *testing.T) {
 func TestObjectsOfKubernetesCannotBeChangedHere(t *testing.T) {
 	n := newNode(t, func(c *objects.Config) { c.Kubernetes = true })
 	_, err := n.Meta.PutResource(t.Context(), meta.Resource{
-		Kind: objects.ClusterObjectsKind, Name: resource.SingleName, Doc: []byte(`{"kinds": ["Config"]}`),
+		Kind: string(objects.ClusterObjectsKind), Name: resource.SingleName, Doc: []byte(`{"kinds": ["Config"]}`),
 	})
 	n.must(err)
 	q := api.ApplyRequest{Document: object(resource.ConfigKind, resource.SingleName, "{}")}

@@ -1,22 +1,20 @@
 package objects
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
-	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 // ClusterObjectsKind is the kind in the metadata for the result of [Objects.ClusterObjects]. The leader stores it there
 // for all nodes.
-const ClusterObjectsKind = "Kubernetes"
+const ClusterObjectsKind record.Kind[resource.Kubernetes] = "Kubernetes"
 
 // ClusterLimitsKind is the kind in the metadata for LimitRange objects of the Kubernetes cluster that limit images. The
 // leader stores them there, so that they stay in force while the cluster is away.
-const ClusterLimitsKind = "KubernetesLimitRange"
+const ClusterLimitsKind record.Kind[record.Text] = "KubernetesLimitRange"
 
 // ClusterObjects describes the objects of the Kubernetes cluster that configure the registry. The result is zero if the
 // registry has its own objects.
@@ -24,14 +22,7 @@ func (o *Objects) ClusterObjects() (k resource.Kubernetes, err error) {
 	if !o.Kubernetes { // the metadata may still have a result of earlier
 		return k, nil
 	}
-	r, err := o.Meta.Resource(ClusterObjectsKind, "", resource.SingleName)
-	if errors.Is(err, meta.ErrNotFound) {
-		return k, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(r.Doc, &k)
-	}
-	if err != nil {
+	if err := ClusterObjectsKind.Load(o.Meta.DB, "", resource.SingleName, &k); err != nil {
 		return k, fmt.Errorf("read the objects of the Kubernetes cluster: %w", err)
 	}
 	return k, nil

@@ -3,7 +3,6 @@ package storage
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"skerry.dev/skerry/blobstore/object/backend"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 // A Location is the place of the blobs: the disks of the nodes, or a bucket. It is immutable.
@@ -27,7 +27,7 @@ type Location struct {
 // savedKind is the kind in the metadata of the location that spec.storage has last put into use. It stays in use until
 // another location is seen to work. So neither a mistake in the objects nor an outage at a start makes blobs
 // unreachable.
-const savedKind = "StorageInForce"
+const savedKind record.Kind[savedLocation] = "StorageInForce"
 
 // A savedLocation is a Location in the metadata.
 type savedLocation struct {
@@ -196,26 +196,17 @@ func (s *Store) moveTo(ctx context.Context, next Location, was string) bool {
 
 // save stores a location of spec.storage in the metadata.
 func (s *Store) save(ctx context.Context, l Location) error {
-	doc, err := json.Marshal(savedLocation{l.kind, l.trustedCA, l.Storage})
-	if err != nil {
-		return fmt.Errorf("write the storage in use: %w", err)
-	}
-	_, err = s.Meta.PutResource(ctx, meta.Resource{Kind: savedKind, Name: resource.SingleName, Doc: doc})
-	return err
+	return savedKind.Put(ctx, s.Meta, "", resource.SingleName, savedLocation{l.kind, l.trustedCA, l.Storage})
 }
 
 // readSaved returns the location in the metadata, or nil if there is none.
 func (s *Store) readSaved() (*Location, error) {
-	r, err := s.Meta.Resource(savedKind, "", resource.SingleName)
+	k, err := savedKind.Get(s.Meta.DB, "", resource.SingleName)
 	if errors.Is(err, meta.ErrNotFound) {
 		return nil, nil //nolint:nilnil // spec.storage has never been in use
 	}
 	if err != nil {
 		return nil, err
-	}
-	var k savedLocation
-	if err := json.Unmarshal(r.Doc, &k); err != nil {
-		return nil, fmt.Errorf("read the storage in use: %w", err)
 	}
 	l := locationOf(k.Storage)
 	l.kind, l.trustedCA = k.Kind, k.TrustedCA

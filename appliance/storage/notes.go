@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,13 +15,14 @@ import (
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 // Each node of a cluster keeps a note about itself in the metadata. So all nodes choose the same places for copies,
 // also if they were started while another node was down.
 
 // noteKind is the kind of the notes in the metadata. Their names are the numbers of the nodes.
-const noteKind = "StorageNode"
+const noteKind record.Kind[note] = "StorageNode"
 
 const (
 	// noteEvery is how often a node compares its note with the facts.
@@ -118,23 +118,14 @@ func (s *Store) writeNote(ctx context.Context) error {
 	if have == want || err != nil && !errors.Is(err, meta.ErrNotFound) {
 		return err
 	}
-	doc, err := json.Marshal(want)
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, PublishMax)
 	defer cancel()
-	_, err = s.Meta.PutResource(ctx, meta.Resource{Kind: noteKind, Name: strconv.Itoa(int(self)), Doc: doc})
-	return err
+	return noteKind.Put(ctx, s.Meta, "", strconv.Itoa(int(self)), want)
 }
 
 // readNote returns the note of a node, or [meta.ErrNotFound]. Earlier versions write none.
-func (s *Store) readNote(id meta.NodeID) (n note, err error) {
-	r, err := s.Meta.Resource(noteKind, "", strconv.Itoa(int(id)))
-	if err == nil {
-		err = json.Unmarshal(r.Doc, &n)
-	}
-	return n, err
+func (s *Store) readNote(id meta.NodeID) (note, error) {
+	return noteKind.Get(s.Meta.DB, "", strconv.Itoa(int(id)))
 }
 
 // readNotes puts the notes in the metadata into force.

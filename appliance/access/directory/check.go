@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/auth/ldap"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 const (
@@ -21,7 +22,7 @@ const (
 	// brakeMin is how many accounts must be missing at once before that can count as an error.
 	brakeMin = 3
 	// findingsKind is the kind in the metadata of the result of the last check, so that each node can show it.
-	findingsKind = "LDAPFindings"
+	findingsKind record.Kind[findings] = "LDAPFindings"
 )
 
 // findings are the problems that a check has found.
@@ -222,14 +223,13 @@ func (p *provider) publish(ctx context.Context, f findings) error {
 	for _, problem := range f.Problems {
 		p.d.cfg.Log.WarnContext(ctx, "check of a directory has a problem", "directory", p.spec.Name, "err", problem)
 	}
-	_, err = p.d.cfg.Meta.PutResource(ctx, meta.Resource{Kind: findingsKind, Name: p.spec.Name, Doc: doc})
-	return err
+	return findingsKind.Put(ctx, p.d.cfg.Meta, "", p.spec.Name, f)
 }
 
 // findings returns the result of the last check.
-func (p *provider) findings() (f findings) {
-	r, err := p.d.cfg.Meta.Resource(findingsKind, "", p.spec.Name)
-	if err != nil || json.Unmarshal(r.Doc, &f) != nil || f.UID != p.spec.UID {
+func (p *provider) findings() findings {
+	f, err := findingsKind.Get(p.d.cfg.Meta.DB, "", p.spec.Name)
+	if err != nil || f.UID != p.spec.UID {
 		return findings{UID: p.spec.UID}
 	}
 	return f

@@ -3,8 +3,6 @@ package webhook
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -17,12 +15,13 @@ import (
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 const (
 	// pullsKind is the kind of the records with events for pulls that no queue has yet. The namespace of a record is the
 	// UID of the webhook.
-	pullsKind = "WebhookPulls"
+	pullsKind record.Kind[[]event] = "WebhookPulls"
 
 	pullsEvery    = 2 * time.Second
 	pullsLast     = 2 * time.Second // for the last events when the node stops
@@ -79,7 +78,7 @@ func (n *notes) keep(uids map[string]bool) {
 // store writes the noted events into records, from which the leader takes them. While a webhook has too many records,
 // its events stay noted.
 func (n *notes) store(ctx context.Context, m *meta.Store, uid string) error {
-	stored, err := m.Resources(pullsKind)
+	stored, err := pullsKind.List(m.DB)
 	if err != nil {
 		return err
 	}
@@ -97,12 +96,8 @@ func (n *notes) store(ctx context.Context, m *meta.Store, uid string) error {
 		for i, e := range events {
 			events[i] = e.described(m)
 		}
-		doc, err := json.Marshal(events)
-		if err != nil {
-			return err
-		}
 		name := pageName(time.Now().UnixNano()) + "-" + events[0].ID // other nodes may write at the same time
-		if _, err := m.PutResource(ctx, meta.Resource{Kind: pullsKind, Namespace: uid, Name: name, Doc: doc}); err != nil {
+		if err := pullsKind.Put(ctx, m, uid, name, events); err != nil {
 			return err
 		}
 		n.drop(uid, len(events))
@@ -157,7 +152,7 @@ func (s *Sender) storeNotes(ctx context.Context) {
 
 // addPulls appends the events for pulls that the nodes have stored. Then save deletes their records.
 func (q *queue) addPulls() error {
-	stored, err := q.meta.Resources(pullsKind)
+	stored, err := pullsKind.List(q.meta.DB)
 	if err != nil {
 		return err
 	}
@@ -166,9 +161,9 @@ func (q *queue) addPulls() error {
 		if r.Namespace != q.uid || added || q.size >= pullsQueueMax {
 			continue
 		}
-		var events []event
-		if err := json.Unmarshal(r.Doc, &events); err != nil {
-			return fmt.Errorf("read events for pulls: %w", err)
+		events, err := pullsKind.Decode(r)
+		if err != nil {
+			return err
 		}
 		for _, e := range events {
 			q.add(e)

@@ -11,14 +11,15 @@ import (
 
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 const (
 	// pageKind is the kind of the records with waiting events. The namespace of a record is the UID of the webhook. The
 	// names are numbers that grow.
-	pageKind = "WebhookQueue"
+	pageKind record.Kind[page] = "WebhookQueue"
 	// stateKind is the kind of the records with the state of the deliveries. The name of a record is the UID.
-	stateKind = "WebhookState"
+	stateKind record.Kind[state] = "WebhookState"
 
 	pageMax  = 200    // events in one record
 	queueMax = 10_000 // events in one queue; further ones wait in the histories of their tags
@@ -73,7 +74,7 @@ type queue struct {
 
 // loadQueue reads a queue from the metadata. A new queue begins at the time created.
 func loadQueue(m *meta.Store, uid string, created time.Time) (*queue, error) {
-	stored, err := m.Resources(pageKind)
+	stored, err := pageKind.List(m.DB)
 	if err != nil {
 		return nil, err
 	}
@@ -82,11 +83,14 @@ func loadQueue(m *meta.Store, uid string, created time.Time) (*queue, error) {
 		if r.Namespace != uid {
 			continue
 		}
-		p := &page{name: r.Name}
-		if err := json.Unmarshal(r.Doc, p); err != nil {
-			return nil, fmt.Errorf("read events of a webhook: %w", err)
+		p, err := pageKind.Decode(r)
+		if err != nil {
+			return nil, err
 		}
-		q.pages, q.size, q.time = append(q.pages, p), q.size+len(p.Events), p.At.Time
+		p.name = r.Name
+		q.pages = append(q.pages, &p)
+		q.size += len(p.Events)
+		q.time = p.At.Time
 		q.steps = p.At.Steps
 	}
 	if len(q.pages) == 0 {
@@ -101,13 +105,7 @@ func loadQueue(m *meta.Store, uid string, created time.Time) (*queue, error) {
 
 // loadState reads the state of the deliveries. It is zero if nothing failed yet.
 func loadState(db *meta.DB, uid string) (s state, err error) {
-	r, err := db.Resource(stateKind, "", uid)
-	if errors.Is(err, meta.ErrNotFound) {
-		return s, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(r.Doc, &s)
-	}
+	err = stateKind.Load(db, "", uid, &s)
 	return s, err
 }
 
@@ -196,7 +194,7 @@ func (q *queue) drop() {
 	first.Events, first.dirty = first.Events[1:], true
 	q.size--
 	if len(first.Events) == 0 && len(q.pages) > 1 {
-		q.pages, q.gone = q.pages[1:], append(q.gone, meta.Resource{Kind: pageKind, Name: first.name})
+		q.pages, q.gone = q.pages[1:], append(q.gone, meta.Resource{Kind: string(pageKind), Name: first.name})
 	}
 }
 
@@ -209,11 +207,7 @@ func (q *queue) save(ctx context.Context) error {
 		if i == len(q.pages)-1 {
 			p.At = q.position()
 		}
-		doc, err := json.Marshal(p)
-		if err == nil {
-			_, err = q.meta.PutResource(ctx, meta.Resource{Kind: pageKind, Namespace: q.uid, Name: p.name, Doc: doc})
-		}
-		if err != nil {
+		if err := pageKind.Put(ctx, q.meta, q.uid, p.name, *p); err != nil {
 			return err
 		}
 		p.dirty = false
@@ -237,7 +231,7 @@ func (q *queue) setState(ctx context.Context, s state) error {
 	if before, err := json.Marshal(q.state); err != nil || string(before) == string(doc) {
 		return err
 	}
-	if _, err := q.meta.PutResource(ctx, meta.Resource{Kind: stateKind, Name: q.uid, Doc: doc}); err != nil {
+	if err := stateKind.Put(ctx, q.meta, "", q.uid, s); err != nil {
 		return err
 	}
 	q.state = s
@@ -274,7 +268,7 @@ func (q *queue) revive(ctx context.Context, sendAgain string) error {
 // webhook is always older than its records.
 func forget(ctx context.Context, m *meta.Store) error {
 	var all []meta.Resource
-	for _, kind := range []string{pageKind, pullsKind, stateKind} {
+	for _, kind := range []string{string(pageKind), string(pullsKind), string(stateKind)} {
 		stored, err := m.Resources(kind)
 		if err != nil {
 			return err

@@ -18,7 +18,6 @@ import (
 	"github.com/distribution/distribution/v3/notifications"
 	"github.com/distribution/reference"
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/kube/resource"
@@ -113,7 +112,7 @@ func TestPullsAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if left, err := store.Resources(pullsKind); err != nil || len(left) != 0 || len(n.events) != 0 {
+	if left, err := pullsKind.List(store.DB); err != nil || len(left) != 0 || len(n.events) != 0 {
 		t.Errorf("%d records are left (%v)", len(left), err)
 	}
 }
@@ -239,13 +238,13 @@ func TestAQueueIsLoadedAsItWasSaved(t *testing.T) {
 	if err := q.save(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if left, err := store.Resources(pageKind); err != nil || len(left) != 1 || load().size != 0 {
+	if left, err := pageKind.List(store.DB); err != nil || len(left) != 1 || load().size != 0 {
 		t.Errorf("%d records are left, want the one with the position (%v)", len(left), err)
 	}
 	if err := forget(t.Context(), store); err != nil {
 		t.Fatal(err)
 	}
-	if left, err := store.Resources(pageKind); err != nil || len(left) != 0 {
+	if left, err := pageKind.List(store.DB); err != nil || len(left) != 0 {
 		t.Errorf("%d records are left of a webhook that does not exist (%v)", len(left), err)
 	}
 }

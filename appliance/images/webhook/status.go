@@ -1,7 +1,6 @@
 package webhook
 
 import (
-	"encoding/json"
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,7 +16,7 @@ const shownMax = 10
 // Status returns the state of the deliveries for the webhook with this UID. It is the same on every node. Events that
 // the leader is just sending do not count as waiting.
 func Status(db *meta.DB, uid string) (resource.WebhookStatus, error) {
-	stored, err := db.Resources(pageKind)
+	stored, err := pageKind.List(db)
 	if err != nil {
 		return resource.WebhookStatus{}, err
 	}
@@ -26,8 +25,8 @@ func Status(db *meta.DB, uid string) (resource.WebhookStatus, error) {
 		if r.Namespace != uid {
 			continue
 		}
-		var p page
-		if err := json.Unmarshal(r.Doc, &p); err != nil {
+		p, err := pageKind.Decode(r)
+		if err != nil {
 			return s, err
 		}
 		s.Waiting += len(p.Events)

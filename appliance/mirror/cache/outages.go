@@ -2,13 +2,12 @@ package cache
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"time"
 
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/wait"
-	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 const (
@@ -19,7 +18,7 @@ const (
 	outagesEvery = 5 * time.Second
 	// outageKind is the kind of the records of outages. Each node has at most one, with the outages by the names of
 	// upstreams.
-	outageKind = "UpstreamOutage"
+	outageKind record.Kind[map[string]remote.Outage] = "UpstreamOutage"
 )
 
 // probeLoop asks the failing upstreams whether they are back, until ctx ends.
@@ -41,11 +40,7 @@ func (c *Cache) outageLoop(ctx context.Context) error {
 		if c.Nodes.SingleNode() || maps.EqualFunc(own, c.savedOutages(name), same) {
 			continue
 		}
-		doc, err := json.Marshal(own)
-		if err == nil {
-			_, err = c.Meta.PutResource(ctx, meta.Resource{Kind: outageKind, Name: name, Doc: doc})
-		}
-		if err != nil { // the next round tries again
+		if err := outageKind.Put(ctx, c.Meta, "", name, own); err != nil { // the next round tries again
 			c.Log.DebugContext(ctx, "outages of upstreams not saved", "err", err)
 		}
 	}
@@ -65,8 +60,8 @@ func (c *Cache) ownOutages() map[string]remote.Outage {
 
 // savedOutages returns the outages in the record of a node. There are none if the node has no record.
 func (c *Cache) savedOutages(name string) (all map[string]remote.Outage) {
-	r, err := c.Meta.Resource(outageKind, "", name)
-	if err != nil || json.Unmarshal(r.Doc, &all) != nil {
+	all, err := outageKind.Get(c.Meta.DB, "", name)
+	if err != nil {
 		return nil
 	}
 	return all

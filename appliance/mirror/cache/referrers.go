@@ -17,12 +17,13 @@ import (
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 const (
 	// emptyListKind is the kind of the records of cached manifests for which the upstream has listed no referrers. The
 	// namespace of a record is the repository, and its name is the digest.
-	emptyListKind = "EmptyReferrers"
+	emptyListKind record.Kind[struct{}] = "EmptyReferrers"
 	// emptyListsEvery is how often the records of deleted manifests are removed.
 	emptyListsEvery = 6 * time.Hour
 )
@@ -53,7 +54,7 @@ func (c *Cache) cameComplete(repo meta.RepoName, d digest.Digest) bool {
 
 // hasList reports whether this registry has an earlier list of the referrers of subject, which may be empty.
 func (c *Cache) hasList(repo meta.RepoName, subject digest.Digest) bool {
-	_, err := c.Meta.Resource(emptyListKind, string(repo), subject.String())
+	_, err := emptyListKind.Stored(c.Meta.DB, string(repo), subject.String())
 	return err == nil || c.countReferrers(repo, subject, 1) > 0 || c.cameComplete(repo, subject)
 }
 
@@ -134,8 +135,8 @@ func (c *Cache) recordEmptyList(ctx context.Context, repo meta.RepoName, subject
 	}
 	ctx, cancel := context.WithTimeout(ctx, staleAfter)
 	defer cancel()
-	record := meta.Resource{Kind: emptyListKind, Namespace: string(repo), Name: subject.String(), Doc: []byte("{}")}
-	if _, err := c.Meta.PutResource(ctx, record); err != nil { // the next request tries again
+	err := emptyListKind.Put(ctx, c.Meta, string(repo), subject.String(), struct{}{})
+	if err != nil { // the next request tries again
 		c.Log.DebugContext(ctx, "cannot record empty list of referrers", "repo", repo, "digest", subject, "err", err)
 	}
 }
@@ -154,17 +155,8 @@ func (c *Cache) emptyListsLoop(ctx context.Context) error {
 }
 
 func (c *Cache) pruneEmptyLists(ctx context.Context) error {
-	records, err := c.Meta.Resources(emptyListKind)
-	if err != nil {
-		return err
-	}
-	for _, r := range records {
-		if _, _, err := c.Meta.StatManifest(meta.RepoName(r.Namespace), digest.Digest(r.Name)); !meta.Absent(err) {
-			continue
-		}
-		if err := c.Meta.DeleteResource(ctx, r.Kind, r.Namespace, r.Name); err != nil {
-			return err
-		}
-	}
-	return nil
+	return emptyListKind.Sweep(ctx, c.Meta, func(repo, subject string) bool {
+		_, _, err := c.Meta.StatManifest(meta.RepoName(repo), digest.Digest(subject))
+		return !meta.Absent(err)
+	})
 }

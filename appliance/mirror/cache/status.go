@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 // monthGauges describe how many bytes came over links this month. The label is the name of the link.
@@ -152,14 +153,14 @@ func (g linkGauges) Collect(to chan<- prometheus.Metric) {
 // NoteMirror saves the result of the last update of a mirrored repository, for the status of all nodes. failed is nil
 // if the update succeeded.
 func (c *Cache) NoteMirror(ctx context.Context, repo meta.RepoName, failed error) {
-	was, err := c.Meta.Resource(mirrorKind, "", string(repo))
+	was, err := mirrorKind.Get(c.Meta.DB, "", string(repo))
 	known := err == nil
 	switch {
 	case err != nil && !errors.Is(err, meta.ErrNotFound):
 	case failed == nil && known:
-		err = c.Meta.DeleteResource(ctx, mirrorKind, "", string(repo))
-	case failed != nil && string(was.Doc) != failed.Error():
-		_, err = c.Meta.PutResource(ctx, meta.Resource{Kind: mirrorKind, Name: string(repo), Doc: []byte(failed.Error())})
+		err = mirrorKind.Delete(ctx, c.Meta, "", string(repo))
+	case failed != nil && string(was) != failed.Error():
+		err = mirrorKind.Put(ctx, c.Meta, "", string(repo), record.Text(failed.Error()))
 	}
 	if err != nil && !errors.Is(err, meta.ErrNotFound) {
 		c.Log.WarnContext(ctx, "result of a mirror update not saved", "repo", repo, "err", err)
@@ -169,9 +170,9 @@ func (c *Cache) NoteMirror(ctx context.Context, repo meta.RepoName, failed error
 // failingMirrors returns the mirrored repositories of an upstream whose last update failed, and the reasons.
 func (c *Cache) failingMirrors(of resource.Upstream) (all []string) {
 	for _, m := range of.Mirror {
-		why, err := c.Meta.Resource(mirrorKind, "", of.Name+"/"+m.Repository)
+		why, err := mirrorKind.Get(c.Meta.DB, "", of.Name+"/"+m.Repository)
 		if err == nil {
-			all = append(all, m.Repository+": "+string(why.Doc))
+			all = append(all, m.Repository+": "+string(why))
 		} else if !errors.Is(err, meta.ErrNotFound) {
 			all = append(all, m.Repository+": "+err.Error())
 		}
@@ -181,4 +182,4 @@ func (c *Cache) failingMirrors(of resource.Upstream) (all []string) {
 
 // mirrorKind is the kind of the records of failed mirror updates. The name of a record is that of the repository, and
 // its content is the error.
-const mirrorKind = "MirrorFailure"
+const mirrorKind record.Kind[record.Text] = "MirrorFailure"

@@ -2,7 +2,6 @@ package cache
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 	// usageLast is how long the last save may take when the node stops.
 	usageLast = time.Second
 	// usageKind is the kind of the records of link usage. Each node has one, which contains a linkRecord.
-	usageKind = "LineUse"
+	usageKind record.Kind[linkRecord] = "LineUse"
 )
 
 // A linkRecord has the bytes that one node received in a month, by the names of links.
@@ -101,14 +101,14 @@ func (l *Links) record(ctx context.Context) bool {
 // recall reads the usage that all nodes saved. It needs no quorum. While this node's record may be stale, it counts
 // like that of another node, so that the next call can replace it.
 func (l *Links) recall() error {
-	stored, err := l.cfg.Meta.Resources(usageKind)
+	stored, err := usageKind.List(l.cfg.Meta.DB)
 	if err != nil {
 		return err
 	}
 	own, others := usages{}, usages{}
 	for _, r := range stored {
-		var rec linkRecord
-		if err := json.Unmarshal(r.Doc, &rec); err != nil {
+		rec, err := usageKind.Decode(r)
+		if err != nil {
 			continue // its node overwrites it
 		}
 		if l.current && r.Name == l.name() {
@@ -168,11 +168,7 @@ func (l *Links) note(ctx context.Context) {
 	if maps.EqualFunc(own, l.recorded, maps.Equal) {
 		return
 	}
-	doc, err := json.Marshal(own.record(month))
-	if err == nil {
-		_, err = l.cfg.Meta.PutResource(ctx, meta.Resource{Kind: usageKind, Name: l.name(), Doc: doc})
-	}
-	if err != nil {
+	if err := usageKind.Put(ctx, l.cfg.Meta, "", l.name(), own.record(month)); err != nil {
 		l.cfg.Log.WarnContext(ctx, "link usage not saved", "err", err)
 		return
 	}

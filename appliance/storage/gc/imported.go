@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 // heldKind is the kind of the records of images that a user has imported. The namespace is the repository, the name is
@@ -17,7 +18,7 @@ import (
 //
 // The record of a manifest also names the actor who brought it first. That is enough for images from bundles, and for
 // images that earlier versions imported. It is not enough for an image that a cache had before a user imported it.
-const heldKind = "ImportedImage"
+const heldKind record.Kind[record.Text] = "ImportedImage"
 
 // Imported knows the images that users have imported, or loaded from bundles.
 type Imported struct {
@@ -35,14 +36,12 @@ var _ meta.InUse = importedOrUsed{}
 
 // KeepImported records that a user has imported an image. Then neither the pruner nor an eviction removes it.
 func (g *Collector) KeepImported(ctx context.Context, repo meta.RepoName, tag meta.Tag, d digest.Digest) error {
-	was, err := g.Meta.Resource(heldKind, string(repo), d.String())
-	if err == nil && (len(was.Doc) == 0 || string(was.Doc) == string(tag)) {
+	was, err := heldKind.Get(g.Meta.DB, string(repo), d.String())
+	if err == nil && (len(was) == 0 || string(was) == string(tag)) {
 		return nil
 	}
 	if err == nil || errors.Is(err, meta.ErrNotFound) {
-		_, err = g.Meta.PutResource(ctx, meta.Resource{
-			Kind: heldKind, Namespace: string(repo), Name: d.String(), Doc: []byte(tag),
-		})
+		err = heldKind.Put(ctx, g.Meta, string(repo), d.String(), record.Text(tag))
 	}
 	return err
 }
@@ -55,7 +54,7 @@ func brought(actor string) bool {
 
 // Imported returns the images that users have imported until now.
 func (g *Collector) Imported() (Imported, error) {
-	stored, err := g.Meta.Resources(heldKind)
+	stored, err := heldKind.List(g.Meta.DB)
 	h := Imported{g, make(map[string]string, len(stored))}
 	for _, r := range stored {
 		h.all[r.Namespace+"@"+r.Name] = string(r.Doc)
@@ -89,7 +88,7 @@ func (h importedOrUsed) Tag(repo meta.RepoName, t meta.Tag) bool {
 
 // forgetImported removes the records of images that were deleted and can no longer be undeleted.
 func (g *Collector) forgetImported(ctx context.Context) error {
-	stored, err := g.Meta.Resources(heldKind)
+	stored, err := heldKind.List(g.Meta.DB)
 	if err != nil {
 		return err
 	}
@@ -105,7 +104,7 @@ func (g *Collector) forgetImported(ctx context.Context) error {
 		if slices.ContainsFunc(deleted, func(m meta.Deleted) bool { return m.Digest == d }) {
 			continue
 		}
-		if err := g.Meta.DeleteResource(ctx, r.Kind, r.Namespace, r.Name); err != nil && !errors.Is(err, meta.ErrNotFound) {
+		if err := heldKind.Delete(ctx, g.Meta, r.Namespace, r.Name); err != nil {
 			return err
 		}
 	}

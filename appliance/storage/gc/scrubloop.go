@@ -13,7 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/kube/resource"
-	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 // scrubRateMin, in bytes per second, lets a scrub of few blobs end early instead of taking its whole period.
@@ -38,7 +38,7 @@ var errClosed = errors.New("the maintenance window is over")
 var errElsewhere = errors.New("another node continues the scrub")
 
 // scrubKind is the kind of the metadata record with the scrubState of a bucket.
-const scrubKind = "ScrubState"
+const scrubKind record.Kind[scrubState] = "ScrubState"
 
 // wait returns how long to wait for the next pass. It returns 0 if a pass is unfinished.
 func (s scrubState) wait(now time.Time, pause time.Duration) time.Duration {
@@ -141,7 +141,7 @@ func (g *Collector) scrubNote() ([]byte, error) {
 	if g.Storage.Bucket == nil {
 		return os.ReadFile(g.Dir.Join(datadir.Scrub))
 	}
-	r, err := g.Meta.Resource(scrubKind, "", resource.SingleName)
+	r, err := scrubKind.Stored(g.Meta.DB, "", resource.SingleName)
 	return r.Doc, err
 }
 
@@ -153,7 +153,7 @@ func (g *Collector) writeScrubState(ctx context.Context, s scrubState) {
 	case g.Storage.Bucket == nil:
 		err = g.Dir.Write(datadir.Scrub, string(b)+"\n")
 	default:
-		_, err = g.Meta.PutResource(ctx, meta.Resource{Kind: scrubKind, Name: resource.SingleName, Doc: b})
+		err = scrubKind.Put(ctx, g.Meta, "", resource.SingleName, s)
 	}
 	if err != nil && ctx.Err() == nil {
 		g.Log.WarnContext(ctx, "scrub progress not saved", "err", err)

@@ -1,0 +1,14 @@
+package cache
+
+import (
+	"testing"
+
+	"skerry.dev/skerry/meta/record/recordtest"
+)
+
+func TestRecordsAreFrozen(t *testing.T) {
+	recordtest.Frozen(t, outageKind)
+	recordtest.Frozen(t, emptyListKind)
+	recordtest.Frozen(t, mirrorKind)
+	recordtest.Frozen(t, usageKind)
+}

@@ -1,0 +1,13 @@
+package objects
+
+import (
+	"testing"
+
+	"skerry.dev/skerry/meta/record/recordtest"
+)
+
+func TestRecordsAreFrozen(t *testing.T) {
+	recordtest.Frozen(t, ClusterObjectsKind)
+	recordtest.Frozen(t, ClusterLimitsKind)
+	recordtest.Frozen(t, inForceKind)
+}
