@@ -18,6 +18,7 @@ import (
 	"github.com/distribution/distribution/v3/notifications"
 	"github.com/distribution/reference"
 	"github.com/opencontainers/go-digest"
+	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/kube/resource"
