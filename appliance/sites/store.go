@@ -1,12 +1,8 @@
 package sites
 
 import (
-	"bytes"
 	"cmp"
-	"compress/gzip"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -14,88 +10,17 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/lru"
-	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 // RecordBytesMax limits a record and a revision before compression.
-const RecordBytesMax = 32 << 20
-
-// Put stores a value as a record in the metadata. A record is JSON, which is compressed if it is long.
-func Put(ctx context.Context, store *meta.Store, kind, name string, value any) error {
-	doc, err := json.Marshal(value)
-	if err != nil {
-		return err
-	}
-	_, err = store.PutResource(ctx, meta.Resource{Kind: kind, Name: name, Doc: pack(doc)})
-	return err
-}
-
-// Get reads a record into value. If there is none, it leaves value unchanged and returns nil.
-func Get(db *meta.DB, kind, name string, value any) error {
-	r, err := db.Resource(kind, "", name)
-	if errors.Is(err, meta.ErrNotFound) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return Decode(r, value)
-}
-
-// Decode reads a stored record into value.
-func Decode(r meta.Resource, value any) error {
-	doc, err := unpack(r.Doc)
-	if err == nil {
-		err = json.Unmarshal(doc, value)
-	}
-	if err != nil {
-		return fmt.Errorf("read %s %s: %w", r.Kind, r.Name, err)
-	}
-	return nil
-}
-
-// Sweep deletes the records of a kind for which keep returns false.
-func Sweep(ctx context.Context, store *meta.Store, kind string, keep func(name string) bool) error {
-	all, err := store.Resources(kind)
-	for _, r := range all {
-		if keep(r.Name) {
-			continue
-		}
-		if err := store.DeleteResource(ctx, kind, "", r.Name); err != nil && !errors.Is(err, meta.ErrNotFound) {
-			return err
-		}
-	}
-	return err
-}
-
-func pack(doc []byte) []byte {
-	const packedFrom = 4 << 10
-	if len(doc) < packedFrom {
-		return doc
-	}
-	var b bytes.Buffer
-	z := gzip.NewWriter(&b)
-	_, _ = z.Write(doc) // a buffer never fails
-	_ = z.Close()
-	return b.Bytes()
-}
-
-func unpack(stored []byte) ([]byte, error) {
-	if !bytes.HasPrefix(stored, []byte{0x1f, 0x8b}) {
-		return stored, nil
-	}
-	z, err := gzip.NewReader(bytes.NewReader(stored))
-	if err != nil {
-		return nil, err
-	}
-	return plain.ReadAll(z, "the record", RecordBytesMax)
-}
+const RecordBytesMax = record.BytesMax
 
 // records are the records of one kind that are named by the digests of their JSON.
 type records struct {
 	meta *meta.Store
-	kind string
+	kind record.Kind[record.Text]
 }
 
 // Put stores a document, unless it is there. It returns [meta.ErrName] if the document is too large.
@@ -104,28 +29,27 @@ func (s records) Put(ctx context.Context, doc []byte) error {
 	if s.Has(d) {
 		return nil
 	}
-	_, err := s.meta.PutResource(ctx, meta.Resource{Kind: s.kind, Name: d.String(), Doc: pack(doc)})
-	return err
+	return s.kind.PutCompressed(ctx, s.meta, "", d.String(), doc)
 }
 
 // Has reports whether a document is stored.
 func (s records) Has(d digest.Digest) bool {
-	_, err := s.meta.Resource(s.kind, "", d.String())
+	_, err := s.kind.Stored(s.meta.DB, "", d.String())
 	return err == nil
 }
 
 // JSON returns a document as it travels, or [meta.ErrNotFound].
 func (s records) JSON(d digest.Digest) ([]byte, error) {
-	r, err := s.meta.Resource(s.kind, "", d.String())
+	doc, err := s.kind.Get(s.meta.DB, "", d.String())
 	if err != nil {
 		return nil, fmt.Errorf("%s %.80s: %w", s.kind, d, err)
 	}
-	return unpack(r.Doc)
+	return doc, nil
 }
 
 // Sweep deletes all documents except those in keep.
 func (s records) Sweep(ctx context.Context, keep map[digest.Digest]bool) error {
-	return Sweep(ctx, s.meta, s.kind, func(name string) bool { return keep[digest.Digest(name)] })
+	return s.kind.Sweep(ctx, s.meta, func(_, name string) bool { return keep[digest.Digest(name)] })
 }
 
 // Revisions are the stored revisions of a centre or of a site. They are safe for concurrent use.
@@ -138,7 +62,7 @@ type Revisions struct {
 
 // NewRevisions returns the revisions that are records of one kind. Their lists have another kind, because a leader of
 // release 1.1.0 would delete them as unused revisions.
-func NewRevisions(store *meta.Store, kind string) *Revisions {
+func NewRevisions(store *meta.Store, kind record.Kind[record.Text]) *Revisions {
 	const parsedMax, listedMax = 64, 16
 	return &Revisions{
 		records: records{store, kind}, Lists: Lists{records{store, kind + "Attachments"}},

@@ -105,7 +105,7 @@ func (a *Agent) leave(ctx context.Context) (s api.CentreStatus, err error) {
 
 // dropLedger deletes the ledger and the revisions. The caller must hold a.mu.
 func (a *Agent) dropLedger(ctx context.Context) error {
-	if err := a.Meta.DeleteResource(ctx, ledgerKind, "", ledgerName); err != nil && !errors.Is(err, meta.ErrNotFound) {
+	if err := ledgerKind.Delete(ctx, a.Meta, "", ledgerName); err != nil {
 		return err
 	}
 	return a.sweep(ctx, &ledger{})

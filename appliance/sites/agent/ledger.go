@@ -13,13 +13,14 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/meta/record"
 )
 
 // The records of a site in the metadata.
 const (
-	revisionKind = "CentreRevision" // by digest
-	ledgerKind   = "CentreLedger"   // one record, called ledgerName
-	ledgerName   = "own"
+	revisionKind record.Kind[record.Text] = "CentreRevision" // by digest
+	ledgerKind   record.Kind[ledger]      = "CentreLedger"   // one record, called ledgerName
+	ledgerName                            = "own"
 )
 
 // contactEvery is how often the time of the last contact is saved if nothing else changes.
@@ -59,12 +60,12 @@ func keyOf(r sites.Rollout) string { return r.Name + "/" + r.ID }
 // ledger reads the ledger. It is never nil.
 func (a *Agent) ledger() (*ledger, error) {
 	l := &ledger{Progress: map[string]*progress{}}
-	return l, sites.Get(a.Meta.DB, ledgerKind, ledgerName, l)
+	return l, ledgerKind.Load(a.Meta.DB, "", ledgerName, l)
 }
 
 // save stores the ledger, and deletes the revisions that it does not need. The caller must hold a.mu.
 func (a *Agent) save(ctx context.Context, l *ledger) error {
-	if err := sites.Put(ctx, a.Meta, ledgerKind, ledgerName, l); err != nil {
+	if err := ledgerKind.PutCompressed(ctx, a.Meta, "", ledgerName, *l); err != nil {
 		return err
 	}
 	return a.sweep(ctx, l)

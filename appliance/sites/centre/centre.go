@@ -10,20 +10,22 @@ import (
 	"sync/atomic"
 	"time"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror/bundle"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
 )
 
 // The kinds of the records of a centre in the metadata.
 const (
-	loginKind       = "SiteLogin"       // a login, by the name of the site
-	reportsKind     = "SiteReports"     // a page of contacts, by its number
-	historyKind     = "RolloutHistory"  // a history, by the name of the rollout
-	revisionKind    = "RolloutRevision" // by digest
-	withdrawalsKind = "Withdrawals"     // one list, called withdrawalsName
-	withdrawalsName = "all"
+	loginKind       record.Kind[login]               = "SiteLogin"       // a login, by the name of the site
+	reportsKind     record.Kind[map[string]*contact] = "SiteReports"     // a page of contacts, by its number
+	historyKind     record.Kind[history]             = "RolloutHistory"  // a history, by the name of the rollout
+	revisionKind    record.Kind[record.Text]         = "RolloutRevision" // by digest
+	withdrawalsKind record.Kind[[]api.Withdrawal]    = "Withdrawals"     // one list, called withdrawalsName
+	withdrawalsName                                  = "all"
 	// identitySecret is the name of the secret that has the identity of the centre.
 	identitySecret = "centre"
 )

@@ -44,7 +44,7 @@ var (
 
 // login returns the login of a site, which is zero if there is none.
 func (c *Centre) login(s *site) (l login, err error) {
-	if err := sites.Get(c.Meta.DB, loginKind, s.name, &l); err != nil || l.UID != s.uid {
+	if err := loginKind.Load(c.Meta.DB, "", s.name, &l); err != nil || l.UID != s.uid {
 		return login{}, err
 	}
 	return l, nil
@@ -77,7 +77,7 @@ func (c *Centre) Token(ctx context.Context, q api.SiteTokenRequest) (t api.SiteT
 	if !q.Disk {
 		l.Expires = c.Now().Add(tokenFor)
 	}
-	if err := sites.Put(ctx, c.Meta, loginKind, s.name, l); err != nil {
+	if err := loginKind.PutCompressed(ctx, c.Meta, "", s.name, l); err != nil {
 		return t, err
 	}
 	return api.SiteToken{Site: s.name, Token: token.Text(), Expires: l.Expires}, nil
@@ -115,7 +115,7 @@ func (c *Centre) Join(ctx context.Context, j sites.Join) (joined sites.Joined, e
 		return joined, errToken
 	}
 	l.SecretHash, l.PublicKey = j.SecretHash, j.PublicKey
-	if err := sites.Put(ctx, c.Meta, loginKind, s.name, l); err != nil {
+	if err := loginKind.PutCompressed(ctx, c.Meta, "", s.name, l); err != nil {
 		return joined, err
 	}
 	c.Log.InfoContext(ctx, "site joined", "site", s.name)

@@ -81,7 +81,7 @@ func (c *Centre) lead(ctx context.Context) error {
 	m := memory{term: term, began: time.Now(), turns: map[string]map[string]time.Time{}, refused: map[string]bool{}}
 	for page := range pages {
 		m.contacts[page] = map[string]*contact{}
-		if err := sites.Get(c.Meta.DB, reportsKind, strconv.Itoa(page), &m.contacts[page]); err != nil {
+		if err := reportsKind.Load(c.Meta.DB, "", strconv.Itoa(page), &m.contacts[page]); err != nil {
 			c.Log.WarnContext(ctx, "cannot read the reports of some sites, they report again", "err", err)
 		}
 	}
@@ -160,7 +160,7 @@ func (c *Centre) save(ctx context.Context, page int) error {
 		_, err := c.Meta.Resource(resource.SiteKind, "", name)
 		return errors.Is(err, meta.ErrNotFound)
 	})
-	err := sites.Put(ctx, c.Meta, reportsKind, strconv.Itoa(page), kept)
+	err := reportsKind.PutCompressed(ctx, c.Meta, "", strconv.Itoa(page), kept)
 	if err != nil {
 		c.mu.Lock()
 		c.memory.dirty[page] = true

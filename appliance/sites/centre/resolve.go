@@ -82,7 +82,7 @@ func (c *Centre) sweep(ctx context.Context) error {
 			keep[d] = true
 		}
 	}
-	if err := sites.Sweep(ctx, c.Meta, historyKind, func(name string) bool { return v.rollout(name) != nil }); err != nil {
+	if err := historyKind.Sweep(ctx, c.Meta, func(_, name string) bool { return v.rollout(name) != nil }); err != nil {
 		return err
 	}
 	return errors.Join(c.revisions.Sweep(ctx, keep), c.revisions.Lists.Keep(ctx, lists))
@@ -113,7 +113,7 @@ func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest
 	if h.State, h.Problem = why.state, why.problem; reflect.DeepEqual(h, r.history) {
 		return nil
 	}
-	if err := sites.Put(ctx, c.Meta, historyKind, r.Name, h); err != nil {
+	if err := historyKind.PutCompressed(ctx, c.Meta, "", r.Name, h); err != nil {
 		return err
 	}
 	c.resolver.swept = false

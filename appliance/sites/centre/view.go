@@ -81,9 +81,10 @@ func (c *Centre) view() (*view, error) {
 		}
 		v.rollouts = append(v.rollouts, r)
 	}
-	list, err := c.Meta.Resource(withdrawalsKind, "", withdrawalsName)
+	list, err := withdrawalsKind.Stored(c.Meta.DB, "", withdrawalsName)
 	if err == nil {
-		v.withdrawn, err = digest.FromBytes(list.Doc), sites.Decode(list, &v.withdrawals)
+		v.withdrawn = digest.FromBytes(list.Doc)
+		v.withdrawals, err = withdrawalsKind.Decode(list)
 	}
 	if err != nil && !errors.Is(err, meta.ErrNotFound) {
 		return nil, err
@@ -94,7 +95,7 @@ func (c *Centre) view() (*view, error) {
 
 // readRollout returns before if the rollout has not changed. before may be nil.
 func (c *Centre) readRollout(object meta.Resource, before *rollout) (*rollout, error) {
-	record, err := c.Meta.Resource(historyKind, "", object.Name)
+	record, err := historyKind.Stored(c.Meta.DB, "", object.Name)
 	if err != nil && !errors.Is(err, meta.ErrNotFound) {
 		return nil, err
 	}
@@ -106,7 +107,7 @@ func (c *Centre) readRollout(object meta.Resource, before *rollout) (*rollout, e
 		return nil, err
 	}
 	if record.Doc != nil {
-		if err := sites.Decode(record, &r.history); err != nil {
+		if r.history, err = historyKind.Decode(record); err != nil {
 			return nil, err
 		}
 	}
@@ -242,8 +243,8 @@ func (c *Centre) list() (l listed, err error) {
 	if l.sites, err = reread(c.Meta.DB, resource.SiteKind, c.listed.sites, parseSite); err != nil {
 		return l, err
 	}
-	l.logins, err = reread(c.Meta.DB, loginKind, c.listed.logins, func(r meta.Resource) (l login, err error) {
-		err = sites.Decode(r, &l)
+	l.logins, err = reread(c.Meta.DB, string(loginKind), c.listed.logins, func(r meta.Resource) (l login, err error) {
+		l, err = loginKind.Decode(r)
 		return login{UID: l.UID, Disk: l.Disk, SecretHash: l.SecretHash}, err // the table needs no keys
 	})
 	if err == nil {

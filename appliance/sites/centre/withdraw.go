@@ -36,7 +36,7 @@ func (c *Centre) Withdraw(ctx context.Context, q api.WithdrawRequest) (result ap
 	if err != nil || slices.Equal(list, v.withdrawals) {
 		return result, err
 	}
-	if err := sites.Put(ctx, c.Meta, withdrawalsKind, withdrawalsName, list); err != nil {
+	if err := withdrawalsKind.PutCompressed(ctx, c.Meta, "", withdrawalsName, list); err != nil {
 		return result, err
 	}
 	c.Log.InfoContext(ctx, "withdrawals changed", "image", result.Withdrawals[0].String(), "lifted", q.Lift)

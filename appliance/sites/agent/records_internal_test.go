@@ -1,0 +1,12 @@
+package agent
+
+import (
+	"testing"
+
+	"skerry.dev/skerry/meta/record/recordtest"
+)
+
+func TestRecordsAreFrozen(t *testing.T) {
+	recordtest.Frozen(t, revisionKind)
+	recordtest.Frozen(t, ledgerKind)
+}
