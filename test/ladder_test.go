@@ -65,6 +65,8 @@ var ladder = map[string][]string{
 	"blobstore/object":        {"blobstore", "blobstore/object/*"}, // an object store in the disk's place
 	"blobstore/object/*":      {"blobstore/object/backend"},        // its drivers
 	"meta":                    {},
+	"meta/record":             {"meta"},
+	"meta/record/recordtest":  {"meta/record"},
 	"meta/metatest":           {"meta"},
 	"raft":                    {},
 	"tls":                     {},
@@ -124,6 +126,7 @@ var doors = map[string][]string{
 		"tls", "test/skerry", "test/bench", "test/conformance", "test/crash", "test/clients", "test/packaging",
 		"test/kubelet/machine",
 	},
+	"github.com/BurntSushi/toml":             {"appliance/mirror/nodeconfig"},
 	"github.com/KimMachineGun/automemlimit/": {"appliance/cli"},
 	"github.com/Masterminds/semver/":         {"appliance/mirror/imageset", "kube/imageapi", "kube/resource"},
 	"github.com/ProtonMail/":                 {"appliance/mirror/release", "appliance/mirror/release/releasetest"},

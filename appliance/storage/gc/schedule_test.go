@@ -15,8 +15,6 @@ import (
 
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/cluster/clock"
-	"skerry.dev/skerry/appliance/config"
-	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/images/edit"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/registry"
@@ -61,9 +59,7 @@ func startNode(t *testing.T) *node {
 	}, time.Time{})
 	c.Follow(n.store.DB, false)
 	log := slog.New(slog.DiscardHandler)
-	live := new(config.Live)
-	live.Set(config.Config{})
-	o := objects.New(objects.Config{Meta: n.store, Live: live, Dir: &datadir.Dir{Path: t.TempDir()}})
+	o := objects.New(objects.Config{Meta: n.store, Kubernetes: true})
 	editor := edit.New(edit.Config{
 		Meta: n.store, Log: log, Now: c.Now, ClockWrong: c.Wrong, Rules: o.RetentionRules,
 		Guard: n.PruneGuard, GraphData: o.GraphData, OfRollouts: func() (meta.InUse, error) { return nil, nil },
