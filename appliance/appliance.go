@@ -36,6 +36,7 @@ import (
 	"skerry.dev/skerry/appliance/storage"
 	"skerry.dev/skerry/appliance/storage/backup"
 	"skerry.dev/skerry/appliance/storage/gc"
+	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -63,6 +64,7 @@ type Appliance struct {
 	traffic    *server.Traffic // of the public address
 	kubernetes *kubernetes.Integration
 	sites      *node.Sites
+	keep       *keep.List
 	gc         *gc.Collector
 	backups    *backup.Keeper
 	access     *access.Control
@@ -241,9 +243,10 @@ func (a *Appliance) openServices(ctx context.Context) error {
 		Import: a.importTag, Busy: a.traffic.Busy, CA: a.CA, ServiceCA: a.tls.ServiceCA, Verifier: a.releaseVerifier,
 	})
 	a.openSites()
+	a.keep = &keep.List{Kubernetes: a.kubernetes, Rollouts: a.sites, GraphData: a.objects.GraphData}
 	a.gc = gc.New(gc.Config{
 		Settings: a.cfg, Live: &a.live, Dir: a.dir, Log: a.log, Cluster: a.cluster, Objects: a.objects,
-		Storage: a.storage, Kubernetes: a.sites, Meta: a.meta, Pushing: a.traffic.Pushes.Now,
+		Storage: a.storage, Keep: a.keep, Meta: a.meta, Pushing: a.traffic.Pushes.Now,
 		Retain: func(r *http.Request, q api.RetentionRequest, actor string) (api.RetentionReport, error) {
 			return a.editor().Retain(r, q, actor)
 		},

@@ -10,7 +10,7 @@ import (
 // newCatalog makes the part that answers what the registry holds.
 func (a *Appliance) newCatalog() *catalog.Catalog {
 	return catalog.New(catalog.Config{
-		Log: a.log, Meta: a.meta, Blob: a.storage.ReadBlob, Disk: a.diskUse, InUse: a.inUse,
+		Log: a.log, Meta: a.meta, Blob: a.storage.ReadBlob, Disk: a.diskUse, InUse: a.keep.FromDeletion,
 		Shared: func() bool { return a.storage.Bucket != nil }, FewCopies: a.storage.FewCopies,
 	})
 }

@@ -12,7 +12,7 @@
 //	kubernetes/  the cluster around Skerry      api
 //	images/      what the registry holds        catalog · edit · whole · webhook
 //	access/      who may do what, the audit     admission · directory
-//	storage/     blobs on disks or in a bucket  replicate · gc · backup
+//	storage/     blobs on disks or in a bucket  replicate · gc · keep · backup
 //	objects/     the configuration that all nodes share
 //	cluster/     the other nodes, and the log   peer · bootstrap · membership · clock · spare
 //	config/      the settings of one node       setting · datadir · service · foreign

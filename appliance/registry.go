@@ -51,7 +51,7 @@ func (a *Appliance) openRegistry(ctx context.Context) error {
 		WriteState: a.storage.TakesWrites,
 		Changeable: func() error { return a.server.UnderLeader() },
 		MayTag:     a.policy.MayTag,
-		InUse:      a.inUse,
+		InUse:      a.keep.FromDeletion,
 		Secret:     string(secret),
 		Metrics:    a.metrics.registry,
 	})

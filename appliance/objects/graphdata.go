@@ -22,29 +22,3 @@ func (o *Objects) GraphData() (meta.RepoName, digest.Digest, error) {
 	repo, d := spec.Data()
 	return repo, d, err
 }
-
-// OrGraphData returns the images in used, which may be nil, and the image that the UpdateGraph names.
-func (o *Objects) OrGraphData(used meta.InUse) (meta.InUse, error) {
-	repo, d, err := o.GraphData()
-	if repo == "" {
-		return used, err
-	}
-	return orImage{used, repo, d}, nil
-}
-
-// orImage has one more image than used, which may be nil.
-type orImage struct {
-	used   meta.InUse
-	repo   meta.RepoName
-	digest digest.Digest
-}
-
-// Manifest implements [meta.InUse].
-func (u orImage) Manifest(repo meta.RepoName, d digest.Digest) bool {
-	return repo == u.repo && d == u.digest || u.used != nil && u.used.Manifest(repo, d)
-}
-
-// Tag implements [meta.InUse].
-func (u orImage) Tag(repo meta.RepoName, t meta.Tag) bool {
-	return u.used != nil && u.used.Tag(repo, t)
-}

@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -167,21 +168,8 @@ func (s *Set) Tag(repo meta.RepoName, t meta.Tag) bool { return s.names[Name{rep
 
 // Or returns what is in s or in used. used may be nil; so is the result if s is empty then.
 func (s *Set) Or(used meta.InUse) meta.InUse {
-	switch {
-	case len(s.refs) == 0:
+	if len(s.refs) == 0 {
 		return used
-	case used == nil:
-		return s
 	}
-	return either{s, used}
+	return keep.Union(s, used)
 }
-
-type either struct{ a, b meta.InUse }
-
-// Manifest implements [meta.InUse].
-func (e either) Manifest(repo meta.RepoName, d digest.Digest) bool {
-	return e.a.Manifest(repo, d) || e.b.Manifest(repo, d)
-}
-
-// Tag implements [meta.InUse].
-func (e either) Tag(repo meta.RepoName, t meta.Tag) bool { return e.a.Tag(repo, t) || e.b.Tag(repo, t) }

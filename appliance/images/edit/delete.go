@@ -60,12 +60,12 @@ func (e *Editor) DeleteImages(
 
 // plan decides what goes, without changing anything.
 func (e *Editor) plan(r *http.Request, all []*selection, report *api.ImagesReport) (plans []*deletion.Plan, err error) {
-	used, err := e.InUse(r.Context())
+	used, err := e.Keep.FromDeletion(r.Context())
 	if err != nil {
 		return nil, fmt.Errorf("%w: nothing was deleted, because it is not known which images the Kubernetes cluster "+
 			"uses: %w", api.ErrConflict, err)
 	}
-	keepers, err := e.Keepers(r.Context())
+	keepers, err := e.Keep.Rollouts.Keepers(r.Context())
 	if err != nil {
 		return nil, fmt.Errorf("nothing was deleted, because it is not known which images the sites need: %w", err)
 	}

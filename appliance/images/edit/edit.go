@@ -17,8 +17,8 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/registry"
-	"skerry.dev/skerry/appliance/registry/deletion"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -33,8 +33,8 @@ type Config struct {
 	Audit    func(r *http.Request, e registry.Event)
 	// Confirm returns nil when this node knows what the other nodes had agreed on before the call.
 	Confirm func(ctx context.Context) error
-	// InUse returns the images that the Kubernetes cluster uses, or nil without a cluster.
-	InUse func(ctx context.Context) (meta.InUse, error)
+	// Keep has the images that must not be deleted.
+	Keep *keep.List
 	// Now is the clock of the cluster.
 	Now func() time.Time
 	// ClockWrong returns an error while the age of a change cannot be told.
@@ -43,15 +43,6 @@ type Config struct {
 	Grace func() time.Duration
 	// Rules returns the rules for [Editor.Retain].
 	Rules func() ([]resource.RetentionRule, error)
-	// Guard returns a function that [Editor.Retain] calls again and again. That function returns the images that the
-	// Kubernetes cluster uses or used within the given time, or nil without a cluster.
-	Guard func(within time.Duration) func(context.Context) (meta.InUse, error)
-	// GraphData returns the image that the UpdateGraph names, whose tags retention keeps. The results may be empty.
-	GraphData func() (meta.RepoName, digest.Digest, error)
-	// OfRollouts returns the part of the images of Guard that rollouts name, or nil.
-	OfRollouts func() (meta.InUse, error)
-	// Keepers returns further images that [Editor.DeleteImages] must refuse.
-	Keepers func(ctx context.Context) ([]deletion.Keeper, error)
 	// Stream creates an image stream in the Kubernetes cluster.
 	Stream func(ctx context.Context, repo meta.RepoName, q api.StreamRequest) error
 	// ReadOnly reports whether nothing may be changed now.

@@ -54,7 +54,7 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 		return report, err
 	}
 	run := &retention{
-		Editor: e, r: r, q: q, actor: actor, rules: rules, guard: e.Guard(usedWithin), since: since,
+		Editor: e, r: r, q: q, actor: actor, rules: rules, guard: e.Keep.FromRetention(usedWithin), since: since,
 		chosen: map[meta.RepoName]map[meta.Tag]bool{},
 	}
 	changing, err := run.foresee(r.Context(), &report)
@@ -132,7 +132,7 @@ func (n *retention) plan(ctx context.Context, name meta.RepoName) (*deletion.Pla
 	if err != nil {
 		return nil, nil, err
 	}
-	rollouts, err := n.OfRollouts()
+	rollouts, err := n.Keep.Rollouts.OfRollouts()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -162,7 +162,7 @@ func (n *retention) plan(ctx context.Context, name meta.RepoName) (*deletion.Pla
 
 // keepGraphData keeps the tags of the graph data, because the update service is off without them.
 func (n *retention) keepGraphData(all []api.RetainedTag) error {
-	repo, d, err := n.GraphData()
+	repo, d, err := n.Keep.GraphData()
 	for at, t := range all {
 		if t.Delete && t.Repository == repo && t.Digest == d {
 			all[at].Delete, all[at].Reason = false, "the UpdateGraph names the image"

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync/atomic"
-	"time"
 
 	"skerry.dev/skerry/appliance/access/admission"
 	"skerry.dev/skerry/appliance/build"
@@ -124,8 +123,8 @@ type protected struct {
 	images     sites.Set
 }
 
-// orProtected returns the images in used, which may be nil, together with those of the revisions.
-func (s *Sites) orProtected(used meta.InUse) (meta.InUse, error) {
+// OfRollouts returns the images and tags of the revisions, or nil if there are none.
+func (s *Sites) OfRollouts() (meta.InUse, error) {
 	p, generation := s.protected.Load(), s.Meta.ResourceGeneration()
 	if p == nil || p.generation != generation {
 		p = &protected{generation: generation}
@@ -134,11 +133,8 @@ func (s *Sites) orProtected(used meta.InUse) (meta.InUse, error) {
 		}
 		s.protected.Store(p)
 	}
-	return p.images.Or(used), nil
+	return p.images.Or(nil), nil
 }
-
-// OfRollouts returns the images and tags of the revisions, or nil if there are none.
-func (s *Sites) OfRollouts() (meta.InUse, error) { return s.orProtected(nil) }
 
 // Keepers returns the images that this registry sends to its sites. The leader first updates the revisions, so that an
 // image can be deleted at once after a rollout has lost it.
@@ -154,37 +150,6 @@ func (s *Sites) Keepers(ctx context.Context) ([]deletion.Keeper, error) {
 		return nil, err
 	}
 	return s.AsCentre.Keepers()
-}
-
-// InUse implements [gc.Kubernetes]. The images of revisions count as used, so they are neither pruned nor evicted.
-func (s *Sites) InUse(ctx context.Context, young time.Duration) (u meta.InUse, stale, err error) {
-	if u, stale, err = s.Kubernetes.InUse(ctx, young); err == nil {
-		u, err = s.orProtected(u)
-	}
-	return u, stale, err
-}
-
-// PruneGuard implements [gc.Kubernetes].
-func (s *Sites) PruneGuard(young time.Duration) func(context.Context) (meta.InUse, error) {
-	return s.withProtected(s.Kubernetes.PruneGuard(young))
-}
-
-// RetentionGuard is like [Sites.PruneGuard], for the deletion of tags.
-func (s *Sites) RetentionGuard(young time.Duration) func(context.Context) (meta.InUse, error) {
-	return s.withProtected(s.Kubernetes.RetentionGuard(young))
-}
-
-// withProtected adds the images of revisions to each answer of guard.
-func (s *Sites) withProtected(
-	guard func(context.Context) (meta.InUse, error),
-) func(context.Context) (meta.InUse, error) {
-	return func(ctx context.Context) (meta.InUse, error) {
-		used, err := guard(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return s.orProtected(used)
-	}
 }
 
 // line implements [agent.Line] with the importer.

@@ -56,7 +56,7 @@ func (g *Collector) collectHere(ctx context.Context, c meta.Collect) (report met
 	g.collecting.Lock()
 	defer g.collecting.Unlock()
 	defer g.metrics.gc.ended(c.DryRun, time.Now(), &err)
-	c.InUse, _, c.Unsure = g.Kubernetes.InUse(ctx, 0)
+	c.InUse, c.Unsure = g.Keep.FromCollection(ctx)
 	if c.Unsure == nil && !c.Now {
 		c.Unsure = g.Cluster.Clock.Wrong()
 	}

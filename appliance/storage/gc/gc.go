@@ -2,12 +2,10 @@ package gc
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net/http"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
@@ -18,35 +16,27 @@ import (
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/storage"
+	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/meta"
 )
 
 // Config has what [New] needs. All fields are required.
 type Config struct {
-	Settings   config.Config
-	Live       *config.Live
-	Dir        *datadir.Dir
-	Log        *slog.Logger
-	Cluster    *cluster.Cluster
-	Objects    *objects.Objects
-	Storage    *storage.Store
-	Kubernetes Kubernetes
-	Meta       *meta.Store
+	Settings config.Config
+	Live     *config.Live
+	Dir      *datadir.Dir
+	Log      *slog.Logger
+	Cluster  *cluster.Cluster
+	Objects  *objects.Objects
+	Storage  *storage.Store
+	Keep     *keep.List
+	Meta     *meta.Store
 
 	// Pushing returns the repositories that clients of this node are pushing to. It calls awaited with blobs that have
 	// arrived; awaited reports whether a manifest for some of them is still to come.
 	Pushing func(awaited func(meta.RepoName, []digest.Digest) (bool, error)) ([]meta.RepoName, error)
 	// Retain deletes the tags that the rules of the RetentionPolicy objects do not keep.
 	Retain func(*http.Request, api.RetentionRequest, string) (api.RetentionReport, error)
-}
-
-// Kubernetes knows the images that the Kubernetes cluster uses. They are neither pruned nor collected.
-type Kubernetes interface {
-	// InUse returns the images in use, or nil if there is no Kubernetes cluster. Pods that have ended count until they
-	// are older than young. If stale is not nil, more images may be in use.
-	InUse(ctx context.Context, young time.Duration) (u meta.InUse, stale, err error)
-	// PruneGuard returns a function for [meta.Prune].InUse, which fails if its answer would be stale.
-	PruneGuard(young time.Duration) func(context.Context) (meta.InUse, error)
 }
 
 // A Collector removes garbage, and what the ImagePruner's rules demand. It also compares blobs with their digests, so
@@ -73,15 +63,12 @@ func New(cfg Config) *Collector {
 // Unevictable returns the images that must stay on a full disk: those in use, and those that users have imported. It
 // returns an error if more images may be in use than this node knows.
 func (g *Collector) Unevictable(ctx context.Context) (meta.InUse, error) {
-	used, stale, err := g.Kubernetes.InUse(ctx, 0)
-	if err = errors.Join(err, stale); err != nil {
-		return nil, err
-	}
-	if used, err = g.Objects.OrGraphData(used); err != nil {
+	used, err := g.Keep.FromEviction(ctx)
+	if err != nil {
 		return nil, err
 	}
 	held, err := g.Imported()
-	return held.OrUsed(used), err
+	return keep.Union(used, held), err
 }
 
 // Run collects, prunes and scrubs until ctx ends.

@@ -26,13 +26,7 @@ type Imported struct {
 	all map[string]string // tags, by repository@digest
 }
 
-// importedOrUsed has the images that must not be evicted.
-type importedOrUsed struct {
-	Imported
-	used meta.InUse // may be nil
-}
-
-var _ meta.InUse = importedOrUsed{}
+var _ meta.InUse = Imported{}
 
 // KeepImported records that a user has imported an image. Then neither the pruner nor an eviction removes it.
 func (g *Collector) KeepImported(ctx context.Context, repo meta.RepoName, tag meta.Tag, d digest.Digest) error {
@@ -69,12 +63,9 @@ func (h Imported) loose(m meta.Loose) bool {
 	return is && tag == "" || !is && m.Alone && brought(m.Actor)
 }
 
-// OrUsed returns the images that must not be evicted: the imported ones, and those in used, which may be nil.
-func (h Imported) OrUsed(used meta.InUse) meta.InUse { return importedOrUsed{h, used} }
-
 // Manifest implements [meta.InUse].
-func (h importedOrUsed) Manifest(repo meta.RepoName, d digest.Digest) bool {
-	if _, is := h.all[string(repo)+"@"+d.String()]; is || h.used != nil && h.used.Manifest(repo, d) {
+func (h Imported) Manifest(repo meta.RepoName, d digest.Digest) bool {
+	if _, is := h.all[string(repo)+"@"+d.String()]; is {
 		return true
 	}
 	m, _, err := h.gc.Meta.StatManifest(repo, d)
@@ -82,9 +73,7 @@ func (h importedOrUsed) Manifest(repo meta.RepoName, d digest.Digest) bool {
 }
 
 // Tag implements [meta.InUse].
-func (h importedOrUsed) Tag(repo meta.RepoName, t meta.Tag) bool {
-	return h.used != nil && h.used.Tag(repo, t)
-}
+func (Imported) Tag(meta.RepoName, meta.Tag) bool { return false }
 
 // forgetImported removes the records of images that were deleted and can no longer be undeleted.
 func (g *Collector) forgetImported(ctx context.Context) error {

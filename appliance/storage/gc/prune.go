@@ -79,14 +79,7 @@ func (g *Collector) retention(ctx context.Context, q api.PruneRequest) (r meta.P
 		}
 		r.Held = held.loose
 	}
-	guard := g.Kubernetes.PruneGuard(r.KeepYoungerThan)
-	r.InUse = func(ctx context.Context) (meta.InUse, error) {
-		used, err := guard(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return g.Objects.OrGraphData(used)
-	}
+	r.InUse = g.Keep.FromPruning(r.KeepYoungerThan)
 	_, err = r.InUse(ctx) // fails early, even if there is nothing to prune
 	return r, err
 }

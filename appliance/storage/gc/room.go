@@ -80,7 +80,7 @@ func (g *Collector) freeable(ctx context.Context) (bytes int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, reliefMax)
 	defer cancel()
 	c := meta.Collect{DryRun: true, Now: true, On: g.Cluster.Self()}
-	c.InUse, _, c.Unsure = g.Kubernetes.InUse(ctx, 0)
+	c.InUse, c.Unsure = g.Keep.FromCollection(ctx)
 	r, err := g.Meta.Collect(ctx, c)
 	return bytes + r.Bytes, err
 }

@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/storage/gc"
+	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/kube/usage"
@@ -34,6 +35,9 @@ const (
 // A node runs both scheduled jobs once a day on real metadata. It has an untagged image for the pruner, and an old tag
 // for retention.
 type node struct {
+	keep.Kubernetes
+	keep.Rollouts
+
 	t        *testing.T
 	store    *meta.Store
 	untagged digest.Digest
@@ -60,9 +64,10 @@ func startNode(t *testing.T) *node {
 	c.Follow(n.store.DB, false)
 	log := slog.New(slog.DiscardHandler)
 	o := objects.New(objects.Config{Meta: n.store, Kubernetes: true})
+	kept := &keep.List{Kubernetes: n, Rollouts: n, GraphData: o.GraphData}
 	editor := edit.New(edit.Config{
 		Meta: n.store, Log: log, Now: c.Now, ClockWrong: c.Wrong, Rules: o.RetentionRules,
-		Guard: n.PruneGuard, GraphData: o.GraphData, OfRollouts: func() (meta.InUse, error) { return nil, nil },
+		Keep:     kept,
 		Audit:    func(*http.Request, registry.Event) {},
 		Confirm:  func(context.Context) error { return nil },
 		Grace:    func() time.Duration { return day },
@@ -70,7 +75,7 @@ func startNode(t *testing.T) *node {
 	})
 	nodes := new(cluster.Cluster)
 	nodes.Clock = &cluster.Clock{Clock: c}
-	g := gc.New(gc.Config{Log: log, Cluster: nodes, Objects: o, Meta: n.store, Kubernetes: n, Retain: editor.Retain})
+	g := gc.New(gc.Config{Log: log, Cluster: nodes, Objects: o, Meta: n.store, Keep: kept, Retain: editor.Retain})
 	leading := func() bool { return !n.follower.Load() }
 	var loops errgroup.Group
 	loops.Go(func() error { return g.RunPruning(t.Context(), leading) })
@@ -80,11 +85,11 @@ func startNode(t *testing.T) *node {
 	return n
 }
 
-func (*node) InUse(context.Context, time.Duration) (u meta.InUse, stale, err error) {
-	return nil, nil, nil
-}
+func (*node) OfRollouts() (meta.InUse, error) { return nil, nil }
 
-func (n *node) PruneGuard(time.Duration) func(context.Context) (meta.InUse, error) {
+func (n *node) RetentionGuard(young time.Duration) keep.Guard { return n.PruneGuard(young) }
+
+func (n *node) PruneGuard(time.Duration) keep.Guard {
 	n.runs.Add(1)
 	return func(context.Context) (meta.InUse, error) {
 		if n.unreachable.Load() {

@@ -1,0 +1,155 @@
+// Package keep is the list of the images that must not be deleted, because something outside the metadata needs them:
+//
+//	                      Kubernetes cluster      rollouts          graph data
+//	pruning, eviction     kept; stops if stale    kept              kept
+//	retention             kept; stops if stale    kept              its tags are kept
+//	garbage collection    kept, as last known     kept              -
+//	delete by operator    kept, as last known     kept at a centre  -
+//	delete by client      kept, as last known     -                 -
+//
+// If a source fails, the result is an error, and never a shorter list. A nil [meta.InUse] names no image.
+//
+// Package gc adds the imported images for pruning and eviction, and package deletion adds the protected tags.
+package keep
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/registry/deletion"
+	"skerry.dev/skerry/meta"
+)
+
+// A List joins all sources of images that must stay. All fields are required.
+type List struct {
+	Kubernetes Kubernetes
+	Rollouts   Rollouts
+	// GraphData returns the image that the UpdateGraph names. The results may be empty.
+	GraphData func() (meta.RepoName, digest.Digest, error)
+}
+
+// A Guard returns the images that must stay now. A long job calls it repeatedly, but not concurrently.
+type Guard = func(context.Context) (meta.InUse, error)
+
+// Kubernetes knows the images that the Kubernetes cluster uses. Pods that have ended count until they are older than
+// young. If stale is not nil, more images may be in use; a Guard then fails.
+type Kubernetes interface {
+	InUse(ctx context.Context, young time.Duration) (u meta.InUse, stale, err error)
+	PruneGuard(young time.Duration) Guard
+	// Needed and RetentionGuard ignore image streams that only repeat a tag, which would otherwise keep itself.
+	Needed(ctx context.Context) (u meta.InUse, stale, err error)
+	RetentionGuard(young time.Duration) Guard
+}
+
+// Rollouts knows the images that a centre and its sites need.
+type Rollouts interface {
+	// OfRollouts returns the images and tags of all stored revisions.
+	OfRollouts() (meta.InUse, error)
+	// Keepers returns the images that this registry sends to its sites, with the refusal for an operator.
+	Keepers(ctx context.Context) ([]deletion.Keeper, error)
+}
+
+// FromPruning returns the Guard for one run of the pruner.
+func (l *List) FromPruning(young time.Duration) Guard {
+	guard := l.Kubernetes.PruneGuard(young)
+	return func(ctx context.Context) (meta.InUse, error) {
+		used, err := guard(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return extend(used, l.Rollouts.OfRollouts, l.graphImage)
+	}
+}
+
+// FromEviction returns the images that must stay on a full disk.
+func (l *List) FromEviction(ctx context.Context) (meta.InUse, error) {
+	used, stale, err := l.Kubernetes.InUse(ctx, 0)
+	if err := errors.Join(err, stale); err != nil {
+		return nil, err
+	}
+	return extend(used, l.Rollouts.OfRollouts, l.graphImage)
+}
+
+// FromRetention returns the Guard for one run of the retention rules. The caller must also keep the tags of GraphData.
+func (l *List) FromRetention(young time.Duration) Guard {
+	guard := l.Kubernetes.RetentionGuard(young)
+	return func(ctx context.Context) (meta.InUse, error) {
+		used, err := guard(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return extend(used, l.Rollouts.OfRollouts)
+	}
+}
+
+// FromCollection returns the images that must stay restorable if they are deleted.
+func (l *List) FromCollection(ctx context.Context) (meta.InUse, error) {
+	used, _, err := l.Kubernetes.InUse(ctx, 0)
+	if err != nil {
+		return nil, err
+	}
+	return extend(used, l.Rollouts.OfRollouts)
+}
+
+// FromDeletion returns the images that no request may delete. For an operator, the caller must add the Keepers of
+// Rollouts.
+func (l *List) FromDeletion(ctx context.Context) (meta.InUse, error) {
+	used, _, err := l.Kubernetes.Needed(ctx)
+	return used, err
+}
+
+func (l *List) graphImage() (meta.InUse, error) {
+	repo, d, err := l.GraphData()
+	if err != nil || repo == "" {
+		return nil, err
+	}
+	return image{repo, d}, nil
+}
+
+// extend adds the images of sources to used.
+func extend(used meta.InUse, sources ...func() (meta.InUse, error)) (meta.InUse, error) {
+	for _, source := range sources {
+		more, err := source()
+		if err != nil {
+			return nil, err
+		}
+		used = Union(used, more)
+	}
+	return used, nil
+}
+
+// Union returns the images that are in a or in b. It returns nil if both are nil.
+func Union(a, b meta.InUse) meta.InUse {
+	switch {
+	case a == nil:
+		return b
+	case b == nil:
+		return a
+	}
+	return union{a, b}
+}
+
+type union struct{ a, b meta.InUse }
+
+// Manifest implements [meta.InUse].
+func (u union) Manifest(repo meta.RepoName, d digest.Digest) bool {
+	return u.a.Manifest(repo, d) || u.b.Manifest(repo, d)
+}
+
+// Tag implements [meta.InUse].
+func (u union) Tag(repo meta.RepoName, t meta.Tag) bool { return u.a.Tag(repo, t) || u.b.Tag(repo, t) }
+
+// An image is one manifest, without its tags.
+type image struct {
+	repo   meta.RepoName
+	digest digest.Digest
+}
+
+// Manifest implements [meta.InUse].
+func (i image) Manifest(repo meta.RepoName, d digest.Digest) bool { return i == image{repo, d} }
+
+// Tag implements [meta.InUse].
+func (image) Tag(meta.RepoName, meta.Tag) bool { return false }

@@ -1,0 +1,76 @@
+package keep_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/storage/keep"
+	"skerry.dev/skerry/meta"
+)
+
+// A repository names all its images.
+type repository meta.RepoName
+
+func (r repository) Manifest(repo meta.RepoName, _ digest.Digest) bool { return repository(repo) == r }
+func (r repository) Tag(repo meta.RepoName, _ meta.Tag) bool           { return repository(repo) == r }
+
+// Each of the sources names a repository of its own.
+type sources struct {
+	keep.Rollouts
+	faults map[string]error
+}
+
+func (s sources) InUse(context.Context, time.Duration) (u meta.InUse, stale, err error) {
+	return repository("used"), s.faults["stale"], s.faults["cluster"]
+}
+
+func (s sources) Needed(context.Context) (u meta.InUse, stale, err error) {
+	return repository("needed"), s.faults["stale"], s.faults["cluster"]
+}
+
+func (s sources) PruneGuard(time.Duration) keep.Guard     { return s.guard("used") }
+func (s sources) RetentionGuard(time.Duration) keep.Guard { return s.guard("needed") }
+
+func (s sources) guard(r repository) keep.Guard {
+	return func(context.Context) (meta.InUse, error) {
+		return r, errors.Join(s.faults["stale"], s.faults["cluster"])
+	}
+}
+
+func (s sources) OfRollouts() (meta.InUse, error) {
+	return repository("rollout"), s.faults["rollout"]
+}
+
+func TestWhatEachDeletionKeeps(t *testing.T) {
+	for _, fault := range []string{"none", "cluster", "stale", "rollout", "graph"} {
+		s := sources{faults: map[string]error{fault: errors.New(fault)}}
+		l := keep.List{Kubernetes: s, Rollouts: s, GraphData: func() (meta.RepoName, digest.Digest, error) {
+			return "graph", "d", s.faults["graph"]
+		}}
+		for name, c := range map[string]struct {
+			guard            keep.Guard
+			keeps, stoppedBy string
+		}{
+			"pruning":    {l.FromPruning(0), "used rollout graph", "cluster stale rollout graph"},
+			"eviction":   {l.FromEviction, "used rollout graph", "cluster stale rollout graph"},
+			"retention":  {l.FromRetention(0), "needed rollout", "cluster stale rollout"},
+			"collection": {l.FromCollection, "used rollout", "cluster rollout"},
+			"deletion":   {l.FromDeletion, "needed", "cluster"},
+		} {
+			kept, err := c.guard(t.Context())
+			if (err != nil) != strings.Contains(c.stoppedBy, fault) {
+				t.Errorf("%s with fault %s: error %v", name, fault, err)
+			}
+			for _, repo := range []meta.RepoName{"used", "needed", "rollout", "graph", "other"} {
+				if want := strings.Contains(c.keeps, string(repo)); err == nil && kept.Manifest(repo, "d") != want {
+					t.Errorf("%s with fault %s: keeps %s is not %t", name, fault, repo, want)
+				}
+			}
+		}
+	}
+}
