@@ -43,6 +43,9 @@ import (
 	"skerry.dev/skerry/tls"
 )
 
+// Config has the settings of one node, for [Open]. A zero field means its default.
+type Config = config.Config
+
 // An Appliance is one node. [Open] opens it, [Appliance.Run] runs it once, and [Appliance.Close] closes it.
 type Appliance struct {
 	// Set by Open, in this order; immutable afterwards.

@@ -18,6 +18,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/test/refused"
 )
 
@@ -41,7 +42,7 @@ func operate(t *testing.T, cfg appliance.Config) (*appliance.Appliance, *api.Cli
 	})
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var d net.Dialer
-		return d.DialContext(ctx, "unix", filepath.Join(cfg.Data, appliance.SocketName))
+		return d.DialContext(ctx, "unix", filepath.Join(cfg.Data, datadir.Socket))
 	}
 	return a, &api.Client{HTTP: &http.Client{Transport: &http.Transport{DialContext: dial}}, Base: "http://skerry"}
 }

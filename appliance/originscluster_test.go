@@ -17,6 +17,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/tls"
 )
 
 // startThree runs three nodes of one registry, as change has them, until the end of the test.
@@ -76,7 +77,7 @@ func startThree(t *testing.T, change ...func(node int, c *appliance.Config)) (
 	if err != nil {
 		t.Fatal(err)
 	}
-	transport, err := appliance.ClientTransport(ca)
+	transport, err := tls.HTTPTransport(ca)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,6 +21,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/config/datadir"
 )
 
 // routeSecret is a Secret with a certificate for a host.
@@ -59,7 +60,7 @@ func routeSecret(t *testing.T, name, host string) string {
 func socket(data string) *api.Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var d net.Dialer
-		return d.DialContext(ctx, "unix", filepath.Join(data, appliance.SocketName))
+		return d.DialContext(ctx, "unix", filepath.Join(data, datadir.Socket))
 	}
 	transport := &http.Transport{DialContext: dial, DisableKeepAlives: true}
 	return &api.Client{HTTP: &http.Client{Transport: transport}, Base: "http://skerry"}

@@ -25,6 +25,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/config/datadir"
 )
 
 func TestPlainHTTPIsForLoopback(t *testing.T) {
@@ -204,7 +205,7 @@ func tlsStatus(t *testing.T, data string) api.TLSStatus {
 	client := &http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			var d net.Dialer
-			return d.DialContext(ctx, "unix", filepath.Join(data, appliance.SocketName))
+			return d.DialContext(ctx, "unix", filepath.Join(data, datadir.Socket))
 		},
 		DisableKeepAlives: true,
 	}}

@@ -12,9 +12,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/kube/resource"
 )
 
 func applyCommand() *cli.Command {
@@ -43,7 +43,7 @@ func apply(c *cli.Context) error {
 	if len(files) == 0 {
 		return usagef("name the file with the objects, for example skerry apply -f config.yaml")
 	}
-	var docs []appliance.ObjectPart
+	var docs []resource.Part
 	for _, name := range files {
 		more, err := readObjects(c, name)
 		if err != nil {
@@ -71,7 +71,7 @@ func apply(c *cli.Context) error {
 }
 
 // ownObjects returns the objects for the registry. It names the objects for an OpenShift cluster on standard error.
-func ownObjects(c *cli.Context, docs []appliance.ObjectPart, files []string) (own []appliance.ObjectPart) {
+func ownObjects(c *cli.Context, docs []resource.Part, files []string) (own []resource.Part) {
 	w := tabwriter.NewWriter(c.App.ErrWriter, 0, 4, 3, ' ', 0)
 	for _, doc := range docs {
 		if name, is := doc.ForCluster(); is {
@@ -95,7 +95,7 @@ func ownObjects(c *cli.Context, docs []appliance.ObjectPart, files []string) (ow
 // applyAll applies the documents in order, and stops at the first error. A dry run continues after an error, so that
 // the user sees all mistakes at once.
 func applyAll(
-	c *cli.Context, client *api.Client, docs []appliance.ObjectPart, dryRun bool,
+	c *cli.Context, client *api.Client, docs []resource.Part, dryRun bool,
 ) (all []api.Applied, err error) {
 	for _, doc := range docs {
 		a, failed := applyOne(c, client, doc.Text, dryRun)
@@ -130,11 +130,11 @@ func applyOne(c *cli.Context, client *api.Client, text []byte, dryRun bool) (api
 
 // referredFirst moves the documents of single-object kinds, such as Config, to the end, because they may refer to the
 // other objects. are[i] must be the result of the dry run of docs[i].
-func referredFirst(docs []appliance.ObjectPart, are []api.Applied) []appliance.ObjectPart {
-	var first, then []appliance.ObjectPart
+func referredFirst(docs []resource.Part, are []api.Applied) []resource.Part {
+	var first, then []resource.Part
 	for i, doc := range docs {
 		kind, _, _ := strings.Cut(are[i].Object, "/")
-		if k, err := appliance.FindKind(kind); err == nil && k.Single() {
+		if k, err := resource.FindKind(kind); err == nil && k.Single() {
 			then = append(then, doc)
 			continue
 		}
@@ -156,7 +156,7 @@ func objectFiles(c *cli.Context) []string {
 }
 
 // readObjects reads the objects in a file, or in the files of a directory.
-func readObjects(c *cli.Context, name string) (docs []appliance.ObjectPart, err error) {
+func readObjects(c *cli.Context, name string) (docs []resource.Part, err error) {
 	if entries, err := os.ReadDir(name); err == nil { // name is a directory
 		for _, e := range entries {
 			if e.IsDir() || !hasObjects(e.Name()) {
@@ -177,7 +177,7 @@ func readObjects(c *cli.Context, name string) (docs []appliance.ObjectPart, err 
 	if err != nil {
 		return nil, err
 	}
-	docs, err = appliance.SplitObjects(file)
+	docs, err = resource.ObjectsToApply(file)
 	if err == nil && len(docs) == 0 {
 		err = errors.New("there is no object in it")
 	}

@@ -8,9 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube/resource"
 )
 
 // A nameList fetches names from the registry, for example the names of accounts.
@@ -50,7 +50,7 @@ func completeObjects(more ...string) cli.BashCompleteFunc {
 			printWords(c, append(kinds(), more...))
 			return
 		}
-		k, err := appliance.FindKind(kind)
+		k, err := resource.FindKind(kind)
 		if err != nil {
 			return
 		}
@@ -175,7 +175,7 @@ func restorable(ctx context.Context, client *api.Client) (names []string, err er
 func roles() []string { return namesOf(access.Roles(), func(r access.Role) string { return r.Name }) }
 
 func kinds() []string {
-	return namesOf(appliance.Kinds(), func(k appliance.Kind) string { return k.Short })
+	return namesOf(resource.Kinds(), func(k resource.Kind) string { return k.Short })
 }
 
 func namesOf[T any](all []T, name func(T) string) []string {

@@ -15,11 +15,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/tls"
 	"skerry.dev/skerry/tls/certfile"
 )
 
@@ -156,7 +156,7 @@ func transportTo(host, caFile string) (*http.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	return appliance.ClientTransport(ca)
+	return tls.HTTPTransport(ca)
 }
 
 // readCAFile reads the CA certificates of --ca. A file without certificates is an error, because the client would

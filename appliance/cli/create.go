@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/kube/resource"
 )
 
 const (
@@ -119,7 +119,7 @@ func createObject(kind string, fields func(c *cli.Context, name string) (map[str
 func createNamed(
 	c *cli.Context, kind, name string, fields func(c *cli.Context, name string) (map[string]any, error),
 ) error {
-	k, err := appliance.FindKind(kind)
+	k, err := resource.FindKind(kind)
 	if err != nil {
 		return err
 	}
@@ -148,6 +148,6 @@ func createNamed(
 			return err
 		}
 	}
-	all, err := applyAll(c, client, []appliance.ObjectPart{{Text: doc}}, c.Bool("dry-run"))
+	all, err := applyAll(c, client, []resource.Part{{Text: doc}}, c.Bool("dry-run"))
 	return errors.Join(showApplied(c, all), err)
 }

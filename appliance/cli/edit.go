@@ -11,8 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/kube/resource"
 )
 
 func editCommand() *cli.Command {
@@ -53,7 +53,7 @@ func edit(c *cli.Context) error {
 		_, err := fmt.Fprintln(c.App.ErrWriter, "nothing has changed")
 		return errors.Join(err, os.Remove(file))
 	}
-	all, err := applyAll(c, client, []appliance.ObjectPart{{Text: after}}, false)
+	all, err := applyAll(c, client, []resource.Part{{Text: after}}, false)
 	if err != nil {
 		return fmt.Errorf("%w\nyour changes are in %s: correct them, and run skerry apply -f %s",
 			err, file, plain.Command(file))
@@ -72,7 +72,7 @@ func editable(doc json.RawMessage) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return appliance.YAML(text)
+	return resource.YAML(text)
 }
 
 // inEditor lets the user edit text in a temporary file. It returns the name and the new content of the file. The caller

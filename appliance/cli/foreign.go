@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/tls"
 )
 
 // thisRegistry is a placeholder host for the registry that a command connects to. [registryTransport] replaces it.
@@ -113,7 +114,7 @@ func foreignTransport(host string, insecure bool) (*http.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	return appliance.ForeignTransport(ca, insecure)
+	return tls.ForeignTransport(ca, insecure)
 }
 
 // foreignCAs returns the CA certificates that podman and docker trust for a host.

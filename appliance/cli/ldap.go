@@ -13,9 +13,9 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/kube/resource"
 )
 
 func userTestCommand() *cli.Command {
@@ -152,7 +152,7 @@ func userToLDAP(c *cli.Context, name string) error {
 
 // withoutOtherLogins leaves out the providers of an OAuth object that are no directories, and names them on standard
 // error. It returns errFound if there are any.
-func withoutOtherLogins(c *cli.Context, docs []appliance.ObjectPart) (own []appliance.ObjectPart, skipped error) {
+func withoutOtherLogins(c *cli.Context, docs []resource.Part) (own []resource.Part, skipped error) {
 	for _, doc := range docs {
 		if note, is := doc.OtherLogin(); is {
 			row(c.App.ErrWriter, "Skipped: "+note)

@@ -10,9 +10,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/tls/certfile"
 )
 
@@ -80,12 +80,12 @@ func createLDAP(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	var docs []appliance.ObjectPart
+	var docs []resource.Part
 	for _, o := range all {
 		if err := checkFree(c, client, o); err != nil {
 			return err
 		}
-		docs, q.Document = append(docs, appliance.ObjectPart{Text: o.doc}), string(o.doc)
+		docs, q.Document = append(docs, resource.Part{Text: o.doc}), string(o.doc)
 	}
 	applied, err := applyAll(c, client, docs, true)
 	if err == nil {
@@ -139,7 +139,7 @@ func ldapInputs(c *cli.Context) (q api.LDAPTest, err error) {
 // ldapObjects returns the Secret and the ConfigMap of a directory, if it needs them, and then the directory.
 func ldapObjects(c *cli.Context, name string, q api.LDAPTest) (all []newObject, err error) {
 	add := func(kind, name, key, field string, content any) {
-		k, unknown := appliance.FindKind(kind)
+		k, unknown := resource.FindKind(kind)
 		doc, invalid := json.Marshal(map[string]any{
 			"apiVersion": k.APIVersion(), "kind": k.Name, "metadata": map[string]string{"name": name}, field: content,
 		})

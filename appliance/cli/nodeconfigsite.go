@@ -15,12 +15,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/mirror/nodeconfig"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/tls"
 )
 
 // answerWait is how long answers waits for each node.
@@ -137,7 +139,7 @@ func siteCA(c *cli.Context, client *api.Client) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		ca, err := os.ReadFile(appliance.CAFile(data))
+		ca, err := os.ReadFile(datadir.CAFile(data))
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil, nil
 		}
@@ -161,7 +163,7 @@ func siteCA(c *cli.Context, client *api.Client) ([]byte, error) {
 // upstreams returns the upstreams that --upstream names, or all upstreams without that flag. A name may also be a
 // registry whose images are here without an Upstream object.
 func upstreams(c *cli.Context, client *api.Client) (all []nodeconfig.Upstream, err error) {
-	kind, err := appliance.FindKind("upstream")
+	kind, err := resource.FindKind("upstream")
 	if err != nil {
 		return nil, err
 	}
@@ -208,7 +210,7 @@ func upstreams(c *cli.Context, client *api.Client) (all []nodeconfig.Upstream, e
 
 // searched returns the registries in which runtimes search for an image whose name has no host.
 func searched(c *cli.Context, client *api.Client) ([]string, error) {
-	kind, err := appliance.FindKind("image.config")
+	kind, err := resource.FindKind("image.config")
 	if err != nil {
 		return nil, err
 	}
@@ -229,7 +231,7 @@ func searched(c *cli.Context, client *api.Client) ([]string, error) {
 
 // answers returns nil if at least one endpoint answers with a certificate that the runtimes will trust.
 func answers(c *cli.Context, site nodeconfig.Site) error {
-	transport, err := appliance.ForeignTransport(site.CA, false)
+	transport, err := tls.ForeignTransport(site.CA, false)
 	if err != nil {
 		return err
 	}

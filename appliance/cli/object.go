@@ -11,8 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube/resource"
 )
 
 func getCommand() *cli.Command {
@@ -95,21 +95,21 @@ func getOne(c *cli.Context, client *api.Client, o object) (json.RawMessage, erro
 
 // An object is a configuration object that the command line names.
 type object struct {
-	kind appliance.Kind
+	kind resource.Kind
 	name string
 }
 
 // objectArgs reads KIND, KIND NAME…, KIND/NAME… or all. It returns the kinds, each once, and the named objects, if any.
-func objectArgs(c *cli.Context) (kinds []appliance.Kind, named []object, err error) {
+func objectArgs(c *cli.Context) (kinds []resource.Kind, named []object, err error) {
 	args := c.Args().Slice()
 	if len(args) == 1 && args[0] == "all" {
-		return appliance.Kinds(), nil, nil
+		return resource.Kinds(), nil, nil
 	}
 	if len(args) == 0 || slices.Contains(args, "") {
 		return nil, nil, usagef("%s wants %s", c.Command.FullName(), c.Command.ArgsUsage)
 	}
 	if word, _, joined := strings.Cut(args[0], "/"); !joined {
-		k, err := appliance.FindKind(word)
+		k, err := resource.FindKind(word)
 		if err != nil {
 			return nil, nil, usageError{err}
 		}
@@ -123,14 +123,14 @@ func objectArgs(c *cli.Context) (kinds []appliance.Kind, named []object, err err
 		if name == "" {
 			return nil, nil, usagef("%q: want KIND/NAME", arg)
 		}
-		k, err := appliance.FindKind(word)
+		k, err := resource.FindKind(word)
 		if err != nil {
 			return nil, nil, usageError{err}
 		}
 		if k.Namespaced && !strings.Contains(name, "/") {
 			return nil, nil, usagef("name the namespace, too, for example %s/team/%s", k.Short, name)
 		}
-		if !slices.ContainsFunc(kinds, func(other appliance.Kind) bool { return other.Name == k.Name }) {
+		if !slices.ContainsFunc(kinds, func(other resource.Kind) bool { return other.Name == k.Name }) {
 			kinds = append(kinds, k)
 		}
 		named = append(named, object{k, name})
@@ -177,7 +177,7 @@ func (s summary) state() string {
 }
 
 // name returns the name of an object as commands take it.
-func (s summary) name(k appliance.Kind) string {
+func (s summary) name(k resource.Kind) string {
 	if k.Namespaced {
 		return s.Metadata.Namespace + "/" + s.Metadata.Name
 	}
@@ -197,7 +197,7 @@ func showObjects(c *cli.Context, v any, items []json.RawMessage) error {
 		}
 		row(w, head...)
 		for _, s := range rows {
-			k, _ := appliance.FindKind(s.Kind)
+			k, _ := resource.FindKind(s.Kind)
 			cells := []any{
 				k.Short + "/" + s.name(k), s.state(), s.is("Available"), s.is("Progressing"), s.is("Degraded"),
 				since(s.Metadata.Created),
@@ -292,7 +292,7 @@ func explainCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			text, err := appliance.Explain(args[0])
+			text, err := resource.Explain(args[0])
 			if err != nil {
 				return usageError{err}
 			}

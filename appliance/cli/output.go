@@ -14,8 +14,8 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/kube/resource"
 )
 
 const day = 24 * time.Hour
@@ -53,7 +53,7 @@ func show(c *cli.Context, v any, table func(w io.Writer)) error {
 		if err != nil {
 			return err
 		}
-		y, err := appliance.YAML(b)
+		y, err := resource.YAML(b)
 		if err != nil {
 			return err
 		}

@@ -8,10 +8,10 @@ import (
 	"github.com/urfave/cli/v2"
 	"sigs.k8s.io/yaml"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/patch"
+	"skerry.dev/skerry/kube/resource"
 )
 
 const (
@@ -76,7 +76,7 @@ func patchOnce(
 	if err != nil {
 		return nil, usageError{fmt.Errorf("the patch does not fit %s: %w", o.kind.Short, err)}
 	}
-	return applyAll(c, client, []appliance.ObjectPart{{Text: patched}}, c.Bool("dry-run"))
+	return applyAll(c, client, []resource.Part{{Text: patched}}, c.Bool("dry-run"))
 }
 
 // readPatch returns the function that applies the patch of the command line.

@@ -26,6 +26,7 @@ import (
 	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/appliance/trace"
 	"skerry.dev/skerry/blobstore/stall"
+	"skerry.dev/skerry/tls"
 	"skerry.dev/skerry/tls/certfile"
 )
 
@@ -103,7 +104,7 @@ func serveUnder(c *cli.Context, supervisor *supervisor, queue *stall.Queue) (err
 		greet(screen{p.conf.values.Output.Lines}, p.appliance, p.conf.values.Data, p.conf.values.TLSCert)
 	}
 	serving := []any{"addr", p.appliance.Addr().String(), "tls", p.appliance.TLS()}
-	if fingerprint, err := appliance.Fingerprint(p.appliance.CA()); err == nil { // fails without an own CA
+	if fingerprint, err := tls.Fingerprint(p.appliance.CA()); err == nil { // fails without an own CA
 		serving = append(serving, "ca", fingerprint) // the journal does not get the greeting
 	}
 	p.log.InfoContext(c.Context, "serving", serving...)
@@ -208,7 +209,7 @@ func greet(w io.Writer, a *appliance.Appliance, data, certificate string) {
 
 // trustLine returns the line of the greeting that makes other machines trust the registry's CA.
 func trustLine(a *appliance.Appliance, host string) string {
-	fingerprint, err := appliance.Fingerprint(a.CA())
+	fingerprint, err := tls.Fingerprint(a.CA())
 	if err != nil { // the registry has no CA of its own
 		return ""
 	}

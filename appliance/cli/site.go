@@ -12,9 +12,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config/setting"
+	"skerry.dev/skerry/kube/resource"
 )
 
 func siteCommand() *cli.Command {
@@ -109,7 +109,7 @@ func siteAdd(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	k, err := appliance.FindKind("site")
+	k, err := resource.FindKind("site")
 	if err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func siteAdd(c *cli.Context) error {
 	} else if !isAbsent(err) {
 		return err
 	}
-	if _, err := applyAll(c, client, []appliance.ObjectPart{{Text: doc}}, false); err != nil {
+	if _, err := applyAll(c, client, []resource.Part{{Text: doc}}, false); err != nil {
 		return err
 	}
 	return siteToken(c)

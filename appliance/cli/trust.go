@@ -15,9 +15,10 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/tls"
 )
 
 func trustCommand() *cli.Command {
@@ -121,7 +122,7 @@ func trustCA(c *cli.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	fingerprint, err := appliance.Fingerprint(ca)
+	fingerprint, err := tls.Fingerprint(ca)
 	if err != nil {
 		return nil, fmt.Errorf("read CA certificate: %w", err)
 	}
@@ -141,7 +142,7 @@ func trustCA(c *cli.Context) ([]byte, error) {
 
 func readCA(c *cli.Context) ([]byte, error) {
 	if server := c.String("server"); server != "" {
-		ca, err := appliance.FetchCA(c.Context, server)
+		ca, err := tls.FetchCA(c.Context, server)
 		if err != nil {
 			return nil, fmt.Errorf("fetch CA certificate: %w", err)
 		}
@@ -151,7 +152,7 @@ func readCA(c *cli.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	ca, err := os.ReadFile(appliance.CAFile(data))
+	ca, err := os.ReadFile(datadir.CAFile(data))
 	if errors.Is(err, fs.ErrNotExist) {
 		other := "name another with --data, or a registry elsewhere with --server"
 		if all, err := readContexts(); err == nil && all.Current != "" {
