@@ -24,6 +24,7 @@
 //	trust/       signatures
 //	oci/         the parsers of all ways in     manifest · naming · payload · fileset · graph
 //	trace/ · plain/ · wait/ · lru/ · build/     spans, text as people write it, pauses, small caches, the version
+//	                                            in plain: human · screen
 //
 // Each folder is a wing. It imports only wings that stand below it here, and the packages beside appliance: kube, and
 // the foundations blobstore, meta, raft and tls. If a part needs a higher one at run time, it gets a function.

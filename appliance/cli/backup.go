@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/storage/backup"
 )
 
@@ -160,7 +161,7 @@ func archiveFile(c *cli.Context, client *api.Client, file string) (*backup.Repor
 	if err != nil {
 		return nil, err
 	}
-	return r, show(c, r, func(w io.Writer) { row(w, "wrote "+file+", "+size(written)) })
+	return r, show(c, r, func(w io.Writer) { row(w, "wrote "+file+", "+human.Size(written)) })
 }
 
 // takeBackup writes an archive to w, and returns the report from the end of the archive.

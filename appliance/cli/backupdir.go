@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/storage/backup"
 )
 
@@ -109,10 +110,10 @@ func addPoint(c *cli.Context, client *api.Client, name string) error {
 	}
 	err = show(c, added, func(w io.Writer) {
 		row(w, "Point", added.Point)
-		row(w, "Blobs", added.Blobs, size(added.Bytes))
-		row(w, "Written", added.NewBlobs, size(added.NewBytes))
+		row(w, "Blobs", added.Blobs, human.Size(added.Bytes))
+		row(w, "Written", added.NewBlobs, human.Size(added.NewBytes))
 		if len(added.Removed) > 0 || added.FreedBytes > 0 {
-			row(w, "Removed", count(len(added.Removed), "point"), size(added.FreedBytes))
+			row(w, "Removed", count(len(added.Removed), "point"), human.Size(added.FreedBytes))
 		}
 	})
 	if err != nil {
@@ -161,7 +162,7 @@ func listPoints(c *cli.Context, name string) error {
 			if p.ClockInDoubt {
 				state += "; the time may be wrong"
 			}
-			row(w, p.Number, p.Created.Local().Format(time.DateTime+" MST"), p.Node, p.Blobs, size(p.Bytes), state)
+			row(w, p.Number, p.Created.Local().Format(time.DateTime+" MST"), p.Node, p.Blobs, human.Size(p.Bytes), state)
 		}
 	})
 }
@@ -206,7 +207,7 @@ func verdictRows(w io.Writer, v backup.Verdict) {
 		name = fmt.Sprint("Point ", v.Point)
 	}
 	if v.Good() {
-		row(w, name, "good", count(v.Blobs, "blob")+", "+size(v.Bytes))
+		row(w, name, "good", count(v.Blobs, "blob")+", "+human.Size(v.Bytes))
 	}
 	for _, p := range v.Problems {
 		row(w, name, "damaged", p)
@@ -237,7 +238,7 @@ func backupRows(w io.Writer, b *api.BackupStatus) {
 	case b.Running:
 		row(w, "Next backup", "running", b.Directory)
 	case !b.Next.IsZero():
-		row(w, "Next backup", age(b.Next), b.Directory)
+		row(w, "Next backup", human.Time(b.Next), b.Directory)
 	case b.Directory != "":
 		row(w, "Next backup", "waits for the clock", b.Directory)
 	}

@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror/bundle"
 	"skerry.dev/skerry/appliance/mirror/imageset"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -137,7 +138,7 @@ type created struct {
 }
 
 func (r created) print(w io.Writer, dir string) {
-	row(w, "Wrote", dir, size(r.Bytes()), count(len(r.Parts), "file"))
+	row(w, "Wrote", dir, human.Size(r.Bytes()), count(len(r.Parts), "file"))
 	for _, name := range r.Described() {
 		row(w, "", name)
 	}

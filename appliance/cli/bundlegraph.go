@@ -23,6 +23,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -135,7 +136,7 @@ func showReleases(c *cli.Context, s imageset.Selection) {
 // showSize prints the size of a bundle with releases, before their layers are fetched.
 func showSize(c *cli.Context, r imageset.Releases, bytes int64) {
 	if n := r.Count(); n > 0 {
-		_, _ = fmt.Fprintf(beforeResult(c), "the bundle with %s will have %s\n", count(n, "release"), size(bytes))
+		_, _ = fmt.Fprintf(beforeResult(c), "the bundle with %s will have %s\n", count(n, "release"), human.Size(bytes))
 	}
 }
 

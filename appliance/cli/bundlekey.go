@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/mirror/bundle"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/blobstore/durable"
 )
 
@@ -52,7 +53,7 @@ func bundleVerify(c *cli.Context) error {
 			row(w, "Damaged", p.Name, p.Why+": copy it again")
 		}
 		if len(damaged) == 0 {
-			row(w, "Good", count(len(b.Index.Parts), "file"), size(b.Index.Bytes()))
+			row(w, "Good", count(len(b.Index.Parts), "file"), human.Size(b.Index.Bytes()))
 		}
 		if c.String("key") == "" {
 			row(w, "Signature", "not looked at", "--key names who may sign")

@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/mirror/archive"
 	"skerry.dev/skerry/appliance/mirror/bundle"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 func bundleLoadCommand() *cli.Command {
@@ -91,7 +92,7 @@ func bundleLoad(c *cli.Context) error {
 	m.end()
 	err = show(c, r, func(w io.Writer) {
 		row(w, "Loaded", count(r.Manifests, "manifest"), count(r.Tags, "tag")+" changed")
-		row(w, "Sent", count(r.Blobs, "blob"), size(r.Bytes))
+		row(w, "Sent", count(r.Blobs, "blob"), human.Size(r.Bytes))
 		row(w, "There before", count(r.Present, "blob"))
 		for _, tag := range r.Kept {
 			row(w, "Kept", tag, "a bundle that was made later has set it")
@@ -219,7 +220,7 @@ func bundleDiff(c *cli.Context) error {
 			row(w, n.Name, cmp.Or(n.Was, "-"), n.Will)
 		}
 		row(w, fmt.Sprintf("%d new or changed, %d as they are; at most %d blobs of %s to send",
-			len(d.Names), d.Same, d.Blobs, size(d.Bytes)))
+			len(d.Names), d.Same, d.Blobs, human.Size(d.Bytes)))
 		partials(w, d.Partial)
 		refusals(w, d.Refused)
 		nameless(w, from, c.String("to"))

@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 func clusterCommand() *cli.Command {
@@ -95,7 +96,7 @@ func clusterMembers(c *cli.Context) error {
 		row(w, "NODE", "ZONE", "ADDRESS", "VOTE", "STATE", "SEEN", "BEHIND", "CLOCK", "FREE", "SIZE", "VERSION")
 		for _, m := range all {
 			row(w, m.Name, m.Zone, m.Address, vote(m), state(m), lastSeen(m), m.Behind, clockOf(m),
-				size(m.Free), size(m.Capacity), m.Version)
+				human.Size(m.Free), human.Size(m.Capacity), m.Version)
 		}
 		for _, m := range all {
 			if m.Problem != "" {
@@ -174,7 +175,7 @@ func lastSeen(m api.Member) string {
 	case m.Seen.IsZero():
 		return "never"
 	}
-	return age(m.Seen)
+	return human.Time(m.Seen)
 }
 
 func clusterInvite(c *cli.Context) error {
@@ -195,7 +196,7 @@ func clusterInvite(c *cli.Context) error {
 		return err
 	}
 	_, err = fmt.Fprintf(c.App.ErrWriter, "It ends %s. On the new node, with an address of this one:\n\n"+
-		"  skerry serve --data DIR --join ADDRESS --token TOKEN\n", age(expires))
+		"  skerry serve --data DIR --join ADDRESS --token TOKEN\n", human.Time(expires))
 	return err
 }
 
@@ -211,7 +212,7 @@ func clusterInvitations(c *cli.Context) error {
 	return show(c, all, func(w io.Writer) {
 		row(w, "ID", "EXPIRES", "BY")
 		for _, i := range all {
-			expires := age(i.Expires)
+			expires := human.Time(i.Expires)
 			if i.Expired {
 				expires += " (expired)"
 			}

@@ -20,6 +20,7 @@ import (
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/diagnose"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/blobstore/durable"
 )
@@ -65,7 +66,7 @@ func runDiagnose(c *cli.Context) error {
 	if name == "-" {
 		_, err = raw(c.App.Writer).Write(archive)
 	} else if err = durable.WriteInPlace(name, bytes.NewReader(archive), os.O_TRUNC, 0o600); err == nil {
-		_, err = fmt.Fprintf(c.App.Writer, "wrote %s, %s\n", name, size(int64(len(archive))))
+		_, err = fmt.Fprintf(c.App.Writer, "wrote %s, %s\n", name, human.Size(int64(len(archive))))
 	}
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 func diskCommand() *cli.Command {
@@ -62,7 +63,7 @@ func disk(c *cli.Context) error {
 		row(w)
 		row(w, "REPOSITORY", "SIZE", "FREES")
 		for _, r := range largest.Items {
-			row(w, r.Name, size(r.Bytes), size(r.OwnBytes))
+			row(w, r.Name, human.Size(r.Bytes), human.Size(r.OwnBytes))
 		}
 	})
 }
@@ -96,7 +97,7 @@ func diskUsageRows(w io.Writer, u api.DiskUsage) {
 		diskRow{"Log", u.Log, "the latest changes, in files of 64 MiB", true},
 		diskRow{"Reserve", u.Reserve, "released when the disk is full", true},
 		diskRow{"Other files", u.Other, "not of this registry", true},
-		diskRow{"Free", u.Free, fmt.Sprintf("of %s", size(u.Total)), true},
+		diskRow{"Free", u.Free, fmt.Sprintf("of %s", human.Size(u.Total)), true},
 	))
 	if u.Problem != "" && u.Inodes > 0 {
 		row(w, "Free inodes", u.FreeInodes, fmt.Sprintf("of %d", u.Inodes))
@@ -109,7 +110,7 @@ func diskUsageRows(w io.Writer, u api.DiskUsage) {
 func printRows(w io.Writer, rows []diskRow) {
 	for _, r := range rows {
 		if r.always || r.bytes > 0 {
-			row(w, r.name, size(r.bytes), r.remedy)
+			row(w, r.name, human.Size(r.bytes), r.remedy)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/bundle"
 	"skerry.dev/skerry/appliance/mirror/files"
 	"skerry.dev/skerry/appliance/oci/fileset"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
@@ -107,7 +108,7 @@ func uploadFiles(c *cli.Context) error {
 	}
 	result := uploaded{report, registryURL(c, client) + fileset.Path(image, "")}
 	return showFiles(c, result, report, func(w io.Writer) {
-		row(w, "Uploaded", count(report.Files, "file")+", "+size(report.Bytes)+"   "+report.Digest.String())
+		row(w, "Uploaded", count(report.Files, "file")+", "+human.Size(report.Bytes)+"   "+report.Digest.String())
 		row(w, "URL", result.URL)
 	})
 }
@@ -196,7 +197,7 @@ func downloadFiles(c *cli.Context) error {
 		return err
 	}
 	return showFiles(c, report, report, func(w io.Writer) {
-		text := count(report.Files, "file") + ", " + size(report.Bytes) + "   " + report.Digest.String()
+		text := count(report.Files, "file") + ", " + human.Size(report.Bytes) + "   " + report.Digest.String()
 		row(w, "Downloaded", strings.TrimSpace(text))
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 // gcNow runs skerry gc --now. It finds out with a dry run which images will be lost, asks the user, and then collects.
@@ -43,14 +44,14 @@ func confirmLoss(c *cli.Context, r api.CollectReport) error {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, loss)
 		return nil
 	}
-	yes, asked, err := ask(c, loss+fmt.Sprintf(" Free %s?", size(r.Bytes+r.UploadBytes)))
+	yes, asked, err := ask(c, loss+fmt.Sprintf(" Free %s?", human.Size(r.Bytes+r.UploadBytes)))
 	switch {
 	case err != nil:
 		return err
 	case !asked && r.Bytes+r.UploadBytes == 0:
 		return usagef("%s Nothing was changed. This would free no disk space; to do it anyway, repeat this with --yes", loss)
 	case !asked:
-		return usagef("%s Nothing was changed. To free %s, repeat this with --yes", loss, size(r.Bytes+r.UploadBytes))
+		return usagef("%s Nothing was changed. To free %s, repeat this with --yes", loss, human.Size(r.Bytes+r.UploadBytes))
 	case !yes:
 		return errors.New("not confirmed: nothing was changed")
 	}
@@ -63,11 +64,11 @@ func showFreed(c *cli.Context, r api.CollectReport) error {
 		if r.DryRun {
 			verb, lost = "Would free", "Would be lost for good"
 		}
-		row(w, verb, size(r.Bytes+r.UploadBytes), count(r.Blobs, "blob")+", "+count(r.Uploads, "interrupted upload"))
+		row(w, verb, human.Size(r.Bytes+r.UploadBytes), count(r.Blobs, "blob")+", "+count(r.Uploads, "interrupted upload"))
 		row(w, lost, count(r.Manifests, "deleted manifest"))
 		row(w, "In use", count(r.Kept, "blob"))
 		if r.Waiting > 0 {
-			row(w, "Kept for running pushes", size(r.WaitingBytes), "to "+strings.Join(r.Pushing, ", "))
+			row(w, "Kept for running pushes", human.Size(r.WaitingBytes), "to "+strings.Join(r.Pushing, ", "))
 		}
 		if r.InUse > 0 {
 			row(w, "Deleted, but in use", count(r.InUse, "manifest"), "skerry undelete brings them back")

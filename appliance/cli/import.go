@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -71,7 +72,7 @@ func importImages(c *cli.Context) error {
 		for _, i := range r.Images {
 			row(w, i.Repository, i.Tag, i.Digest)
 		}
-		row(w, count(len(r.Images), "image")+", "+size(r.Bytes)+" transferred")
+		row(w, count(len(r.Images), "image")+", "+human.Size(r.Bytes)+" transferred")
 	})
 	printNotes(c, r.Notes)
 	return errors.Join(err, notCarried(c, r.Lacking))

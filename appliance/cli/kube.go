@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 func kubeCommand() *cli.Command {
@@ -57,7 +58,7 @@ func kubeStatus(c *cli.Context) error {
 			if a.Tag != "" {
 				name += ":" + string(a.Tag)
 			}
-			row(w, name, a.Change, age(a.Time), a.Problem)
+			row(w, name, a.Change, human.Time(a.Time), a.Problem)
 		}
 	})
 }
@@ -73,7 +74,7 @@ func streamsState(s api.Streams) string {
 	case s.Oldest == nil:
 		return "lack " + count(s.Waiting, "change") + " that the cluster refuses"
 	}
-	return count(s.Waiting, "change") + " to send, the first since " + age(*s.Oldest)
+	return count(s.Waiting, "change") + " to send, the first since " + human.Time(*s.Oldest)
 }
 
 func firstOf(s api.Streams) string {

@@ -15,6 +15,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -114,7 +115,7 @@ func checkedBy(u api.User) string {
 	case u.StoppedSince.IsZero():
 		return u.LDAP + ": " + u.Stopped
 	}
-	return u.LDAP + ": " + u.Stopped + " there, " + age(u.StoppedSince)
+	return u.LDAP + ": " + u.Stopped + " there, " + human.Time(u.StoppedSince)
 }
 
 func ldapRows(w io.Writer, all []api.LDAPStatus) {

@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
@@ -229,7 +230,7 @@ func showRepositories(c *cli.Context, all []api.Repository, err error) error {
 	return show(c, all, func(w io.Writer) {
 		row(w, "REPOSITORY", "TAGS", "SIZE", "PUSHED", "LAST PULL", "BY")
 		for _, r := range all {
-			row(w, r.Name, r.Tags, size(r.Bytes), shortAge(r.Pushed), pullAge(r.LastPulled, r.Uncounted),
+			row(w, r.Name, r.Tags, human.Size(r.Bytes), human.ShortAge(r.Pushed), pullAge(r.LastPulled, r.Uncounted),
 				shorten(c, r.PushedBy, 16))
 		}
 	})
@@ -252,7 +253,7 @@ func listTags(c *cli.Context, client *api.Client, f api.Filter, repo string) err
 	return show(c, all, func(w io.Writer) {
 		row(w, "TAG", "DIGEST", "SIZE", "PUSHED", "LAST PULL", "PLATFORMS")
 		for _, t := range all {
-			row(w, shortTag(c, t.Tag), shortDigest(c, t.Digest), size(t.Bytes), shortAge(t.Pushed),
+			row(w, shortTag(c, t.Tag), shortDigest(c, t.Digest), human.Size(t.Bytes), human.ShortAge(t.Pushed),
 				pullAge(t.LastPulled, t.Uncounted), platforms(c, t))
 		}
 	})
@@ -265,7 +266,7 @@ func pullAge(last time.Time, uncounted bool) string {
 	if last.IsZero() {
 		return "never"
 	}
-	return shortAge(last)
+	return human.ShortAge(last)
 }
 
 // nothing prints a note on standard error if a table is empty. JSON and YAML need no note, because they show an empty
@@ -278,10 +279,10 @@ func nothing(c *cli.Context, n int, what string) {
 
 // shortDigest returns the first 12 characters of the hash, or all with --no-trunc.
 func shortDigest(c *cli.Context, d digest.Digest) string {
-	if untruncated(c) || d.Validate() != nil {
+	if untruncated(c) {
 		return d.String()
 	}
-	return d.Encoded()[:12]
+	return human.Digest(d)
 }
 
 // shortTag shortens the digest in a tag that cosign made, as in sha256-….sig.
@@ -289,11 +290,10 @@ func shortTag(c *cli.Context, t meta.Tag) string {
 	if t == "" {
 		return "<none>"
 	}
-	hash, suffix, _ := strings.Cut(string(t), ".")
-	if d := digest.Digest(strings.Replace(hash, "-", ":", 1)); d.Validate() != nil || untruncated(c) {
+	if untruncated(c) {
 		return string(t)
 	}
-	return strings.TrimSuffix(hash[:len("sha256-")+12]+"…."+suffix, ".")
+	return human.Tag(t)
 }
 
 // shorten cuts text to n characters, unless --no-trunc is set.
@@ -316,23 +316,4 @@ func platforms(c *cli.Context, t api.TaggedImage) string {
 		return all
 	}
 	return fmt.Sprintf("%s and %d more", t.Platforms[0], len(t.Platforms)-1)
-}
-
-// shortAge returns how long ago t was, in one unit, as in 5m ago.
-func shortAge(t time.Time) string {
-	if t.IsZero() {
-		return "-"
-	}
-	switch d := max(0, time.Since(t)); {
-	case d < time.Minute:
-		return fmt.Sprintf("%ds ago", d/time.Second)
-	case d < time.Hour:
-		return fmt.Sprintf("%dm ago", d/time.Minute)
-	case d < 2*day:
-		return fmt.Sprintf("%dh ago", d/time.Hour)
-	case d < 2*365*day:
-		return fmt.Sprintf("%dd ago", d/day)
-	default:
-		return fmt.Sprintf("%dy ago", d/(365*day))
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -60,9 +61,9 @@ func gc(c *cli.Context) error {
 		if r.DryRun {
 			verb = "Would remove"
 		}
-		row(w, verb, count(r.Blobs, "blob"), size(r.Bytes))
+		row(w, verb, count(r.Blobs, "blob"), human.Size(r.Bytes))
 		row(w, "", count(r.Manifests, "manifest"))
-		row(w, "Within the grace", count(r.Waiting, "blob"), size(r.WaitingBytes))
+		row(w, "Within the grace", count(r.Waiting, "blob"), human.Size(r.WaitingBytes))
 		row(w, "In use", count(r.Kept, "blob"))
 		if r.InUse > 0 {
 			row(w, "Deleted, but in use", count(r.InUse, "manifest"), "skerry undelete brings them back")
@@ -126,7 +127,7 @@ func prune(c *cli.Context) error {
 		row(w, "REPOSITORY", "TAG", "DIGEST", "SIZE", "WHY")
 		for _, items := range [][]meta.PrunedItem{r.Revisions, r.Manifests} {
 			for _, i := range items {
-				row(w, i.Repo, i.Tag, i.Digest, size(i.Size), i.Why)
+				row(w, i.Repo, i.Tag, i.Digest, human.Size(i.Size), i.Why)
 			}
 		}
 		verb := "deleted"
@@ -175,7 +176,7 @@ func scrub(c *cli.Context) error {
 		return err
 	}
 	err = show(c, r, func(w io.Writer) {
-		row(w, "Verified", count(r.Blobs, "blob"), size(r.Bytes))
+		row(w, "Verified", count(r.Blobs, "blob"), human.Size(r.Bytes))
 		row(w, "Orphans removed", r.Orphans)
 		for _, d := range r.Missing {
 			row(w, "Missing", d)

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 // meterEvery is the minimum time between two progress lines in JSON.
@@ -121,7 +122,7 @@ func (m *meter) broken(err error) error {
 		_ = json.NewEncoder(screen{m.err}).Encode(line) // the caller still reports err
 	default:
 		_, _ = fmt.Fprintf(screen{m.err}, "stopped at %s of %s; this goes on from there:\n  %s\n",
-			size(m.done), size(m.total), plain.Command(m.args...))
+			human.Size(m.done), human.Size(m.total), plain.Command(m.args...))
 	}
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 func mirrorCommand() *cli.Command {
@@ -58,7 +59,7 @@ func mirrorStatus(c *cli.Context) error {
 	return show(c, s.Upstreams, func(w io.Writer) {
 		row(w, "NAME", "STATE", "RATE", "SPEED", "THIS MONTH", "SAVED", "FORECAST", "LIMIT", "NOTE")
 		for _, u := range s.Upstreams {
-			row(w, u.Name, u.State, rate(u.Rate), rate(u.Speed), size(u.Used), size(u.Saved), size(u.Forecast),
+			row(w, u.Name, u.State, rate(u.Rate), rate(u.Speed), human.Size(u.Used), human.Size(u.Saved), human.Size(u.Forecast),
 				some(u.Monthly), upstreamNote(u))
 			for _, why := range u.Failing {
 				row(w, "", "", "", "", "", "", "", "", "not mirrored: "+strings.ReplaceAll(why, "\n", "; "))
@@ -92,16 +93,16 @@ func lineNote(l api.LineStatus, what string) string {
 func deltaRow(w io.Writer, d *api.DeltaStatus) {
 	if d != nil {
 		row(w, "Deltas", fmt.Sprintf("%s made since the start, sent %s; %s on this disk",
-			humanize.Comma(d.Made), english.Plural(int(d.Sent), "time", ""), size(d.Bytes)))
+			humanize.Comma(d.Made), english.Plural(int(d.Sent), "time", ""), human.Size(d.Bytes)))
 	}
 }
 
 // zoneRows adds the traffic of this month to the status, for each zone with a limited link.
 func zoneRows(w io.Writer, all []api.LineStatus) {
 	for _, z := range all {
-		month := size(z.Used) + " this month"
+		month := human.Size(z.Used) + " this month"
 		if z.Monthly > 0 {
-			month += " of " + size(z.Monthly)
+			month += " of " + human.Size(z.Monthly)
 		}
 		row(w, "Into zone", z.Name, z.State, month, lineNote(z, "copies"))
 	}
@@ -184,24 +185,24 @@ func planRows(w io.Writer, p api.MirrorPlan) {
 	for _, u := range p.Upstreams {
 		left, bound := "-", cmp.Or(u.BoundBy, "-")
 		if u.Left != nil {
-			left = size(*u.Left)
+			left = human.Size(*u.Left)
 		}
 		if u.Images == 0 && len(u.Errors) > 0 {
 			row(w, u.Registry, "-", "-", "-", rate(u.Rate), left, "-", bound)
 			continue
 		}
-		row(w, u.Registry, u.Images, size(u.Bytes), size(u.NewBytes), rate(u.Rate), left, lasts(u.Seconds), bound)
+		row(w, u.Registry, u.Images, human.Size(u.Bytes), human.Size(u.NewBytes), rate(u.Rate), left, lasts(u.Seconds), bound)
 	}
 	fresh := int64(0)
 	for _, u := range p.Upstreams {
 		fresh += u.NewBytes
 	}
 	if len(p.Upstreams) > 1 {
-		row(w, "total", p.Images, size(p.Bytes), size(fresh), "", "", lasts(p.Seconds))
+		row(w, "total", p.Images, human.Size(p.Bytes), human.Size(fresh), "", "", lasts(p.Seconds))
 	}
 	row(w)
 	if p.Disk != nil {
-		text := fmt.Sprintf("Disks: %s with all copies, of %s that may be filled", size(*p.Disk), size(*p.DiskFree))
+		text := fmt.Sprintf("Disks: %s with all copies, of %s that may be filled", human.Size(*p.Disk), human.Size(*p.DiskFree))
 		if tooSmall(p) {
 			text += ": too little"
 		}
@@ -222,14 +223,14 @@ func some(bytes int64) string {
 	if bytes == 0 {
 		return "-"
 	}
-	return size(bytes)
+	return human.Size(bytes)
 }
 
 func rate(bytes int64) string {
 	if bytes == 0 {
 		return "-"
 	}
-	return size(bytes) + "/s"
+	return human.Size(bytes) + "/s"
 }
 
 // lasts formats a duration with its two largest units. It returns "unknown" for nil.

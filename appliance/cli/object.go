@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -225,7 +226,7 @@ func since(t time.Time) string {
 	if t.IsZero() {
 		return "-"
 	}
-	return age(t)
+	return human.Time(t)
 }
 
 // abnormal returns the message of the first condition that is degraded, unavailable or progressing, or "".

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
 	"github.com/schollz/progressbar/v3"
 	"github.com/urfave/cli/v2"
@@ -89,31 +88,8 @@ func row(w io.Writer, cells ...any) {
 	_, _ = fmt.Fprintln(w)
 }
 
-func size(bytes int64) string { return humanize.IBytes(uint64(max(0, bytes))) }
-
 // count returns a number with its noun, for example 1 blob or 2 blobs.
 func count[T int | int64](n T, noun string) string { return english.Plural(int(n), noun, "") }
-
-// age formats t relative to now, for example "3 hours ago" or "90 days from now".
-func age(t time.Time) string {
-	now := time.Now()
-	if !t.After(now) {
-		return humanize.Time(t)
-	}
-	// Add half a minute, because a new token for 90 days would otherwise be listed with 89 days.
-	left := t.Add(time.Minute / 2).Sub(now)
-	switch {
-	case left < 2*time.Minute+time.Minute/2:
-		return humanize.Time(t)
-	case left < 2*time.Hour:
-		return fmt.Sprintf("%d minutes from now", left/time.Minute)
-	case left < 2*day:
-		return fmt.Sprintf("%d hours from now", left/time.Hour)
-	case left < 365*day:
-		return fmt.Sprintf("%d days from now", left/day)
-	}
-	return "on " + t.Local().Format(time.DateOnly)
-}
 
 func isTerminal(w io.Writer) bool {
 	f, is := w.(interface{ Fd() uintptr })

@@ -3,9 +3,9 @@ package cli
 import (
 	"fmt"
 	"io"
-	"strings"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 // pruningRows adds the automatic deletions to the status: the next run of the pruner, and the retention rules.
@@ -17,7 +17,7 @@ func pruningRows(w io.Writer, p api.PruningStatus) {
 		if r.Rules == 1 {
 			verb = " deletes tags "
 		}
-		rules := count(r.Rules, "rule") + verb + age(r.Next) + ": skerry prune --retention --dry-run"
+		rules := count(r.Rules, "rule") + verb + human.Time(r.Next) + ": skerry prune --retention --dry-run"
 		if r.Error != "" {
 			rules = "no tag is deleted: " + r.Error
 		}
@@ -28,9 +28,9 @@ func pruningRows(w io.Writer, p api.PruningStatus) {
 		row(w, "Pruning", "nothing is deleted: "+p.Error)
 	case p.Active && p.Next != nil:
 		row(w, "Pruning", fmt.Sprintf("keeps %s of each tag, and images younger than %s (skerry get imagepruner)",
-			count(p.KeepTagRevisions, "revision"), shortPeriod(p.KeepYoungerThan)))
+			count(p.KeepTagRevisions, "revision"), human.TrimDuration(p.KeepYoungerThan)))
 		row(w, "", fmt.Sprintf("deletes %s and %s %s",
-			count(p.Revisions, "tag revision"), count(p.Manifests, "manifest"), age(*p.Next)))
+			count(p.Revisions, "tag revision"), count(p.Manifests, "manifest"), human.Time(*p.Next)))
 		for _, name := range p.Images {
 			row(w, "", name)
 		}
@@ -43,15 +43,4 @@ func pruningRows(w io.Writer, p api.PruningStatus) {
 	case p.KeepYoungerThan != "": // an older registry does not report pruning
 		row(w, "Pruning", "suspended by the ImagePruner: "+nothing)
 	}
-}
-
-// shortPeriod leaves out the zeros at the end of a duration such as 1h0m0s.
-func shortPeriod(s string) string {
-	if rest, whole := strings.CutSuffix(s, "m0s"); whole {
-		s = rest + "m"
-	}
-	if rest, whole := strings.CutSuffix(s, "h0m"); whole {
-		s = rest + "h"
-	}
-	return s
 }

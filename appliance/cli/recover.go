@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 func clusterRecoverCommand() *cli.Command {
@@ -110,7 +111,7 @@ func explainRemainder(w io.Writer, r cluster.Remainder) error {
 		"    what came after the time above\n")
 	if r.LostBlobs > 0 {
 		fmt.Fprintf(&b, "  - %d of %d blobs (%s), of which only other nodes had a copy: push these images again\n",
-			r.LostBlobs, r.Blobs, size(r.LostBytes))
+			r.LostBlobs, r.Blobs, human.Size(r.LostBytes))
 	}
 	if r.Unconfirmed > 0 {
 		fmt.Fprintf(&b, "\nUp to %d entries at the end of the log may never have been acknowledged to anybody. "+

@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/storage/backup"
 )
 
@@ -62,7 +63,7 @@ func restore(c *cli.Context) error {
 		if r.Point != 0 {
 			row(w, "Point", r.Point)
 		}
-		row(w, "Restored", count(r.Blobs, "blob"), size(r.Bytes))
+		row(w, "Restored", count(r.Blobs, "blob"), human.Size(r.Bytes))
 		for _, d := range r.Damaged {
 			row(w, "Not in the backup", d)
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 // retain runs the rules of the RetentionPolicy objects.
@@ -50,7 +51,7 @@ func retentionRows(w io.Writer, r api.RetentionReport) {
 	}
 	until := r.Until.Local().Format(untilFormat)
 	if r.FreedBytes > 0 {
-		row(w, frees+size(r.FreedBytes)+" at the first garbage collection after "+until+".")
+		row(w, frees+human.Size(r.FreedBytes)+" at the first garbage collection after "+until+".")
 	} else {
 		row(w, frees+"no disk space, because other tags or images need the same layers.")
 	}

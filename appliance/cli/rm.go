@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
@@ -122,7 +123,7 @@ func freedRows(w io.Writer, r api.ImagesReport, names []string) {
 		frees = "This would free "
 	}
 	if r.FreedBytes > 0 {
-		row(w, frees+size(r.FreedBytes)+" at the first garbage collection after "+until+".")
+		row(w, frees+human.Size(r.FreedBytes)+" at the first garbage collection after "+until+".")
 	} else {
 		row(w, frees+"no disk space, because other tags or images need the same layers.")
 	}

@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -135,7 +136,7 @@ func roleList(c *cli.Context) error {
 	return show(c, grants, func(w io.Writer) {
 		row(w, "ROLE", "KIND", "WHO", "ON", "SINCE", "BY")
 		for _, g := range grants {
-			row(w, g.Role, g.Kind, g.Subject, g.On, age(g.Created), g.Actor)
+			row(w, g.Role, g.Kind, g.Subject, g.On, human.Time(g.Created), g.Actor)
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -131,7 +132,7 @@ func rolloutStatus(c *cli.Context) error {
 	return show(c, all, func(w io.Writer) {
 		row(w, "ROLLOUT", "STATE", "SITES READY", "IMAGES", "SIZE", "PROBLEM")
 		for _, r := range all.Rollouts {
-			row(w, r.Name, r.State, fmt.Sprintf("%d/%d", r.Ready, r.Sites), r.Images, size(r.Bytes), r.Problem)
+			row(w, r.Name, r.State, fmt.Sprintf("%d/%d", r.Ready, r.Sites), r.Images, human.Size(r.Bytes), r.Problem)
 		}
 		for _, r := range all.Rollouts {
 			section(w, "Images:", r.Names)

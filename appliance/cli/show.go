@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
@@ -128,8 +129,8 @@ func imageRows(w io.Writer, i api.Image) {
 	if i.Type != "" {
 		row(w, "Type", api.ArtifactLabel(i.Kind, i.Tag, i.Type))
 	}
-	row(w, "Size", size(i.Bytes))
-	row(w, "Pushed", strings.TrimSuffix(age(i.Pushed)+" by "+i.PushedBy, " by "))
+	row(w, "Size", human.Size(i.Bytes))
+	row(w, "Pushed", strings.TrimSuffix(human.Time(i.Pushed)+" by "+i.PushedBy, " by "))
 	row(w, "Last pull", lastPull(i))
 	switch i.InUse {
 	case "yes":
@@ -155,7 +156,7 @@ func lastPull(i api.Image) string {
 	if i.LastPulled.IsZero() {
 		return pullAge(i.LastPulled, i.Uncounted)
 	}
-	return age(i.LastPulled) + ", " + count(i.Pulls, "pull")
+	return human.Time(i.LastPulled) + ", " + count(i.Pulls, "pull")
 }
 
 func platformRows(c *cli.Context, w io.Writer, all []api.Platform) {
@@ -169,7 +170,7 @@ func platformRows(c *cli.Context, w io.Writer, all []api.Platform) {
 			row(w, p.Name(), shortDigest(c, p.Digest), "-", "not in this registry")
 			continue
 		}
-		row(w, p.Name(), shortDigest(c, p.Digest), size(p.Bytes), len(p.Layers))
+		row(w, p.Name(), shortDigest(c, p.Digest), human.Size(p.Bytes), len(p.Layers))
 	}
 }
 
@@ -181,7 +182,7 @@ func chosenRows(c *cli.Context, w io.Writer, p api.Platform) {
 	}
 	if run := p.Config; run != nil {
 		if !run.Created.IsZero() {
-			row(w, "Created", age(run.Created))
+			row(w, "Created", human.Time(run.Created))
 		}
 		for _, f := range []struct {
 			name  string
@@ -214,7 +215,7 @@ func layerRows(c *cli.Context, w io.Writer, all []api.Layer) {
 		row(w, "FILE", "SIZE", "DIGEST")
 	}
 	for _, l := range files {
-		row(w, l.File, size(l.Bytes), shortDigest(c, l.Digest))
+		row(w, l.File, human.Size(l.Bytes), shortDigest(c, l.Digest))
 	}
 	if len(files) == len(all) {
 		return
@@ -223,7 +224,7 @@ func layerRows(c *cli.Context, w io.Writer, all []api.Layer) {
 	row(w, "LAYER", "SIZE")
 	for _, l := range all {
 		if l.File == "" {
-			row(w, shortDigest(c, l.Digest), size(l.Bytes))
+			row(w, shortDigest(c, l.Digest), human.Size(l.Bytes))
 		}
 	}
 }
@@ -234,7 +235,7 @@ func aboutRows(c *cli.Context, w io.Writer, i api.Image) {
 		row(w)
 		row(w, "HISTORY", "DIGEST", "WHEN", "BY")
 		for _, e := range i.History {
-			row(w, e.Change, shortDigest(c, e.Digest), shortAge(e.Time), e.By)
+			row(w, e.Change, shortDigest(c, e.Digest), human.ShortAge(e.Time), e.By)
 		}
 	}
 	if len(i.Referrers) > 0 {

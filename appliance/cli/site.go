@@ -14,6 +14,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config/setting"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -250,7 +251,7 @@ func siteTable(w io.Writer, all []api.SiteStatus, wide bool) {
 	for _, s := range all {
 		toCome, disk := noValue, noValue
 		if s.ToComeBytes > 0 {
-			toCome = size(s.ToComeBytes)
+			toCome = human.Size(s.ToComeBytes)
 		}
 		if s.DiskPercent > 0 {
 			disk = fmt.Sprint(s.DiskPercent, " %")
@@ -287,7 +288,7 @@ func seen(s api.SiteStatus) string {
 	if s.Seen.IsZero() {
 		return "never"
 	}
-	return shortAge(s.Seen)
+	return human.ShortAge(s.Seen)
 }
 
 func labelText(labels map[string]string) string {
@@ -334,9 +335,9 @@ func siteDetails(w io.Writer, s api.CentreStatus) {
 		field("Problem:", s.Problem)
 	}
 	if !s.PausedUntil.IsZero() {
-		field("Paused until:", age(s.PausedUntil))
+		field("Paused until:", human.Time(s.PausedUntil))
 	}
-	field("Images:", fmt.Sprintf("%d of %d ready, %s to come", s.Ready, s.Images, size(s.ToComeBytes)))
+	field("Images:", fmt.Sprintf("%d of %d ready, %s to come", s.Ready, s.Images, human.Size(s.ToComeBytes)))
 	field("Ready by:", readyBy(s.SiteStatus))
 	field("Last contact:", seen(s.SiteStatus))
 	field("Last error:", s.Error)

@@ -16,6 +16,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror/bundle"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/carrier"
 )
@@ -92,7 +93,7 @@ func siteWrite(c *cli.Context) error {
 		for _, r := range result.Reports {
 			row(w, "Report", r.Name+": "+cmp.Or(ignored(r), fmt.Sprintf("%d of %d images", r.Ready, r.Images)))
 		}
-		row(w, "Wrote", fmt.Sprintf("%s: %s, %s, for %s", d, count(result.Images, "image"), size(result.Bytes),
+		row(w, "Wrote", fmt.Sprintf("%s: %s, %s, for %s", d, count(result.Images, "image"), human.Size(result.Bytes),
 			strings.Join(result.Sites, ", ")))
 		for _, note := range result.Notes {
 			row(w, "Note", note)
@@ -255,7 +256,7 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 	}
 	return errors.Join(show(c, result, func(w io.Writer) {
 		siteDetails(w, result.CentreStatus)
-		row(w, "Loaded:", size(result.LoadedBytes))
+		row(w, "Loaded:", human.Size(result.LoadedBytes))
 		switch {
 		case result.Report == "":
 		case c.String("report") != "":

@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 func statusCommand() *cli.Command {
@@ -59,10 +60,10 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 		row(w, "Zone", s.Zone)
 	}
 	row(w, "Version", s.Version)
-	row(w, "Started", age(s.Started))
+	row(w, "Started", human.Time(s.Started))
 	row(w, "Reads", yes(s.ReadReady))
 	row(w, "Writes", yes(s.WriteReady), s.WriteError)
-	row(w, "Disk", size(s.Disk.Free)+" free of "+size(s.Disk.Total), "pressure "+s.Disk.Pressure)
+	row(w, "Disk", human.Size(s.Disk.Free)+" free of "+human.Size(s.Disk.Total), "pressure "+s.Disk.Pressure)
 	if s.Partial {
 		clusterRows(w, s.Cluster)
 		findingRows(w, verdict.Findings)
@@ -88,8 +89,8 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 	row(w, "Repositories", s.Contents.Repositories)
 	row(w, "Tags", s.Contents.Tags)
 	row(w, "Manifests", s.Contents.Manifests)
-	row(w, "Blobs", s.Contents.Blobs, size(s.Contents.BlobBytes))
-	row(w, "Metadata", size(s.Contents.DatabaseBytes))
+	row(w, "Blobs", s.Contents.Blobs, human.Size(s.Contents.BlobBytes))
+	row(w, "Metadata", human.Size(s.Contents.DatabaseBytes))
 	pruningRows(w, s.Pruning)
 	backupRows(w, s.Backup)
 	clockRows(w, s.Clock)
@@ -119,7 +120,7 @@ func conditionRows(w io.Writer, all []api.Condition) {
 	row(w, "CONDITION", "STATUS", "SINCE", "REASON", "MESSAGE")
 	for _, c := range all {
 		lines := strings.Split(c.Message, "\n")
-		row(w, c.Type, c.Status, age(c.Since), c.Reason, lines[0])
+		row(w, c.Type, c.Status, human.Time(c.Since), c.Reason, lines[0])
 		for _, line := range lines[1:] {
 			row(w, "", "", "", "", line)
 		}
@@ -129,7 +130,7 @@ func conditionRows(w io.Writer, all []api.Condition) {
 // evictionRows shows how many cached blobs were evicted. e may be nil.
 func evictionRows(w io.Writer, e *api.EvictionStatus) {
 	if e != nil && e.Blobs > 0 {
-		row(w, "Evicted", count(e.Blobs, "cached blob")+", "+size(e.Bytes), "last "+age(e.Last))
+		row(w, "Evicted", count(e.Blobs, "cached blob")+", "+human.Size(e.Bytes), "last "+human.Time(e.Last))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
@@ -68,7 +69,7 @@ func tagHistory(c *cli.Context) error {
 	return show(c, history, func(w io.Writer) {
 		row(w, "GENERATION", "CHANGE", "DIGEST", "WHEN", "WHO")
 		for _, e := range history {
-			row(w, e.Generation, e.Change, e.Digest, age(e.Time), e.Actor)
+			row(w, e.Generation, e.Change, e.Digest, human.Time(e.Time), e.Actor)
 		}
 	})
 }
@@ -184,7 +185,7 @@ func listDeleted(c *cli.Context) error {
 	return show(c, deleted, func(w io.Writer) {
 		row(w, "NAME", "TAGS", "DELETED", "BY", "WHY", "GONE")
 		for _, d := range deleted {
-			row(w, deletedName(d), joinTags(d.Tags), age(d.Time), d.Actor, d.Reason, age(d.Until))
+			row(w, deletedName(d), joinTags(d.Tags), human.Time(d.Time), d.Actor, d.Reason, human.Time(d.Until))
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config/setting"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 func tokenCommand() *cli.Command {
@@ -92,12 +93,12 @@ func tokenList(c *cli.Context) error {
 		for _, t := range tokens {
 			expires := "never"
 			if !t.Expires.IsZero() {
-				expires = age(t.Expires)
+				expires = human.Time(t.Expires)
 			}
 			if t.Expired {
 				expires += " (expired)"
 			}
-			row(w, t.Name, expires, age(t.Created), t.Actor)
+			row(w, t.Name, expires, human.Time(t.Created), t.Actor)
 		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 // secretMax limits the length of a password or a token, in bytes. Tokens of Kubernetes and of OIDC issuers are long.
@@ -165,7 +166,7 @@ func userList(c *cli.Context) error {
 		}
 		line("NAME", "ADMIN", "LOGIN", "GROUPS", "CREATED")
 		for _, u := range users {
-			line(u.Name, yes(u.Admin), checkedBy(u), strings.Join(u.Groups, ","), age(u.Created))
+			line(u.Name, yes(u.Admin), checkedBy(u), strings.Join(u.Groups, ","), human.Time(u.Created))
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -182,9 +183,9 @@ func describe(a api.Activity, summary func(string) string) activity {
 	row.Object, row.Path = name, imagesRoot+name
 	switch {
 	case strings.Contains(a.Reference, ":"):
-		row.Object, row.Path = name+"@"+short(digest.Digest(a.Reference)), imagesRoot+name+"@"+a.Reference
+		row.Object, row.Path = name+"@"+human.Digest(digest.Digest(a.Reference)), imagesRoot+name+"@"+a.Reference
 	case a.Reference != "":
-		row.Object, row.Path = name+":"+shortTag(meta.Tag(a.Reference)), imagesRoot+name+":"+a.Reference
+		row.Object, row.Path = name+":"+human.Tag(meta.Tag(a.Reference)), imagesRoot+name+":"+a.Reference
 	}
 	return row
 }

@@ -9,6 +9,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -40,9 +41,9 @@ func (v *visit) copyImage(p place) error {
 
 // pointed redirects to the page to, with a result that names the image to which the tag now points.
 func (v *visit) pointed(i api.CopiedImage, to string) error {
-	r := result{Sign: "ok", Title: string(i.Repository) + ":" + string(i.Tag) + " points to " + short(i.Digest) + " now."}
+	r := result{Sign: "ok", Title: string(i.Repository) + ":" + string(i.Tag) + " points to " + human.Digest(i.Digest) + " now."}
 	if i.Was != "" && i.Was != i.Digest {
-		r.Lines = []string{"Before, it pointed to " + short(i.Was) + "."}
+		r.Lines = []string{"Before, it pointed to " + human.Digest(i.Was) + "."}
 	}
 	for _, why := range i.Lacking {
 		r.Sign = "warn"
@@ -70,7 +71,7 @@ func (v *visit) pointTag(repo meta.RepoName) error {
 			return err
 		}
 		return v.done(imagesRoot+name, result{
-			Sign: "warn", Title: "The image " + short(d) + " was deleted.",
+			Sign: "warn", Title: "The image " + human.Digest(d) + " was deleted.",
 			Lines: []string{"If the repository still lists it under Deleted, restore it first."},
 		})
 	}

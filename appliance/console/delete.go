@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/images/catalog"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -82,7 +83,7 @@ func changed(report api.ImagesReport, how string) string {
 	var tags []string
 	for _, i := range report.Images {
 		for _, t := range i.Tags {
-			tags = append(tags, shortTag(t))
+			tags = append(tags, human.Tag(t))
 		}
 	}
 	switch {
@@ -181,7 +182,7 @@ func (v *visit) deleteRepository(repo meta.RepoName) error {
 	q := question{
 		Crumbs: append(crumbsOf(repo), crumb{"Delete", v.r.URL.Path}), Title: "Delete the repository " + string(repo) + "?",
 		Lines: []string{
-			"It has " + many(own.Tags, "tag", "tags") + " and " + size(own.Bytes) + ".",
+			"It has " + many(own.Tags, "tag", "tags") + " and " + human.Size(own.Bytes) + ".",
 			"You can restore it afterwards. Images that are protected or in use stay.",
 		},
 		Label: "Type its name to delete it", Typed: typed, Button: "Delete it", Danger: true, Back: imagesRoot + string(repo),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -41,15 +42,15 @@ type deletedRow struct {
 func (r deletedRow) Name() string {
 	switch {
 	case r.Tag != "":
-		return string(r.Repo) + ":" + shortTag(r.Tag)
+		return string(r.Repo) + ":" + human.Tag(r.Tag)
 	case len(r.Tags) > 0:
 		var tags []string
 		for _, t := range r.Tags {
-			tags = append(tags, shortTag(t))
+			tags = append(tags, human.Tag(t))
 		}
 		return string(r.Repo) + ":" + listing(tags)
 	}
-	return string(r.Repo) + "@" + short(r.Digest)
+	return string(r.Repo) + "@" + human.Digest(r.Digest)
 }
 
 // Choice returns the checkbox of the row.
@@ -64,7 +65,7 @@ func (r deletedRow) Why() string {
 }
 
 // Left returns the time that remains to restore the image.
-func (r deletedRow) Left() string { return left(time.Until(r.Until)) }
+func (r deletedRow) Left() string { return human.Remaining(time.Until(r.Until)) }
 
 // key returns the sort key among rows with the same time.
 func (r deletedRow) key() string {

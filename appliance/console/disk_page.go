@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -97,7 +98,7 @@ func disksText(u api.DiskUsage, members []api.Member) string {
 			}
 		}
 	}
-	text := humanPercent(percent(total-free, total)) + " of " + size(total) + " in use"
+	text := humanPercent(percent(total-free, total)) + " of " + human.Size(total) + " in use"
 	if nodes > 1 {
 		text += " on " + many(nodes, "node", "nodes")
 	}
@@ -131,7 +132,7 @@ func kindsOf(u api.DiskUsage, p api.PruningStatus, now config.Config) []diskKind
 	return append(all,
 		diskKind{
 			diskLine: diskLine{"sk-wait", "Uploads, metadata, log", u.Uploads + u.Quarantine + u.Metadata + u.Log + u.Reserve},
-			Room:     "Of this, " + size(u.Reserve) + " is a reserve for a full disk.",
+			Room:     "Of this, " + human.Size(u.Reserve) + " is a reserve for a full disk.",
 		},
 		diskKind{diskLine: diskLine{"sk-other", "Other files", u.Other}, Room: "They do not belong to this registry."},
 	)
@@ -152,7 +153,7 @@ func collectionFacts(s api.Status, now config.Config) (all []fact) {
 		all = append(all, fact{"Retention rules", "run at", r.Next})
 	}
 	if e := s.Disk.Evicted; e != nil && e.Bytes > 0 {
-		all = append(all, fact{"Deleted from caches", size(e.Bytes) + ", last at", e.Last})
+		all = append(all, fact{"Deleted from caches", human.Size(e.Bytes) + ", last at", e.Last})
 	}
 	return all
 }
@@ -187,12 +188,12 @@ func (v *visit) postDisk(string) error {
 // freedReport returns the report of a garbage collection, with the figures that skerry gc prints.
 func freedReport(r api.CollectReport) (out report) {
 	bytes := r.Bytes + r.UploadBytes
-	out.Text = "Freed " + size(bytes) + "."
+	out.Text = "Freed " + human.Size(bytes) + "."
 	lost := "Lost for good"
 	if r.DryRun {
-		out.Text, lost = "This would free "+size(bytes)+".", "Would be lost for good"
+		out.Text, lost = "This would free "+human.Size(bytes)+".", "Would be lost for good"
 		if bytes > 0 {
-			out.Next = &offer{diskRoot, "free-now", "Free " + size(bytes) + " now", true}
+			out.Next = &offer{diskRoot, "free-now", "Free " + human.Size(bytes) + " now", true}
 		}
 	}
 	add := func(shown bool, name, text string) {
@@ -202,7 +203,7 @@ func freedReport(r api.CollectReport) (out report) {
 	}
 	add(r.Now || r.Manifests > 0, lost, many(r.Manifests, "deleted image or platform", "deleted images and platforms"))
 	add(r.Uploads > 0, "Interrupted uploads", humanize.Comma(int64(r.Uploads)))
-	add(r.Waiting > 0, "Kept for now", many(r.Waiting, "layer", "layers")+", "+size(r.WaitingBytes))
+	add(r.Waiting > 0, "Kept for now", many(r.Waiting, "layer", "layers")+", "+human.Size(r.WaitingBytes))
 	add(r.InUse > 0, "Deleted, but in use", many(r.InUse, "image", "images"))
 	add(r.Unsure != "", "Deleted images stay", r.Unsure)
 	add(r.BackupRuns, "A backup is running", "This node frees its space when the backup ends.")
@@ -231,10 +232,10 @@ func retain(dryRun bool) func(context.Context, *api.Client, func(report)) (repor
 		case r.Deleted == 0:
 			out.Text = "The rules delete no tag now."
 		case dryRun:
-			out.Text = "The rules delete " + tags + ". This frees " + size(r.FreedBytes) + "."
+			out.Text = "The rules delete " + tags + ". This frees " + human.Size(r.FreedBytes) + "."
 			out.Next = &offer{diskRoot, "retention-now", "Delete " + tags + " now", true}
 		default:
-			out.Text = "Deleted " + tags + ". The first garbage collection after the grace frees " + size(r.FreedBytes) + "."
+			out.Text = "Deleted " + tags + ". The first garbage collection after the grace frees " + human.Size(r.FreedBytes) + "."
 			out.Facts = []fact{{"Can be restored", "until", r.Until}}
 		}
 		return out, nil

@@ -2,20 +2,14 @@ package console
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
-	"time"
 
 	"github.com/dustin/go-humanize"
-	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
 )
-
-// size formats a number of bytes as skerry ls does.
-func size(bytes int64) string { return humanize.IBytes(uint64(max(0, bytes))) }
 
 // many formats a number with its noun: 1 tag, 1,284 repositories.
 func many[N int | int64](n N, one, more string) string {
@@ -23,64 +17,6 @@ func many[N int | int64](n N, one, more string) string {
 		return "1 " + one
 	}
 	return humanize.Comma(int64(n)) + " " + more
-}
-
-// ago formats an age, in one unit.
-func ago(d time.Duration) string {
-	const day = 24 * time.Hour
-	for _, unit := range []struct {
-		until, length time.Duration
-		name          string
-	}{
-		{time.Hour, time.Minute, " min ago"},
-		{day, time.Hour, " h ago"},
-		{14 * day, day, " days ago"},
-		{60 * day, 7 * day, " weeks ago"},
-		{2 * 365 * day, 30 * day, " months ago"},
-		{1 << 62, 365 * day, " years ago"},
-	} {
-		switch {
-		case d < time.Minute:
-			return "just now"
-		case d >= day && d < 2*day:
-			return "yesterday"
-		case d < unit.until:
-			return fmt.Sprint(int(d/unit.length)) + unit.name
-		}
-	}
-	return ""
-}
-
-// left formats a remaining time, in one unit.
-func left(d time.Duration) string {
-	const day = 24 * time.Hour
-	switch {
-	case d >= 2*day:
-		return fmt.Sprint(int(d/day)) + " days"
-	case d >= time.Hour:
-		return fmt.Sprint(int(d/time.Hour)) + " h"
-	}
-	return fmt.Sprint(max(0, int(d/time.Minute))) + " min"
-}
-
-// shortMax is how many characters of a hash are shown.
-const shortMax = 12
-
-func short(d digest.Digest) string {
-	if d.Validate() != nil {
-		return d.String()
-	}
-	return d.Encoded()[:shortMax]
-}
-
-// shortTag shortens the digest in a cosign tag such as sha256-….sig. It returns other tags unchanged.
-func shortTag(t meta.Tag) string {
-	tag := string(t)
-	hash, suffix, _ := strings.Cut(tag, ".")
-	if digest.Digest(strings.Replace(hash, "-", ":", 1)).Validate() != nil {
-		return tag
-	}
-	return strings.TrimSuffix(hash[:len("sha256-")+shortMax]+"…."+suffix, ".")
 }
 
 // artifact is [api.ArtifactLabel] as the console spells it.

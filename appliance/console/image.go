@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -65,7 +66,7 @@ func (v *visit) image(repo meta.RepoName, reference string) error {
 	}
 	name, by := string(repo)+":"+reference, reference
 	if i.Tag == "" {
-		name, by = string(repo)+"@"+reference, short(i.Digest)
+		name, by = string(repo)+"@"+reference, human.Digest(i.Digest)
 	}
 	p := imagePage{
 		Image: i, Name: name, Anonymous: v.who.Anonymous(),

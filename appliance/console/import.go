@@ -12,6 +12,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -83,7 +84,7 @@ func bring(q api.ImportRequest) func(context.Context, *api.Client, func(report))
 }
 
 func importReport(r api.ImportReport) (out report) {
-	out.Text = fmt.Sprintf("%s of %s came.", size(r.Bytes), size(r.TotalBytes))
+	out.Text = fmt.Sprintf("%s of %s came.", human.Size(r.Bytes), human.Size(r.TotalBytes))
 	done := newBar("sk-thin", out.Text, r.TotalBytes, share{"sk-own", r.Bytes})
 	out.Bar = &done
 	out.Columns = []string{"Image", "Result"}
@@ -116,9 +117,9 @@ func planReport(p api.MirrorPlan) (out report) {
 		out.Text = "No upstream has a mirror."
 		return out
 	}
-	out.Text = fmt.Sprintf("%s would come, of %s. Nothing was fetched.", size(p.Bytes), many(p.Images, "image", "images"))
+	out.Text = fmt.Sprintf("%s would come, of %s. Nothing was fetched.", human.Size(p.Bytes), many(p.Images, "image", "images"))
 	if p.Disk != nil && p.DiskFree != nil {
-		text := size(*p.Disk) + " with all copies, of " + size(*p.DiskFree) + " that may be filled"
+		text := human.Size(*p.Disk) + " with all copies, of " + human.Size(*p.DiskFree) + " that may be filled"
 		if *p.Disk > *p.DiskFree {
 			text += ": too little"
 		}
@@ -128,7 +129,7 @@ func planReport(p api.MirrorPlan) (out report) {
 	out.Columns = []string{"Registry", "Images", "Would come", "Takes", "Bound by", "Not in these figures"}
 	for _, u := range p.Upstreams {
 		out.add(row{Name: u.Registry, Cells: []string{
-			humanize.Comma(int64(u.Images)), size(u.Bytes), takes(u.Seconds), cmp.Or(u.BoundBy, "no limit"),
+			humanize.Comma(int64(u.Images)), human.Size(u.Bytes), takes(u.Seconds), cmp.Or(u.BoundBy, "no limit"),
 			strings.Join(u.Errors, "; "),
 		}})
 	}

@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -168,7 +169,7 @@ func roleOf(m api.Member) string {
 // copiesFacts returns the numbers of all blobs, and of the blobs that lack copies or are damaged.
 func copiesFacts(s api.Status) []fact {
 	all := []fact{{Name: "Layers and manifests", Text: fmt.Sprintf("%s, %s", many(s.Contents.Blobs, "file", "files"),
-		size(s.Contents.BlobBytes))}}
+		human.Size(s.Contents.BlobBytes))}}
 	if c := s.Cluster; c != nil {
 		all = append(all,
 			countFact("Wait for a copy", c.CopiesMissing),

@@ -9,6 +9,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -55,7 +56,7 @@ func (r robot) Ends() string {
 	case r.Expired:
 		return "has ended"
 	default:
-		return "in " + left(rest)
+		return "in " + human.Remaining(rest)
 	}
 }
 

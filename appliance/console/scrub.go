@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 // scrub compares every blob of this node with its digest.
@@ -14,7 +15,7 @@ func scrub(ctx context.Context, c *api.Client, tell func(report)) (report, error
 }
 
 func scrubReport(r api.ScrubReport) (out report) {
-	out.Text = fmt.Sprintf("Read %s of %s.", size(r.Bytes), size(r.TotalBytes))
+	out.Text = fmt.Sprintf("Read %s of %s.", human.Size(r.Bytes), human.Size(r.TotalBytes))
 	done := newBar("sk-thin", out.Text, r.TotalBytes, share{"sk-own", r.Bytes})
 	out.Bar = &done
 	out.Facts = []fact{

@@ -5,6 +5,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/health"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 // A state is a sentence about the registry, with a sign: ok, warn or bad.
@@ -54,7 +55,7 @@ func lastBackup(b *api.BackupStatus) string {
 	case b.Last.AgeSeconds == nil:
 		return "last backup of unknown age"
 	}
-	return "last backup " + ago(time.Duration(*b.Last.AgeSeconds)*time.Second)
+	return "last backup " + human.Ago(time.Duration(*b.Last.AgeSeconds)*time.Second)
 }
 
 func tokenNotices(tokens []api.Token, now time.Time) (all []notice) {

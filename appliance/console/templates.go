@@ -10,6 +10,8 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/meta"
 )
 
 //go:embed templates
@@ -39,16 +41,16 @@ func parsePages() *template.Template {
 		"sign": func(name, state string) (template.HTML, error) {
 			return drawn(name, " sk-"+state, `aria-hidden="true"`)
 		},
-		"ago":    func(t time.Time) string { return ago(time.Since(t)) },
+		"ago":    func(t time.Time) string { return human.Ago(time.Since(t)) },
 		"clock":  func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
 		"stamp":  func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
 		"moment": func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") },
-		"size":   size,
+		"size":   human.Size,
 		"number": humanize.Comma,
 		"text":   plain.Line,
 		"lines":  plain.Visible,
-		"short":  short,
-		"tag":    shortTag,
+		"short":  human.Digest,
+		"tag":    human.Tag[meta.Tag],
 		"role":   roleName,
 		// siteLabel is the label for the state of a site or of a rollout.
 		"siteLabel": siteLabel,

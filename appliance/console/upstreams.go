@@ -9,6 +9,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -65,9 +66,9 @@ func (v *visit) upstreams() error {
 	p := upstreamsPage{Jobs: v.Jobs.now(upstreamsRoot)}
 	for _, u := range s.Upstreams {
 		mirrors := mirrorsOf(objects[u.Name], u)
-		one := upstream{UpstreamStatus: u, Label: lineLabel(u.State), Month: size(u.Used), Note: lineNote(u)}
+		one := upstream{UpstreamStatus: u, Label: lineLabel(u.State), Month: human.Size(u.Used), Note: lineNote(u)}
 		if u.Monthly > 0 {
-			one.Month += " of " + size(u.Monthly)
+			one.Month += " of " + human.Size(u.Monthly)
 			one.Over = max(u.Used, u.Forecast) > u.Monthly
 			class := "sk-own"
 			if one.Over {
@@ -77,7 +78,7 @@ func (v *visit) upstreams() error {
 			one.Bar = &b
 		}
 		if u.Saved > 0 {
-			one.Month += ", " + size(u.Saved) + " saved"
+			one.Month += ", " + human.Size(u.Saved) + " saved"
 		}
 		switch failing, n := len(u.Failing), len(mirrors); {
 		case failing == 1:
@@ -138,13 +139,13 @@ func lineNote(u api.UpstreamStatus) string {
 
 // lineText returns the state of a network link, its usage and budget for this month, and its current speed.
 func lineText(l api.LineStatus) string {
-	text := l.State + ", " + size(l.Used)
+	text := l.State + ", " + human.Size(l.Used)
 	if l.Monthly > 0 {
-		text += " of " + size(l.Monthly)
+		text += " of " + human.Size(l.Monthly)
 	}
 	text += " this month"
 	if l.Speed > 0 {
-		text += ", " + size(l.Speed) + "/s"
+		text += ", " + human.Size(l.Speed) + "/s"
 	}
 	return text
 }

@@ -9,6 +9,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -115,9 +116,9 @@ func (p overviewPage) Terminal(host string) (all []command) {
 
 // About returns the number of tags and the size of the repository, as text.
 func (p repositoryPage) About() string {
-	about := fmt.Sprintf("%s · %s", many(p.Tags, "tag", "tags"), size(p.Bytes))
+	about := fmt.Sprintf("%s · %s", many(p.Tags, "tag", "tags"), human.Size(p.Bytes))
 	if p.Admin {
-		about += ", of which " + size(p.OwnBytes) + " only here"
+		about += ", of which " + human.Size(p.OwnBytes) + " only here"
 	}
 	return about
 }
@@ -164,9 +165,9 @@ func (p repositoryPage) Untagged() bool { return p.View == viewUntagged }
 // Choice returns the checkbox that selects an image.
 func (p repositoryPage) Choice(i api.TaggedImage) choice {
 	if i.Tag != "" {
-		return choice{"tag", string(i.Tag), shortTag(i.Tag)}
+		return choice{"tag", string(i.Tag), human.Tag(i.Tag)}
 	}
-	return choice{"digest", i.Digest.String(), short(i.Digest)}
+	return choice{"digest", i.Digest.String(), human.Digest(i.Digest)}
 }
 
 // What returns the platforms of an image without the prefix linux/, or the type of an artifact.

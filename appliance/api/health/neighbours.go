@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/dustin/go-humanize"
-
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 func upstreams(upstreams []api.UpstreamStatus) (all []Finding) {
@@ -26,7 +25,7 @@ func upstreams(upstreams []api.UpstreamStatus) (all []Finding) {
 		}
 		if u.Monthly > 0 && max(u.Used, u.Forecast) > u.Monthly {
 			all = append(all, Finding{
-				Warning, "BudgetLow", fmt.Sprintf("%s: %s of %s used this month.", u.Registry, size(u.Used), size(u.Monthly)),
+				Warning, "BudgetLow", fmt.Sprintf("%s: %s of %s used this month.", u.Registry, human.Size(u.Used), human.Size(u.Monthly)),
 				"When the budget is spent, only images that are here are served.",
 			})
 		}
@@ -39,8 +38,6 @@ func upstreams(upstreams []api.UpstreamStatus) (all []Finding) {
 	}
 	return all
 }
-
-func size(bytes int64) string { return humanize.IBytes(uint64(max(0, bytes))) }
 
 func webhooks(hooks []api.WebhookStatus) (all []Finding) {
 	for _, hook := range hooks {

@@ -8,9 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize"
-
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -110,7 +109,7 @@ func (m *Manager) obstacles(rest remainder, failure error) (all []string) {
 		case seen.Free == 0:
 			all = append(all, "the disk of node "+n.Name+" is full")
 		case seen.Free < needed:
-			all = append(all, fmt.Sprintf("node %s has no room for a blob of %s", n.Name, size(needed)))
+			all = append(all, fmt.Sprintf("node %s has no room for a blob of %s", n.Name, human.Size(needed)))
 		}
 	}
 	if staying == 0 && rest.blobs > 0 {
@@ -150,11 +149,9 @@ func (r remainder) String() string {
 		return ""
 	}
 	text := fmt.Sprintf(". Blobs that need a copy on another node: %d (%s): %s",
-		r.blobs, size(r.bytes), strings.Join(r.first, ", "))
+		r.blobs, human.Size(r.bytes), strings.Join(r.first, ", "))
 	if r.blobs > len(r.first) {
 		text += fmt.Sprintf(" and %d more", r.blobs-len(r.first))
 	}
 	return text
 }
-
-func size(bytes int64) string { return humanize.IBytes(uint64(max(0, bytes))) }

@@ -13,6 +13,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/registry/deletion"
 	"skerry.dev/skerry/kube/resource"
@@ -247,18 +248,18 @@ func (n *retention) apply(rule resource.RetentionRule, tags []candidate) []api.R
 		case within > 0 && n.wrong != nil:
 			c.Reason = n.wrong.Error()
 		case young(c.push.Time, rule.Within):
-			c.Reason = "pushed within " + short(rule.Within)
+			c.Reason = "pushed within " + human.Duration(rule.Within)
 		case young(c.push.Time, rule.Pulled):
-			c.Reason = "pushed within " + short(rule.Pulled)
+			c.Reason = "pushed within " + human.Duration(rule.Pulled)
 		case young(c.image, within):
-			c.Reason = "its image was pushed again within " + short(within)
+			c.Reason = "its image was pushed again within " + human.Duration(within)
 		case young(c.pulled, rule.Pulled):
-			c.Reason = "pulled within " + short(rule.Pulled)
+			c.Reason = "pulled within " + human.Duration(rule.Pulled)
 		case rule.Pulled > 0 && n.since.IsZero():
 			c.Reason = "the registry does not count pulls yet"
 		case young(n.since, rule.Pulled):
 			c.Reason = fmt.Sprintf("pulls are counted since %s, not for %s yet",
-				n.since.UTC().Format(time.DateOnly), short(rule.Pulled))
+				n.since.UTC().Format(time.DateOnly), human.Duration(rule.Pulled))
 		case rule.Suspend && n.q.Scheduled:
 			c.Reason = "the policy is suspended"
 		case n.chosen[c.Repository] != nil && !n.chosen[c.Repository][c.Tag]:
@@ -271,18 +272,6 @@ func (n *retention) apply(rule resource.RetentionRule, tags []candidate) []api.R
 	return all
 }
 
-// short returns a duration without trailing zeros, such as 720h.
-func short(d time.Duration) string {
-	s := d.String()
-	if strings.HasSuffix(s, "m0s") {
-		s = strings.TrimSuffix(s, "0s")
-	}
-	if strings.HasSuffix(s, "h0m") {
-		s = strings.TrimSuffix(s, "0m")
-	}
-	return s
-}
-
 // why returns the reason for a deletion.
 func why(r resource.RetentionRule) string {
 	var all []string
@@ -290,10 +279,10 @@ func why(r resource.RetentionRule) string {
 		all = append(all, fmt.Sprintf("not among the newest %d", r.Newest))
 	}
 	if r.Within > 0 {
-		all = append(all, "not pushed within "+short(r.Within))
+		all = append(all, "not pushed within "+human.Duration(r.Within))
 	}
 	if r.Pulled > 0 {
-		all = append(all, "not pulled within "+short(r.Pulled))
+		all = append(all, "not pulled within "+human.Duration(r.Pulled))
 	}
 	return strings.Join(all, ", ")
 }

@@ -7,8 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dustin/go-humanize"
-
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
@@ -64,7 +63,7 @@ func (g *Collector) MakeRoom(ctx context.Context) string {
 		return `there is nothing to collect yet: see with "skerry disk" what fills the disk, ` + then
 	}
 	return fmt.Sprintf(`"skerry gc --now" frees %s at once; if that is not enough, %s`,
-		humanize.IBytes(uint64(l.bytes)), then)
+		human.Size(l.bytes), then)
 }
 
 // freeable returns how many bytes "skerry gc --now" would free on this disk if no client were pushing.
