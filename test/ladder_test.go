@@ -20,7 +20,8 @@ const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash," +
 // wings are the folders of appliance, from top to bottom; "" is the root package, which joins the parts. A package may
 // import its own wing, the wings below it, and the packages beside appliance.
 var wings = []string{
-	"cli", "", "console", "status", "server", "diagnose", "sites", "mirror", "kubernetes", "images", "access",
+	"cli", "daemon", "",
+	"console", "status", "server", "diagnose", "sites", "mirror", "kubernetes", "images", "access",
 	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "oci", "trace", "plain",
 	"wait", "lru", "build",
 }
@@ -127,7 +128,7 @@ var doors = map[string][]string{
 		"test/kubelet/machine",
 	},
 	"github.com/BurntSushi/toml":             {"appliance/mirror/nodeconfig"},
-	"github.com/KimMachineGun/automemlimit/": {"appliance/cli"},
+	"github.com/KimMachineGun/automemlimit/": {"appliance/daemon"},
 	"github.com/Masterminds/semver/":         {"appliance/mirror/imageset", "kube/imageapi", "kube/resource"},
 	"github.com/ProtonMail/":                 {"appliance/mirror/release", "appliance/mirror/release/releasetest"},
 	"github.com/chromedp/":                   {"test/console"},

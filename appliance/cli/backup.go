@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/appliance/plain/screen"
 	"skerry.dev/skerry/appliance/storage/backup"
 )
 
@@ -135,7 +136,7 @@ func writeArchive(c *cli.Context, client *api.Client, file string) (err error) {
 	began := time.Now()
 	var r *backup.Report
 	if file == "-" {
-		r, err = takeBackup(c, client, raw(c.App.Writer))
+		r, err = takeBackup(c, client, screen.Raw(c.App.Writer))
 	} else {
 		r, err = archiveFile(c, client, file)
 	}

@@ -18,6 +18,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/daemon"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/storage/backup"
@@ -169,7 +170,7 @@ func listPoints(c *cli.Context, name string) error {
 
 // checkBackup verifies a backup directory or an archive.
 func checkBackup(c *cli.Context, name string) error {
-	log := newLogger(c.App.ErrWriter, "text", slog.LevelWarn)
+	log := daemon.NewLogger(c.App.ErrWriter, "text", slog.LevelWarn)
 	var all []backup.Verdict
 	failed := readBackup(c, name, "check", func(d *backup.Dir) (err error) {
 		all, err = d.Check(c.Context, c.Int("point"), log)

@@ -12,6 +12,9 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config/setting"
+	"skerry.dev/skerry/appliance/daemon"
+	"skerry.dev/skerry/appliance/daemon/settings"
+	"skerry.dev/skerry/appliance/plain/screen"
 	"skerry.dev/skerry/blobstore/stall"
 )
 
@@ -34,7 +37,7 @@ func usagef(format string, args ...any) error { return usageError{fmt.Errorf(for
 
 // Run runs one command line and returns the exit code. args[0] must be the name of the program.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	stdout, stderr = screen{stdout}, screen{stderr}
+	stdout, stderr = screen.New(stdout), screen.New(stderr)
 	app := newApp(stdout, stderr)
 	app.Metadata[metaArgs] = args
 	args = byName(args)
@@ -47,14 +50,12 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	}
 	if queue, ok := app.Metadata[metaQueue].(*stall.Queue); ok {
 		defer queue.Flush()
-		stderr = screen{queued{queue.NewLane(), raw(stderr)}}
+		stderr = screen.New(daemon.Queued(queue.NewLane(), screen.Raw(stderr)))
 	}
-	if toJournal(raw(stderr)) {
-		stderr = journalErrors{stderr}
-	}
+	stderr = daemon.ErrorOutput(stderr)
 	var usage usageError
 	var mistakes setting.Mistakes
-	var invalid invalidError
+	var invalid settings.InvalidError
 	switch {
 	case err == nil:
 		return exitOK

@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/daemon/settings"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -121,8 +122,8 @@ func flagValues(group, flag string) cli.BashCompleteFunc {
 	case "role --token":
 		return completeNames(tokens)
 	}
-	v := defaultValues()
-	for _, s := range settings(&v) {
+	v := settings.Defaults()
+	for _, s := range settings.Table(&v) {
 		if s.Key == flag {
 			return completeWords(s.Value.Choices()...)
 		}

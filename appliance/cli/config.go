@@ -2,18 +2,14 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance/cluster"
-	"skerry.dev/skerry/appliance/config"
-	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/config/setting"
+	"skerry.dev/skerry/appliance/daemon/settings"
 )
 
 func configCommand() *cli.Command {
@@ -70,113 +66,54 @@ type shownSetting struct {
 }
 
 func configShow(c *cli.Context) error {
-	conf, err := load(c)
+	conf, err := settings.Load(settingSources(c))
 	if err != nil {
 		return err
 	}
-	conf.warn(c.App.ErrWriter)
+	conf.WriteWarnings(c.App.ErrWriter)
 	if c.String("output") == "yaml" {
-		b, err := conf.table.YAML(conf.resolved.Origins)
+		b, err := conf.Table.YAML(conf.Resolved.Origins)
 		if err != nil {
 			return err
 		}
 		_, err = c.App.Writer.Write(b)
 		return err
 	}
-	shown := make([]shownSetting, len(conf.table))
-	for i, s := range conf.table {
-		shown[i] = shownSetting{s.Key, s.Shown(), conf.resolved.Origins[s.Key].Where}
+	shown := make([]shownSetting, len(conf.Table))
+	for i, s := range conf.Table {
+		shown[i] = shownSetting{s.Key, s.Shown(), conf.Resolved.Origins[s.Key].Where}
 		if s.Value.Shape() == setting.Many {
 			shown[i].Value = s.Value.Texts()
 		}
 	}
-	return show(c, shown, conf.rows)
-}
-
-// rows writes a table of all settings. Secret values are left out.
-func (conf *configuration) rows(w io.Writer) {
-	row(w, "KEY", "VALUE", "FROM")
-	for _, s := range conf.table {
-		row(w, s.Key, s.Shown(), conf.resolved.Origins[s.Key].Where)
-	}
-}
-
-func (conf *configuration) warn(w io.Writer) {
-	for _, text := range conf.resolved.Warnings {
-		_, _ = fmt.Fprintf(w, "warning: %s\n", text)
-	}
+	return show(c, shown, conf.WriteRows)
 }
 
 func configValidate(c *cli.Context) error {
 	if c.NArg() > 1 {
 		return usagef("%s wants one file at most", c.Command.FullName())
 	}
-	conf, err := (*configuration)(nil), error(nil)
-	if file := c.Args().First(); file != "" {
-		conf, err = loadFile(c, file, true, given(c))
-	} else {
-		conf, err = load(c)
-	}
-	conf.warn(c.App.ErrWriter)
+	from := settingSources(c)
+	from.File = cmp.Or(c.Args().First(), from.File)
+	conf, err := settings.Load(from)
+	conf.WriteWarnings(c.App.ErrWriter)
 	var mistakes setting.Mistakes
 	if err == nil || errors.As(err, &mistakes) && !mistakes.About("") {
-		err = conf.checkMachine(c.Context, c.App.ErrWriter, err)
+		err = conf.CheckMachine(c.Context, c.App.ErrWriter, err)
 	}
 	if errors.As(err, &mistakes) {
-		return invalidError{mistakes}
+		return settings.InvalidError{Mistakes: mistakes}
 	}
 	if err != nil {
 		return err
 	}
-	what := conf.file
+	what := conf.File
 	if what == "" {
 		what = "no configuration file; the rest"
 	}
 	_, err = fmt.Fprintf(c.App.Writer, "%s: valid\n", what)
 	return err
 }
-
-// checkMachine adds to the mistakes in found what the registry could not use on this machine.
-func (conf *configuration) checkMachine(ctx context.Context, warnings io.Writer, found error) error {
-	unit, err := conf.actAsRegistry(ctx)
-	if err != nil {
-		return errors.Join(found, err)
-	}
-	if strings.Contains(unit.Get("Environment"), "SKERRY_") || unit.Get("EnvironmentFiles") != "" {
-		_, _ = fmt.Fprintln(warnings, "warning: the variables in the unit are not checked; set them for this command, too")
-	}
-	if absolute(conf.file) == configDefault && found == nil { // any other file may be a draft
-		if err := unit.CheckRead(configDefault); err != nil {
-			return err
-		}
-	}
-	found = conf.conflicts(found, conf.pathConflicts(unit))
-	return conf.conflicts(found, conf.startConflicts(ctx))
-}
-
-// startConflicts returns the problems that would prevent a start on this machine, apart from the mistakes that load
-// finds.
-func (conf *configuration) startConflicts(ctx context.Context) []config.Conflict {
-	data, mounts := conf.values.Data, datadir.Mounts{Notes: mountNotes()}
-	if err := cmp.Or(mounts.CheckStart(data), datadir.CheckRestored(data)); err != nil {
-		return []config.Conflict{{Keys: []string{"data"}, Text: err.Error()}}
-	}
-	return append(conf.values.StartConflicts(ctx), cluster.JoinConflicts(conf.values.Config)...)
-}
-
-// checkStart returns the startConflicts as an error. This is not a usage error, because a supervisor must try again: a
-// missing file or address may appear later.
-func (conf *configuration) checkStart(ctx context.Context) error {
-	errs := []error{conf.checkVisible()}
-	for _, x := range conf.startConflicts(ctx) {
-		errs = append(errs, fmt.Errorf("%s: %s", x.Keys[0], x.Text))
-	}
-	return errors.Join(errs...)
-}
-
-// An invalidError has the mistakes that skerry config validate found. The exit code is 1 even if all mistakes are in
-// flags, because checking the flags is the job of that command.
-type invalidError struct{ setting.Mistakes }
 
 // referenceRow is one setting as the reference prints it.
 type referenceRow struct {
@@ -189,8 +126,8 @@ type referenceRow struct {
 }
 
 func configReference(c *cli.Context) error {
-	v := defaultValues()
-	table := settings(&v)
+	v := settings.Defaults()
+	table := settings.Table(&v)
 	if c.String("output") == "markdown" {
 		table.Markdown(c.App.Writer)
 		return nil
@@ -214,8 +151,8 @@ const exampleHead = `# What can be set for this machine; "skerry config validate
 `
 
 func configExample(c *cli.Context) error {
-	v := defaultValues()
-	table := settings(&v)
+	v := settings.Defaults()
+	table := settings.Table(&v)
 	flags := given(c)
 	resolved, err := table.Resolve(setting.Sources{Flags: flags})
 	if err != nil {

@@ -6,21 +6,15 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"path/filepath"
-	"strings"
-	"text/tabwriter"
 	"time"
-	"unicode"
 
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/config"
-	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/diagnose"
-	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/appliance/plain/screen"
 	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/blobstore/durable"
 )
@@ -64,7 +58,7 @@ func runDiagnose(c *cli.Context) error {
 		name = diagnoseFile(client.Base, time.Now())
 	}
 	if name == "-" {
-		_, err = raw(c.App.Writer).Write(archive)
+		_, err = screen.Raw(c.App.Writer).Write(archive)
 	} else if err = durable.WriteInPlace(name, bytes.NewReader(archive), os.O_TRUNC, 0o600); err == nil {
 		_, err = fmt.Fprintf(c.App.Writer, "wrote %s, %s\n", name, human.Size(int64(len(archive))))
 	}
@@ -92,54 +86,7 @@ func diagnoseFile(base string, at time.Time) string {
 func diagnoseFiles(c *cli.Context, found error) ([]byte, error) {
 	conf, err := machine(c) // after an error, conf has the settings that could be read
 	if c.IsSet("data") {
-		conf.values.Data = c.String("data")
+		conf.Values.Data = c.String("data")
 	}
-	return appliance.Diagnose(c.Context, conf.values.Config, conf.describe(), errors.Join(found, err))
-}
-
-// describe returns the settings in force and the recent log lines. It never waits for a reload or a reopening.
-func (p *process) describe() config.Process {
-	d := p.inForce.Load().describe()
-	d.Log = p.recent.Lines()
-	return d
-}
-
-// describe returns a table of the settings without secret values, and the secrets that the archive must hide.
-func (conf *configuration) describe() config.Process {
-	var b bytes.Buffer
-	tw := tabwriter.NewWriter(&b, 0, 4, 3, ' ', 0)
-	conf.rows(tw)
-	_ = tw.Flush() // never fails: it writes to memory
-	return config.Process{Settings: b.Bytes(), Secrets: conf.secrets()}
-}
-
-// secretWord is the minimum length of a word in a credentials file that counts as a secret.
-const secretWord = 16
-
-// secrets returns the values of secret settings, and the secrets in files.
-func (conf *configuration) secrets() (all []string) {
-	for _, s := range conf.table {
-		if s.Secret {
-			all = append(all, s.Value.Texts()...)
-		}
-	}
-	v := conf.values
-	for _, file := range []string{
-		v.Peers.SecretFile, v.Storage.KeyFile,
-		filepath.Join(v.Data, datadir.AdminPassword), filepath.Join(v.Data, datadir.ClusterSecret),
-	} {
-		text, err := plain.ReadFile(file)
-		if err != nil { // the file is not set, is missing, or is unreadable for this process
-			continue
-		}
-		all = append(all, strings.TrimSpace(string(text)))
-		for _, word := range strings.FieldsFunc(string(text), func(r rune) bool {
-			return unicode.IsSpace(r) || strings.ContainsRune(`"',=`, r)
-		}) {
-			if len(word) >= secretWord {
-				all = append(all, word)
-			}
-		}
-	}
-	return all
+	return appliance.Diagnose(c.Context, conf.Values.Config, conf.Describe(), errors.Join(found, err))
 }

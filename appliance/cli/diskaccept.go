@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/daemon/settings"
 )
 
 // acceptDisk runs skerry disk --accept. It only writes two marker files, so the registry does not have to run.
@@ -28,7 +29,7 @@ func acceptDisk(c *cli.Context) error {
 	} else if err != nil {
 		return fmt.Errorf("%s has no registry; name its data directory with --data: %w", data, err)
 	}
-	if err := becomeOwner(data); err != nil {
+	if err := settings.BecomeOwner(data); err != nil {
 		return err
 	}
 	dir := filepath.Join(data, datadir.Storage)

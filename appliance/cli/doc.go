@@ -1,9 +1,8 @@
 // Package cli is the command line. Each family of commands has its own file. A command is a thin layer over [appliance]
 // or over the control API of a running registry.
 //
-// The function settings returns one [setting.Table] with all settings of a node. The flags, the environment variables,
-// skerry.yaml, reloads and the reference in the manual are derived from that table. Packages below this one do not read
-// settings from files or variables, and do not handle signals.
+// Package daemon runs skerry serve, and its package settings has the table from which the flags of that command are
+// derived. Packages below these do not read settings from files or variables, and do not handle signals.
 //
 // The exit codes are:
 //

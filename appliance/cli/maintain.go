@@ -15,6 +15,8 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/daemon"
+	"skerry.dev/skerry/appliance/daemon/settings"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
@@ -248,17 +250,17 @@ func checkStopped(c *cli.Context, found func(meta.Problem)) error {
 	if err != nil {
 		return err
 	}
-	if err := (datadir.Mounts{Notes: mountNotes()}).Check(data); errors.Is(err, datadir.ErrNotMounted) {
+	if err := (datadir.Mounts{Notes: settings.MountNotes()}).Check(data); errors.Is(err, datadir.ErrNotMounted) {
 		return fmt.Errorf("no data to check: %w", err)
 	}
 	from, err := storage(c)
 	if err != nil {
 		return err
 	}
-	if err := becomeOwner(data); err != nil {
+	if err := settings.BecomeOwner(data); err != nil {
 		return err
 	}
-	log := newLogger(c.App.ErrWriter, "text", slog.LevelWarn)
+	log := daemon.NewLogger(c.App.ErrWriter, "text", slog.LevelWarn)
 	if c.Bool("repair") {
 		repaired, err := cluster.RepairMetadata(c.Context, data, log)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/daemon/settings"
 )
 
 // manualWidth limits the length of a line of text in the source of the manual page.
@@ -58,7 +59,7 @@ func (m manual) page(app *cli.App, date string) {
 	m.section("ENVIRONMENT")
 	m.line("Options that name a variable take its value where they are not given.")
 	m.section("FILES")
-	m.entry(configDefault, "what can be set for this machine; every key is an option of skerry serve")
+	m.entry(settings.DefaultFile, "what can be set for this machine; every key is an option of skerry serve")
 	m.entry("DATA/admin-password", "password of the account admin, made by the first start")
 	m.entry("DATA/trust/ca.crt", "certificate of the CA that clients must trust")
 	m.section("EXIT STATUS")

@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/appliance/plain/screen"
 )
 
 // meterEvery is the minimum time between two progress lines in JSON.
@@ -38,7 +39,7 @@ type meter struct {
 
 func newMeter(c *cli.Context, what string) *meter {
 	args, _ := c.App.Metadata[metaArgs].([]string)
-	w := raw(c.App.ErrWriter) // a bar needs control characters
+	w := screen.Raw(c.App.ErrWriter) // a bar needs control characters
 	return &meter{what: what, err: w, json: c.String("output") == "json" || !isTerminal(w), args: args}
 }
 
@@ -81,7 +82,7 @@ func (m *meter) show(done, total int64) {
 	if came := done - m.first; came > 0 {
 		line.Seconds = int64(now.Sub(m.began).Seconds() * float64(total-done) / float64(came))
 	}
-	_ = json.NewEncoder(screen{m.err}).Encode(line) // progress is optional
+	_ = json.NewEncoder(screen.New(m.err)).Encode(line) // progress is optional
 }
 
 // waits shows the reason for a pause, unless the pause is short or the reason was the last one shown.
@@ -94,13 +95,14 @@ func (m *meter) waits(why error, pause time.Duration) {
 	}
 	m.waiting = reason
 	if m.json {
-		_ = json.NewEncoder(screen{m.err}).Encode(progressLine{Doing: m.what, Done: m.done, Total: m.total, Waiting: reason})
+		line := progressLine{Doing: m.what, Done: m.done, Total: m.total, Waiting: reason}
+		_ = json.NewEncoder(screen.New(m.err)).Encode(line)
 		return
 	}
 	if m.bar != nil {
 		_ = m.bar.Clear() // the next call of show draws the bar again
 	}
-	_, _ = fmt.Fprintln(screen{m.err}, "waiting:", reason)
+	_, _ = fmt.Fprintln(screen.New(m.err), "waiting:", reason)
 }
 
 func (m *meter) end() {
@@ -119,9 +121,9 @@ func (m *meter) broken(err error) error {
 	case m.done == 0:
 	case m.json:
 		line := progressLine{Doing: m.what, Done: m.done, Total: m.total, GoOn: plain.Command(m.args...)}
-		_ = json.NewEncoder(screen{m.err}).Encode(line) // the caller still reports err
+		_ = json.NewEncoder(screen.New(m.err)).Encode(line) // the caller still reports err
 	default:
-		_, _ = fmt.Fprintf(screen{m.err}, "stopped at %s of %s; this goes on from there:\n  %s\n",
+		_, _ = fmt.Fprintf(screen.New(m.err), "stopped at %s of %s; this goes on from there:\n  %s\n",
 			human.Size(m.done), human.Size(m.total), plain.Command(m.args...))
 	}
 	return err

@@ -202,7 +202,8 @@ func planRows(w io.Writer, p api.MirrorPlan) {
 	}
 	row(w)
 	if p.Disk != nil {
-		text := fmt.Sprintf("Disks: %s with all copies, of %s that may be filled", human.Size(*p.Disk), human.Size(*p.DiskFree))
+		text := fmt.Sprintf("Disks: %s with all copies, of %s that may be filled",
+			human.Size(*p.Disk), human.Size(*p.DiskFree))
 		if tooSmall(p) {
 			text += ": too little"
 		}

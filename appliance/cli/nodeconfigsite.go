@@ -157,7 +157,8 @@ func siteCA(c *cli.Context, client *api.Client) ([]byte, error) {
 	if resp.StatusCode != http.StatusOK {
 		return nil, nil // the registry has no CA of its own, so runtimes use the CAs of the system
 	}
-	return io.ReadAll(io.LimitReader(resp.Body, configBytesMax))
+	const caBytesMax = 1 << 20
+	return io.ReadAll(io.LimitReader(resp.Body, caBytesMax))
 }
 
 // upstreams returns the upstreams that --upstream names, or all upstreams without that flag. A name may also be a

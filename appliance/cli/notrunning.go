@@ -7,6 +7,7 @@ import (
 
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/config/service"
+	"skerry.dev/skerry/appliance/daemon/settings"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -20,7 +21,7 @@ const runningMax = 5
 // registries that do run. The user may be in the wrong folder, where a start would create a second registry.
 func notRunning(data string, running []string) error {
 	data = absolute(data)
-	if err := (datadir.Mounts{Notes: mountNotes()}).Check(data); errors.Is(err, datadir.ErrNotMounted) {
+	if err := (datadir.Mounts{Notes: settings.MountNotes()}).Check(data); errors.Is(err, datadir.ErrNotMounted) {
 		return fmt.Errorf("%w on %s: %w", errNotRunning, data, err)
 	}
 	advice := ": start it with " + howToStart(data) + ", or name another one with --data or --server"

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/screen"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -98,7 +99,7 @@ func isTerminal(w io.Writer) bool {
 
 // bar returns a progress bar for bytes. The bar is invisible unless w is a terminal.
 func bar(w io.Writer, what string, total int64) *progressbar.ProgressBar {
-	w = raw(w) // a bar needs control characters
+	w = screen.Raw(w) // a bar needs control characters
 	return progressbar.NewOptions64(total,
 		progressbar.OptionSetWriter(w),
 		progressbar.OptionSetVisibility(isTerminal(w)),

@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/screen"
 )
 
 func passwdCommand() *cli.Command {
@@ -50,7 +51,7 @@ func userPasswd(c *cli.Context) error {
 	}
 	// A script that captures the output may still have the terminal as its input.
 	in, is := c.App.Reader.(*os.File)
-	if password == "" && !c.Bool("generate") && is && isTerminal(in) && isTerminal(raw(c.App.Writer)) {
+	if password == "" && !c.Bool("generate") && is && isTerminal(in) && isTerminal(screen.Raw(c.App.Writer)) {
 		if password, err = askNewPassword(c, in, args[0]); err != nil {
 			return err
 		}

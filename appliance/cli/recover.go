@@ -12,6 +12,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/cluster"
+	"skerry.dev/skerry/appliance/daemon"
+	"skerry.dev/skerry/appliance/daemon/settings"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 )
@@ -43,10 +45,10 @@ func clusterRecover(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := becomeOwner(data); err != nil {
+	if err := settings.BecomeOwner(data); err != nil {
 		return err
 	}
-	log := newLogger(c.App.ErrWriter, "text", slog.LevelError)
+	log := daemon.NewLogger(c.App.ErrWriter, "text", slog.LevelError)
 	var others []string
 	err = cluster.Recover(c.Context, data, log, func(r cluster.Remainder) error {
 		for _, n := range r.Others {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/daemon"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/storage/backup"
 )
@@ -47,7 +48,7 @@ func restore(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	log := newLogger(c.App.ErrWriter, "text", slog.LevelWarn)
+	log := daemon.NewLogger(c.App.ErrWriter, "text", slog.LevelWarn)
 	var r *backup.Report
 	err = readBackup(c, args[0], "restore", func(d *backup.Dir) (err error) {
 		r, err = d.Restore(c.Context, c.Int("point"), data, to, log)

@@ -13,7 +13,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/daemon"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/screen"
 )
 
 // evil is a name that would clear the screen, set the window title, reverse the text, and add a row to a table.
@@ -23,10 +25,10 @@ func TestTextOfOthersCommandsNoTerminal(t *testing.T) {
 	for _, format := range []string{"table", "json", "yaml"} {
 		var out, told bytes.Buffer
 		app := &cli.App{
-			Name: "test", Writer: screen{&out}, ErrWriter: screen{&told}, Flags: []cli.Flag{outputFlag()},
+			Name: "test", Writer: screen.New(&out), ErrWriter: screen.New(&told), Flags: []cli.Flag{outputFlag()},
 			Action: func(c *cli.Context) error {
-				newLogger(c.App.ErrWriter, format, slog.LevelInfo).Info(evil, "tag", evil)
-				newLogger(c.App.ErrWriter, "text", slog.LevelInfo).Info(evil, "tag", evil)
+				daemon.NewLogger(c.App.ErrWriter, format, slog.LevelInfo).Info(evil, "tag", evil)
+				daemon.NewLogger(c.App.ErrWriter, "text", slog.LevelInfo).Info(evil, "tag", evil)
 				newMeter(c, evil).show(1, 2)
 				return errors.Join(notCarried(c, []string{evil}),
 					show(c, map[string]string{"tag": evil}, func(w io.Writer) { row(w, "TAG", evil, "END") }))

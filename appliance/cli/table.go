@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/screen"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 
 // terminalWidth returns the number of columns of w, or 0 if w is no terminal.
 func terminalWidth(w io.Writer) int {
-	f, is := raw(w).(interface{ Fd() uintptr })
+	f, is := screen.Raw(w).(interface{ Fd() uintptr })
 	if !is {
 		return 0
 	}

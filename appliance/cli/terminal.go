@@ -7,6 +7,8 @@ import (
 	"syscall"
 
 	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/plain/screen"
 )
 
 // A terminal changes the bytes that pass through it, and reports no error. Users get one without noticing, from the
@@ -14,7 +16,7 @@ import (
 
 // notToTerminal returns a usage error if the name of an archive leads to a terminal. - means standard output.
 func notToTerminal(c *cli.Context, name string) error {
-	return notTerminal(c, name, raw(c.App.Writer), "redirect the output to a file")
+	return notTerminal(c, name, screen.Raw(c.App.Writer), "redirect the output to a file")
 }
 
 // notFromTerminal is like notToTerminal, but - means standard input.

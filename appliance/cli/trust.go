@@ -17,6 +17,7 @@ import (
 
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/daemon"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/tls"
 )
@@ -109,7 +110,7 @@ func localHost(c *cli.Context) string {
 	if data, err := dataDir(c); err == nil {
 		s, _ := connectSocket(data).Status(c.Context)
 		if at, err := netip.ParseAddrPort(s.Address); err == nil {
-			return strings.TrimSuffix(clientHost(net.TCPAddrFromAddrPort(at)), ":443")
+			return strings.TrimSuffix(daemon.ClientHost(net.TCPAddrFromAddrPort(at)), ":443")
 		}
 	}
 	return "localhost" + config.Defaults().Listen

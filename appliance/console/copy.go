@@ -2,6 +2,7 @@ package console
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 
@@ -41,7 +42,8 @@ func (v *visit) copyImage(p place) error {
 
 // pointed redirects to the page to, with a result that names the image to which the tag now points.
 func (v *visit) pointed(i api.CopiedImage, to string) error {
-	r := result{Sign: "ok", Title: string(i.Repository) + ":" + string(i.Tag) + " points to " + human.Digest(i.Digest) + " now."}
+	title := fmt.Sprintf("%s:%s points to %s now.", i.Repository, i.Tag, human.Digest(i.Digest))
+	r := result{Sign: "ok", Title: title}
 	if i.Was != "" && i.Was != i.Digest {
 		r.Lines = []string{"Before, it pointed to " + human.Digest(i.Was) + "."}
 	}

@@ -235,7 +235,8 @@ func retain(dryRun bool) func(context.Context, *api.Client, func(report)) (repor
 			out.Text = "The rules delete " + tags + ". This frees " + human.Size(r.FreedBytes) + "."
 			out.Next = &offer{diskRoot, "retention-now", "Delete " + tags + " now", true}
 		default:
-			out.Text = "Deleted " + tags + ". The first garbage collection after the grace frees " + human.Size(r.FreedBytes) + "."
+			out.Text = "Deleted " + tags + ". The first garbage collection after the grace frees " +
+				human.Size(r.FreedBytes) + "."
 			out.Facts = []fact{{"Can be restored", "until", r.Until}}
 		}
 		return out, nil

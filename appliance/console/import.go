@@ -117,7 +117,8 @@ func planReport(p api.MirrorPlan) (out report) {
 		out.Text = "No upstream has a mirror."
 		return out
 	}
-	out.Text = fmt.Sprintf("%s would come, of %s. Nothing was fetched.", human.Size(p.Bytes), many(p.Images, "image", "images"))
+	out.Text = fmt.Sprintf("%s would come, of %s. Nothing was fetched.",
+		human.Size(p.Bytes), many(p.Images, "image", "images"))
 	if p.Disk != nil && p.DiskFree != nil {
 		text := human.Size(*p.Disk) + " with all copies, of " + human.Size(*p.DiskFree) + " that may be filled"
 		if *p.Disk > *p.DiskFree {

@@ -25,7 +25,8 @@ func upstreams(upstreams []api.UpstreamStatus) (all []Finding) {
 		}
 		if u.Monthly > 0 && max(u.Used, u.Forecast) > u.Monthly {
 			all = append(all, Finding{
-				Warning, "BudgetLow", fmt.Sprintf("%s: %s of %s used this month.", u.Registry, human.Size(u.Used), human.Size(u.Monthly)),
+				Warning, "BudgetLow",
+				fmt.Sprintf("%s: %s of %s used this month.", u.Registry, human.Size(u.Used), human.Size(u.Monthly)),
 				"When the budget is spent, only images that are here are served.",
 			})
 		}

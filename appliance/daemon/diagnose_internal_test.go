@@ -1,4 +1,4 @@
-package cli
+package daemon
 
 import (
 	"archive/tar"
@@ -12,15 +12,16 @@ import (
 	"strings"
 	"testing"
 
+	"skerry.dev/skerry/appliance/daemon/settings"
 	"skerry.dev/skerry/appliance/diagnose"
 )
 
 // An archive must not contain a secret setting, or a secret from a file that a setting names, even if it was logged.
 func TestNoSecretSettingIsInADiagnosis(t *testing.T) {
-	conf := &configuration{values: defaultValues()}
-	conf.table = settings(&conf.values)
+	conf := &settings.Configuration{Values: settings.Defaults()}
+	conf.Table = settings.Table(&conf.Values)
 	secrets := map[string]string{}
-	for _, s := range conf.table {
+	for _, s := range conf.Table {
 		if s.Secret {
 			secrets[s.Key] = "needle-of-" + s.Key + ` with "quotes"`
 			if err := s.Value.Set([]string{secrets[s.Key]}); err != nil {
@@ -32,8 +33,8 @@ func TestNoSecretSettingIsInADiagnosis(t *testing.T) {
 		t.Fatalf("only %d settings are secret", len(secrets))
 	}
 	dir := t.TempDir()
-	conf.values.Data, conf.values.Peers.SecretFile = dir, filepath.Join(dir, "secret")
-	conf.values.Storage.KeyFile = filepath.Join(dir, "credentials")
+	conf.Values.Data, conf.Values.Peers.SecretFile = dir, filepath.Join(dir, "secret")
+	conf.Values.Storage.KeyFile = filepath.Join(dir, "credentials")
 	for file, text := range map[string]string{
 		"secret": "needle-in-cluster-secret-file\n", "admin-password": "needle-in-admin-password\n",
 		"credentials": "[default]\naws_secret_access_key = needle-in-storage-key-file\n",

@@ -1,4 +1,4 @@
-package cli
+package daemon
 
 import (
 	"context"
@@ -14,7 +14,9 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/setting"
+	"skerry.dev/skerry/appliance/daemon/settings"
 	"skerry.dev/skerry/appliance/diagnose"
 )
 
@@ -33,17 +35,17 @@ type process struct {
 	log        *slog.Logger
 	supervisor *supervisor
 	hangup     <-chan os.Signal
-	load       func() (*configuration, error)
+	sources    settings.Sources // for reloads
 
 	level   level
-	recent  diagnose.Recent               // the last lines of the log
-	inForce atomic.Pointer[configuration] // equals conf; for readers that must not wait for a reload
-	finding atomic.Pointer[string]        // see watchHealth; nil if there is none
+	recent  diagnose.Recent                        // the last lines of the log
+	inForce atomic.Pointer[settings.Configuration] // equals conf; for readers that must not wait for a reload
+	finding atomic.Pointer[string]                 // see watchHealth; nil if there is none
 
 	appliance *appliance.Appliance // replaced by reopen with mu held, between two calls of run
 
-	mu   sync.Mutex     // guards conf; held for a whole reload or reopening
-	conf *configuration // in force; a setting that needs a restart keeps its old value
+	mu   sync.Mutex              // guards conf; held for a whole reload or reopening
+	conf *settings.Configuration // in force; a setting that needs a restart keeps its old value
 }
 
 // live runs the appliance until ctx ends or the appliance fails, and closes it. If Run returns [appliance.ErrReopen],
@@ -170,7 +172,7 @@ func (p *process) supervise(ctx context.Context, stop <-chan struct{}) {
 // stopping notifies the supervisor that the process stops, and extends the timeout to cover the drain.
 func (p *process) stopping() {
 	p.mu.Lock()
-	limit := p.conf.values.DrainTimeout + stopMargin
+	limit := p.conf.Values.DrainTimeout + stopMargin
 	p.mu.Unlock()
 	p.supervisor.tell("STOPPING=1\nEXTEND_TIMEOUT_USEC=%d", limit.Microseconds())
 }
@@ -178,7 +180,7 @@ func (p *process) stopping() {
 // reopening notifies the supervisor that the process reloads, and extends the timeout to cover the reopening.
 func (p *process) reopening() {
 	p.mu.Lock()
-	limit := p.conf.values.DrainTimeout + reopenMax
+	limit := p.conf.Values.DrainTimeout + reopenMax
 	p.mu.Unlock()
 	p.supervisor.reloading()
 	p.supervisor.tell("EXTEND_TIMEOUT_USEC=%d", limit.Microseconds())
@@ -203,11 +205,11 @@ func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	p.supervisor.reloading()
 	defer p.supervisor.tell("READY=1")
 	report := api.ReloadReport{Changes: []api.SettingChange{}}
-	next, err := p.load()
+	next, err := settings.Load(p.sources)
 	var changes []setting.Change
 	if err == nil {
-		changes = next.table.Adopt(p.conf.table)
-		err = p.appliance.Reload(next.values.Config)
+		changes = next.Table.Adopt(p.conf.Table)
+		err = p.appliance.Reload(next.Values.Config)
 	} else {
 		p.appliance.ReopenFiles() // logrotate and certbot do not wait for a correct file
 	}
@@ -217,8 +219,8 @@ func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	}
 	p.conf = next
 	p.inForce.Store(next)
-	p.level.machine.Set(next.level())
-	next.logWarnings(ctx, p.log)
+	p.level.machine.Set(next.Level())
+	next.LogWarnings(ctx, p.log)
 	for _, c := range changes {
 		if c.Live {
 			p.log.InfoContext(ctx, "setting took effect", "key", c.Key, "from", c.From, "to", c.To)
@@ -227,19 +229,13 @@ func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 		}
 		report.Changes = append(report.Changes, api.SettingChange{Key: c.Key, From: c.From, To: c.To, Applied: c.Live})
 	}
-	p.log.InfoContext(ctx, "reloaded", "file", next.file, "changes", len(changes))
+	p.log.InfoContext(ctx, "reloaded", "file", next.File, "changes", len(changes))
 	return report, nil
 }
 
-// level returns the log level. Parsing cannot fail, because the table of settings has validated the value.
-func (conf *configuration) level() slog.Level {
-	var l slog.Level
-	_ = l.UnmarshalText([]byte(conf.values.LogLevel))
-	return l
-}
-
-func (conf *configuration) logWarnings(ctx context.Context, log *slog.Logger) {
-	for _, text := range conf.resolved.Warnings {
-		log.WarnContext(ctx, "configuration", "warning", text)
-	}
+// describe returns the settings in force and the recent log lines. It never waits for a reload or a reopening.
+func (p *process) describe() config.Process {
+	d := p.inForce.Load().Describe()
+	d.Log = p.recent.Lines()
+	return d
 }

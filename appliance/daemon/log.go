@@ -1,4 +1,4 @@
-package cli
+package daemon
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/plain/screen"
 	"skerry.dev/skerry/blobstore/stall"
 )
 
@@ -30,17 +31,17 @@ func (l *level) Level() slog.Level {
 	return l.machine.Level()
 }
 
-// newLogger returns a logger that writes to w. It writes text if format is "text", and JSON otherwise.
-func newLogger(w io.Writer, format string, level slog.Leveler) *slog.Logger {
+// NewLogger returns a logger that writes to w. It writes text if format is "text", and JSON otherwise.
+func NewLogger(w io.Writer, format string, level slog.Leveler) *slog.Logger {
 	return newCopiedLogger(w, io.Discard, format, level)
 }
 
-// newCopiedLogger is like newLogger, but copies each line to also. Writes to also must not fail.
+// newCopiedLogger is like NewLogger, but copies each line to also. Writes to also must not fail.
 func newCopiedLogger(w, also io.Writer, format string, level slog.Leveler) *slog.Logger {
-	w = raw(w) // the text handler escapes control characters itself
+	w = screen.Raw(w) // the text handler escapes control characters itself
 	opts := &slog.HandlerOptions{Level: level, ReplaceAttr: withNamedPaths}
 	if format != "text" {
-		return slog.New(slog.NewJSONHandler(io.MultiWriter(also, screen{w}), opts))
+		return slog.New(slog.NewJSONHandler(io.MultiWriter(also, screen.New(w)), opts))
 	}
 	if toJournal(w) {
 		opts.ReplaceAttr = withoutTime
@@ -65,6 +66,17 @@ func (t timed) Write(p []byte) (int, error) {
 type queued struct {
 	*stall.Lane
 	output io.Writer
+}
+
+// Queued returns a writer to lane, which is in front of output. [ErrorOutput] recognizes the journal behind it.
+func Queued(lane *stall.Lane, output io.Writer) io.Writer { return queued{lane, output} }
+
+// ErrorOutput returns a writer to w whose lines have the priority of errors, if w is connected to the journal.
+func ErrorOutput(w io.Writer) io.Writer {
+	if toJournal(screen.Raw(w)) {
+		return journalErrors{w}
+	}
+	return w
 }
 
 // toJournal reports whether w is connected to the journal of systemd. systemd names that stream in JOURNAL_STREAM; see

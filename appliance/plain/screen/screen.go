@@ -1,4 +1,6 @@
-package cli
+// Package screen escapes control characters in the output for users. So text from other registries, archives and flags
+// cannot send commands to the terminal.
+package screen
 
 import (
 	"encoding/json"
@@ -7,8 +9,9 @@ import (
 	"skerry.dev/skerry/appliance/plain"
 )
 
-// A screen escapes control characters in the output for users. So text from other registries, archives and flags cannot
-// send commands to the terminal. JSON is escaped in a way that keeps its value.
+// New returns a writer that escapes its output to w. JSON is escaped in a way that keeps its value.
+func New(w io.Writer) io.Writer { return screen{w} }
+
 type screen struct{ to io.Writer }
 
 // Write implements [io.Writer]. The caller must write whole characters, and JSON in one piece.
@@ -23,8 +26,8 @@ func (s screen) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// raw returns the writer behind a screen, for output that must not be escaped. It returns other writers unchanged.
-func raw(w io.Writer) io.Writer {
+// Raw returns the writer behind a screen, for output that must not be escaped. It returns other writers unchanged.
+func Raw(w io.Writer) io.Writer {
 	if s, is := w.(screen); is {
 		return s.to
 	}

@@ -1,10 +1,11 @@
-package cli
+package settings
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -15,13 +16,14 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/config/service"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // actAsRegistry gives a process of root the rights with which the registry will use this configuration, permanently.
 // It returns the unit whose sandbox will apply.
-func (conf *configuration) actAsRegistry(ctx context.Context) (service.Unit, error) {
-	owner, _ := errors.AsType[*datadir.OwnerError](datadir.CheckOwner(conf.values.Data))
-	packaged := conf.file != "" && filepath.Dir(absolute(conf.file)) == filepath.Dir(configDefault)
+func (conf *Configuration) actAsRegistry(ctx context.Context) (service.Unit, error) {
+	owner, _ := errors.AsType[*datadir.OwnerError](datadir.CheckOwner(conf.Values.Data))
+	packaged := conf.File != "" && filepath.Dir(conf.absoluteFile()) == filepath.Dir(DefaultFile)
 	unit := service.Unit{}
 	if packaged || owner != nil {
 		installed, err := service.Installed(ctx)
@@ -37,13 +39,13 @@ func (conf *configuration) actAsRegistry(ctx context.Context) (service.Unit, err
 		gid, _ := strconv.Atoi(u.Gid)
 		return unit, becomeUser(uid, gid, strings.Fields(unit.Get("Group")+" "+unit.Get("SupplementaryGroups"))...)
 	}
-	return unit, becomeOwner(conf.values.Data)
+	return unit, BecomeOwner(conf.Values.Data)
 }
 
 // pathConflicts returns the paths and ports that this process, in the sandbox of unit, is not allowed to use.
 // It skips the settings in except.
-func (conf *configuration) pathConflicts(unit service.Unit, except ...string) (found []config.Conflict) {
-	for _, s := range conf.table {
+func (conf *Configuration) pathConflicts(unit service.Unit, except ...string) (found []config.Conflict) {
+	for _, s := range conf.Table {
 		var err error
 		switch value := strings.Join(s.Value.Texts(), ""); {
 		case value == "", slices.Contains(except, s.Key):
@@ -59,12 +61,12 @@ func (conf *configuration) pathConflicts(unit service.Unit, except ...string) (f
 	return found
 }
 
-// ownPathConflicts is pathConflicts for the registry itself. A backup disk that hangs must not delay its start.
-func (conf *configuration) ownPathConflicts() []config.Conflict {
+// OwnPathConflicts is pathConflicts for the registry itself. A backup disk that hangs must not delay its start.
+func (conf *Configuration) OwnPathConflicts() []config.Conflict {
 	return conf.pathConflicts(service.Unit{}, "backup-dir")
 }
 
-func (conf *configuration) checkPath(unit service.Unit, key, path string) error {
+func (conf *Configuration) checkPath(unit service.Unit, key, path string) error {
 	if unit.Exists() && !filepath.IsAbs(path) && unit.Get("WorkingDirectory") == "" {
 		if _, err := os.Stat("/" + path); err != nil {
 			return fmt.Errorf("the service looks for %s in /: give an absolute path", path)
@@ -80,14 +82,14 @@ func (conf *configuration) checkPath(unit service.Unit, key, path string) error 
 		if absent(path) { // a backup disk may be unplugged
 			return nil
 		}
-		return cmp.Or(unit.CheckWrite(path), unit.CheckUnmountable(path, conf.values.Data))
+		return cmp.Or(unit.CheckWrite(path), unit.CheckUnmountable(path, conf.Values.Data))
 	}
 	return unit.CheckRead(path)
 }
 
 // checkDataDirs checks the data directory, and the directories in it that may be links to other disks.
 func checkDataDirs(unit service.Unit, data string) error {
-	if errors.Is((datadir.Mounts{Notes: mountNotes()}).Check(data), datadir.ErrNotMounted) {
+	if errors.Is((datadir.Mounts{Notes: MountNotes()}).Check(data), datadir.ErrNotMounted) {
 		return nil // startConflicts reports it
 	}
 	if err := unit.CheckWrite(data); err != nil {
@@ -112,12 +114,12 @@ func checkDataDirs(unit service.Unit, data string) error {
 	return nil
 }
 
-// withPathAdvice adds the remedies for unusable paths to the error of a start.
-func (conf *configuration) withPathAdvice(err error) error {
-	if conf.resolved.Origins == nil { // the file was not read, so the paths are only the defaults
+// WithPathAdvice adds the remedies for unusable paths to the error of a start.
+func (conf *Configuration) WithPathAdvice(err error) error {
+	if conf.Resolved.Origins == nil { // the file was not read, so the paths are only the defaults
 		return err
 	}
-	for _, x := range conf.ownPathConflicts() {
+	for _, x := range conf.OwnPathConflicts() {
 		err = fmt.Errorf("%w\n%s: %s", err, x.Keys[0], x.Text)
 	}
 	return err
@@ -125,11 +127,43 @@ func (conf *configuration) withPathAdvice(err error) error {
 
 // checkVisible returns an error if the data or the audit log would be written to a temporary substitute for their
 // directory.
-func (conf *configuration) checkVisible() error {
-	for _, path := range []string{conf.values.Data, conf.values.AuditLog} {
+func (conf *Configuration) checkVisible() error {
+	for _, path := range []string{conf.Values.Data, conf.Values.AuditLog} {
 		if path != "" && datadir.Hidden(path) {
 			return fmt.Errorf("the sandbox of the service hides %s", path)
 		}
 	}
 	return nil
+}
+
+// CheckDataPath returns an error if the path of a data directory has a typo, unless the directory exists.
+func CheckDataPath(path string) error {
+	if typo := plain.StrayInPath(path); typo != nil && absent(path) {
+		return fmt.Errorf("data directory %q: %w", path, typo)
+	}
+	return nil
+}
+
+func absent(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// MountNotes returns the directory that records on which disks this user has registries. It returns "" if the user has
+// no home directory.
+func MountNotes() string {
+	state := os.Getenv("XDG_STATE_HOME")
+	if home := os.Getenv("HOME"); state == "" && home != "" {
+		state = filepath.Join(home, ".local", "state")
+	}
+	if state == "" {
+		return ""
+	}
+	return filepath.Join(state, "skerry", "mounts")
+}
+
+// absoluteFile returns the absolute path of the configuration file, or "" if the working directory is unknown.
+func (conf *Configuration) absoluteFile() string {
+	path, _ := filepath.Abs(conf.File)
+	return path
 }

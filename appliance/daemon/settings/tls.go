@@ -1,13 +1,12 @@
-package cli
+package settings
 
 import (
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/setting"
 )
 
 // tlsSettings returns the settings for the certificate of the registry and for client certificates.
-func tlsSettings(c *appliance.Config) setting.Table {
+func tlsSettings(c *config.Config) setting.Table {
 	return append(setting.Table{
 		{
 			Key:   "tls",
@@ -36,7 +35,7 @@ func tlsSettings(c *appliance.Config) setting.Table {
 }
 
 // acmeSettings returns the settings for certificates from an ACME server.
-func acmeSettings(c *appliance.Config) setting.Table {
+func acmeSettings(c *config.Config) setting.Table {
 	return setting.Table{
 		{
 			Key: "acme-directory", Value: setting.Text(&c.ACMEDirectory), Default: "Let's Encrypt",

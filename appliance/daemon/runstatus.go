@@ -1,10 +1,12 @@
-package cli
+package daemon
 
 import (
 	"context"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 
 	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/wait"
@@ -18,7 +20,7 @@ func (p *process) status() string {
 	s := p.appliance.State()
 	switch {
 	case s.Reads != nil:
-		return fmt.Sprintf("%v: %s running", s.Reads, count(s.Running, "request"))
+		return fmt.Sprintf("%v: %s running", s.Reads, english.Plural(int(s.Running), "request", ""))
 	case s.Writes != nil && s.LacksBlobs:
 		return fmt.Sprintf("neither blobs nor writes are served: %v", s.Writes)
 	case s.Writes != nil:

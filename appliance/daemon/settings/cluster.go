@@ -1,12 +1,12 @@
-package cli
+package settings
 
 import (
-	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/setting"
 )
 
 // clusterSettings returns the settings with which nodes find each other and form a cluster.
-func clusterSettings(c *appliance.Config) setting.Table {
+func clusterSettings(c *config.Config) setting.Table {
 	return setting.Table{
 		{
 			Key: "join", Value: setting.Text(&c.Join),
