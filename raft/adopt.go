@@ -93,7 +93,7 @@ func adopt(cfg Config, stored []byte, then func(*Node, position) error) (err err
 	switch {
 	case n.Diverged(), agreed.contradicts(entryID{at.index, at.term}):
 		return ErrDiverged
-	case n.vote.term() < agreed.term:
+	case n.vote.term() < max(1, agreed.term): // a start has replaced a missing file by an empty one
 		return ErrVoteLost
 	case n.vote.term() < at.term:
 		if err := n.vote.SetUint64(keyTerm(), at.term); err != nil {

@@ -182,6 +182,17 @@ func TestCorruptLastAppendIsNotTakenForATornOne(t *testing.T) {
 	})
 }
 
+func TestStoppedNodeNeedsNoEntryOfItsLastElection(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		h, commands := written(t)
+		election := lastSegment(t, h)
+		n, _ := h.ready(t)
+		closeNode(t, n)
+		election.write(t, election.end+8, []byte("junk"))
+		goesOn(t, h, commands)
+	})
+}
+
 func TestLostVoteHaltsPermanently(t *testing.T) {
 	inFakeTime(t, func(t *testing.T) {
 		h, commands := written(t)

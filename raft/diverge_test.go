@@ -64,6 +64,7 @@ func TestNodeStopsIfTheLeaderLacksAnAppliedEntry(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inFakeTime(t, func(t *testing.T) {
 				m, rest := forget(t, c.lost, c.later, func(cfg *raft.Config) { cfg.SnapshotThreshold = c.threshold })
+				<-time.After(time.Second) // until the others have compacted
 				m.restart(t)
 				wantDiverged(t, m)
 				proposeTo(t, rest, "the others continue")

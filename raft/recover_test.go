@@ -108,10 +108,11 @@ func TestLostPartsAreMissed(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		lost []string // below the home
+		want error
 	}{
-		{"vote", []string{"log/vote"}},
-		{"vote and log", []string{"log"}},
-		{"log and database", []string{"log/*.wal", "log/wal-meta.db", "db"}},
+		{"vote", []string{"log/vote"}, raft.ErrVoteLost},
+		{"vote and log", []string{"log"}, raft.ErrVoteLost},
+		{"log and database", []string{"log/*.wal", "log/wal-meta.db", "db"}, raft.ErrMismatch},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inFakeTime(t, func(t *testing.T) {
@@ -130,9 +131,17 @@ func TestLostPartsAreMissed(t *testing.T) {
 						}
 					}
 				}
-				_, err := raft.Start(h.cfg, openLedger(t, filepath.Join(h.dir, "db")))
-				if !errors.Is(err, raft.ErrMismatch) {
+				l := openLedger(t, filepath.Join(h.dir, "db"))
+				n, err := raft.Start(h.cfg, l)
+				if err == nil {
+					err = n.Damage()
+					closeNode(t, n)
+				}
+				if !errors.Is(err, c.want) {
 					t.Errorf("start: %v", err)
+				}
+				if _, position := l.Durable(); position != nil && !errors.Is(raft.Adopt(h.cfg, position), c.want) {
+					t.Error("a snapshot hides the loss")
 				}
 			})
 		})

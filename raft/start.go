@@ -154,11 +154,11 @@ func (n *Node) reconcile(at position) error {
 	switch term := n.vote.term(); {
 	case last.index == 0 && at.index == 0 && term > 1 && !n.cfg.Join:
 		return fmt.Errorf("%w: %s was at term %d, but the log is missing; restore a backup", ErrMismatch, n.cfg.Dir, term)
-	case term > 0 && term < last.term:
-		return fmt.Errorf("%w: it is at term %d, and the log at %d", ErrVoteLost, term, last.term)
-	case term < max(at.term, last.term):
+	case term < last.term, term == 0 && at.term > 0:
+		return fmt.Errorf("%w: it is missing, or older than term %d", ErrVoteLost, max(at.term, last.term))
+	case term < at.term:
 		return fmt.Errorf("%w: %s was at term %d, but its file \"vote\" is at %d; check whether it was replaced",
-			ErrMismatch, n.cfg.Dir, max(at.term, last.term), term)
+			ErrMismatch, n.cfg.Dir, at.term, term)
 	case last.index == 0 || first > at.index:
 		return nil
 	case last.index >= at.index:

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
+	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
 )
 
@@ -63,6 +65,10 @@ func repairTail(dir string, log checkedLog) error {
 			return fmt.Errorf("remove an interrupted append: %w", err)
 		}
 	}
+	// A killed process may have left its last writes in the page cache only, and this one will acknowledge them.
+	if err := errors.Join(syncFile(segmentPath(dir, *tail)), syncFile(filepath.Join(dir, metadb.FileName))); err != nil {
+		return err
+	}
 	if good.sealed == 0 {
 		return nil
 	}
@@ -91,5 +97,17 @@ func cutTail(path string, end int64) (err error) {
 		return err
 	}
 	_ = allocate(f, size) // best effort; see segments
-	return f.Sync()
+	return nil
+}
+
+// syncFile makes a file durable, if it exists.
+func syncFile(path string) error {
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
 }

@@ -73,7 +73,7 @@ func (c *Cluster) checkID() error {
 // checkMember returns what the file member must have, and an error if it differs.
 func (c *Cluster) checkMember() (*Member, error) {
 	self, err := c.db.Node(c.Server)
-	if c.Member == nil || err != nil {
+	if c.Member == nil || err != nil || c.ID() == "" {
 		return nil, nil // there is nothing to compare
 	}
 	want := &Member{Cluster: c.ID(), Node: self.ID}
