@@ -214,6 +214,113 @@ groups:
             Every push waits for that several times. Look at what else writes to the disk (iostat -x), at its health (smartctl),
             and whether it is a network file system, which Skerry should not have.
 
+      - alert: SkerryStalled
+        expr: skerry_health_stalled > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} has a stalled component: {{ $labels.component }}."
+          runbook: >-
+            Run skerry status on this node. Check its disks with dmesg, and the program that reads its log.
+
+      - alert: SkerryLogLinesDropped
+        expr: increase(skerry_log_dropped_lines_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} has dropped {{ $labels.kind }} lines."
+          runbook: >-
+            Check journald or the container runtime, and the disk of the logs.
+
+      - alert: SkerryStaleReads
+        expr: rate(skerry_registry_stale_reads_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} serves tags that may be stale."
+          runbook: >-
+            Run skerry status on this node. It reaches no leader, or cannot apply changes.
+
+      - alert: SkerryNodeBehind
+        expr: rate(skerry_registry_behind_reads_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} refuses pulls, because it is behind its leader."
+          runbook: >-
+            Check the disk, the load and the network of this node.
+
+      - alert: SkerryMetadataCorrupt
+        expr: skerry_meta_corrupt > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} has corrupt metadata."
+          runbook: >-
+            Run skerry status on this node. It shows why the node cannot repair itself.
+
+      - alert: SkerryPeerCorrupt
+        expr: skerry_cluster_corrupt_nodes > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} has a peer with corrupt metadata."
+          runbook: >-
+            Run skerry status. It names the node and the remedy.
+
+      - alert: SkerryLogCorrupt
+        expr: skerry_raft_log_corrupt > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} has a corrupt metadata log."
+          runbook: >-
+            Run skerry status on this node. A cluster repairs the log if the other nodes have a quorum.
+
+      - alert: SkerryMetadataRepaired
+        expr: time() - (skerry_meta_repaired_timestamp_seconds > 0) < 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} has repaired corrupt metadata."
+          runbook: >-
+            Check the disk and the memory of this node. Replace the disk if this happens again.
+
+      - alert: SkerryLogRepaired
+        expr: >-
+          skerry_raft_log_repairs_total > 0
+          unless skerry_raft_log_repairs_total == skerry_raft_log_repairs_total offset 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} has repaired its metadata log."
+          runbook: >-
+            Check the disk and the memory of this node. Replace the disk if this happens again.
+
+      - alert: SkerryMetadataUnverified
+        expr: skerry_meta_unverified > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} cannot verify its metadata."
+          runbook: >-
+            Run skerry status on this node, and look for read errors with dmesg.
+
+      - alert: SkerryDeletionSuspended
+        expr: skerry_meta_deletion_suspended > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} has suspended garbage collection and pruning."
+          runbook: >-
+            Run skerry status on this node. It shows why the metadata is in doubt.
+
+      - alert: SkerrySpareCopyMissing
+        expr: skerry_meta_spare_missing > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Skerry {{ $labels.instance }} has no spare copy of its metadata."
+          runbook: >-
+            Free disk space. Until then, only a backup can replace corrupt metadata.
+
       - alert: SkerryNodeAway
         expr: max by (job) (skerry_cluster_nodes{state="away"}) > 0
         for: 5m

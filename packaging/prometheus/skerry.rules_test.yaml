@@ -255,6 +255,150 @@ tests:
         eval_time: 40m
         exp_samples: [{labels: '{alertname="SkerryDiskSlow", instance="a"}', value: 1}]
 
+  - name: a node that has a stalled component, beside one that is well
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x80}
+      - {series: 'skerry_health_stalled{job="skerry", instance="a"}', values: 0x20 1x60}
+      - {series: 'skerry_health_stalled{job="skerry", instance="b"}', values: 0x10 1 0x70}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="SkerryStalled", instance="a"}', value: 1}]
+
+  - name: a node that has dropped lines, beside one that is well
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x80}
+      - {series: 'skerry_log_dropped_lines_total{job="skerry", instance="a"}', values: 0x20 9x60}
+      - {series: 'skerry_log_dropped_lines_total{job="skerry", instance="b"}', values: 9x80}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="SkerryLogLinesDropped", instance="a"}', value: 1}]
+
+  - name: a node that serves tags that may be stale, beside one that is well
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x80}
+      - {series: 'skerry_registry_stale_reads_total{job="skerry", instance="a"}', values: 0x20 1+1x60}
+      - {series: 'skerry_registry_stale_reads_total{job="skerry", instance="b"}', values: 0x5 9x75}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="SkerryStaleReads", instance="a"}', value: 1}]
+
+  - name: a node that refuses pulls, because it is behind its leader, beside one that is well
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x80}
+      - {series: 'skerry_registry_behind_reads_total{job="skerry", instance="a"}', values: 0x20 1+1x60}
+      - {series: 'skerry_registry_behind_reads_total{job="skerry", instance="b"}', values: 0x5 9x75}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="SkerryNodeBehind", instance="a"}', value: 1}]
+
+  - name: a node that has corrupt metadata, beside one that is well
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x80}
+      - {series: 'skerry_meta_corrupt{job="skerry", instance="a"}', values: 0x20 1x60}
+      - {series: 'skerry_meta_corrupt{job="skerry", instance="b"}', values: 0x10 1 0x70}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="SkerryMetadataCorrupt", instance="a"}', value: 1}]
+
+  - name: a node that has a peer with corrupt metadata, beside one that is well
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x80}
+      - {series: 'skerry_cluster_corrupt_nodes{job="skerry", instance="a"}', values: 0x20 1x60}
+      - {series: 'skerry_cluster_corrupt_nodes{job="skerry", instance="b"}', values: 0x10 1 0x70}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="SkerryPeerCorrupt", instance="a"}', value: 1}]
+
+  - name: a node that has a corrupt metadata log, beside one that is well
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x80}
+      - {series: 'skerry_raft_log_corrupt{job="skerry", instance="a"}', values: 0x20 1x60}
+      - {series: 'skerry_raft_log_corrupt{job="skerry", instance="b"}', values: 0x10 1 0x70}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="SkerryLogCorrupt", instance="a"}', value: 1}]
+
+  - name: a node that has repaired corrupt metadata, beside one that is well
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x80}
+      - {series: 'skerry_meta_repaired_timestamp_seconds{job="skerry", instance="a"}', values: 0x20 1260x60}
+      - {series: 'skerry_meta_repaired_timestamp_seconds{job="skerry", instance="b"}', values: 0x80}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="SkerryMetadataRepaired", instance="a"}', value: 1}]
+
+  - name: a node that has repaired its metadata log, beside one that is well
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x80}
+      - {series: 'skerry_raft_log_repairs_total{job="skerry", instance="a"}', values: 0x20 1x60}
+      - {series: 'skerry_raft_log_repairs_total{job="skerry", instance="b"}', values: 0x80}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="SkerryLogRepaired", instance="a"}', value: 1}]
+
+  - name: a node that cannot verify its metadata, beside one that is well
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x80}
+      - {series: 'skerry_meta_unverified{job="skerry", instance="a"}', values: 0x20 1x60}
+      - {series: 'skerry_meta_unverified{job="skerry", instance="b"}', values: 0x10 1 0x70}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="SkerryMetadataUnverified", instance="a"}', value: 1}]
+
+  - name: a node that has suspended garbage collection and pruning, beside one that is well
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x80}
+      - {series: 'skerry_meta_deletion_suspended{job="skerry", instance="a"}', values: 0x20 1x60}
+      - {series: 'skerry_meta_deletion_suspended{job="skerry", instance="b"}', values: 0x10 1 0x70}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="SkerryDeletionSuspended", instance="a"}', value: 1}]
+
+  - name: a node that has no spare copy of its metadata, beside one that is well
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x80}
+      - {series: 'skerry_meta_spare_missing{job="skerry", instance="a"}', values: 0x20 1x60}
+      - {series: 'skerry_meta_spare_missing{job="skerry", instance="b"}', values: 0x10 1 0x70}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="SkerrySpareCopyMissing", instance="a"}', value: 1}]
+
   - name: a node that is away, and whose copies cannot be made elsewhere
     interval: 1m
     input_series:
