@@ -187,7 +187,19 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request, id identity) erro
 	if rest, ok := strings.CutPrefix(path, pathPublic); ok && strings.HasPrefix(rest, "/") {
 		return h.public(w, r, id)
 	}
-	call, method := h.blob, http.MethodGet
+	call, method := h.route(path)
+	if call == nil {
+		return fmt.Errorf("%w: %.200q", ErrUnknownCall, path)
+	}
+	if r.Method != method && (method != http.MethodGet || r.Method != http.MethodHead) {
+		return fmt.Errorf("%w: method %.20q of %s", ErrUnknownCall, r.Method, path)
+	}
+	return call(w, r)
+}
+
+// route returns the function and the HTTP method for a path. The function is nil if the path is unknown.
+func (h *handler) route(path string) (call func(http.ResponseWriter, *http.Request) error, method string) {
+	method = http.MethodGet
 	switch {
 	case path == pathCommands:
 		call, method = h.command, http.MethodPost
@@ -225,13 +237,10 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request, id identity) erro
 		call, method = h.join, http.MethodPost
 	case path == pathHello:
 		call, method = h.hello, http.MethodPost
-	case !strings.HasPrefix(path, pathBlobs):
-		return fmt.Errorf("%w: %.200q", ErrUnknownCall, path)
+	case strings.HasPrefix(path, pathBlobs):
+		call = h.blob
 	}
-	if r.Method != method && (method != http.MethodGet || r.Method != http.MethodHead) {
-		return fmt.Errorf("%w: method %.20q of %s", ErrUnknownCall, r.Method, path)
-	}
-	return call(w, r)
+	return call, method
 }
 
 // readBody reads a body of at most so many bytes. It returns an error if the body is incomplete, because the request

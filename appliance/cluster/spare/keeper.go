@@ -73,6 +73,8 @@ func NewKeeper(cfg Config) *Keeper {
 }
 
 // Retain must be called before each truncation of the log. It returns the last entry that may be deleted.
+//
+//nolint:contextcheck // the log calls it without a context, and the copy is small
 func (k *Keeper) Retain() uint64 {
 	if !k.cfg.Single() {
 		return noFloor
