@@ -26,14 +26,14 @@ func (i *transfer) importParts(ctx context.Context, as meta.Tag, d digest.Digest
 		}
 	}
 	origin := i.originOf(d)
-	var root graph.Node
+	var arrived []graph.Node // the root first, and each index before its entries
 	g, err := i.walk(ctx, origin, func(ctx context.Context, n graph.Node) error {
 		origin.arrived(n)
-		if n.Digest == d {
-			root = n
-			return i.storeRoot(ctx, as, n, origin.thorough)
+		err := i.storeNode(ctx, as, n, origin.thorough)
+		if err == nil {
+			arrived = append(arrived, n)
 		}
-		return gapIfRejected(n, i.storePart(ctx, n, origin.thorough))
+		return gapIfRejected(n, err)
 	})
 	if err != nil {
 		return err
@@ -41,16 +41,17 @@ func (i *transfer) importParts(ctx context.Context, as meta.Tag, d digest.Digest
 	if err := i.fetchBlobs(ctx, &g); err != nil {
 		return err
 	}
+	if err := i.restore(ctx, as, arrived); err != nil {
+		return err
+	}
 	if err := i.tagAttachments(ctx, &g); err != nil {
 		return err
 	}
-	if as != "" && !i.names(as, d) {
-		if err := i.setTag(ctx, as, root); err != nil {
-			return err
-		}
-		if err := i.fetchBlobs(ctx, &g); err != nil { // blobs may have been evicted while no tag protected them
-			return err
-		}
+	if err := i.setTag(ctx, as, arrived[0]); err != nil {
+		return err
+	}
+	if err := i.fetchBlobs(ctx, &g); err != nil { // blobs may have been evicted while no tag protected them
+		return err
 	}
 	origin.finished(g)
 	i.reportGaps(g)
@@ -87,9 +88,27 @@ func (i *transfer) tagsFirst(as meta.Tag) bool {
 	return i.hasTag(as) && slices.ContainsFunc(rules, func(r meta.TagRule) bool { return r.Protects(i.repo, as) })
 }
 
-// storeRoot stores the manifest of an image without its tag. The image policy judges it even if it is here already.
-func (i *transfer) storeRoot(ctx context.Context, as meta.Tag, n graph.Node, thorough bool) error {
-	if i.names(as, n.Digest) {
+// restore stores the manifests again that were pruned during a long download, while no tag protected them.
+func (i *transfer) restore(ctx context.Context, as meta.Tag, nodes []graph.Node) error {
+	for _, n := range nodes {
+		_, _, err := i.Meta.StatManifest(i.repo, n.Digest)
+		if meta.Absent(err) {
+			err = i.storeNode(ctx, as, n, false)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// storeNode stores a manifest of the image that is to get the tag as. The image policy judges the root with that tag,
+// even if the manifest is here already.
+func (i *transfer) storeNode(ctx context.Context, as meta.Tag, n graph.Node, thorough bool) error {
+	switch {
+	case n.Parent != "":
+		return i.storePart(ctx, n, thorough)
+	case i.names(as, n.Digest):
 		return i.amend(ctx, n, thorough)
 	}
 	return i.store(ctx, n, cache.Wanted{Later: as})

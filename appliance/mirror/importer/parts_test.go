@@ -179,3 +179,18 @@ func TestALongRunListsTheTagsAgain(t *testing.T) {
 		w.wantStored("acd")
 	})
 }
+
+func TestPartsThatArePrunedDuringTheDownloadComeBack(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.store.takes.Store(int64(time.Minute))
+		referrer := w.far.image("", "b", w.far.image("1", "a", ""))
+		w.node.set(hourly(""))
+		w.pass(2 * look)
+		w.wantTags()
+		w.must(w.meta.DeleteManifest(w.t.Context(), app, referrer, "pruner"))
+		w.pass(3 * time.Minute)
+		w.wantTags("1")
+		_, _, err := w.meta.StatManifest(app, referrer)
+		w.must(err)
+	})
+}
