@@ -67,7 +67,8 @@ func TestSignaturesHoldAfterEveryRoute(t *testing.T) {
 
 	arm64 := loaded.run("crane", "digest", "--platform", "linux/arm64", loaded.ref("team/copy:1"))
 	loaded.skerry("rm", "team/copy:"+strings.Replace(arm64, ":", "-", 1)+".sig")
-	says(t, loaded.refuse(sigstoreSkopeo(), loaded.signedPull(source, "team/copy:1", "arm64")...), "A signature was required")
+	words := loaded.refuse(sigstoreSkopeo(), loaded.signedPull(source, "team/copy:1", "arm64")...)
+	says(t, words, "A signature was required")
 }
 
 // pushSignedIndex pushes team/app:1. cosign signs the index and each platform, by tags and by referrers.

@@ -32,7 +32,7 @@ func newWorld(t testing.TB) world {
 		Term: func(context.Context) (uint64, error) { return 1, nil },
 	})}
 	w.put(resource.SiteKind, "ship", `{"metadata":{"name":"ship"}}`)
-	w.put(loginKind, "ship", fmt.Sprintf(`{"secretHash":%q}`, sites.HashSecret(shipSecret)))
+	w.put(string(loginKind), "ship", fmt.Sprintf(`{"secretHash":%q}`, sites.HashSecret(shipSecret)))
 	w.put(resource.RolloutKind, "base", `{"metadata":{"name":"base"},"spec":{"images":[{"repository":"app"}]}}`)
 	return w
 }

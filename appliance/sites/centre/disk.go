@@ -92,8 +92,8 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, al
 	return err
 }
 
-// addSurprises notes why a site with these rollouts may not get the newest images. Its disk may travel for weeks, so the
-// writer must learn that now.
+// addSurprises notes why a site with these rollouts may not get the newest images. Its disk may travel for weeks, so
+// the writer must learn that now.
 func addSurprises(d *api.SiteDisk, site string, rollouts []*rollout) {
 	if len(rollouts) == 0 {
 		d.Notes = append(d.Notes, "no rollout selects "+site+"; run skerry rollout status")
