@@ -126,7 +126,7 @@ func engineSeam() seam {
 	return seam{
 		create: createBuckets, apply: new(change).apply, at: point.At, extend: extend,
 		mapBytes: mapBytes, pageSize: pageSize, read: io.ReaderAt.ReadAt, scanMax: scanAtOpenMax,
-		beforeFirstScan: func() {},
+		beforeFirstScan: func() { <-time.After(firstScanDelay) },
 	}
 }
 

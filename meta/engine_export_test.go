@@ -43,6 +43,7 @@ func OpenSeam(cfg DBConfig, s Seam) (*DB, error) {
 	}
 	if s.Large {
 		in.scanMax = 0
+		in.beforeFirstScan = func() {}
 	}
 	if s.Read != nil {
 		in.read = s.Read

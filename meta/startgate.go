@@ -11,6 +11,8 @@ const (
 	scanAtOpenMax = 16 << 20
 	// startWait is how long after the start requests wait for the first scan. After that, pulls matter more (I8).
 	startWait = 5 * time.Second
+	// firstScanDelay leaves the CPU and the disk to the start and to the first pull.
+	firstScanDelay = 100 * time.Millisecond
 )
 
 var (
