@@ -15,8 +15,8 @@ import (
 //
 //	sums of repositories and namespaces · facts of ids · sumsVersion u8 · the content of CURRENT
 //
-// The first two parts begin with their length u64 and their CRC-32C u32. Lists of repositories need only the first. Each
-// CRC is XORed with that of the stamp, so that a zeroed part or one of an older file does not match.
+// The first two parts begin with their length u64 and their CRC-32C u32. Lists of repositories need only the first.
+// Each CRC is XORed with that of the stamp, so that a zeroed part or one of an older file does not match.
 const (
 	sumsName = "sums" + tempSuffix
 	partHead = 8 + 4
