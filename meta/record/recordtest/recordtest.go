@@ -18,16 +18,14 @@ import (
 )
 
 // Frozen fails the test if a kind has lost or changed a field that testdata/records/KIND.txt lists. New fields are
-// allowed, because other releases ignore them. If the file is missing, Frozen writes it and fails.
+// allowed, because other releases ignore them. If the file is missing, Frozen fails and prints its content.
 func Frozen[T any](t *testing.T, kind record.Kind[T]) {
 	t.Helper()
 	have := fields("$", reflect.TypeFor[T]())
 	file := filepath.Join("testdata", "records", string(kind)+".txt")
 	frozen, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("%s is not frozen: review and commit %s; a released kind must keep its name", string(kind), file)
-		text := strings.Join(have, "\n") + "\n"
-		err = errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644))
+		t.Fatalf("a released kind must keep its name; for a new kind, write into %s:\n%s", file, strings.Join(have, "\n"))
 	}
 	if err != nil {
 		t.Fatal(err)
