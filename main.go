@@ -1,4 +1,4 @@
-// Command skerry is a container registry for places with no cloud under them.
+// Command skerry is a container registry for bare-metal, edge and air-gapped sites.
 package main
 
 import (

@@ -126,15 +126,15 @@ const (
 // the path or the query, so that the audit log records them. Secrets are in the body, which is not recorded.
 func (h *handler) accountRoutes() []route {
 	return append(h.ldapRoutes(),
-		h.forAdmins("GET "+usersPath, "List accounts",
+		h.forAdmins("GET "+usersPath, "List users",
 			answer(func(r *http.Request, _ string, _ none) ([]User, error) { return h.Operator.Users(r.Context()) })),
-		h.forAdmins("POST "+usersPath+"/{name}", "Create an account",
+		h.forAdmins("POST "+usersPath+"/{name}", "Create a user",
 			answer(func(r *http.Request, actor string, q UserRequest) (Made, error) {
 				q.Admin, q.Groups = r.URL.Query().Get("admin") == "true", r.URL.Query()["group"]
 				return made(h.Operator.AddUser(r.Context(), r.PathValue("name"), q, actor))
 			}),
-			parameter{"admin", "true creates an administrator"}, parameter{"group", "a group of the account (repeatable)"}),
-		h.forAdmins("DELETE "+usersPath+"/{name}", "Delete an account",
+			parameter{"admin", "true creates an administrator"}, parameter{"group", "a group of the user (repeatable)"}),
+		h.forAdmins("DELETE "+usersPath+"/{name}", "Delete a user",
 			answer(func(r *http.Request, actor string, _ none) (none, error) {
 				return none{}, h.Operator.DeleteUser(r.Context(), r.PathValue("name"), actor)
 			})),
@@ -217,7 +217,7 @@ func tokenIn(q url.Values) (t TokenRequest, err error) {
 	t = TokenRequest{Role: q.Get("role"), On: q["on"]}
 	if s := q.Get("expires"); s != never {
 		if t.Expires, err = time.Parse(time.RFC3339, s); err != nil {
-			return t, fmt.Errorf("%w: expires is %q; want a time (RFC 3339) or %q", errBadRequest, s, never)
+			return t, fmt.Errorf("%w: expires is %q; expected a time (RFC 3339) or %q", errBadRequest, s, never)
 		}
 	}
 	return t, nil

@@ -43,7 +43,7 @@ type Admission struct {
 const admitPath = Prefix + "/admit"
 
 func (h *handler) admitRoute() route {
-	return h.forAdmins("POST "+admitPath, "Ask the image policy whether an image may come in",
+	return h.forAdmins("POST "+admitPath, "Check an image against the image policy",
 		answer(func(r *http.Request, actor string, q AdmitRequest) (Admission, error) {
 			return h.Operator.Admit(r.Context(), q, actor)
 		}))

@@ -66,12 +66,12 @@ const (
 
 func (h *handler) backupRoutes() []route {
 	return []route{
-		h.forAdmins("GET "+backupPath, "Make a backup; it has private keys",
+		h.forAdmins("GET "+backupPath, "Create a backup; it has private keys",
 			h.archive(func(r *http.Request, w io.Writer) error { return h.Operator.Backup(r.Context(), w) })),
 		h.forAdmins("POST "+backupChangesPath,
-			"Make a backup without the blobs that the body lists, each as a line with digest and size",
+			"Create a backup without the blobs that the body lists, each as a line with digest and size",
 			h.archive(func(r *http.Request, w io.Writer) error { return h.Operator.BackupChanges(r.Context(), r.Body, w) })),
-		h.forAdmins("POST "+backupNotePath, "Record how a backup has ended",
+		h.forAdmins("POST "+backupNotePath, "Record the result of a backup",
 			answer(func(r *http.Request, actor string, n BackupNote) (none, error) {
 				return none{}, h.Operator.NoteBackup(r.Context(), n, actor)
 			})),

@@ -183,7 +183,7 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 		return err
 	}
 	if err := json.NewDecoder(resp.Body).Decode(out); err != nil {
-		return fmt.Errorf("read answer: %w", err)
+		return fmt.Errorf("read response: %w", err)
 	}
 	return nil
 }
@@ -201,9 +201,9 @@ func (c *Client) stream(ctx context.Context, path string, in any, each func(even
 	for dec := json.NewDecoder(resp.Body); ; {
 		var e event
 		if err := dec.Decode(&e); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return errors.New("the server broke off before it was done: when it runs, run the same command again")
+			return errors.New("the server closed the connection before it finished: once it is running, repeat the command")
 		} else if err != nil {
-			return fmt.Errorf("read answer: %w", err)
+			return fmt.Errorf("read response: %w", err)
 		}
 		if e.Failure != nil {
 			return e.Failure
@@ -233,7 +233,7 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader) 
 	defer resp.Body.Close()
 	f := new(Failure)
 	if err := json.NewDecoder(io.LimitReader(resp.Body, bodyMax)).Decode(f); err != nil || f.Message == "" {
-		return nil, fmt.Errorf("%s://%s answered %.300s; check that this is the address of a Skerry registry",
+		return nil, fmt.Errorf("%s://%s returned %.300s; check that this is the address of a Skerry registry",
 			req.URL.Scheme, req.URL.Host, resp.Status)
 	}
 	return nil, f

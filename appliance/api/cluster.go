@@ -108,15 +108,15 @@ func (h *handler) clusterRoutes() []route {
 		h.forAdmins("POST "+membersPath+"/{name}/activate", "Use a drained node again", drain(true)),
 		h.forAdmins("GET "+digestPath, "Show the digest of the metadata of the node",
 			answer(func(r *http.Request, _ string, _ none) (MetaDigest, error) { return h.Operator.Digest(r.Context()) })),
-		h.forAdmins("POST "+acceptClockPath, "Tell the registry that the clock is right",
+		h.forAdmins("POST "+acceptClockPath, "Confirm that the clock is correct",
 			answer(func(r *http.Request, actor string, _ none) (none, error) {
 				return none{}, h.Operator.AcceptClock(r.Context(), actor)
 			})),
-		h.forAdmins("GET "+invitationsPath, "List the tokens for nodes that join",
+		h.forAdmins("GET "+invitationsPath, "List the join tokens",
 			answer(func(r *http.Request, _ string, _ none) ([]Invitation, error) {
 				return h.Operator.Invitations(r.Context())
 			})),
-		h.forAdmins("POST "+invitationsPath, "Create a token for nodes that join",
+		h.forAdmins("POST "+invitationsPath, "Create a join token",
 			answer(func(r *http.Request, actor string, _ none) (Made, error) {
 				q, err := tokenIn(r.URL.Query())
 				if err != nil {
@@ -124,7 +124,7 @@ func (h *handler) clusterRoutes() []route {
 				}
 				return made(h.Operator.Invite(r.Context(), q.Expires, actor))
 			}), parameter{"expires", "a time (RFC 3339), or never"}),
-		h.forAdmins("DELETE "+invitationsPath+"/{id}", "Revoke a token for nodes that join",
+		h.forAdmins("DELETE "+invitationsPath+"/{id}", "Revoke a join token",
 			answer(func(r *http.Request, actor string, _ none) (none, error) {
 				return none{}, h.Operator.RevokeInvitation(r.Context(), r.PathValue("id"), actor)
 			})),

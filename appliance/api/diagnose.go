@@ -21,7 +21,7 @@ const (
 
 // diagnoseRoute returns the route of a [DiagnoseOperator]. Its method is POST, so that the audit log has each request.
 func (h *handler) diagnoseRoute() route {
-	return h.forAdmins("POST "+diagnosePath, "Make an archive about the state of all nodes",
+	return h.forAdmins("POST "+diagnosePath, "Collect a support archive from all nodes",
 		operation{messages{content: contentGzip}, h.diagnose})
 }
 

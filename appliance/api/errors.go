@@ -29,7 +29,7 @@ var (
 	ErrConflict = errors.New("conflict")
 
 	errBadRequest      = errors.New("bad request")
-	errNoSuchOperation = errors.New("the registry does not know this operation; use the skerry program of its version")
+	errNoSuchOperation = errors.New("the registry does not support this operation; use the skerry program of its version")
 )
 
 // A LimitError means that the caller must wait: 429.

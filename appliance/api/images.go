@@ -288,10 +288,10 @@ func (h *handler) imageRoutes() []route {
 		{"sort", "name, size or pushed"},
 		{"before", "only items that were last pushed before this time (RFC 3339)"},
 		{"idle", "only items that were last pushed and last pulled before this time (RFC 3339)"},
-		{"larger", "only items of more bytes"},
-		{"limit", "items of a page, at most 1000"},
-		{"continue", "the field continue of the page before"},
-		{"prefix", "the beginning of names"},
+		{"larger", "only items larger than this, in bytes"},
+		{"limit", "items per page, at most 1000"},
+		{"continue", "the continue field of the previous page"},
+		{"prefix", "a name prefix"},
 		{"untagged", "true lists images without a tag"},
 	}
 	return []route{
@@ -300,7 +300,7 @@ func (h *handler) imageRoutes() []route {
 		forViewers(h, "GET "+imageTagsPath, "List the tags of a repository", h.tags,
 			append([]parameter{repository}, filter...)...),
 		forViewers(h, "GET "+imagePath, "Describe an image", h.image,
-			repository, parameter{"reference", "a tag, or a digest or its beginning"}),
+			repository, parameter{"reference", "a tag, or a digest or its prefix"}),
 		forViewers(h, "GET "+Prefix+"/history", "List the images that a tag named, newest first", h.history,
 			repository, parameter{"tag", "a tag"}),
 		forViewers(h, "GET "+diskPath, "Show what the disk of the node is used for",
@@ -360,7 +360,7 @@ func (h *handler) history(r *http.Request, v Viewer) ([]meta.TagEvent, error) {
 func filterIn(q url.Values) (f Filter, err error) {
 	f = Filter{Match: q.Get("match"), Sort: Order(q.Get("sort")), Continue: q.Get("continue")}
 	wrong := func(name, want string) (Filter, error) {
-		return f, fmt.Errorf("%w: %s is %.100q; want %s", errBadRequest, name, q.Get(name), want)
+		return f, fmt.Errorf("%w: %s is %.100q; expected %s", errBadRequest, name, q.Get(name), want)
 	}
 	switch f.Sort {
 	case "", ByName, BySize, ByPushed:

@@ -61,7 +61,7 @@ func (h *handler) ldapRoutes() []route {
 				q.User = r.URL.Query().Get("user")
 				return h.Operator.TestLDAP(r.Context(), q)
 			}), parameter{"user", "the name with which the user logs in"}),
-		h.forAdmins("PUT "+usersPath+"/{name}/ldap", "Let a directory check the password of an account",
+		h.forAdmins("PUT "+usersPath+"/{name}/ldap", "Let a directory check the password of a user",
 			answer(func(r *http.Request, actor string, _ none) (none, error) {
 				return none{}, h.Operator.SetLDAP(r.Context(), r.PathValue("name"), r.URL.Query().Get("directory"), actor)
 			}), parameter{"directory", "the name of the directory"}),

@@ -97,7 +97,7 @@ func (r route) success(s *schemas) apiMessage {
 	m := apiMessage{Description: "The operation succeeded."}
 	switch {
 	case r.content == contentLines:
-		m.Description = "Each line is one object: the progress, and at last a failure or done."
+		m.Description = "Each line is one object: the progress, and finally a failure or done."
 		m.Content = map[string]apiMedia{contentLines: {s.answer(r.out)}}
 	case r.content != contentJSON:
 		m.Content = map[string]apiMedia{r.content: {}}

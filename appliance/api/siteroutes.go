@@ -28,7 +28,7 @@ func (h *handler) siteRoutes() []route {
 			answer(func(r *http.Request, _ string, _ none) (Rollouts, error) {
 				return h.Operator.Rollouts(r.Context(), r.URL.Query().Get("name"))
 			}), parameter{"name", "one rollout, with its images and sites"}),
-		h.forAdmins("POST "+Prefix+"/sitetokens", "Make the token with which a site joins",
+		h.forAdmins("POST "+Prefix+"/sitetokens", "Create a join token for a site",
 			answer(func(r *http.Request, _ string, q SiteTokenRequest) (SiteToken, error) {
 				return h.Operator.SiteToken(r.Context(), q)
 			})),
@@ -67,7 +67,7 @@ func (h *handler) forSites(pattern, summary, operation string) route {
 		var err error
 		// A join has its signature in the body, and certificates are public.
 		if operation != SiteJoin && operation != SiteTrust && q.Secret == "" {
-			err = fmt.Errorf("%w: this operation needs the login of a site", ErrUnauthorized)
+			err = fmt.Errorf("%w: this operation needs site credentials", ErrUnauthorized)
 		} else if m.in != nil && r.ContentLength != 0 {
 			q.Body, err = readBody(r)
 		}

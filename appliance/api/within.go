@@ -37,7 +37,7 @@ func (t within) RoundTrip(r *http.Request) (*http.Response, error) {
 	body, w := io.Pipe()
 	a := &answerWithin{head: http.Header{}, body: w, begun: make(chan struct{})}
 	go func() { // ends with the handler, which ends at the latest when the caller closes the body or cancels the context
-		err := errors.New("the request broke off")
+		err := errors.New("the request was interrupted")
 		defer func() {
 			if p := recover(); p != nil { // net/http does not recover here, because there is no connection
 				err = fmt.Errorf("%w: %v", err, p)

@@ -23,7 +23,7 @@ func applyCommand() *cli.Command {
 		Usage:     "create or change configuration objects",
 		ArgsUsage: "[FILE...]",
 		Description: "Reads configuration objects in YAML or JSON, with the fields that OpenShift uses. A file may\n" +
-			"have several objects. If one object has a mistake, nothing is changed. A field that is left\n" +
+			"have several objects. If one object has an error, nothing is changed. A field that is left\n" +
 			"out gets its default value. FILE - means standard input. To change an object:\n" +
 			"   skerry get config.imageregistry -o yaml > config.yaml; edit config.yaml; skerry apply -f config.yaml",
 		Flags: connectFlags(
@@ -41,7 +41,7 @@ func applyCommand() *cli.Command {
 func apply(c *cli.Context) error {
 	files := objectFiles(c)
 	if len(files) == 0 {
-		return usagef("name the file with the objects, for example skerry apply -f config.yaml")
+		return usagef("specify the file with the objects, for example skerry apply -f config.yaml")
 	}
 	var docs []resource.Part
 	for _, name := range files {
@@ -179,7 +179,7 @@ func readObjects(c *cli.Context, name string) (docs []resource.Part, err error) 
 	}
 	docs, err = resource.ObjectsToApply(file)
 	if err == nil && len(docs) == 0 {
-		err = errors.New("there is no object in it")
+		err = errors.New("no objects found")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)

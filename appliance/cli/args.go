@@ -141,7 +141,7 @@ func unknownCommand(c *cli.Context) error {
 			names = append(names, cmd.Names()...)
 		}
 	}
-	text := fmt.Sprintf("there is no command %q", group+word)
+	text := fmt.Sprintf("unknown command %q", group+word)
 	if near := setting.Near(word, names); len(near) > 0 {
 		text += "; did you mean " + strings.Join(near, " or ") + "?"
 	}

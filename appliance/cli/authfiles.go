@@ -22,11 +22,11 @@ func readLogins(file string) (remote.Keyring, error) {
 	if file != "" {
 		text, err := plain.ReadFile(file)
 		if err != nil {
-			return nil, fmt.Errorf("read logins in %s: %w", file, err)
+			return nil, fmt.Errorf("read credentials in %s: %w", file, err)
 		}
 		logins, err := remote.ReadConfig(file, text)
 		if err != nil {
-			return nil, fmt.Errorf("read logins in %s: %w", file, err)
+			return nil, fmt.Errorf("read credentials in %s: %w", file, err)
 		}
 		return logins, nil
 	}

@@ -22,7 +22,7 @@ func backupCommand() *cli.Command {
 		Usage:     "write all data of the registry to a backup directory or an archive",
 		ArgsUsage: "DIR/|FILE",
 		Description: "Makes a consistent copy while the registry runs and is used. A backup directory keeps several\n" +
-			"points in time, and gets only the blobs that it lacks. Prepare it once with --init. Any other name\n" +
+			"snapshots, and receives only the blobs that it lacks. Prepare it once with --init. Any other name\n" +
 			"is an archive with all blobs; - means standard output. If some blobs cannot be read, the command\n" +
 			"leaves them out, lists the affected images and exits with 3. Protect the backup: it contains the\n" +
 			"private key of the registry's CA. Examples:\n" +
@@ -33,11 +33,12 @@ func backupCommand() *cli.Command {
 		Flags: connectFlags(
 			&cli.BoolFlag{Name: "init", Usage: "prepare a new or empty directory for backups, and make no backup"},
 			&cli.IntFlag{
-				Name: "keep", Usage: "keep the last `N` points in the directory", DefaultText: "as in the last backup, at first 7",
+				Name: "keep", Usage: "keep the last `N` snapshots in the directory",
+				DefaultText: "as in the last backup, initially 7",
 			},
-			&cli.BoolFlag{Name: "list", Usage: "list the points in the directory, and make no backup"},
+			&cli.BoolFlag{Name: "list", Usage: "list the snapshots in the directory, and make no backup"},
 			&cli.BoolFlag{Name: "check", Usage: "read and verify a directory or an archive, and make no backup"},
-			&cli.IntFlag{Name: "point", Usage: "with --check, verify only the point `N`", DefaultText: "all points"},
+			&cli.IntFlag{Name: "point", Usage: "with --check, verify only snapshot `N`", DefaultText: "all snapshots"},
 			outputFlag(),
 		),
 		Action: runBackup,
@@ -119,14 +120,14 @@ func backupFlags(c *cli.Context) error {
 	}
 	for _, name := range []string{"keep", "point"} {
 		if c.IsSet(name) && c.Int(name) < 1 {
-			return usagef("--%s %d: want 1 or more", name, c.Int(name))
+			return usagef("--%s %d: expected 1 or more", name, c.Int(name))
 		}
 	}
 	if c.IsSet("point") && c.Command.Name == "backup" && !c.Bool("check") {
 		return usagef("--point needs --check")
 	}
 	if c.IsSet("point") && !namesDirectory(c.Args().First()) {
-		return usagef("--point needs a backup directory, but %s is none", c.Args().First())
+		return usagef("--point needs a backup directory, but %s is not one", c.Args().First())
 	}
 	return nil
 }

@@ -110,11 +110,11 @@ func addPoint(c *cli.Context, client *api.Client, name string) error {
 		return err
 	}
 	err = show(c, added, func(w io.Writer) {
-		row(w, "Point", added.Point)
+		row(w, "Snapshot", added.Point)
 		row(w, "Blobs", added.Blobs, human.Size(added.Bytes))
 		row(w, "Written", added.NewBlobs, human.Size(added.NewBytes))
 		if len(added.Removed) > 0 || added.FreedBytes > 0 {
-			row(w, "Removed", count(len(added.Removed), "point"), human.Size(added.FreedBytes))
+			row(w, "Removed", count(len(added.Removed), "snapshot"), human.Size(added.FreedBytes))
 		}
 	})
 	if err != nil {
@@ -150,10 +150,10 @@ func listPoints(c *cli.Context, name string) error {
 		return err
 	}
 	return show(c, points, func(w io.Writer) {
-		row(w, "POINT", "TIME", "NODE", "BLOBS", "SIZE", "STATE")
+		row(w, "SNAPSHOT", "TIME", "NODE", "BLOBS", "SIZE", "STATE")
 		for _, p := range points {
 			if p.Error != "" {
-				row(w, p.Number, "", "", "", "", "damaged: "+p.Error)
+				row(w, p.Number, "", "", "", "", "corrupt: "+p.Error)
 				continue
 			}
 			state := "complete"
@@ -196,8 +196,8 @@ func checkBackup(c *cli.Context, name string) error {
 	if err != nil || failed == nil && !slices.ContainsFunc(all, func(v backup.Verdict) bool { return !v.Good() }) {
 		return err
 	}
-	_, _ = fmt.Fprintln(c.App.ErrWriter, "the backup is damaged: check its disk, and make another backup; a backup "+
-		"directory gets the damaged blobs again if the registry still has them")
+	_, _ = fmt.Fprintln(c.App.ErrWriter, "the backup is corrupt: check its disk, and make another backup; in a backup "+
+		"directory, this replaces the corrupt blobs if the registry still has them")
 	return errFound
 }
 
@@ -205,13 +205,13 @@ func checkBackup(c *cli.Context, name string) error {
 func verdictRows(w io.Writer, v backup.Verdict) {
 	name := "Archive"
 	if v.Point != 0 {
-		name = fmt.Sprint("Point ", v.Point)
+		name = fmt.Sprint("Snapshot ", v.Point)
 	}
 	if v.Good() {
 		row(w, name, "good", count(v.Blobs, "blob")+", "+human.Size(v.Bytes))
 	}
 	for _, p := range v.Problems {
-		row(w, name, "damaged", p)
+		row(w, name, "corrupt", p)
 	}
 	for _, d := range v.Damaged {
 		row(w, name, "lacks", d)

@@ -21,7 +21,7 @@ import (
 func bundleCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "bundle",
-		Usage: "carry images on a disk to a registry without a network connection",
+		Usage: "transfer images on a disk to an air-gapped registry",
 		Subcommands: []*cli.Command{
 			bundleCreateCommand(),
 			bundleLoadCommand(),
@@ -42,7 +42,7 @@ func bundleCreateCommand() *cli.Command {
 			"example 'v1.*'. Without REGISTRY, or with a slash before the name, the image comes from this\n" +
 			"registry:\n" +
 			"   skerry bundle create /media/disk quay.io/team/app:v1 team/tool:latest /docker.io/library/debian:12\n" +
-			"The command uses the logins of podman and docker. After an interruption, run it again to\n" +
+			"The command uses the credentials of podman and docker. After an interruption, run it again to\n" +
 			"continue.",
 		Flags: append(connectFlags(
 			&cli.StringFlag{
@@ -73,7 +73,7 @@ func bundleCreateCommand() *cli.Command {
 func bundleCreate(c *cli.Context) error {
 	dir := c.Args().First()
 	if dir == "" || c.NArg() < 2 && c.String("file") == "" {
-		return usagef("%s wants a directory and at least one image", c.Command.FullName())
+		return usagef("%s needs a directory and at least one image", c.Command.FullName())
 	}
 	from, err := registries(c)
 	if err != nil {

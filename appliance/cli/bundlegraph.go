@@ -65,7 +65,7 @@ func updateService(c *cli.Context) (u imageset.Updates, err error) {
 		Selected: func(s imageset.Selection) { showReleases(c, s) },
 	}
 	if u.Signatures != "" && !strings.HasPrefix(u.Signatures, "https://") && !strings.HasPrefix(u.Signatures, "http://") {
-		return u, usagef("--signatures or OCP_SIGNATURE_URL: want a URL such as %s", signaturesDefault)
+		return u, usagef("--signatures or OCP_SIGNATURE_URL: expected a URL such as %s", signaturesDefault)
 	}
 	if name := c.String("release-key"); name != "" {
 		text, err := plain.ReadFile(name)

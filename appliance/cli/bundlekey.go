@@ -20,9 +20,9 @@ import (
 func bundleVerifyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "verify",
-		Usage:     "check the files of a bundle for damage",
+		Usage:     "check the files of a bundle for corruption",
 		ArgsUsage: "DIR",
-		Description: "Works without a registry. If files are damaged, the command lists them and exits with 3: copy\n" +
+		Description: "Works without a registry. If files are corrupt, the command lists them and exits with 3: copy\n" +
 			"them again.",
 		Flags:  []cli.Flag{trustedKeyFlag(), outputFlag()},
 		Action: bundleVerify,
@@ -50,13 +50,13 @@ func bundleVerify(c *cli.Context) error {
 	}
 	err = show(c, map[string]any{"damaged": damaged, "index": b.Index}, func(w io.Writer) {
 		for _, p := range damaged {
-			row(w, "Damaged", p.Name, p.Why+": copy it again")
+			row(w, "Corrupt", p.Name, p.Why+": copy it again")
 		}
 		if len(damaged) == 0 {
 			row(w, "Good", count(len(b.Index.Parts), "file"), human.Size(b.Index.Bytes()))
 		}
 		if c.String("key") == "" {
-			row(w, "Signature", "not looked at", "--key names who may sign")
+			row(w, "Signature", "not verified", "--key sets the trusted signers")
 		}
 	})
 	if err == nil && len(damaged) > 0 {
@@ -100,7 +100,7 @@ func bundleKey(c *cli.Context) error {
 func writeKey(file string, key []byte, perm fs.FileMode) error {
 	err := durable.WriteInPlace(file, bytes.NewReader(key), os.O_EXCL, perm)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists already: name another file for the new key", file)
+		return fmt.Errorf("%s already exists: specify another file for the new key", file)
 	}
 	return err
 }
@@ -119,7 +119,7 @@ func signingFlags() []cli.Flag {
 func signingKey(c *cli.Context) (crypto.Signer, error) {
 	file, certificate := c.String("key"), c.String("certificate")
 	if file == "" && certificate != "" {
-		return nil, usagef("--certificate is for --key, which is missing")
+		return nil, usagef("--certificate needs --key")
 	}
 	if file == "" {
 		return nil, nil

@@ -28,7 +28,7 @@ func bundleLoadCommand() *cli.Command {
 			"DIR or FILE has archives, all are loaded. Images keep their source in the name: quay.io/team/app\n" +
 			"becomes REGISTRY/quay.io/team/app, and nginx becomes REGISTRY/docker.io/library/nginx. After\n" +
 			"an interruption, run the same command again to continue. The command skips and lists images\n" +
-			"that are damaged, that the image policy refuses, or that need an earlier archive. It loads all\n" +
+			"that are corrupt, that the image policy rejects, or that need an earlier archive. It loads all\n" +
 			"other images and exits with 3.",
 		Flags: connectFlags(
 			trustedKeyFlag(), toFlag(), nameFlag(), outputFlag(),
@@ -54,20 +54,20 @@ func openSource(c *cli.Context) (bundle.Source, error) {
 		names = slices.DeleteFunc(names, func(name string) bool { return archive.SystemFile(filepath.Base(name)) })
 	}
 	if len(names) == 0 {
-		return nil, usagef("%s wants DIR|FILE", c.Command.FullName())
+		return nil, usagef("%s needs DIR|FILE", c.Command.FullName())
 	}
 	if dir, is := bundle.DirOf(names...); is { // the arguments are files of a bundle, as in disk/*
 		return openBundle(c, dir)
 	}
 	if i := slices.IndexFunc(names, bundle.IsBundle); i >= 0 {
 		if len(names) > 1 {
-			return nil, usagef("%s is a bundle: load it by itself", names[i])
+			return nil, usagef("%s is a bundle: load it separately", names[i])
 		}
 		return openBundle(c, names[0])
 	}
 	if c.String("key") != "" {
-		return nil, fmt.Errorf("%s is no bundle, and nothing else has a signature that --key could be about: "+
-			"say --key '' to load it", names[0])
+		return nil, fmt.Errorf("%s is not a bundle, so it has no signature for --key to verify: "+
+			"use --key '' to load it", names[0])
 	}
 	return archive.OpenAs(c.String("name"), names...)
 }
@@ -95,7 +95,7 @@ func bundleLoad(c *cli.Context) error {
 		row(w, "Sent", count(r.Blobs, "blob"), human.Size(r.Bytes))
 		row(w, "There before", count(r.Present, "blob"))
 		for _, tag := range r.Kept {
-			row(w, "Kept", tag, "a bundle that was made later has set it")
+			row(w, "Kept", tag, "a newer bundle has set it")
 		}
 		partials(w, r.Partial)
 		refusals(w, r.Refused)
@@ -123,7 +123,7 @@ func damaged(c *cli.Context, all []bundle.Refusal) {
 	}
 	w := tabwriter.NewWriter(c.App.ErrWriter, 0, 4, 3, ' ', 0)
 	for _, r := range all {
-		row(w, "Damaged", r.Name, r.Why)
+		row(w, "Corrupt", r.Name, r.Why)
 	}
 	_ = w.Flush() // if the write fails, the exit code still shows the problem
 }
@@ -165,7 +165,7 @@ func refusals(w io.Writer, all []bundle.Refusal) {
 		row(w, "Refused", r.Name, r.Why)
 	}
 	if len(all) > 0 {
-		row(w, "", "have them signed and make the bundle again, or change the ConfigMap image-policy; then load it again")
+		row(w, "", "sign the images and create the bundle again, or change the ConfigMap image-policy; then load it again")
 	}
 }
 
@@ -175,7 +175,7 @@ func untagged(w io.Writer, all []bundle.Refusal) {
 		row(w, "No tag", r.Name, r.Why)
 	}
 	if len(all) > 0 {
-		row(w, "", "these images are there by their digests: when they may have the tags, load this again")
+		row(w, "", "these images are available by digest; load this again once their tags can be set")
 	}
 }
 
@@ -185,7 +185,7 @@ func lacking(w io.Writer, all []string) {
 		row(w, "Lacking", name, "neither the archive nor the registry has it")
 	}
 	if len(all) > 0 {
-		row(w, "", "load the archives first that were made before this one, and then this one again")
+		row(w, "", "load the earlier archives first, and then this one again")
 	}
 }
 
@@ -219,7 +219,7 @@ func bundleDiff(c *cli.Context) error {
 		for _, n := range d.Names {
 			row(w, n.Name, cmp.Or(n.Was, "-"), n.Will)
 		}
-		row(w, fmt.Sprintf("%d new or changed, %d as they are; at most %d blobs of %s to send",
+		row(w, fmt.Sprintf("%d new or changed, %d unchanged; at most %d blobs of %s to send",
 			len(d.Names), d.Same, d.Blobs, human.Size(d.Bytes)))
 		partials(w, d.Partial)
 		refusals(w, d.Refused)

@@ -99,7 +99,7 @@ func TestTheKeyOfReleasesComesFromAFile(t *testing.T) {
 		{releasetest.NewKey(t).Public, v.URL + "/signatures", 3, "it was made with another key"},
 		{"ssh-rsa AAAA", v.URL, 1, "it is not a public GPG key"},
 		{v.Key.Public + "-----BEGIN PGP PRIVATE KEY BLOCK-----", v.URL, 1, "it has a private key"},
-		{v.Key.Public, v.Host, 2, "want a URL"},
+		{v.Key.Public, v.Host, 2, "expected a URL"},
 	} {
 		write(t, filepath.Join(home, "key.asc"), c.key)
 		cmd := exec.CommandContext(t.Context(), "skerry", "bundle", "create", t.TempDir(), "-f", "-", "--insecure", v.Host,

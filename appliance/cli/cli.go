@@ -90,7 +90,7 @@ const metaQueue = "queue"
 func newApp(stdout, stderr io.Writer) *cli.App {
 	app := &cli.App{
 		Name:                 "skerry",
-		Usage:                "a container registry for places with no cloud under them",
+		Usage:                "a container registry for bare-metal, edge and air-gapped sites",
 		Version:              appliance.Version(),
 		HideVersion:          true, // the built-in flag would also take -v
 		Flags:                []cli.Flag{&cli.BoolFlag{Name: "version", Usage: "print the version"}},
@@ -135,9 +135,9 @@ func onUsageError(_ *cli.Context, err error, _ bool) error {
 	text := err.Error()
 	if flag, unknown := strings.CutPrefix(text, "flag provided but not defined: -"); unknown {
 		if len(flag) == 1 {
-			return usagef("there is no flag -%s here", flag)
+			return usagef("unknown flag -%s", flag)
 		}
-		return usagef("there is no flag --%s here", flag)
+		return usagef("unknown flag --%s", flag)
 	}
 	if wrong, is := strings.CutSuffix(text, ": parse error"); is {
 		return usagef("%s; see the help of the command for an example", strings.Replace(wrong, "flag -", "flag --", 1))

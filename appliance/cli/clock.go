@@ -13,10 +13,10 @@ func clockCommand() *cli.Command {
 		Usage: "correct the time of the registry",
 		Subcommands: []*cli.Command{{
 			Name:      "accept",
-			Usage:     "tell the registry that the clock is right",
+			Usage:     "confirm that the clock is correct",
 			ArgsUsage: " ",
 			Description: "Run it if skerry status reports ClockBehind or ClockJumped, and you have checked the clock. Stored\n" +
-				"times that are in the future come back to the present, and rules by age and graces go on. The\n" +
+				"times in the future are reset to the present, and age-based rules and grace periods resume. The\n" +
 				"command deletes nothing.",
 			Flags:  connectFlags(),
 			Action: acceptClock,
@@ -27,7 +27,7 @@ func clockCommand() *cli.Command {
 // clockRows adds a problem of the registry's clock to the status. It adds nothing if text is empty.
 func clockRows(w io.Writer, text string) {
 	if text != "" {
-		row(w, "Clock", text+". Rules by age and graces wait.")
+		row(w, "Clock", text+". Age-based rules and grace periods are paused.")
 	}
 }
 
@@ -39,6 +39,6 @@ func acceptClock(c *cli.Context) error {
 	if err := client.AcceptClock(c.Context); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(c.App.Writer, "The registry goes by the clock again.")
+	_, err = fmt.Fprintln(c.App.Writer, "The registry trusts the clock again.")
 	return err
 }

@@ -56,7 +56,7 @@ func clusterCommand() *cli.Command {
 			{
 				Name: "digest", Usage: "print a digest of the metadata of this node", ArgsUsage: " ",
 				Description: "Compare the output of two nodes. If the index is the same but the digest differs, one node is\n" +
-					"damaged.",
+					"corrupt.",
 				Flags: connectFlags(outputFlag()), Action: clusterDigest,
 			},
 			{
@@ -74,7 +74,8 @@ func clusterCommand() *cli.Command {
 				Description: "A removed node cannot return with its old data directory. It can join again with an empty one.",
 				Flags: connectFlags(
 					&cli.BoolFlag{
-						Name: "force", Usage: "remove the node even if it has the only copy of some blobs; use this if its disk is lost",
+						Name:  "force",
+						Usage: "remove the node even if it has the only replica of some blobs; use this if its disk is lost",
 					},
 				), Action: clusterChange("NODE", clusterRemove), BashComplete: completeNames(nodes),
 			},
@@ -195,7 +196,7 @@ func clusterInvite(c *cli.Context) error {
 	if err != nil || c.Bool("quiet") {
 		return err
 	}
-	_, err = fmt.Fprintf(c.App.ErrWriter, "It ends %s. On the new node, with an address of this one:\n\n"+
+	_, err = fmt.Fprintf(c.App.ErrWriter, "It expires %s. On the new node, with an address of this one:\n\n"+
 		"  skerry serve --data DIR --join ADDRESS --token TOKEN\n", human.Time(expires))
 	return err
 }

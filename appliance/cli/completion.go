@@ -44,7 +44,7 @@ func completionCommand() *cli.Command {
 				names := strings.Join(asking(newApp(io.Discard, io.Discard).Commands), " ")
 				script += strings.ReplaceAll(fishCompletion, "COMMANDS", names)
 			default:
-				return usagef("shell %q: want bash, zsh or fish", args[0])
+				return usagef("shell %q: expected bash, zsh or fish", args[0])
 			}
 			_, err = fmt.Fprint(c.App.Writer, script)
 			return err

@@ -31,7 +31,7 @@ func configCommand() *cli.Command {
 				Name:      "validate",
 				Usage:     "check a configuration file, the flags and the variables",
 				ArgsUsage: "[FILE]",
-				Description: "Prints each mistake as FILE:LINE:COLUMN with its reason, and exits with 1. Without FILE, it\n" +
+				Description: "Prints each error as FILE:LINE:COLUMN with its reason, and exits with 1. Without FILE, it\n" +
 					"reads the file that skerry serve reads. It also checks the files and addresses that the settings\n" +
 					"name, so run it on the machine of the node. As root, it checks them as the user of the\n" +
 					"registry, and against the sandbox of the systemd service. The registry does not have to run.",
@@ -91,7 +91,7 @@ func configShow(c *cli.Context) error {
 
 func configValidate(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("%s wants one file at most", c.Command.FullName())
+		return usagef("%s takes at most one file", c.Command.FullName())
 	}
 	from := settingSources(c)
 	from.File = cmp.Or(c.Args().First(), from.File)
@@ -144,7 +144,7 @@ func configReference(c *cli.Context) error {
 	})
 }
 
-const exampleHead = `# What can be set for this machine; "skerry config validate" finds every mistake.
+const exampleHead = `# What can be set for this machine; "skerry config validate" finds every error.
 # Keys that are commented out show their default. Each is also a flag of "skerry
 # serve" and a variable (SKERRY_...), which have precedence. What a reload applies
 # is applied by "skerry reload"; everything else waits for a restart.

@@ -43,15 +43,15 @@ func connectFlags(more ...cli.Flag) []cli.Flag {
 		},
 		&cli.StringFlag{
 			Name: "username", Aliases: []string{"u"}, Value: "admin", EnvVars: env("USERNAME"),
-			Usage: "log in to --server with this `ACCOUNT`",
+			Usage: "log in to --server as `USER`",
 		},
 		&cli.StringFlag{
 			Name: "password-file", EnvVars: env("PASSWORD_FILE"),
-			Usage: "read the password of the account from `FILE` (default: $SKERRY_PASSWORD)",
+			Usage: "read the user's password from `FILE` (default: $SKERRY_PASSWORD)",
 		},
 		&cli.StringFlag{
 			Name: "context", EnvVars: env("CONTEXT"),
-			Usage: "use the registry and the login of context `NAME` (see skerry context list)",
+			Usage: "use the registry and the credentials of context `NAME` (see skerry context list)",
 		},
 	}, more...)
 }
@@ -75,7 +75,7 @@ func connect(c *cli.Context) (*api.Client, error) {
 	}
 	server, err := url.Parse(c.String("server"))
 	if err != nil || server.Host == "" {
-		return nil, fmt.Errorf("--server %q: want a URL, for example https://registry.example:5000", c.String("server"))
+		return nil, fmt.Errorf("--server %q: expected a URL, for example https://registry.example:5000", c.String("server"))
 	}
 	name, password, err := loginOf(c, server.Host)
 	if err != nil {
@@ -197,7 +197,7 @@ const localBase = api.Socket
 
 // notOwner returns the error for a user who may not read a data directory.
 func notOwner(data string, err error) error {
-	return fmt.Errorf("%s belongs to another user: run this as root, or name the address of the registry with --server: "+
+	return fmt.Errorf("%s belongs to another user: run this as root, or specify the registry's address with --server: "+
 		"%w", data, err)
 }
 

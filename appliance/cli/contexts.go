@@ -78,7 +78,7 @@ func readContexts() (*contexts, error) {
 // write replaces the file. Only the user may read it, because it has passwords.
 func (all *contexts) write() error {
 	if all.path == "" {
-		return errors.New("there is no home directory for the login; name a file with SKERRY_CONTEXTS")
+		return errors.New("there is no home directory for the credentials; specify a file with SKERRY_CONTEXTS")
 	}
 	text, err := yaml.Marshal(all)
 	if err != nil {
@@ -153,7 +153,7 @@ func chosenContext(c *cli.Context) (savedLogin, error) {
 	switch {
 	case typed(c, "context"):
 		if typed(c, "server") || typed(c, "data") {
-			return savedLogin{}, usagef("--context names a registry already; leave out --server and --data")
+			return savedLogin{}, usagef("--context already selects a registry; omit --server and --data")
 		}
 	case typed(c, "server"), typed(c, "data"), c.String("server") != "":
 		return savedLogin{}, nil
@@ -197,7 +197,7 @@ func contextCommand() *cli.Command {
 		Usage: "choose the registry that commands use",
 		Subcommands: []*cli.Command{
 			{
-				Name: "list", Usage: "list the registries with a login", ArgsUsage: " ",
+				Name: "list", Usage: "list the registries with stored credentials", ArgsUsage: " ",
 				Flags: []cli.Flag{outputFlag()}, Action: contextList,
 			},
 			{
@@ -218,7 +218,7 @@ func contextCommand() *cli.Command {
 				Action: contextUse, BashComplete: completeContexts,
 			},
 			{
-				Name: "delete", Usage: "delete contexts and their logins", ArgsUsage: "NAME…",
+				Name: "delete", Usage: "delete contexts and their credentials", ArgsUsage: "NAME…",
 				Action: contextDelete, BashComplete: completeContexts,
 			},
 		},

@@ -86,7 +86,7 @@ func addTags(c *cli.Context, source string, targets []string) error {
 		if !strings.ContainsAny(target, ":/") {
 			target = repo + ":" + target
 		} else if _, tag, _, err := remote.Cut(target); err != nil || tag == "" {
-			return usagef("%q: want TAG or REPOSITORY:TAG", target)
+			return usagef("%q: expected TAG or REPOSITORY:TAG", target)
 		}
 		var i api.CopiedImage
 		if i, err = client.CopyImage(c.Context, api.CopyRequest{Source: source, Target: target}); err != nil {
@@ -113,7 +113,7 @@ func notCopied(c *cli.Context, all ...api.CopiedImage) error {
 func tagRevertCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "revert",
-		Usage:     "set a tag back to an earlier image",
+		Usage:     "revert a tag to an earlier image",
 		ArgsUsage: "REPOSITORY:TAG [REVISION]",
 		Description: "REVISION is a number from the first column of skerry tag history. Without it, the tag gets the\n" +
 			"image that it had before the present one.",
@@ -128,7 +128,7 @@ func tagRevertCommand() *cli.Command {
 			if c.NArg() == 2 {
 				var err error
 				if q.Revision, err = strconv.ParseInt(c.Args().Get(1), 10, 64); err != nil || q.Revision < 1 {
-					return usagef("revision %q: want a number from the first column of skerry tag history", c.Args().Get(1))
+					return usagef("revision %q: expected a number from the first column of skerry tag history", c.Args().Get(1))
 				}
 			}
 			client, err := connect(c)

@@ -22,7 +22,7 @@ func createCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{
 				Name: "configmap", Aliases: []string{"cm"}, Usage: "create a ConfigMap from files and values", ArgsUsage: "NAME",
-				Description: "A ConfigMap has texts that other objects need, such as a CA certificate or a policy:\n" +
+				Description: "A ConfigMap holds text that other objects need, such as a CA certificate or a policy:\n" +
 					"   skerry create configmap image-policy --from-file policy.json --from-file team.pub",
 				Flags: createFlags(dataFlags()...), Action: createObject("configmap", configMapFields),
 			},
@@ -31,16 +31,16 @@ func createCommand() *cli.Command {
 			createLDAPCommand(),
 			{
 				Name: "upstream", Usage: "make this registry a cache of another one", ArgsUsage: "NAME",
-				Description: "NAME is the host of the other registry. Its images are then in repositories that begin with NAME:\n" +
+				Description: "NAME is the host of the other registry. Its images are then in repositories that start with NAME:\n" +
 					"   skerry create upstream quay.io\n" +
 					"   podman pull localhost:5000/quay.io/team/app:v1\n" +
-					"For a host with a port, such as r.example:5000, the repositories begin with r.example-5000.",
+					"For a host with a port, such as r.example:5000, the repositories start with r.example-5000.",
 				Flags: createFlags(&cli.StringFlag{
 					Name: "registry", Usage: "the `HOST[:PORT]` of the other registry, if NAME is another name",
 				}), Action: createObject("upstream", upstreamFields),
 			},
 			{
-				Name: "quota", Aliases: []string{"resourcequota"}, Usage: "limit what a namespace may have", ArgsUsage: "NAME",
+				Name: "quota", Aliases: []string{"resourcequota"}, Usage: "limit the resources of a namespace", ArgsUsage: "NAME",
 				Description: "A quota limits the bytes, tags and repositories of a namespace:\n" +
 					"   skerry create quota team --hard storage=10Gi,openshift.io/image-tags=100",
 				Flags: createFlags(
@@ -69,16 +69,16 @@ func createSecretCommand() *cli.Command {
 				), Action: createObject("secret", secretFields(tlsSecret, fromPair)),
 			},
 			{
-				Name: "docker-registry", Usage: "create a Secret with the login of another registry", ArgsUsage: "NAME",
-				Description: "To use the logins of podman or docker, give their file instead:\n" +
+				Name: "docker-registry", Usage: "create a Secret with the credentials for another registry", ArgsUsage: "NAME",
+				Description: "To use the credentials of podman or docker, give their file instead:\n" +
 					"   skerry create secret docker-registry NAME --from-file ~/.docker/config.json",
 				Flags: createFlags(
 					&cli.StringFlag{Name: "docker-server", Usage: "the `HOST[:PORT]` of the registry"},
-					&cli.StringFlag{Name: "docker-username", Usage: "log in with this `ACCOUNT`"},
+					&cli.StringFlag{Name: "docker-username", Usage: "log in as `USER`"},
 					&cli.StringFlag{
 						Name: "docker-password", Usage: "log in with this `PASSWORD` (default: ask for it, or read standard input)",
 					},
-					&cli.StringFlag{Name: "from-file", Usage: "read the logins from `FILE`"},
+					&cli.StringFlag{Name: "from-file", Usage: "read the credentials from `FILE`"},
 				), Action: createObject("secret", secretFields(pullSecret, fromLogin)),
 			},
 		},
@@ -143,7 +143,7 @@ func createNamed(
 	if !c.Bool("replace") {
 		switch _, err := client.Object(c.Context, k, name); {
 		case err == nil:
-			return fmt.Errorf("%s/%s exists already; add --replace to replace it", k.Short, name)
+			return fmt.Errorf("%s/%s already exists; add --replace to replace it", k.Short, name)
 		case !isAbsent(err):
 			return err
 		}

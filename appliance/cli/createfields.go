@@ -48,10 +48,10 @@ func upstreamFields(c *cli.Context, name string) (map[string]any, error) {
 	}
 	registry = strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(name, "https://"), "http://"), "/")
 	if host, _, path := strings.Cut(registry, "/"); path {
-		return nil, usagef("upstream %q: an upstream is a whole registry; run skerry create upstream %s", name, host)
+		return nil, usagef("upstream %q: an upstream is an entire registry; run skerry create upstream %s", name, host)
 	}
 	if strings.HasPrefix(registry, "[") {
-		return nil, usagef("upstream %q: an IPv6 address cannot begin the name of a repository; "+
+		return nil, usagef("upstream %q: an IPv6 address cannot start the name of a repository; "+
 			"run skerry create upstream NAME --registry '%s'", name, registry)
 	}
 	return map[string]any{"name": remote.Place(registry), "spec": map[string]string{"registry": registry}}, nil
@@ -62,7 +62,7 @@ func quotaFields(c *cli.Context, name string) (map[string]any, error) {
 	for _, text := range c.StringSlice("hard") {
 		key, value, is := strings.Cut(text, "=")
 		if !is {
-			return nil, usagef("--hard %q: want RESOURCE=QUANTITY, for example storage=10Gi", text)
+			return nil, usagef("--hard %q: expected RESOURCE=QUANTITY, for example storage=10Gi", text)
 		}
 		hard[key] = value
 	}
@@ -87,7 +87,7 @@ func configMapFields(c *cli.Context, _ string) (map[string]any, error) {
 	for key, value := range content {
 		value = plain.Text(value)
 		if !utf8.Valid(value) {
-			return nil, fmt.Errorf("%s is not a text, and a ConfigMap can only have texts", key)
+			return nil, fmt.Errorf("%s is not a text file, and a ConfigMap can only hold text", key)
 		}
 		texts[key] = string(value)
 	}
@@ -135,7 +135,7 @@ func fromData(c *cli.Context) (map[string][]byte, error) {
 	for _, text := range wholeTextsOf(c, "from-literal") {
 		key, value, named := strings.Cut(text, "=")
 		if !named {
-			return nil, usagef("--from-literal %q: want KEY=VALUE", text)
+			return nil, usagef("--from-literal %q: expected KEY=VALUE", text)
 		}
 		if err := add(key, []byte(value)); err != nil {
 			return nil, err
@@ -172,7 +172,7 @@ func fromLogin(c *cli.Context) (map[string][]byte, error) {
 	server, name, password := c.String("docker-server"), c.String("docker-username"), c.String("docker-password")
 	if file := c.String("from-file"); file != "" {
 		if server != "" || name != "" {
-			return nil, usagef("--from-file has the logins already; leave out --docker-server and --docker-username")
+			return nil, usagef("--from-file already has the credentials; omit --docker-server and --docker-username")
 		}
 		text, err := readValue(strings.TrimPrefix(file, key+"="))
 		if err != nil {
@@ -187,7 +187,7 @@ func fromLogin(c *cli.Context) (map[string][]byte, error) {
 				return map[string][]byte{key: text}, err
 			}
 		}
-		return nil, fmt.Errorf("%s has no logins; give --docker-server and --docker-username instead", file)
+		return nil, fmt.Errorf("%s has no credentials; give --docker-server and --docker-username instead", file)
 	}
 	if server == "" || name == "" {
 		return nil, usagef("give --docker-server and --docker-username, or --from-file")

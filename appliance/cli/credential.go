@@ -25,9 +25,9 @@ const (
 	credentialUser = "serviceaccount"
 )
 
-var errNoToken = errors.New("kubelet sent no token of a service account: that needs Kubernetes 1.34, and in " +
+var errNoToken = errors.New("kubelet sent no service account token: that needs Kubernetes 1.34, and in " +
 	"kubelet's CredentialProviderConfig apiVersion credentialprovider.kubelet.k8s.io/v1 and tokenAttributes, " +
-	"as packaging/kubernetes/credential-provider.yaml has them")
+	"as in packaging/kubernetes/credential-provider.yaml")
 
 // credentialRequest and credentialResponse are the messages between kubelet and its plugins. They fit all versions of
 // credentialprovider.kubelet.k8s.io, but older versions send no token.

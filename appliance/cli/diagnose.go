@@ -22,13 +22,13 @@ import (
 func diagnoseCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "diagnose",
-		Usage:     "write an archive about the state of all nodes, for a person who helps from afar",
+		Usage:     "collect a support archive from all nodes",
 		ArgsUsage: "[FILE]",
 		Description: "The archive has the status, the settings, the metrics and the last log lines of every node. FILE is\n" +
 			"a .tar.gz; - means standard output, and the default is skerry-diagnose-HOST-TIME.tar.gz. Passwords,\n" +
-			"tokens and private keys are hidden, but names of images, users and hosts are not. If a node does not\n" +
-			"answer, the command prints a warning and the archive has the reason. If no registry runs on --data,\n" +
-			"the archive has what the files there tell.",
+			"tokens and private keys are hidden, but names of images, users and hosts are not. If a node is\n" +
+			"unreachable, the command prints a warning and the archive has the reason. If no registry runs on --data,\n" +
+			"the archive is built from the files there.",
 		Flags:  connectFlags(),
 		Action: runDiagnose,
 	}
@@ -36,7 +36,7 @@ func diagnoseCommand() *cli.Command {
 
 func runDiagnose(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("%s wants one file at most", c.Command.FullName())
+		return usagef("%s takes at most one file", c.Command.FullName())
 	}
 	if err := notToTerminal(c, c.Args().First()); err != nil {
 		return err

@@ -15,8 +15,8 @@ func diskCommand() *cli.Command {
 		Name:      "disk",
 		Usage:     "show what fills the disk, and the largest repositories",
 		ArgsUsage: " ",
-		Description: "FREES is how much space becomes free if you delete the whole repository. It is less than SIZE if\n" +
-			"other repositories need some of its layers, too.\n\n" +
+		Description: "FREES is how much space becomes free if you delete the entire repository. It is less than SIZE if\n" +
+			"other repositories share some of its layers.\n\n" +
 			"The registry writes nothing to DATA/storage while the disk with its blobs is missing there. If that\n" +
 			"disk is lost, mount a new one, and run this command with --accept on the same machine.",
 		Flags: connectFlags(
@@ -41,7 +41,7 @@ func disk(c *cli.Context) error {
 	}
 	n := c.Int("limit")
 	if n < 1 || n > api.PageMax {
-		return usagef("--limit %d: want a number from 1 to %d", n, api.PageMax)
+		return usagef("--limit %d: expected a number from 1 to %d", n, api.PageMax)
 	}
 	client, err := connect(c)
 	if err != nil {
@@ -78,9 +78,9 @@ type diskRow struct {
 
 func diskUsageRows(w io.Writer, u api.DiskUsage) {
 	rows := []diskRow{
-		{"Images", u.Images.Live, "delete images that nobody needs", true},
+		{"Images", u.Images.Live, "delete unused images", true},
 		{"Deleted images", u.Images.Deleted, "skerry gc --now frees it", true},
-		{"Cached images", u.Images.Cached, "an upstream registry can give them again", false},
+		{"Cached images", u.Images.Cached, "can be fetched from upstream again", false},
 	}
 	if !u.ImagesHere {
 		row(w, "THE REGISTRY", "SIZE")
@@ -90,13 +90,13 @@ func diskUsageRows(w io.Writer, u api.DiskUsage) {
 	}
 	row(w, "DISK OF "+u.Node, "SIZE")
 	printRows(w, append(rows,
-		diskRow{"Copies of blobs", u.Blobs, "for images of this registry", false},
+		diskRow{"Blob replicas", u.Blobs, "for images of this registry", false},
 		diskRow{"Uploads", u.Uploads, "skerry gc --now frees interrupted ones", false},
-		diskRow{"Quarantine", u.Quarantine, "damaged blobs, kept for the time in scrub-period", false},
-		diskRow{"Metadata", u.Metadata, "repositories, manifests, tags and accounts", true},
+		diskRow{"Quarantine", u.Quarantine, "corrupt blobs, kept for the time in scrub-period", false},
+		diskRow{"Metadata", u.Metadata, "repositories, manifests, tags and users", true},
 		diskRow{"Log", u.Log, "the latest changes, in files of 64 MiB", true},
 		diskRow{"Reserve", u.Reserve, "released when the disk is full", true},
-		diskRow{"Other files", u.Other, "not of this registry", true},
+		diskRow{"Other files", u.Other, "not part of this registry", true},
 		diskRow{"Free", u.Free, fmt.Sprintf("of %s", human.Size(u.Total)), true},
 	))
 	if u.Problem != "" && u.Inodes > 0 {

@@ -27,7 +27,7 @@ func acceptDisk(c *cli.Context) error {
 	if _, err := os.Stat(filepath.Join(data, datadir.Meta)); errors.Is(err, os.ErrPermission) {
 		return fmt.Errorf("%s belongs to another user: run this as root: %w", data, err)
 	} else if err != nil {
-		return fmt.Errorf("%s has no registry; name its data directory with --data: %w", data, err)
+		return fmt.Errorf("%s has no registry; specify its data directory with --data: %w", data, err)
 	}
 	if err := settings.BecomeOwner(data); err != nil {
 		return err
@@ -35,7 +35,7 @@ func acceptDisk(c *cli.Context) error {
 	dir := filepath.Join(data, datadir.Storage)
 	disk, err := datadir.LookAtDisk(data)
 	if err == nil && disk.Known() {
-		_, _ = fmt.Fprintf(c.App.Writer, "%s is the disk of this node already. Nothing was changed.\n", dir)
+		_, _ = fmt.Fprintf(c.App.Writer, "%s is already this node's disk. Nothing was changed.\n", dir)
 		return nil
 	}
 	if err == nil {

@@ -21,7 +21,7 @@ func editCommand() *cli.Command {
 		Usage:     "change a configuration object in an editor",
 		ArgsUsage: "KIND [NAME] | KIND/NAME",
 		Description: "Opens the object in the editor of $KUBE_EDITOR or $EDITOR, or in vi, and applies it when the editor\n" +
-			"ends. If the object has a mistake, your changes stay in a file.",
+			"exits. If the object has an error, your changes are kept in a file.",
 		Flags:        connectFlags(outputFlag()),
 		BashComplete: completeObjects(),
 		Action:       edit,

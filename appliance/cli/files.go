@@ -29,9 +29,9 @@ func uploadCommand() *cli.Command {
 			"files below it:\n" +
 			"   skerry upload boot/rack:1 rack/\n" +
 			"   skerry upload ocp/rhcos:4.20 --from quay.io/team/os:4.20 /coreos/coreos-x86_64.iso\n\n" +
-			"Without a tag, the files get only a digest. The command refuses a tag that has an image. After an\n" +
+			"Without a tag, the files get only a digest. The command rejects a tag that has an image. After an\n" +
 			"interruption, run the same command again to continue. The command skips and lists symbolic links\n" +
-			"that lead out of the directory or in a circle. It uploads all other files and exits with 3.",
+			"that lead out of the directory or form a loop. It uploads all other files and exits with 3.",
 		Flags: connectFlags(append(fromFlags(),
 			&cli.BoolFlag{Name: "replace", Usage: "remove all other files from the tag"}, outputFlag(),
 		)...),
@@ -45,7 +45,7 @@ func downloadCommand() *cli.Command {
 		Usage:     "write the files of a tag into a directory",
 		ArgsUsage: "REPOSITORY:TAG[/PATH] [DIR]",
 		Description: "Writes all files of the tag into DIR, or only the file or directory PATH. DIR is the current\n" +
-			"directory unless you name another. With --from, the first argument is a path in the image:\n" +
+			"directory unless you specify another. With --from, the first argument is a path in the image:\n" +
 			"   skerry download boot/rack:1 copy/\n" +
 			"   skerry download boot/rack:1/boot.ipxe\n" +
 			"   skerry download --from quay.io/team/os:4.20 /coreos/coreos-x86_64.iso\n\n" +
@@ -127,7 +127,7 @@ func uploadTarget(c *cli.Context, text string) (repo, tag string, err error) {
 	}
 	repo = withoutHost(c, repo)
 	if _, wrong := meta.ParseRepoName(repo); err != nil || wrong != nil {
-		return "", "", fmt.Errorf("%q: want REPOSITORY:TAG first, and then the files; "+
+		return "", "", fmt.Errorf("%q: expected REPOSITORY:TAG first, and then the files; "+
 			"the name of a repository has lowercase letters, digits and . _ - /", text)
 	}
 	return repo, tag, nil

@@ -24,7 +24,7 @@ const thisRegistry = "this.registry"
 func authFileFlag() cli.Flag {
 	return &cli.StringFlag{
 		Name: "authfile", EnvVars: []string{"REGISTRY_AUTH_FILE"},
-		Usage: "read logins for other registries from `FILE` (default: the logins of podman and docker)",
+		Usage: "read credentials for other registries from `FILE` (default: the credentials of podman and docker)",
 	}
 }
 

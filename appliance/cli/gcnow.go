@@ -19,7 +19,7 @@ func gcNow(c *cli.Context, client *api.Client) error {
 		return err
 	}
 	if !r.Now { // an older registry ignores the unknown field
-		return errors.New("the registry is older than this program and does not know --now: upgrade it first")
+		return errors.New("the registry is older than this program and does not support --now: upgrade it first")
 	}
 	if c.Bool("dry-run") {
 		return showFreed(c, r)
@@ -60,9 +60,9 @@ func confirmLoss(c *cli.Context, r api.CollectReport) error {
 
 func showFreed(c *cli.Context, r api.CollectReport) error {
 	return show(c, r, func(w io.Writer) {
-		verb, lost := "Freed", "Lost for good"
+		verb, lost := "Freed", "Permanently deleted"
 		if r.DryRun {
-			verb, lost = "Would free", "Would be lost for good"
+			verb, lost = "Would free", "Would be permanently deleted"
 		}
 		row(w, verb, human.Size(r.Bytes+r.UploadBytes), count(r.Blobs, "blob")+", "+count(r.Uploads, "interrupted upload"))
 		row(w, lost, count(r.Manifests, "deleted manifest"))
@@ -71,16 +71,16 @@ func showFreed(c *cli.Context, r api.CollectReport) error {
 			row(w, "Kept for running pushes", human.Size(r.WaitingBytes), "to "+strings.Join(r.Pushing, ", "))
 		}
 		if r.InUse > 0 {
-			row(w, "Deleted, but in use", count(r.InUse, "manifest"), "skerry undelete brings them back")
+			row(w, "Deleted, but in use", count(r.InUse, "manifest"), "skerry undelete restores them")
 		}
 		if r.Unsure != "" {
-			row(w, "Deleted manifests stay", r.Unsure)
+			row(w, "Deleted manifests are kept", r.Unsure)
 		}
 		if r.BackupRuns {
 			row(w, "Backup is running", "this node frees its space when the backup ends")
 		}
 		if r.Away != nil {
-			row(w, "Not reached", strings.Join(r.Away, ", "), "frees its space when it is back")
+			row(w, "Not reached", strings.Join(r.Away, ", "), "frees its space when it is reachable again")
 		}
 	})
 }

@@ -36,7 +36,7 @@ func groups() []group {
 			loginCommand(), logoutCommand(), contextCommand(), trustCommand(), nodeConfigCommand(), kubeconfigCommand(),
 			credentialCommand(),
 		}},
-		{"Look after the data", []*cli.Command{
+		{"Maintain the data", []*cli.Command{
 			diskCommand(), pruneCommand(), gcCommand(), backupCommand(), restoreCommand(),
 		}},
 		{"Manage clusters", []*cli.Command{clusterCommand(), kubeCommand()}},

@@ -42,10 +42,10 @@ func importCommand() *cli.Command {
 
 func importImages(c *cli.Context) error {
 	if c.NArg() < 1 || c.NArg() > 2 {
-		return usagef("name an image, and perhaps the repository that it is to be in")
+		return usagef("specify an image, and optionally a target repository")
 	}
 	if strings.ContainsAny(c.Args().First(), "*?[") {
-		return usagef("an image has no patterns: name the repository, and its tags by --tags 'v1.*'")
+		return usagef("an image name cannot be a pattern: specify the repository, and select tags with --tags 'v1.*'")
 	}
 	client, err := connect(c)
 	if err != nil {
@@ -64,7 +64,7 @@ func importImages(c *cli.Context) error {
 	}
 	m.end()
 	if len(r.Also) > 0 {
-		_, _ = fmt.Fprintf(c.App.ErrWriter, "Others have an image of that name, too: %s\n",
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "Other registries also have an image with this name: %s\n",
 			strings.Join(r.Also, ", "))
 	}
 	err = show(c, r, func(w io.Writer) {

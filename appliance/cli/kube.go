@@ -17,11 +17,11 @@ func kubeCommand() *cli.Command {
 		Usage: "show and repair the updates of OpenShift image streams",
 		Subcommands: []*cli.Command{
 			{
-				Name: "status", Usage: "list changes that image streams do not have yet or refused", ArgsUsage: " ",
+				Name: "status", Usage: "list changes that image streams do not have yet or rejected", ArgsUsage: " ",
 				Flags: connectFlags(outputFlag()), Action: kubeStatus,
 			},
 			{
-				Name: "retry", Usage: "send the refused changes again", ArgsUsage: " ",
+				Name: "retry", Usage: "send the rejected changes again", ArgsUsage: " ",
 				Flags: connectFlags(), Action: kubeRetry,
 			},
 		},
@@ -68,11 +68,11 @@ func streamsState(s api.Streams) string {
 	case s.Error != "":
 		return "get no changes: " + s.Error + "; if a permission is missing, apply access.yaml again"
 	case !s.Kept:
-		return "none: the cluster has no API image.openshift.io, or has not answered yet"
+		return "none: the cluster has no API image.openshift.io, or has not responded yet"
 	case s.Waiting == 0:
 		return "have every change"
 	case s.Oldest == nil:
-		return "lack " + count(s.Waiting, "change") + " that the cluster refuses"
+		return "lack " + count(s.Waiting, "change") + " that the cluster rejects"
 	}
 	return count(s.Waiting, "change") + " to send, the first since " + human.Time(*s.Oldest)
 }

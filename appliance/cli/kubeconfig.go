@@ -21,7 +21,7 @@ const checkLoginMax = 30 * time.Second
 func kubeconfigCommand() *cli.Command {
 	return &cli.Command{
 		Name: "kubeconfig", Usage: "print a kubeconfig, with which oc and kubectl use the registry", ArgsUsage: " ",
-		Description: "The kubeconfig has the address, the CA certificate and the login of the registry. So keep the file\n" +
+		Description: "The kubeconfig has the registry's address, its CA certificate and your credentials, so keep the file\n" +
 			"secret. Example:\n" +
 			"   skerry login registry.example:5000 --username ann\n" +
 			"   skerry kubeconfig > registry.kubeconfig\n" +
@@ -58,11 +58,11 @@ func kubeconfig(c *cli.Context) error {
 		return err
 	}
 	if server.Scheme != "https" {
-		return usagef("oc and kubectl send a login only over https, but the registry is at %s; turn on TLS (setting tls), "+
-			"or name a proxy with TLS by --server", client.Base)
+		return usagef("oc and kubectl send credentials only over https, but the address is %s; enable TLS (setting tls), "+
+			"or specify a TLS proxy with --server", client.Base)
 	}
 	if client.Password == "" {
-		return usagef("there is no login for %s; run skerry login %s first", server.Host, plain.Command(server.Host))
+		return usagef("no credentials for %s; run skerry login %s first", server.Host, plain.Command(server.Host))
 	}
 	if err := checkLogin(c, client, server.Host); err != nil {
 		return err
@@ -107,10 +107,10 @@ func checkLogin(c *cli.Context, client *api.Client, host string) error {
 		if client.User == "" {
 			again = []string{"skerry", "login", host, "--token", "-"}
 		}
-		return fmt.Errorf("%s refuses the login: the password has changed, or the token has ended; run %s, and try again",
+		return fmt.Errorf("%s rejects the credentials: the password has changed, or the token has expired; run %s and retry",
 			host, plain.Command(again...))
 	case err != nil:
-		_, _ = fmt.Fprintf(c.App.ErrWriter, "warning: cannot check the login in the kubeconfig: %v\n", err)
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "warning: cannot check the credentials in the kubeconfig: %v\n", err)
 	}
 	return nil
 }

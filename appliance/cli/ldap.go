@@ -21,7 +21,7 @@ import (
 
 func userTestCommand() *cli.Command {
 	return &cli.Command{
-		Name: "test", Usage: "show each step of the login of a user of a directory", ArgsUsage: "NAME",
+		Name: "test", Usage: "show each step of an LDAP user's login", ArgsUsage: "NAME",
 		Description: "On a terminal, the command asks for the password of the user. Otherwise it reads standard input.\n" +
 			"With an empty password, it tests all other steps. It changes nothing.",
 		Flags: connectFlags(outputFlag()), Action: userTest, BashComplete: completeNames(accounts),
@@ -93,7 +93,7 @@ func permissionsText(r api.LDAPReport) string {
 		can += " with the right password"
 	}
 	if len(roles) == 0 {
-		return can + ", but has no role yet. Next: skerry role grant ROLE --group " + r.Directory + ":GROUP --on TEAM"
+		return can + ", but has no role yet. Next: skerry role grant ROLE --group " + r.Directory + ":GROUP --on NAMESPACE"
 	}
 	return can + ", and has " + strings.Join(roles, ", ") + "."
 }
@@ -123,13 +123,13 @@ func ldapRows(w io.Writer, all []api.LDAPStatus) {
 		text := "answers."
 		switch {
 		case d.Away:
-			text = "no answer for " + strings.TrimSpace(humanize.RelTime(d.Since, time.Now(), "", "")) + ". Tokens work."
+			text = "no response for " + strings.TrimSpace(humanize.RelTime(d.Since, time.Now(), "", "")) + ". Tokens work."
 			if d.Refused {
-				text = "refuses the account of the registry. Tokens work."
+				text = "rejects the registry's bind credentials. Tokens work."
 			}
 			text = strings.Replace(text, "for now", "for a second", 1)
 		case d.Problem != "":
-			text = "answers with errors. Tokens work."
+			text = "returns errors. Tokens work."
 		}
 		if d.Remembered > 0 {
 			text += fmt.Sprintf(" This node remembers %s until it restarts, at most until %s.",
@@ -147,7 +147,7 @@ func userToLDAP(c *cli.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	err = unknown(client.SetLDAP(c.Context, name, c.String("ldap")), "account", name, "user list")
+	err = unknown(client.SetLDAP(c.Context, name, c.String("ldap")), "user", name, "user list")
 	return succeeded(c, err, "%s now logs in with the password of %s.", name, c.String("ldap"))
 }
 

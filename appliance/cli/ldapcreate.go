@@ -110,7 +110,7 @@ func ldapInputs(c *cli.Context) (q api.LDAPTest, err error) {
 	file := c.String("bind-password-file")
 	switch {
 	case c.String("url") == "":
-		return q, usagef("name the directory, for example with --url ldaps://corp.example")
+		return q, usagef("specify the directory, for example with --url ldaps://corp.example")
 	case (c.String("bind-dn") == "") != (file == ""):
 		return q, usagef("give --bind-dn and --bind-password-file, or neither")
 	case file != "":
@@ -177,10 +177,10 @@ func checkFree(c *cli.Context, client *api.Client, o newObject) error {
 	case err != nil:
 		return err
 	case o.key != "" && !slices.Equal(keys, []string{o.key}):
-		return fmt.Errorf("%s/%s exists already, and has another purpose; choose another name for the directory",
+		return fmt.Errorf("%s/%s already exists, and has another purpose; choose another name for the directory",
 			o.kind.Short, o.name)
 	case !c.Bool("replace"):
-		return fmt.Errorf("%s/%s exists already; add --replace to replace it", o.kind.Short, o.name)
+		return fmt.Errorf("%s/%s already exists; add --replace to replace it", o.kind.Short, o.name)
 	}
 	return nil
 }

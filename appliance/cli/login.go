@@ -23,13 +23,13 @@ func loginCommand() *cli.Command {
 		Name:      "login",
 		Usage:     "log in to a registry on another machine, and use it from now on",
 		ArgsUsage: "HOST[:PORT]",
-		Description: "Checks the login, and stores it as a context. All commands then use this registry, until you run\n" +
-			"skerry context use default. Without --username, the command uses the login that podman or docker\n" +
-			"has for the registry. If there is none, it asks for one.\n" +
+		Description: "Checks the credentials and stores them as a context. Commands then use this registry until you run\n" +
+			"skerry context use default. Without --username, the command uses the credentials that podman or docker\n" +
+			"has for the registry. If there are none, it prompts for them.\n" +
 			"   skerry login registry.example:5000 --username ann",
 		Flags: []cli.Flag{
 			&cli.StringFlag{
-				Name: "username", Aliases: []string{"u"}, EnvVars: env("USERNAME"), Usage: "log in with this `ACCOUNT`",
+				Name: "username", Aliases: []string{"u"}, EnvVars: env("USERNAME"), Usage: "log in as `USER`",
 			},
 			&cli.BoolFlag{Name: "password-stdin", Usage: "read the password from standard input"},
 			&cli.StringFlag{
@@ -44,7 +44,7 @@ func loginCommand() *cli.Command {
 				Name: "ca", EnvVars: env("CA"),
 				Usage: "trust the CA certificate in `FILE` (default: the CAs of the system, of podman and of docker)",
 			},
-			&cli.StringFlag{Name: "context", Usage: "store the login as context `NAME` (default: HOST[:PORT])"},
+			&cli.StringFlag{Name: "context", Usage: "store the credentials as context `NAME` (default: HOST[:PORT])"},
 		},
 		Action: login,
 	}
@@ -53,10 +53,10 @@ func loginCommand() *cli.Command {
 func logoutCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "logout",
-		Usage:     "forget the login of a registry",
+		Usage:     "delete the stored credentials for a registry",
 		ArgsUsage: "[CONTEXT]",
-		Description: "Deletes the context with its login. Without CONTEXT, this is the current one. The logins of podman\n" +
-			"and docker stay.",
+		Description: "Deletes the context with its credentials. Without CONTEXT, this is the current one. The credentials\n" +
+			"of podman and docker are kept.",
 		Action:       logout,
 		BashComplete: completeContexts,
 	}
@@ -125,7 +125,8 @@ func loginFailed(err error, host, name string, stored bool) error {
 		return fmt.Errorf("log in to %s: %w", host, err)
 	}
 	if stored {
-		return fmt.Errorf("%s refuses the login of %s that podman or docker has; log in again with --username", host, name)
+		return fmt.Errorf("%s rejects the credentials of %s that podman or docker has; log in again with --username",
+			host, name)
 	}
 	reason := strings.ReplaceAll(err.Error(), "\n", ": ") // for example, that the token has expired
 	return fmt.Errorf("log in to %s: %s; nothing was stored", host, reason)
@@ -139,7 +140,7 @@ func serverURL(s string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimRight(s, "/"))
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Path != "" || u.RawQuery != "" || u.User != nil ||
 		!hostPattern.MatchString(u.Host) {
-		return nil, usagef("registry %q: want HOST or HOST:PORT", s)
+		return nil, usagef("registry %q: expected HOST or HOST:PORT", s)
 	}
 	return u, nil
 }
@@ -159,7 +160,7 @@ func newLogin(c *cli.Context, host string) (name, password string, stored bool, 
 	}
 	switch token := c.String("token"); {
 	case token != "" && (typed(c, "username") || typed(c, "u")):
-		return "", "", false, usagef("--token logs in without --username; for a robot with a name, use --password-stdin")
+		return "", "", false, usagef("--token logs in without --username; for a token with a name, use --password-stdin")
 	case token == "-":
 		password, err = readSecret(c.App.Reader)
 		return "", password, false, err
@@ -172,7 +173,7 @@ func newLogin(c *cli.Context, host string) (name, password string, stored bool, 
 	}
 	if err != nil || password != "" {
 		if err == nil && name == "" {
-			err = usagef("name the account with --username")
+			err = usagef("specify the user with --username")
 		}
 		return name, password, false, err
 	}
@@ -189,7 +190,7 @@ func newLogin(c *cli.Context, host string) (name, password string, stored bool, 
 func askLogin(c *cli.Context, host, name string) (_, password string, err error) {
 	in, ok := c.App.Reader.(*os.File)
 	if !ok || !term.IsTerminal(int(in.Fd())) {
-		return "", "", usagef("there is no login for %s: give --username and --password-stdin, or --token", host)
+		return "", "", usagef("no credentials for %s: give --username and --password-stdin, or --token", host)
 	}
 	if name == "" {
 		_, _ = fmt.Fprint(c.App.ErrWriter, "Username: ")
@@ -209,7 +210,7 @@ func askLogin(c *cli.Context, host, name string) (_, password string, err error)
 
 func logout(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("%s wants one context at most", c.Command.FullName())
+		return usagef("%s takes at most one context", c.Command.FullName())
 	}
 	all, err := readContexts()
 	if err != nil {

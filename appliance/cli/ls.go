@@ -25,7 +25,7 @@ func lsCommand() *cli.Command {
 		Aliases:   []string{"images"},
 		Usage:     "list repositories, or the tags of one repository",
 		ArgsUsage: "[REPOSITORY | NAMESPACE | PATTERN]",
-		Description: "Lists only repositories that you may pull from. In a pattern, * matches any characters and\n" +
+		Description: "Lists only repositories that you can pull from. In a pattern, * matches any characters and\n" +
 			"? matches one character.\n" +
 			"   skerry ls                            # all repositories\n" +
 			"   skerry ls team                       # the repositories of a namespace\n" +
@@ -47,7 +47,7 @@ func lsCommand() *cli.Command {
 				Name: "untagged", Usage: "list the images of REPOSITORY that have no tag, or the repositories without any tag",
 			},
 			&cli.IntFlag{Name: "limit", Aliases: []string{"n"}, Usage: "list at most `N` items; 0 lists all"},
-			&cli.BoolFlag{Name: "no-trunc", Usage: "print whole digests, platforms and names of accounts"},
+			&cli.BoolFlag{Name: "no-trunc", Usage: "print full digests, platforms and user names"},
 			outputFlag(),
 		),
 		Action:       list,
@@ -132,7 +132,7 @@ func filterFlags(c *cli.Context) (f api.Filter, err error) {
 	switch f.Sort {
 	case api.ByName, api.BySize, api.ByPushed:
 	default:
-		return f, usagef("--sort %q: want name, size or pushed", f.Sort)
+		return f, usagef("--sort %q: expected name, size or pushed", f.Sort)
 	}
 	for flag, at := range map[string]*time.Time{"older-than": &f.Before, "not-pulled": &f.Idle} {
 		if c.String(flag) == "" {
@@ -152,7 +152,7 @@ func filterFlags(c *cli.Context) (f api.Filter, err error) {
 		f.Larger = n
 	}
 	if n := c.Int("limit"); n < 0 {
-		return f, usagef("--limit %d: want a number above 0", n)
+		return f, usagef("--limit %d: expected a number above 0", n)
 	} else if n > 0 {
 		f.Limit = min(n, api.PageMax)
 	}
@@ -171,7 +171,7 @@ func listedName(c *cli.Context, text string) (name, tags string, err error) {
 	if i := strings.LastIndexByte(name, ':'); i >= 0 {
 		name, tags = name[:i], name[i+1:]
 		if strings.ContainsAny(name, "*?") {
-			return "", "", usagef("%q: give the whole name of the repository before the pattern for its tags", text)
+			return "", "", usagef("%q: give the full name of the repository before the pattern for its tags", text)
 		}
 	}
 	return name, tags, nil

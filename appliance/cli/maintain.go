@@ -29,8 +29,8 @@ func gcCommand() *cli.Command {
 		Description: "Starts a garbage collection now; the registry also runs one regularly. It removes content that\n" +
 			"has been unused for the grace period. Until then, skerry undelete can restore it. Pushes and\n" +
 			"pulls continue.\n\n" +
-			"If the disk is full, run skerry gc --now. It removes deleted images and interrupted uploads at\n" +
-			"once. Afterwards, these images cannot be undeleted, so the command asks first. Running pushes\n" +
+			"If the disk is full, run skerry gc --now. It removes deleted images and interrupted uploads\n" +
+			"immediately. Afterwards, these images cannot be undeleted, so the command asks first. Running pushes\n" +
 			"are safe.",
 		Flags: connectFlags(outputFlag(), dryRunFlag(),
 			&cli.BoolFlag{Name: "now", Usage: "do not wait for the grace period"},
@@ -65,13 +65,13 @@ func gc(c *cli.Context) error {
 		}
 		row(w, verb, count(r.Blobs, "blob"), human.Size(r.Bytes))
 		row(w, "", count(r.Manifests, "manifest"))
-		row(w, "Within the grace", count(r.Waiting, "blob"), human.Size(r.WaitingBytes))
+		row(w, "Within the grace period", count(r.Waiting, "blob"), human.Size(r.WaitingBytes))
 		row(w, "In use", count(r.Kept, "blob"))
 		if r.InUse > 0 {
-			row(w, "Deleted, but in use", count(r.InUse, "manifest"), "skerry undelete brings them back")
+			row(w, "Deleted, but in use", count(r.InUse, "manifest"), "skerry undelete restores them")
 		}
 		if r.Unsure != "" {
-			row(w, "Deleted manifests stay", r.Unsure)
+			row(w, "Deleted manifests are kept", r.Unsure)
 		}
 	})
 }
@@ -145,8 +145,8 @@ func scrubCommand() *cli.Command {
 		Name:      "scrub",
 		Usage:     "verify the digest of every blob",
 		ArgsUsage: " ",
-		Description: "Moves damaged blobs to quarantine, so that clients do not get them. Push or restore these\n" +
-			"images again. The exit code is 3 if blobs are damaged or missing.",
+		Description: "Moves corrupt blobs to quarantine, so that clients do not get them. Push or restore these\n" +
+			"images again. The exit code is 3 if blobs are corrupt or missing.",
 		Flags: connectFlags(outputFlag(),
 			&cli.StringFlag{
 				Name: "rate", Usage: "read at most `BYTES` per second, for example 20MB (default: no limit)",
@@ -184,7 +184,7 @@ func scrub(c *cli.Context) error {
 			row(w, "Missing", d)
 		}
 		for _, d := range r.Damaged {
-			row(w, "Damaged", d)
+			row(w, "Corrupt", d)
 		}
 		for _, d := range r.Unreadable {
 			row(w, "Unreadable", d)

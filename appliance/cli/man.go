@@ -31,7 +31,7 @@ func manCommand() *cli.Command {
 				date = time.Now().UTC().Format(time.DateOnly)
 			}
 			if _, err := time.Parse(time.DateOnly, date); err != nil {
-				return usagef("date %q: want one as in 2026-11-28", date)
+				return usagef("date %q: expected a date such as 2026-11-28", date)
 			}
 			m := manual{w: c.App.Writer, told: map[string]bool{}}
 			m.page(c.App, date)
@@ -59,14 +59,14 @@ func (m manual) page(app *cli.App, date string) {
 	m.section("ENVIRONMENT")
 	m.line("Options that name a variable take its value where they are not given.")
 	m.section("FILES")
-	m.entry(settings.DefaultFile, "what can be set for this machine; every key is an option of skerry serve")
-	m.entry("DATA/admin-password", "password of the account admin, made by the first start")
+	m.entry(settings.DefaultFile, "settings of this machine; every key is an option of skerry serve")
+	m.entry("DATA/admin-password", "password of the user admin, created on the first start")
 	m.entry("DATA/trust/ca.crt", "certificate of the CA that clients must trust")
 	m.section("EXIT STATUS")
 	m.entry("0", "done")
-	m.entry("1", "failed, or the configuration is mistaken")
-	m.entry("2", "the command line makes no sense")
-	m.entry("3", "done in part, or something wrong was found: standard error or the table names it")
+	m.entry("1", "failed, or the configuration is invalid")
+	m.entry("2", "the command line is invalid")
+	m.entry("3", "partly done, or problems were found: see standard error or the table")
 }
 
 // commands explains commands and their subcommands under their full names.

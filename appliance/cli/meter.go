@@ -123,7 +123,7 @@ func (m *meter) broken(err error) error {
 		line := progressLine{Doing: m.what, Done: m.done, Total: m.total, GoOn: plain.Command(m.args...)}
 		_ = json.NewEncoder(screen.New(m.err)).Encode(line) // the caller still reports err
 	default:
-		_, _ = fmt.Fprintf(screen.New(m.err), "stopped at %s of %s; this goes on from there:\n  %s\n",
+		_, _ = fmt.Fprintf(screen.New(m.err), "stopped at %s of %s; to resume, run:\n  %s\n",
 			human.Size(m.done), human.Size(m.total), plain.Command(m.args...))
 	}
 	return err

@@ -60,7 +60,7 @@ func TestProgressOnATerminal(t *testing.T) {
 	}
 	got := string(text[:n])
 	for _, want := range []string{
-		" 25% ", " 50% ", "waiting: it is away", "stopped at 6.0 MiB of 12 MiB; this goes on from there:",
+		" 25% ", " 50% ", "waiting: it is away", "stopped at 6.0 MiB of 12 MiB; to resume, run:",
 		"  skerry bundle load disk",
 	} {
 		if err != nil || !strings.Contains(got, want) {

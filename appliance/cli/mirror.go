@@ -33,8 +33,8 @@ func mirrorCommand() *cli.Command {
 				ArgsUsage: "[FILE|IMAGE]...",
 				Description: "Without arguments, plans the mirrors of the upstreams in this registry. FILE has other\n" +
 					"Upstream objects, which you can apply later; - means standard input. IMAGE is for example\n" +
-					"quay.io/team/app:v1. The command changes nothing. The exit code is 3 if an upstream does not\n" +
-					"answer or the disks are too small.\n" +
+					"quay.io/team/app:v1. The command changes nothing. The exit code is 3 if an upstream is\n" +
+					"unreachable or the disks are too small.\n" +
 					"   skerry mirror plan upstreams.yaml && skerry apply -f upstreams.yaml",
 				Flags: connectFlags(outputFlag(),
 					&cli.StringSliceFlag{
@@ -82,9 +82,9 @@ func upstreamNote(u api.UpstreamStatus) string {
 func lineNote(l api.LineStatus, what string) string {
 	switch {
 	case l.Opens != nil:
-		return what + " go on at " + l.Opens.Format("2006-01-02 15:04 MST")
+		return what + " resume at " + l.Opens.Format("2006-01-02 15:04 MST")
 	case l.Monthly > 0 && l.Forecast > l.Monthly:
-		return "spent before the month ends, if it goes on so"
+		return "spent before the month ends, at the current rate"
 	}
 	return ""
 }
@@ -181,7 +181,7 @@ func planRows(w io.Writer, p api.MirrorPlan) {
 		row(w, "Nothing is mirrored: name images, or a file with Upstream objects that have spec.mirror.")
 		return
 	}
-	row(w, "REGISTRY", "IMAGES", "TO COME", "NEW ON DISK", "RATE", "LEFT THIS MONTH", "TIME", "BOUND BY")
+	row(w, "REGISTRY", "IMAGES", "DOWNLOAD", "NEW ON DISK", "RATE", "LEFT THIS MONTH", "TIME", "LIMITED BY")
 	for _, u := range p.Upstreams {
 		left, bound := "-", cmp.Or(u.BoundBy, "-")
 		if u.Left != nil {
@@ -202,19 +202,19 @@ func planRows(w io.Writer, p api.MirrorPlan) {
 	}
 	row(w)
 	if p.Disk != nil {
-		text := fmt.Sprintf("Disks: %s with all copies, of %s that may be filled",
+		text := fmt.Sprintf("Disks: %s with all replicas, of %s usable",
 			human.Size(*p.Disk), human.Size(*p.DiskFree))
 		if tooSmall(p) {
-			text += ": too little"
+			text += ": not enough"
 		}
 		row(w, text)
 	}
 	if p.Seconds == nil {
-		row(w, "Time: not known without spec.link.bytesPerSecond, and before anything came from there")
+		row(w, "Time: unknown until spec.link.bytesPerSecond is set or a download has been measured")
 	}
 	for _, u := range p.Upstreams {
 		for _, e := range u.Errors {
-			row(w, "Not in these figures: "+strings.ReplaceAll(e, "\n", "; "))
+			row(w, "Not included: "+strings.ReplaceAll(e, "\n", "; "))
 		}
 	}
 }

@@ -18,7 +18,7 @@ func nodeConfigCommand() *cli.Command {
 		Usage:     "configure container runtimes to pull through this registry",
 		ArgsUsage: "[containerd|podman|docker|k3s|rke2|k0s|talos|openshift]... | install-config",
 		Description: "Prints the configuration files for the container runtimes of a machine. With them, a runtime\n" +
-			"pulls images from this registry first, and from the upstream if the registry does not answer.\n" +
+			"pulls images from this registry first, and from the upstream if the registry is unreachable.\n" +
 			"The command also says whether a restart is needed. The files for podman also work for buildah,\n" +
 			"skopeo and CRI-O. For openshift, it prints objects for oc apply, and for talos a patch for\n" +
 			"talosctl. Without arguments, it finds the installed runtimes. With install-config, it prints the\n" +
@@ -128,12 +128,12 @@ func runtimesOf(c *cli.Context, machine nodeconfig.Machine) (runtimes []nodeconf
 			r = nodeconfig.Podman
 		}
 		if !slices.Contains(nodeconfig.Runtimes(), r) {
-			return nil, usagef("runtime %q: want one of %v, or install-config", name, nodeconfig.Runtimes())
+			return nil, usagef("runtime %q: expected one of %v, or install-config", name, nodeconfig.Runtimes())
 		}
 		runtimes = append(runtimes, r)
 	}
 	if writes && slices.Contains(runtimes, nodeconfig.OpenShift) {
-		return nil, usagef("openshift's are objects of the cluster, not files of this machine: print them, for oc apply -f -")
+		return nil, usagef("openshift needs cluster objects, not files: print them for oc apply -f -")
 	}
 	if writes && slices.Contains(runtimes, nodeconfig.Talos) {
 		return nil, usagef("talos has no files to write: print its patch, for talosctl patch machineconfig")
@@ -145,7 +145,7 @@ func runtimesOf(c *cli.Context, machine nodeconfig.Machine) (runtimes []nodeconf
 		runtimes = machine.Runtimes()
 	}
 	if len(runtimes) == 0 {
-		return nil, usagef("there is no container runtime here: name one of %v", nodeconfig.Runtimes())
+		return nil, usagef("no container runtime found: specify one of %v", nodeconfig.Runtimes())
 	}
 	return runtimes, nil
 }
@@ -159,7 +159,7 @@ func printPlan(c *cli.Context, p nodeconfig.Plan) error {
 		if f.Path != "" {
 			what := ""
 			if f.Shared() {
-				what = ", beside what others have in it"
+				what = ", merged with its existing content"
 			}
 			_, _ = fmt.Fprintf(c.App.Writer, "# %s%s\n", f.Path, what)
 		}

@@ -61,7 +61,7 @@ func hostsAlone(site nodeconfig.Site) error {
 	}
 	for _, name := range names {
 		if !hostPattern.MatchString(name) {
-			return fmt.Errorf("the registry names a host %q: want HOST or HOST:PORT; nothing was written", name)
+			return fmt.Errorf("the registry names a host %q: expected HOST or HOST:PORT; nothing was written", name)
 		}
 	}
 	return nil

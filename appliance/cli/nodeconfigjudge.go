@@ -32,8 +32,8 @@ func judge(ctx context.Context, r nodeconfig.Runtime) (notes []string, err error
 func judgeDocker(ctx context.Context, flags []string) (notes []string, err error) {
 	all := strings.Join(flags, " ")
 	if strings.Contains(all, "--registry-mirror") {
-		return nil, errors.New("dockerd is started with --registry-mirror, and does not start if daemon.json has mirrors, " +
-			"too; everything is as it was. Take the flag away first")
+		return nil, errors.New("dockerd is started with --registry-mirror and does not start if daemon.json also has mirrors" +
+			"; nothing was changed. Remove the flag first")
 	}
 	if strings.Contains(all, "--config-file") && !strings.Contains(all, dockerFile) {
 		notes = []string{"dockerd is started with --config-file and does not read " + dockerFile +
@@ -42,7 +42,7 @@ func judgeDocker(ctx context.Context, flags []string) (notes []string, err error
 	out, failed := exec.CommandContext(ctx, "dockerd", append([]string{"--validate"}, flags...)...).CombinedOutput()
 	// dockerd has --validate only since version 23.
 	if failed != nil && len(out) > 0 && !strings.Contains(string(out), "unknown flag") {
-		err = fmt.Errorf("dockerd would not start with it, and everything is as it was:\n%s", out)
+		err = fmt.Errorf("dockerd would not start with this configuration, so nothing was changed:\n%s", out)
 	}
 	return notes, err
 }

@@ -81,7 +81,7 @@ func plainHTTP(c *cli.Context, client *api.Client) (bool, error) {
 func endpoints(c *cli.Context, client *api.Client) (all []nodeconfig.Endpoint, err error) {
 	for _, h := range c.StringSlice("host") {
 		if !hostPattern.MatchString(h) {
-			return nil, usagef("host %q: want HOST or HOST:PORT", h)
+			return nil, usagef("host %q: expected HOST or HOST:PORT", h)
 		}
 		all = append(all, nodeconfig.Endpoint{Host: h})
 	}
@@ -107,7 +107,7 @@ func endpoints(c *cli.Context, client *api.Client) (all []nodeconfig.Endpoint, e
 		}
 	}
 	if len(all) == 0 {
-		return nil, errors.New("no node of the registry is there to stay: name a --host")
+		return nil, errors.New("the registry has no permanent node: specify --host")
 	}
 	return nodeconfig.Near(zone, all), nil
 }
@@ -122,8 +122,8 @@ func podService(c *cli.Context, client *api.Client) ([]nodeconfig.Endpoint, erro
 	if err != nil || s.Kubernetes == nil || s.Kubernetes.Source != kube.FromPod {
 		return nil, err
 	}
-	_, _ = fmt.Fprintf(c.App.ErrWriter, "The registry runs in pods, so the files name %s. Machines do not ask the DNS "+
-		"of the cluster:\nadd this name with the clusterIP of the Service to /etc/hosts, or give another address with "+
+	_, _ = fmt.Fprintf(c.App.ErrWriter, "The registry runs in pods, so the files name %s. Machines do not use"+
+		" the cluster DNS:\nadd this name with the clusterIP of the Service to /etc/hosts, or give another address with "+
 		"--host.\n", s.Host)
 	return []nodeconfig.Endpoint{{Host: s.Host}}, nil
 }
@@ -182,7 +182,7 @@ func upstreams(c *cli.Context, client *api.Client) (all []nodeconfig.Upstream, e
 			}
 		}
 		if err := json.Unmarshal(doc, &u); err != nil {
-			return nil, fmt.Errorf("read answer: %w", err)
+			return nil, fmt.Errorf("read response: %w", err)
 		}
 		name := u.Metadata.Name
 		if len(named) == 0 || slices.Contains(named, name) {
@@ -225,7 +225,7 @@ func searched(c *cli.Context, client *api.Client) ([]string, error) {
 		}
 	}
 	if err := json.Unmarshal(docs[0], &image); err != nil {
-		return nil, fmt.Errorf("read answer: %w", err)
+		return nil, fmt.Errorf("read response: %w", err)
 	}
 	return image.Spec.RegistrySources.ContainerRuntimeSearchRegistries, nil
 }
@@ -251,5 +251,5 @@ func answers(c *cli.Context, site nodeconfig.Site) error {
 		}
 		all = errors.Join(all, err)
 	}
-	return fmt.Errorf("no node of the registry answers this machine:\n%w", all)
+	return fmt.Errorf("no node of the registry is reachable from this machine:\n%w", all)
 }

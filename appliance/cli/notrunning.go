@@ -24,9 +24,9 @@ func notRunning(data string, running []string) error {
 	if err := (datadir.Mounts{Notes: settings.MountNotes()}).Check(data); errors.Is(err, datadir.ErrNotMounted) {
 		return fmt.Errorf("%w on %s: %w", errNotRunning, data, err)
 	}
-	advice := ": start it with " + howToStart(data) + ", or name another one with --data or --server"
+	advice := ": start it with " + howToStart(data) + ", or specify another one with --data or --server"
 	if datadir.Unused(data) {
-		advice = ", and none was ever started there: name your registry with --data or --server"
+		advice = ", and none was ever started there: specify your registry with --data or --server"
 		if len(running) == 0 {
 			advice += "\nTo create a new, empty registry there, run: " + howToStart(data)
 		}

@@ -39,7 +39,7 @@ func get(c *cli.Context) error {
 		return err
 	}
 	if c.Bool("show-secrets") && len(named) == 0 {
-		return usagef("--show-secrets wants the name of an object")
+		return usagef("--show-secrets needs the name of an object")
 	}
 	client, err := connect(c)
 	if err != nil {
@@ -107,7 +107,7 @@ func objectArgs(c *cli.Context) (kinds []resource.Kind, named []object, err erro
 		return resource.Kinds(), nil, nil
 	}
 	if len(args) == 0 || slices.Contains(args, "") {
-		return nil, nil, usagef("%s wants %s", c.Command.FullName(), c.Command.ArgsUsage)
+		return nil, nil, usagef("%s needs %s", c.Command.FullName(), c.Command.ArgsUsage)
 	}
 	if word, _, joined := strings.Cut(args[0], "/"); !joined {
 		k, err := resource.FindKind(word)
@@ -122,14 +122,14 @@ func objectArgs(c *cli.Context) (kinds []resource.Kind, named []object, err erro
 	for _, arg := range args {
 		word, name, _ := strings.Cut(arg, "/")
 		if name == "" {
-			return nil, nil, usagef("%q: want KIND/NAME", arg)
+			return nil, nil, usagef("%q: expected KIND/NAME", arg)
 		}
 		k, err := resource.FindKind(word)
 		if err != nil {
 			return nil, nil, usageError{err}
 		}
 		if k.Namespaced && !strings.Contains(name, "/") {
-			return nil, nil, usagef("name the namespace, too, for example %s/team/%s", k.Short, name)
+			return nil, nil, usagef("specify the namespace, too, for example %s/team/%s", k.Short, name)
 		}
 		if !slices.ContainsFunc(kinds, func(other resource.Kind) bool { return other.Name == k.Name }) {
 			kinds = append(kinds, k)
@@ -216,7 +216,7 @@ func tableOf[T any](c *cli.Context, items []json.RawMessage) (rows []T, wide boo
 	rows = make([]T, len(items))
 	for i, doc := range items {
 		if err := json.Unmarshal(doc, &rows[i]); err != nil {
-			return nil, false, fmt.Errorf("read answer: %w", err)
+			return nil, false, fmt.Errorf("read response: %w", err)
 		}
 	}
 	return rows, untruncated(c), nil
@@ -256,7 +256,7 @@ func deleteCommand() *cli.Command {
 				return err
 			}
 			if len(named) == 0 {
-				return usagef("delete wants the names of objects")
+				return usagef("delete needs the names of objects")
 			}
 			client, err := connect(c)
 			if err != nil {

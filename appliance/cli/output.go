@@ -29,7 +29,7 @@ func outputFlag(more ...string) cli.Flag {
 		Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "print the result in `FORMAT`: " + want,
 		Action: func(_ *cli.Context, format string) error {
 			if !slices.Contains(formats, format) {
-				return usagef("output format %q: want %s", format, want)
+				return usagef("output format %q: expected %s", format, want)
 			}
 			return nil
 		},

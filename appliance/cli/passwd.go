@@ -18,13 +18,13 @@ import (
 
 func passwdCommand() *cli.Command {
 	return &cli.Command{
-		Name: "passwd", Usage: "change a password and end all logins with the old one", ArgsUsage: "NAME",
+		Name: "passwd", Usage: "change a password and revoke the user's sessions", ArgsUsage: "NAME",
 		Description: "On a terminal, the command asks for the new password. With --generate, it creates a password and\n" +
 			"prints it once. Without a password flag, it also does so if its input or its output is not a terminal.\n" +
-			"An account of a directory becomes a local one.",
+			"An LDAP user becomes a local user.",
 		Flags: passwordFlags(
 			&cli.BoolFlag{Name: "generate", Usage: "create a random password, and print it once"},
-			&cli.StringFlag{Name: "ldap", Usage: "let the directory `NAME` check the password; tokens and roles stay"},
+			&cli.StringFlag{Name: "ldap", Usage: "let the directory `NAME` check the password; tokens and roles are kept"},
 		),
 		Action: userPasswd, BashComplete: completeNames(accounts),
 	}
@@ -58,7 +58,7 @@ func userPasswd(c *cli.Context) error {
 	}
 	made, err := client.SetPassword(c.Context, args[0], api.PasswordRequest{Password: password})
 	if err != nil {
-		return unknown(err, "account", args[0], "user list")
+		return unknown(err, "user", args[0], "user list")
 	}
 	if made == "" {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "The password of %s was changed.\n", args[0])
@@ -67,7 +67,7 @@ func userPasswd(c *cli.Context) error {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Log in again with the new password: %s\n",
 			plain.Command("skerry", "login", strings.TrimPrefix(client.Base, "https://"), "--username", args[0]))
 	}
-	return tellSecret(c, made, "The new password of "+args[0])
+	return tellSecret(c, made, "New password for "+args[0])
 }
 
 // renewLogin puts the new password into the contexts that have the login of client. It reports whether there was such a
@@ -89,7 +89,7 @@ func renewLogin(client *api.Client, password string) bool {
 // askNewPassword prompts twice for a password at the terminal in, without echo. It never returns an empty password.
 func askNewPassword(c *cli.Context, in *os.File, name string) (string, error) {
 	var typed []string
-	for _, prompt := range []string{"New password of " + name + ": ", "Type it again: "} {
+	for _, prompt := range []string{"New password for " + name + ": ", "Type it again: "} {
 		password, err := askHidden(c, in, prompt)
 		if err != nil {
 			return "", err

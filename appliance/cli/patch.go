@@ -99,7 +99,7 @@ func readPatch(c *cli.Context) (change patch.Func, err error) {
 	case "json":
 		read = patch.JSON
 	default:
-		return nil, usagef("--type %q: want merge or json", format)
+		return nil, usagef("--type %q: expected merge or json", format)
 	}
 	if len(text) > patchBytesMax {
 		return nil, usagef("the patch is over the limit of %s", plain.Bytes(patchBytesMax))
@@ -128,5 +128,5 @@ func oneObject(c *cli.Context) (o object, err error) {
 	case len(named) == 0 && len(kinds) == 1 && kinds[0].Single():
 		return object{kinds[0], "cluster"}, nil
 	}
-	return o, usagef("%s wants the name of one object", c.Command.FullName())
+	return o, usagef("%s needs the name of one object", c.Command.FullName())
 }

@@ -33,7 +33,7 @@ func readyCommand() *cli.Command {
 			"version. With --file alone, the command checks only the file, and needs no cluster:\n" +
 			"   skerry ready 4.20.3 --missing need.yaml\n" +
 			"   skerry ready --file images.txt\n" +
-			"No other registry is asked. The exit code is 3 if something is missing or wrong.",
+			"No other registry is contacted. The exit code is 3 if something is missing or wrong.",
 		Flags: connectFlags(
 			&cli.StringFlag{
 				Name: "file", Aliases: []string{"f"},

@@ -20,12 +20,12 @@ import (
 
 func clusterRecoverCommand() *cli.Command {
 	return &cli.Command{
-		Name: "recover", Usage: "continue with this node alone after a majority of nodes is lost", ArgsUsage: " ",
+		Name: "recover", Usage: "continue with this node alone after quorum is lost", ArgsUsage: " ",
 		Description: "Use this only if a majority of the nodes is lost permanently. Stop this node first. Without\n" +
 			"--yes, the command changes nothing and shows what this node has. Run it on each remaining\n" +
 			"node, and continue with the node whose log has the highest term. If terms are equal, take the\n" +
 			"highest index. In Kubernetes, stop the nodes with the setting maintenance, which keeps the pods\n" +
-			"running. The page " + podSteps + " of the manual has all steps. They begin with:\n" +
+			"running. The page " + podSteps + " of the manual has all steps. They start with:\n" +
 			"   kubectl -n skerry set env statefulset/skerry SKERRY_MAINTENANCE=true\n" +
 			"   for n in 0 1 2; do kubectl -n skerry delete --ignore-not-found pod skerry-$n; done\n" +
 			"   kubectl -n skerry exec skerry-0 -- skerry cluster recover",
@@ -103,21 +103,21 @@ func explainRemainder(w io.Writer, r cluster.Remainder) error {
 	if !r.LastTime.IsZero() {
 		fmt.Fprintf(&b, ", written %s", r.LastTime.UTC().Format(time.RFC3339))
 	}
-	b.WriteString(".\n\nThese nodes would be out for good, and must never be started with their data directories " +
+	b.WriteString(".\n\nThese nodes would be removed permanently, and must never be started with their data directories " +
 		"again:\n\n")
 	for _, n := range r.Others {
 		fmt.Fprintf(&b, "  %s  %s  %s\n", n.Name, n.Address, n.Server)
 	}
 	b.WriteString("\nWhat would be lost:\n\n" +
-		"  - pushes, deletes and changes of accounts that the other nodes acknowledged and this one never got:\n" +
-		"    what came after the time above\n")
+		"  - pushes, deletes and changes of users that the other nodes acknowledged and this one never received:\n" +
+		"    everything after the time above\n")
 	if r.LostBlobs > 0 {
 		fmt.Fprintf(&b, "  - %d of %d blobs (%s), of which only other nodes had a copy: push these images again\n",
 			r.LostBlobs, r.Blobs, human.Size(r.LostBytes))
 	}
 	if r.Unconfirmed > 0 {
-		fmt.Fprintf(&b, "\nUp to %d entries at the end of the log may never have been acknowledged to anybody. "+
-			"They would hold now.\n", r.Unconfirmed)
+		fmt.Fprintf(&b, "\nUp to %d entries at the end of the log may never have been acknowledged to a client. "+
+			"They would now be committed.\n", r.Unconfirmed)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

@@ -21,8 +21,8 @@ func reloadCommand() *cli.Command {
 		Name:      "reload",
 		Usage:     "make the running registry read its configuration again",
 		ArgsUsage: " ",
-		Description: "Lists the changed settings: some take effect at once, others need a restart. If the file has a\n" +
-			"mistake, no setting changes and the exit code is 1. In any case, the registry reopens the audit\n" +
+		Description: "Lists the changed settings: some take effect immediately, others need a restart. If the file has an\n" +
+			"error, no setting changes and the exit code is 1. In any case, the registry reopens the audit\n" +
 			"log and reads the certificate files again. If it cannot use them, it keeps the old ones, and the\n" +
 			"exit code is 3. SIGHUP does the same without a report.",
 		Flags:  connectFlags(outputFlag()),

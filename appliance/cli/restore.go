@@ -17,16 +17,16 @@ func restoreCommand() *cli.Command {
 		Name:      "restore",
 		Usage:     "create a new data directory from a backup",
 		ArgsUsage: "DIR/|FILE",
-		Description: "Restores a point of a backup directory, or an archive. The data directory (--data) must be empty\n" +
+		Description: "Restores a snapshot from a backup directory or an archive. The data directory (--data) must be empty\n" +
 			"or must not exist. It may be the root of a volume, or a link. Blobs are verified, and stored\n" +
-			"where the setting storage says. Do not use a storage prefix that another registry still uses.\n" +
+			"where the storage setting specifies. Do not use a storage prefix that another registry still uses.\n" +
 			"If root restores into an empty directory of another user, that user owns the new files.\n" +
-			"Afterwards, start the registry with skerry serve. It has the accounts, certificates and tags\n" +
+			"Afterwards, start the registry with skerry serve. It has the users, certificates and tags\n" +
 			"of the backup. If the restore is interrupted, repeat it. - means standard input. For pods, see\n" +
 			podSteps + " in the manual.",
 		Flags: []cli.Flag{
 			dataFlag(), outputFlag(),
-			&cli.IntFlag{Name: "point", Usage: "restore the point `N` (see skerry backup --list)", DefaultText: "the newest"},
+			&cli.IntFlag{Name: "point", Usage: "restore snapshot `N` (see skerry backup --list)", DefaultText: "the newest"},
 		},
 		Action: restore,
 	}
@@ -62,7 +62,7 @@ func restore(c *cli.Context) error {
 	}
 	err = show(c, r, func(w io.Writer) {
 		if r.Point != 0 {
-			row(w, "Point", r.Point)
+			row(w, "Snapshot", r.Point)
 		}
 		row(w, "Restored", count(r.Blobs, "blob"), human.Size(r.Bytes))
 		for _, d := range r.Damaged {

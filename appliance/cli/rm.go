@@ -25,13 +25,13 @@ func rmCommand() *cli.Command {
 		Name:    "rm",
 		Aliases: []string{"rmi"},
 		Usage:   "delete images",
-		Description: "An image is a tag, a digest or a whole repository. In patterns, * matches any characters and ? one\n" +
+		Description: "An image is a tag, a digest or a repository. In patterns, * matches any characters and ? one\n" +
 			"character:\n" +
 			"   skerry rm team/app:1.0\n" +
 			"   skerry rm 'team/app:build-*' 'team/old/*'\n\n" +
-			"A tag goes alone if other tags point to the same image. Otherwise the image goes, too, with its\n" +
-			"signatures and the images for all platforms. Protected tags stay, and so do images that the\n" +
-			"Kubernetes cluster uses or that a rollout sends to sites. The command names them and exits with 1.\n\n" +
+			"If other tags point to the image, only the tag is deleted. Otherwise the image is deleted with its\n" +
+			"signatures and the images for all platforms. Protected tags are kept, as are images that the\n" +
+			"Kubernetes cluster uses or that a rollout sends to sites. The command lists them and exits with 1.\n\n" +
 			"Until the grace period ends, skerry undelete restores the images.",
 	}, "delete", wholeDigest, (*api.Client).DeleteImages)
 }
@@ -40,7 +40,7 @@ func undeleteCommand() *cli.Command {
 	command := imagesCommand(cli.Command{
 		Name:  "undelete",
 		Usage: "restore deleted images",
-		Description: "An image is a tag, a digest or a whole repository, as skerry deleted lists them. Patterns work as\n" +
+		Description: "An image is a tag, a digest or an entire repository, as skerry deleted lists them. Patterns work as\n" +
 			"in skerry rm:\n" +
 			"   skerry undelete team/app:1.0\n" +
 			"   skerry undelete 'team/app:build-*' 'team/old/*'\n\n" +

@@ -24,7 +24,7 @@ func roleCommand() *cli.Command {
 				Name: "grant", Usage: "grant a role for repositories", ArgsUsage: "ROLE",
 				Description: "PATTERN is a namespace, which is the first part of repository names (team, team-*), or a full\n" +
 					"name with a slash (team/app, team/*). * means all repositories. The group system:authenticated\n" +
-					"means all logged-in users; system:unauthenticated means everyone, also without a login:\n" +
+					"means all logged-in users; system:unauthenticated means everyone, including anonymous clients:\n" +
 					"   skerry role grant registry-editor --user ann --on team\n" +
 					"   skerry role grant system:image-puller --group system:unauthenticated --on public\n" +
 					"A user with the role registry-admin for a namespace can grant the roles in it.",
@@ -48,7 +48,7 @@ func roleCommand() *cli.Command {
 
 func subjectFlags() []cli.Flag {
 	return connectFlags(
-		&cli.StringFlag{Name: "user", Usage: "for the user `NAME`: an account, a client certificate or an OIDC user"},
+		&cli.StringFlag{Name: "user", Usage: "for the user `NAME`: a local user, a client certificate or an OIDC user"},
 		&cli.StringFlag{Name: "group", Usage: "for the group `NAME`"},
 		&cli.StringFlag{Name: "token", Usage: "for the token `NAME`"},
 		&cli.StringFlag{Name: "on", Usage: "for repositories that match `PATTERN`"},
@@ -63,7 +63,7 @@ func grantOf(c *cli.Context) (g api.Grant, err error) {
 	}
 	g.Role, g.On = args[0], c.String("on")
 	if g.On == "" {
-		return g, usagef("say on which repositories, for example with --on team")
+		return g, usagef("specify the repositories, for example with --on team")
 	}
 	named := 0
 	for flag, kind := range map[string]meta.SubjectKind{
@@ -75,7 +75,7 @@ func grantOf(c *cli.Context) (g api.Grant, err error) {
 		}
 	}
 	if named != 1 {
-		return g, usagef("name one of --user, --group and --token")
+		return g, usagef("specify one of --user, --group and --token")
 	}
 	return g, nil
 }
@@ -102,14 +102,14 @@ func roleGrant(c *cli.Context) error {
 
 // withoutAccount says who gets the role of a name that no account has.
 func withoutAccount(name string, users []api.User) string {
-	text := "There is no account " + name + ". The role is for a client certificate or an OIDC user with this name."
+	text := "There is no local user " + name + ". The role is for a client certificate or an OIDC user with this name."
 	if i := slices.IndexFunc(users, func(u api.User) bool { return strings.EqualFold(u.Name, name) }); i >= 0 {
-		return text + "\nFor the account " + users[i].Name + ", grant it with --user " + plain.Command(users[i].Name)
+		return text + "\nFor the user " + users[i].Name + ", grant it with --user " + plain.Command(users[i].Name)
 	}
 	if name == strings.ToLower(name) {
 		text += " A user of an LDAP directory with this name gets it, too."
 	}
-	return text + "\nTo create the account, run skerry user add " + plain.Command(name)
+	return text + "\nTo create the user, run skerry user add " + plain.Command(name)
 }
 
 func roleRevoke(c *cli.Context) error {
@@ -121,7 +121,8 @@ func roleRevoke(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return succeeded(c, listed(client.Revoke(c.Context, g), "role list"), "Took the role %s from %s.", g.Role, g.Subject)
+	return succeeded(c, listed(client.Revoke(c.Context, g), "role list"),
+		"Revoked the role %s from %s.", g.Role, g.Subject)
 }
 
 func roleList(c *cli.Context) error {
@@ -144,7 +145,7 @@ func roleList(c *cli.Context) error {
 func roleNames(c *cli.Context) error {
 	roles := access.Roles()
 	return show(c, roles, func(w io.Writer) {
-		row(w, "ROLE", "MAY")
+		row(w, "ROLE", "PERMISSIONS")
 		for _, r := range roles {
 			row(w, r.Name, r.Summary)
 		}

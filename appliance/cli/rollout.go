@@ -18,7 +18,7 @@ import (
 func rolloutCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "rollout",
-		Usage:       "watch and steer the images that sites get",
+		Usage:       "monitor and control rollouts",
 		Description: "To make a rollout, run skerry create rollout. To change one, run skerry edit rollout NAME.",
 		Subcommands: []*cli.Command{
 			{
@@ -26,11 +26,11 @@ func rolloutCommand() *cli.Command {
 				Flags: connectFlags(outputFlag()), Action: rolloutStatus,
 			},
 			{
-				Name: "pause", Usage: "let sites fetch and move nothing for a rollout", ArgsUsage: "NAME",
+				Name: "pause", Usage: "pause the downloads and tag changes of a rollout", ArgsUsage: "NAME",
 				Flags: connectFlags(outputFlag()), Action: rolloutPause,
 			},
 			{
-				Name: "resume", Usage: "end a pause, or accept a change that removes many images", ArgsUsage: "[NAME]",
+				Name: "resume", Usage: "resume a rollout, or accept a change that removes many images", ArgsUsage: "[NAME]",
 				Flags: connectFlags(
 					&cli.BoolFlag{Name: "restored", Usage: "let a restored centre change its sites again"},
 					&cli.BoolFlag{Name: "yes", Usage: "with --restored, do not ask for confirmation"}, outputFlag(),
@@ -72,7 +72,7 @@ func createRolloutCommand() *cli.Command {
 func rolloutFields(c *cli.Context, _ string) (map[string]any, error) {
 	var spec resource.RolloutSpec
 	if c.IsSet("newest") && c.Int("newest") < 1 {
-		return nil, usagef("--newest %d: want at least 1", c.Int("newest"))
+		return nil, usagef("--newest %d: expected at least 1", c.Int("newest"))
 	}
 	for _, image := range c.Args().Tail() {
 		entry := resource.RolloutImages{Newest: c.Int("newest")}
@@ -119,7 +119,7 @@ func showBriefs(c *cli.Context, v any, items []json.RawMessage) error {
 
 func rolloutStatus(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("name one rollout, or none for all")
+		return usagef("specify one rollout, or none for all")
 	}
 	client, err := connect(c)
 	if err != nil {
@@ -162,12 +162,13 @@ func section[T any](w io.Writer, title string, items []T) {
 
 func showHold(w io.Writer, h *api.Hold) {
 	row(w, "The centre was restored to its state of "+h.Backup.UTC().Format(time.DateTime)+" UTC. Secrets of sites that "+
-		"were replaced or deleted since then are valid again: end them again.")
+		"were replaced or deleted since then are valid again: revoke them again.")
 	section(w, "Sites report these withdrawals, which the centre lacks. Repeat them with skerry rollout withdraw:",
 		h.Withdrawals)
 	section(w, "Sites have these revisions, which the centre lacks. After the resume, they go back to its images:",
 		h.Revisions)
-	section(w, "The logins of these sites were refused. Give them new tokens with skerry site token --replace:", h.Refused)
+	section(w, "The credentials of these sites were rejected. Give them new tokens with skerry site token --replace:",
+		h.Refused)
 	if h.Silent > 0 {
 		row(w)
 		row(w, "Sites that have not reported since the restore, and may know more: "+fmt.Sprint(h.Silent))
@@ -261,6 +262,6 @@ func rolloutWithdraw(c *cli.Context) error {
 				row(w, "Withdrew "+image.String()+". Sites remove it at their next contact.")
 			}
 		}
-		section(w, "The same image stays under these names, unless you withdraw them, too:", r.Elsewhere)
+		section(w, "The same image remains under these names, unless you also withdraw them:", r.Elsewhere)
 	})
 }

@@ -13,11 +13,11 @@ func serveCommand() *cli.Command {
 		Name:      "serve",
 		Usage:     "run the registry",
 		ArgsUsage: " ",
-		Description: "Runs the registry with its data in --data. The first start creates the account admin and\n" +
+		Description: "Runs the registry with its data in --data. The first start creates the user admin and\n" +
 			"writes its password to DATA/admin-password. You can set each flag also in skerry.yaml\n" +
 			"(--config) or as a variable. Flags override variables, and variables override the file. SIGHUP\n" +
 			"makes the registry read the file again. SIGTERM stops the registry after running requests; a\n" +
-			"second SIGTERM stops it at once. Without --storage, the Config object (skerry get\n" +
+			"second SIGTERM stops it immediately. Without --storage, the Config object (skerry get\n" +
 			"config.imageregistry) can set where blobs are stored. Example:\n" +
 			"   skerry serve --data /srv/skerry --listen :5000 --name registry.example",
 		Flags:  serveFlags(),

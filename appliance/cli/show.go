@@ -30,7 +30,7 @@ func showCommand() *cli.Command {
 				Name:  "platform",
 				Usage: "show layers and configuration for `PLATFORM`, for example linux/arm64 (default: this machine's)",
 			},
-			&cli.BoolFlag{Name: "no-trunc", Usage: "print whole digests"},
+			&cli.BoolFlag{Name: "no-trunc", Usage: "print full digests"},
 			outputFlag(),
 		),
 		Action:       showImage,
@@ -138,10 +138,10 @@ func imageRows(w io.Writer, i api.Image) {
 	case "no":
 		row(w, "In use", "no, not in the Kubernetes cluster")
 	case "unknown":
-		row(w, "In use", "unknown: the Kubernetes cluster did not answer")
+		row(w, "In use", "unknown: the Kubernetes cluster is unreachable")
 	}
 	if i.StreamError != "" {
-		row(w, "Image stream", "does not have this image, because the Kubernetes cluster refuses it: "+i.StreamError)
+		row(w, "Image stream", "does not have this image, because the Kubernetes cluster rejects it: "+i.StreamError)
 	}
 	for n, node := range i.Nodes {
 		title := ""

@@ -22,7 +22,7 @@ func siteCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "site",
 		Usage: "let other registries get their images from this one",
-		Description: "Add a site at the centre, join at the site, and say at the centre which images the sites get:\n" +
+		Description: "Add a site at the centre, join at the site, and choose at the centre which images the sites get:\n" +
 			"   centre# skerry site add ship-7\n" +
 			"   ship#   skerry site join https://centre.example:5000 TOKEN\n" +
 			"   centre# skerry create rollout base team/app",
@@ -33,7 +33,7 @@ func siteCommand() *cli.Command {
 // centreSiteCommands returns the commands for a centre.
 func centreSiteCommands() []*cli.Command {
 	disk := func() cli.Flag {
-		return &cli.BoolFlag{Name: "disk", Usage: "make a token that does not expire, for a site without a line"}
+		return &cli.BoolFlag{Name: "disk", Usage: "create a token that does not expire, for an air-gapped site"}
 	}
 	return []*cli.Command{
 		{
@@ -43,7 +43,7 @@ func centreSiteCommands() []*cli.Command {
 				&cli.StringSliceFlag{
 					Name: "platform", Usage: "send only `OS/ARCH`, for example linux/arm64 (repeatable; default: all)",
 				},
-				&cli.StringFlag{Name: "every", Usage: "let the site ask for changes at this `INTERVAL` (default: 5m)"},
+				&cli.StringFlag{Name: "every", Usage: "let the site poll for changes at this `INTERVAL` (default: 5m)"},
 				&cli.StringFlag{Name: "time-zone", Usage: "the `ZONE` of the site's windows (default: UTC)"},
 				disk(), outputFlag(),
 			), Action: siteAdd,
@@ -51,7 +51,7 @@ func centreSiteCommands() []*cli.Command {
 		{
 			Name: "token", Usage: "at the centre: print a new token for a site", ArgsUsage: "NAME",
 			Flags: connectFlags(
-				&cli.BoolFlag{Name: "replace", Usage: "end the login of a site that has joined"}, disk(), outputFlag(),
+				&cli.BoolFlag{Name: "replace", Usage: "revoke the credentials of a site that has joined"}, disk(), outputFlag(),
 			), Action: siteToken,
 		},
 		{
@@ -82,11 +82,11 @@ func ownSiteCommands() []*cli.Command {
 		{
 			Name: "pause", Usage: "at a site: stop all changes by the centre", ArgsUsage: " ",
 			Flags: connectFlags(&cli.StringFlag{
-				Name: "for", Usage: "go on after this `TIME`, for example 8h (default: after skerry site resume)",
+				Name: "for", Usage: "resume after this `TIME`, for example 8h (default: after skerry site resume)",
 			}, outputFlag()), Action: sitePause,
 		},
 		{
-			Name: "resume", Usage: "at a site: end a pause", ArgsUsage: " ", Flags: connectFlags(outputFlag()),
+			Name: "resume", Usage: "at a site: resume changes by the centre", ArgsUsage: " ", Flags: connectFlags(outputFlag()),
 			Action: func(c *cli.Context) error {
 				return changeCentre(c, api.CentreChange{Action: api.CentreResume}, func(s api.CentreStatus) string {
 					return "The site " + s.Name + " follows its centre again."
@@ -94,11 +94,11 @@ func ownSiteCommands() []*cli.Command {
 			},
 		},
 		{
-			Name: "leave", Usage: "at a site: stop following the centre; all images stay", ArgsUsage: " ",
+			Name: "leave", Usage: "at a site: stop following the centre; all images are kept", ArgsUsage: " ",
 			Flags: connectFlags(outputFlag()),
 			Action: func(c *cli.Context) error {
 				return changeCentre(c, api.CentreChange{Action: api.CentreLeave}, func(s api.CentreStatus) string {
-					return "Left the centre; all images stay. At the centre, run: skerry delete site " + s.Name
+					return "Left the centre; all images are kept. At the centre, run: skerry delete site " + s.Name
 				})
 			},
 		},
@@ -118,7 +118,7 @@ func siteAdd(c *cli.Context) error {
 	for _, text := range c.StringSlice("label") {
 		key, value, is := strings.Cut(text, "=")
 		if labels[key] = value; !is {
-			return usagef("--label %q: want KEY=VALUE, for example kind=ship", text)
+			return usagef("--label %q: expected KEY=VALUE, for example kind=ship", text)
 		}
 	}
 	spec := map[string]any{"platforms": c.StringSlice("platform"), "timeZone": c.String("time-zone")}
@@ -137,7 +137,7 @@ func siteAdd(c *cli.Context) error {
 		return err
 	}
 	if _, err := client.Object(c.Context, k, args[0]); err == nil {
-		return fmt.Errorf("the site %s exists already; for a new token, run skerry site token %[1]s", args[0])
+		return fmt.Errorf("the site %s already exists; for a new token, run skerry site token %[1]s", args[0])
 	} else if !isAbsent(err) {
 		return err
 	}
@@ -178,7 +178,7 @@ func siteJoin(c *cli.Context) error {
 		return siteJoinByDisk(c)
 	}
 	if c.NArg() == 1 && strings.HasPrefix(c.Args().First(), "sks1.") {
-		return usagef("give the URL of the centre before the token; for a site without a line, add --disk")
+		return usagef("give the URL of the centre before the token; for an air-gapped site, add --disk")
 	}
 	args, err := wantArgs(c, "URL", "TOKEN")
 	if err == nil && args[1] == "-" {
@@ -198,7 +198,7 @@ func sitePause(c *cli.Context) error {
 	if c.IsSet("for") {
 		d, err := setting.ParsePeriod(c.String("for"))
 		if err != nil {
-			return usagef("--for %q: want a time such as 8h or 3d", c.String("for"))
+			return usagef("--for %q: expected a time such as 8h or 3d", c.String("for"))
 		}
 		q.Seconds, until = max(int64(d/time.Second), 1), "for "+c.String("for")
 	}
@@ -243,7 +243,7 @@ func siteList(c *cli.Context) error {
 const noValue = "–"
 
 func siteTable(w io.Writer, all []api.SiteStatus, wide bool) {
-	head := []any{"SITE", "STATE", "READY", "TO COME", "READY BY", "SEEN", "DISK"}
+	head := []any{"SITE", "STATE", "READY", "REMAINING", "ETA", "SEEN", "DISK"}
 	if wide {
 		head = append(head, "VERSION", "LABELS")
 	}
@@ -268,7 +268,7 @@ func siteTable(w io.Writer, all []api.SiteStatus, wide bool) {
 
 func stateWords(state string) string {
 	return cmp.Or(map[string]string{
-		api.StateByDisk: "By disk", api.StateNeverSeen: "Never seen", api.StateDuplicateLogin: "Duplicate login",
+		api.StateByDisk: "By disk", api.StateNeverSeen: "Never seen", api.StateDuplicateLogin: "Duplicate credentials",
 	}[state], state)
 }
 
@@ -301,7 +301,7 @@ func labelText(labels map[string]string) string {
 
 func siteShow(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("name one site, or none for this registry")
+		return usagef("specify one site, or none for this registry")
 	}
 	client, err := connect(c)
 	if err != nil {
@@ -337,7 +337,7 @@ func siteDetails(w io.Writer, s api.CentreStatus) {
 	if !s.PausedUntil.IsZero() {
 		field("Paused until:", human.Time(s.PausedUntil))
 	}
-	field("Images:", fmt.Sprintf("%d of %d ready, %s to come", s.Ready, s.Images, human.Size(s.ToComeBytes)))
+	field("Images:", fmt.Sprintf("%d of %d ready, %s remaining", s.Ready, s.Images, human.Size(s.ToComeBytes)))
 	field("Ready by:", readyBy(s.SiteStatus))
 	field("Last contact:", seen(s.SiteStatus))
 	field("Last error:", s.Error)

@@ -26,8 +26,8 @@ func diskSiteCommands() []*cli.Command {
 	return []*cli.Command{
 		{
 			Name: "write", Usage: "at the centre: write the images that sites lack to a disk", ArgsUsage: "DIR SITE...",
-			Description: "The command first reads the reports in DIR. Then it replaces the images in DIR, so name all\n" +
-				"sites of the disk at once. After an interruption, run it again to continue.",
+			Description: "The command first reads the reports in DIR. Then it replaces the images in DIR, so list all\n" +
+				"sites of the disk in one command. After an interruption, run it again to continue.",
 			Flags: connectFlags(&cli.BoolFlag{
 				Name: "all", Usage: "also write the images and layers that the sites have by their last reports",
 			}, outputFlag()), Action: siteWrite,
@@ -87,7 +87,7 @@ func siteWrite(c *cli.Context) error {
 	others, _ := d.Sites() // they are only for a note
 	if others = slices.DeleteFunc(others, func(s string) bool { return content.States[s].Text != nil }); len(others) > 0 {
 		result.Notes = append(result.Notes, "the earlier images for "+strings.Join(others, ", ")+
-			" are no longer on the disk; if it travels there too, name all sites at once")
+			" are no longer on the disk; if it travels there too, list all sites in one command")
 	}
 	err = show(c, result, func(w io.Writer) {
 		for _, r := range result.Reports {
@@ -127,7 +127,7 @@ func readReports(c *cli.Context, client *api.Client, d carrier.Disk) (all []api.
 			r, err = client.SiteReport(c.Context, signed)
 		}
 		if err != nil {
-			errs = errors.Join(errs, fmt.Errorf("%s is refused: %w", file, err))
+			errs = errors.Join(errs, fmt.Errorf("%s is rejected: %w", file, err))
 			continue
 		}
 		all = append(all, r)
@@ -138,7 +138,8 @@ func readReports(c *cli.Context, client *api.Client, d carrier.Disk) (all []api.
 func siteRead(c *cli.Context) error {
 	if file := c.String("report"); file != "" {
 		if info, err := os.Stat(file); err == nil && info.IsDir() || strings.HasSuffix(file, "/") {
-			return usagef("--report %q is a directory: want a file, for example %s", file, filepath.Join(file, "report.json"))
+			return usagef("--report %q is a directory: expected a file, for example %s",
+				file, filepath.Join(file, "report.json"))
 		}
 		if c.NArg() == 0 {
 			return readReportFile(c)
@@ -174,7 +175,7 @@ func siteRead(c *cli.Context) error {
 	case !isAbsent(err):
 		return err
 	case own.CentreKey == "":
-		return errors.New("this registry is no site and has no sites; run skerry site join --disk TOKEN first")
+		return errors.New("this registry is not a site and has no sites; run skerry site join --disk TOKEN first")
 	}
 	return readAtCentre(c, client, d)
 }
@@ -182,7 +183,7 @@ func siteRead(c *cli.Context) error {
 // readReportFile gives a centre the report of --report, for which it needs no disk.
 func readReportFile(c *cli.Context) error {
 	if _, err := os.Stat(c.String("report")); err != nil {
-		return usagef("%v; at a site, also name the directory of the disk", err)
+		return usagef("%v; at a site, also specify the directory of the disk", err)
 	}
 	client, err := connect(c)
 	if err != nil {
@@ -224,7 +225,7 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 		return err
 	}
 	if got.Refused != "" {
-		failed = fmt.Errorf("%s is refused: %s", d, got.Refused)
+		failed = fmt.Errorf("%s is rejected: %s", d, got.Refused)
 	}
 	var loaded bundle.LoadReport
 	if failed == nil {
@@ -287,7 +288,7 @@ func siteJoinByDisk(c *cli.Context) error {
 		}
 	}
 	err = changeCentre(c, q, func(s api.CentreStatus) string {
-		return "This registry is the site " + s.Name + " now. When a disk has come, run: skerry site read DIR"
+		return "This registry is the site " + s.Name + " now. When a disk arrives, run: skerry site read DIR"
 	})
 	if err == nil && q.URL == "" && hasImagePolicy(c) {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "The image policy knows the images of disks as localhost/REPOSITORY. "+

@@ -24,7 +24,7 @@ func statusCommand() *cli.Command {
 		ArgsUsage: " ",
 		Description: "The first line is the state, and the problems are at the end. With -o wide, or in a Kubernetes\n" +
 			"cluster, the command also lists the conditions of the Config. The exit code is 0 if the registry\n" +
-			"answers.",
+			"responds.",
 		Flags:  connectFlags(outputFlag()),
 		Action: status,
 	}
@@ -139,14 +139,14 @@ func clusterRows(w io.Writer, c *api.ClusterStatus) {
 	if c == nil {
 		return
 	}
-	leader := "no leader: pushes and other changes are refused"
+	leader := "no leader: pushes and other changes are rejected"
 	if c.Leader != "" {
 		leader = "leader " + c.Leader
 	}
 	if c.CutFrom != "" {
-		leader = "leader " + c.CutFrom + " is unreachable: this node refuses changes"
+		leader = "leader " + c.CutFrom + " is unreachable: this node rejects changes"
 	}
-	row(w, "Cluster", fmt.Sprintf("%d of %d nodes answer", c.Nodes-len(c.Away), c.Nodes), leader)
+	row(w, "Cluster", fmt.Sprintf("%d of %d nodes reachable", c.Nodes-len(c.Away), c.Nodes), leader)
 	if len(c.Away) > 0 {
 		row(w, "Away", strings.Join(c.Away, " "))
 	}
@@ -159,7 +159,7 @@ func kubernetesRows(w io.Writer, k *api.KubernetesStatus) {
 	}
 	state := k.Version
 	if k.Error != "" {
-		state = "does not answer"
+		state = "unreachable"
 	}
 	row(w, "Kubernetes", k.Server, "by "+k.Source, state)
 	if k.InUseError == "" && k.InUseStale == "" {

@@ -56,7 +56,7 @@ func tagHistory(c *cli.Context) error {
 	}
 	repo, tag, _, err := remote.Cut(args[0])
 	if err != nil || tag == "" {
-		return usagef("%q: want REPOSITORY:TAG", args[0])
+		return usagef("%q: expected REPOSITORY:TAG", args[0])
 	}
 	client, err := connect(c)
 	if err != nil {
@@ -172,7 +172,7 @@ func deletedCommand() *cli.Command {
 
 func listDeleted(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("%s wants one repository, or none for all", c.Command.FullName())
+		return usagef("%s needs one repository, or none for all", c.Command.FullName())
 	}
 	client, err := connect(c)
 	if err != nil {

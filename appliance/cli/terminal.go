@@ -26,7 +26,7 @@ func notFromTerminal(c *cli.Context, name string) error {
 
 func notTerminal(c *cli.Context, name string, standard io.Writer, remedy string) error {
 	if name == "-" && isTerminal(standard) || name != "-" && namesTerminal(name) {
-		return usagef("%s %s: this is a terminal, which would damage the archive; %s, and run kubectl exec, "+
+		return usagef("%s %s: this is a terminal, which would corrupt the archive; %s, and run kubectl exec, "+
 			"podman exec or ssh without -t", c.Command.FullName(), name, remedy)
 	}
 	return nil

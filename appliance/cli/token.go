@@ -21,9 +21,9 @@ func tokenCommand() *cli.Command {
 				Description: "Log in with NAME as the user name and the secret as the password, or send the secret as a\n" +
 					"bearer token.\n" +
 					"   skerry token create ci --role system:image-pusher --on team --expires 90d\n" +
-					"Every user with an account can create tokens of its own, which are called ACCOUNT/NAME. Such a\n" +
-					"token never has more permissions than its account. Administrators of a namespace can create\n" +
-					"robots for it, which are called NAMESPACE/NAME.",
+					"Every user of this registry can create personal tokens, which are called USER/NAME. Such a\n" +
+					"token never has more permissions than its owner. Administrators of a namespace can create\n" +
+					"tokens for it, which are called NAMESPACE/NAME.",
 				Flags: connectFlags(
 					&cli.StringFlag{
 						Name: "expires", Value: "90d", Usage: "let the token expire after this `TIME`: for example 90d, 12h or never",
@@ -37,7 +37,7 @@ func tokenCommand() *cli.Command {
 				Flags: connectFlags(outputFlag()), Action: tokenList,
 			},
 			{
-				Name: "delete", Usage: "delete tokens and end their logins at once", ArgsUsage: "NAME…",
+				Name: "delete", Usage: "delete tokens and revoke their access immediately", ArgsUsage: "NAME…",
 				Flags: connectFlags(), Action: tokenDelete, BashComplete: completeNames(tokens),
 			},
 		},
@@ -63,7 +63,7 @@ func tokenCreate(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return tellSecret(c, secret, "The secret of "+args[0])
+	return tellSecret(c, secret, "Secret for "+args[0])
 }
 
 // parseExpires parses a period such as 90d, and returns the time at which it ends. It returns the zero time for
@@ -74,7 +74,7 @@ func parseExpires(s string, now time.Time) (time.Time, error) {
 	}
 	d, err := setting.ParsePeriod(s)
 	if err != nil {
-		return time.Time{}, usagef("--expires %q: want days as in 90d, hours as in 12h, or never", s)
+		return time.Time{}, usagef("--expires %q: expected a duration such as 90d or 12h, or never", s)
 	}
 	return now.Add(d), nil
 }

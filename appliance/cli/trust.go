@@ -90,7 +90,7 @@ func trustHosts(c *cli.Context) ([]string, error) {
 	case server != "":
 		u, err := url.Parse(server)
 		if err != nil || u.Scheme != "https" || u.Host == "" {
-			return nil, usagef("server %q: want a URL that begins with https://", server)
+			return nil, usagef("server %q: expected a URL that starts with https://", server)
 		}
 		hosts = []string{u.Host}
 	default:
@@ -98,7 +98,7 @@ func trustHosts(c *cli.Context) ([]string, error) {
 	}
 	for _, h := range hosts {
 		if !hostPattern.MatchString(h) {
-			return nil, usagef("host %q: want HOST or HOST:PORT", h)
+			return nil, usagef("host %q: expected HOST or HOST:PORT", h)
 		}
 	}
 	return hosts, nil
@@ -129,7 +129,7 @@ func trustCA(c *cli.Context) ([]byte, error) {
 	}
 	if want := c.String("fingerprint"); want != "" {
 		if bareFingerprint(want) != bareFingerprint(fingerprint) {
-			return nil, fmt.Errorf("the CA has the fingerprint %s, not %s: it may be somebody else's. Nothing was written",
+			return nil, fmt.Errorf("the CA has the fingerprint %s, not %s: it may belong to another server. Nothing was written",
 				fingerprint, want)
 		}
 		return ca, nil
@@ -155,7 +155,7 @@ func readCA(c *cli.Context) ([]byte, error) {
 	}
 	ca, err := os.ReadFile(datadir.CAFile(data))
 	if errors.Is(err, fs.ErrNotExist) {
-		other := "name another with --data, or a registry elsewhere with --server"
+		other := "specify another with --data, or a registry elsewhere with --server"
 		if all, err := readContexts(); err == nil && all.Current != "" {
 			if r, err := all.find(all.Current); err == nil && strings.HasPrefix(r.Server, "https://") {
 				other = "to trust the registry of the current context, run skerry trust --server " + plain.Command(r.Server)
@@ -177,10 +177,10 @@ func bareFingerprint(s string) string {
 
 // confirm asks the user at the terminal to compare the fingerprint. It returns an error unless the user agrees.
 func confirm(c *cli.Context, fingerprint string) error {
-	yes, asked, err := ask(c, fmt.Sprintf("%s hands out the CA\n  %s\nDid skerry serve print the same there?",
+	yes, asked, err := ask(c, fmt.Sprintf("%s presents the CA\n  %s\nDid skerry serve print the same fingerprint?",
 		c.String("server"), fingerprint))
 	if err == nil && !asked {
-		return usagef("%s hands out the CA %s: if skerry serve printed the same there, repeat this with --fingerprint %s",
+		return usagef("%s presents the CA %s: if skerry serve printed the same fingerprint, repeat with --fingerprint %s",
 			c.String("server"), fingerprint, fingerprint)
 	}
 	if err == nil && !yes {
@@ -198,7 +198,7 @@ func ask(c *cli.Context, question string) (yes, asked bool, err error) {
 	_, _ = fmt.Fprint(c.App.ErrWriter, question+" [y/N] ")
 	line, err := bufio.NewReader(in).ReadString('\n')
 	if err != nil {
-		return false, true, fmt.Errorf("read the answer: %w", err)
+		return false, true, fmt.Errorf("read response: %w", err)
 	}
 	answer := strings.ToLower(strings.TrimSpace(line))
 	return answer == "y" || answer == "yes", true, nil

@@ -48,7 +48,7 @@ func trustPlaces(clients []string, root string) (places, error) {
 	}
 	for _, name := range clients {
 		if !slices.Contains([]string{podman, docker, containerd, system}, name) {
-			return p, usagef("client %q: want podman, docker, containerd or system", name)
+			return p, usagef("client %q: expected podman, docker, containerd or system", name)
 		}
 	}
 	for _, name := range []string{podman, docker, containerd} {
@@ -57,7 +57,7 @@ func trustPlaces(clients []string, root string) (places, error) {
 		}
 	}
 	if len(p.clients) == 0 {
-		return p, errors.New("there is no podman, docker or containerd here: name those to come, or system")
+		return p, errors.New("podman, docker and containerd not found: specify the clients to configure, or system")
 	}
 	return p, nil
 }
@@ -141,7 +141,7 @@ func (p places) add(ctx context.Context, w io.Writer, hosts []string, ca []byte)
 		case err == nil && bytes.Equal(have, f.content), fromNodeConfig(have):
 			return "unchanged", nil
 		case err == nil && !bytes.HasPrefix(have, []byte(f.mark)):
-			return "", fmt.Errorf("%s is not of skerry's making and stays as it is: add this line at its top, and to "+
+			return "", fmt.Errorf("%s was not written by skerry and is unchanged: add this line at its top, and to "+
 				"its host\n  ca = %q", f.path, filepath.Join(filepath.Dir(f.path), "ca.crt"))
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return "", err
@@ -169,7 +169,7 @@ func (p places) remove(ctx context.Context, w io.Writer, hosts []string) error {
 			return "", fmt.Errorf("%s needs the CA: run skerry node-config --remove first", f.path)
 		}
 		if !bytes.HasPrefix(have, []byte(f.mark)) {
-			return "", fmt.Errorf("%s is not of skerry's making and stays as it is", f.path)
+			return "", fmt.Errorf("%s was not written by skerry and is unchanged", f.path)
 		}
 		if err := durable.Remove(f.path); err != nil {
 			return "", err

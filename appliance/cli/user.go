@@ -21,27 +21,27 @@ const secretMax = 64 << 10
 func userCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "user",
-		Usage: "manage user accounts",
+		Usage: "manage users",
 		Subcommands: []*cli.Command{
 			{
-				Name: "add", Usage: "create an account", ArgsUsage: "NAME",
-				Description: "Without a password flag, the command creates a password and prints it once. A new account has\n" +
+				Name: "add", Usage: "create a user", ArgsUsage: "NAME",
+				Description: "Without a password flag, the command creates a password and prints it once. A new user has\n" +
 					"no permissions until you grant a role to it or to one of its groups (skerry role grant), or\n" +
 					"use --admin.",
 				Flags: passwordFlags(
-					&cli.BoolFlag{Name: "admin", Usage: "give the account all permissions"},
-					&cli.StringSliceFlag{Name: "group", Usage: "add the account to `GROUP` (repeatable)"},
+					&cli.BoolFlag{Name: "admin", Usage: "give the user all permissions"},
+					&cli.StringSliceFlag{Name: "group", Usage: "add the user to `GROUP` (repeatable)"},
 				), Action: userAdd,
 			},
 			passwdCommand(),
 			userImportCommand(),
 			userTestCommand(),
 			{
-				Name: "list", Usage: "list accounts", ArgsUsage: " ",
+				Name: "list", Usage: "list users", ArgsUsage: " ",
 				Flags: connectFlags(outputFlag()), Action: userList,
 			},
 			{
-				Name: "delete", Usage: "delete accounts and their granted roles", ArgsUsage: "NAME…",
+				Name: "delete", Usage: "delete users and their granted roles", ArgsUsage: "NAME…",
 				Flags: connectFlags(), Action: userDelete, BashComplete: completeNames(accounts),
 			},
 		},
@@ -117,7 +117,7 @@ func tellSecret(c *cli.Context, secret, what string) error {
 	if secret == "" {
 		return nil
 	}
-	_, _ = fmt.Fprintf(c.App.ErrWriter, "%s; it is shown only now:\n", what)
+	_, _ = fmt.Fprintf(c.App.ErrWriter, "%s (it will not be shown again):\n", what)
 	_, err := fmt.Fprintln(c.App.Writer, secret)
 	return err
 }
@@ -142,9 +142,9 @@ func userAdd(c *cli.Context) error {
 		return err
 	}
 	if made == "" { // standard output is only for a password
-		_, _ = fmt.Fprintf(c.App.ErrWriter, "Created the account %s.\n", args[0])
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "Created the user %s.\n", args[0])
 	}
-	return tellSecret(c, made, "The password of "+args[0])
+	return tellSecret(c, made, "Password for "+args[0])
 }
 
 func userList(c *cli.Context) error {
@@ -177,7 +177,7 @@ func userDelete(c *cli.Context) error {
 		return err
 	}
 	return eachArg(c, func(name string) error {
-		err := unknown(client.DeleteUser(c.Context, name), "account", name, "user list")
-		return succeeded(c, err, "Deleted the account %s.", name)
+		err := unknown(client.DeleteUser(c.Context, name), "user", name, "user list")
+		return succeeded(c, err, "Deleted the user %s.", name)
 	})
 }

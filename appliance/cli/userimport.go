@@ -15,14 +15,14 @@ import (
 
 func userImportCommand() *cli.Command {
 	return &cli.Command{
-		Name: "import", Usage: "create accounts from an htpasswd file", ArgsUsage: "FILE",
+		Name: "import", Usage: "create users from an htpasswd file", ArgsUsage: "FILE",
 		Description: "Users keep their passwords if the file has bcrypt hashes, as htpasswd -B writes them. The\n" +
-			"command skips other hashes and accounts that exist, names them, and exits with 3. FILE - means\n" +
-			"standard input. The accounts have no permissions until you grant a role:\n" +
+			"command skips other hashes and users that exist, lists them, and exits with 3. FILE - means\n" +
+			"standard input. The users have no permissions until you grant a role:\n" +
 			"   skerry user import /etc/registry/htpasswd --group developers\n" +
 			"   skerry role grant registry-editor --group developers --on '*'",
 		Flags: connectFlags(outputFlag(),
-			&cli.StringSliceFlag{Name: "group", Usage: "add the accounts to `GROUP` (repeatable)"},
+			&cli.StringSliceFlag{Name: "group", Usage: "add the users to `GROUP` (repeatable)"},
 		),
 		Action: userImport,
 	}
@@ -51,11 +51,11 @@ func readHtpasswd(text []byte) (all []importedUser) {
 		u := importedUser{Line: i + 1, Name: plain.Trim(name), hash: plain.Trim(hash)}
 		switch {
 		case !named || u.Name == "" || u.hash == "":
-			u.Name, u.Reason = "", "want NAME:HASH"
+			u.Name, u.Reason = "", "expected NAME:HASH"
 		case plain.CheckUTF8([]byte(name)) != nil:
 			u.Reason = "the name is not UTF-8; save the file as UTF-8"
 		case first[u.Name] > 0:
-			u.Reason = fmt.Sprintf("line %d has this name already", first[u.Name])
+			u.Reason = fmt.Sprintf("line %d already has this name", first[u.Name])
 		default:
 			first[u.Name] = u.Line
 		}
@@ -75,7 +75,7 @@ func userImport(c *cli.Context) error {
 	}
 	all := readHtpasswd(text)
 	if len(all) == 0 {
-		return fmt.Errorf("%s has no accounts; want a line NAME:HASH for each", args[0])
+		return fmt.Errorf("%s has no users; expected a line NAME:HASH for each", args[0])
 	}
 	client, err := connect(c)
 	if err != nil {
@@ -102,9 +102,9 @@ func importUser(c *cli.Context, client *api.Client, u *importedUser) error {
 	switch {
 	case !errors.As(err, &f):
 	case strings.Contains(err.Error(), `unknown field "passwordHash"`):
-		return errors.New("the registry is too old to import accounts; upgrade it")
+		return errors.New("the registry is too old to import users; upgrade it")
 	case f.Code == http.StatusConflict:
-		u.Reason = "the account exists and keeps its password; to replace it, run skerry user delete first"
+		u.Reason = "the user exists and keeps the current password; to replace it, run skerry user delete first"
 		return nil
 	case f.Code == http.StatusBadRequest, f.Code == http.StatusUnprocessableEntity:
 		u.Reason = err.Error()
@@ -134,7 +134,7 @@ func showImportedUsers(c *cli.Context, all []importedUser) error {
 	})
 	if created > 0 {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Created %s. Give permissions with skerry role grant.\n",
-			count(created, "account"))
+			count(created, "user"))
 	}
 	if err == nil && created < len(all) {
 		return errFound

@@ -57,7 +57,7 @@ func TestTeamIsManagedByItsAdministrators(t *testing.T) {
 			defer mira.leads(page+"/-/members", url.Values{"remove": {key}}, page)
 		}
 	}
-	wantText(t, mira.leads(page+"/-/members", change, page), "The role was changed of joe.")
+	wantText(t, mira.leads(page+"/-/members", change, page), "Changed the role of joe.")
 	if got := r.grants(); !strings.Contains(got, "editor joe") || strings.Contains(got, "viewer joe") {
 		t.Errorf("after changing the role of joe, the roles are %s", got)
 	}
@@ -78,7 +78,7 @@ func TestTeamHasATitleAndADescription(t *testing.T) {
 	about := url.Values{"title": {"<b>Web shop"}, "description": {"What customers see"}}
 	wantText(t, mira.leads(page+"/-/about", about, page), "&lt;b&gt;Web shop: What customers see")
 	_, text := ann.get("/console/teams/?q=customers")
-	wantText(t, text, "No team or member")
+	wantText(t, text, "No namespace or member")
 	_, text = ann.get("/console/teams/?q=shop")
 	wantText(t, text, page, "&lt;b&gt;Web shop")
 	r.account("joe", "")
@@ -159,7 +159,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 	}
 	wantText(t, text, `value="ci"`, `value="30" selected`, "may not create the token ci")
 	_, text = mira.get("/console/robots/-/secret?name=web/ci")
-	wantText(t, text, "The old secret ends at once.")
+	wantText(t, text, "The old secret is revoked immediately.")
 	_, text, head = mira.post("/console/robots/-/secret", url.Values{"name": {"web/ci"}})
 	old := *ci
 	ci.Password = secretOn(t, text, head)
@@ -170,7 +170,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 		t.Error("the robot can read with its old secret")
 	}
 	_, text = mira.get("/console/robots/-/delete?name=web/ci")
-	wantText(t, text, "Delete the robot web/ci?", "Pull on web")
+	wantText(t, text, "Delete the token web/ci?", "Pull on web")
 	mira.leads("/console/robots/-/delete", url.Values{"name": {"web/ci"}}, "/console/robots/")
 	if _, err := ci.Tags(t.Context(), api.TagsQuery{Repository: "web/shop"}); err == nil {
 		t.Error("a deleted robot can read")
@@ -188,7 +188,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 		t.Errorf("delete joe with a wrong name: %d\n%s", status, content(text))
 	}
 	text = root.leads("/console/accounts/-/delete", url.Values{"name": {"joe"}, "typed": {"joe"}}, "/console/accounts/")
-	if wantText(t, text, "The account joe was deleted."); strings.Contains(text, "dev, ops") {
+	if wantText(t, text, "The user joe was deleted."); strings.Contains(text, "dev, ops") {
 		t.Errorf("the deleted account is still there\n%s", content(text))
 	}
 }

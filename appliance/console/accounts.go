@@ -26,7 +26,7 @@ type accountsPage struct {
 func (p accountsPage) Search() search { return search{p.Query, "Name or group"} }
 
 // Says returns the number of listed accounts, as text.
-func (p accountsPage) Says() string { return many(len(p.Accounts), "account", "accounts") }
+func (p accountsPage) Says() string { return many(len(p.Accounts), "user", "users") }
 
 // An account is a user with the roles that were granted directly, not through a group.
 type account struct {
@@ -69,7 +69,7 @@ func (f accountForm) NameField() textField {
 
 // GroupsField returns the field for the groups.
 func (f accountForm) GroupsField() textField {
-	return textField{Name: "groups", Label: "Groups", Value: f.Groups, Hint: "With commas between them"}
+	return textField{Name: "groups", Label: "Groups", Value: f.Groups, Hint: "Comma-separated"}
 }
 
 func (v *visit) accountsSection(rest string) error {
@@ -107,7 +107,7 @@ func (v *visit) accounts(form accountForm, made *madeSecret) error {
 		}
 		p.Accounts = append(p.Accounts, a)
 	}
-	return v.show(form.status(), "accounts.html", "Accounts", "accounts", p)
+	return v.show(form.status(), "accounts.html", "Users", "accounts", p)
 }
 
 // accountsForm handles the forms about accounts.
@@ -121,7 +121,7 @@ func (v *visit) accountsForm(rest string) error {
 		if err != nil {
 			return err
 		}
-		return v.accounts(accountForm{}, v.made("The account "+name+" has a new password.", name, secret))
+		return v.accounts(accountForm{}, v.made("The user "+name+" has a new password.", name, secret))
 	case "-/delete":
 		return v.deleteAccount(name)
 	}
@@ -144,15 +144,15 @@ func (v *visit) newAccount(name string) error {
 		}
 		return v.accounts(form, nil)
 	}
-	return v.accounts(accountForm{}, v.made("The account "+name+" was created.", name, secret))
+	return v.accounts(accountForm{}, v.made("The user "+name+" was created.", name, secret))
 }
 
 // deleteAccount asks the user to type the name of an account, and then deletes the account.
 func (v *visit) deleteAccount(name string) error {
 	q := question{
-		Crumbs: []crumb{{"Accounts", accountsRoot}, {"Delete", v.r.URL.Path}}, Title: "Delete the account " + name + "?",
-		Warning: "This cannot be undone.", Lines: []string{"Its roles and its tokens are deleted, too. Its images stay."},
-		Label: "Type its name to delete it", Typed: strings.TrimSpace(v.r.PostForm.Get("typed")), Button: "Delete it",
+		Crumbs: []crumb{{"Users", accountsRoot}, {"Delete", v.r.URL.Path}}, Title: "Delete the user " + name + "?",
+		Warning: "This cannot be undone.", Lines: []string{"The user's roles and tokens are also deleted. Images are kept."},
+		Label: "Type the name to confirm", Typed: strings.TrimSpace(v.r.PostForm.Get("typed")), Button: "Delete user",
 		Danger: true, Back: accountsRoot, Hidden: []hidden{{"name", name}},
 	}
 	if v.r.Method != http.MethodPost {
@@ -165,5 +165,5 @@ func (v *visit) deleteAccount(name string) error {
 	if err := v.control().DeleteUser(v.r.Context(), name); err != nil {
 		return v.askAgain("accounts", q, err)
 	}
-	return v.done(accountsRoot, result{Sign: "ok", Title: "The account " + name + " was deleted."})
+	return v.done(accountsRoot, result{Sign: "ok", Title: "The user " + name + " was deleted."})
 }

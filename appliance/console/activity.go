@@ -192,7 +192,7 @@ func describe(a api.Activity, summary func(string) string) activity {
 
 // Outcome returns the reason why an activity had no effect.
 func (a activity) Outcome() string {
-	text := map[string]string{"denied": "Not permitted", "refused": "Refused"}[a.Result]
+	text := map[string]string{"denied": "Not permitted", "refused": "Denied"}[a.Result]
 	if text == "" {
 		text = "Failed"
 	}

@@ -64,7 +64,7 @@ func TestActivityIsFiltered(t *testing.T) {
 		first := strings.Count(text, "web/shop:v") / 2 // each name appears in a link and in its text
 		all := first
 		for strings.Contains(text, "Next page") {
-			_, next, _ := strings.Cut(text, `<nav class="sk-line" aria-label="More of this list">`)
+			_, next, _ := strings.Cut(text, `<nav class="sk-line" aria-label="Pagination">`)
 			for _, link := range strings.Split(next, `href="`)[1:] {
 				next, _, _ = strings.Cut(link, `"`)
 			}

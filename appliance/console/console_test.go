@@ -136,7 +136,7 @@ func TestEachPageSaysThatNothingCanBeChanged(t *testing.T) {
 		}
 	}
 	status, text, _ := as["push"].post("/console/images/web/shop/-/delete", url.Values{"tag": {"2.14.0"}})
-	if status != http.StatusServiceUnavailable || !strings.Contains(text, "This node does not reach the others.") {
+	if status != http.StatusServiceUnavailable || !strings.Contains(text, "This node cannot reach the other nodes.") {
 		t.Errorf("a form: %d\n%s", status, content(text))
 	}
 }

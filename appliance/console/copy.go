@@ -23,8 +23,9 @@ func (v *visit) copyImage(p place) error {
 	q := question{
 		Crumbs: append(crumbsOf(p.repo), crumb{"Copy", v.r.URL.Path}), Title: "Copy " + source,
 		Lines: []string{"The copy is the same image, and needs no additional space."},
-		Label: "New name", Hint: "A tag, as stable, or with another repository, as " + p.repo.Namespace() + "/other:stable",
-		Typed: strings.TrimSpace(v.r.PostForm.Get("typed")), Button: "Copy it", Back: imagesRoot + source,
+		Label: "New name",
+		Hint:  "A tag, such as stable, or a repository and tag, such as " + p.repo.Namespace() + "/other:stable",
+		Typed: strings.TrimSpace(v.r.PostForm.Get("typed")), Button: "Copy image", Back: imagesRoot + source,
 	}
 	if v.r.Method != http.MethodPost {
 		return v.ask("images", q)
@@ -45,7 +46,7 @@ func (v *visit) pointed(i api.CopiedImage, to string) error {
 	title := fmt.Sprintf("%s:%s points to %s now.", i.Repository, i.Tag, human.Digest(i.Digest))
 	r := result{Sign: "ok", Title: title}
 	if i.Was != "" && i.Was != i.Digest {
-		r.Lines = []string{"Before, it pointed to " + human.Digest(i.Was) + "."}
+		r.Lines = []string{"Previously, it pointed to " + human.Digest(i.Was) + "."}
 	}
 	for _, why := range i.Lacking {
 		r.Sign = "warn"

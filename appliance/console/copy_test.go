@@ -16,7 +16,7 @@ func TestTagsPointWhereTheyAreTold(t *testing.T) {
 	const page = "/console/images/web/shop:1"
 	_, text := mira.get(page)
 	text = mira.leads("/console/images/web/shop/-/point", form(t, text, "/console/images/web/shop/-/point"), page)
-	wantText(t, text, "web/shop:1 points to "+strings.TrimPrefix(old, "1="), "Before, it pointed to ")
+	wantText(t, text, "web/shop:1 points to "+strings.TrimPrefix(old, "1="), "Previously, it pointed to ")
 	if got := r.tags(); got != old {
 		t.Errorf("the tags are %s, want %s", got, old)
 	}

@@ -45,7 +45,7 @@ func (v *visit) deleteChosen(repo meta.RepoName) error {
 		return err
 	}
 	if len(names) == 0 {
-		return v.done(v.back(), result{Sign: "warn", Title: "No image was chosen."})
+		return v.done(v.back(), result{Sign: "warn", Title: "No image was selected."})
 	}
 	return v.delete(repo, names, v.back())
 }
@@ -98,7 +98,7 @@ func changed(report api.ImagesReport, how string) string {
 // staying returns a line for each refused image, with the reason.
 func staying(all []api.RefusedImage) (lines []string) {
 	for _, i := range all {
-		lines = append(lines, i.Image+" stays as it is: "+withoutCommand(i.Reason)+".")
+		lines = append(lines, i.Image+" is unchanged: "+withoutCommand(i.Reason)+".")
 	}
 	return lines
 }
@@ -154,14 +154,14 @@ func (v *visit) askMatching(repo meta.RepoName) error {
 		Crumbs: append(crumbsOf(repo), crumb{"Delete", v.r.URL.Path}), Danger: true,
 		Title: "Delete " + many(len(tags), "tag", "tags") + " of " + string(repo) + "?",
 		Lines: []string{"All of them contain “" + query + "”.", "You can restore them afterwards."},
-		Names: names[:min(len(names), shownMax)], Button: "Delete them", Back: imagesRoot + string(repo),
+		Names: names[:min(len(names), shownMax)], Button: "Delete tags", Back: imagesRoot + string(repo),
 		Hidden: []hidden{{"tags", strings.Join(names, " ")}, {"to", imagesRoot + string(repo)}},
 	}
 	if rest := len(names) - shownMax; rest > 0 {
 		q.Names = append(slices.Clip(q.Names), fmt.Sprintf("and %d more", rest))
 	}
 	if more {
-		q.Lines = append(q.Lines, "More tags match. Do the same again for them.")
+		q.Lines = append(q.Lines, "More tags match. Repeat the search to delete them.")
 	}
 	return v.ask("images", q)
 }
@@ -183,9 +183,10 @@ func (v *visit) deleteRepository(repo meta.RepoName) error {
 		Crumbs: append(crumbsOf(repo), crumb{"Delete", v.r.URL.Path}), Title: "Delete the repository " + string(repo) + "?",
 		Lines: []string{
 			"It has " + many(own.Tags, "tag", "tags") + " and " + human.Size(own.Bytes) + ".",
-			"You can restore it afterwards. Images that are protected or in use stay.",
+			"You can restore it afterwards. Images that are protected or in use are kept.",
 		},
-		Label: "Type its name to delete it", Typed: typed, Button: "Delete it", Danger: true, Back: imagesRoot + string(repo),
+		Label: "Type the name to confirm", Typed: typed, Button: "Delete repository", Danger: true,
+		Back: imagesRoot + string(repo),
 	}
 	if typed != "" {
 		q.Error = "The name is " + string(repo) + "."

@@ -58,7 +58,7 @@ func TestUndoLeavesWhatWasPushedAnew(t *testing.T) {
 	r.push("web/shop", "2", "something new")
 	now := r.tags()
 	text = mira.leads(page+"/-/undo", undo, page)
-	wantText(t, text, "1 tag was restored: 1.", "web/shop:2 stays as it is: the tag exists again.")
+	wantText(t, text, "1 tag was restored: 1.", "web/shop:2 is unchanged: the tag exists again.")
 	if got := r.tags(); got != strings.Fields(before)[0]+" "+now {
 		t.Errorf("after undoing, the tags are %s; they were %s, then %s", got, before, now)
 	}
@@ -174,10 +174,10 @@ func TestDeletedImagesAreLostForGoodAfterAQuestion(t *testing.T) {
 	text := root.leads("/console/images/web/shop:1/-/delete", url.Values{"tag": {"1"}}, "/console/images/web/shop:1")
 	wantText(t, text, "There is no web/shop:1")
 	_, text = root.get("/console/deleted/")
-	wantText(t, text, `action="/console/disk/"`, "Delete all for good")
+	wantText(t, text, `action="/console/disk/"`, "Delete all permanently")
 	_, _, head := root.post("/console/disk/", url.Values{"do": {"free"}})
 	_, text = root.get(head.Get("Location"))
-	wantText(t, text, `value="free-now"`, "Would be lost for good")
+	wantText(t, text, `value="free-now"`, "Would be permanently deleted")
 	if _, text = root.get("/console/deleted/"); !strings.Contains(text, "Restore web/shop:1") {
 		t.Error("the question has deleted something")
 	}

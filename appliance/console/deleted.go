@@ -59,7 +59,7 @@ func (r deletedRow) Choice() choice { return choice{"what", r.Value, r.Name()} }
 // Why returns the reason for the deletion.
 func (r deletedRow) Why() string {
 	if r.Reason == "prune" {
-		return "Old, by a rule"
+		return "Expired by a rule"
 	}
 	return "Deleted"
 }
@@ -152,7 +152,7 @@ func (v *visit) restoreChosen(rest string) error {
 	}
 	names := strings.Fields(strings.Join(chosen, " "))
 	if len(names) == 0 {
-		return v.done(v.back(), result{Sign: "warn", Title: "No image was chosen."})
+		return v.done(v.back(), result{Sign: "warn", Title: "No image was selected."})
 	}
 	return v.restore(names, v.back())
 }

@@ -23,7 +23,7 @@ type diskLine struct {
 
 // diskOf prepares the figures of skerry disk for display.
 func diskOf(u api.DiskUsage) *disk {
-	lines := []diskLine{{"sk-own", "Copies of layers", u.Blobs}}
+	lines := []diskLine{{"sk-own", "Layer replicas", u.Blobs}}
 	if u.ImagesHere {
 		lines = []diskLine{
 			{"sk-own", "Images", u.Images.Live},

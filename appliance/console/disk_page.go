@@ -75,11 +75,11 @@ func (v *visit) diskSection(rest string) error {
 	now := v.Live.Now()
 	p := diskPage{
 		disk:  diskOf(usage),
-		About: fmt.Sprintf("%s Uploads are refused from %d%% on.", disksText(usage, members), now.DiskHigh),
+		About: fmt.Sprintf("%s Uploads are rejected at %d%%.", disksText(usage, members), now.DiskHigh),
 		Kinds: kindsOf(usage, s.Pruning, now), Largest: largest.Items, Facts: collectionFacts(s, now),
 		Steps: []fact{
-			{Name: fmt.Sprintf("From %d%%", now.DiskSoft), Text: "cached images make room"},
-			{Name: fmt.Sprintf("From %d%%", now.DiskHigh), Text: "uploads are refused"},
+			{Name: fmt.Sprintf("From %d%%", now.DiskSoft), Text: "cached images are evicted"},
+			{Name: fmt.Sprintf("From %d%%", now.DiskHigh), Text: "uploads are rejected"},
 			{Name: fmt.Sprintf("From %d%%", now.DiskCritical), Text: "only deletes are accepted"},
 		},
 		Jobs: v.Jobs.now(diskRoot), Time: time.Now(),
@@ -108,12 +108,12 @@ func disksText(u api.DiskUsage, members []api.Member) string {
 // kindsOf returns the usage by kind of image. If this disk holds all images, the list also has its other contents.
 func kindsOf(u api.DiskUsage, p api.PruningStatus, now config.Config) []diskKind {
 	images := diskKind{
-		diskLine: diskLine{"sk-own", "Images", u.Images.Live}, Room: "Delete images that nobody needs.",
+		diskLine: diskLine{"sk-own", "Images", u.Images.Live}, Room: "Delete unused images.",
 		Link: &crumb{"Largest first", imagesRoot + "?sort=size"},
 	}
 	if p.Retention != nil && p.Retention.Rules > 0 {
 		images.Room = "The retention rules delete old tags."
-		images.Link, images.Offer = nil, &offer{diskRoot, "retention", "See which", false}
+		images.Link, images.Offer = nil, &offer{diskRoot, "retention", "Preview", false}
 	}
 	gone := diskKind{
 		diskLine: diskLine{"sk-gone", "Deleted images", u.Images.Deleted}, Frees: u.Images.Deleted,
@@ -124,7 +124,7 @@ func kindsOf(u api.DiskUsage, p api.PruningStatus, now config.Config) []diskKind
 	}
 	all := []diskKind{images, {
 		diskLine: diskLine{"sk-cache", "Cached images", u.Images.Cached}, Frees: u.Images.Cached,
-		Room: fmt.Sprintf("From %d%% on, those that nobody has pulled for long are deleted.", now.DiskSoft),
+		Room: fmt.Sprintf("At %d%%, the least recently pulled images are evicted.", now.DiskSoft),
 	}, gone}
 	if !u.ImagesHere {
 		return all
@@ -153,7 +153,7 @@ func collectionFacts(s api.Status, now config.Config) (all []fact) {
 		all = append(all, fact{"Retention rules", "run at", r.Next})
 	}
 	if e := s.Disk.Evicted; e != nil && e.Bytes > 0 {
-		all = append(all, fact{"Deleted from caches", human.Size(e.Bytes) + ", last at", e.Last})
+		all = append(all, fact{"Evicted from caches", human.Size(e.Bytes) + ", last at", e.Last})
 	}
 	return all
 }
@@ -189,9 +189,9 @@ func (v *visit) postDisk(string) error {
 func freedReport(r api.CollectReport) (out report) {
 	bytes := r.Bytes + r.UploadBytes
 	out.Text = "Freed " + human.Size(bytes) + "."
-	lost := "Lost for good"
+	lost := "Permanently deleted"
 	if r.DryRun {
-		out.Text, lost = "This would free "+human.Size(bytes)+".", "Would be lost for good"
+		out.Text, lost = "This would free "+human.Size(bytes)+".", "Would be permanently deleted"
 		if bytes > 0 {
 			out.Next = &offer{diskRoot, "free-now", "Free " + human.Size(bytes) + " now", true}
 		}
@@ -205,10 +205,10 @@ func freedReport(r api.CollectReport) (out report) {
 	add(r.Uploads > 0, "Interrupted uploads", humanize.Comma(int64(r.Uploads)))
 	add(r.Waiting > 0, "Kept for now", many(r.Waiting, "layer", "layers")+", "+human.Size(r.WaitingBytes))
 	add(r.InUse > 0, "Deleted, but in use", many(r.InUse, "image", "images"))
-	add(r.Unsure != "", "Deleted images stay", r.Unsure)
+	add(r.Unsure != "", "Deleted images are kept", r.Unsure)
 	add(r.BackupRuns, "A backup is running", "This node frees its space when the backup ends.")
 	for _, name := range r.Away {
-		add(true, "Not reached", name+" frees its space when it is back.")
+		add(true, "Unreachable", name+" frees its space when it is reachable again.")
 	}
 	return out
 }
@@ -220,7 +220,7 @@ func retain(dryRun bool) func(context.Context, *api.Client, func(report)) (repor
 		if err != nil {
 			return out, err
 		}
-		out.Columns = []string{"Image", "Rule", "Why"}
+		out.Columns = []string{"Image", "Rule", "Reason"}
 		for _, t := range r.Images {
 			if t.Delete {
 				name := string(t.Repository) + ":" + string(t.Tag)
@@ -235,7 +235,7 @@ func retain(dryRun bool) func(context.Context, *api.Client, func(report)) (repor
 			out.Text = "The rules delete " + tags + ". This frees " + human.Size(r.FreedBytes) + "."
 			out.Next = &offer{diskRoot, "retention-now", "Delete " + tags + " now", true}
 		default:
-			out.Text = "Deleted " + tags + ". The first garbage collection after the grace frees " +
+			out.Text = "Deleted " + tags + ". The first garbage collection after the grace period frees " +
 				human.Size(r.FreedBytes) + "."
 			out.Facts = []fact{{"Can be restored", "until", r.Until}}
 		}

@@ -13,7 +13,7 @@ func TestDiskIsFreedAfterALook(t *testing.T) {
 	w.status.Pruning.Retention = &api.RetentionStatus{Rules: 1}
 	_, text, _ := as["admin"].get("/console/disk/")
 	for _, want := range []string{
-		"60% of 100 B in use. Uploads are refused from 90% on.", "See which", "payments/ledger",
+		"60% of 100 B in use. Uploads are rejected at 90%.", "Preview", "payments/ledger",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page does not say %q", want)

@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	errBusy   = errors.New("too many pages are being made")
+	errBusy   = errors.New("too many pages are being rendered")
 	errForm   = errors.New("the form cannot be read")
 	errMethod = errors.New("method not allowed")
 
@@ -36,7 +36,7 @@ type problem struct {
 func (v *visit) fail(err error) {
 	var limit *api.LimitError
 	var refused *api.Failure // an answer of the control API
-	status, p := http.StatusInternalServerError, problem{Icon: "warning", Title: "This did not work"}
+	status, p := http.StatusInternalServerError, problem{Icon: "warning", Title: "The request failed"}
 	switch {
 	case errors.Is(err, auth.ErrExpired):
 		v.leadTo(signInPath + "?ended&" + url.Values{"to": {v.here()}}.Encode())
@@ -57,25 +57,25 @@ func (v *visit) fail(err error) {
 	case errors.Is(err, errMethod):
 		status, p.Text = http.StatusMethodNotAllowed, "This page does not take forms. Nothing was changed."
 	case errors.Is(err, api.ErrInvalid), errors.Is(err, errForm):
-		status, p.Text = http.StatusBadRequest, "The address of this page has a mistake. Go on from the list of images."
+		status, p.Text = http.StatusBadRequest, "The address of this page is invalid. Continue from the image list."
 	case errors.Is(err, errJobs):
-		status, p.Title, p.Text = http.StatusTooManyRequests, "You must wait", inWords(err)
+		status, p.Title, p.Text = http.StatusTooManyRequests, "Try again later", inWords(err)
 	case errors.As(err, &refused) && (refused.Code != http.StatusInternalServerError || v.viewer.Admin):
 		status, p.Text = refused.Code, inWords(refused)
 	case errors.As(err, &limit):
 		status, p.Text = http.StatusTooManyRequests, limitText(limit)
 		v.w.Header().Set("Retry-After", strconv.Itoa(limit.RetryAfter))
 	case errors.Is(err, errBusy), errors.Is(err, context.DeadlineExceeded):
-		status, p.Text = http.StatusServiceUnavailable, "The registry is busy, and pulls go first. Try again in a moment."
+		status, p.Text = http.StatusServiceUnavailable, "The registry is busy, and pulls have priority. Try again shortly."
 	case errors.Is(err, api.ErrUnsure), errors.Is(err, auth.ErrUnavailable):
 		status, p.Text = http.StatusServiceUnavailable, "Your permissions cannot be checked: "+auth.Sentence(err)+"."
 	case errors.Is(err, meta.ErrUnavailable):
-		status, p.Text = http.StatusServiceUnavailable, "This node does not reach the others. Try again in a moment."
+		status, p.Text = http.StatusServiceUnavailable, "This node cannot reach the other nodes. Try again in a moment."
 	case errors.Is(err, context.Canceled):
 		return // the browser has disconnected
 	default:
 		p.Request = rand.Text()[:8]
-		p.Text = "The log of the registry has the reason. Nothing was changed."
+		p.Text = "See the registry log for the reason. Nothing was changed."
 		v.Log.ErrorContext(v.r.Context(), "page failed", "path", v.r.URL.Path, "request", p.Request, "err", err)
 	}
 	v.showProblem(status, p)
@@ -93,7 +93,7 @@ func limitText(limit *api.LimitError) string {
 func (v *visit) showProblem(status int, p problem) {
 	if err := v.show(status, "problem.html", p.Title, "", p); err != nil {
 		v.Log.ErrorContext(v.r.Context(), "page failed", "path", v.r.URL.Path, "err", err)
-		http.Error(v.w, "This did not work. The log of the registry has the reason.", http.StatusInternalServerError)
+		http.Error(v.w, "The request failed. See the registry log for the reason.", http.StatusInternalServerError)
 	}
 }
 
@@ -106,9 +106,9 @@ func isUnauthorized(err error) bool {
 // forbidden returns the error page for a reader who lacks the role for a page or a form.
 func (v *visit) forbidden() problem {
 	p := problem{Icon: "lock", SignIn: true}
-	p.Title, p.Text = "You may not see this page", "An administrator of the registry can give you the role for it."
+	p.Title, p.Text = "You cannot view this page", "An administrator of the registry can grant you access."
 	if v.r.Method == http.MethodPost {
-		p.Title, p.Text = "You may not do this", "Nothing was changed. An administrator can give you the role for it."
+		p.Title, p.Text = "Permission denied", "Nothing was changed. An administrator can grant you access."
 	}
 	return p
 }
@@ -116,7 +116,7 @@ func (v *visit) forbidden() problem {
 // absent returns the page for a 404. The text does not reveal whether a repository is missing or only hidden from the
 // reader.
 func (v *visit) absent() problem {
-	p := problem{Icon: "search", Title: "There is no such page", Text: "Go on from the list of images."}
+	p := problem{Icon: "search", Title: "Page not found", Text: "Continue from the image list."}
 	name, is := strings.CutPrefix(v.r.URL.Path, imagesRoot)
 	switch {
 	case !is:
@@ -124,12 +124,12 @@ func (v *visit) absent() problem {
 	case v.viewer.Admin: // nothing is hidden from an administrator
 		return problem{
 			Icon: "search", Title: "There is no " + name,
-			Text: "It was never pushed, or it was deleted. The page Deleted has what you can restore.",
+			Text: "It was never pushed, or it was deleted. The Deleted page lists what you can restore.",
 		}
 	}
 	return problem{
-		Icon: "lock", Title: "You may not see " + name, SignIn: true,
-		Text: "Or it does not exist. An administrator of its namespace can give you the role for it.",
+		Icon: "lock", Title: "You cannot view " + name, SignIn: true,
+		Text: "It may not exist. An administrator of its namespace can grant you access.",
 	}
 }
 

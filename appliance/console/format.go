@@ -46,7 +46,7 @@ type label struct{ Color, Icon, Text string }
 func audienceLabel(a auth.Audience) *label {
 	switch a {
 	case auth.AudienceAnonymous:
-		return &label{"pf-m-orange", "globe", "Anonymous"}
+		return &label{"pf-m-orange", "globe", "Public"}
 	case auth.AudienceShared:
 		return &label{"pf-m-blue", "users", "Shared"}
 	case auth.AudiencePrivate:

@@ -100,16 +100,16 @@ func (v *visit) pulls(i api.Image, name string) []command {
 			{"podman", plain.Command("podman", "pull", reference)},
 			{"docker", plain.Command("docker", "pull", reference)},
 			{"Kubernetes: by digest, so that it never changes", "image: " + exact},
-			{"Reference alone", reference},
+			{"Reference only", reference},
 		}
 	case kind == api.KindChart:
 		pull := plain.Command("helm", "pull", "oci://"+exact) // Helm refuses a tag that is no version
 		if version, is := naming.Version(string(i.Tag)); is {
 			pull = plain.Command("helm", "pull", "oci://"+v.at.Host+"/"+string(i.Repository), "--version", version)
 		}
-		return []command{{"helm", pull}, {"Reference alone", reference}}
+		return []command{{"helm", pull}, {"Reference only", reference}}
 	}
-	return []command{{"oras", plain.Command("oras", "pull", reference)}, {"Reference alone", reference}}
+	return []command{{"oras", plain.Command("oras", "pull", reference)}, {"Reference only", reference}}
 }
 
 // choose returns the platform that the reader has selected, otherwise linux/amd64, otherwise the first one. It

@@ -35,9 +35,9 @@ func importPageOf(form url.Values) importPage {
 func (p importPage) Fields() []textField {
 	return []textField{
 		{"source", "Image", p.Source, "For example quay.io/team/app:v1", true},
-		{"tags", "Tags", p.Tags, "To import several, name no tag above, and write patterns here, for example v1.*", false},
-		{"platforms", "Platforms", p.Platforms, "For example linux/amd64, linux/arm64. If empty, all platforms come.", false},
-		{"into", "Repository here", p.Into, "For example team/app. If empty, the image keeps its name.", false},
+		{"tags", "Tags", p.Tags, "To import several, omit the tag above and enter patterns here, for example v1.*", false},
+		{"platforms", "Platforms", p.Platforms, "For example linux/amd64, linux/arm64. If empty, all are imported.", false},
+		{"into", "Target repository", p.Into, "For example team/app. If empty, the image keeps its name.", false},
 	}
 }
 
@@ -84,7 +84,7 @@ func bring(q api.ImportRequest) func(context.Context, *api.Client, func(report))
 }
 
 func importReport(r api.ImportReport) (out report) {
-	out.Text = fmt.Sprintf("%s of %s came.", human.Size(r.Bytes), human.Size(r.TotalBytes))
+	out.Text = fmt.Sprintf("%s of %s imported.", human.Size(r.Bytes), human.Size(r.TotalBytes))
 	done := newBar("sk-thin", out.Text, r.TotalBytes, share{"sk-own", r.Bytes})
 	out.Bar = &done
 	out.Columns = []string{"Image", "Result"}
@@ -117,17 +117,17 @@ func planReport(p api.MirrorPlan) (out report) {
 		out.Text = "No upstream has a mirror."
 		return out
 	}
-	out.Text = fmt.Sprintf("%s would come, of %s. Nothing was fetched.",
+	out.Text = fmt.Sprintf("%s to download, of %s. Nothing was fetched.",
 		human.Size(p.Bytes), many(p.Images, "image", "images"))
 	if p.Disk != nil && p.DiskFree != nil {
-		text := human.Size(*p.Disk) + " with all copies, of " + human.Size(*p.DiskFree) + " that may be filled"
+		text := human.Size(*p.Disk) + " with all replicas, of " + human.Size(*p.DiskFree) + " usable"
 		if *p.Disk > *p.DiskFree {
-			text += ": too little"
+			text += ": not enough"
 		}
 		out.Facts = append(out.Facts, fact{Name: "On the disks", Text: text})
 	}
-	out.Facts = append(out.Facts, fact{Name: "Takes", Text: takes(p.Seconds)})
-	out.Columns = []string{"Registry", "Images", "Would come", "Takes", "Bound by", "Not in these figures"}
+	out.Facts = append(out.Facts, fact{Name: "Duration", Text: takes(p.Seconds)})
+	out.Columns = []string{"Registry", "Images", "To download", "Duration", "Limited by", "Not included"}
 	for _, u := range p.Upstreams {
 		out.add(row{Name: u.Registry, Cells: []string{
 			humanize.Comma(int64(u.Images)), human.Size(u.Bytes), takes(u.Seconds), cmp.Or(u.BoundBy, "no limit"),
@@ -140,7 +140,7 @@ func planReport(p api.MirrorPlan) (out report) {
 // takes formats an estimated duration in at most two units.
 func takes(seconds *int64) string {
 	if seconds == nil {
-		return "not known"
+		return "unknown"
 	}
 	d := time.Duration(*seconds) * time.Second
 	const day = 24 * time.Hour

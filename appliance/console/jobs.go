@@ -24,7 +24,7 @@ const (
 	jobWait = 2 * time.Second
 )
 
-var errJobs = errors.New("this node runs 4 operations already; try again when one of them has ended")
+var errJobs = errors.New("this node is already running 4 operations; try again when one has finished")
 
 // Jobs runs long operations that users start in the console, such as imports. A job continues after the browser has
 // disconnected, but does not survive a restart. Jobs start only while [Jobs.Run] is running.

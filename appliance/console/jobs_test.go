@@ -56,7 +56,7 @@ func TestAFifthJobMustWait(t *testing.T) {
 			if status != http.StatusTooManyRequests || !strings.Contains(page, want) {
 				t.Errorf("%s: %d\n%s", path, status, content(page))
 			}
-			wantText(t, page, "try again when one of them has ended")
+			wantText(t, page, "try again when one has finished")
 		}
 		release()
 		synctest.Wait()

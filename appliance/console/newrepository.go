@@ -61,7 +61,7 @@ func (p newRepositoryPage) Push(host string) []command {
 
 // TeamField returns the text field for the team. The page shows it if there are no teams to choose from.
 func (p newRepositoryPage) TeamField() textField {
-	return textField{"team", "Team", p.Team, "The first part of the name", true}
+	return textField{"team", "Namespace", p.Team, "The first part of the name", true}
 }
 
 // NameField returns the field for the name.
@@ -72,8 +72,8 @@ func (p newRepositoryPage) NameField() textField {
 // SourceFields returns the fields for images that come from another registry.
 func (p newRepositoryPage) SourceFields() []textField {
 	return []textField{
-		{"source", "Repository elsewhere", p.Source, "For example quay.io/team/app", false},
-		{"tags", "Tags", p.Tags, "Names or patterns, with commas between them, for example 17.2, 17.*", false},
+		{"source", "Source repository", p.Source, "For example quay.io/team/app", false},
+		{"tags", "Tags", p.Tags, "Comma-separated names or patterns, for example 17.2, 17.*", false},
 	}
 }
 
@@ -84,18 +84,19 @@ func (p newRepositoryPage) Fills() []radio {
 		return []radio{
 			empty,
 			{
-				fillMirror, "Fetch the present tags of a repository elsewhere",
+				fillMirror, "Import the current tags of a remote repository",
 				"Once, and at most 50 tags. The cluster does not look for new tags.", p.Fill == fillMirror,
 			},
-			{fillImport, "Fetch certain tags of a repository elsewhere", "Once, or again and again", p.Fill == fillImport},
+			{fillImport, "Import selected tags of a remote repository", "Once or periodically", p.Fill == fillImport},
 		}
 	}
 	return []radio{
 		empty,
-		{fillImport, "Fetch tags of a repository elsewhere", "Once", p.Fill == fillImport},
+		{fillImport, "Import tags of a remote repository", "Once", p.Fill == fillImport},
 		{
-			fillMirror, "Follow a repository elsewhere",
-			"New tags come every hour. It gets the name that it has there, for example quay.io/team/app.", p.Fill == fillMirror,
+			fillMirror, "Mirror a remote repository",
+			"New tags are imported every hour. The repository keeps its upstream name, for example quay.io/team/app.",
+			p.Fill == fillMirror,
 		},
 	}
 }
@@ -170,7 +171,7 @@ func (v *visit) fill(p newRepositoryPage) error {
 	}
 	repo, err := meta.ParseRepoName(p.Repository())
 	if err != nil || p.Name == "" || repo.Namespace() != p.Team {
-		p.Error = "This name is not possible."
+		p.Error = "This name is invalid."
 		return v.showNewRepository(p)
 	}
 	may, err := v.allowed(auth.Pull|auth.Push, repo)
@@ -178,7 +179,7 @@ func (v *visit) fill(p newRepositoryPage) error {
 	case err != nil:
 		return err
 	case !may:
-		p.mistake = mistake{"You may not push to " + string(repo) + ".", http.StatusForbidden}
+		p.mistake = mistake{"You cannot push to " + string(repo) + ".", http.StatusForbidden}
 	case p.Cluster:
 		return v.createStream(p, repo)
 	case p.Fill == fillImport:
@@ -202,11 +203,11 @@ func (v *visit) createStream(p newRepositoryPage, repo meta.RepoName) error {
 	}
 	switch {
 	case p.Fill != fillPush && p.Source == "":
-		p.Error = "Write the repository elsewhere, for example quay.io/team/app."
+		p.Error = "Enter the source repository, for example quay.io/team/app."
 	case p.Fill == fillImport && len(q.Tags) == 0:
-		p.Error = "Write the tags, for example 17.2."
+		p.Error = "Enter the tags, for example 17.2."
 	case p.Fill == fillMirror && len(words(p.Tags)) > 0:
-		p.Error = "This choice takes no tags. Empty the field Tags, or choose to fetch certain tags."
+		p.Error = "This option takes no tags. Clear the Tags field, or choose to import selected tags."
 	}
 	if p.Error != "" {
 		return v.showNewRepository(p)
@@ -226,7 +227,7 @@ func (v *visit) createStream(p newRepositoryPage, repo meta.RepoName) error {
 	team, name, _ := strings.Cut(string(repo), "/")
 	return v.done(imagesRoot, result{Sign: "ok", Title: string(repo) + " was created.", Lines: []string{
 		"The cluster imports its images now.",
-		"If they do not come, this says why: " + plain.Command("oc", "describe", "-n", team, "imagestream/"+name),
+		"If they do not appear, check the import status: " + plain.Command("oc", "describe", "-n", team, "imagestream/"+name),
 	}})
 }
 
@@ -246,7 +247,7 @@ func (v *visit) importInto(p newRepositoryPage, repo meta.RepoName) error {
 func (v *visit) follow(p newRepositoryPage) error {
 	registry, repo, _ := strings.Cut(p.Source, "/")
 	if repo == "" || !strings.ContainsAny(registry, ".:") {
-		p.Error = "Write the repository with its registry, for example quay.io/team/app."
+		p.Error = "Enter the repository with its registry, for example quay.io/team/app."
 		return v.showNewRepository(p)
 	}
 	all, err := v.upstreamObjects()
@@ -270,6 +271,6 @@ func (v *visit) follow(p newRepositoryPage) error {
 	if err != nil {
 		return err
 	}
-	title := p.Source + " is followed now. Its images come within the next minutes."
+	title := p.Source + " is now mirrored. Its images are imported within a few minutes."
 	return v.done(upstreamsRoot, result{Sign: "ok", Title: title, Lines: a.Warnings})
 }

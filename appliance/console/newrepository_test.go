@@ -31,10 +31,10 @@ func TestNewRepositorySaysHowToPush(t *testing.T) {
 		want       string
 	}{
 		{"web", "api/v2", http.StatusOK, "podman push IMAGE " + at + "/web/api/v2:TAG"},
-		{"web", "", http.StatusBadRequest, "This name is not possible."},
-		{"web", "Shop", http.StatusBadRequest, "This name is not possible."},
-		{"web", "../ops/x", http.StatusBadRequest, "This name is not possible."},
-		{"ops", "x", http.StatusForbidden, "You may not push to ops/x."},
+		{"web", "", http.StatusBadRequest, "This name is invalid."},
+		{"web", "Shop", http.StatusBadRequest, "This name is invalid."},
+		{"web", "../ops/x", http.StatusBadRequest, "This name is invalid."},
+		{"ops", "x", http.StatusForbidden, "You cannot push to ops/x."},
 	} {
 		form := url.Values{"team": {sent.team}, "name": {sent.name}, "fill": {"import"}}
 		if status, text, _ := mira.post(newRepository, form); status != sent.status || !strings.Contains(text, sent.want) {

@@ -42,7 +42,7 @@ func (p nodesPage) Several() bool { return len(p.Zones) > 1 || len(p.Zones[0].No
 
 // Scrub returns the button that verifies all blobs of this node.
 func (p nodesPage) Scrub() offer {
-	return offer{nodesRoot, "scrub", "Read everything and compare", false}
+	return offer{nodesRoot, "scrub", "Verify integrity", false}
 }
 
 // A zone groups the nodes that can fail together.
@@ -101,7 +101,7 @@ func (v *visit) nodes(members []api.Member) error {
 	if p.Invitations, err = v.control().Invitations(v.r.Context()); err != nil {
 		return err
 	}
-	return v.show(http.StatusOK, "nodes.html", "Nodes and copies", "nodes", p)
+	return v.show(http.StatusOK, "nodes.html", "Nodes and replicas", "nodes", p)
 }
 
 // votesText returns a text that explains how many nodes must be up for a push.
@@ -113,12 +113,12 @@ func votesText(members []api.Member) string {
 		}
 	}
 	if len(members) == 1 {
-		return "This registry has one node. If another one joins, each layer gets a second copy."
+		return "This registry has one node. If another one joins, each layer gets a second replica."
 	}
 	if voters == 1 {
-		return "One node votes. The registry accepts pushes while it answers."
+		return "One node votes. The registry accepts pushes while it is reachable."
 	}
-	return fmt.Sprintf("%d nodes vote. The registry accepts pushes while %d of them answer.", voters, voters/2+1)
+	return fmt.Sprintf("%d nodes vote. The registry accepts pushes while %d of them are reachable.", voters, voters/2+1)
 }
 
 // zonesOf groups the nodes by zone, and sorts the zones by name.
@@ -148,7 +148,7 @@ func zonesOf(members []api.Member) (all []zone) {
 			}
 			z.Nodes = append(z.Nodes, one)
 		}
-		z.Answers = fmt.Sprintf("%d of %s", here, many(len(nodes), "node answers", "nodes answer"))
+		z.Answers = fmt.Sprintf("%d of %s", here, many(len(nodes), "node is reachable", "nodes are reachable"))
 		all = append(all, z)
 	}
 	slices.SortFunc(all, func(a, b zone) int { return strings.Compare(a.Name, b.Name) })
@@ -161,7 +161,7 @@ func roleOf(m api.Member) string {
 		role = "Votes"
 	}
 	if m.Role == "witness" {
-		role += ", keeps no images"
+		role += ", stores no images"
 	}
 	return role
 }
@@ -172,12 +172,12 @@ func copiesFacts(s api.Status) []fact {
 		human.Size(s.Contents.BlobBytes))}}
 	if c := s.Cluster; c != nil {
 		all = append(all,
-			countFact("Wait for a copy", c.CopiesMissing),
-			countFact("On nodes away", c.Cut),
+			countFact("Waiting for a replica", c.CopiesMissing),
+			countFact("On unreachable nodes", c.Cut),
 			countFact("On no node", c.Lost),
 		)
 	}
-	return append(all, countFact("Damaged here", len(s.Quarantined)))
+	return append(all, countFact("Corrupt here", len(s.Quarantined)))
 }
 
 // postNodes handles the forms about nodes.
@@ -193,7 +193,7 @@ func (v *visit) postNodes(rest string) error {
 			return err
 		}
 		return v.done(nodesRoot, result{Sign: "ok", Title: "The other nodes copy what " + name + " has.", Lines: []string{
-			"It still serves clients. When it has nothing that they lack, it can be removed.",
+			"It still serves clients. You can remove it once its data is replicated.",
 		}})
 	case "activate":
 		if err := v.control().DrainMember(ctx, name, true); err != nil {
@@ -208,7 +208,7 @@ func (v *visit) postNodes(rest string) error {
 		}
 		return v.done(nodesRoot, result{Sign: "ok", Title: "No node can join with this token any more."})
 	case "scrub":
-		return v.start("Read everything and compare", crumb{"Nodes and copies", nodesRoot}, scrub)
+		return v.start("Verify integrity", crumb{"Nodes and replicas", nodesRoot}, scrub)
 	}
 	return errForm
 }
@@ -219,15 +219,15 @@ func (v *visit) askRemoval(members []api.Member, q question) error {
 	if !slices.ContainsFunc(members, func(m api.Member) bool { return m.Name == name || m.Server == name }) {
 		return meta.ErrNotFound
 	}
-	q.Crumbs = []crumb{{"Nodes and copies", nodesRoot}, {"Remove", nodesRoot + "remove"}}
-	q.Title, q.Label, q.Button, q.Danger = "Remove "+name+" for good?", "Type its name to remove it", "Remove it", true
+	q.Crumbs = []crumb{{"Nodes and replicas", nodesRoot}, {"Remove", nodesRoot + "remove"}}
+	q.Title, q.Label, q.Button, q.Danger = "Remove "+name+" permanently?", "Type the name to confirm", "Remove node", true
 	q.Hidden = append(q.Hidden, hidden{"node", name})
 	q.Back = nodesRoot
 	if q.Warning == "" {
 		q.Warning = "This cannot be undone."
 		q.Lines = []string{
-			"What is on its disk does not count any more. The node can join again with an empty data directory.",
-			"If it has the only copy of something, nothing is removed yet, and you are asked again.",
+			"The data on its disk is no longer used. The node can join again with an empty data directory.",
+			"If it has the only replica of a layer, nothing is removed yet, and you are asked again.",
 		}
 	}
 	return v.ask("nodes", q)
@@ -252,7 +252,7 @@ func (v *visit) remove(form url.Values) error {
 	var refused *api.Failure
 	if errors.As(err, &refused) && refused.Code == http.StatusConflict && !force {
 		q = onlyCopies()
-		q.Error = name + " has the only copy of some layers. Nothing was changed."
+		q.Error = name + " has the only replica of some layers. Nothing was changed."
 		return v.askRemoval(members, q)
 	}
 	if err != nil {
@@ -264,7 +264,7 @@ func (v *visit) remove(form url.Values) error {
 // onlyCopies returns the warning and the force field for a node that has the only copy of a blob.
 func onlyCopies() question {
 	return question{
-		Warning: "Images are lost for good, because no other node has all their layers.",
+		Warning: "Images are lost permanently, because no other node has all their layers.",
 		Lines: []string{
 			"If the disk of the node still works, go back, start the node, and drain it first.",
 			"If its disk is lost, remove the node, and push these images again.",
@@ -298,7 +298,7 @@ func (v *visit) invite() error {
 	}
 	v.w.Header().Set("Cache-Control", "no-store")
 	return v.show(http.StatusOK, "invitation.html", "Add a node", "nodes", invitationPage{
-		Crumbs: []crumb{{"Nodes and copies", nodesRoot}, {"Add a node", nodesRoot + "add"}}, Until: until,
+		Crumbs: []crumb{{"Nodes and replicas", nodesRoot}, {"Add a node", nodesRoot + "add"}}, Until: until,
 		Command: command{"the command", plain.Command(
 			"skerry", "serve", "--data", "DIR", "--zone", "ZONE", "--join", "https://"+at, "--token", token)},
 	})

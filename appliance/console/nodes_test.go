@@ -34,8 +34,9 @@ func TestNodes(t *testing.T) {
 	w.status.Cluster = &api.ClusterStatus{Nodes: 3, Away: []string{hostile}, Leader: "a", CopiesMissing: 7214}
 	_, text, _ := as["admin"].get("/console/nodes/")
 	for _, want := range []string{
-		"3 nodes vote. The registry accepts pushes while 2 of them answer.", "1 of 1 node answers", "1 of 2 nodes answer",
-		">Leads<", ">Draining<", ">Away<", "4 h ago", "70% of 100 B", "7,214", "Take b back",
+		"3 nodes vote. The registry accepts pushes while 2 of them are reachable.",
+		"1 of 1 node is reachable", "1 of 2 nodes are reachable",
+		">Leader<", ">Draining<", ">Unreachable<", "4 h ago", "70% of 100 B", "7,214", "Undrain b",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page does not say %q", want)
@@ -56,7 +57,8 @@ func TestANodeIsRemovedByItsName(t *testing.T) {
 	w, as := team(t)
 	w.members = cluster()
 	page := "/console/nodes/remove?node=b"
-	if status, text, _ := as["admin"].get(page); status != http.StatusOK || !strings.Contains(text, "Remove b for good?") {
+	if status, text, _ := as["admin"].get(page); status != http.StatusOK ||
+		!strings.Contains(text, "Remove b permanently?") {
 		t.Errorf("the question: %d\n%s", status, text)
 	}
 	if status, _, _ := as["admin"].get("/console/nodes/remove?node=z"); status != http.StatusNotFound {
@@ -69,7 +71,7 @@ func TestANodeIsRemovedByItsName(t *testing.T) {
 	// The fake refuses to remove the node without force, because the node has the only copy of something.
 	status, text, _ = as["admin"].post(page, url.Values{"node": {"b"}, "typed": {"b"}})
 	if did := w.did.taken(); did != "remove b" || status != http.StatusBadRequest ||
-		!strings.Contains(text, `name="force" value="true"`) || !strings.Contains(text, "Images are lost for good") {
+		!strings.Contains(text, `name="force" value="true"`) || !strings.Contains(text, "Images are lost permanently") {
 		t.Errorf("with the only copy of something: %d, %s\n%s", status, did, text)
 	}
 	text = as["admin"].follow(page, url.Values{"node": {"b"}, "typed": {"b"}, "force": {"true"}})

@@ -154,7 +154,7 @@ func put(n *yamlv3.Node, path []string, value any) error {
 			*n = yamlv3.Node{Kind: kind}
 		}
 		if n.Kind != kind {
-			return errors.New("the YAML has another structure there; change the value in the YAML")
+			return errors.New("the YAML has a different structure there; change the value in the YAML")
 		}
 		if indexOf(n, step) < 0 {
 			n.Content = append(n.Content, added...)

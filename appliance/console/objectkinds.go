@@ -27,8 +27,8 @@ func upstreamKind() objectKind {
 	return objectKind{
 		kind: resource.UpstreamKind, key: "upstreams", title: "Upstreams", one: "an upstream",
 		help: "This registry becomes a cache of another registry. Only the name is required.",
-		more: "more mirrors, platforms, and times of the day",
-		gone: "The registry fetches no more images from there, and its mirrors end.",
+		more: "more mirrors, platforms, and time windows",
+		gone: "The registry stops fetching and mirroring images from this upstream.",
 		fields: []objectField{
 			objectName("The host of the other registry, for example quay.io. Its images are then quay.io/team/app here."),
 			{
@@ -37,7 +37,7 @@ func upstreamKind() objectKind {
 			},
 			{
 				name: "repository", label: "Keep this repository up to date", path: "spec mirror [0] repository",
-				hint: "For example team/app. If empty, an image comes when a client pulls it.",
+				hint: "For example team/app. If empty, an image is fetched when a client pulls it.",
 			},
 			{
 				name: "tags", label: "Tags to keep up to date", path: "spec mirror [0] tags", is: listValue,
@@ -51,7 +51,7 @@ func upstreamKind() objectKind {
 				name: "rate", label: "Bytes per second", path: "spec link bytesPerSecond",
 				hint: "For example 2M. If empty, there is no limit.",
 			},
-			{name: "offline", label: "Offline: serve only the images that are here", path: "spec offline", is: flagValue},
+			{name: "offline", label: "Offline: serve only cached images", path: "spec offline", is: flagValue},
 		},
 	}
 }
@@ -59,14 +59,14 @@ func upstreamKind() objectKind {
 func quotaKind() objectKind {
 	return objectKind{
 		kind: resource.QuotaKind, key: "quotas", title: "Quotas", one: "a quota",
-		about:  "Limits for a team or a repository. The page of a team shows how much is used.",
-		help:   "The registry refuses pushes that need more. Set at least one limit.",
+		about:  "Limits for a namespace or a repository. Each namespace's page shows its usage.",
+		help:   "The registry rejects pushes that exceed a limit. Set at least one limit.",
 		more:   "labels and annotations",
-		gone:   "Its limits end. No image is deleted.",
+		gone:   "Its limits no longer apply. No image is deleted.",
 		status: []objectField{{label: "State", path: "status waiting"}},
 		fields: []objectField{
-			objectName("For example the name of the team"),
-			{name: "team", label: "Namespace", path: "spec namespace", hint: "The team, for example web", column: true},
+			objectName("For example the name of the namespace"),
+			{name: "team", label: "Namespace", path: "spec namespace", hint: "For example web", column: true},
 			{
 				name: "repository", label: "Repository", path: "spec repository", column: true,
 				hint: "Instead of a namespace, for example web/shop",
@@ -82,7 +82,7 @@ func quotaKind() objectKind {
 			},
 			{
 				name: "contact", label: "Contact", path: "spec contact",
-				hint: "Refused pushes show it, for example ops@example.com",
+				hint: "Shown when a push is rejected, for example ops@example.com",
 			},
 		},
 	}
@@ -91,11 +91,11 @@ func quotaKind() objectKind {
 func retentionKind() objectKind {
 	return objectKind{
 		kind: resource.RetentionKind, key: "retention", title: "Retention", one: "a retention policy",
-		about: "Rules for the tags that the registry deletes by itself. The page Disk shows what they would delete.",
+		about: "Rules for the tags that the registry deletes automatically. The Disk page shows what they would delete.",
 		help: "The registry deletes each matching tag that meets none of the conditions to keep it. " +
-			"Without a condition, all tags stay.",
+			"Without a condition, all tags are kept.",
 		more: "more rules, and tags by version or regular expression",
-		gone: "Its rules end. The rules of other policies then decide about the tags that it has kept.",
+		gone: "Its rules no longer apply. The rules of other policies then decide about the tags that it has kept.",
 		fields: []objectField{
 			objectName("For example builds"),
 			{
@@ -126,21 +126,21 @@ func retentionKind() objectKind {
 func webhookKind() objectKind {
 	return objectKind{
 		kind: resource.WebhookKind, key: "webhooks", title: "Webhooks", one: "a webhook",
-		about: "Other programs that get a request when a tag changes.",
-		help:  "The registry sends each event until the program accepts it. The name and the URL are required.",
-		more:  "a CA, and how long events are sent again",
-		gone:  "The program gets no more events, not even the events that wait.",
+		about: "Endpoints that receive a request when a tag changes.",
+		help:  "The registry retries each event until the endpoint accepts it. The name and the URL are required.",
+		more:  "a CA, and how long events are retried",
+		gone:  "The endpoint receives no more events, including queued events.",
 		status: []objectField{
 			{label: "The last delivery failed", path: "status problem"},
-			{label: "Events that were given up", path: "status deadLetters"},
+			{label: "Undeliverable events", path: "status deadLetters"},
 		},
 		fields: []objectField{
 			objectName("For example ci"),
 			{name: "url", label: "URL", path: "spec url", hint: "For example https://ci.example.com/hook", column: true},
-			{name: "addresses", label: "The program is", path: "spec addresses", choices: []option{
-				{Name: "at a public address"},
-				{Value: resource.PrivateAddresses, Name: "in a private network"},
-				{Value: resource.LoopbackAddresses, Name: "on the machine of the registry"},
+			{name: "addresses", label: "Endpoint location", path: "spec addresses", choices: []option{
+				{Name: "public internet"},
+				{Value: resource.PrivateAddresses, Name: "private network"},
+				{Value: resource.LoopbackAddresses, Name: "the registry's machine"},
 			}},
 			{
 				name: "events", label: "Events", path: "spec events", is: listValue, column: true,
@@ -160,7 +160,7 @@ func webhookKind() objectKind {
 				name: "secret", label: "Secret that signs the events", path: "spec secretName",
 				hint: "The name from skerry create secret generic NAME --from-file secret=FILE. If empty, nothing is signed.",
 			},
-			{name: "suspend", label: "Suspended: events wait", path: "spec suspend", is: flagValue},
+			{name: "suspend", label: "Suspended: events are queued", path: "spec suspend", is: flagValue},
 		},
 	}
 }

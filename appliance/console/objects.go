@@ -115,7 +115,8 @@ func (v *visit) deleteObject(k objectKind) error {
 	if v.r.Method != http.MethodPost {
 		return v.ask(k.key, question{
 			Crumbs: []crumb{{k.title, k.root()}, {"Delete", v.r.URL.Path}}, Title: "Delete " + what + "?",
-			Warning: "This cannot be undone.", Lines: []string{k.gone}, Button: "Delete it", Danger: true, Back: k.root(),
+			Warning: "This cannot be undone.", Lines: []string{k.gone}, Button: "Delete permanently", Danger: true,
+			Back: k.root(),
 		})
 	}
 	if err := v.control().DeleteObject(v.r.Context(), api.ObjectName{Kind: k.kind, Name: name}); err != nil {

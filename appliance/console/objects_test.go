@@ -182,7 +182,7 @@ func TestFormsKeepTheirInputAfterAnError(t *testing.T) {
 		{"-1", empty, "Size (spec.hard.storage): "},
 		{"much", empty, "much"},
 		{"1Gi", empty + "spec: {hrad: 1}", "hrad"},
-		{"1Gi", empty + "spec: [1]", "another structure"},
+		{"1Gi", empty + "spec: [1]", "a different structure"},
 		{"1Gi", empty + "spec: {", "line"},
 		{"1Gi", empty + "---\r\n" + empty, "exactly one object"},
 		{"1Gi", "", "exactly one object"},

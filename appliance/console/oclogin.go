@@ -65,8 +65,8 @@ func (v *visit) askOCLogin(rest string) error {
 		Crumbs: []crumb{{"oc login", v.here()}},
 		Title:  "Let oc log in as " + v.who.String() + "?", Button: "Log in", Back: l.answer("error", "access_denied"),
 		Lines: []string{
-			"The command oc on this computer can then do everything that you may do, for up to 12 hours.",
-			"Go on only if you have just run oc login --web.",
+			"The oc command on this computer can then do everything that you can do, for up to 12 hours.",
+			"Continue only if you have just run oc login --web.",
 		},
 	})
 }

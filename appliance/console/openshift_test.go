@@ -196,7 +196,7 @@ func TestNewRepositoryIsAnImageStreamInTheCluster(t *testing.T) {
 	if status != http.StatusBadRequest {
 		t.Errorf("without tags: %d", status)
 	}
-	wantText(t, text, "Write the tags", "far.example/postgres")
+	wantText(t, text, "Enter the tags", "far.example/postgres")
 	form.Set("tags", "17.2")
 	form.Set("again", "on")
 	v.leads(newRepository, form, "/console/images/")

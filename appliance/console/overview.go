@@ -122,7 +122,7 @@ func (v *visit) forTeams(p *overviewPage) error {
 	}
 	p.State = stateForTeams(status, p.Time)
 	if err := v.Pushable(); err != nil {
-		p.State = state{"warn", "Pushes are refused: " + err.Error() + "."}
+		p.State = state{"warn", "Pushes are rejected: " + err.Error() + "."}
 	}
 	p.About = "You are " + v.who.String()
 	switch groups := v.who.Groups; len(groups) {
@@ -157,14 +157,14 @@ func (v *visit) forTeams(p *overviewPage) error {
 
 func nodesOf(members []api.Member) (all []node) {
 	for _, m := range members {
-		n := node{Name: m.Name, Zone: m.Zone, State: label{"pf-m-green", "ok", "Well"}}
+		n := node{Name: m.Name, Zone: m.Zone, State: label{"pf-m-green", "ok", "Healthy"}}
 		switch {
 		case m.Away():
-			n.State = label{"pf-m-orange", "warning", "Away"}
+			n.State = label{"pf-m-orange", "warning", "Unreachable"}
 		case m.State != "active":
 			n.State = label{"pf-m-blue", "clock", "Draining"}
 		case m.Leader:
-			n.State.Text = "Leads"
+			n.State.Text = "Leader"
 		}
 		if m.Capacity > 0 && (m.Here || !m.Seen.IsZero()) { // otherwise the free space is not known
 			used := m.Capacity - m.Free

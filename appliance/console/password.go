@@ -25,7 +25,7 @@ func (passwordPage) Fields() []passwordField {
 	return []passwordField{
 		{"old", "Current password", "current-password"},
 		{"new", "New password", "new-password"},
-		{"again", "New password again", "new-password"},
+		{"again", "Confirm new password", "new-password"},
 	}
 }
 
@@ -37,14 +37,14 @@ func (v *visit) passwordSection(rest string) error {
 	case !v.who.HasAccount():
 		v.showProblem(http.StatusForbidden, problem{
 			Icon: "lock", Title: "You have no password here", SignIn: true,
-			Text: "You signed in with a token, a certificate or another service. To change the password of an account, " +
+			Text: "You signed in with a token, a certificate or another service. To change a user's password, " +
 				"sign in with that password.",
 		})
 		return nil
 	case v.who.Directory != "":
 		v.showProblem(http.StatusForbidden, problem{
 			Icon: "lock", Title: "You have no password here",
-			Text: "You signed in with your password of the directory " + v.who.Directory + ". Change it there.",
+			Text: "You signed in with your password from the directory " + v.who.Directory + ". Change it there.",
 		})
 		return nil
 	case v.r.Method == http.MethodPost:
@@ -87,7 +87,7 @@ func (v *visit) changePassword() error {
 		return err
 	}
 	changed := result{Sign: "ok", Title: "Your password was changed.", Lines: []string{
-		"Your other sessions have ended. Log in again with podman, docker and skerry.",
+		"Your other sessions were revoked. Log in again with podman, docker and skerry.",
 	}}
 	if sealed, err := v.Authority.SignIn(v.r, v.who.Name, next); err == nil { // otherwise the next page asks for it
 		name, _ := v.session()

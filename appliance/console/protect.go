@@ -14,7 +14,7 @@ import (
 func (p repositoryPage) RuleFields() []textField {
 	return []textField{
 		{"tags", "Tags", "", "A tag or a pattern, for example v*", true},
-		{"except", "But not", "", "For example *-rc*", false},
+		{"except", "Except", "", "For example *-rc*", false},
 	}
 }
 
@@ -41,7 +41,7 @@ func (v *visit) protect(repo meta.RepoName) error {
 		tags = append(tags, pattern)
 	}
 	if len(tags) == 0 {
-		return v.done(v.back(), result{Sign: "warn", Title: "No tag was chosen."})
+		return v.done(v.back(), result{Sign: "warn", Title: "No tag was selected."})
 	}
 	err := v.control().ChangeTagRules(v.r.Context(), func(rules []meta.TagRule) ([]meta.TagRule, error) {
 		for _, tag := range tags {
@@ -81,8 +81,8 @@ func (v *visit) unprotect(repo meta.RepoName) error {
 		return err
 	}
 	if !found {
-		return v.done(v.back(), result{Sign: "warn", Title: "This rule was removed before."})
+		return v.done(v.back(), result{Sign: "warn", Title: "This rule was already removed."})
 	}
-	title := "Users who may push can change " + old.Tags + " in " + old.Repositories + " again."
+	title := "Users with push permission can change " + old.Tags + " in " + old.Repositories + " again."
 	return v.done(v.back(), result{Sign: "ok", Title: title})
 }

@@ -15,13 +15,13 @@ func TestProtectedTagsStay(t *testing.T) {
 	protect := url.Values{"tag": {"1"}, "to": {page}}
 	wantText(t, admin.leads(page+"/-/protect", protect, page), "Nobody can change or delete 1 now.", "protected")
 	text := mira.leads(page+"/-/delete", url.Values{"tag": {"1", "2"}, "to": {page}}, page)
-	wantText(t, text, "1 tag was deleted: 2.", "web/shop:1 stays as it is")
+	wantText(t, text, "1 tag was deleted: 2.", "web/shop:1 is unchanged")
 
 	const rules = page + "?view=protected"
 	pattern := url.Values{"tags": {"v*"}, "except": {"*-rc*"}, "to": {rules}}
 	wantText(t, admin.leads(page+"/-/protect", pattern, rules), "v*", "*-rc*", "web/shop")
 	rule := url.Values{"repositories": {"web/shop"}, "tags": {"1"}, "except": {""}, "to": {rules}}
 	wantText(t, admin.leads(page+"/-/unprotect", rule, rules), "can change 1 in web/shop again", "v*")
-	wantText(t, admin.leads(page+"/-/unprotect", rule, rules), "was removed before")
+	wantText(t, admin.leads(page+"/-/unprotect", rule, rules), "was already removed")
 	wantText(t, mira.leads(page+"/-/delete", url.Values{"tag": {"1"}, "to": {page}}, page), "1 tag was deleted: 1.")
 }

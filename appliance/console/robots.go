@@ -54,7 +54,7 @@ func (r robot) Ends() string {
 	case r.Expires.IsZero():
 		return "never"
 	case r.Expired:
-		return "has ended"
+		return "has expired"
 	default:
 		return "in " + human.Remaining(rest)
 	}
@@ -93,19 +93,19 @@ func (f robotForm) Ends() []option {
 
 // NameField returns the field for the name.
 func (f robotForm) NameField(p robotsPage) textField {
-	hint := "Begin with your team, as web/ci"
+	hint := "Start with your namespace, such as web/ci"
 	switch {
 	case p.Admin:
-		hint = "As ci, or web/ci for a robot that the team web manages"
+		hint = "For example ci, or web/ci for a token that belongs to the namespace web"
 	case p.Own != "":
-		hint += ", or with your own name, as " + p.Own + "laptop"
+		hint += ", or with your own name, such as " + p.Own + "laptop"
 	}
 	return textField{"name", "Name", f.Name, hint, true}
 }
 
 // OnField returns the field for the repositories.
 func (f robotForm) OnField() textField {
-	return textField{"on", "Where", f.On, "A team, as web, or a repository, as web/shop", true}
+	return textField{"on", "Scope", f.On, "A namespace, such as web, or a repository, such as web/shop", true}
 }
 
 // A madeSecret is shown once, in the answer to the form that has created it.
@@ -159,7 +159,7 @@ func (v *visit) robots(form robotForm, made *madeSecret) error {
 	if v.who.HasAccount() && !p.Admin {
 		p.Own = v.who.Name + "/"
 	}
-	return v.show(form.status(), "robots.html", "Robots", "robots", p)
+	return v.show(form.status(), "robots.html", "Tokens", "robots", p)
 }
 
 // ownRobots returns the robots that the control API shows to the reader.
@@ -233,7 +233,7 @@ func (v *visit) newRobot() error {
 		}
 		return v.robots(form, nil)
 	}
-	return v.robots(robotForm{}, v.made("The robot "+form.Name+" was created.", form.Name, secret).forPods(v.at.Host))
+	return v.robots(robotForm{}, v.made("The token "+form.Name+" was created.", form.Name, secret).forPods(v.at.Host))
 }
 
 // deleteRobot asks whether to delete a robot, and deletes it.
@@ -242,15 +242,15 @@ func (v *visit) deleteRobot(name string) error {
 		if err := v.control().DeleteToken(v.r.Context(), name); err != nil {
 			return err
 		}
-		return v.done(robotsRoot, result{Sign: "ok", Title: "The robot " + name + " was deleted."})
+		return v.done(robotsRoot, result{Sign: "ok", Title: "The token " + name + " was deleted."})
 	}
 	r, err := v.ownRobot(name)
 	if err != nil {
 		return err
 	}
 	return v.ask("robots", question{
-		Crumbs: []crumb{{"Robots", robotsRoot}, {"Delete", v.r.URL.Path}}, Title: "Delete the robot " + name + "?",
-		Warning: "This cannot be undone.", Button: "Delete it", Danger: true, Back: robotsRoot,
+		Crumbs: []crumb{{"Tokens", robotsRoot}, {"Delete", v.r.URL.Path}}, Title: "Delete the token " + name + "?",
+		Warning: "This cannot be undone.", Button: "Delete token", Danger: true, Back: robotsRoot,
 		Lines:  []string{"Programs that use it can no longer log in.", "Its roles: " + r.May() + "."},
 		Hidden: []hidden{{"name", name}},
 	})
@@ -287,11 +287,11 @@ func (v *visit) renewRobot(name string) error {
 	}
 	if v.r.Method != http.MethodPost {
 		return v.ask("robots", question{
-			Crumbs: []crumb{{"Robots", robotsRoot}, {"New secret", v.r.URL.Path}}, Title: "New secret for " + name + "?",
-			Warning: "The old secret ends at once.", Button: "Replace the secret", Danger: true, Back: robotsRoot,
+			Crumbs: []crumb{{"Tokens", robotsRoot}, {"New secret", v.r.URL.Path}}, Title: "New secret for " + name + "?",
+			Warning: "The old secret is revoked immediately.", Button: "Replace the secret", Danger: true, Back: robotsRoot,
 			Lines: []string{
 				"Programs that use it cannot log in until they have the new one.",
-				"To change them one after the other, create a second robot instead.",
+				"To update them one at a time, create a second token instead.",
 			},
 			Hidden: []hidden{{"name", name}},
 		})
@@ -300,5 +300,5 @@ func (v *visit) renewRobot(name string) error {
 	if err != nil {
 		return err
 	}
-	return v.robots(robotForm{}, v.made("The robot "+name+" has a new secret.", name, secret).forPods(v.at.Host))
+	return v.robots(robotForm{}, v.made("The token "+name+" has a new secret.", name, secret).forPods(v.at.Host))
 }

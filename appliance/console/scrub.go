@@ -19,7 +19,7 @@ func scrubReport(r api.ScrubReport) (out report) {
 	done := newBar("sk-thin", out.Text, r.TotalBytes, share{"sk-own", r.Bytes})
 	out.Bar = &done
 	out.Facts = []fact{
-		countFact("Damaged", len(r.Damaged)+len(r.Unreadable)+len(r.CorruptManifests)),
+		countFact("Corrupt", len(r.Damaged)+len(r.Unreadable)+len(r.CorruptManifests)),
 		countFact("Missing", len(r.Missing)),
 	}
 	out.Columns = []string{"Digest", "Problem"}

@@ -173,7 +173,7 @@ func (v *visit) notSignedIn(p signInPage, err error) error {
 		v.w.Header().Set("Retry-After", seconds)
 		status, p.Error = http.StatusTooManyRequests, "Too many logins have failed. Try again in "+seconds+" s."
 	case auth.Told(err) != "":
-		p.Error = "The login is refused: " + auth.Told(err) + "."
+		p.Error = "The login was denied: " + auth.Told(err) + "."
 	case errors.Is(err, auth.ErrBadCredentials):
 		p.Error = "The name or the password is wrong, or the token has expired."
 	case errors.Is(err, auth.ErrTooLong):

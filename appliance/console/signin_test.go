@@ -128,7 +128,7 @@ func TestSignInWithOIDCNeedsTheBrowserThatBegan(t *testing.T) {
 	w.must(err)
 	denied := url.Values{"state": {at.Query().Get("state")}, "error": {"access_denied"}}
 	status, text, _ := b.get("/console/signin/oidc?" + denied.Encode())
-	if status != http.StatusForbidden || !strings.Contains(text, "may not use this registry") {
+	if status != http.StatusForbidden || !strings.Contains(text, "have no access to this registry") {
 		t.Errorf("after a refusal by the issuer: %d\n%s", status, content(text))
 	}
 }

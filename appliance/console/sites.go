@@ -32,7 +32,7 @@ type sitesPage struct {
 }
 
 // Search returns the field for the selector.
-func (p sitesPage) Search() search { return search{p.Selector, "Labels, as kind=ship"} }
+func (p sitesPage) Search() search { return search{p.Selector, "Labels, for example kind=ship"} }
 
 // States returns the states that the filter offers.
 func (sitesPage) States() []string { return api.SiteStates() }
@@ -188,7 +188,7 @@ func sitesByState(all []api.SiteStatus) string {
 // siteLabel returns the label for the state of a site or of a rollout. An unknown state gets a warning.
 func siteLabel(state string) label {
 	text := cmp.Or(map[string]string{
-		api.StateByDisk: "By disk", api.StateNeverSeen: "Never seen", api.StateDuplicateLogin: "Duplicate login",
+		api.StateByDisk: "By disk", api.StateNeverSeen: "Never seen", api.StateDuplicateLogin: "Duplicate credentials",
 	}[state], state)
 	switch state {
 	case api.StateReady:

@@ -80,7 +80,7 @@ func TestPagesOfACentre(t *testing.T) {
 	for path, wants := range map[string][]string{
 		"/console/sites/":        append([]string{`href="/console/rollouts/base"`, "247/250"}, table...),
 		"/console/rollouts/base": append([]string{"247 of 250 ready", "team/db:2@sha256:cd"}, table...),
-		"/console/sites/ship-9":  {"3 of 4 ready, 310 MiB to come", "kind=ship", "a pod uses team/db:1", "team/pay:4.2"},
+		"/console/sites/ship-9":  {"3 of 4 ready, 310 MiB remaining", "kind=ship", "a pod uses team/db:1", "team/pay:4.2"},
 	} {
 		status, text, _ := as["admin"].get(path)
 		for _, want := range append(wants, `href="/console/sites/" aria-current="page"`) {
@@ -119,7 +119,7 @@ func TestTheTableOfSitesIsPagedAndFiltered(t *testing.T) {
 		{"sites/?state=Failed", http.StatusOK, 1, `value="Failed" selected`},
 		{"sites/?state=Away", http.StatusOK, 0, "No site matches"},
 		{"sites/?q=kind", http.StatusBadRequest, 0, "ant labels"},
-		{"sites/?page=0", http.StatusBadRequest, 0, "has a mistake"},
+		{"sites/?page=0", http.StatusBadRequest, 0, "is invalid"},
 		{"sites/unknown", http.StatusNotFound, 0, ""},
 		{"rollouts/base?page=3", http.StatusOK, 50, `href="/console/rollouts/base?page=1"`},
 		{"rollouts/unknown", http.StatusNotFound, 0, ""},

@@ -62,7 +62,8 @@ func tokenNotices(tokens []api.Token, now time.Time) (all []notice) {
 	for _, t := range tokens {
 		if left := t.Expires.Sub(now); !t.Expires.IsZero() && left > 0 && left < tokenEndsSoon {
 			all = append(all, notice{
-				"dim", "The token " + t.Name + " ends " + inTime(left) + ".", "Create a new one before, and give it to its users.",
+				"dim", "The token " + t.Name + " expires " + inTime(left) + ".",
+				"Create a replacement before then, and update its clients.",
 			})
 		}
 	}

@@ -85,10 +85,10 @@ func kindName(kind meta.SubjectKind) string {
 	case meta.SubjectGroup:
 		return "Group"
 	case meta.SubjectToken:
-		return "Robot"
+		return "Token"
 	case meta.SubjectUser:
 	}
-	return "Account"
+	return "User"
 }
 
 // RoleName returns the role for people.
@@ -126,7 +126,7 @@ type memberForm struct {
 // NameField returns the field for the name.
 func (f memberForm) NameField() textField {
 	return textField{
-		Name: "name", Label: "Name", Value: f.Name, Hint: "Of an account, a group or a robot", Required: true,
+		Name: "name", Label: "Name", Value: f.Name, Hint: "A user, a group or a token", Required: true,
 	}
 }
 
@@ -150,7 +150,7 @@ type aboutForm struct {
 // Fields returns the fields of the form.
 func (f aboutForm) Fields() []textField {
 	return []textField{
-		{"title", "Name to show", f.Title, "", false},
+		{"title", "Display name", f.Title, "", false},
 		{"description", "Description", f.Description, "", false},
 	}
 }
@@ -160,7 +160,9 @@ func (v *visit) team(name string, form memberForm, about *aboutForm) error {
 	if repo, err := meta.ParseRepoName(name); err != nil || repo.Namespace() != name {
 		return meta.ErrNotFound
 	}
-	p := teamPage{Team: api.Team{Name: name}, Crumbs: []crumb{{"Teams", teamsRoot}, {name, teamsRoot + name}}, Add: form}
+	p := teamPage{
+		Team: api.Team{Name: name}, Crumbs: []crumb{{"Namespaces", teamsRoot}, {name, teamsRoot + name}}, Add: form,
+	}
 	spaces, err := v.Catalog.Namespaces(v.r.Context(), v.viewer)
 	if err != nil {
 		return err

@@ -61,7 +61,7 @@ func (v *visit) describeTeam(team string) error {
 		}
 		return v.team(team, memberForm{}, &about)
 	}
-	return v.done(teamsRoot+team, result{Sign: "ok", Title: "The text about " + team + " was changed."})
+	return v.done(teamsRoot+team, result{Sign: "ok", Title: "The description of " + team + " was changed."})
 }
 
 // hidden returns [meta.ErrNotFound] if the reader may not know that the team exists, and err otherwise.
@@ -111,7 +111,7 @@ func (v *visit) changeMembers(team string) error {
 	if len(changed) == 0 {
 		return v.done(teamsRoot+team, result{Sign: "warn", Title: "No role was changed."})
 	}
-	return v.done(teamsRoot+team, result{Sign: "ok", Title: "The role was changed of " + listing(changed) + "."})
+	return v.done(teamsRoot+team, result{Sign: "ok", Title: "Changed the role of " + listing(changed) + "."})
 }
 
 // grantOf parses the key of a [teamMember].
@@ -138,10 +138,10 @@ func (v *visit) changeAudience(team string) error {
 	}
 	if want == auth.AudienceAnonymous && v.manages(team) && !v.r.PostForm.Has("sure") {
 		return v.ask("teams", question{
-			Crumbs: []crumb{{"Teams", teamsRoot}, {team, teamsRoot + team}, {"Access", v.r.URL.Path}},
+			Crumbs: []crumb{{"Namespaces", teamsRoot}, {team, teamsRoot + team}, {"Access", v.r.URL.Path}},
 			Title:  "Let everybody pull from " + team + "?", Button: "Let everybody pull", Back: teamsRoot + team,
 			Lines: []string{
-				"Everybody who reaches " + v.at.Host + " can then pull all images of the team, without signing in.",
+				"Everybody who reaches " + v.at.Host + " can then pull all images of the namespace, without signing in.",
 				"You can change this again.",
 			},
 			Hidden: []hidden{{"access", string(want)}, {"sure", "1"}},

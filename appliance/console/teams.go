@@ -23,10 +23,10 @@ type teamsPage struct {
 }
 
 // Search returns the field that filters the list.
-func (p teamsPage) Search() search { return search{p.Query, "Team or member"} }
+func (p teamsPage) Search() search { return search{p.Query, "Namespace or member"} }
 
 // Says returns the number of listed teams, as text.
-func (p teamsPage) Says() string { return many(len(p.Teams), "team", "teams") }
+func (p teamsPage) Says() string { return many(len(p.Teams), "namespace", "namespaces") }
 
 // A teamRow is a team in the list.
 type teamRow struct {
@@ -72,7 +72,7 @@ func (v *visit) teams() error {
 			p.Teams = append(p.Teams, t)
 		}
 	}
-	return v.show(http.StatusOK, "teams.html", "Teams", "teams", p)
+	return v.show(http.StatusOK, "teams.html", "Namespaces", "teams", p)
 }
 
 // ownTeams returns the teams that the reader manages, or in which the reader may pull from at least one repository.
@@ -182,16 +182,16 @@ func (v *visit) newTeam() error {
 		return api.ErrForbidden
 	}
 	q := question{
-		Crumbs: []crumb{{"Teams", teamsRoot}, {"New", v.r.URL.Path}}, Title: "New team",
-		Lines: []string{"The names of its images begin with its name.", "Next, add its first member."},
-		Label: "Name", Hint: "Lowercase letters, digits, and . _ - between them", Button: "Go on", Back: teamsRoot,
+		Crumbs: []crumb{{"Namespaces", teamsRoot}, {"New", v.r.URL.Path}}, Title: "New namespace",
+		Lines: []string{"The namespace is the first part of its image names.", "Next, add its first member."},
+		Label: "Name", Hint: "Lowercase letters, digits, and . _ - between them", Button: "Continue", Back: teamsRoot,
 		Typed: strings.TrimSpace(v.r.PostForm.Get("typed")),
 	}
 	if v.r.Method != http.MethodPost {
 		return v.ask("teams", q)
 	}
 	if name, err := meta.ParseRepoName(q.Typed); err != nil || name.Namespace() != q.Typed {
-		q.Error = "This name is not possible."
+		q.Error = "This name is invalid."
 		return v.ask("teams", q)
 	}
 	v.leadTo(teamsRoot + q.Typed)

@@ -105,7 +105,7 @@ func (v *visit) terminalToken() error {
 	if err != nil {
 		return err
 	}
-	return v.tokens(robotForm{}, v.made("This token is good until "+clock(ends)+".", "token", secret))
+	return v.tokens(robotForm{}, v.made("This token is valid until "+clock(ends)+".", "token", secret))
 }
 
 // deleteToken asks whether to delete a token, and deletes it.
@@ -125,8 +125,8 @@ func (v *visit) deleteToken(name string) error {
 	}
 	return v.ask("tokens", question{
 		Crumbs: []crumb{{"My tokens", tokensRoot}, {"Delete", v.r.URL.Path}}, Title: "Delete the token " + name + "?",
-		Warning: "This cannot be undone.", Button: "Delete it", Danger: true, Back: tokensRoot,
-		Lines:  []string{"Programs that use it can no longer log in.", "It may: " + r.May() + "."},
+		Warning: "This cannot be undone.", Button: "Delete token", Danger: true, Back: tokensRoot,
+		Lines:  []string{"Programs that use it can no longer log in.", "Permissions: " + r.May() + "."},
 		Hidden: []hidden{{"name", name}},
 	})
 }

@@ -23,7 +23,7 @@ type upstreamsPage struct {
 }
 
 // Plan returns the button that estimates the downloads of all mirrors.
-func (p upstreamsPage) Plan() offer { return offer{upstreamsRoot, "plan", "What would come?", false} }
+func (p upstreamsPage) Plan() offer { return offer{upstreamsRoot, "plan", "Estimate download", false} }
 
 // An upstream is another registry, with the state of the network link to it.
 type upstream struct {
@@ -121,9 +121,9 @@ func lineLabel(state string) label {
 	case api.LineFailing:
 		return label{"pf-m-orange", "warning", "Failing"}
 	case api.LineRefused:
-		return label{"pf-m-orange", "warning", "Login refused"}
+		return label{"pf-m-orange", "warning", "Credentials rejected"}
 	}
-	return label{"pf-m-orange", "warning", "Not asked"}
+	return label{"pf-m-orange", "warning", "Not contacted"}
 }
 
 // lineNote returns the reason why the upstream is not contacted, or the time at which mirrors resume, or "".
@@ -132,7 +132,7 @@ func lineNote(u api.UpstreamStatus) string {
 	case u.Reason != "":
 		return u.Reason
 	case u.Opens != nil:
-		return "Mirrors go on at " + clock(*u.Opens)
+		return "Mirrors resume at " + clock(*u.Opens)
 	}
 	return ""
 }
@@ -184,7 +184,7 @@ func tagsText(f resource.TagFilter) string {
 func (v *visit) postUpstreams(rest string) error {
 	switch rest {
 	case "":
-		return v.start("What would come", crumb{"Upstreams", upstreamsRoot}, plan(api.MirrorPlanRequest{}))
+		return v.start("Download estimate", crumb{"Upstreams", upstreamsRoot}, plan(api.MirrorPlanRequest{}))
 	case "import":
 		return v.importImages()
 	}

@@ -124,7 +124,7 @@ func (p repositoryPage) About() string {
 }
 
 // Search returns the field that filters the list.
-func (p repositoryPage) Search() search { return search{p.Query, "Tag, as 2.14* or pr-"} }
+func (p repositoryPage) Search() search { return search{p.Query, "Filter tags, for example 2.14*"} }
 
 // Says returns the number of listed images, as text.
 func (p repositoryPage) Says() string { return listed(len(p.Images), p.Next != "", "image", "images") }
@@ -148,7 +148,7 @@ func (p repositoryPage) Tabs() []tab {
 	path := imagesRoot + string(p.Name)
 	all := []tab{
 		{"Tags " + humanize.Comma(p.Tags), path, p.View == viewTags},
-		{"Without a tag", path + "?view=" + viewUntagged, p.Untagged()},
+		{"Untagged", path + "?view=" + viewUntagged, p.Untagged()},
 	}
 	if p.MayPush {
 		all = append(all, tab{"Deleted", path + "?view=" + viewDeleted, p.View == viewDeleted})

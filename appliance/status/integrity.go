@@ -25,7 +25,7 @@ func (p *Parts) IntegrityProblems() (all []peer.Problem) {
 	}
 	p.logProblems(add)
 	if others := p.Cluster.Differing(); len(others) > 0 {
-		add(api.MetadataDiffers, "has other metadata than "+firstOf(others)+", so no node deletes garbage. "+
+		add(api.MetadataDiffers, "has metadata that differs from "+firstOf(others)+", so no node deletes garbage. "+
 			"Replace the node that differs from the others: see \"Nodes have different metadata\" in cluster-repair.md.")
 	}
 	scans := p.Meta.Integrity()
@@ -49,7 +49,7 @@ func (p *Parts) IntegrityProblems() (all []peer.Problem) {
 	}
 	if unreadable := p.Storage.UnreadableBlobs(); len(unreadable) > 0 {
 		add(api.BlobsUnreadable, "gets read errors from its disk for "+firstOf(unreadable)+". Check the disk. "+
-			"The files are kept, and replaced if another node has a copy. If the errors last, push the images again.")
+			"The files are kept, and replaced if another node has a replica. If the errors persist, push the images again.")
 	}
 	return all
 }

@@ -48,7 +48,7 @@ func (p *Parts) stallProblems() (all []resource.Problem) {
 		add("MetadataStalled", text(err)+"; check the disk of the data directory, and restart the node if the disk works")
 	}
 	if p.Cluster.RefusesReads() {
-		add("NodeBehind", "pulls by tag are refused, because changes take too long to arrive; "+
+		add("NodeBehind", "pulls by tag are rejected, because changes take too long to arrive; "+
 			"check the disk, the load and the network of the node")
 	}
 	if p.Settings.Output.Blocked() {

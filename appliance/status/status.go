@@ -75,7 +75,7 @@ func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 	damaged, err := p.damagedBlobs(ctx) // first, because it may find that the storage fails
 	s := p.fromMemory()
 	if err != nil {
-		s.Unknown = append(s.Unknown, "cannot list the damaged layers: "+text(err))
+		s.Unknown = append(s.Unknown, "cannot list the corrupt layers: "+text(err))
 	}
 	s.Quarantined = damaged
 	s.Repair = p.Cluster.RepairStatus()

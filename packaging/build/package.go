@@ -18,7 +18,7 @@ const (
 	maintainer  = "The authors of Skerry <packages@skerry.dev>"
 	homepage    = "https://skerry.dev/skerry"
 	license     = "Apache-2.0"
-	summary     = "container registry for places with no cloud under them"
+	summary     = "container registry for bare-metal, edge and air-gapped sites"
 	description = `Skerry is a container registry in one static binary: the registry, its
 metadata store, its log, its disk and its certificates are one process. It
 speaks all of the OCI distribution specification 1.1. Images that were

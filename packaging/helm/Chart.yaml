@@ -1,6 +1,6 @@
 apiVersion: v2
 name: skerry
-description: container registry for places with no cloud under them
+description: container registry for bare-metal, edge and air-gapped sites
 type: application
 version: 1.0.0
 kubeVersion: ">=1.30.0-0"

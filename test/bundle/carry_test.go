@@ -71,7 +71,7 @@ func TestGigabytesSurviveKills(t *testing.T) {
 	for _, s := range []*site{far, remote} {
 		within(s, "load a delta", size(next[2:]), func() { s.run("bundle", "load", delta) })
 		s.has("team/model", "2")
-		if words := s.run("scrub"); strings.Contains(words, "damaged") {
+		if words := s.run("scrub"); strings.Contains(words, "Corrupt") {
 			t.Error(words)
 		}
 		s.Stop()

@@ -78,8 +78,8 @@ func TestAdviceForContainerdWorks(t *testing.T) {
 	}, "\n"))
 	name, args := asRoot("unshare", "--mount", "sh", script)
 	said := b.run(name, args...)
-	_, advice, _ := strings.Cut(said, "Have /etc/containerd/config.toml say\n")
-	add, remove, both := strings.Cut(advice, "and take these tables out")
+	_, advice, _ := strings.Cut(said, "In /etc/containerd/config.toml, set\n")
+	add, remove, both := strings.Cut(advice, "and remove these tables")
 	if !both || !strings.Contains(remove, table) {
 		t.Fatalf("it is not said that a table has to go:\n%s", said)
 	}

@@ -175,13 +175,13 @@ func TestConditionsTellOfTheCluster(t *testing.T) {
 			return nil
 		})
 	}
-	says("3 of 3 nodes answer", "all 3 nodes answer")
+	says("3 of 3 nodes reachable", "all 3 nodes answer")
 	c.nodes[2].Kill()
-	says("2 of 3 nodes answer", "n3", "NodesAway", "MinimumAvailability")
+	says("2 of 3 nodes reachable", "n3", "NodesAway", "MinimumAvailability")
 	c.nodes[1].Kill()
 	says("no leader", "NoQuorum", "ReadsOnly")
 	for _, n := range c.nodes[1:] {
 		n.Restart()
 	}
-	says("3 of 3 nodes answer", "leader n", "all 3 nodes answer")
+	says("3 of 3 nodes reachable", "leader n", "all 3 nodes answer")
 }

@@ -92,7 +92,7 @@ func TestALeaderThatNobodyCanConnectToStepsDown(t *testing.T) {
 	for _, n := range rest {
 		old.host.closePort(n.host, "5000")
 	}
-	c.statusHas(rest[0], "2 of 3 nodes answer")
+	c.statusHas(rest[0], "2 of 3 nodes reachable")
 	c.statusHas(old, "This node is cut off from the leader")
 	c.eventually("the others take a push", func() error {
 		_, err := rest[0].tryPush("team/app", "v1")

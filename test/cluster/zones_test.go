@@ -44,7 +44,7 @@ func TestMoreZonesLostThanCopies(t *testing.T) {
 		return status
 	}
 	// Check at once, and again when the nodes count as away.
-	for i, says := range []string{"NodesAway", "only on nodes that do not answer"} {
+	for i, says := range []string{"NodesAway", "only on unreachable nodes"} {
 		c.eventually("status says "+says, func() error {
 			if out := left[0].command("status"); !strings.Contains(out, says) {
 				return errors.New(out)
@@ -78,7 +78,7 @@ func TestMoreZonesLostThanCopies(t *testing.T) {
 		})
 	}
 	c.eventually("status is content with the blobs", func() error {
-		if out := left[0].command("status"); strings.Contains(out, "only on nodes") {
+		if out := left[0].command("status"); strings.Contains(out, "only on unreachable nodes") {
 			return errors.New(out)
 		}
 		return nil
@@ -102,7 +102,7 @@ func TestAShipTakesInCopiesWhileItsLineIsOpen(t *testing.T) {
 		})
 	}
 	later := time.Now().UTC().AddDate(0, 0, 3).Format("Mon")
-	zone("windows: [{days: ["+later+"], from: 00:00, to: 01:00}]", "clients only +0 B this month +copies go on at ")
+	zone("windows: [{days: ["+later+"], from: 00:00, to: 01:00}]", "clients only +0 B this month +copies resume at ")
 	pulled, pushed := someArtifact(8), someArtifact(8)
 	pulled.repo = "team/pulled"
 	ashore.put(pulled)

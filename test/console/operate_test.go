@@ -82,7 +82,7 @@ func testSecondNode(t *testing.T, r *registry, axe string, admin *tab) {
 	admin.visit("/console/nodes/")
 	admin.click(`button[aria-label="Drain second"]`)
 	admin.reads(t, "Draining")
-	admin.click(`button[aria-label="Take second back"]`)
+	admin.click(`button[aria-label="Undrain second"]`)
 	admin.reads(t, "second is in use again.")
 	admin.inspect(t, axe, "remove", "/console/nodes/remove?node=second", false)
 	admin.visit("/console/nodes/remove?node=second")

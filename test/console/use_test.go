@@ -55,7 +55,7 @@ func testWithoutJavaScript(t *testing.T, r *registry) {
 	if at := b.path(); at != "/console/images/web/shop?q=&sort=name" {
 		t.Errorf("after sorting, the browser is at %s", at)
 	}
-	b.do("choose a tag", chromedp.Click(chromedp.CSS(`[aria-label="Choose pr-1203"]`)))
+	b.do("choose a tag", chromedp.Click(chromedp.CSS(`[aria-label="Select pr-1203"]`)))
 	b.click(`.sk-bulk button`)
 	b.undo("pr-1203")
 	b.click(".sk-to-dark")
@@ -68,7 +68,7 @@ func testWithoutJavaScript(t *testing.T, r *registry) {
 	b.do("open the menu", chromedp.Click(chromedp.CSS(".sk-menu summary")))
 	b.click(".sk-menu button")
 	b.visit("/console/images/web/shop")
-	if text := get(b, "read", chromedp.TextContent(chromedp.CSS("h1"))); text != "You may not see web/shop" {
+	if text := get(b, "read", chromedp.TextContent(chromedp.CSS("h1"))); text != "You cannot view web/shop" {
 		t.Errorf("after signing out, the page says %q", text)
 	}
 }
@@ -97,7 +97,7 @@ func testKeyboardAlone(t *testing.T, r *registry) {
 		t.Errorf("the browser is at %s", at)
 	}
 	b.visit("/console/images/web/shop")
-	b.tabTo("ariaLabel", "Choose pr-1204")
+	b.tabTo("ariaLabel", "Select pr-1204")
 	b.do("choose a tag", chromedp.KeyEvent(" "))
 	b.do("go to the end", chromedp.Evaluate[chromedp.Void](`document.querySelector("main").focus()`))
 	b.tabTo("textContent", "Delete")

@@ -234,7 +234,7 @@ func (w *world) rolesOfNames() {
 	reads("ops", "deleted", http.StatusForbidden)
 	reads("ops", "robot", http.StatusForbidden)
 
-	grant("For the account ops, grant it with --user ops", "OPS", "capitals")
+	grant("For the user ops, grant it with --user ops", "OPS", "capitals")
 	reads("ops", "capitals", http.StatusForbidden)
 	w.wants(0, "is for OPS, but the account is called ops; grant it with --user ops", "", "user", "test", "ops")
 

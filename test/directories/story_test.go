@@ -98,11 +98,12 @@ func (w *world) failedSetups() {
 }
 
 func (w *world) setup() {
-	out := w.wants(0, "dev1 can log in, but has no role yet. Next: skerry role grant ROLE --group corp:GROUP --on TEAM\n"+
+	out := w.wants(0, "dev1 can log in, but has no role yet. Next: skerry role grant ROLE --group corp:GROUP --on "+
+		"NAMESPACE\n"+
 		"ldap/corp created\n", passwordOf("dev1")+"\n",
 		w.create("--url", "ldaps://127.0.0.1:1/ou=Staff,"+w.top+" ldap://"+w.plain)...)
 	w.t.Log(out)
-	w.wants(1, "exists already; add --replace", "", w.create()...)
+	w.wants(1, "already exists; add --replace", "", w.create()...)
 	w.wants(0, "ldap/corp", "", w.create("--replace")...)
 	w.must("delete", "ldap/corp")
 	w.wants(3, "has the type HTPasswd", fmt.Sprintf(`{"apiVersion": "config.openshift.io/v1", "kind": "OAuth",

@@ -129,7 +129,7 @@ func (s *site) startsAlone(t *testing.T, digests map[string]string) {
 	if out := s.skerry("get", "--output", "yaml", "imagepruner"); !strings.Contains(out, "InUseUnknown") {
 		t.Errorf("the pruner does not tell:\n%s", out)
 	}
-	if out := s.skerry("gc"); !strings.Contains(out, "Deleted manifests stay") {
+	if out := s.skerry("gc"); !strings.Contains(out, "Deleted manifests are kept") {
 		t.Errorf("gc does not tell:\n%s", out)
 	}
 	s.holds(digests, "late")

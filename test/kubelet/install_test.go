@@ -28,7 +28,7 @@ func TestInstallByTheManual(t *testing.T) {
 	m.Run(t, "kubectl label node node1 topology.kubernetes.io/zone=west node-role.kubernetes.io/worker=")
 	m.Run(t, machine.Manual(t, installPage, "kubectl apply -k packaging/kubernetes"))
 	shown, err := m.Terminal(t, machine.Manual(t, installPage, "user passwd admin"))
-	if err != nil || !strings.Contains(shown, "The new password of admin") {
+	if err != nil || !strings.Contains(shown, "New password for admin (it will not be shown again)") {
 		t.Fatalf("step 3 straight after step 2: %v\n%s", err, shown)
 	}
 	i := installation{m, m.Connect(t, "skerry", "skerry")}

@@ -17,16 +17,16 @@ const endsSoon = 14 * 24 * time.Hour
 func service(s api.Status) []Finding {
 	switch {
 	case !s.ReadReady:
-		return []Finding{{Critical, "RequestsRefused", "This node refuses all requests.", s.WriteError}}
+		return []Finding{{Critical, "RequestsRefused", "This node rejects all requests.", s.WriteError}}
 	case s.Cluster != nil && s.Cluster.CutFrom != "":
 		title := "This node is cut off from the leader " + s.Cluster.CutFrom + "."
 		return []Finding{{Critical, "LeaderUnreachable", title, s.WriteError}}
 	case s.Cluster != nil && s.Cluster.Leader == "" && !s.Cluster.Halted:
-		return []Finding{{Critical, "NoQuorum", "This node reaches no leader.", s.WriteError}}
+		return []Finding{{Critical, "NoQuorum", "This node cannot reach a leader.", s.WriteError}}
 	case s.ReadOnly:
 		return []Finding{{Warning, "ReadOnly", "The registry is set to read-only.", s.WriteError}}
 	case !s.WriteReady:
-		return []Finding{{Critical, "WritesRefused", "Pushes are refused.", s.WriteError}}
+		return []Finding{{Critical, "WritesRefused", "Pushes are rejected.", s.WriteError}}
 	}
 	return nil
 }
@@ -45,7 +45,7 @@ func data(s api.Status) (all []Finding) {
 		remedy = "Push these images again: " + imagesIn(s.Lacking) + "."
 	}
 	if n := len(s.Quarantined); n > 0 {
-		all = append(all, Finding{Critical, "BlobsDamaged", many(n, "layer is", "layers are") + " damaged.", remedy})
+		all = append(all, Finding{Critical, "BlobsDamaged", many(n, "layer is", "layers are") + " corrupt.", remedy})
 	}
 	if len(s.Missing) > 0 {
 		all = append(all, Finding{Critical, "BlobFilesMissing", "The files of some layers are missing.", remedy})
@@ -54,7 +54,7 @@ func data(s api.Status) (all []Finding) {
 		all = append(all, Finding{Critical, "StorageFails", "The object store cannot be used.", e})
 	}
 	if e := s.Storage.WriteError; e != "" {
-		all = append(all, Finding{Critical, "BucketWritesFail", "The object store does not take new layers.", e})
+		all = append(all, Finding{Critical, "BucketWritesFail", "The object store does not accept new layers.", e})
 	}
 	if e := s.Storage.RedirectError; e != "" {
 		all = append(all, Finding{Note, "NoRedirects", "Clients are not redirected to the object store.", e})
@@ -95,7 +95,7 @@ func disk(d api.DiskStatus) (all []Finding) {
 		})
 	}
 	if e := d.Evicted; e != nil && e.Error != "" {
-		all = append(all, Finding{Warning, "EvictionFails", "The disk stays full.", e.Error})
+		all = append(all, Finding{Warning, "EvictionFails", "The disk is still full.", e.Error})
 	}
 	return all
 }
@@ -113,24 +113,24 @@ func Cluster(c *api.ClusterStatus) (all []Finding) {
 	}
 	if c.Cut > 0 {
 		all = append(all, Finding{
-			Critical, "BlobsCutOff", many(c.Cut, "layer is", "layers are") + " only on nodes that do not answer.",
+			Critical, "BlobsCutOff", many(c.Cut, "layer is", "layers are") + " only on unreachable nodes.",
 			"Start these nodes, or push the images again.",
 		})
 	}
 	if n := len(c.Away); n > 0 {
-		verb := " are away."
+		verb := " are unreachable."
 		if n == 1 {
-			verb = " is away."
+			verb = " is unreachable."
 		}
 		all = append(all, Finding{
 			Warning, "NodesAway", strings.Join(c.Away, ", ") + verb,
-			"Start each node that is away. If a node is gone for good, remove it from the cluster.",
+			"Start the unreachable nodes. If a node is permanently lost, remove it from the cluster.",
 		})
 	}
 	if c.CopiesMissing > 0 {
 		all = append(all, Finding{
-			Warning, "CopiesMissing", many(c.CopiesMissing, "layer has", "layers have") + " too few copies.",
-			"The nodes make the copies as soon as enough nodes and zones answer and have room.",
+			Warning, "CopiesMissing", many(c.CopiesMissing, "layer has", "layers have") + " too few replicas.",
+			"Replication continues as soon as enough nodes and zones are reachable and have free space.",
 		})
 	}
 	if len(c.Clocks) > 0 {
@@ -142,7 +142,7 @@ func Cluster(c *api.ClusterStatus) (all []Finding) {
 	if len(c.Copied) > 0 {
 		all = append(all, Finding{
 			Warning, "NodeCopied", strings.Join(c.Copied, ", ") + " was started twice.",
-			"The copy of its data directory was refused.",
+			"The copy of its data directory was rejected.",
 		})
 	}
 	return all
@@ -174,15 +174,15 @@ func policy(p *api.ImagePolicyStatus) (all []Finding) {
 	}
 	if p.Error != "" {
 		all = append(all, Finding{
-			Critical, "PolicyInvalid", "The image policy has a mistake, so it may refuse or admit the wrong images.",
+			Critical, "PolicyInvalid", "The image policy has an error, so it may reject or admit the wrong images.",
 			strings.ReplaceAll(p.Error, "\n", "; "),
 		})
 	}
 	for _, c := range p.Ending {
 		all = append(all, Finding{
 			Warning, "PolicyCertificateEnds",
-			"A certificate of the image policy ends on " + c.NotAfter.Format(time.DateOnly) + ": " + c.Subject + ".",
-			"Then images with its signature are refused by " + c.Scope + ".",
+			"A certificate of the image policy expires on " + c.NotAfter.Format(time.DateOnly) + ": " + c.Subject + ".",
+			"Then images with its signature are rejected by " + c.Scope + ".",
 		})
 	}
 	return all

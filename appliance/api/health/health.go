@@ -67,7 +67,7 @@ func Service(s api.Status) string {
 	case s.Partial && s.WriteReady:
 		return "It is unknown whether images can be pulled and pushed."
 	case incomplete && !s.WriteReady:
-		return "Pulls of some images can fail, and pushes are refused."
+		return "Pulls of some images can fail, and pushes are rejected."
 	case incomplete:
 		return "Pulls of some images can fail."
 	case !s.WriteReady:
@@ -112,7 +112,7 @@ func meaning(c api.Condition) (level Level, title string) {
 	case is && strings.HasSuffix(c.Type, "Degraded"):
 		return Warning, "The registry is degraded."
 	case !is && c.Type == "StorageExists":
-		return Warning, "The storage is not as the Config asks."
+		return Warning, "The storage does not match the Config."
 	case is && c.Type == "Progressing":
 		return Note, "A change is in progress."
 	case is && strings.HasSuffix(c.Type, "FieldsNotApplicable"):

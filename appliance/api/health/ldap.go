@@ -11,11 +11,11 @@ func directories(all []api.LDAPStatus) (found []Finding) {
 		switch {
 		case d.Refused:
 			found = append(found, Finding{
-				Warning, "LDAPRefused", "The directory " + d.Name + " refuses the account of the registry.", d.Problem,
+				Warning, "LDAPRefused", "The directory " + d.Name + " rejects the registry's bind credentials.", d.Problem,
 			})
 		case d.Away:
 			found = append(found, Finding{
-				Warning, "LDAPAway", "The directory " + d.Name + " cannot be used, so only tokens and remembered logins work.",
+				Warning, "LDAPAway", "The directory " + d.Name + " cannot be used, so only tokens and cached logins work.",
 				d.Problem,
 			})
 		case d.Problem != "" && !slices.Contains(d.Findings, d.Problem):
@@ -23,7 +23,7 @@ func directories(all []api.LDAPStatus) (found []Finding) {
 		}
 		for _, text := range d.Findings {
 			found = append(found, Finding{
-				Warning, "LDAPCheck", "Some accounts or roles do not follow the directory " + d.Name + ".", text,
+				Warning, "LDAPCheck", "Some users or roles are out of sync with the directory " + d.Name + ".", text,
 			})
 		}
 		if d.Insecure {

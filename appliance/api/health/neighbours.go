@@ -13,13 +13,14 @@ func upstreams(upstreams []api.UpstreamStatus) (all []Finding) {
 	for _, u := range upstreams {
 		if u.State == api.LineFailing {
 			all = append(all, Finding{
-				Warning, "UpstreamFails", u.Registry + " fails. Only its images that are already here are served.",
+				Warning, "UpstreamFails", u.Registry + " is unavailable. Serving cached images only.",
 				"The requests have failed " + u.Reason,
 			})
 		}
 		if u.State == api.LineRefused {
 			all = append(all, Finding{
-				Warning, "UpstreamRefusesLogin", u.Registry + " refuses the login. New images that need it cannot be fetched.",
+				Warning, "UpstreamRefusesLogin",
+				u.Registry + " rejects the credentials. New images that need them cannot be fetched.",
 				"The login has failed " + u.Reason,
 			})
 		}
@@ -27,7 +28,7 @@ func upstreams(upstreams []api.UpstreamStatus) (all []Finding) {
 			all = append(all, Finding{
 				Warning, "BudgetLow",
 				fmt.Sprintf("%s: %s of %s used this month.", u.Registry, human.Size(u.Used), human.Size(u.Monthly)),
-				"When the budget is spent, only images that are here are served.",
+				"When the budget is spent, only cached images are served.",
 			})
 		}
 		if n := len(u.Failing); n > 0 {
@@ -65,8 +66,8 @@ func kubernetes(k *api.KubernetesStatus) (all []Finding) {
 		return nil
 	}
 	for _, f := range []Finding{
-		{Warning, "KubernetesAway", "The Kubernetes cluster does not answer. Its last known permissions apply.", k.Error},
-		{Warning, "KeysUnknown", "Service accounts cannot log in while the cluster does not answer.", k.KeysError},
+		{Warning, "KubernetesAway", "The Kubernetes cluster is unreachable. Its last known permissions apply.", k.Error},
+		{Warning, "KeysUnknown", "Service accounts cannot log in while the cluster is unreachable.", k.KeysError},
 		{Warning, "TriggersFail", "Workloads are not updated to new images of their tags.", k.TriggersError},
 		{
 			Warning, "UsageUnknown", "For now nothing is pruned, until the cluster reports again which images it uses.",

@@ -31,7 +31,7 @@ func sites(s *api.SitesSummary) (all []Finding) {
 		})
 	}
 	for _, r := range s.Degraded {
-		all = append(all, Finding{Warning, "RolloutDegraded", "The rollout " + r.Name + " takes no new images.", r.Problem})
+		all = append(all, Finding{Warning, "RolloutDegraded", "The rollout " + r.Name + " accepts no new images.", r.Problem})
 	}
 	if s.Failed > 0 {
 		all = append(all, Finding{

@@ -14,15 +14,15 @@ func backupSettings(b *config.Backup, maintenance *bool) setting.Table {
 		},
 		{
 			Key: "backup-schedule", Value: setting.Text(&b.Schedule), Default: config.BackupSchedule, Live: true,
-			Meaning: "make a backup at the `TIMES` of this cron line, in the time zone of the machine",
+			Meaning: "make a backup at the `TIMES` of this cron expression, in the time zone of the machine",
 		},
 		{
-			Key: "backup-keep", Value: setting.Number(&b.Keep), Default: "as in the last backup, at first 7", Live: true,
-			Meaning: "keep the last `N` points in time in backup-dir",
+			Key: "backup-keep", Value: setting.Number(&b.Keep), Default: "as in the last backup, initially 7", Live: true,
+			Meaning: "keep the last `N` snapshots in backup-dir",
 		},
 		{
 			Key: "maintenance", Value: setting.OnOff(maintenance),
-			Meaning: "only answer probes, so that restore and cluster recover can use the data directory of a pod",
+			Meaning: "only respond to probes, so that restore and cluster recover can use the data directory of a pod",
 		},
 	}
 }

@@ -23,7 +23,7 @@ func clusterSettings(c *config.Config) setting.Table {
 		},
 		{
 			Key: "expect", Value: setting.Number(&c.Peers.Expect), Default: "the number of peers",
-			Meaning: "form a new cluster when `N` nodes are there; required if peers is one DNS name",
+			Meaning: "form a new cluster when `N` nodes are reachable; required if peers is one DNS name",
 		},
 		{
 			Key: "cluster-secret", Value: setting.Text(&c.Peers.Secret), Secret: true,
@@ -57,7 +57,7 @@ func clusterSettings(c *config.Config) setting.Table {
 		},
 		{
 			Key: "repair-after", Value: setting.Period(&c.RepairAfter),
-			Meaning: "copy the blobs of a node to other nodes when that node has been away for `DURATION`",
+			Meaning: "copy the blobs of a node to other nodes when that node has been unreachable for `DURATION`",
 		},
 	}
 }

@@ -83,7 +83,7 @@ func resolve(from Sources) (*Configuration, error) {
 func readConfig(name string) ([]byte, error) {
 	b, err := plain.ReadBytes(name, configBytesMax)
 	if errors.Is(err, plain.ErrLimit) {
-		err = fmt.Errorf("%s is over %d bytes: that is no configuration", name, configBytesMax)
+		err = fmt.Errorf("%s is over %d bytes, too large for a configuration file", name, configBytesMax)
 	}
 	return plain.Text(b), err
 }

@@ -49,7 +49,7 @@ func nodeSettings(c *config.Config) setting.Table {
 		},
 		{
 			Key: "files-http", Value: setting.Text(&c.FilesHTTP),
-			Meaning: "serve the files that everybody may read also at `ADDRESS`, over plain HTTP, for firmware",
+			Meaning: "also serve public files at `ADDRESS`, over plain HTTP, for firmware",
 		},
 		{
 			Key: "name", Value: setting.List(&c.Names),
@@ -98,21 +98,21 @@ func metricsSettings(c *config.Config) setting.Table {
 func accessSettings(c *config.Config) setting.Table {
 	return setting.Table{
 		{
-			Key: "audit-log", Value: setting.Path(&c.AuditLog), Default: "the ordinary log",
-			Meaning: "write a JSON line to `FILE` for each push, delete, refused login and administrative action; a " +
+			Key: "audit-log", Value: setting.Path(&c.AuditLog), Default: "the main log",
+			Meaning: "write a JSON line to `FILE` for each push, delete, failed login and administrative action; a " +
 				"reload opens the file again",
 		},
 		{
 			Key: "audit-pulls", Value: setting.OnOff(&c.AuditPulls),
-			Meaning: "write a record for each pull of an image to the audit log, too",
+			Meaning: "also write a record for each pull of an image to the audit log",
 		},
 		{
 			Key: "account-requests-per-second", Value: setting.Number(&c.Rates.Account), Default: "no limit", Live: true,
-			Meaning: "refuse requests with 429 if an account sends more than `N` per second to this node",
+			Meaning: "reject requests with 429 if a user sends more than `N` per second to this node",
 		},
 		{
 			Key: "anonymous-requests-per-second", Value: setting.Number(&c.Rates.Address), Default: "no limit", Live: true,
-			Meaning: "refuse requests with 429 if clients without a login send more than `N` per second from one address",
+			Meaning: "reject requests with 429 if anonymous clients send more than `N` per second from one address",
 		},
 		{
 			Key: "oidc-issuer", Value: setting.Text(&c.OIDC.Issuer),
@@ -124,7 +124,7 @@ func accessSettings(c *config.Config) setting.Table {
 		},
 		{
 			Key: "oidc-client-secret-file", Value: setting.Path(&c.OIDC.ClientSecretFile),
-			Meaning: "sign in to the console with the client secret in `FILE`, if the OIDC issuer wants one",
+			Meaning: "sign in to the console with the client secret in `FILE`, if the OIDC issuer needs one",
 		},
 		{
 			Key: "oidc-username-claim", Value: setting.Text(&c.OIDC.UsernameClaim), Default: "sub",
@@ -159,7 +159,7 @@ func contentSettings(c *config.Config) setting.Table {
 	return setting.Table{
 		{
 			Key: "read-only", Value: setting.OnOff(&c.ReadOnly), Live: true,
-			Meaning: "refuse pushes and deletes",
+			Meaning: "reject pushes and deletes",
 		},
 		{
 			Key: "grace", Value: setting.Period(&c.Grace), Live: true,
@@ -192,11 +192,11 @@ func contentSettings(c *config.Config) setting.Table {
 		},
 		{
 			Key: "disk-high", Value: setting.Percent(&c.DiskHigh),
-			Meaning: "refuse uploads when `PERCENT` of the disk is in use",
+			Meaning: "reject uploads when `PERCENT` of the disk is in use",
 		},
 		{
 			Key: "disk-critical", Value: setting.Percent(&c.DiskCritical),
-			Meaning: "refuse all writes except deletes when `PERCENT` of the disk is in use",
+			Meaning: "reject all writes except deletes when `PERCENT` of the disk is in use",
 		},
 		{
 			Key: "drain-timeout", Value: setting.Period(&c.DrainTimeout), Live: true,

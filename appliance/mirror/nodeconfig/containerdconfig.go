@@ -116,7 +116,7 @@ func ContainerdAdvice(dump string, read func(file string) string) []string {
 		return nil // the containerd of docker has no such section, because dockerd pulls the images
 	}
 	file := merged.registryFile(read)
-	note := fmt.Sprintf("containerd looks for hosts in %q. Have %s say\n", path, file)
+	note := fmt.Sprintf("containerd looks for hosts in %q. In %s, set\n", path, file)
 	section := toml.Key{"plugins", plugin, "registry"}
 	if text := read(file); text == "" {
 		note += fmt.Sprintf("  version = %d\n", merged.Version)
@@ -130,11 +130,11 @@ func ContainerdAdvice(dump string, read func(file string) string) []string {
 	note += fmt.Sprintf("  [%s]\n    config_path = %q\n", section, ContainerdDir)
 	legacy := slices.DeleteFunc(merged.legacyTables(), func(table toml.Key) bool { return table[1] != plugin })
 	if len(legacy) > 0 {
-		note += "and take these tables out, because containerd's CRI plugin does not start with both:\n"
+		note += "and remove these tables, because containerd's CRI plugin does not start with both:\n"
 		for _, table := range legacy {
 			note += fmt.Sprintf("  [%s.%s]\n", section, table[len(section):])
 		}
-		note += "Write what they said into " + ContainerdDir + "/REGISTRY/hosts.toml, if it is needed still;\n"
+		note += "Move their settings to " + ContainerdDir + "/REGISTRY/hosts.toml, if they are still needed;\n"
 	}
-	return []string{note + "and restart containerd once; containers go on"}
+	return []string{note + "and restart containerd once; containers keep running"}
 }

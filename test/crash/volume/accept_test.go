@@ -27,7 +27,7 @@ func TestANewDiskIsUsedOnlyWhenItIsAccepted(t *testing.T) {
 			t.Cleanup(s.Kill)
 			s.Restart()
 			ok(t, s.Push("app", "1", []byte("lost")))
-			s.run(t, "disk --accept => is the disk of this node already")
+			s.run(t, "disk --accept => is already this node's disk")
 			s.Stop()
 
 			unmount()
