@@ -21,7 +21,7 @@ const checkLoginMax = 30 * time.Second
 func kubeconfigCommand() *cli.Command {
 	return &cli.Command{
 		Name: "kubeconfig", Usage: "print a kubeconfig, with which oc and kubectl use the registry", ArgsUsage: " ",
-		Description: "The kubeconfig has the registry's address, its CA certificate and your credentials, so keep the file\n" +
+		Description: "The kubeconfig has the registry's address and CA certificate, and your credentials. Keep the file\n" +
 			"secret. Example:\n" +
 			"   skerry login registry.example:5000 --username ann\n" +
 			"   skerry kubeconfig > registry.kubeconfig\n" +

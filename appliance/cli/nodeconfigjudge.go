@@ -32,8 +32,8 @@ func judge(ctx context.Context, r nodeconfig.Runtime) (notes []string, err error
 func judgeDocker(ctx context.Context, flags []string) (notes []string, err error) {
 	all := strings.Join(flags, " ")
 	if strings.Contains(all, "--registry-mirror") {
-		return nil, errors.New("dockerd is started with --registry-mirror and does not start if daemon.json also has mirrors" +
-			"; nothing was changed. Remove the flag first")
+		return nil, errors.New("dockerd is started with --registry-mirror and does not start if daemon.json also has " +
+			"mirrors; nothing was changed. Remove the flag first")
 	}
 	if strings.Contains(all, "--config-file") && !strings.Contains(all, dockerFile) {
 		notes = []string{"dockerd is started with --config-file and does not read " + dockerFile +

@@ -122,8 +122,8 @@ func podService(c *cli.Context, client *api.Client) ([]nodeconfig.Endpoint, erro
 	if err != nil || s.Kubernetes == nil || s.Kubernetes.Source != kube.FromPod {
 		return nil, err
 	}
-	_, _ = fmt.Fprintf(c.App.ErrWriter, "The registry runs in pods, so the files name %s. Machines do not use"+
-		" the cluster DNS:\nadd this name with the clusterIP of the Service to /etc/hosts, or give another address with "+
+	_, _ = fmt.Fprintf(c.App.ErrWriter, "The registry runs in pods, so the files name %s. Machines do not use "+
+		"the cluster DNS:\nadd this name with the clusterIP of the Service to /etc/hosts, or give another address with "+
 		"--host.\n", s.Host)
 	return []nodeconfig.Endpoint{{Host: s.Host}}, nil
 }

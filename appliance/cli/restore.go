@@ -17,8 +17,8 @@ func restoreCommand() *cli.Command {
 		Name:      "restore",
 		Usage:     "create a new data directory from a backup",
 		ArgsUsage: "DIR/|FILE",
-		Description: "Restores a snapshot from a backup directory or an archive. The data directory (--data) must be empty\n" +
-			"or must not exist. It may be the root of a volume, or a link. Blobs are verified, and stored\n" +
+		Description: "Restores a snapshot of a backup directory, or an archive. The data directory (--data) must be\n" +
+			"empty or must not exist. It may be the root of a volume, or a link. Blobs are verified, and stored\n" +
 			"where the storage setting specifies. Do not use a storage prefix that another registry still uses.\n" +
 			"If root restores into an empty directory of another user, that user owns the new files.\n" +
 			"Afterwards, start the registry with skerry serve. It has the users, certificates and tags\n" +

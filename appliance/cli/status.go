@@ -146,6 +146,9 @@ func clusterRows(w io.Writer, c *api.ClusterStatus) {
 	if c.CutFrom != "" {
 		leader = "leader " + c.CutFrom + " is unreachable: this node rejects changes"
 	}
+	if c.Halted {
+		leader = "this node does not vote, and rejects changes"
+	}
 	row(w, "Cluster", fmt.Sprintf("%d of %d nodes reachable", c.Nodes-len(c.Away), c.Nodes), leader)
 	if len(c.Away) > 0 {
 		row(w, "Away", strings.Join(c.Away, " "))

@@ -15,8 +15,9 @@ groups:
         annotations:
           summary: Skerry {{ $labels.instance }} cannot be scraped.
           runbook: >-
-            Look at the service (systemctl status skerry, or the pod) and at the end of its log: when it ends by itself,
-            its last line says why and what to do. If it runs, see whether the scraper reaches it and may read /metrics.
+            Look at the service (systemctl status skerry, or the pod) and at the end of its log: if it has exited, the
+            last line has the cause and the remedy. If it runs, see whether the scraper reaches it and may read
+            /metrics.
 
       - alert: SkerryReadsNotReady
         expr: skerry_health_ready{of="reads"} == 0
@@ -25,8 +26,8 @@ groups:
         annotations:
           summary: Skerry {{ $labels.instance }} does not serve pulls.
           runbook: >-
-            Ask /readyz?verbose which check fails. If it is metadata or storage, the disk is the first suspect: look at
-            the kernel's log, then run skerry check.
+            /readyz?verbose shows which check fails. If it is metadata or storage, the disk is the first suspect: look
+            at the kernel's log, then run skerry check.
 
       - alert: SkerryWritesNotReady
         expr: >-
@@ -35,11 +36,11 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: Skerry {{ $labels.instance }} takes no pushes.
+          summary: Skerry {{ $labels.instance }} does not accept pushes.
           runbook: >-
-            Ask /readyz/writes?verbose which check fails. If it is disk, make room as described for SkerryDiskHigh. If it is
-            majority, start the other nodes. If it is log, its disk is full or the process must be started again. Pulls go
-            on meanwhile.
+            /readyz/writes?verbose shows which check fails. If it is disk, free space as described for SkerryDiskHigh.
+            If it is majority, start the other nodes. If it is log, its disk is full or the process must be restarted.
+            Pulls continue.
 
       - alert: SkerryDiskFilling
         expr: >-
@@ -53,8 +54,9 @@ groups:
         annotations:
           summary: The disk of Skerry {{ $labels.instance }} will be too full for pushes within a day.
           runbook: >-
-            At --disk-high (90 %) uploads are refused. Run skerry prune --dry-run to see what the ImagePruner would delete, prune, and run
-            skerry gc --now: without --now, what was deleted takes its space until --grace has passed. Or make the disk larger.
+            At --disk-high (90 %) uploads are rejected. Run skerry prune --dry-run to see what the ImagePruner would
+            delete, prune, and run skerry gc --now: without --now, what was deleted takes its space until --grace has
+            passed. Or make the disk larger.
 
       - alert: SkerryDiskHigh
         expr: skerry_blobstore_pressure{state=~"high|critical"} == 1
@@ -63,28 +65,29 @@ groups:
         annotations:
           summary: "The disk of Skerry {{ $labels.instance }} is too full: its state is {{ $labels.state }}."
           runbook: >-
-            Uploads get 507; when the state is critical, everything but deletes does. Run skerry gc --now --dry-run to see how
-            many bytes deleted images and interrupted pushes take, and skerry gc --now to free them at once. If that is not
-            enough, delete images (or run skerry prune) and run it again, or make the disk larger. Look for files on the same
-            file system that are not Skerry's.
+            Uploads get 507; when the state is critical, everything but deletes does. Run skerry gc --now --dry-run to
+            see how many bytes deleted images and interrupted pushes take, and skerry gc --now to free them immediately.
+            If that is not enough, delete images (or run skerry prune) and run it again, or make the disk larger. Look
+            for files on the same file system that are not Skerry's.
 
       - alert: SkerryBlobsDamaged
         expr: skerry_scrub_damaged_blobs > 0
         labels: {severity: critical}
         annotations:
-          summary: "Skerry {{ $labels.instance }} cannot serve {{ $value }} blobs: their bytes are damaged."
+          summary: "Skerry {{ $labels.instance }} cannot serve {{ $value }} blobs: they are corrupt."
           runbook: >-
-            skerry status names the digests. Push the images that have them again, from wherever they were built or
-            mirrored, or restore a backup; fresh bytes replace damaged ones. Then look for the cause: memory, disk, cable.
+            skerry status lists the digests. Push the images that have them again, from wherever they were built or
+            mirrored, or restore a backup; this replaces the corrupt blobs. Then look for the cause: memory, disk,
+            cable.
 
       - alert: SkerryBlobsMissing
         expr: skerry_scrub_missing_blobs > 0
         labels: {severity: critical}
         annotations:
-          summary: "Skerry {{ $labels.instance }} misses the files of {{ $value }} blobs."
+          summary: "Skerry {{ $labels.instance }} is missing the files of {{ $value }} blobs."
           runbook: >-
-            skerry check names the digests. Push the images again or restore a backup, and find out who removed files under
-            storage/. The next scrub ends this alert; skerry scrub runs one now.
+            skerry check lists the digests. Push the images again or restore a backup, and find out who removed files
+            under storage/. The next scrub clears this alert; skerry scrub runs one now.
 
       - alert: SkerryScrubOverdue
         expr: time() - skerry_scrub_last_success_timestamp_seconds > skerry_scrub_period_seconds
@@ -93,18 +96,18 @@ groups:
         annotations:
           summary: Skerry {{ $labels.instance }} has not verified its blobs for longer than it should.
           runbook: >-
-            Look for "scrub stopped" in the log: it says why. Run skerry scrub to see it happen. If scrubs succeed but take
-            too long, the disk is too slow for --scrub-period.
+            Look for "scrub stopped" in the log: it says why. Run skerry scrub to reproduce the error. If scrubs succeed
+            but take too long, the disk is too slow for --scrub-period.
 
       - alert: SkerryBackupFailed
         expr: skerry_backup_failed == 1
         for: 45m
         labels: {severity: warning}
         annotations:
-          summary: The last backup of Skerry {{ $labels.instance }} has failed, or could not remove old points.
+          summary: The last backup of Skerry {{ $labels.instance }} has failed, or could not remove old snapshots.
           runbook: >-
-            Run skerry status on this node: it names the cause and what to do. Usually the backup disk is not mounted, or
-            full. The schedule tries again by itself.
+            Run skerry status on this node: it lists the cause and what to do. Usually the backup disk is not mounted,
+            or full. The schedule retries automatically.
 
       - alert: SkerryBackupOverdue
         expr: skerry_backup_age_seconds and skerry_backup_overdue == 1
@@ -123,7 +126,7 @@ groups:
         annotations:
           summary: The last good backup of Skerry is {{ $value | humanizeDuration }} old.
           runbook: >-
-            Run skerry status: it names the node and the target of the last backup. Look at the timer that makes the
+            Run skerry status: it lists the node and the target of the last backup. Look at the timer that makes the
             backups, or set backup-dir. If you make backups less often than weekly, change the 8 days in this rule.
 
       - alert: SkerryCheckpointsFailing
@@ -145,9 +148,10 @@ groups:
             The certificate of Skerry {{ $labels.instance }} ({{ $labels.certificate }}) expires soon: it should have
             been renewed {{ $value | humanizeDuration }} ago.
           runbook: >-
-            Those of the own CA and of an ACME server renew themselves in time; skerry status says why one did not. A full
-            disk, files in tls/ that belong to somebody else, and an ACME server that cannot reach this node are the usual
-            reasons; skerry reload tries at once. Those of files and of routes (hosts) are yours to renew.
+            Certificates from the built-in CA or an ACME server are renewed automatically; skerry status shows why a
+            renewal failed. A full disk, files in tls/ that belong to another user, and an ACME server that cannot reach
+            this node are the usual reasons; skerry reload tries immediately. You must renew certificates from files and
+            routes (hosts) yourself.
 
       - alert: SkerryGarbageCollectionFailing
         expr: >-
@@ -157,8 +161,8 @@ groups:
         annotations:
           summary: Skerry {{ $labels.instance }} could not collect garbage for a day.
           runbook: >-
-            Nothing is lost: an error stops a collection and never the data, but no space comes free. Run skerry gc and read
-            its error; skerry check tells whether the metadata is sound.
+            No data is lost, but no space is freed. Run skerry gc and read its error; skerry check verifies the
+            metadata.
 
       - alert: SkerryPrunerFailing
         expr: >-
@@ -168,17 +172,17 @@ groups:
         annotations:
           summary: The pruner of Skerry {{ $labels.instance }} failed for a day.
           runbook: >-
-            skerry get imagepruner shows its last error in status. Run skerry prune --dry-run to see it happen.
+            skerry get imagepruner shows its last error in status. Run skerry prune --dry-run to reproduce the error.
 
       - alert: SkerryLoginFailures
         expr: sum by (job, instance) (rate(skerry_auth_login_failures_total[5m])) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Skerry {{ $labels.instance }} refuses {{ $value | humanize }} logins a second."
+          summary: "Skerry {{ $labels.instance }} rejects {{ $value | humanize }} logins a second."
           runbook: >-
-            A client with an old password, or somebody who guesses. Run with --log-level debug for a moment: refused
-            requests name their path. Block the address, or give the client its new password.
+            A client has an old password, or an attacker is guessing passwords. Run with --log-level debug for a moment:
+            the log then has the path of each denied request. Block the address, or give the client its new password.
 
       - alert: SkerryAuditLogFailing
         expr: skerry_audit_log_failing > 0
@@ -187,8 +191,8 @@ groups:
         annotations:
           summary: "Skerry {{ $labels.instance }} cannot write its audit log."
           runbook: >-
-            Run skerry status on this node. It shows the cause and the remedy. Until then, the ordinary log has the
-            records that the file does not take.
+            Run skerry status on this node. It shows the cause and the remedy. Until then, audit records go to the main
+            log.
 
       - alert: SkerryServerErrors
         expr: >-
@@ -209,10 +213,10 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of Skerry {{ $labels.instance }} needs {{ $value | humanizeDuration }} to make a name durable."
+          summary: "The disk of Skerry {{ $labels.instance }} needs {{ $value | humanizeDuration }} to sync a directory."
           runbook: >-
-            Every push waits for that several times. Look at what else writes to the disk (iostat -x), at its health (smartctl),
-            and whether it is a network file system, which Skerry should not have.
+            Every push waits for that several times. Look at what else writes to the disk (iostat -x), at its health
+            (smartctl), and whether it is a network file system, which Skerry should not use.
 
       - alert: SkerryStalled
         expr: skerry_health_stalled > 0
@@ -245,7 +249,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Skerry {{ $labels.instance }} refuses pulls, because it is behind its leader."
+          summary: "Skerry {{ $labels.instance }} rejects pulls, because it is behind its leader."
           runbook: >-
             Check the disk, the load and the network of this node.
 
@@ -265,7 +269,7 @@ groups:
         annotations:
           summary: "Skerry {{ $labels.instance }} has a peer with corrupt metadata."
           runbook: >-
-            Run skerry status. It names the node and the remedy.
+            Run skerry status. It lists the node and the remedy.
 
       - alert: SkerryLogCorrupt
         expr: skerry_raft_log_corrupt > 0
@@ -326,22 +330,23 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} nodes of Skerry do not answer another one."
+          summary: "{{ $value }} Skerry nodes are unreachable from another node."
           runbook: >-
-            skerry status names them, as each node sees it. Start them, or mend the network between the nodes. After
-            --repair-after (15 min) their copies are made elsewhere. A node that will not come back is taken out with
-            skerry cluster remove.
+            skerry status lists them, as each node sees it. Start them, or repair the network between the nodes. After
+            --repair-after (15 min) their blobs are replicated elsewhere. Remove a permanently lost node with skerry
+            cluster remove.
 
       - alert: SkerryNodeRefused
         expr: sum by (job, instance, reason) (increase(skerry_tls_peer_refused_total{reason!~"busy|other"}[15m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Skerry {{ $labels.instance }} refuses another node ({{ $labels.reason }})."
+          summary: "Skerry {{ $labels.instance }} rejects another node ({{ $labels.reason }})."
           runbook: >-
-            The log says who it is and from where ("node refused"). copied: a data directory was copied, stop the copy. removed: a
-            node was taken out and runs on, stop it or give it an empty directory. expired: a clock is days off. cluster: it is
-            of another cluster, or was restored from one. certificate: something that is no node speaks its protocol.
+            The log has the node's name and address ("node refused"). copied: a data directory was copied, stop the
+            copy. removed: a node was removed but still runs, stop it or give it an empty directory. expired: a clock is
+            days off. cluster: it belongs to another cluster, or was restored from one. certificate: the peer is not a
+            Skerry node.
 
       - alert: SkerryClockWrong
         expr: abs(skerry_cluster_clock_offset_seconds) > 10
@@ -350,18 +355,18 @@ groups:
         annotations:
           summary: "The clock of Skerry {{ $labels.instance }} is {{ $value | humanizeDuration }} ahead of the other nodes'."
           runbook: >-
-            The nodes go by the clock in the middle meanwhile, so nothing is broken yet. Set the machine's clock, and have chrony or
-            systemd-timesyncd keep it. A day off, the node and the others refuse one another's certificates.
+            The nodes use their median clock, so nothing is broken yet. Set the machine's clock, and have chrony or
+            systemd-timesyncd synchronize it. With a skew of one day, the nodes reject one another's certificates.
 
       - alert: SkerryNoQuorum
         expr: skerry_cluster_quorum == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Skerry {{ $labels.instance }} knows no leader, so that it serves pulls only.
+          summary: Skerry {{ $labels.instance }} has no leader, so it serves pulls only.
           runbook: >-
-            A majority of the voters must reach one another: skerry cluster members lists them. Start those that are down. If
-            that is one node that is cut off, mend its network; the others go on without it.
+            A quorum of voters must reach one another: skerry cluster members lists them. Start those that are down. If
+            only this node is partitioned, repair its network; the others continue without it.
 
       - alert: SkerryCopiesMissing
         expr: >- # copies that wait for the line into a zone come when it opens
@@ -370,30 +375,30 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} blobs of Skerry have had too few copies for an hour."
+          summary: "{{ $value }} blobs of Skerry have had too few replicas for an hour."
           runbook: >-
-            One more lost disk may lose them. skerry status says which nodes are away and whether any blob is lost; a node
-            logs "blob not fetched" with the cause, such as a full disk. Blobs on no node any more must be pushed again.
+            One more lost disk may lose them. skerry status says which nodes are unreachable and whether any blob is
+            lost; a node logs "blob not fetched" with the cause, such as a full disk. Lost blobs must be pushed again.
 
       - alert: SkerryImagePolicyUnreadable
         expr: max by (job) (skerry_trust_policy_ok == bool 0) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Skerry cannot read who has to have signed images."
+          summary: "Skerry cannot read its image policy."
           runbook: >-
-            The policy may refuse or admit the wrong images; what is here is served. skerry status says what is wrong with
-            the ConfigMap image-policy: mend it, and apply it again.
+            The policy may reject or admit the wrong images; stored images are still served. skerry status says what is
+            wrong with the ConfigMap image-policy: correct it, and apply it again.
 
       - alert: SkerryImagePolicyEnding
         expr: max by (job) (skerry_trust_ending_certificates) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} certificates that say who may sign images end within 30 days, or have ended."
+          summary: "{{ $value }} certificates in the image policy expire within 30 days, or have expired."
           runbook: >-
-            Images that were signed by them do not come in afterwards. skerry status names them: put their successors beside them
-            in the ConfigMap image-policy.
+            After they expire, images signed with them are rejected. skerry status lists them: add their replacements to
+            the ConfigMap image-policy.
 
       - alert: SkerryImageStreamsBehind
         expr: >-
@@ -402,21 +407,21 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} changes wait, and no image stream has heard of any for half an hour."
+          summary: "{{ $value }} changes are queued, and no image stream has been updated for half an hour."
           runbook: >-
-            Pushes and pulls go on, and nothing is lost: streams catch up by themselves. skerry kube status says whether the
-            Kubernetes API can be asked, and why not.
+            Pushes and pulls continue, and nothing is lost: streams catch up automatically. skerry kube status says
+            whether the Kubernetes API is reachable.
 
       - alert: SkerryImageStreamsRefuse
         expr: sum by (job) (skerry_imagestream_refused_changes{reason="other"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The cluster refuses {{ $value }} changes of image streams."
+          summary: "The cluster rejects {{ $value }} changes of image streams."
           runbook: >-
-            skerry kube status says which, and why: a quota that is exhausted, a right that is missing (apply access.yaml
-            again), a stream that is too large for etcd (delete tags, or prune its history), or an error of the API server that
-            does not pass. They arrive within two minutes of being allowed; skerry kube retry does it now.
+            skerry kube status says which, and why: a quota that is exhausted, a missing permission (apply access.yaml
+            again), a stream that is too large for etcd (delete tags, or prune its history), or a persistent API server
+            error. They arrive within two minutes of being allowed; skerry kube retry does it now.
 
       - alert: SkerryQuotaHigh
         expr: >-
@@ -428,28 +433,28 @@ groups:
         annotations:
           summary: "More than 80 % of the Skerry quota {{ $labels.quota }} are used."
           runbook: >-
-            Pushes that need more than the rest will be refused. skerry get resourcequota shows what is used. Delete images that
-            nobody needs, or raise spec.hard of the ResourceQuota.
+            Pushes that exceed the quota will be rejected. skerry get resourcequota shows what is used. Delete unused
+            images, or raise spec.hard of the ResourceQuota.
 
       - alert: SkerryLDAPRefused
         expr: max by (job, directory) (skerry_auth_ldap_refused) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The directory {{ $labels.directory }} refuses the account of Skerry."
+          summary: "The directory {{ $labels.directory }} rejects Skerry's bind credentials."
           runbook: >-
-            Only tokens and remembered logins work, and people who leave keep their tokens. skerry status has the reason.
-            Allow the account again in the directory, or put its new password into the Secret.
+            Only tokens and cached logins work, and users removed from the directory keep their tokens. skerry status
+            has the reason. Enable the bind account in the directory, or put its new password into the Secret.
 
       - alert: SkerryWebhookDeadLetters
         expr: max by (job, webhook) (skerry_webhook_dead_letters) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Skerry has given up {{ $value }} events for the webhook {{ $labels.webhook }}."
+          summary: "Skerry could not deliver {{ $value }} events for the webhook {{ $labels.webhook }}."
           runbook: >-
-            skerry get webhook {{ $labels.webhook }} -o yaml shows the latest dead letters with the reasons. Mend the program
-            that gets the events, or spec.url. Then change spec.sendAgain to any other text, and the events are sent again.
+            skerry get webhook {{ $labels.webhook }} -o yaml shows the latest dead letters with the reasons. Repair the
+            endpoint, or spec.url. Then change spec.sendAgain to any other text, and the events are sent again.
 
       - alert: SkerryUpstreamBudget
         expr: >-
@@ -458,11 +463,11 @@ groups:
         for: 6h
         labels: {severity: warning}
         annotations:
-          summary: "The bytes that may come from {{ $labels.upstream }} will be spent before the month ends ({{ $value | humanize1024 }}B)."
+          summary: "The transfer budget for {{ $labels.upstream }} will be spent before the month ends ({{ $value | humanize1024 }}B)."
           runbook: >-
-            After that mirrors wait for the next month, and with whenSpent: Nothing clients get only what is here. skerry mirror
-            status says how much came, skerry mirror plan what is still to come. Mirror less (spec.mirror: semver, platforms), or
-            raise spec.link.monthlyBytes of the Upstream.
+            After that mirrors wait for the next month, and with whenSpent: Nothing clients get only cached images.
+            skerry mirror status shows the usage, skerry mirror plan the remaining downloads. Mirror less (spec.mirror:
+            semver, platforms), or raise spec.link.monthlyBytes of the Upstream.
 
       - alert: SkerryDeltaWrong
         expr: increase(skerry_delta_failures_total[1d]) > 0
@@ -470,8 +475,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} could not rebuild a layer from its delta in the last day."
           runbook: >-
-            The whole layer came instead, and no client got a wrong byte. The log has "layer not rebuilt from its delta" with
-            the reason. Check the proxies on the way to the upstream, and the free memory. Report a "wrong delta" as a bug.
+            The full layer was downloaded instead, and no client received corrupt data. The log has "layer not rebuilt
+            from its delta" with the reason. Check the proxies on the way to the upstream, and the free memory. Report a
+            "wrong delta" as a bug.
 
       - alert: SkerryZoneBudget
         expr: >-
@@ -480,10 +486,10 @@ groups:
         for: 6h
         labels: {severity: warning}
         annotations:
-          summary: "The bytes that may come into zone {{ $labels.zone }} will be spent before the month ends ({{ $value | humanize1024 }}B)."
+          summary: "The transfer budget for zone {{ $labels.zone }} will be spent before the month ends ({{ $value | humanize1024 }}B)."
           runbook: >-
-            After that clients there still get what they pull, and copies wait for the next month. skerry status says how much came.
-            Push less that is not needed there, or raise spec.link.monthlyBytes of the Zone.
+            After that clients there still get what they pull, and replication waits for the next month. skerry status
+            shows the usage. Push less that is not needed there, or raise spec.link.monthlyBytes of the Zone.
 
       - alert: SkerryUpstreamFailing
         expr: max by (job, upstream) (skerry_upstream_failing_seconds) > 900
@@ -491,8 +497,8 @@ groups:
         annotations:
           summary: "The requests to {{ $labels.upstream }} have failed for {{ $value | humanizeDuration }}."
           runbook: >-
-            Images that are here are served, but their tags may be old, and other images cannot be pulled. skerry mirror
-            status has the last error. If the upstream is away on purpose, set spec.offline of the Upstream.
+            Cached images are served, but their tags may be old, and other images cannot be pulled. skerry mirror status
+            has the last error. If the upstream is intentionally offline, set spec.offline of the Upstream.
 
       - alert: SkerryMirrorFailing
         expr: max by (job, upstream) (skerry_upstream_failing_mirrors) > 0
@@ -501,8 +507,8 @@ groups:
         annotations:
           summary: "{{ $value }} repositories of {{ $labels.upstream }} have not been mirrored for an hour."
           runbook: >-
-            What is here is served. skerry mirror status says which, and why: a login that has ended, a
-            repository that is gone, a full disk. It is tried again every 5 minutes.
+            Cached images are served. skerry mirror status says which, and why: expired credentials, a deleted
+            repository or a full disk. The mirror retries every 5 minutes.
 
       - alert: SkerryRolloutDegraded
         expr: max by (job) (skerry_rollouts{state="Degraded"}) > 0
@@ -511,8 +517,8 @@ groups:
         annotations:
           summary: "{{ $value }} rollouts are degraded, so their sites get no new images."
           runbook: >-
-            Run skerry rollout status. It names the entry that matches no tag, or the image that was deleted. Push the image
-            again, or run skerry edit rollout NAME. The sites keep their images.
+            Run skerry rollout status. It lists the entry that matches no tag, or the image that was deleted. Push the
+            image again, or run skerry edit rollout NAME. The sites keep their images.
 
       - alert: SkerrySitesHeld
         expr: max by (job) (skerry_sites{state="Held"} > 0 or skerry_rollouts{state="Held"} > 0)
@@ -529,7 +535,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} sites have failed, or share a login."
+          summary: "{{ $value }} sites have failed, or share credentials."
           runbook: >-
             Run skerry site list. The first rows have the causes, such as a full disk, a local tag or the image policy.
             The sites serve the images that they have.
@@ -543,8 +549,8 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the sites do not report to the centre."
           runbook: >-
-            Run skerry site list --state Away. If many sites went away at one time, check the address, the certificate and the
-            proxies of the centre. At a site, skerry site show has the last error.
+            Run skerry site list --state Away. If many sites became unreachable together, check the address, the
+            certificate and the proxies of the centre. At a site, skerry site show has the last error.
 
       - alert: SkerryImagesNotReady
         expr: max by (job) (skerry_centre_images{state="missing"}) > 0
@@ -553,4 +559,4 @@ groups:
         annotations:
           summary: "This site has lacked images of its centre for a day. Now {{ $value }} are missing."
           runbook: >-
-            Run skerry site show at the site. It names the images, the cause, and the last error of the line.
+            Run skerry site show at the site. It lists the images, the cause, and the last connection error.

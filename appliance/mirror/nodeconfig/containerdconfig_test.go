@@ -95,7 +95,7 @@ func TestAdviceForContainerdFitsItsFile(t *testing.T) {
 		"imported": {
 			dumped1,
 			map[string]string{main: "version = 2\n", other: "version = 2\n[plugins.\"io.containerd.grpc.v1.cri\"]\n"},
-			[]string{"Have " + other + " say"},
+			[]string{"In " + other + ", set"},
 		},
 		"mirrors": {mirrors1, map[string]string{main: "version = 2\n"}, []string{
 			`  [plugins."io.containerd.grpc.v1.cri".registry.mirrors."docker.io"]` + "\n",
