@@ -14,6 +14,6 @@ func (a *Appliance) editor() *edit.Editor {
 		Audit: a.access.RecordRegistry, Confirm: a.cluster.Confirm, ReadOnly: a.objects.ReadOnly,
 		Now: a.cluster.Clock.Now, ClockWrong: a.cluster.Clock.Wrong, Keep: a.keep,
 		Grace: func() time.Duration { return a.live.Now().Grace },
-		Rules: a.objects.RetentionRules, Stream: a.kubernetes.CreateStream,
+		Rules: a.objects.RetentionRules, Stream: a.kubernetes.CreateStream, Cache: a.cache,
 	})
 }
