@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 
 	"skerry.dev/skerry/blobstore/stall"
 )
@@ -55,5 +56,27 @@ func collect(c prometheus.Collector) []prometheus.Metric {
 		c.Collect(metrics)
 	}()
 	receiving.Wait()
+	for i, m := range received {
+		e := &evaluated{Metric: m}
+		e.err = m.Write(&e.value)
+		received[i] = e
+	}
 	return received
+}
+
+// An evaluated metric has its value already. A GaugeFunc would call its function only after the deadline of Collect.
+type evaluated struct {
+	prometheus.Metric
+	value dto.Metric
+	err   error
+}
+
+// Write implements [prometheus.Metric].
+func (e *evaluated) Write(to *dto.Metric) error {
+	v := &e.value
+	*to = dto.Metric{
+		Label: v.Label, TimestampMs: v.TimestampMs,
+		Gauge: v.Gauge, Counter: v.Counter, Summary: v.Summary, Untyped: v.Untyped, Histogram: v.Histogram,
+	}
+	return e.err
 }
