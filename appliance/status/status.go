@@ -154,6 +154,9 @@ func (p *Parts) clusterStatus() *api.ClusterStatus {
 	}
 	if n, known := p.Cluster.Leader(); known {
 		s.Leader = n.Name
+		if live, err := p.Meta.Node(p.Cluster.Node.LiveLeader(time.Time{})); err == nil && p.Storage.Stalled() != nil {
+			s.Leader = live.Name // a stalled log misses elections
+		}
 	}
 	return s
 }
