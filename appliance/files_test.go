@@ -249,8 +249,8 @@ func TestFilesHTTPServesOnlyWhatEverybodyMayRead(t *testing.T) {
 		{"Cookie", cookie, "Sec-Fetch-Mode", "navigate"},
 	} {
 		plain.askFile(200, "/files/boot/rack:1/x", login...).has(t, "public")
-		plain.askFile(403, "/files/team/tool:1/x", login...).has(t, "this address serves only files that everybody may "+
-			"read, and ignores logins; use http://"+host+":"+port+"/files/team/tool:1/x\n", "Www-Authenticate", "")
+		plain.askFile(403, "/files/team/tool:1/x", login...).has(t, "this address serves only public files "+
+			"and ignores credentials; use http://"+host+":"+port+"/files/team/tool:1/x\n", "Www-Authenticate", "")
 		for _, request := range []string{
 			"/files/team/tool:1/", "/files/team/absent:1/x", "PUT /files/boot/rack:1/x", "/v2/", "/console/", "/apis/",
 			"/v2/boot/rack/manifests/1", "/token", "/metrics", "/.well-known/acme-challenge/x",

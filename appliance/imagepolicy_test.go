@@ -199,7 +199,7 @@ func TestABrokenPolicyIsRefusedAndTold(t *testing.T) {
 	if err := n.a.Take(t.Context(), policyObject(`{"default": []}`, "")); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(n.status(), "want at least one requirement") || n.value("skerry_trust_policy_ok") != 0 {
+	if !strings.Contains(n.status(), "expected at least one requirement") || n.value("skerry_trust_policy_ok") != 0 {
 		t.Errorf("it is not told what is wrong: %s", n.status())
 	}
 	root := authority(t, time.Now().AddDate(0, 0, 20))

@@ -57,12 +57,12 @@ func TestPlainHTTPIsForLoopback(t *testing.T) {
 func TestTLSOptionsThatDoNotGoTogetherAreRefused(t *testing.T) {
 	t.Parallel()
 	for words, cfg := range map[string]appliance.Config{
-		"give both the certificate": {TLS: config.TLSFiles, TLSCert: "c"},
-		"only for tls files":        {TLSCert: "c", TLSKey: "k"},
-		"give the host names":       {TLS: config.TLSACME},
-		"only for tls acme":         {ACMEHTTP: ":80"},
-		"without TLS no client":     {TLS: config.TLSOff, Listen: "localhost:0", ClientCA: "ca"},
-		"want self, acme, files":    {TLS: "maybe"},
+		"give both the certificate":  {TLS: config.TLSFiles, TLSCert: "c"},
+		"only for tls files":         {TLSCert: "c", TLSKey: "k"},
+		"give the host names":        {TLS: config.TLSACME},
+		"only for tls acme":          {ACMEHTTP: ":80"},
+		"without TLS no client":      {TLS: config.TLSOff, Listen: "localhost:0", ClientCA: "ca"},
+		"expected self, acme, files": {TLS: "maybe"},
 	} {
 		if err := appliance.Validate(cfg); err == nil || !strings.Contains(err.Error(), words) {
 			t.Errorf("%v, want a word of %q", err, words)

@@ -33,7 +33,7 @@ const (
 var ErrUnavailable = errors.New("the Kubernetes API cannot be asked")
 
 // errSlow is the cause if the API server has not answered in time.
-var errSlow = errors.New("the API server did not answer in time")
+var errSlow = errors.New("the API server did not respond in time")
 
 // A Cluster is one Kubernetes cluster. It is safe for concurrent use.
 type Cluster struct {

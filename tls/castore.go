@@ -116,7 +116,7 @@ func (k *caStore) open(now time.Time) (*authority, error) {
 	}
 	key, err := parseKey(keyPEM)
 	if err != nil {
-		return nil, fmt.Errorf("read authority: %s is damaged: %w; %s, or remove it and %s and install the new "+
+		return nil, fmt.Errorf("read authority: %s is corrupt: %w; %s, or remove it and %s and install the new "+
 			"authority on all clients", keyPath, err, putBack, caCertFile)
 	}
 	if certPEM == nil {
@@ -133,7 +133,7 @@ func (k *caStore) open(now time.Time) (*authority, error) {
 			certPath, keyPath)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read authority: %s is damaged: %w; %s, or remove it to get a new certificate for "+
+		return nil, fmt.Errorf("read authority: %s is corrupt: %w; %s, or remove it to get a new certificate for "+
 			"the same key", certPath, err, putBack)
 	}
 	return a, nil

@@ -43,7 +43,7 @@ type DNS struct {
 func (d *DNS) check() error {
 	host, port, _ := net.SplitHostPort(d.address())
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil || CheckName(strings.TrimSuffix(host, ".")) != nil {
-		return fmt.Errorf("DNS server %q: want host or host:port", d.Server)
+		return fmt.Errorf("DNS server %q: expected host or host:port", d.Server)
 	}
 	_, err := readTSIGKey(d.KeyFile)
 	return err
@@ -137,7 +137,7 @@ func (d *dnsSolver) add(ctx context.Context, client *dnsClient, name, text strin
 func (d *DNS) refused(code int, name, zone string) error {
 	switch code {
 	case dns.RcodeBadTime:
-		return fmt.Errorf("DNS server %s refuses the time of the update (BADTIME); correct the clock of this machine",
+		return fmt.Errorf("DNS server %s rejects the time of the update (BADTIME); correct the clock of this machine",
 			d.Server)
 	case dns.RcodeServerFailure:
 		return fmt.Errorf("DNS server %s cannot update the zone %s (SERVFAIL); its log has the cause", d.Server, zone)

@@ -180,7 +180,7 @@ func advise(err error) error {
 	case acme.ProblemTypeExternalAccountRequired:
 		return fmt.Errorf("%w; set acme-eab-id and acme-eab-key-file", err)
 	case acme.ProblemTypeBadSignatureAlgorithm, acme.ProblemTypeBadPublicKey, acme.ProblemTypeBadCSR:
-		return fmt.Errorf("%w; if the server wants RSA, set acme-key-type to %s", err, KeyRSA2048)
+		return fmt.Errorf("%w; if the server requires RSA, set acme-key-type to %s", err, KeyRSA2048)
 	}
 	return err
 }

@@ -174,7 +174,7 @@ func (o accounts) addToken(ctx context.Context, name string, q api.TokenRequest,
 	}
 	err := o.access.Meta.CreateToken(ctx, meta.Token{Name: name, Secret: hash, Expires: q.Expires, Actor: actor}, grants)
 	if errors.Is(err, meta.ErrConflict) {
-		return "", fmt.Errorf("%w: the token %s exists already; delete it first, or choose another name",
+		return "", fmt.Errorf("%w: the token %s already exists; delete it first, or choose another name",
 			api.ErrConflict, name)
 	}
 	return secret, err

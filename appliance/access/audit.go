@@ -29,7 +29,7 @@ const auditMessage = "audit"
 // auditNameMax limits the length, in bytes, of a user name in the record of a failed login.
 const auditNameMax = 255
 
-var errAuditFull = errors.New("the audit log is blocked and its queue is full, so changes are refused; " +
+var errAuditFull = errors.New("the audit log is blocked and its queue is full, so changes are rejected; " +
 	"skerry status names the cause")
 
 // An auditLog records pushes, deletes, refused logins, and the requests of administrators.
@@ -95,7 +95,7 @@ func (a *auditLog) problems() []resource.Problem {
 	}
 	if a.Blocked() {
 		return []resource.Problem{{Reason: "AuditLogFailing", Message: "writes to " + a.file.path + " hang, so audit " +
-			"records are queued, and changes are refused when the queue is full; check the disk of the file"}}
+			"records are queued, and changes are rejected when the queue is full; check the disk of the file"}}
 	}
 	if p := a.file.problem.Load(); p != nil {
 		return []resource.Problem{*p}

@@ -137,7 +137,7 @@ func (d delegate) AddToken(ctx context.Context, name string, q api.TokenRequest,
 		}
 	}
 	if len(tokens) >= delegateTokensMax {
-		return "", fmt.Errorf("%w: %s has %d tokens already; delete some first", api.ErrConflict, d.who, len(tokens))
+		return "", fmt.Errorf("%w: %s already has %d tokens; delete some first", api.ErrConflict, d.who, len(tokens))
 	}
 	return d.all.addToken(ctx, name, q, actor, owner)
 }
@@ -208,7 +208,7 @@ func (d delegate) Grant(ctx context.Context, g api.Grant, actor string) error {
 		return err
 	}
 	if len(grants) >= delegateGrantsMax {
-		return fmt.Errorf("%w: there are %d roles already; revoke some first", api.ErrConflict, len(grants))
+		return fmt.Errorf("%w: there are already %d roles; revoke some first", api.ErrConflict, len(grants))
 	}
 	return d.all.Grant(ctx, g, actor)
 }

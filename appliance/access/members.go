@@ -28,7 +28,7 @@ func (o accounts) TestLDAP(ctx context.Context, q api.LDAPTest) (r api.LDAPRepor
 	}
 	doc, err := resource.Decode([]byte(q.Document))
 	if err == nil && doc.Kind.Name != resource.LDAPKind {
-		err = fmt.Errorf("the document is of the kind %s; want %s", doc.Kind.Name, resource.LDAPKind)
+		err = fmt.Errorf("the document is of the kind %s; expected %s", doc.Kind.Name, resource.LDAPKind)
 	}
 	if err != nil {
 		return r, invalid(err)
@@ -82,7 +82,7 @@ func (o accounts) createAccount(ctx context.Context, a meta.Account, actor strin
 	}
 	for _, other := range all {
 		if other.Name != a.Name && strings.ToLower(other.Name) == strings.ToLower(a.Name) { //nolint:staticcheck // as logins
-			return fmt.Errorf("%w: the account %s exists already, and names must differ in more than letter case; "+
+			return fmt.Errorf("%w: the account %s already exists, and names must differ in more than letter case; "+
 				"choose another name", api.ErrConflict, other.Name)
 		}
 	}
@@ -94,7 +94,7 @@ func (o accounts) createAccount(ctx context.Context, a meta.Account, actor strin
 		err = o.access.Meta.CreateAccount(ctx, a, actor)
 	}
 	if errors.Is(err, meta.ErrConflict) {
-		return fmt.Errorf("%w: the account %s exists already; change its password with skerry user passwd",
+		return fmt.Errorf("%w: the account %s already exists; change its password with skerry user passwd",
 			api.ErrConflict, a.Name)
 	}
 	return err

@@ -65,7 +65,7 @@ func (o accounts) RenewToken(ctx context.Context, name, actor string) (secret st
 		}
 	}
 	if err != nil {
-		return "", fmt.Errorf("the old secret has ended, but there is no new one; create the token %s again: %w", name, err)
+		return "", fmt.Errorf("the old secret was revoked, but there is no new one; create the token %s again: %w", name, err)
 	}
 	return secret, nil
 }

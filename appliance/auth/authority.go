@@ -172,7 +172,7 @@ func (a *Authority) now() (*policy, error) {
 	}
 	p, err := a.load(last, generation)
 	if err != nil {
-		return nil, fmt.Errorf("read who may come in: %w", err)
+		return nil, fmt.Errorf("read access rules: %w", err)
 	}
 	if p.directories = directories; last != nil {
 		p.serial = last.serial + 1

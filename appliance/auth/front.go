@@ -29,7 +29,7 @@ func ParsePublicURLs(urls []string) (all []*url.URL, err error) {
 		u, err := url.Parse(s)
 		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || u.User != nil ||
 			strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" || u.Host != quotable(u.Host) {
-			return nil, fmt.Errorf("%q: want https://HOST or https://HOST:PORT, with nothing behind it", s)
+			return nil, fmt.Errorf("%q: expected https://HOST or https://HOST:PORT, with nothing after it", s)
 		}
 		all = append(all, &url.URL{Scheme: u.Scheme, Host: strings.ToLower(u.Host)})
 	}
@@ -47,7 +47,7 @@ func ParseProxies(proxies []string) (all []netip.Prefix, err error) {
 			}
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%q: want an address (10.0.0.1) or a network (10.0.0.0/8)", s)
+			return nil, fmt.Errorf("%q: expected an address (10.0.0.1) or a network (10.0.0.0/8)", s)
 		}
 		all = append(all, p.Masked())
 	}

@@ -52,7 +52,7 @@ func hashProblem(hash string) string {
 	case strings.HasPrefix(hash, "$$2"):
 		return "each $ of the hash is doubled, as in a file of Docker Compose"
 	case strings.HasPrefix(hash, "$2"):
-		return "the bcrypt hash is damaged"
+		return "the bcrypt hash is corrupt"
 	}
 	return "the password is plain text or a hash of crypt, not bcrypt"
 }

@@ -37,7 +37,7 @@ type keys struct {
 
 func newKeys(key []byte) (keys, error) {
 	if len(key) < keyMin {
-		return keys{}, fmt.Errorf("the key that signs tokens has %d bytes, want %d", len(key), keyMin)
+		return keys{}, fmt.Errorf("the key that signs tokens has %d bytes, expected %d", len(key), keyMin)
 	}
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.HS256, Key: key},
 		(&jose.SignerOptions{}).WithType("JWT"))

@@ -62,11 +62,11 @@ func (nameError) Is(target error) bool { return target == ErrName }
 func CheckName(name string) error {
 	switch {
 	case strings.HasPrefix(name, reserved):
-		return fmt.Errorf("%w %q: names that begin with %s are the system's own", ErrName, name, reserved)
+		return fmt.Errorf("%w %q: names that begin with %s are reserved", ErrName, name, reserved)
 	case isOwnActor(name):
 		return fmt.Errorf("%w %q: the registry records its own acts under this name; choose another", ErrName, name)
 	case strings.Contains(name, ":"):
-		return fmt.Errorf("%w %q: a colon would end the name in HTTP's Basic login", ErrName, name)
+		return fmt.Errorf("%w %q: a colon would end the name in HTTP Basic authentication", ErrName, name)
 	}
 	return checkPrintable(name)
 }
@@ -74,7 +74,7 @@ func CheckName(name string) error {
 // CheckGroup returns [ErrName] if an account must not be added to a group of this name.
 func CheckGroup(name string) error {
 	if strings.HasPrefix(name, reserved) {
-		return fmt.Errorf("%w %q: groups that begin with %s are the system's own", ErrName, name, reserved)
+		return fmt.Errorf("%w %q: groups that begin with %s are reserved", ErrName, name, reserved)
 	}
 	return checkWords(name)
 }
@@ -82,7 +82,7 @@ func CheckGroup(name string) error {
 // checkWords is [checkPrintable] for the name of a group, which may have spaces between its words.
 func checkWords(name string) error {
 	if strings.Trim(name, " ") != name || checkPrintable(strings.ReplaceAll(name, " ", "-")) != nil {
-		return fmt.Errorf("%w %.300q: want 1 to %d bytes of printable characters, with spaces only between words",
+		return fmt.Errorf("%w %.300q: expected 1 to %d bytes of printable characters, with spaces only between words",
 			ErrName, name, nameMax)
 	}
 	return nil
@@ -91,7 +91,7 @@ func checkWords(name string) error {
 func checkPrintable(name string) error {
 	bad := func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }
 	if name == "" || len(name) > nameMax || !utf8.ValidString(name) || strings.ContainsFunc(name, bad) {
-		return fmt.Errorf("%w %.300q: want 1 to %d bytes of printable characters, no space", ErrName, name, nameMax)
+		return fmt.Errorf("%w %.300q: expected 1 to %d bytes of printable characters, no space", ErrName, name, nameMax)
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func CheckPattern(s string) error {
 		}
 	}
 	if s == "" || len(s) > patternMax || s[0] == '/' || strings.HasSuffix(s, "/") {
-		return fmt.Errorf("%w: pattern %.300q: want a namespace (team) or a repository (team/app, team/*), "+
+		return fmt.Errorf("%w: pattern %.300q: expected a namespace (team) or a repository (team/app, team/*), "+
 			"1 to %d bytes", ErrName, s, patternMax)
 	}
 	return nil

@@ -86,9 +86,9 @@ func (c OAuthClient) exchange(ctx context.Context, t attemptAtServer, code strin
 	switch {
 	case errors.As(err, &answer) && answer.Response.StatusCode < http.StatusInternalServerError:
 		// Leave out the rest of the answer, because it may repeat the client secret of this registry.
-		return nil, fmt.Errorf("%w: %s answers %s, %.100q", ErrRefused, c.TokenURL, answer.Response.Status, answer.ErrorCode)
+		return nil, fmt.Errorf("%w: %s returned %s, %.100q", ErrRefused, c.TokenURL, answer.Response.Status, answer.ErrorCode)
 	case answer != nil:
-		err = fmt.Errorf("%s answers %s", c.TokenURL, answer.Response.Status)
+		err = fmt.Errorf("%s returned %s", c.TokenURL, answer.Response.Status)
 		fallthrough
 	case err != nil:
 		return nil, &UnavailableError{Err: err, Sentence: c.TokenURL + " does not answer; try again"}

@@ -81,7 +81,7 @@ type user struct {
 func NewOIDC(cfg OIDCConfig) (*OIDC, error) {
 	u, err := url.Parse(cfg.Issuer)
 	if err != nil || u.Scheme != "https" || u.Host == "" {
-		return nil, fmt.Errorf("issuer %q: want an https URL, as the issuer writes itself in its tokens", cfg.Issuer)
+		return nil, fmt.Errorf("issuer %q: expected an https URL, as the issuer writes itself in its tokens", cfg.Issuer)
 	}
 	if cfg.Audience == "" {
 		return nil, errors.New("an issuer needs an audience: the client id that its tokens for this registry carry")
@@ -185,7 +185,7 @@ func (o *OIDC) fetchKeys(ctx context.Context) (*issuerKeys, error) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("fetch keys: %s answers %s", found.Keys, resp.Status)
+		return nil, fmt.Errorf("fetch keys: %s returned %s", found.Keys, resp.Status)
 	}
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
@@ -303,7 +303,7 @@ func (o *OIDC) refetch(ctx context.Context) (newer bool, away error) {
 		defer o.mu.Unlock()
 		return o.failed == nil, o.failed
 	case <-wait.C:
-		return false, errors.New("it did not answer in time")
+		return false, errors.New("it did not respond in time")
 	case <-ctx.Done():
 		return false, ctx.Err()
 	}
@@ -381,7 +381,7 @@ func (o *OIDC) user(c map[string]json.RawMessage) (u user, err error) {
 		return u, err
 	}
 	if strings.HasPrefix(u.name, reserved) || strings.HasPrefix(u.name, robots) {
-		return u, fmt.Errorf("user %q: names that begin with %s or %s are the system's own", u.name, reserved, robots)
+		return u, fmt.Errorf("user %q: names that begin with %s or %s are reserved", u.name, reserved, robots)
 	}
 	u.groups, err = o.groups(c)
 	return u, err
@@ -399,7 +399,7 @@ func (o *OIDC) groups(c map[string]json.RawMessage) (groups []string, err error)
 	if json.Unmarshal(raw, &one) == nil {
 		list = []string{one}
 	} else if err := json.Unmarshal(raw, &list); err != nil {
-		return nil, fmt.Errorf("claim %q is no list of groups", o.cfg.GroupsClaim)
+		return nil, fmt.Errorf("claim %q is not a list of groups", o.cfg.GroupsClaim)
 	}
 	for _, g := range list {
 		if named := o.cfg.GroupsPrefix + g; g != "" && !strings.HasPrefix(named, reserved) {

@@ -92,7 +92,7 @@ func (a *Authority) askedByGet(r *http.Request) (tokenRequest, error) {
 func (a *Authority) askedByPost(w http.ResponseWriter, r *http.Request) (tokenRequest, error) {
 	r.Body = http.MaxBytesReader(w, r.Body, formMax)
 	if err := r.ParseForm(); err != nil {
-		return tokenRequest{}, fmt.Errorf("%w: the body is no form: %w", errGrant, err)
+		return tokenRequest{}, fmt.Errorf("%w: the body is not a form: %w", errGrant, err)
 	}
 	f := r.PostForm
 	q := tokenRequest{

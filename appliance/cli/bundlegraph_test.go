@@ -102,7 +102,7 @@ func TestBundleOfAnUpdatePath(t *testing.T) {
 	}
 	certs := filepath.Join(".config/containers/certs.d", s.Listener.Addr().String())
 	create(1, "4.20.4", "save the certificate as ~/"+certs)
-	create(1, "4.20.4", "/none: it answered 404", "--graph", s.URL+"/none", "--insecure", s.Listener.Addr().String())
+	create(1, "4.20.4", "/none: it returned 404", "--graph", s.URL+"/none", "--insecure", s.Listener.Addr().String())
 
 	if err := os.MkdirAll(filepath.Join(home, certs), 0o700); err != nil {
 		t.Fatal(err)

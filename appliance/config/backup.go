@@ -46,10 +46,10 @@ func (b Backup) Conflicts() (found []Conflict) {
 		add("backup-keep", "%d: must not be negative", b.Keep)
 	}
 	if b.Dir == "" && b.Schedule != "" {
-		add("backup-schedule", "there is no directory for the backups: set backup-dir, too")
+		add("backup-schedule", "there is no directory for the backups: also set backup-dir")
 	}
 	if b.Dir != "" && !filepath.IsAbs(b.Dir) {
-		add("backup-dir", "%q: want an absolute path, for example /mnt/backup/skerry", b.Dir)
+		add("backup-dir", "%q: expected an absolute path, for example /mnt/backup/skerry", b.Dir)
 	}
 	return found
 }

@@ -255,7 +255,7 @@ func (c Config) Conflicts() []Conflict {
 	}
 	if every := c.LogSnapshotEvery; every != 0 && every < shortestSnapshotEvery {
 		found = append(found, Conflict{
-			[]string{"log-snapshot-every"}, fmt.Sprintf("%s: want at least %s", every, shortestSnapshotEvery),
+			[]string{"log-snapshot-every"}, fmt.Sprintf("%s: expected at least %s", every, shortestSnapshotEvery),
 		})
 	}
 	if _, err := c.OIDC.Open(nil); err != nil {

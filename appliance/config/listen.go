@@ -56,11 +56,11 @@ func (c Config) listenConflicts() (found []Conflict) {
 	for i, l := range all {
 		if !l.valid {
 			found = append(found, Conflict{[]string{l.key}, fmt.Sprintf(
-				"%q: want host:port or :port, with a port up to 65535", l.address)})
+				"%q: expected host:port or :port, with a port up to 65535", l.address)})
 		}
 		if at := slices.IndexFunc(all[:i], l.overlaps); at >= 0 {
 			found = append(found, Conflict{[]string{l.key, all[at].key}, fmt.Sprintf(
-				"%s has the port %d already; choose another port", all[at].key, l.port)})
+				"%s already uses port %d; choose another port", all[at].key, l.port)})
 		}
 	}
 	return found

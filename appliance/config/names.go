@@ -30,15 +30,15 @@ func (c Config) nameConflicts() (found []Conflict) {
 	}
 	for _, name := range bareNames(c.Names) {
 		if err := tls.CheckName(name); err != nil && (c.TLS == TLSSelf || c.TLS == TLSACME) { // others issue nothing
-			conflict("name", "%v; give it without a scheme and without a port, as in registry.example.com", err)
+			conflict("name", "%v; give it without a scheme and without a port, such as registry.example.com", err)
 		}
 	}
 	if plain.Line(c.Zone) != c.Zone {
-		conflict("zone", "%q: want the name of a zone, as in the label topology.kubernetes.io/zone", c.Zone)
+		conflict("zone", "%q: expected the name of a zone, as in the label topology.kubernetes.io/zone", c.Zone)
 	}
 	for _, s := range [][2]string{{"node", c.Node}, {"zone", c.Zone}, {"advertise", c.Advertise}} {
 		if len(s[1]) > nodeTextMax {
-			conflict(s[0], "%d bytes are too long: want at most %d", len(s[1]), nodeTextMax)
+			conflict(s[0], "%d bytes are too long: expected at most %d", len(s[1]), nodeTextMax)
 		}
 	}
 	return found

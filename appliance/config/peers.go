@@ -69,7 +69,7 @@ func (p Peers) addressConflicts() (found []Conflict) {
 	conflict := func(text string, keys ...string) { found = append(found, Conflict{keys, text}) }
 	for _, a := range p.Addresses {
 		if host, port, err := net.SplitHostPort(a); err != nil || host == "" || port == "" {
-			conflict(fmt.Sprintf("%q: want host:port, as in n1.example.com:5000", a), "peers")
+			conflict(fmt.Sprintf("%q: expected host:port, such as n1.example.com:5000", a), "peers")
 		}
 	}
 	if p.Expect > 0 && len(p.Addresses) == 0 {
@@ -83,7 +83,7 @@ func (p Peers) addressConflicts() (found []Conflict) {
 
 // JoinAddress returns the host and port in the setting join.
 func JoinAddress(text string) (string, error) {
-	invalid := fmt.Errorf("%q: want https://HOST:PORT or HOST:PORT", text)
+	invalid := fmt.Errorf("%q: expected https://HOST:PORT or HOST:PORT", text)
 	if strings.Contains(text, "://") {
 		u, err := url.Parse(text)
 		if err != nil || u.Scheme != "https" || u.Hostname() == "" || !validPort(cmp.Or(u.Port(), "443")) {
@@ -101,7 +101,7 @@ func JoinAddress(text string) (string, error) {
 func CheckAddress(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || host == "" || net.ParseIP(host).IsUnspecified() || !validPort(port) {
-		return fmt.Errorf("%q: want the host and the port of a node, as in n1.example.com:5000", address)
+		return fmt.Errorf("%q: expected the host and the port of a node, such as n1.example.com:5000", address)
 	}
 	return nil
 }

@@ -54,11 +54,11 @@ func (s Storage) Conflicts() (found []Conflict) {
 func (s Storage) locationConflicts() (found []Conflict) {
 	report := func(text string, keys ...string) { found = append(found, Conflict{keys, text}) }
 	if p := s.Prefix; p != strings.Trim(p, "/") || !plainPath(p) {
-		report(fmt.Sprintf("%q: want names of letters, digits, . _ - with / between them", p), "storage-prefix")
+		report(fmt.Sprintf("%q: expected names of letters, digits, . _ - with / between them", p), "storage-prefix")
 	}
 	if u, err := url.Parse(s.Endpoint); s.Endpoint != "" &&
 		(err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
-		report(fmt.Sprintf("%q: want a URL as in https://s3.example.com", s.Endpoint), "storage-endpoint")
+		report(fmt.Sprintf("%q: expected a URL such as https://s3.example.com", s.Endpoint), "storage-endpoint")
 	}
 	return found
 }
@@ -71,7 +71,7 @@ func (s Storage) driverConflicts() (found []Conflict) {
 		}
 	}
 	if c := s.ChunkMiB; c != 0 && (c < chunkMin || c > chunkMax) {
-		text := fmt.Sprintf("%d: want %d to %d", c, chunkMin, chunkMax)
+		text := fmt.Sprintf("%d: expected %d to %d", c, chunkMin, chunkMax)
 		found = append(found, Conflict{[]string{"storage-chunk-mib"}, text})
 	}
 	return found

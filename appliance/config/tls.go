@@ -39,7 +39,7 @@ func (c Config) tlsConflicts(host string) (found []Conflict) {
 				"listen on 127.0.0.1, set tls to self, or allow it with plain-anywhere", c.Listen), "tls", "listen")
 		}
 	default:
-		conflict(fmt.Sprintf("%q: want self, acme, files or off", c.TLS), "tls")
+		conflict(fmt.Sprintf("%q: expected self, acme, files or off", c.TLS), "tls")
 	}
 	if c.TLS != TLSFiles && c.TLSCert+c.TLSKey != "" {
 		conflict(fmt.Sprintf("only for tls files, not for %s", c.TLS), "tls-cert", "tls-key", "tls")
@@ -71,10 +71,10 @@ func (c Config) acmeConflicts() (found []Conflict) {
 		conflict("use either DNS-01 (acme-dns-server) or HTTP-01 (acme-http)", "acme-http", "acme-dns-server")
 	}
 	if !slices.Contains([]tls.KeyType{"", tls.KeyECDSA, tls.KeyECDSA384, tls.KeyRSA2048, tls.KeyRSA4096}, a.KeyType) {
-		conflict(fmt.Sprintf("%q: want p256, p384, rsa2048 or rsa4096", a.KeyType), "acme-key-type")
+		conflict(fmt.Sprintf("%q: expected p256, p384, rsa2048 or rsa4096", a.KeyType), "acme-key-type")
 	}
 	if a.DNSWait > tls.DNSWaitMax {
-		conflict(fmt.Sprintf("%s: want at most %s", a.DNSWait, tls.DNSWaitMax), "acme-dns-wait")
+		conflict(fmt.Sprintf("%s: expected at most %s", a.DNSWait, tls.DNSWaitMax), "acme-dns-wait")
 	}
 	return found
 }

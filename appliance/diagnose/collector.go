@@ -74,7 +74,7 @@ func (c *Collector) ask(ctx context.Context, n meta.Node) []byte {
 		fmt.Fprintf(&r.problems, "the node runs version %s, which cannot be asked for its files; upgrade it, or run "+
 			"skerry status and read the log there\n", n.Version)
 	} else {
-		fmt.Fprintf(&r.problems, "the node did not answer: %s\n", oneLine(err))
+		fmt.Fprintf(&r.problems, "the node did not respond: %s\n", oneLine(err))
 	}
 	b, _ := r.pack() // never fails: it writes to memory
 	return b
@@ -100,7 +100,7 @@ func (a *archive) node(name string, packed []byte) {
 	a.names[dir] = true
 	files, err := unpack(packed)
 	if err != nil {
-		files = append(files, file{problemsFile, fmt.Appendf(nil, "the answer of the node is damaged: %s\n", oneLine(err))})
+		files = append(files, file{problemsFile, fmt.Appendf(nil, "the response of the node is corrupt: %s\n", oneLine(err))})
 	}
 	for _, f := range files {
 		a.files = append(a.files, file{a.top + "/" + dir + "/" + directory(f.name), f.text})

@@ -185,7 +185,7 @@ func componentsIn(layer []byte) (map[string][]digest.Digest, error) {
 	for _, image := range slices.Compact(slices.Sorted(slices.Values(images))) {
 		name, d, _ := strings.Cut(image, "@")
 		if len(name) > 255 || !componentSource.MatchString(name) || digest.Digest(d).Validate() != nil {
-			return nil, fmt.Errorf("component %.200q: want HOST/REPOSITORY@DIGEST", image)
+			return nil, fmt.Errorf("component %.200q: expected HOST/REPOSITORY@DIGEST", image)
 		}
 		sources[name] = append(sources[name], digest.Digest(d))
 	}

@@ -26,7 +26,7 @@ var (
 
 	errComma = errors.New("a comma can mean a fraction or thousands; write a fraction with a point, and thousands " +
 		"without a separator")
-	errDuration = errors.New("want a duration as in 90s, 24h or 30d")
+	errDuration = errors.New("expected a duration such as 90s, 24h or 30d")
 )
 
 // Size reads a number of bytes: 500, 10GB, 10 GiB, 10G, 1.1Gi. Units with an i count in steps of 1024, and the others
@@ -45,11 +45,11 @@ func size(text string) (int64, error) {
 	case strings.Contains(text, ","):
 		return 0, errComma
 	case strings.HasPrefix(text, "-"):
-		return 0, errors.New("want a whole number that is not negative")
+		return 0, errors.New("expected a whole number that is not negative")
 	case part == nil || len(text) > amountBytesMax:
-		return 0, errors.New("want a size as in 500MB, 10GiB or 10Gi")
+		return 0, errors.New("expected a size such as 500MB, 10GiB or 10Gi")
 	case part[2]+part[3] == "" && strings.Contains(part[1], "."):
-		return 0, errors.New("want a whole number of bytes, or a unit as in 1.5GB")
+		return 0, errors.New("expected a whole number of bytes, or a unit such as 1.5GB")
 	}
 	n, _ := new(big.Rat).SetString(part[1] + part[2]) // the pattern matches only decimal numbers
 	step := big.NewRat(1000, 1)
@@ -64,7 +64,7 @@ func size(text string) (int64, error) {
 		whole.Add(whole, big.NewInt(1))
 	}
 	if whole.Cmp(big.NewInt(1<<62)) > 0 {
-		return 0, errors.New("want at most 4 EiB")
+		return 0, errors.New("expected at most 4 EiB")
 	}
 	return whole.Int64(), nil
 }
@@ -103,7 +103,7 @@ func duration(text string) (time.Duration, error) {
 	}
 	whole := new(big.Int).Quo(sum.Num(), sum.Denom())
 	if !whole.IsInt64() {
-		return 0, errors.New("want at most 292 years")
+		return 0, errors.New("expected at most 292 years")
 	}
 	return time.Duration(whole.Int64()), nil
 }
@@ -130,7 +130,7 @@ func timeUnit(name string) (time.Duration, error) {
 	case "w", "week", "weeks":
 		return 7 * day, nil
 	case "M", "mo", "month", "months", "y", "yr", "year", "years":
-		return 0, errors.New("months and years differ in length; write days, as in 30d or 365d")
+		return 0, errors.New("months and years differ in length; write days, such as 30d or 365d")
 	}
 	return 0, errDuration
 }

@@ -87,7 +87,7 @@ func describe(r rune) string {
 	case r == '\t':
 		return "a tab; remove it, or replace it with spaces"
 	case r == '\r':
-		name, remedy = "a carriage return", "save the file with the line ends of Unix (LF)"
+		name, remedy = "a carriage return", "save the file with Unix line endings (LF)"
 	case r == '\n':
 		name = "a line end"
 	case r == '\u00a0', r == '\u202f', r == '\u2007':

@@ -98,7 +98,7 @@ func TestSizes(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"1,5GB": "comma", "1,500GB": "comma", "1.000": "whole number", "9Ei": "at most",
-		"-1": "not negative", "": "want a size", "10Mbit": "want a size", "1e999": "want a size", "“1G”": "curly",
+		"-1": "not negative", "": "expected a size", "10Mbit": "expected a size", "1e999": "expected a size", "“1G”": "curly",
 	} {
 		if got, err := plain.Size(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is %d, %v; want an error with %q", text, got, err, want)
@@ -117,8 +117,9 @@ func TestDurations(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"6M": "write days", "1y": "write days", "90": "want a duration", "-1h": "negative", "1d-23h": "want a duration",
-		"1,5h": "comma", "99999w": "at most", "": "want a duration",
+		"6M": "write days", "1y": "write days", "90": "expected a duration", "-1h": "negative",
+		"1d-23h": "expected a duration",
+		"1,5h":   "comma", "99999w": "at most", "": "expected a duration",
 	} {
 		if got, err := plain.Duration(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is %v, %v; want an error with %q", text, got, err, want)

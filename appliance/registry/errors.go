@@ -120,7 +120,7 @@ func bytesMissing(d digest.Digest, cause error) error {
 	}
 	return &fault{
 		status: http.StatusInternalServerError, code: codeBlobUnavailable,
-		message: "the blob is missing or damaged on this node; push the blob again to repair it",
+		message: "the blob is missing or corrupt on this node; push the blob again to repair it",
 		detail:  map[string]string{"digest": d.String()}, cause: cause,
 	}
 }

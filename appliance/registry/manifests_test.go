@@ -163,8 +163,8 @@ func TestManifestsThatAreNoneAreRefused(t *testing.T) {
 			"subject: digest",
 		},
 		"sent by curl":     {"application/x-www-form-urlencoded", `{}`, "must have a config"},
-		"a web page":       {"text/html", `{"x":"<script>alert(1)</script>"}`, "no media type of a manifest"},
-		"header injection": {"application/x\r\nX-Evil: 1", `{}`, "no media type of a manifest"},
+		"a web page":       {"text/html", `{"x":"<script>alert(1)</script>"}`, "not a media type of a manifest"},
+		"header injection": {"application/x\r\nX-Evil: 1", `{}`, "not a media type of a manifest"},
 	} {
 		a := w.do("PUT", "/v2/a/manifests/v1", []byte(c.body), head{"Content-Type", c.mediaType})
 		if a.status != 400 || a.code() != "MANIFEST_INVALID" || !strings.Contains(string(a.body), c.says) {

@@ -205,7 +205,7 @@ func foreignFault(t target, e *remote.Error) *fault {
 		f.status, f.code = http.StatusTooManyRequests, codeTooMany
 	case http.StatusUnauthorized, http.StatusForbidden:
 		f.status, f.code = http.StatusForbidden, codeDenied
-		f.message += "; the upstream needs a login: add or correct its pull secret"
+		f.message += "; the upstream needs credentials: add or correct its pull secret"
 	case http.StatusNotFound:
 		message := f.message
 		f = unknown(t)

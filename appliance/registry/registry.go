@@ -435,7 +435,8 @@ func (h *front) changeable() error {
 	}
 	return &fault{
 		status: http.StatusMethodNotAllowed, code: codeUnsupported,
-		message: "the registry is read-only: pulls work, but pushes and deletes do not until an administrator ends that",
+		message: "the registry is read-only: pulls work, but pushes and deletes do not until an administrator turns " +
+			"read-only mode off",
 	}
 }
 

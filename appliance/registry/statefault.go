@@ -71,7 +71,7 @@ func translateState(err error) *fault {
 	case errors.Is(err, blobstore.ErrRefused):
 		return &fault{
 			status: http.StatusInternalServerError, code: codeUnknown,
-			message: "the object store refuses the registry's requests; ask an administrator to run \"skerry status\"",
+			message: "the object store rejects the registry's requests; ask an administrator to run \"skerry status\"",
 			cause:   err,
 		}
 	}

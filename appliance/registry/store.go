@@ -18,7 +18,7 @@ func storeFault(store *blobstore.ReasonError, cause error) *fault {
 	switch {
 	case errors.Is(store, blobstore.ErrRefused):
 		f.status, f.code = http.StatusInternalServerError, codeUnknown
-		f.message = "the object store refuses a request of the registry; show its reason to an administrator: "
+		f.message = "the object store rejects a request of the registry; show its reason to an administrator: "
 	case errors.Is(store, blobstore.ErrFull):
 		f.status, f.code = http.StatusInsufficientStorage, codeFull
 		f.message = "the object store is full; show its reason to an administrator: "

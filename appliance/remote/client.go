@@ -149,7 +149,7 @@ func (c *Client) manifest(
 	}
 	d, err := digest.Parse(answer.Header.Get("Docker-Content-Digest"))
 	if err == nil && d.Algorithm().FromBytes(payload) != d {
-		return "", nil, &Error{From: r.Name, Err: fmt.Errorf("manifest does not match the digest %s in the answer", d)}
+		return "", nil, &Error{From: r.Name, Err: fmt.Errorf("manifest does not match the digest %s in the response", d)}
 	}
 	return mediaType, payload, nil
 }

@@ -202,7 +202,7 @@ func TestLoginsGoWhereTheyBelong(t *testing.T) {
 	})
 	at := u.repository(login(t, u.host, "alice", password))
 	_, _, err := c.Manifest(t.Context(), at, manifest)
-	if err == nil || atRealm != "" || !strings.Contains(err.Error(), "the same login for localhost") {
+	if err == nil || atRealm != "" || !strings.Contains(err.Error(), "the same credentials for localhost") {
 		t.Errorf("a realm of another domain was told of %q (%v)", atRealm, err)
 	}
 	realmHost := strings.Replace(strings.TrimPrefix(realm.URL, "http://"), "127.0.0.1", "localhost", 1)

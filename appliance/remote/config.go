@@ -110,9 +110,9 @@ type unusableError struct {
 // Error implements error.
 func (e *unusableError) Error() string {
 	if e.registry == "" {
-		return fmt.Sprintf("the logins in %s cannot be read: %v", e.file, e.err)
+		return fmt.Sprintf("the credentials in %s cannot be read: %v", e.file, e.err)
 	}
-	return fmt.Sprintf("the login for %s in %s cannot be used: %v; log in again", e.registry, e.file, e.err)
+	return fmt.Sprintf("the credentials for %s in %s cannot be used: %v; log in again", e.registry, e.file, e.err)
 }
 
 // Unwrap returns the cause.

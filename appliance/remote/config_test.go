@@ -56,7 +56,7 @@ func TestLoginsOfDockersConfig(t *testing.T) {
 		},
 		"damaged": {
 			host: "a.example", config: `{"auths": {"a.example": {` + damaged + `}}}`,
-			err: "login for a.example in config.json cannot be used",
+			err: "credentials for a.example in config.json cannot be used",
 		},
 		"missing helper": {
 			host: "a.example", config: `{"credHelpers": {"a.example": "none"}}`, err: "docker-credential-none",

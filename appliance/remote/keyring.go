@@ -91,7 +91,7 @@ func ReadKeyring(secret map[string][]byte) (k Keyring, err error) {
 	for at, text := range file.Auths {
 		key, wrong := readKey(at, text)
 		if wrong != nil {
-			err = errors.Join(err, fmt.Errorf("login for %s: %w", at, wrong))
+			err = errors.Join(err, fmt.Errorf("credentials for %s: %w", at, wrong))
 			continue
 		}
 		key.from = place{"the pull secret", head}
@@ -181,8 +181,9 @@ func (e *withheldError) Error() string {
 	if head == "" {
 		head, line = headOlder, headAuths+line+"}"
 	}
-	return fmt.Sprintf("%s names %s for its tokens, a host of another domain, which is not shown the login. "+
-		"To use the same login for %[2]s, paste `%s,` after `%s` in %s", e.registry, e.realm, line, head, e.from.name)
+	return fmt.Sprintf("%s names %s for its tokens, a host of another domain, "+
+		"which does not receive the credentials. To use the same credentials for %[2]s, "+
+		"paste `%s,` after `%s` in %s", e.registry, e.realm, line, head, e.from.name)
 }
 
 // sameDomain reports whether two hosts[:port] are equal, or belong to one registered domain, as registry.example.com

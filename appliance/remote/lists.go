@@ -203,7 +203,7 @@ func (c *Client) page(
 	}
 	if link := nextPage(answer.Header); link != "" {
 		if next, err = url.Parse(link); err != nil {
-			return nil, &Error{From: r.Name, Err: errors.New("the link to the next page of a list is no URL")}
+			return nil, &Error{From: r.Name, Err: errors.New("the link to the next page of a list is not a URL")}
 		}
 	}
 	return next, staleError(r, answer.Header)

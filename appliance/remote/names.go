@@ -75,7 +75,7 @@ func (c *Client) Tagged(ctx context.Context, r Repository, tag string) (mediaTyp
 func readManifest(body io.Reader) ([]byte, error) {
 	payload, err := io.ReadAll(io.LimitReader(body, manifestBytesMax+1))
 	if len(payload) > manifestBytesMax {
-		return nil, fmt.Errorf("the answer is larger than %d bytes", manifestBytesMax)
+		return nil, fmt.Errorf("the response is larger than %d bytes", manifestBytesMax)
 	}
 	return payload, err
 }

@@ -27,7 +27,7 @@ func ParsePlatform(text string) (p Platform, err error) {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9') && !strings.ContainsRune("._-", r)
 	}
 	if len(parts) > 3 || slices.Contains(parts, "") || strings.ContainsFunc(strings.Join(parts, ""), strange) {
-		return p, fmt.Errorf("platform %q: want OS/ARCHITECTURE[/VARIANT], as linux/amd64", text)
+		return p, fmt.Errorf("platform %q: expected OS/ARCHITECTURE[/VARIANT], such as linux/amd64", text)
 	}
 	p.OS, p.Architecture = parts[0], parts[1]
 	if len(parts) == 3 {

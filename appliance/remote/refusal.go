@@ -46,9 +46,9 @@ func (cs *contacts) shutOut(at name.Repository, turned *turnedAway, worst *Error
 		return
 	}
 	anonymous := turned.login == Login{}
-	remedy := "correct the login in " + cmp.Or(turned.login.from.name, "the pull secret")
+	remedy := "correct the credentials in " + cmp.Or(turned.login.from.name, "the pull secret")
 	if anonymous {
-		remedy = "add a login for this registry to the pull secret"
+		remedy = "add credentials for this registry to the pull secret"
 	}
 	cs.mu.Lock()
 	defer cs.mu.Unlock()

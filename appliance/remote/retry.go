@@ -126,7 +126,7 @@ func (b breakable) Read(p []byte) (int, error) {
 }
 
 // errLate ends a request that has not been answered within manifestMax.
-var errLate = errors.New("no complete answer within " + manifestMax.String())
+var errLate = errors.New("no complete response within " + manifestMax.String())
 
 // limited returns a context for a request for a manifest or a list.
 func limited(ctx context.Context) (context.Context, context.CancelFunc) {

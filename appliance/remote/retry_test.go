@@ -277,8 +277,8 @@ func TestARefusedLoginIsKnownUntilOneIsAccepted(t *testing.T) {
 			return nil
 		}}
 		withFake(t, name, f, func(t *testing.T, c *remote.Client, _ remote.Repository) {
-			const wrong = "401 Unauthorized: UNAUTHORIZED: no; correct the login in Secret pull"
-			wantRefusal(t, c, "app", "", "add a login for this registry to the pull secret")
+			const wrong = "401 Unauthorized: UNAUTHORIZED: no; correct the credentials in Secret pull"
+			wantRefusal(t, c, "app", "", "add credentials for this registry to the pull secret")
 			wantRefusal(t, c, "app", "wrong", wrong)
 			wantRefusal(t, c, "public", "wrong", wrong)
 			wantRefusal(t, c, "app", "right", "")

@@ -46,7 +46,7 @@ func (s *Server) Files(h http.Handler, sessions Sessions) http.Handler {
 			r = sessions.Resume(r)
 			stranger = func(w http.ResponseWriter, r *http.Request) {
 				w.Header().Set("Location", sessions.SignIn(r))
-				registry.Refuse(w, http.StatusSeeOther, "the file needs a login; sign in at the console")
+				registry.Refuse(w, http.StatusSeeOther, "the file requires authentication; sign in at the console")
 			}
 		}
 		limited.ServeHTTP(w, r.WithContext(registry.WithStrangers(r.Context(), stranger)))
@@ -73,12 +73,13 @@ func challenge(w http.ResponseWriter, r *http.Request) {
 
 func refuseBrowser(w http.ResponseWriter, _ *http.Request) {
 	registry.Refuse(w, http.StatusForbidden,
-		"the file needs a login, and a browser cannot sign in because the console is off; use curl --user or skerry download")
+		"the file requires authentication, and a browser cannot sign in because the console is off; "+
+			"use curl --user or skerry download")
 }
 
 func refusePlain(w http.ResponseWriter, r *http.Request) {
 	registry.Refuse(w, http.StatusForbidden,
-		"this address serves only files that everybody may read, and ignores logins; use "+
+		"this address serves only public files and ignores credentials; use "+
 			r.Header.Get(headPlain)+r.URL.EscapedPath())
 }
 

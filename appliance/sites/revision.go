@@ -114,14 +114,14 @@ func runs(platforms []string, entry *ocispec.Platform) bool {
 // ParseRevision checks that doc is the revision d, and that all its names are valid.
 func ParseRevision(d digest.Digest, doc []byte) (*Revision, error) {
 	if digest.FromBytes(doc) != d {
-		return nil, fmt.Errorf("revision %.80s is damaged: its content has another digest", d)
+		return nil, fmt.Errorf("revision %.80s is corrupt: its content has another digest", d)
 	}
 	r := new(Revision)
 	if err := json.Unmarshal(doc, r); err != nil {
 		return nil, fmt.Errorf("revision %s: %w", d, err)
 	}
 	if len(r.Images) > resource.RolloutImagesMax {
-		return nil, fmt.Errorf("revision %s has %d images: want at most %d", d, len(r.Images), resource.RolloutImagesMax)
+		return nil, fmt.Errorf("revision %s has %d images: expected at most %d", d, len(r.Images), resource.RolloutImagesMax)
 	}
 	seen := make(map[Name]bool, len(r.Images))
 	for _, i := range r.Images {

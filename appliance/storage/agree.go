@@ -85,8 +85,9 @@ func (s *Store) LocationError() error {
 	if err != nil || agreed == s.Location.shared() {
 		return err
 	}
-	return fmt.Errorf("%w: the registry has its blobs %s, this node has them %s; give this node the same storage "+
-		"settings as the other nodes, or wait if spec.storage names the location, because then the node moves by itself",
+	return fmt.Errorf("%w: the registry has its blobs %s, this node has them %s; "+
+		"give this node the same storage settings as the other nodes, or wait if spec.storage names the location, "+
+		"because then the node moves automatically",
 		meta.ErrPlace, inWords(agreed), inWords(s.Location.shared()))
 }
 

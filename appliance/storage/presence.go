@@ -236,8 +236,8 @@ func (s *Store) recognize(disk datadir.Disk) error {
 		return nil
 	}
 	data, _ := filepath.Abs(s.Dir.Origin) // the directory was found a moment ago
-	return missingError{fmt.Errorf("%s %s: mount the right disk, and the registry continues by itself; if that disk is "+
-		"lost, run %s on %s", filepath.Join(data, datadir.Storage), why,
+	return missingError{fmt.Errorf("%s %s: mount the right disk, and the registry continues automatically; "+
+		"if that disk is lost, run %s on %s", filepath.Join(data, datadir.Storage), why,
 		plain.Command("skerry", "disk", "--accept", "--data", data), s.Settings.Node)}
 }
 

@@ -29,7 +29,7 @@ func parseKeys(all [][]byte) (keys []key, err error) {
 	for _, text := range all {
 		block, _ := pem.Decode(plain.PEM(text))
 		if block == nil {
-			return nil, errors.New("want a public key in PEM, encoded in base64 if it is data")
+			return nil, errors.New("expected a public key in PEM, encoded in base64 if it is data")
 		}
 		k := key{der: block.Bytes}
 		if block.Type == "RSA PUBLIC KEY" {

@@ -126,7 +126,7 @@ func parseRules(scope string, text json.RawMessage, file File) rules {
 		return r
 	}
 	if len(docs) == 0 {
-		r.err = fmt.Errorf("%s: want at least one requirement, such as [{\"type\": \"insecureAcceptAnything\"}]", scope)
+		r.err = fmt.Errorf("%s: expected at least one requirement, such as [{\"type\": \"insecureAcceptAnything\"}]", scope)
 		return r
 	}
 	var wrong []error

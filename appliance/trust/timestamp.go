@@ -97,7 +97,7 @@ func readTimestamp(der, value []byte, authorities []*x509.Certificate) (t time.T
 	}
 	data := r.Token.Data
 	if err != nil || len(data.Signers) != 1 {
-		return t, errors.New("it is no response of RFC 3161 with one signature")
+		return t, errors.New("it is not a response of RFC 3161 with one signature")
 	}
 	if h, _ := hashOf(info.Imprint.Hash); !isSum(info.Imprint.Sum, h, value) {
 		return t, errors.New("it is about another signature")

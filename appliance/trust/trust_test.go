@@ -95,16 +95,16 @@ func TestAPolicyThatCannotBeReadRefuses(t *testing.T) {
 		text, err string
 		other     bool // an image of another scope comes in
 	}{
-		{``, "default: want at least one requirement", false},
+		{``, "default: expected at least one requirement", false},
 		{`{"default": [}`, "read policy", false},
 		{`{` + fine + `, ` + fine + `}`, `"default" already set`, false},
 		{`{` + fine + `, "defaults": []}`, `unknown field "defaults"`, false},
-		{about(`[]`), `transports.docker["quay.io/team"]: want at least one`, true},
+		{about(`[]`), `transports.docker["quay.io/team"]: expected at least one`, true},
 		{about(`[{"type": "reject"}, {"type": "signed"}]`), `["quay.io/team"][1].type: "signed"`, true},
 		{about(`[{"type": "signedBy", "keyType": "GPGKeys", "keyPath": "/k"}]`), "GPG", true},
 		{about(`[{"type": "sigstoreSigned"}]`), "exactly one of keyPath", true},
 		{about(`[{"type": "sigstoreSigned", "keyPath": "/etc/pki/k.pub"}]`), "no file /etc/pki/k.pub", true},
-		{about(`[{"type": "sigstoreSigned", "keyData": "bm8ga2V5"}]`), "want a public key in PEM", true},
+		{about(`[{"type": "sigstoreSigned", "keyData": "bm8ga2V5"}]`), "expected a public key in PEM", true},
 		{about(`[{"type": "sigstoreSigned", "keydata": "bm8ga2V5", "key": ""}]`), `unknown field "key"`, true},
 		{
 			about(`[{"type": "sigstoreSigned", "pki": {"caRootsData": "bm8ga2V5", "subjectEmail": "a"}}]`),

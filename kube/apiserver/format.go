@@ -40,7 +40,7 @@ func (h *handler) negotiate(r *http.Request, res *Resource) (format, error) {
 	o, ok := choose(r, offers...)
 	if !ok {
 		return format{}, Refuse(http.StatusNotAcceptable, fmt.Sprintf(
-			"no answer has a media type of %q; accept application/json", strings.Join(r.Header.Values("Accept"), ", ")), 0)
+			"no response has a media type of %q; accept application/json", strings.Join(r.Header.Values("Accept"), ", ")), 0)
 	}
 	return format{
 		as: o.as, version: o.version, protobuf: o.mediaType == contentProtobuf,

@@ -12,7 +12,8 @@ import (
 )
 
 // errReadOnly is the answer to changes while the registry is read-only.
-var errReadOnly = fmt.Errorf("%w: the registry is read-only until an administrator ends it", meta.ErrConflict)
+var errReadOnly = fmt.Errorf("%w: the registry is read-only until an administrator turns "+
+	"read-only mode off", meta.ErrConflict)
 
 // answer returns the error for a client when [Images] or the metadata have refused to change an object.
 func answer(err error, r schema.GroupResource, name string) error {

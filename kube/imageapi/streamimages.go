@@ -38,7 +38,8 @@ func (a *API) getStreamImage(ctx context.Context, k apiserver.Key) (runtime.Obje
 	}
 	event, err := imageEvent(s, id)
 	if errors.Is(err, meta.ErrConflict) {
-		return nil, apierrors.NewConflict(r, k.Name, errors.New("several images begin so; give more of the digest"))
+		return nil, apierrors.NewConflict(r, k.Name, errors.New("several images have this digest prefix; "+
+			"give more of the digest"))
 	}
 	if err != nil { // perhaps an image for one platform, which only an index names
 		event.Image, event.DockerImageReference = id, s.Status.DockerImageRepository+"@"+id

@@ -61,7 +61,7 @@ func Create(ctx context.Context, c *kube.Cluster, repo meta.RepoName, w Wish) er
 	_, err = c.Objects(resource("imagestreams")).Namespace(name.Namespace).Create(ctx, o, metav1.CreateOptions{})
 	switch {
 	case apierrors.IsAlreadyExists(err):
-		return fmt.Errorf("%w: the image stream %s exists already", meta.ErrConflict, name)
+		return fmt.Errorf("%w: the image stream %s already exists", meta.ErrConflict, name)
 	case missing(err) == "namespaces":
 		return fmt.Errorf("%w: there is no namespace %s", ErrRefused, name.Namespace)
 	case apierrors.IsInvalid(err), apierrors.IsForbidden(err):

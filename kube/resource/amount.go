@@ -40,7 +40,7 @@ func wordOf(value any) string {
 func readQuantity(value any, path string) (any, error) {
 	if extreme(value) {
 		return nil, fmt.Errorf("a quantity is limited to %d characters, and its exponent to 2 digits; "+
-			"want a quantity such as 10Gi or 500", quantityBytesMax)
+			"expected a quantity such as 10Gi or 500", quantityBytesMax)
 	}
 	text := strings.TrimSpace(wordOf(value))
 	q, err := resource.ParseQuantity(text)
@@ -61,9 +61,9 @@ func readQuantity(value any, path string) (any, error) {
 		}
 		return resource.NewQuantity(n, format).String(), err
 	case err != nil:
-		return nil, fmt.Errorf("%q: want a quantity, such as 10Gi or 500", text)
+		return nil, fmt.Errorf("%q: expected a quantity, such as 10Gi or 500", text)
 	case countField.MatchString(path) && (strings.HasSuffix(text, "m") || strings.HasSuffix(text, ".000")):
-		return nil, fmt.Errorf("%q: want a whole number, such as 500", text)
+		return nil, fmt.Errorf("%q: expected a whole number, such as 500", text)
 	}
 	return value, nil
 }

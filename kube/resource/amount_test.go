@@ -49,14 +49,14 @@ func TestAValueThatWouldBeMisreadIsRefused(t *testing.T) {
 	for _, c := range [][2]string{
 		{quotaOf("storage: 5000m"), `spec.hard.storage: "5000m": in Kubernetes, m means a thousandth`},
 		{quotaOf("storage: 10000000000m"), "m means a thousandth"},
-		{quotaOf("openshift.io/image-tags: 5000m"), "want a whole number"},
+		{quotaOf("openshift.io/image-tags: 5000m"), "expected a whole number"},
 		{ruleOf("keep: {pushedWithin: 6m}"), "write 6min for minutes, or 180d for months"},
 		{ruleOf("keep: {mostRecentlyPushedCount: 010}"), "line 4, column 70: YAML reads a number with a leading zero"},
-		{ruleOf("tags: [a, 1.10]"), "spec.rules[0].tags[1]: want a string, not a number; put the value in quotes"},
+		{ruleOf("tags: [a, 1.10]"), "spec.rules[0].tags[1]: expected a string, not a number; put the value in quotes"},
 		{ruleOf("tags: [“a”]"), "line 4, column 45: a curly quote"},
 		{`{"apiVersion": "v1", "kind": "Secret "}`, "kind: character 7: a space"},
 		{"{\n// ours\n\"apiVersion\": \"v1\"}", "line 2, column 1: not JSON: a comment"},
-		{ruleOf("tags: a"), "spec.rules[0].tags: want a list, not a string"},
+		{ruleOf("tags: a"), "spec.rules[0].tags: expected a list, not a string"},
 	} {
 		if _, err := resource.Decode([]byte(c[0])); err == nil || !strings.Contains(err.Error(), c[1]) {
 			t.Errorf("%s: %v; want %s", c[0], err, c[1])

@@ -220,7 +220,7 @@ func validateConfig(o *registryv1.Config, p *problems) {
 	} {
 		var m map[string]any
 		if len(raw) > 0 && json.Unmarshal(raw, &m) != nil {
-			p.add(path, "want fields")
+			p.add(path, "expected fields")
 		} else if path == "spec.observedConfig" {
 			validateTLSProfile(raw, p)
 		}
@@ -247,7 +247,7 @@ func validateRoutes(spec registryv1.ImageRegistrySpec, p *problems) {
 		path := "spec.routes[" + itoa(i) + "]"
 		switch {
 		case len(validation.IsDNS1123Subdomain(r.Name)) > 0:
-			p.add(path+".name", "%q: want lower case letters, digits, - and .", r.Name)
+			p.add(path+".name", "%q: expected lower case letters, digits, - and .", r.Name)
 		case names[r.Name]:
 			p.add(path+".name", "%q: duplication of names has been detected in the additional routes", r.Name)
 		}
@@ -256,7 +256,7 @@ func validateRoutes(spec registryv1.ImageRegistrySpec, p *problems) {
 			continue
 		}
 		if !isHost(r.Hostname) {
-			p.add(path+".hostname", "%q: want a host name, without scheme and port", r.Hostname)
+			p.add(path+".hostname", "%q: expected a host name, without scheme and port", r.Hostname)
 		}
 		if hosts[r.Hostname] {
 			p.add(path+".hostname", "%q: another route has it", r.Hostname)

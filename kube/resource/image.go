@@ -144,13 +144,13 @@ func validateImage(o *configv1.Image, p *problems) {
 		"", configv1.ImportModeLegacy, configv1.ImportModePreserveOriginal)
 	for i, h := range spec.ExternalRegistryHostnames {
 		if !isAddress(h) {
-			p.add("spec.externalRegistryHostnames["+itoa(i)+"]", "%q: want hostname[:port]", h)
+			p.add("spec.externalRegistryHostnames["+itoa(i)+"]", "%q: expected hostname[:port]", h)
 		}
 	}
 	for i, r := range spec.AllowedRegistriesForImport {
 		if r.DomainName == "" || strings.ContainsAny(r.DomainName, "/@ ") {
 			p.add("spec.allowedRegistriesForImport["+itoa(i)+"].domainName",
-				"%q: want a domain name, which may have * and ?, and a port", r.DomainName)
+				"%q: expected a domain name, which may have * and ?, and a port", r.DomainName)
 		}
 	}
 	sources := spec.RegistrySources
@@ -165,7 +165,7 @@ func validateImage(o *configv1.Image, p *problems) {
 	for i, h := range search {
 		path := "spec.registrySources.containerRuntimeSearchRegistries[" + itoa(i) + "]"
 		if !isAddress(h) {
-			p.add(path, "%q: want hostname[:port]", h)
+			p.add(path, "%q: expected hostname[:port]", h)
 		}
 		if seen[h] {
 			p.add(path, "%q: is there twice", h)
@@ -177,11 +177,11 @@ func validateImage(o *configv1.Image, p *problems) {
 func validateSources(p *problems, name string, list []string) {
 	path := "spec.registrySources." + name
 	if len(list) > sourcesMax {
-		p.add(path, "%d entries: want %d at most", len(list), sourcesMax)
+		p.add(path, "%d entries: expected %d at most", len(list), sourcesMax)
 	}
 	for i, s := range list {
 		if !isSource(s) {
-			p.add(path+"["+itoa(i)+"]", "%q: want hostname[:port][/path] or *.hostname, without tag or digest", s)
+			p.add(path+"["+itoa(i)+"]", "%q: expected hostname[:port][/path] or *.hostname, without tag or digest", s)
 		}
 	}
 }

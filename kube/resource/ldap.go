@@ -195,7 +195,7 @@ func ldapFields() []Field {
 
 func validateLDAP(o *LDAPObject, p *problems) {
 	if o.Name == "system" {
-		p.add("metadata.name", "groups that begin with system: are the system's own; choose another name")
+		p.add("metadata.name", "groups that begin with system: are reserved; choose another name")
 	}
 	l, err := o.settings()
 	if err != nil {
@@ -219,7 +219,7 @@ func validateLDAP(o *LDAPObject, p *problems) {
 		p.add("spec.checkEvery", "%s: must be at least 1s", l.CheckEvery)
 	}
 	if l.KeepLogins < 0 || l.KeepLogins > KeepLoginsMax {
-		p.add("spec.keepLogins", "%s: want 0s to 720h", l.KeepLogins)
+		p.add("spec.keepLogins", "%s: expected 0s to 720h", l.KeepLogins)
 	}
 }
 

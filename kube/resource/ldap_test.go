@@ -67,12 +67,12 @@ func TestAWrongDirectoryIsRefused(t *testing.T) {
 	t.Parallel()
 	for spec, want := range map[string]string{
 		`{}`:                                              "spec.url",
-		`{url: "a.test"}`:                                 "want a URL",
-		`{url: "ldaps://a.test:0"}`:                       "want a port",
-		`{url: "ldaps://a.test?uid"}`:                     "want a URL",
-		`{url: "ldaps://me:pw@a.test"}`:                   "must not have a login",
+		`{url: "a.test"}`:                                 "expected a URL",
+		`{url: "ldaps://a.test:0"}`:                       "expected a port",
+		`{url: "ldaps://a.test?uid"}`:                     "expected a URL",
+		`{url: "ldaps://me:pw@a.test"}`:                   "must not contain credentials",
 		`{url: "ldaps://a.test/dc=a?(uid=*)"}`:            "the order is",
-		`{url: "ldaps://a.test/dc=a?uid?base"}`:           "want sub or one",
+		`{url: "ldaps://a.test/dc=a?uid?base"}`:           "expected sub or one",
 		`{url: "ldaps://a.test/dc=a ldaps://b/dc=b"}`:     "another search",
 		`{url: "ldaps://a.test", insecure: true}`:         "spec.insecure",
 		`{url: "ldaps://a.test", bindDN: me}`:             "spec.bindPassword.name",

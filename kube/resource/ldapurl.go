@@ -61,17 +61,17 @@ func cutLDAPServer(text string) (server, rest string, err error) {
 	scheme, rest, _ := strings.Cut(text, "://")
 	host, rest, _ := strings.Cut(rest, "/")
 	if strings.Contains(host, "@") {
-		return "", "", errors.New("the URL must not have a login; set spec.bindDN and spec.bindPassword")
+		return "", "", errors.New("the URL must not contain credentials; set spec.bindDN and spec.bindPassword")
 	}
 	scheme = strings.ToLower(scheme)
 	port := map[string]string{"ldap": "389", "ldaps": "636"}[scheme]
 	u, err := url.Parse("//" + host)
 	if err != nil || port == "" || u.Hostname() == "" || u.Host != host {
-		return "", "", fmt.Errorf("%q: want a URL such as ldaps://corp.example or ldaps://corp.example/BASE?uid", text)
+		return "", "", fmt.Errorf("%q: expected a URL such as ldaps://corp.example or ldaps://corp.example/BASE?uid", text)
 	}
 	port = cmp.Or(u.Port(), port)
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return "", "", fmt.Errorf("%q: want a port from 1 to 65535", host)
+		return "", "", fmt.Errorf("%q: expected a port from 1 to 65535", host)
 	}
 	return scheme + "://" + net.JoinHostPort(u.Hostname(), port), rest, nil
 }
@@ -95,7 +95,7 @@ func parseLDAPSearch(text string) (s LDAPSearch, err error) {
 		}
 	}
 	if s.OneLevel = strings.EqualFold(parts[2], "one"); !s.OneLevel && !strings.EqualFold(cmp.Or(parts[2], "sub"), "sub") {
-		return s, fmt.Errorf("the scope is %q: want sub or one; the order is BASE?ATTRIBUTE?SCOPE?FILTER", parts[2])
+		return s, fmt.Errorf("the scope is %q: expected sub or one; the order is BASE?ATTRIBUTE?SCOPE?FILTER", parts[2])
 	}
 	return s, nil
 }

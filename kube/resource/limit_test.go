@@ -146,10 +146,10 @@ func TestObjectsAreLimited(t *testing.T) {
 	const pruner = registryHead + "kind: ImagePruner\nspec: {schedule: %q}"
 	for _, c := range [][2]string{
 		{mapStart + "data: {a: &a " + strings.Repeat("x", 600_000) + ", b: *a}", "the limit is 1 MiB"},
-		{mapStart + numbered(1000, "field%d: 1\n"), "and 900 more mistakes"},
+		{mapStart + numbered(1000, "field%d: 1\n"), "and 900 more errors"},
 		{zoneStart + "spec: {link: {windows: [" + strings.Repeat("{},", 201) + "]}}", "the limit is 200"},
 		{fmt.Sprintf(pruner, strings.Repeat("1,", 512)+"1 * * * *"), "the limit is 1024"},
-		{fmt.Sprintf(pruner, "TZ=UTC"), "want times after the zone"},
+		{fmt.Sprintf(pruner, "TZ=UTC"), "expected times after the zone"},
 	} {
 		d, err := resource.Decode([]byte(c[0]))
 		if err == nil {

@@ -105,7 +105,7 @@ func limitRangeFields() []Field {
 
 func validateLimitRange(o *corev1.LimitRange, p *problems) {
 	if len(o.Annotations[contactNote]) > 255 {
-		p.add("metadata.annotations."+contactNote, "%d bytes: want 255 at most", len(o.Annotations[contactNote]))
+		p.add("metadata.annotations."+contactNote, "%d bytes: expected 255 at most", len(o.Annotations[contactNote]))
 	}
 	for i, item := range o.Spec.Limits {
 		path := fmt.Sprintf("spec.limits[%d].max.", i)

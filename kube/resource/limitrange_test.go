@@ -49,7 +49,7 @@ spec:
 
 func TestAWrongLimitRangeIsRefusedWithTheFieldsPath(t *testing.T) {
 	for _, c := range [][2]string{
-		{"metadata: {name: a}", `metadata.namespace: "": want the first part of the names of repositories, such as team`},
+		{"metadata: {name: a}", `metadata.namespace: "": expected the first part of the names of repositories, such as team`},
 		{
 			"metadata: {name: a, namespace: b}\nspec: {limits: [{type: openshift.io/Image, max: {cpu: 1}}]}",
 			"spec.limits[0].max.cpu: unknown resource; there are storage",
@@ -57,7 +57,7 @@ func TestAWrongLimitRangeIsRefusedWithTheFieldsPath(t *testing.T) {
 		{
 			"metadata: {name: a, namespace: b}\n" +
 				"spec: {limits: [{type: openshift.io/ImageStream, max: {openshift.io/images: 0}}]}",
-			"spec.limits[0].max.openshift.io/images: 0: want a whole number from 1 to 1Ei, such as 10Gi or 500",
+			"spec.limits[0].max.openshift.io/images: 0: expected a whole number from 1 to 1Ei, such as 10Gi or 500",
 		},
 	} {
 		if _, err := resource.Decode([]byte(limitRangeHead + c[0])); err == nil || err.Error() != c[1] {

@@ -41,31 +41,31 @@ const (
 // SwaggerDoc explains the fields.
 func (LinkLimits) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"bytesPerSecond": "the most that comes in a second, as 250k or 2M, for all nodes together",
-		"monthlyBytes":   "what may come in a calendar month (UTC), as 50Gi, for all nodes together",
-		"windows": "when more comes than what clients wait for: mirrors and copies, and the rest of images of which a " +
-			"layer was pulled. Without any, always.",
+		"bytesPerSecond": "the bandwidth limit in bytes per second for all nodes together, such as 250k or 2M",
+		"monthlyBytes":   "the download budget per calendar month (UTC) for all nodes together, such as 50Gi",
+		"windows": "when background transfers run: mirrors, replicas, and the remaining layers of partly pulled " +
+			"images. If empty, they run at any time.",
 	}
 }
 
 // SwaggerDoc explains the fields.
 func (UpstreamLink) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"": "how much the line to the registry may be used; without it, it has no bounds",
-		"whenSpent": "ClientsOnly: after monthlyBytes what clients wait for comes, which is so without it, and the rest in " +
-			"the next month; Nothing: the registry is not asked until then, and what is here is served",
-		"outsideWindows": "ClientsOnly: what clients wait for comes at any time, which is so without it; Nothing: the " +
-			"registry is not asked outside of the windows",
+		"": "limits for the link to the registry; unlimited by default",
+		"whenSpent": "ClientsOnly (default): after monthlyBytes, only downloads that clients wait for continue until " +
+			"the next month; Nothing: the registry is not contacted until then, and cached images are served",
+		"outsideWindows": "ClientsOnly (default): downloads that clients wait for run at any time; Nothing: " +
+			"the registry is not contacted outside the windows",
 	}
 }
 
 // SwaggerDoc explains the fields.
 func (LinkWindow) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"days":           "on which it begins: Mon, Tue, Wed, Thu, Fri, Sat, Sun; without any, each day",
-		"from":           "when it begins, as 22:00, in UTC",
-		"to":             "when it ends, as 06:00 or 24:00; what is not after from is on the next day",
-		"bytesPerSecond": "the most that comes in a second in this window, in the place of the link's",
+		"days":           "the days on which the window starts: Mon, Tue, Wed, Thu, Fri, Sat, Sun; every day by default",
+		"from":           "the start time in UTC, such as 22:00",
+		"to":             "the end time, such as 06:00 or 24:00; a time that is not after from is on the next day",
+		"bytesPerSecond": "the bandwidth limit in bytes per second during this window; it overrides the limit of the link",
 	}
 }
 
@@ -125,7 +125,8 @@ func ReadWindows(lines []string) ([]Window, error) {
 		from, to, _ := strings.Cut(strings.Join(words[last:], ""), "-")
 		_, err := clock(from)
 		if _, wrong := clock(to); err != nil || wrong != nil || slices.ContainsFunc(words[:last], notWeekday) {
-			return nil, fmt.Errorf("%q: want times in UTC, as 22:00-06:00, or days and times, as Sat Sun 06:00-22:00", line)
+			return nil, fmt.Errorf("%q: expected times in UTC, such as 22:00-06:00, or days and times, "+
+				"such as Sat Sun 06:00-22:00", line)
 		}
 		l.Windows = append(l.Windows, LinkWindow{Days: words[:last], From: from, To: to})
 	}
@@ -147,12 +148,12 @@ var clockPattern = regexp.MustCompile(`^(\d\d):(\d\d)$`)
 func clock(s string) (int, error) {
 	parts := clockPattern.FindStringSubmatch(s)
 	if parts == nil {
-		return 0, fmt.Errorf("%q: want a time of the day, as 22:00", s)
+		return 0, fmt.Errorf("%q: expected a time of day, such as 22:00", s)
 	}
 	hours, _ := strconv.Atoi(parts[1])
 	minutes, _ := strconv.Atoi(parts[2])
 	if minutes > 59 || hours*60+minutes > day {
-		return 0, fmt.Errorf("%q: want a time of the day, as 22:00", s)
+		return 0, fmt.Errorf("%q: expected a time of day, such as 22:00", s)
 	}
 	return hours*60 + minutes, nil
 }
@@ -201,7 +202,7 @@ const rateMin = 1000
 
 func validateRate(q *resource.Quantity, at string, p *problems) {
 	if q != nil && q.Value() > 0 && q.Value() < rateMin && q.CmpInt64(q.Value()) == 0 {
-		p.add(at, "%s bytes a second: want %d at least, as 250k or 2M", q, rateMin)
+		p.add(at, "%s bytes a second: expected %d at least, such as 250k or 2M", q, rateMin)
 		return
 	}
 	validateAmount(q, at, p)
@@ -210,6 +211,6 @@ func validateRate(q *resource.Quantity, at string, p *problems) {
 // validateAmount reports an amount that is not a positive whole number. A fraction such as 20m is a typo for 20M.
 func validateAmount(q *resource.Quantity, at string, p *problems) {
 	if q != nil && (q.Value() <= 0 || q.CmpInt64(q.Value()) != 0) {
-		p.add(at, "%s: want a number of bytes, as 20M or 500Gi; without the field there is no bound", q)
+		p.add(at, "%s: expected a number of bytes, such as 20M or 500Gi; without the field there is no limit", q)
 	}
 }

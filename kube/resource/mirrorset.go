@@ -76,13 +76,13 @@ func mirrorMistakes(p *problems, path string, rule configv1.ImageDigestMirrors) 
 // validateMirrors reports the values that the CRDs of config.openshift.io refuse.
 func validateMirrors(p *problems, path string, rule configv1.ImageDigestMirrors) {
 	if !isSource(rule.Source) {
-		p.add(path+".source", "%q: want hostname[:port][/path] or *.hostname, without tag or digest", rule.Source)
+		p.add(path+".source", "%q: expected hostname[:port][/path] or *.hostname, without tag or digest", rule.Source)
 	}
 	seen := map[configv1.ImageMirror]bool{}
 	for i, m := range rule.Mirrors {
 		at := path + ".mirrors[" + itoa(i) + "]"
 		if strings.HasPrefix(string(m), "*") || !isSource(string(m)) {
-			p.add(at, "%q: want hostname[:port][/path], without tag or digest", m)
+			p.add(at, "%q: expected hostname[:port][/path], without tag or digest", m)
 		}
 		if seen[m] {
 			p.add(at, "%q: is there twice", m)

@@ -76,13 +76,13 @@ func (o Object) kind() (Kind, error) {
 		return k, fmt.Errorf("kind %s of %s is now an %s of config.openshift.io/v1: skerry apply converts it",
 			o.Kind, o.APIVersion, DigestMirrorKind)
 	case o.Kind == "OAuth", o.Kind == otherLoginKind:
-		return k, fmt.Errorf("kind OAuth has no meaning here, but skerry apply converts each of its LDAP providers to an %s",
+		return k, fmt.Errorf("kind OAuth is not supported, but skerry apply converts each of its LDAP providers to an %s",
 			LDAPKind)
 	case !ok:
-		return k, fmt.Errorf("kind %s of %s has no meaning here; there are %s",
+		return k, fmt.Errorf("kind %s of %s is not supported; the kinds are %s",
 			o.Kind, o.APIVersion, strings.Join(shorts(), ", "))
 	case o.APIVersion != k.APIVersion():
-		return k, fmt.Errorf("kind %s of %s: want %s of %s", o.Kind, o.APIVersion, k.Name, k.APIVersion())
+		return k, fmt.Errorf("kind %s of %s: expected %s of %s", o.Kind, o.APIVersion, k.Name, k.APIVersion())
 	}
 	return k, nil
 }
@@ -107,7 +107,7 @@ func Decode(doc []byte) (Document, error) {
 	if errors.Is(err, plain.ErrLimit) || errors.As(err, new(*plain.Typo)) {
 		return Document{}, err
 	} else if len(parts) > 1 {
-		return Document{}, fmt.Errorf("there are %d objects in one document: apply each by itself", len(parts))
+		return Document{}, fmt.Errorf("there are %d objects in one document: apply each separately", len(parts))
 	}
 	o, err := Identify(doc)
 	if err != nil {
@@ -141,7 +141,7 @@ func (d Document) identity(p *problems) {
 	case k.Single() && d.Name != SingleName:
 		p.add("metadata.name", "%q: there is one %s and it is called %q", d.Name, k.Name, SingleName)
 	case !k.Single() && len(validation.IsDNS1123Subdomain(d.Name)) > 0:
-		p.add("metadata.name", "%q: want lower case letters, digits, - and .", d.Name)
+		p.add("metadata.name", "%q: expected lower case letters, digits, - and .", d.Name)
 	}
 	if k.Namespaced {
 		validateNamespace("metadata.namespace", namespace, p)

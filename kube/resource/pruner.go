@@ -158,7 +158,7 @@ func validateSchedule(schedule string, p *problems) {
 	if len(schedule) > scheduleBytesMax {
 		p.add("spec.schedule", "%d bytes: the limit is %d", len(schedule), scheduleBytesMax)
 	} else if zoned && !strings.Contains(schedule, " ") { // the parser would panic
-		p.add("spec.schedule", "%q: want times after the zone, as in TZ=UTC 0 0 * * *", schedule)
+		p.add("spec.schedule", "%q: expected times after the zone, such as TZ=UTC 0 0 * * *", schedule)
 	} else if _, err := cron.ParseStandard(schedule); err != nil {
 		p.add("spec.schedule", "%q: %v", schedule, err)
 	}

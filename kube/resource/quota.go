@@ -65,8 +65,8 @@ type QuotaStatus struct {
 // SwaggerDoc explains the object.
 func (QuotaObject) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"": "ResourceQuota limits how many bytes and tags a namespace or a repository may have, and how many " +
-			"repositories a namespace may have. Pushes that need more are refused.",
+		"": "ResourceQuota limits how many bytes and tags a namespace or a repository may have, " +
+			"and how many repositories a namespace may have. Pushes that need more are rejected.",
 		"spec":   "what is limited, and how much is allowed",
 		"status": "what is used",
 	}
@@ -79,7 +79,7 @@ func (QuotaSpec) SwaggerDoc() map[string]string {
 		"repository": "name of one repository, such as team/app",
 		"hard": "limits. storage: bytes of all images, such as 10Gi, where shared layers count once. " +
 			"openshift.io/image-tags: number of tags. openshift.io/imagestreams: number of repositories of a namespace.",
-		"contact": "whom users ask for a higher quota, such as ops@example.com. Refused pushes show it.",
+		"contact": "whom users ask for a higher quota, such as ops@example.com. Rejected pushes show it.",
 	}
 }
 
@@ -138,19 +138,19 @@ func validateQuota(o *QuotaObject, p *problems) {
 	spec := o.Spec
 	switch {
 	case (spec.Namespace == "") == (spec.Repository == ""):
-		p.add("spec", "want either namespace or repository")
+		p.add("spec", "expected either namespace or repository")
 	case spec.Repository != "":
 		if _, err := meta.ParseRepoName(spec.Repository); err != nil {
-			p.add("spec.repository", "%q: want the name of a repository, such as team/app", spec.Repository)
+			p.add("spec.repository", "%q: expected the name of a repository, such as team/app", spec.Repository)
 		}
 	default:
 		validateNamespace("spec.namespace", spec.Namespace, p)
 	}
 	if len(spec.Contact) > 255 {
-		p.add("spec.contact", "%d bytes: want 255 at most", len(spec.Contact))
+		p.add("spec.contact", "%d bytes: expected 255 at most", len(spec.Contact))
 	}
 	if spec.Hard == nil {
-		p.add("spec.hard", "want a limit, such as storage: 10Gi")
+		p.add("spec.hard", "expected a limit, such as storage: 10Gi")
 	}
 	validateAmounts("spec.hard.", spec.Hard, p, quotaStorage, quotaTags, quotaRepositories)
 	if _, limited := spec.Hard[quotaRepositories]; limited && spec.Namespace == "" {
@@ -160,7 +160,7 @@ func validateQuota(o *QuotaObject, p *problems) {
 
 func validateNamespace(path, name string, p *problems) {
 	if _, err := meta.ParseRepoName(name); err != nil || strings.Contains(name, "/") {
-		p.add(path, "%q: want the first part of the names of repositories, such as team", name)
+		p.add(path, "%q: expected the first part of the names of repositories, such as team", name)
 	}
 }
 
@@ -172,7 +172,7 @@ func validateAmounts(path string, all corev1.ResourceList, p *problems, known ..
 		case !slices.Contains(known, name):
 			p.add(at, "unknown resource; there are %s", strings.ReplaceAll(strings.Trim(fmt.Sprint(known), "[]"), " ", ", "))
 		case q.Sign() <= 0 || q.CmpInt64(quotaMax) > 0 || q.CmpInt64(q.Value()) != 0:
-			p.add(at, "%s: want a whole number from 1 to 1Ei, such as 10Gi or 500", &q)
+			p.add(at, "%s: expected a whole number from 1 to 1Ei, such as 10Gi or 500", &q)
 		}
 	}
 }

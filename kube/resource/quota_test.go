@@ -42,11 +42,11 @@ func TestAWrongQuotaIsRefusedWithTheFieldsPath(t *testing.T) {
 	for _, c := range [][2]string{
 		{
 			"{namespace: team, hard: {storage: 10Gbit}}",
-			`spec.hard.storage: "10Gbit": want a size as in 500MB, 10GiB or 10Gi`,
+			`spec.hard.storage: "10Gbit": expected a size such as 500MB, 10GiB or 10Gi`,
 		},
 		{
 			"{namespace: team, hard: {storage: 0}}",
-			"spec.hard.storage: 0: want a whole number from 1 to 1Ei, such as 10Gi or 500",
+			"spec.hard.storage: 0: expected a whole number from 1 to 1Ei, such as 10Gi or 500",
 		},
 		{
 			"{namespace: team, hard: {storage: 100m}}",
@@ -54,7 +54,7 @@ func TestAWrongQuotaIsRefusedWithTheFieldsPath(t *testing.T) {
 		},
 		{
 			"{namespace: team, hard: {storage: 2Ei}}",
-			"spec.hard.storage: 2Ei: want a whole number from 1 to 1Ei, such as 10Gi or 500",
+			"spec.hard.storage: 2Ei: expected a whole number from 1 to 1Ei, such as 10Gi or 500",
 		},
 		{
 			"{namespace: team, hard: {pods: 1}}",
@@ -66,27 +66,27 @@ func TestAWrongQuotaIsRefusedWithTheFieldsPath(t *testing.T) {
 		},
 		{
 			"{namespace: team}",
-			"spec.hard: want a limit, such as storage: 10Gi",
+			"spec.hard: expected a limit, such as storage: 10Gi",
 		},
 		{
 			"{hard: {storage: 1}}",
-			"spec: want either namespace or repository",
+			"spec: expected either namespace or repository",
 		},
 		{
 			"{namespace: a, repository: a/b, hard: {storage: 1}}",
-			"spec: want either namespace or repository",
+			"spec: expected either namespace or repository",
 		},
 		{
 			"{namespace: a/b, hard: {storage: 1}}",
-			`spec.namespace: "a/b": want the first part of the names of repositories, such as team`,
+			`spec.namespace: "a/b": expected the first part of the names of repositories, such as team`,
 		},
 		{
 			"{repository: 'A', hard: {storage: 1}}",
-			`spec.repository: "A": want the name of a repository, such as team/app`,
+			`spec.repository: "A": expected the name of a repository, such as team/app`,
 		},
 		{
 			"{namespace: team, hard: {openshift.io/image-tags: x}}",
-			`spec.hard.openshift.io/image-tags: "x": want a quantity, such as 10Gi or 500`,
+			`spec.hard.openshift.io/image-tags: "x": expected a quantity, such as 10Gi or 500`,
 		},
 	} {
 		spec, want := c[0], c[1]

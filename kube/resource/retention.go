@@ -59,8 +59,8 @@ type RetentionKeep struct {
 // SwaggerDoc explains the object.
 func (RetentionObject) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"": "RetentionPolicy has rules for the tags that the registry deletes by itself. The first rule that matches a " +
-			"tag decides about the tag. A tag that matches no rule stays.",
+		"": "RetentionPolicy has rules for the tags that the registry deletes automatically. " +
+			"The first rule that matches a tag decides about the tag. A tag that matches no rule is kept.",
 		"spec": "the rules, and whether they are in force",
 	}
 }
@@ -78,17 +78,17 @@ func (RetentionSpec) SwaggerDoc() map[string]string {
 func (RetentionRuleSpec) SwaggerDoc() map[string]string {
 	return map[string]string{
 		"repositories": "patterns of repositories, such as team/*; * matches any characters. At least one is required.",
-		"keep":         "which of the tags stay. If empty, all of them stay.",
+		"keep":         "which tags are kept. If empty, all are kept.",
 	}
 }
 
 // SwaggerDoc explains the fields.
 func (RetentionKeep) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"mostRecentlyPushedCount": "in each repository, this number of the newest tags stays",
-		"pushedWithin":            "tags that were pushed within this time stay, such as 30d",
-		"pulledWithin": "tags that were pulled or pushed within this time stay, such as 30d. All tags stay until the " +
-			"registry has counted pulls for this time.",
+		"mostRecentlyPushedCount": "in each repository, this number of the newest tags is kept",
+		"pushedWithin":            "tags that were pushed within this time are kept, such as 30d",
+		"pulledWithin": "tags that were pulled or pushed within this time are kept, such as 30d. " +
+			"All tags are kept until the registry has counted pulls for this time.",
 	}
 }
 
@@ -172,7 +172,7 @@ func retentionWarnings(o *RetentionObject, p *problems, exists func(meta.RepoNam
 func validateRetention(o *RetentionObject, p *problems) {
 	spec := o.Spec
 	if len(spec.Rules) > RetentionRulesMax {
-		p.add("spec.rules", "%d rules: want at most %d", len(spec.Rules), RetentionRulesMax)
+		p.add("spec.rules", "%d rules: expected at most %d", len(spec.Rules), RetentionRulesMax)
 		return
 	}
 	var b naming.Budget

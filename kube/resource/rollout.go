@@ -87,7 +87,7 @@ func (RolloutSpec) SwaggerDoc() map[string]string {
 // SwaggerDoc explains the fields.
 func (RolloutImages) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"repository": "a repository of this registry, as team/app",
+		"repository": "a repository of this registry, such as team/app",
 		"newest": "takes only so many of the selected tags: the highest versions if all of them are versions, and " +
 			"otherwise those that were pushed last; without it, all",
 	}
@@ -96,9 +96,9 @@ func (RolloutImages) SwaggerDoc() map[string]string {
 // SwaggerDoc explains the fields.
 func (RolloutWindow) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"days": "the days on which the window begins: Mon, Tue, Wed, Thu, Fri, Sat, Sun; without any, each day",
-		"from": "when the window begins, as 02:00, in the time zone of the site",
-		"to":   "when the window ends, as 04:00 or 24:00; a time that is not after from is on the next day",
+		"days": "the days on which the window begins: Mon, Tue, Wed, Thu, Fri, Sat, Sun; every day by default",
+		"from": "when the window begins, such as 02:00, in the time zone of the site",
+		"to":   "when the window ends, such as 04:00 or 24:00; a time that is not after from is on the next day",
 	}
 }
 
@@ -165,7 +165,7 @@ func ParseSelector(text string) (*metav1.LabelSelector, func(map[string]string) 
 	}
 	selector, invalid := metav1.LabelSelectorAsSelector(s)
 	if err != nil || invalid != nil {
-		return nil, nil, fmt.Errorf("%q: want a selector for labels, as kind=ship, 'kind!=shop' or '!canary'", text)
+		return nil, nil, fmt.Errorf("%q: expected a selector for labels, such as kind=ship, 'kind!=shop' or '!canary'", text)
 	}
 	return s, func(of map[string]string) bool { return selector.Matches(labels.Set(of)) }, nil
 }
@@ -184,20 +184,20 @@ func validateRollout(o *RolloutObject, p *problems) {
 		p.add("spec.sites", "%v", err)
 	}
 	if n := len(o.Spec.Images); n == 0 || n > RolloutImagesMax {
-		p.add("spec.images", "%d entries: want from 1 to %d, each with a repository", n, RolloutImagesMax)
+		p.add("spec.images", "%d entries: expected from 1 to %d, each with a repository", n, RolloutImagesMax)
 		return
 	}
 	var b naming.Budget
 	for i, entry := range o.Spec.Images {
 		at := "spec.images[" + itoa(i) + "]"
 		if _, err := meta.ParseRepoName(entry.Repository); err != nil {
-			p.add(at+".repository", "%q: want a repository without a tag, as team/app", entry.Repository)
+			p.add(at+".repository", "%q: expected a repository without a tag, such as team/app", entry.Repository)
 		}
 		entry.validate(p, at, &b)
 		validateNewest(p, at+".newest", entry.Newest)
 	}
 	if n := o.Spec.MaxConcurrency; n != nil && *n < 1 {
-		p.add("spec.maxConcurrency", "%d: want at least 1; to stop the rollout, set spec.paused", *n)
+		p.add("spec.maxConcurrency", "%d: expected at least 1; to stop the rollout, set spec.paused", *n)
 	}
 	validateWindows(WindowsAsLink(o.Spec.Windows).Windows, "spec.windows", p)
 }

@@ -102,7 +102,7 @@ func secretMistakes(o *corev1.Secret, p *problems) {
 		if err := plain.UnmarshalJSON(text, new(map[string]json.RawMessage)); errors.As(err, new(*plain.Typo)) {
 			p.add(path, "%v", err)
 		} else if err != nil {
-			p.add(path, `want JSON as in {"auths": {…}}`)
+			p.add(path, `expected JSON such as {"auths": {…}}`)
 		}
 	}
 	cert, key := certfile.File{Name: corev1.TLSCertKey}, certfile.File{Name: corev1.TLSPrivateKeyKey}

@@ -66,10 +66,10 @@ func (SiteObject) SwaggerDoc() map[string]string {
 // SwaggerDoc explains the fields.
 func (SiteSpec) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"platforms": "os/architecture[/variant] of which the site fetches images, as linux/arm64; without any, all",
-		"every":     "how often the site asks for changes: 5m without it; from 1s to 24h",
+		"platforms": "os/architecture[/variant] of which the site fetches images, such as linux/arm64; all by default",
+		"every":     "how often the site polls for changes: 5m by default; from 1s to 24h",
 		"link":      "how much the site may fetch, and when; its windows are in timeZone",
-		"timeZone":  "the time zone of all windows of the site and of its rollouts, as Europe/Oslo; UTC without it",
+		"timeZone":  "the time zone of all windows of the site and of its rollouts, such as Europe/Oslo; UTC by default",
 	}
 }
 
@@ -137,20 +137,21 @@ func validateSite(o *SiteObject, p *problems) {
 	for _, key := range slices.Sorted(maps.Keys(o.Labels)) {
 		wrong := append(validation.IsQualifiedName(key), validation.IsValidLabelValue(o.Labels[key])...)
 		if len(wrong) > 0 {
-			p.add("metadata.labels", "%q: no selector can name this label; want letters, digits, -, _ and ., as kind=ship",
+			p.add("metadata.labels", "%q: no selector can name this label; expected letters, digits, -, _ and ., "+
+				"such as kind=ship",
 				key+"="+o.Labels[key])
 		}
 	}
 	for i, platform := range o.Spec.Platforms {
 		if !IsPlatform(platform) {
-			p.add("spec.platforms["+itoa(i)+"]", "%q: want os/architecture[/variant], as linux/arm64", platform)
+			p.add("spec.platforms["+itoa(i)+"]", "%q: expected os/architecture[/variant], such as linux/arm64", platform)
 		}
 	}
 	if o.Spec.Every != nil && o.Spec.Every.Duration != o.Spec.Interval() {
-		p.add("spec.every", "%s: want from 1s to 24h", o.Spec.Every.Duration)
+		p.add("spec.every", "%s: expected from 1s to 24h", o.Spec.Every.Duration)
 	}
 	if _, err := time.LoadLocation(o.Spec.TimeZone); err != nil || strings.EqualFold(o.Spec.TimeZone, "Local") {
-		p.add("spec.timeZone", "%q: want the name of a time zone, as Europe/Oslo", o.Spec.TimeZone)
+		p.add("spec.timeZone", "%q: expected the name of a time zone, such as Europe/Oslo", o.Spec.TimeZone)
 	}
 	validateLinkLimits(o.Spec.Link, p)
 }

@@ -97,7 +97,7 @@ func StorageFieldsWithSecret() (names []string) {
 func validateS3(spec storageSpec, p *problems) {
 	webAddress(p, "spec.storage.s3.regionEndpoint", spec.S3.RegionEndpoint)
 	if c := spec.S3.ChunkSizeMiB; c != 0 && (c < 5 || c > 5120) {
-		p.add("spec.storage.s3.chunkSizeMiB", "%d: want 5 to 5120", c)
+		p.add("spec.storage.s3.chunkSizeMiB", "%d: expected 5 to 5120", c)
 	}
 	if cf := spec.S3.CloudFront; cf != nil {
 		webAddress(p, "spec.storage.s3.cloudFront.baseURL", cf.BaseURL)
@@ -173,7 +173,7 @@ func validateAzure(spec storageSpec, p *problems) {
 	o := spec.Azure
 	matches(p, "spec.storage.azure.container", o.Container, `^[0-9a-z]+(-[0-9a-z]+)*$`, "lower case letters, digits and -")
 	if n := len(o.Container); n > 0 && (n < 3 || n > 63) {
-		p.add("spec.storage.azure.container", "%q: want 3 to 63 characters", o.Container)
+		p.add("spec.storage.azure.container", "%q: expected 3 to 63 characters", o.Container)
 	}
 	if n := o.NetworkAccess; n != nil {
 		oneOf(p, "spec.storage.azure.networkAccess.type", n.Type, "", "Internal", "External")

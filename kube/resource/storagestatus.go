@@ -97,7 +97,7 @@ func (f ConfigFacts) storageExists() operatorv1.OperatorCondition {
 			"EmptyDir storage successfully created: the data directory, which outlives the process")
 	case f.Ephemeral:
 		return condition(kind, false, "PVC Issues Found",
-			"the data directory "+f.fleeting()+": put it on a disk, or say spec.storage.emptyDir if that is what is wanted")
+			"the data directory "+f.fleeting()+": put it on a disk, or set spec.storage.emptyDir if that is intended")
 	case f.Storage.Kind == "":
 		return condition(kind, true, "PVC Exists", "the data directory; spec.storage names none, which means this")
 	}

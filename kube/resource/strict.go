@@ -29,7 +29,7 @@ func (p *problems) add(path, format string, args ...any) {
 
 func (p *problems) err() error {
 	if p.count > problemsMax {
-		return fmt.Errorf("%w\nand %d more mistakes", errors.Join(p.found...), p.count-problemsMax)
+		return fmt.Errorf("%w\nand %d more errors", errors.Join(p.found...), p.count-problemsMax)
 	}
 	return errors.Join(p.found...)
 }
@@ -52,7 +52,7 @@ func decode(doc []byte, v any, p *problems) error {
 	}
 	wrong := new(json.UnmarshalTypeError)
 	if err := json.Unmarshal(js, v); errors.As(err, &wrong) {
-		p.add(wrong.Field, "want %s, not a %s", words(wrong.Type), wrong.Value)
+		p.add(wrong.Field, "expected %s, not a %s", words(wrong.Type), wrong.Value)
 	} else if err != nil {
 		return fmt.Errorf("read object: %w", err)
 	}
@@ -155,9 +155,9 @@ func checkType(value any, t reflect.Type) error {
 	case fits, kind == reflect.Interface:
 		return nil
 	case kind == reflect.String && (have == "a bool" || have == "a number"):
-		return fmt.Errorf("want a string, not %s; put the value in quotes", have)
+		return fmt.Errorf("expected a string, not %s; put the value in quotes", have)
 	}
-	return fmt.Errorf("want %s, not %s", words(t), have)
+	return fmt.Errorf("expected %s, not %s", words(t), have)
 }
 
 func unknownIn(node map[string]any, t reflect.Type, path string, p *problems) {

@@ -24,9 +24,9 @@ type TagFilter struct {
 // SwaggerDoc explains the fields.
 func (TagFilter) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"tags":     "patterns of tags, as v1.*; one of them has to fit",
-		"tagRegex": "regular expression (RE2) for whole tags, as v[0-9]+",
-		"semver":   "range of semantic versions, as '>=1.2 <2'; tags that are none are left out; 1.2.3_b is 1.2.3+b",
+		"tags":     "patterns of tags, such as v1.*; one of them must match",
+		"tagRegex": "regular expression (RE2) for whole tags, such as v[0-9]+",
+		"semver":   "range of semantic versions, as '>=1.2 <2'; other tags are skipped; 1.2.3_b is 1.2.3+b",
 	}
 }
 
@@ -50,7 +50,7 @@ func (f TagFilter) Compile() (func(tag string) bool, error) {
 func (f TagFilter) mistakes(b *naming.Budget) []error {
 	var p problems
 	if len(f.Tags) > patternsMax {
-		p.add("tags", "%d patterns: want at most %d", len(f.Tags), patternsMax)
+		p.add("tags", "%d patterns: expected at most %d", len(f.Tags), patternsMax)
 	} else {
 		checkEach(&p, "tags", f.Tags, naming.CheckTagGlob)
 	}
@@ -107,11 +107,11 @@ func (f TagFilter) compile(b *naming.Budget) (_ func(tag string) bool, err error
 // versions returns the range of versions, or nil if the filter has none.
 func (f TagFilter) versions() (versions *semver.Constraints, err error) {
 	if len(f.Semver) > semverBytesMax {
-		return nil, fmt.Errorf("%d bytes: want at most %d", len(f.Semver), semverBytesMax)
+		return nil, fmt.Errorf("%d bytes: expected at most %d", len(f.Semver), semverBytesMax)
 	}
 	if f.Semver != "" {
 		if versions, err = semver.NewConstraint(f.Semver); err != nil {
-			return nil, fmt.Errorf("%q: want a range as '>=1.2 <2'", f.Semver)
+			return nil, fmt.Errorf("%q: expected a range such as '>=1.2 <2'", f.Semver)
 		}
 	}
 	return versions, nil
@@ -153,6 +153,6 @@ func ByVersion(tags []string) (sorted []string) {
 
 func validateNewest(p *problems, path string, newest int) {
 	if newest < 0 {
-		p.add(path, "%d: want a number of tags; without the field, all tags are taken", newest)
+		p.add(path, "%d: expected a number of tags; without the field, all tags are taken", newest)
 	}
 }

@@ -48,7 +48,7 @@ func validateTLSProfile(observedConfig []byte, p *problems) {
 	const path = "spec.observedConfig.servingInfo"
 	t, err := ObservedTLSProfile(observedConfig)
 	if err != nil {
-		p.add(path, "want minTLSVersion with a name such as VersionTLS12, and cipherSuites with a list of names")
+		p.add(path, "expected minTLSVersion with a name such as VersionTLS12, and cipherSuites with a list of names")
 	}
 	oneOf(p, path+".minTLSVersion", t.MinTLSVersion, tlsVersions()...)
 }

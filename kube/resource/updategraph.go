@@ -45,8 +45,9 @@ type UpdateGraphSpec struct {
 // SwaggerDoc explains the object.
 func (UpdateGraphObject) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"": "UpdateGraph turns on the update service for OpenShift, at /api/upgrades_info/graph. The service needs no " +
-			"login. There is at most one object, and it is called " + SingleName + ". skerry bundle create writes it " +
+		"": "UpdateGraph turns on the update service for OpenShift, at /api/upgrades_info/graph. " +
+			"The service needs no credentials. There is at most one object, " +
+			"and it is called " + SingleName + ". skerry bundle create writes it " +
 			"into update-graph.yaml.",
 		"spec": "which releases, keys and graph data the service trusts",
 	}
@@ -89,28 +90,29 @@ func validateUpdateGraph(o *UpdateGraphObject, p *problems) {
 		p.add("metadata.name", "%q: there is one %s and it is called %q", o.Name, UpdateGraphKind, SingleName)
 	}
 	if n := len(spec.Repositories); n == 0 || n > updateGraphListMax {
-		p.add("spec.repositories", "want 1 to %d repositories, such as quay.io/openshift-release-dev/ocp-release",
+		p.add("spec.repositories", "expected 1 to %d repositories, such as quay.io/openshift-release-dev/ocp-release",
 			updateGraphListMax)
 	}
 	checkEach(p, "spec.repositories", spec.Repositories, func(name string) error {
 		if _, err := meta.ParseRepoName(name); err != nil {
-			return fmt.Errorf("%.300q: want the name of a repository as skerry ls shows it, without a tag or a pattern", name)
+			return fmt.Errorf("%.300q: expected the name of a repository as skerry ls shows it, "+
+				"without a tag or a pattern", name)
 		}
 		return nil
 	})
 	if n := len(spec.Keys); n == 0 || n > updateGraphListMax {
-		p.add("spec.keys", "want 1 to %d public GPG keys; skerry bundle create writes them into update-graph.yaml",
+		p.add("spec.keys", "expected 1 to %d public GPG keys; skerry bundle create writes them into update-graph.yaml",
 			updateGraphListMax)
 	}
 	for i, key := range spec.Keys {
 		const begin = "-----BEGIN PGP PUBLIC KEY BLOCK-----"
 		if !strings.Contains(key, begin) || strings.Contains(key, "PRIVATE KEY BLOCK-----") {
-			p.add("spec.keys["+itoa(i)+"]", "want only a public key, which begins with %s; gpg --export --armor prints it",
+			p.add("spec.keys["+itoa(i)+"]", "expected only a public key, which begins with %s; gpg --export --armor prints it",
 				begin)
 		}
 	}
 	if repo, _ := spec.Data(); repo == "" {
-		p.add("spec.graphData", "%.300q: want REPOSITORY@sha256:HEX, because a pusher can move a tag; "+
+		p.add("spec.graphData", "%.300q: expected REPOSITORY@sha256:HEX, because a pusher can move a tag; "+
 			"copy it from update-graph.yaml", spec.GraphData)
 	}
 }

@@ -67,8 +67,9 @@ type UpstreamMirror struct {
 // SwaggerDoc explains the object.
 func (UpstreamObject) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"": "Upstream is a registry elsewhere of which this one is a pull-through cache. Its images are in " +
-			"repositories that begin with the object's name, as quay.io/team/app; requests with ns= find them by themselves.",
+		"": "Upstream is a registry elsewhere of which this one is a pull-through cache. " +
+			"Its images are in repositories that begin with the object's name, such as quay.io/team/app; " +
+			"requests with ns= find them by themselves.",
 		"spec": "what is known of it; all of it may be left out",
 	}
 }
@@ -77,22 +78,22 @@ func (UpstreamObject) SwaggerDoc() map[string]string {
 func (UpstreamSpec) SwaggerDoc() map[string]string {
 	return map[string]string{
 		"registry": "host[:port] of the registry. Without it the object's name is that.",
-		"freshFor": "how long a tag is served before the registry is asked what it names now; 1m without it. " +
-			"What is asked for by digest never changes.",
-		"offline": "true: the registry is never asked, and what is here is served.",
+		"freshFor": "how long a tag is served before it is checked against the upstream; 1m by default. " +
+			"Content requested by digest never changes.",
+		"offline": "true: the upstream is never contacted, and only cached images are served.",
 		"shortNames": "true: its images are fetched also if a client names them without a registry, as docker asks a " +
 			"mirror for those of Docker Hub. Official images of Docker Hub always are.",
-		"mirror": "what is fetched before anybody asks for it, and kept up to date",
-		"link":   "how much the line to the registry may be used: bytes a second, bytes a month, and when",
+		"mirror": "images that are fetched in advance and kept up to date",
+		"link":   "limits for the link to the upstream: bandwidth, monthly budget and time windows",
 	}
 }
 
 // SwaggerDoc explains the fields.
 func (UpstreamMirror) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"repository": "the repository there, as team/app",
+		"repository": "the repository there, such as team/app",
 		"newest":     "takes only so many of the selected tags, the highest versions; tags that are no versions are left out",
-		"platforms":  "os/architecture[/variant] of which images are fetched, as linux/arm64; without any, all",
+		"platforms":  "os/architecture[/variant] of which images are fetched, such as linux/arm64; all by default",
 		"every":      "how often it is looked for what is new: 1h without it, at least 15m",
 	}
 }
@@ -177,7 +178,7 @@ func validateUpstream(o *UpstreamObject, p *problems) {
 		p.add("spec.registry", "is needed: %q is not the name of a host", o.Name)
 	}
 	if o.Spec.Registry != "" && !isAddress(o.Spec.Registry) {
-		p.add("spec.registry", "%q: want hostname[:port]", o.Spec.Registry)
+		p.add("spec.registry", "%q: expected hostname[:port]", o.Spec.Registry)
 	}
 	if o.Spec.FreshFor != nil && o.Spec.FreshFor.Duration < 0 {
 		p.add("spec.freshFor", "%s: must not be negative", o.Spec.FreshFor.Duration)
@@ -191,17 +192,17 @@ func validateUpstream(o *UpstreamObject, p *problems) {
 
 func validateMirror(m UpstreamMirror, at string, p *problems, b *naming.Budget) {
 	if _, err := meta.ParseRepoName(m.Repository); err != nil {
-		p.add(at+"repository", "%q: want a repository without its host, as team/app", m.Repository)
+		p.add(at+"repository", "%q: expected a repository without its host, such as team/app", m.Repository)
 	}
 	m.validate(p, strings.TrimSuffix(at, "."), b)
 	validateNewest(p, at+"newest", m.Newest)
 	for i, platform := range m.Platforms {
 		if !IsPlatform(platform) {
-			p.add(at+"platforms["+itoa(i)+"]", "%q: want os/architecture[/variant], as linux/arm64", platform)
+			p.add(at+"platforms["+itoa(i)+"]", "%q: expected os/architecture[/variant], such as linux/arm64", platform)
 		}
 	}
 	if m.Every != nil && m.Every.Duration < mirrorOftenest {
-		p.add(at+"every", "%s: want %v or more", m.Every.Duration, mirrorOftenest)
+		p.add(at+"every", "%s: expected %v or more", m.Every.Duration, mirrorOftenest)
 	}
 }
 

@@ -25,13 +25,13 @@ func oneOf[S ~string](p *problems, path string, v S, allowed ...S) {
 			names = append(names, string(a))
 		}
 	}
-	p.add(path, "%q: want %s", v, strings.Join(names, ", "))
+	p.add(path, "%q: expected %s", v, strings.Join(names, ", "))
 }
 
 // matches reports a value that is set and does not match a regular expression.
 func matches(p *problems, path, v, pattern, want string) {
 	if v != "" && !regexp.MustCompile(pattern).MatchString(v) {
-		p.add(path, "%q: want %s", v, want)
+		p.add(path, "%q: expected %s", v, want)
 	}
 }
 
@@ -41,7 +41,7 @@ func webAddress(p *problems, path, v string) {
 		return
 	}
 	if u, err := url.Parse(v); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
-		p.add(path, "%q: want a URL with scheme, as https://host", v)
+		p.add(path, "%q: expected a URL with scheme, such as https://host", v)
 	}
 }
 

@@ -286,7 +286,7 @@ func validateWebhook(o *WebhookObject, p *problems) {
 	u, err := url.Parse(spec.URL)
 	switch {
 	case err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https":
-		p.add("spec.url", "%q: want a URL with scheme, such as https://ci.example.com/hook", spec.URL)
+		p.add("spec.url", "%q: expected a URL with scheme, such as https://ci.example.com/hook", spec.URL)
 	case u.User != nil:
 		p.add("spec.url", "the URL must not have a password, because every reader of the object sees it")
 	}

@@ -41,7 +41,7 @@ func TestWrongDisksAreRefused(t *testing.T) {
 	rename(t, away, part)
 
 	flip(t, part, 300*mib)
-	said(far, disk, "is damaged, in part-0001.tar to part-0002.tar", "skerry bundle verify "+disk)
+	said(far, disk, "is corrupt, in part-0001.tar to part-0002.tar", "skerry bundle verify "+disk)
 	far.refuse([]string{"part-0002.tar", "copy it again"}, "bundle", "verify", disk)
 	flip(t, part, 300*mib)
 

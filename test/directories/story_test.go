@@ -75,7 +75,7 @@ func (w *world) failedSetups() {
 		"spec.bindDN":                                                {"--bind-dn", "", "--bind-password-file", ""},
 		"correct the base in spec.url":                               {"--url", "ldaps://" + w.secure + "/ou=Gone," + w.top},
 		"correct the base in spec.groupsQuery":                       {"--groups-base-dn", "ou=Gone," + w.top},
-		"is no LDAP filter":                                          {"--url", w.url() + "???(a=b"},
+		"is not an LDAP filter":                                      {"--url", w.url() + "???(a=b"},
 		"search: no entry for":                                       {"--test", "nobody"},
 		"2 entries for twin in corp; set a filter":                   {"--url", w.url() + "?description", "--test", "twin"},
 		"corp has a user import, but the registry uses this name it": {"--test", "import"},
@@ -83,7 +83,7 @@ func (w *world) failedSetups() {
 	} {
 		w.wants(1, remedy, passwordOf("dev1"), w.create(flags...)...)
 	}
-	w.wants(1, "password: corp refuses the password", "wrong", w.create()...)
+	w.wants(1, "password: corp rejects the password", "wrong", w.create()...)
 	w.must("user", "add", "ann", "--group", "Corp:dev")
 	w.wants(1, "choose another name", "", w.create()...)
 	w.wants(1, "choose another name", `{"apiVersion": "skerry.dev/v1", "kind": "LDAPIdentityProvider",

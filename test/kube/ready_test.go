@@ -147,12 +147,12 @@ func (s *site) readySettings() {
 	s.ready(3, nil, `!machines do not trust`, `Cluster Version Operator does not trust`)
 	s.plane.Kubectl("delete", "configmap", "user-ca-bundle", "--namespace", "openshift-config")
 	s.ready(3, nil, `asks here`, `What the cluster runs +6 +6 +0`, `!no mirror`, `machines do not trust`,
-		`Cluster Version Operator does not trust`, `has no login for `+s.Addr)
+		`Cluster Version Operator does not trust`, `has no credentials for `+s.Addr)
 
 	s.plane.Apply(`{"apiVersion": "config.openshift.io/v1", "kind": "Image", "metadata": {"name": "cluster"},
 		"spec": {"additionalTrustedCA": {"name": "skerry-ca"}}}`)
 	s.pullSecret(s.User, "wrong")
-	s.ready(3, nil, `!machines do not trust`, `Cluster Version Operator does not trust`, `the login for .* fails`)
+	s.ready(3, nil, `!machines do not trust`, `Cluster Version Operator does not trust`, `the credentials for .* fail`)
 
 	s.plane.Kubectl("create", "configmap", "bundle", "--namespace", "openshift-config", "--from-file",
 		"ca-bundle.crt="+s.CA)

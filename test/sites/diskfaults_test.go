@@ -80,7 +80,7 @@ func TestAnInterruptedReadGoesOn(t *testing.T) {
 		{"", image, 3, func(*os.Process) { mine.Kill() }},
 		{"", blob, 5, func(command *os.Process) { mine.Kill(); must(t, command.Kill()) }},
 		{"connect the disk", image, 2, func(*os.Process) { must(t, os.Rename(dir, dir+".out")) }},
-		{"the disk is damaged", blob, 5, func(*os.Process) { must(t, os.Truncate(dir+"/part-0001.tar", 1024)) }},
+		{"the disk is corrupt", blob, 5, func(*os.Process) { must(t, os.Truncate(dir+"/part-0001.tar", 1024)) }},
 	} {
 		old := mine.digest("team/app:a")
 		c.push(release(n + 1)...)

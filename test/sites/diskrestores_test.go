@@ -167,7 +167,7 @@ func TestARecoveredCentreHolds(t *testing.T) {
 
 	c.write(dir, 1, "late")
 	late.Must("site", "read", dir)
-	c.says(1, "does not know the login of \"late\"", "site", "read", dir) // its token has ended with the epoch
+	c.says(1, "does not know the credentials of \"late\"", "site", "read", dir) // its token has ended with the epoch
 	late.Must("site", "join", "--disk", c.token("token", "late", "--disk", "--replace"))
 	late.Must("site", "read", dir)
 	c.Must("site", "read", dir)

@@ -188,7 +188,7 @@ func TestChangedAndForeignDisksAreRefused(t *testing.T) {
 	other.write(foreign, 0, "mine")
 	mine.says(1, "name the directory "+foreign, "site", "read", foreign+"/sites")
 	mine.says(1, "of another centre", "site", "read", foreign)
-	other.says(1, "does not know the login", "site", "read", foreign)
+	other.says(1, "does not know the credentials", "site", "read", foreign)
 	c.says(1, "of another centre", "site", "write", foreign, "mine")
 	c.says(1, "there is no site", "site", "write", dir, "typo")
 	c.write(dir, 2, "shop")
@@ -205,11 +205,12 @@ func TestChangedAndForeignDisksAreRefused(t *testing.T) {
 	mine.has("team/app:1", "team/app:2", "team/app:7")
 
 	damaged := changedDisk(t, dir, "part-0001.tar", "the second layer", "the broken layer")
-	mine.says(1, "the disk is damaged", "site", "read", damaged)
+	mine.says(1, "the disk is corrupt", "site", "read", damaged)
 	mine.has("team/app:1=the first layer", "team/app:2")
 	changed := changedDisk(t, damaged, "reports/mine.json", `"problem"`, `"unknown"`)
 	c.says(1, "signature is wrong", "site", "read", changed)
-	c.says(1, "does not know the login", "site", "read", "--report", forgedReport(t, damaged+"/reports/mine.json"), dir)
+	c.says(1, "does not know the credentials", "site", "read",
+		"--report", forgedReport(t, damaged+"/reports/mine.json"), dir)
 	c.shows("mine", "ByDisk", 0, 2)
 	c.Must("site", "read", damaged)
 	c.shows("mine", "Failed", 1, 2)

@@ -173,7 +173,7 @@ func TestACloneOfASiteIsADuplicateLogin(t *testing.T) {
 	c.says(0, "Duplicate credentials", "site", "list")
 	s.Must("site", "join", c.URL, c.token("token", "ship", "--replace"))
 	c.await("ship", "Ready", "")
-	clone.awaitOwn("the centre does not know this login")
+	clone.awaitOwn("the centre does not know these credentials")
 }
 
 func TestATypoInAFilterKeepsTheImages(t *testing.T) {

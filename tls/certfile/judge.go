@@ -76,7 +76,7 @@ func (v Verdict) flaw() error {
 	}
 	for i, c := range v.Needed {
 		if weak := weakness(c); weak != "" {
-			return fmt.Errorf("%s %s, which clients refuse; request a new one", v.name(i), weak)
+			return fmt.Errorf("%s %s, which clients reject; request a new one", v.name(i), weak)
 		}
 	}
 	err := v.verify(Pool(v.Needed[len(v.Needed)-1]))
@@ -87,7 +87,7 @@ func (v Verdict) flaw() error {
 	case isInvalid && invalid.Reason == x509.IncompatibleUsage:
 		return errors.New("the certificate is not for servers; request one with the extended key usage serverAuth")
 	}
-	return fmt.Errorf("clients refuse the chain: %w; request a new certificate", err)
+	return fmt.Errorf("clients reject the chain: %w; request a new certificate", err)
 }
 
 // verify checks the needed certificates against roots, at the time when the last of them begins.

@@ -127,7 +127,7 @@ func (c *content) block(text string) {
 	case isKey && parts == nil:
 		c.keyError("the private key is incomplete; copy the file again")
 	case isKey:
-		c.keyError("the private key is damaged, or is not RSA, ECDSA or Ed25519")
+		c.keyError("the private key is corrupt, or is not RSA, ECDSA or Ed25519")
 	case parts == nil:
 		c.damage(fmt.Sprintf("certificate %d is incomplete", len(c.certs)+1))
 	case strings.HasSuffix(label, "CERTIFICATE"):
@@ -145,7 +145,7 @@ func (c *content) certificate(der []byte, label string) {
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		c.damage(fmt.Sprintf("certificate %d is damaged (%v)", len(c.certs)+1, err))
+		c.damage(fmt.Sprintf("certificate %d is corrupt (%v)", len(c.certs)+1, err))
 		return
 	}
 	c.certs = append(c.certs, cert)

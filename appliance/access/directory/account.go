@@ -269,7 +269,7 @@ func (p *provider) checkAdoption(account meta.Account, e ldap.Entry) error {
 		switch {
 		case other.Name == account.Name:
 		case p.owns(other, e), strings.EqualFold(other.Name, account.Name):
-			return fmt.Errorf("%s has the account %s already; run skerry user delete %[2]s first", e.DN, other.Name)
+			return fmt.Errorf("%s already has the account %s; run skerry user delete %[2]s first", e.DN, other.Name)
 		case other.Admin && !member:
 			localAdmin = true
 		}

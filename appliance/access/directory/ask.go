@@ -142,7 +142,7 @@ func sentence(denial ldap.Denial, directory string) string {
 	case ldap.Expired:
 		return "your account in " + directory + " has expired" + ask
 	case ldap.Wrong:
-		return directory + " refuses the password; try it in another program of the company"
+		return directory + " rejects the password; try it in another corporate application"
 	case ldap.Disabled, ldap.NotAllowed:
 	}
 	return "your account in " + directory + " is " + string(denial) + ask

@@ -66,7 +66,7 @@ func (d *Directories) Test(ctx context.Context, q api.LDAPTest, doc *resource.Do
 	case len(candidates) == 0:
 		return r, fmt.Errorf("%w: there is no directory; create one with skerry create ldap", api.ErrConflict)
 	case q.User != "" && !isName(q.User):
-		return r, fmt.Errorf("%w: %.255q is no name of a user", api.ErrInvalid, q.User)
+		return r, fmt.Errorf("%w: %.255q is not a name of a user", api.ErrInvalid, q.User)
 	}
 	for _, p := range candidates {
 		t := trial{p: p, q: q, set: all, last: time.Now(), report: api.LDAPReport{Directory: p.spec.Name}}

@@ -60,7 +60,7 @@ func New(cfg Config) (c *Client, err error) {
 	}
 	for _, base := range [][2]string{{"spec.url", cfg.Base}, {"spec.groupsQuery.baseDN", cfg.GroupsBase}} {
 		if _, err := goldap.ParseDN(base[1]); err != nil {
-			return nil, fmt.Errorf("%s: the base %q is no DN; want a form such as ou=People,dc=example", base[0], base[1])
+			return nil, fmt.Errorf("%s: the base %q is not a DN; expected a form such as ou=People,dc=example", base[0], base[1])
 		}
 	}
 	return c, nil
@@ -75,7 +75,7 @@ func filterOf(field, text string) (string, error) {
 		text = "(" + text + ")"
 	}
 	if _, err := goldap.CompileFilter(text); err != nil {
-		return "", fmt.Errorf("%s: %q is no LDAP filter; want a form such as (objectClass=person)", field, text)
+		return "", fmt.Errorf("%s: %q is not an LDAP filter; expected a form such as (objectClass=person)", field, text)
 	}
 	return text, nil
 }

@@ -45,7 +45,7 @@ type wire struct {
 func (w *wire) Read(b []byte) (int, error) {
 	n, err := w.Conn.Read(b)
 	if w.left.Add(-int64(n)) < 0 {
-		n, err = 0, fmt.Errorf("an answer has more than %d MiB", answerMax>>20)
+		n, err = 0, fmt.Errorf("a response has more than %d MiB", answerMax>>20)
 	}
 	if err != nil {
 		w.broken.CompareAndSwap(nil, &err)

@@ -46,13 +46,13 @@ func (c Config) explain(on *conn, what string, err error) error {
 	switch code := answer.ResultCode; code {
 	case goldap.LDAPResultStrongAuthRequired, goldap.LDAPResultConfidentialityRequired:
 		if c.Insecure {
-			return awayf("%s refuses clear text (%d); remove spec.insecure", c.Name, code)
+			return awayf("%s rejects clear text (%d); remove spec.insecure", c.Name, code)
 		}
-		return awayf("%s wants another kind of login (%s); allow simple binds over TLS there", c.Name, words(err))
+		return awayf("%s requires another authentication method (%s); allow simple binds over TLS there", c.Name, words(err))
 	case goldap.LDAPResultBusy, goldap.LDAPResultUnavailable:
-		return awayf("%s cannot answer now (%s); look at the log of the server", c.Name, words(err))
+		return awayf("%s is unavailable (%s); look at the log of the server", c.Name, words(err))
 	}
-	return fmt.Errorf("%s refuses %s (%s); look at the log of the server", c.Name, what, words(err))
+	return fmt.Errorf("%s rejects %s (%s); look at the log of the server", c.Name, what, words(err))
 }
 
 // words describes an answer of a server.

@@ -82,7 +82,7 @@ func (s *Session) login() error {
 	return fmt.Errorf("%s %w %s: %s; %s", c.Name, ErrRefused, c.BindDN, string(denial), remedy)
 }
 
-var errNoRoot = errors.New("set the base in spec.url, as in ldaps://HOST/dc=example")
+var errNoRoot = errors.New("set the base in spec.url, such as ldaps://HOST/dc=example")
 
 // readRoot reads the entry in which a server describes itself, and sets the defaults. It returns a description.
 func (s *Session) readRoot() (about string, err error) {
@@ -147,7 +147,7 @@ func (s *Session) failed(err error, base, field string) error {
 	switch {
 	case c.BindDN == "" && goldap.IsErrorAnyOf(err, goldap.LDAPResultOperationsError,
 		goldap.LDAPResultInsufficientAccessRights, goldap.LDAPResultUnwillingToPerform):
-		return fmt.Errorf("%s refuses an anonymous search (%s); set spec.bindDN (--bind-dn)", c.Name, words(err))
+		return fmt.Errorf("%s rejects an anonymous search (%s); set spec.bindDN (--bind-dn)", c.Name, words(err))
 	case goldap.IsErrorAnyOf(err, goldap.LDAPResultNoSuchObject, goldap.LDAPResultReferral):
 		return fmt.Errorf("%s has no entry %s, or hides it from %s; correct the base in %s, or spec.bindDN", c.Name, base,
 			cmp.Or(c.BindDN, "anonymous searches"), field)

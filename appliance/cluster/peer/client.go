@@ -161,7 +161,7 @@ func (c *Client) ask(req *http.Request, to Node, most int64) (http.Header, []byt
 	defer func() { _ = resp.Body.Close() }()
 	b, err := io.ReadAll(io.LimitReader(resp.Body, most+1))
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s: read answer: %w", to.Server, err)
+		return nil, nil, fmt.Errorf("%s: read response: %w", to.Server, err)
 	}
 	if int64(len(b)) > most {
 		return nil, nil, fmt.Errorf("%s: %w: more than %d bytes", to.Server, ErrAnswer, most)

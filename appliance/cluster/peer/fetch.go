@@ -58,7 +58,7 @@ func sizeIn(resp *http.Response, d digest.Digest, offset int64) (int64, error) {
 		want = fmt.Sprintf("bytes %d-%d/%s", offset, size-1, strconv.FormatInt(size, 10))
 	}
 	if got != want {
-		return 0, fmt.Errorf("%w: range %.100q, want %q", ErrAnswer, got, want)
+		return 0, fmt.Errorf("%w: range %.100q, expected %q", ErrAnswer, got, want)
 	}
 	return size, nil
 }

@@ -91,11 +91,11 @@ func (c call) do(ctx context.Context) ([]byte, error) {
 		return nil, newTable(c.known).failure(asked, resp)
 	}
 	if !trusted(resp) {
-		return nil, fmt.Errorf("%w: %s does not know it, so its answer was ignored", ErrSecretWrong, asked)
+		return nil, fmt.Errorf("%w: %s does not know it, so its response was ignored", ErrSecretWrong, asked)
 	}
 	b, err := io.ReadAll(io.LimitReader(resp.Body, admissionMax))
 	if err != nil {
-		return nil, fmt.Errorf("read answer: %w", err)
+		return nil, fmt.Errorf("read response: %w", err)
 	}
 	return b, nil
 }

@@ -55,7 +55,7 @@ func (h *handler) try(w http.ResponseWriter, r *http.Request) error {
 	}
 	var addresses []string
 	if err := json.Unmarshal(b, &addresses); err != nil || len(addresses) == 0 || len(addresses) > trialMax {
-		return fmt.Errorf("%w: want a list of 1 to %d addresses", ErrRequest, trialMax)
+		return fmt.Errorf("%w: expected a list of 1 to %d addresses", ErrRequest, trialMax)
 	}
 	return writeJSON(w, h.cfg.TryMember(r.Context(), identityOf(r).server, addresses, hostOf(r.RemoteAddr)))
 }

@@ -76,11 +76,11 @@ func ParseToken(text string) (Token, error) {
 	case parts[0] != tokenMark:
 		return Token{}, fmt.Errorf("%w: it does not begin with %s; perhaps it is from a newer version", ErrToken, tokenMark)
 	case !tokenID(t.ID):
-		return Token{}, fmt.Errorf("%w: its id is damaged; copy it again", ErrToken)
+		return Token{}, fmt.Errorf("%w: its id is corrupt; copy it again", ErrToken)
 	case len(t.Secret) != secretLen || strings.Trim(t.Secret, letters) != "":
-		return Token{}, fmt.Errorf("%w: its secret is damaged; copy it again", ErrToken)
+		return Token{}, fmt.Errorf("%w: its secret is corrupt; copy it again", ErrToken)
 	case err != nil || len(sum) != sha256.Size || t.CAHash != strings.ToLower(t.CAHash):
-		return Token{}, fmt.Errorf("%w: its hash is damaged; perhaps the end is missing", ErrToken)
+		return Token{}, fmt.Errorf("%w: its hash is corrupt; perhaps the end is missing", ErrToken)
 	}
 	return t, nil
 }

@@ -18,12 +18,12 @@ import (
 )
 
 // ErrReadOnly is the reason for refused changes while the data directory is on a read-only file system.
-var ErrReadOnly = fmt.Errorf("the data directory cannot be written, pulls go on: check the disk, make its file system "+
-	"writable, and restart: %w", unix.EROFS)
+var ErrReadOnly = fmt.Errorf("the data directory cannot be written, pulls continue: check the disk, "+
+	"make its file system writable, and restart: %w", unix.EROFS)
 
 // errNoRoom is the reason for refused changes while the disk is too full to open the metadata on it.
-var errNoRoom = errors.New("the disk of the data directory was too full to start on it, pulls go on: delete other " +
-	"files or enlarge the disk, and the registry continues by itself")
+var errNoRoom = errors.New("the disk of the data directory was too full to start on it, pulls continue: " +
+	"delete other files or enlarge the disk, and the registry continues automatically")
 
 const (
 	// copiedFileMax is the size of the largest file that is copied from the top of a data directory. Larger files belong

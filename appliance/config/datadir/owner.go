@@ -50,8 +50,8 @@ func (e *OwnerError) Start() string {
 
 // Error implements error.
 func (e *OwnerError) Error() string {
-	return fmt.Sprintf("data directory %s belongs to the user %s, who could not read what root writes there: start the "+
-		"registry with %s, or give the data to root for good with %s",
+	return fmt.Sprintf("data directory %s belongs to the user %s, who could not read what root writes there: "+
+		"start the registry with %s, or give the data to root permanently with %s",
 		e.Dir, e.User(), e.Start(), plain.Command(append([]string{"chown", "-R", "root:"}, trees(e.Dir)...)...))
 }
 

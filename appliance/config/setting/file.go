@@ -91,12 +91,13 @@ func (f file) mapping(n *yaml.Node) {
 	}
 	if n.Kind != yaml.MappingNode {
 		if !f.stray(n) {
-			f.mistake(f.at(n), "", "want lines of the form \"key: value\"")
+			f.mistake(f.at(n), "", "expected lines of the form \"key: value\"")
 		}
 		return
 	}
 	if len(n.Content) > 2*keysMax {
-		f.mistake(f.at(n), "", fmt.Sprintf("there are more keys than the limit of %d: that is no configuration", keysMax))
+		f.mistake(f.at(n), "", fmt.Sprintf("there are more keys than the limit of %d: "+
+			"this is not a configuration file", keysMax))
 		return
 	}
 	for i := 0; i < len(n.Content); i += 2 {
@@ -147,7 +148,7 @@ func wordsOf(s Setting, n *yaml.Node) ([]string, error) {
 		return []string{word}, err
 	}
 	if n.Kind != yaml.SequenceNode {
-		return nil, errors.New("want a list, as in [a, b]")
+		return nil, errors.New("expected a list, such as [a, b]")
 	}
 	words := make([]string, len(n.Content))
 	for i, e := range n.Content {
@@ -162,11 +163,11 @@ func wordsOf(s Setting, n *yaml.Node) ([]string, error) {
 func word(n *yaml.Node) (string, error) {
 	switch {
 	case n.Kind == yaml.SequenceNode:
-		return "", errors.New("want one value, not a list")
+		return "", errors.New("expected one value, not a list")
 	case n.Kind == yaml.MappingNode && len(n.Content) > 0 && n.Content[0].Kind == yaml.SequenceNode:
 		return "", errors.New(`put an address with brackets in straight quotes, as in "[::]:5000"`)
 	case n.Kind != yaml.ScalarNode:
-		return "", errors.New("want one value, not keys below it")
+		return "", errors.New("expected one value, not keys below it")
 	case n.Value == "" && n.Style == yaml.TaggedStyle && !strings.HasPrefix(n.Tag, "!!"):
 		return "", errors.New("! has a special meaning at the beginning of a value; put the value in straight quotes")
 	case n.Tag == "!!null":

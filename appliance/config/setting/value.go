@@ -38,7 +38,7 @@ type Value interface {
 	restore(words []string)
 }
 
-var errNotOne = errors.New("want one value")
+var errNotOne = errors.New("expected one value")
 
 type scalar[T any] struct {
 	at      *T
@@ -89,7 +89,7 @@ func Choice[T ~string](at *T, words ...T) Value {
 			if slices.Contains(words, T(s)) {
 				return T(s), nil
 			}
-			return "", fmt.Errorf("%q: want %s", s, or(words))
+			return "", fmt.Errorf("%q: expected %s", s, or(words))
 		},
 		format: func(x T) string { return string(x) },
 	}
@@ -117,7 +117,7 @@ func OnOff(at *bool) Value {
 		parse: func(s string) (bool, error) {
 			b, err := strconv.ParseBool(s)
 			if err != nil {
-				return false, fmt.Errorf("%q: want true or false", s)
+				return false, fmt.Errorf("%q: expected true or false", s)
 			}
 			return b, nil
 		},
@@ -163,7 +163,7 @@ func number[T int | uint64](at *T, low, high uint64, want string) Value {
 		parse: func(s string) (T, error) {
 			n, err := strconv.ParseUint(s, 10, 63)
 			if err != nil || n < low || n > high {
-				return 0, fmt.Errorf("%q: want %s", s, want)
+				return 0, fmt.Errorf("%q: expected %s", s, want)
 			}
 			return T(n), nil
 		},

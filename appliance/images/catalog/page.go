@@ -54,7 +54,7 @@ func after(f api.Filter) (r rank, err error) {
 	}
 	value, name, ok := strings.Cut(f.Continue, "/")
 	if r.value, err = strconv.ParseInt(value, 10, 64); err != nil || !ok || name == "" {
-		return r, fmt.Errorf("%w: continue is %.100q; want the text of the page before", api.ErrInvalid, f.Continue)
+		return r, fmt.Errorf("%w: continue is %.100q; expected the value from the previous page", api.ErrInvalid, f.Continue)
 	}
 	r.name = name
 	return r, nil

@@ -19,7 +19,7 @@ const shortMin = 6
 func (c *Catalog) expand(ctx context.Context, repo meta.RepoName, short string) (d digest.Digest, err error) {
 	hash := strings.TrimPrefix(short, digest.SHA256.String()+":")
 	if len(hash) < shortMin || strings.Trim(hash, "0123456789abcdef") != "" {
-		return "", fmt.Errorf("%w: digest %.100q: want sha256: and 64 characters, or the beginning of them",
+		return "", fmt.Errorf("%w: digest %.100q: expected sha256: and 64 characters, or a prefix of them",
 			api.ErrInvalid, short)
 	}
 	done, err := c.scan(ctx)

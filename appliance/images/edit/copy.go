@@ -28,9 +28,9 @@ func (e *Editor) CopyImage(r *http.Request, q api.CopyRequest) (i api.CopiedImag
 	case err != nil:
 		return i, err
 	case source.whole():
-		return i, fmt.Errorf("%w: image %s: want REPOSITORY:TAG or REPOSITORY@DIGEST", api.ErrInvalid, source.text)
+		return i, fmt.Errorf("%w: image %s: expected REPOSITORY:TAG or REPOSITORY@DIGEST", api.ErrInvalid, source.text)
 	case target.digest != "":
-		return i, fmt.Errorf("%w: image %s: want REPOSITORY or REPOSITORY:TAG", api.ErrInvalid, target.text)
+		return i, fmt.Errorf("%w: image %s: expected REPOSITORY or REPOSITORY:TAG", api.ErrInvalid, target.text)
 	case target.tag == "":
 		target.tag = source.tag
 	}
@@ -174,7 +174,7 @@ func (c *copying) link(d digest.Digest) error {
 func (e *Editor) RevertTag(r *http.Request, q api.RevertRequest) (i api.CopiedImage, err error) {
 	s, err := parseOne(q.Image)
 	if err == nil && s.tag == "" {
-		err = fmt.Errorf("%w: image %s: want REPOSITORY:TAG", api.ErrInvalid, q.Image)
+		err = fmt.Errorf("%w: image %s: expected REPOSITORY:TAG", api.ErrInvalid, q.Image)
 	}
 	repo, t := meta.RepoName(s.repo), meta.Tag(s.tag)
 	if err == nil {

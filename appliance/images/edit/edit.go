@@ -93,7 +93,7 @@ func (e *Editor) sees(r *http.Request, repo meta.RepoName) bool {
 // ready returns an error if images cannot be changed now. A dry run also works while the registry is read-only.
 func (e *Editor) ready(ctx context.Context, dryRun bool) error {
 	if !dryRun && e.ReadOnly() {
-		return fmt.Errorf("%w: the registry is read-only until an administrator ends it", api.ErrConflict)
+		return fmt.Errorf("%w: the registry is read-only until an administrator turns read-only mode off", api.ErrConflict)
 	}
 	return e.Confirm(ctx)
 }

@@ -53,7 +53,7 @@ func parse(text string) (s selection, err error) {
 	case badRepo != nil && isPattern(s.repo):
 		return s, fmt.Errorf("%w: %w", api.ErrInvalid, badRepo)
 	case badRepo != nil:
-		return s, fmt.Errorf("%w: image %s: want REPOSITORY, REPOSITORY:TAG or REPOSITORY@DIGEST", api.ErrInvalid, text)
+		return s, fmt.Errorf("%w: image %s: expected REPOSITORY, REPOSITORY:TAG or REPOSITORY@DIGEST", api.ErrInvalid, text)
 	case s.tag != "" && badTag != nil:
 		return s, fmt.Errorf("%w: image %s: %w", api.ErrInvalid, text, badTag)
 	case s.tag != "" && s.digest != "":

@@ -141,7 +141,7 @@ func TestAFolderOfArchives(t *testing.T) {
 	if got := len(a.Repositories()); got != 2 {
 		t.Errorf("found %d repositories, want 2", got)
 	}
-	want := map[string]string{"pointer.tar": "Git LFS", "other.zip": "zip archive", "cut.tar": "ends too soon"}
+	want := map[string]string{"pointer.tar": "Git LFS", "other.zip": "zip archive", "cut.tar": "is truncated"}
 	for _, r := range a.Flaws() {
 		name := filepath.Base(r.Name)
 		if want[name] == "" || !strings.Contains(r.Why, want[name]) {
@@ -174,9 +174,9 @@ func TestWhatIsNoArchiveIsCalledByItsName(t *testing.T) {
 		"Salted__" + long:                              "encrypted with openssl",
 		"age-encryption.org/v1\n" + long:               "encrypted with age",
 		"-----BEGIN PGP MESSAGE-----\n":                "encrypted with PGP",
-		long:                                           "damaged at its beginning, or encrypted",
-		string(whole[:len(whole)/2]):                   "ends too soon",
-		string(z.Bytes()[:z.Len()/2]):                  "ends too soon",
+		long:                                           "corrupt at its beginning, or encrypted",
+		string(whole[:len(whole)/2]):                   "is truncated",
+		string(z.Bytes()[:z.Len()/2]):                  "is truncated",
 	} {
 		file := filepath.Join(t.TempDir(), "file.tar")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

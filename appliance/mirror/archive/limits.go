@@ -112,7 +112,7 @@ func decodeList(name string, text []byte, v any) error {
 	}
 	var shape *json.UnmarshalTypeError
 	if err := json.Unmarshal(text, v); errors.As(err, &shape) && shape.Field == "" {
-		return otherError{fmt.Errorf("%s is no list of images", name)}
+		return otherError{fmt.Errorf("%s is not a list of images", name)}
 	} else if err != nil {
 		return fmt.Errorf("read %s: %w", name, err)
 	}

@@ -129,7 +129,7 @@ func TestRowsOfADatabaseDoNotShareTheirBytes(t *testing.T) {
 	copy(db[600:], "\x82\x2c\x01\x01") // the size, the ID, and a header without values
 	dir := t.TempDir()
 	write(t, dir, "quay.db", string(db))
-	if got := complaints(dir); !strings.Contains(got, "the database is damaged") {
+	if got := complaints(dir); !strings.Contains(got, "the database is corrupt") {
 		t.Error(got)
 	}
 }

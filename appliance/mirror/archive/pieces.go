@@ -160,10 +160,10 @@ func explain(err error, parts []*file) error {
 	var no unknownError
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF) && cut:
-		return fmt.Errorf("the archive ends too soon: %s is missing, or a piece is incomplete; copy the pieces again (%w)",
+		return fmt.Errorf("the archive is truncated: %s is missing, or a piece is incomplete; copy the pieces again (%w)",
 			c.name(c.number(c.mark)+1), err)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return fmt.Errorf("the archive ends too soon, because a copy or download was interrupted: copy it again (%w)", err)
+		return fmt.Errorf("the archive is truncated because a copy or download was interrupted: copy it again (%w)", err)
 	case errors.As(err, &no), errors.Is(err, plain.ErrLimit), err == nil:
 		return err
 	}

@@ -135,7 +135,7 @@ func TestAnArchiveIsSearchedLikeADirectory(t *testing.T) {
 func TestEachWrappingGivesTheReason(t *testing.T) {
 	a := string(saved(t, "r.example/a:1"))
 	for want, files := range map[string][]string{
-		"ends too soon":             {"a.tar", a, "cut.tar", a[:len(a)/2]},
+		"is truncated":              {"a.tar", a, "cut.tar", a[:len(a)/2]},
 		"a.tar.01 is missing":       {"a.tar.00", a[:999], "a.tar.02", a[1999:]},
 		"this is a bundle":          {"disk/bundle.json", "{}", "disk/part-0001.tar", a},
 		"read index.json":           append(inLayout(t, "", image(t)), "index.json", `{"manifests":[`, "a.tar", a),

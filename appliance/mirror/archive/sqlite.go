@@ -21,7 +21,7 @@ const (
 )
 
 // errSQLite is returned if the database does not follow the format.
-var errSQLite = errors.New("the database is damaged; copy it again")
+var errSQLite = errors.New("the database is corrupt; copy it again")
 
 // A database is a SQLite file. It is read table by table, without SQL (https://sqlite.org/fileformat.html). No other
 // process may write to the file meanwhile. A database is not safe for concurrent use.

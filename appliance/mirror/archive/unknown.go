@@ -108,8 +108,8 @@ func identify(head []byte) unknownError {
 		{"qfi\xfb", "the disk of a virtual machine, qcow2", "registries have no such images"},
 		{"\x7felf", "a program", ""},
 		{"version https://git-lfs.github.com/", "a pointer of Git LFS", "git lfs pull brings the file itself"},
-		{"<!doctype html", "an HTML page", "the server gave no archive, perhaps an error or a login; " + again},
-		{"<html", "an HTML page", "the server gave no archive, perhaps an error or a login; " + again},
+		{"<!doctype html", "an HTML page", "the server gave no archive, perhaps an error or a login page; " + again},
+		{"<html", "an HTML page", "the server gave no archive, perhaps an error or a login page; " + again},
 		{"<?xml", "an XML text", "the server gave no archive, perhaps an error; " + again},
 		{"<", "a text in XML or HTML", "the server gave no archive, perhaps an error; " + again},
 		{"-----begin pgp message", "encrypted with PGP", "decrypt it with gpg -o FILE -d, and load that"},
@@ -136,7 +136,7 @@ func identify(head []byte) unknownError {
 		}
 	}
 	return unknownError{
-		what: "in an unknown format, damaged at its beginning, or encrypted",
+		what: "in an unknown format, corrupt at its beginning, or encrypted",
 		help: "run file on it, or " + again,
 	}
 }

@@ -73,7 +73,7 @@ func (s *span) Read(p []byte) (int, error) {
 	n, err := s.file.Read(p[:min(int64(len(p)), s.end-s.at, s.left)])
 	s.at, s.left = s.at+int64(n), s.left-int64(n)
 	if errors.Is(err, io.EOF) {
-		err = fmt.Errorf("%s ends too soon: %w", s.file.Name(), io.ErrUnexpectedEOF)
+		err = fmt.Errorf("%s is truncated: %w", s.file.Name(), io.ErrUnexpectedEOF)
 	}
 	if s.left == 0 {
 		err = errors.Join(err, s.Close())

@@ -164,7 +164,7 @@ func (b *Bundle) damage(blob Blob) error {
 	if first != last {
 		names = fmt.Sprintf("%s to %s", names, partName(int(last)))
 	}
-	return fmt.Errorf("blob %s is damaged, in %s: skerry bundle verify %s tells which parts to copy again",
+	return fmt.Errorf("blob %s is corrupt, in %s: skerry bundle verify %s tells which parts to copy again",
 		blob.Digest, names, plain.Command(b.dir))
 }
 
@@ -193,7 +193,7 @@ func (s *section) Read(p []byte) (int, error) {
 	n, err := s.file.ReadAt(p[:min(int64(len(p)), s.end-s.at, s.partSize-inPart)], inPart)
 	s.at += int64(n)
 	if errors.Is(err, io.EOF) && n == 0 {
-		return 0, fmt.Errorf("%s ends too soon: %w", s.file.Name(), io.ErrUnexpectedEOF)
+		return 0, fmt.Errorf("%s is truncated: %w", s.file.Name(), io.ErrUnexpectedEOF)
 	}
 	if errors.Is(err, io.EOF) {
 		err = nil

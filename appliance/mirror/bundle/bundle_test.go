@@ -201,7 +201,7 @@ func TestABundleSaysWhatIsWrongWithIt(t *testing.T) {
 	}
 	r, err := bundle.Loader{To: far.target()}.Load(t.Context(), b)
 	if err != nil || len(r.Damaged) != 1 || r.Damaged[0].Name != "a:1" ||
-		!strings.Contains(r.Damaged[0].Why, "damaged, in part-0001.tar to part-0004.tar") {
+		!strings.Contains(r.Damaged[0].Why, "corrupt, in part-0001.tar to part-0004.tar") {
 		t.Errorf("loaded: %v %v", r.Damaged, err)
 	}
 	far.do(http.MethodHead, "/v2/a/manifests/1", "", "", http.StatusNotFound)
@@ -252,7 +252,7 @@ func TestBundleOfACacheWhoseUpstreamIsAway(t *testing.T) {
 	load(t, dir, far)
 	far.holds("a", "1", cached)
 	_, err := near.creator().Create(t.Context(), t.TempDir(), request("a:2"))
-	if err == nil || err.Error() != "image a:2: it is not in this registry, and its upstream does not answer" {
+	if err == nil || err.Error() != "image a:2: it is not in this registry, and its upstream is unreachable" {
 		t.Errorf("an image that is not in the cache: %v", err)
 	}
 }

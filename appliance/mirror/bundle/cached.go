@@ -14,7 +14,7 @@ import (
 // images does not wait for the upstream. A request for a blob that is not in the cache still waits.
 type OrCached struct{ http.RoundTripper }
 
-var errAway = errors.New("it is not in this registry, and its upstream does not answer")
+var errAway = errors.New("it is not in this registry, and its upstream is unreachable")
 
 // RoundTrip implements [http.RoundTripper].
 func (t OrCached) RoundTrip(r *http.Request) (*http.Response, error) {

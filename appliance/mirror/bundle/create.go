@@ -139,7 +139,7 @@ func (c Creator) resume(dir string, q Request) (*state, error) {
 	text, err := os.ReadFile(filepath.Join(dir, stateName))
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, done := readIndex(dir, nil); done == nil {
-			return nil, fmt.Errorf("there is a complete bundle in %s already: name another directory, or remove that one", dir)
+			return nil, fmt.Errorf("there is already a complete bundle in %s: choose another directory, or remove that one", dir)
 		}
 		return nil, err
 	}

@@ -50,7 +50,7 @@ func (o *loading) blame(b Blob, count *tally, err error) error {
 	if b.Size == 0 {
 		return flawError{fmt.Errorf("blob %s is empty%s", b.Digest, where)}
 	}
-	return flawError{fmt.Errorf("blob %s has other bytes than its digest says%s", b.Digest, where)}
+	return flawError{fmt.Errorf("blob %s does not match its digest%s", b.Digest, where)}
 }
 
 // read reads the manifests of a repository. It leaves out the manifests that cannot be loaded, and reports them as
@@ -98,7 +98,7 @@ func checkName(repository, tag string) error {
 			"and single . _ - / between them; save the image under another name", repository)
 	}
 	if _, err := meta.ParseTag(tag); err != nil && tag != "" {
-		return fmt.Errorf("%.300q is no valid tag", tag)
+		return fmt.Errorf("%.300q is not a valid tag", tag)
 	}
 	return nil
 }

@@ -93,7 +93,7 @@ func TestDamagedImagesStayOutAlone(t *testing.T) {
 	}
 	want := map[string]string{
 		"lost:1": lost.blobs[0].Digest.String() + " is missing",
-		"bent:1": bent.blobs[0].Digest.String() + " has other bytes",
+		"bent:1": bent.blobs[0].Digest.String() + " does not match its digest",
 		"gone:1": "unexpected EOF",
 		"half:1": "it comes without linux/amd64: blob " + half.blobs[0].Digest.String(),
 		"none:1": "linux/amd64: blob " + none.blobs[0].Digest.String() + " is missing",

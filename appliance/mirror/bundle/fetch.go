@@ -133,7 +133,7 @@ func (r Registries) streamSome(
 	return n, nil
 }
 
-var errStalled = errors.New("the connection stalled: no byte came for too long")
+var errStalled = errors.New("the connection stalled: no data arrived for too long")
 
 // source returns the repository from which to fetch a blob: the first repository with a manifest that refers to the
 // blob. It reads the manifests from the archive.

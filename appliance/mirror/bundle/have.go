@@ -190,9 +190,9 @@ func ReadHave(file string, trusted Keys) (h Have, b Base, err error) {
 		return h, b, err
 	}
 	if err := plain.UnmarshalJSON(text, &h); errors.As(err, new(*plain.Typo)) {
-		return h, b, fmt.Errorf("%s is no list that skerry bundle have wrote: %w", file, err)
+		return h, b, fmt.Errorf("%s is not a list that skerry bundle have wrote: %w", file, err)
 	} else if err != nil || h.Version != version {
-		return h, b, fmt.Errorf("%s is no list that skerry bundle have wrote, or one of another version", file)
+		return h, b, fmt.Errorf("%s is not a list that skerry bundle have wrote, or one of another version", file)
 	}
 	return h, Base{Created: h.Created, Digest: digest.FromBytes(text)}, nil
 }

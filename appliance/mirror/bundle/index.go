@@ -155,10 +155,10 @@ func readIndex(dir string, trusted Keys) (x Index, err error) {
 		return x, err
 	}
 	if bytes.Count(text, []byte(",")) > len(text)/entryBytesMin {
-		return x, fmt.Errorf("%s is damaged: copy it again: it has empty entries", filepath.Join(dir, IndexName))
+		return x, fmt.Errorf("%s is corrupt: copy it again: it has empty entries", filepath.Join(dir, IndexName))
 	}
 	if err := json.Unmarshal(text, &x); err != nil {
-		return x, fmt.Errorf("%s is damaged: copy it again: %w", filepath.Join(dir, IndexName), err)
+		return x, fmt.Errorf("%s is corrupt: copy it again: %w", filepath.Join(dir, IndexName), err)
 	}
 	if x.Version != version {
 		return x, fmt.Errorf("%s has format %d, and this program knows %d: use the version that wrote it, or a newer one",

@@ -56,11 +56,11 @@ func ParseKey(text []byte) (crypto.Signer, error) {
 			if signer, is := key.(crypto.Signer); is {
 				return signer, nil
 			}
-			return nil, fmt.Errorf("the key is a %T: want one of ECDSA, Ed25519 or RSA", key)
+			return nil, fmt.Errorf("the key is a %T: expected one of ECDSA, Ed25519 or RSA", key)
 		case "PUBLIC KEY":
 			return nil, errors.New("this is a public key, but signing needs the private key")
 		}
-		return nil, fmt.Errorf("the file has an %s: want an unencrypted PRIVATE KEY, as skerry bundle key writes it",
+		return nil, fmt.Errorf("the file has an %s: expected an unencrypted PRIVATE KEY, as skerry bundle key writes it",
 			block.Type)
 	}
 	return nil, errors.New("the file has no PEM data")
@@ -112,7 +112,7 @@ func ParseKeys(text []byte) (keys Keys, err error) {
 		case "CERTIFICATE":
 			key, err = x509.ParseCertificate(block.Bytes)
 		default:
-			err = fmt.Errorf("the file has a %s: want the public key of the signer or the certificate of a CA", block.Type)
+			err = fmt.Errorf("the file has a %s: expected the public key of the signer or the certificate of a CA", block.Type)
 		}
 		if err != nil {
 			return nil, err

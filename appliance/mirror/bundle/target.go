@@ -257,7 +257,7 @@ type RefusedError struct {
 
 // Error implements error.
 func (e *RefusedError) Error() string {
-	return fmt.Sprintf("%s: the registry answered %d %s", e.Doing, e.Status, e.Words)
+	return fmt.Sprintf("%s: the registry returned %d %s", e.Doing, e.Status, e.Words)
 }
 
 func refusal(doing string, answer *http.Response) error {

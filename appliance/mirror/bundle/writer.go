@@ -155,7 +155,7 @@ func (w *writer) entry(ctx context.Context, e *entry) error {
 		}
 	}
 	if got := digest.NewDigest(e.digest.Algorithm(), sum); got != e.digest {
-		return &damaged{e, fmt.Errorf("%s has other bytes than its name says, which are %s", e.name, got)}
+		return &damaged{e, fmt.Errorf("%s does not match the digest in its name; its digest is %s", e.name, got)}
 	}
 	return w.fixed(e, make([]byte, e.padding()))
 }
@@ -172,7 +172,7 @@ func (w *writer) fixed(e *entry, text []byte) error {
 			return err
 		}
 		if !bytes.Equal(p[:n], text[:n]) {
-			return &damaged{e, fmt.Errorf("the archive is damaged at %s", e.name)}
+			return &damaged{e, fmt.Errorf("the archive is corrupt at %s", e.name)}
 		}
 		text = text[n:]
 	}

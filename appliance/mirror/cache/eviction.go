@@ -21,7 +21,7 @@ import (
 
 // errNothingToEvict is returned if the disks are too full, and everything on them must stay.
 var errNothingToEvict = errors.New("nothing more can be evicted: the rest was pushed or imported, " +
-	"is mirrored or in use, was pulled in the last minute, or its upstream is offline or does not answer")
+	"is mirrored or in use, was pulled in the last minute, or its upstream is offline or is unreachable")
 
 // An eviction frees space on some nodes, once. One goroutine uses it; mu guards what concurrent questions to upstreams
 // share.

@@ -49,7 +49,7 @@ func (c *Cache) StandsFor(repository string) (meta.RepoName, error) {
 	}
 	repo, err := meta.ParseRepoName(remote.Place(host) + "/" + path)
 	if err != nil {
-		return "", fmt.Errorf("%s is no name for a repository here; name another repository for the image: %w",
+		return "", fmt.Errorf("%s is not a valid repository name here; choose another repository for the image: %w",
 			repository, err)
 	}
 	return repo, nil

@@ -129,7 +129,7 @@ func (w *walker) walk(ctx context.Context, prefix string, dirs []string) error {
 		case e.mode.IsRegular():
 			w.add(name, e)
 		case !e.mode.IsDir():
-			w.skip(name, "it is no regular file")
+			w.skip(name, "it is not a regular file")
 		default:
 			if err := w.walk(ctx, name+"/", append(dirs, e.path)); err != nil {
 				return err

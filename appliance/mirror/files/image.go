@@ -34,7 +34,7 @@ func (i Image) Extract(ctx context.Context, paths []string) (s *Selection, err e
 	}
 	if s, err = i.extract(ctx, temp, paths); err != nil {
 		if errors.Is(err, syscall.ENOSPC) {
-			err = fmt.Errorf("%w; set TMPDIR to a directory with more room", err)
+			err = fmt.Errorf("%w; set TMPDIR to a directory with more free space", err)
 		}
 		return nil, errors.Join(fmt.Errorf("image %s: %w", i.Name, err), os.RemoveAll(temp))
 	}

@@ -52,7 +52,7 @@ func (b *blocked) addName(text string) error {
 		err = naming.CheckScope(n.repository)
 	}
 	if err != nil || strings.ContainsAny(path+n.tag, "*?") || n.tag != "" && naming.CheckTags(n.tag) != nil {
-		return fmt.Errorf("%.300q can match no image: want one repository or image, such as quay.io/team/app:v1", text)
+		return fmt.Errorf("%.300q can match no image: expected one repository or image, such as quay.io/team/app:v1", text)
 	}
 	if b.names == nil {
 		b.names = map[name]int{}

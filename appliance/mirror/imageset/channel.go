@@ -76,7 +76,7 @@ func (c channelWanted) constraints() (*semver.Constraints, error) {
 func parseBound(text string) (*semver.Version, error) {
 	v, err := semver.NewVersion(text)
 	if err != nil {
-		return nil, fmt.Errorf("%.100q is no version: write minVersion and maxVersion like 1.2.3", text)
+		return nil, fmt.Errorf("%.100q is not a version: write minVersion and maxVersion like 1.2.3", text)
 	}
 	return v, nil
 }

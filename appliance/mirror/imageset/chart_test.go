@@ -82,7 +82,7 @@ func TestAChartSaysWhatItLeavesOpen(t *testing.T) {
 	for entry, want := range map[string]string{
 		"values: {}":             "chart app: helm template shows no image",
 		"values: {fail: true}":   "chart app: execution error at (app/templates/a.yaml:1:24): choose a size",
-		"imagePaths: ['{.a[}']":  "chart app: imagePaths: \"{.a[}\": want a JSONPath",
+		"imagePaths: ['{.a[}']":  "chart app: imagePaths: \"{.a[}\": expected a JSONPath",
 		"valuesFiles: [no.yaml]": "chart app: open no.yaml",
 	} {
 		if _, err := imagesOf(t, app+entry+"}]}", nil); err == nil || !strings.Contains(err.Error(), want) {

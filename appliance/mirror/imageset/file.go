@@ -81,7 +81,7 @@ func Parse(text []byte) (*File, error) {
 	case len(parts) > 0 && strings.HasSuffix(parts[0].Place, "]"):
 		return itemsIn(parts)
 	case len(parts) != 1:
-		return nil, fmt.Errorf("there are %d documents in it: want one", len(parts))
+		return nil, fmt.Errorf("there are %d documents in it: expected one", len(parts))
 	}
 	return parseDocument(parts[0].Text, strange)
 }
@@ -110,8 +110,8 @@ func parseDocument(text []byte, strange error) (*File, error) {
 		}
 		return f, nil
 	}
-	return nil, fmt.Errorf("it is a %s of %s: want images: with a list, one image in each line, manifests, or an "+
-		"ImageSetConfiguration of mirror.openshift.io", head.Kind, head.APIVersion)
+	return nil, fmt.Errorf("it is a %s of %s: expected images: with a list, one image in each line, manifests, "+
+		"or an ImageSetConfiguration of mirror.openshift.io", head.Kind, head.APIVersion)
 }
 
 var errTooMany = plain.Limitf("it is over the limit of %d images; make several bundles, or use patterns for tags, "+

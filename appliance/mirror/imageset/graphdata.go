@@ -86,7 +86,7 @@ func (u *supplier) loadData(ctx context.Context) (err error) {
 		u.archive, err = plain.ReadBytes(from, payload.GraphDataBytesMax)
 	default:
 		if u.archive, err = u.dataOfImage(ctx, strings.TrimPrefix(from, "docker://")); err != nil {
-			err = fmt.Errorf("it is no file and no URL with https://, and as an image it cannot be read: %w", err)
+			err = fmt.Errorf("it is neither a file nor an https:// URL, and cannot be read as an image: %w", err)
 		}
 	}
 	if err == nil && u.data == nil {

@@ -21,7 +21,7 @@ func namesIn(text []byte) (*File, error) {
 			continue
 		}
 		if !alone || strings.HasSuffix(name, ":") || strings.ContainsRune("{[-.%", rune(name[0])) {
-			return f, fmt.Errorf("line %d: %.300q: want the name of one image", number, bytes.TrimSpace(line))
+			return f, fmt.Errorf("line %d: %.300q: expected the name of one image", number, bytes.TrimSpace(line))
 		}
 		if err := f.addName(name); err != nil {
 			return f, fmt.Errorf("line %d: %w", number, err)
@@ -50,7 +50,7 @@ func itemsIn(items []resource.Part) (*File, error) {
 	for _, item := range items {
 		var name string
 		if json.Unmarshal(item.Text, &name) != nil {
-			return nil, fmt.Errorf("%s: %.300s: want the name of one image", item.Place, item.Text)
+			return nil, fmt.Errorf("%s: %.300s: expected the name of one image", item.Place, item.Text)
 		}
 		if err := f.addName(name); err != nil {
 			return nil, fmt.Errorf("%s: %w", item.Place, err)
@@ -63,7 +63,7 @@ func itemsIn(items []resource.Part) (*File, error) {
 func (f *File) addName(name string) error {
 	source, _, mapped := strings.Cut(name, "=")
 	if mapped && !strings.ContainsAny(source, "/:") {
-		return fmt.Errorf("%.300q: want the name of one image, or SOURCE=TARGET", name)
+		return fmt.Errorf("%.300q: expected the name of one image, or SOURCE=TARGET", name)
 	}
 	image, err := remote.Clean(source)
 	if err != nil {

@@ -45,7 +45,7 @@ func (m *manifests) lookAt(paths []string) error {
 	for _, text := range paths {
 		p := jsonpath.New("").AllowMissingKeys(true)
 		if err := p.Parse(text); err != nil || !strings.Contains(text, "{") {
-			return fmt.Errorf("imagePaths: %.300q: want a JSONPath, such as {.spec.runner.name}", text)
+			return fmt.Errorf("imagePaths: %.300q: expected a JSONPath, such as {.spec.runner.name}", text)
 		}
 		m.paths = append(m.paths, imagePath{text: text, path: p})
 	}

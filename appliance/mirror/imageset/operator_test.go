@@ -139,9 +139,9 @@ func TestOperatorsInARange(t *testing.T) {
 		{"equal bounds take all builds", builds, between("1.0.0", "1.0.0"), "1.0.0+1 1.0.0+2", ""},
 		{"or the named build", builds, between("1.0.0+2", "1.0.0+2"), "1.0.0+2", ""},
 		{"an unknown version", "", between("1.0.1", "1.0.1"), "", "no version 1.0.1: its bundles are 1.0.0, 1.1.0"},
-		{"a bound is a version", "", between("latest", ""), "", `"latest" is no version`},
+		{"a bound is a version", "", between("latest", ""), "", `"latest" is not a version`},
 		{"a number would lose its zero", "", packageA("maxVersion: 1.10"), "", "maxVersion"},
-		{"a bound is no expression", "", between("", "1.0.0 || 2"), "", "is no version"},
+		{"a bound is no expression", "", between("", "1.0.0 || 2"), "", "is not a version"},
 		{
 			"the range of a package holds for named channels", "",
 			packageA("minVersion: 1.1.5, channels: [{name: stable}]"), "1.1.5 1.2.0", "",

@@ -221,7 +221,7 @@ func (u *supplier) releases(
 		for _, r := range one.Releases {
 			repository, _, d, err := remote.Cut(r.Payload)
 			if err != nil || d == "" {
-				return nil, fmt.Errorf("%s: the update service names the image %.200q for %s: want an image with a digest",
+				return nil, fmt.Errorf("%s: the update service names the image %.200q for %s: expected an image with a digest",
 					one.Name, r.Payload, r.Version)
 			}
 			version, _, _ := strings.Cut(r.Version, "+") // a tag cannot have this sign

@@ -122,10 +122,10 @@ func TestReleasesOfAFile(t *testing.T) {
 		"architectures: [amd64], platforms: [{architecture: amd64}]": "both architectures and platforms",
 
 		"channels: [{name: a}, {name: a}]": "a is named twice",
-		"channels: [{name: busy}]":         `/graph: it answered 503 Service Unavailable: "come back later`,
-		"channels: [{name: page}]":         "its answer is not an update graph",
+		"channels: [{name: busy}]":         `/graph: it returned 503 Service Unavailable: "come back later`,
+		"channels: [{name: page}]":         "its response is not an update graph",
 		"channels: [{name: large}]":        "its answer is over the limit of 8 MiB",
-		"channels: [{name: tagged}]":       "want an image with a digest",
+		"channels: [{name: tagged}]":       "expected an image with a digest",
 	} {
 		if got := releasesOf(t, platform, u); !strings.Contains(got, want) || strings.Contains(got, "secret") {
 			t.Errorf("%s\ngot  %s\nwant %s", platform, got, want)

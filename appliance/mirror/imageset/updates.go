@@ -93,7 +93,7 @@ func (u *supplier) graph(
 	}
 	g, err := release.ParseGraph(text)
 	if err != nil {
-		return nil, fmt.Errorf("update service %s: its answer is not an update graph: %w; %s", public(at), err, remedy)
+		return nil, fmt.Errorf("update service %s: its response is not an update graph: %w; %s", public(at), err, remedy)
 	}
 	return g, nil
 }
@@ -117,7 +117,7 @@ type statusError struct {
 
 // Error implements error.
 func (e *statusError) Error() string {
-	return fmt.Sprintf("it answered %d %s: %.200q", e.status, http.StatusText(e.status), e.text)
+	return fmt.Sprintf("it returned %d %s: %.200q", e.status, http.StatusText(e.status), e.text)
 }
 
 // get returns the answer of a service. It repeats the request after temporary failures.

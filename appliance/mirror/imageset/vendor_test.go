@@ -141,7 +141,7 @@ func TestBadSourcesOfGraphData(t *testing.T) {
 		"/media/none.tar.gz":               "no such file",
 		"none":                             "no such file",
 		t.TempDir():                        "it has no graph data",
-		"v.test/api/graph":                 "it is no file and no URL with https://",
+		"v.test/api/graph":                 "it is neither a file nor an https://",
 		"r.test/ocp:4.20.1-x86_64":         "it has no graph data",
 	} {
 		o.updates.URL = source

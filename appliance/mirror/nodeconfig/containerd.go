@@ -11,11 +11,11 @@ import (
 const ContainerdDir = "/etc/containerd/certs.d"
 
 // shown warns that containerd sends the pull secret for an upstream to the mirror too.
-const shown = "containerd shows a pod's pull secret for another registry to this one as well, where it is a failed " +
-	"login: such pods pull past it, unless everybody may pull its caches"
+const shown = "containerd also sends a pod's pull secret for another registry to this one, " +
+	"where authentication fails: such pods bypass this registry unless its caches are public"
 
 // podLogins says where containerd gets its logins.
-const podLogins = "logins are the pull secrets of pods, or come from the kubelet's credential provider"
+const podLogins = "credentials come from the pull secrets of pods, or from the kubelet's credential provider"
 
 // containerd returns the plan for containerd, which reads one directory for each registry and a default directory.
 // https://github.com/containerd/containerd/blob/main/docs/hosts.md

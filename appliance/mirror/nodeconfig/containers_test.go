@@ -43,14 +43,16 @@ func TestAllDirectoriesOfPodmanCount(t *testing.T) {
 		"our name with precedence":    {[]string{etc + "registries.rootful.conf.d/skerry.conf", ""}, "instead of", true},
 		"our name without precedence": {[]string{usr + "registries.conf.d/skerry.conf", table}, "", false},
 		"our CA is hidden":            {[]string{etc + "certs.rootful.d/a.example:5000/client.key", ""}, "instead of", true},
-		"the vendor's policy":         {[]string{usr + "policy.json", cosign}, usr + "policy.json wants signatures", false},
-		"only one policy":             {[]string{usr + "policy.json", cosign, etc + "policy.json", "{}"}, "", false},
+		"the vendor's policy": {
+			[]string{usr + "policy.json", cosign}, usr + "policy.json requires signatures", false,
+		},
+		"only one policy": {[]string{usr + "policy.json", cosign, etc + "policy.json", "{}"}, "", false},
 		"the vendor's attachments": {
 			[]string{etc + "policy.json", cosign, usr + "registries.d/a.yaml", attach}, "", false,
 		},
 		"attachments that are masked": {
 			[]string{etc + "policy.json", cosign, usr + "registries.d/a.yaml", attach, etc + "registries.d/a.yaml", ""},
-			"wants signatures", false,
+			"requires signatures", false,
 		},
 	} {
 		n := newNode(t)

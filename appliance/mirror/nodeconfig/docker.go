@@ -27,24 +27,26 @@ func (s Site) docker() Plan {
 		Notes: []string{
 			"docker's classic image store can mirror docker.io only; other registries need the store of containerd " +
 				`(docker info says "driver-type: io.containerd.snapshotter.v1"), or names that begin with ` + s.Endpoints[0].Host,
-			"logins are made by docker login " + plain.Command(s.Endpoints[0].Host),
+			"to store credentials, run docker login " + plain.Command(s.Endpoints[0].Host),
 		},
 	}
 	at := slices.IndexFunc(s.Upstreams, func(u Upstream) bool { return u.Registry == hub })
 	switch {
 	case s.Named && at < 0:
 	case s.HubClosed:
-		p.Notes = append(p.Notes, "no mirror is written for docker's classic image store: docker shows a mirror no "+
-			"login for it, and images of docker.io need one here. Let everybody pull them, and run this again: "+
-			"skerry role grant system:image-puller --group system:unauthenticated --on "+plain.Command(s.Hub()))
+		p.Notes = append(p.Notes, "no mirror is written for docker's classic image store: "+
+			"docker sends no credentials for a mirror, and docker.io images require them here. Make the images public, "+
+			"and run this again: skerry role grant system:image-puller --group "+
+			"system:unauthenticated --on "+plain.Command(s.Hub()))
 	default:
 		text, _ := json.MarshalIndent(daemon, "", "  ") // encoding strings cannot fail
 		p.Files = append(p.Files, File{Path: "/etc/docker/daemon.json", Content: append(text, '\n')})
-		p.Notes = append(p.Notes, "a docker that is logged in to Docker Hub shows the mirror that login, which is refused: "+
-			"it then pulls from Docker Hub")
+		p.Notes = append(p.Notes, "if docker is logged in to Docker Hub, it sends those credentials to the mirror, "+
+			"which rejects them: docker then pulls from Docker Hub")
 		if at < 0 || !s.Upstreams[at].Offline && !s.Upstreams[at].ShortNames {
-			p.Notes = append(p.Notes, "docker asks a mirror for an image without the name of its registry, so of docker.io "+
-				"only official images, as nginx, are fetched through, unless the Upstream has shortNames: true")
+			p.Notes = append(p.Notes, "docker asks a mirror for an image without the name of its registry, "+
+				"so of docker.io only official images, such as nginx, are fetched through, "+
+				"unless the Upstream has shortNames: true")
 		}
 	}
 	return p

@@ -203,7 +203,7 @@ func (m Machine) job(r Runtime, f File) (job, error) {
 		case marked && ours == nil && bytes.Equal(have, f.Content):
 			j.base = nil // this package wrote the file, but the records are lost
 		case marked && j.base != nil && !bytes.HasPrefix(j.base, []byte(Mark)):
-			err = fmt.Errorf("%s is not of skerry's making, and stays as it is: move it away first", f.Path)
+			err = fmt.Errorf("%s was not written by skerry and is left unchanged: move it away first", f.Path)
 		}
 	}
 	return j, err

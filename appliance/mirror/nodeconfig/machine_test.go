@@ -178,7 +178,7 @@ func TestOthersFilesAreNotReplaced(t *testing.T) {
 	n.write(daemonJSON, "{broken")
 	before := n.etc()
 	_, err := n.Install(threeNodes().Plan(nodeconfig.Containerd), nil)
-	if err == nil || !strings.Contains(err.Error(), "not of skerry's making") {
+	if err == nil || !strings.Contains(err.Error(), "not written by skerry") {
 		t.Errorf("another's hosts.toml: %v", err)
 	}
 	_, err = n.Install(threeNodes().Plan(nodeconfig.Docker), nil)

@@ -46,7 +46,7 @@ func (s Site) openshift() Plan {
 		Runtime: OpenShift,
 		Notes: []string{
 			"without the ImageTagMirrorSet, images are pulled through the registry by digest only, and nothing is drained",
-			"logins are in the cluster's pull secret: secret/pull-secret in openshift-config",
+			"credentials are in the cluster's pull secret: secret/pull-secret in openshift-config",
 		},
 	}
 	if s.CA != nil {

@@ -44,14 +44,14 @@ func (s Site) rancher(r Runtime) Plan {
 	}
 	p := Plan{
 		Runtime: r,
-		Notes:   []string{"logins are in the same file, under configs, or in the pull secrets of pods", shown},
+		Notes:   []string{"credentials are in the same file, under configs, or in the pull secrets of pods", shown},
 	}
 	if len(doc.Configs) > 0 {
 		p.Files = append(p.Files, File{Path: ca, Content: s.CA})
 	}
 	if slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return u.Offline }) {
-		p.Notes = append(p.Notes, "upstreams that are offline are asked all the same for what the registry has not, "+
-			"unless "+string(r)+" is started with --disable-default-registry-endpoint")
+		p.Notes = append(p.Notes, "offline upstreams are still contacted for images that the registry "+
+			"lacks, unless "+string(r)+" is started with --disable-default-registry-endpoint")
 	}
 	p.Files = append(p.Files, File{Path: path.Join(dir, "registries.yaml"), Content: encode(doc)})
 	return p

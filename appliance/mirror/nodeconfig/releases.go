@@ -128,7 +128,7 @@ func (s Site) installConfig() Plan {
 	}
 	p := Plan{Runtime: InstallConfig, Notes: []string{
 		"install-config.yaml may have each field only once: if it has one of these already, merge them by hand",
-		"add a login for " + s.Endpoints[0].Host + " to pullSecret",
+		"add credentials for " + s.Endpoints[0].Host + " to pullSecret",
 		"after the installation, apply the output of skerry node-config openshift for all other images",
 	}}
 	if s.Endpoints[0].Plain {

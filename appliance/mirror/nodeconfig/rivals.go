@@ -34,7 +34,8 @@ func (m Machine) Rivals(r Runtime) (notes []string, lost bool) {
 
 // passedBy returns the note for a registry that has its own settings. The runtime does not merge them with the default.
 func passedBy(file, registry string) string {
-	return fmt.Sprintf("%s has settings for %s alone: those count, its images do not come through here", file, registry)
+	return fmt.Sprintf("%s has settings for %s alone: they take precedence, "+
+		"so its images bypass this registry", file, registry)
 }
 
 // ownHosts returns a note for each host directory that was not installed by this package and overrides its default.
@@ -80,8 +81,8 @@ func (m Machine) ownMirrors(r Runtime, file string) (notes []string) {
 		switch {
 		case through:
 		case len(mirror.Rewrite) > 0 && (every || own.Endpoint != nil):
-			notes = append(notes, fmt.Sprintf("%s has a rewrite for %q, which K3s would apply to this registry, too: %s do not "+
-				"come through here. Take the rewrite away, and run this command again", file, registry, images))
+			notes = append(notes, fmt.Sprintf("%s has a rewrite for %q, which K3s would also apply to this registry: "+
+				"%s bypass this registry. Remove the rewrite, and run this command again", file, registry, images))
 		case every:
 			notes = append(notes, passedBy(file, registry))
 		}

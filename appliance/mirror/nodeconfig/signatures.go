@@ -56,13 +56,14 @@ func (v view) unsigned() (notes []string) {
 			continue
 		}
 		if p.wants("signedBy", registry) {
-			notes = append(notes, fmt.Sprintf("%s wants GPG signatures for images of %s. podman does not find them "+
-				"for images that come through a mirror, and refuses these: name the other registries by --upstream",
+			notes = append(notes, fmt.Sprintf("%s requires GPG signatures for images of %s. "+
+				"podman does not find them for images that come through a mirror, and rejects these: "+
+				"name the other registries by --upstream",
 				file, registry))
 		}
 		if len(lines) > 0 && p.wants("sigstoreSigned", registry) {
-			notes = append(notes, fmt.Sprintf("%s wants signatures for images of %s. podman looks for them here "+
-				"only if a file in %s says so: docker: {%s}",
+			notes = append(notes, fmt.Sprintf("%s requires signatures for images of %s. "+
+				"podman looks for them here only if a file in %s says so: docker: {%s}",
 				file, registry, filepath.Join(v.root, adminDir, "registries.d"), strings.Join(lines, ", ")))
 		}
 	}

@@ -120,18 +120,18 @@ func (r Runtime) Effect() string {
 		return "nothing restarts: containerd reads its files at each pull"
 	case Podman:
 		return "nothing restarts: podman, buildah and skopeo read their files each time, " +
-			"CRI-O when it is told to (systemctl reload crio)"
+			"CRI-O on reload (systemctl reload crio)"
 	case Docker:
-		return "nothing restarts: docker reads daemon.json when it is told to (systemctl reload docker)"
+		return "nothing restarts: docker reads daemon.json on reload (systemctl reload docker)"
 	case K3s, RKE2:
 		units := "k3s, or k3s-agent"
 		if r == RKE2 {
 			units = "rke2-server, or rke2-agent"
 		}
-		return "restart " + string(r) + " on each machine (systemctl restart " + units + "): its pods go on; " +
-			"the API server of a machine that has one is away for some seconds"
+		return "restart " + string(r) + " on each machine (systemctl restart " + units + "): its pods keep running; " +
+			"an API server on the machine is unavailable for a few seconds"
 	case K0s:
-		return "k0s restarts its containerd by itself when a file in " + k0sDir + " changes: containers go on"
+		return "k0s restarts its containerd automatically when a file in " + k0sDir + " changes: containers keep running"
 	case Talos:
 		return "no machine reboots: Talos applies mirrors and certificates while it runs"
 	case OpenShift:

@@ -53,7 +53,7 @@ func (s Site) talos() Plan {
 		Notes: []string{
 			"this is for Talos 1.12 and newer: save it, and run talosctl patch machineconfig --patch @FILE",
 			"a registry that has a mirror of its own in the machine configuration does not use the mirror \"*\"",
-			"logins are in a RegistryAuthConfig, or in the pull secrets of pods", shown,
+			"credentials are in a RegistryAuthConfig, or in the pull secrets of pods", shown,
 		},
 	}
 }

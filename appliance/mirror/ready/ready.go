@@ -73,7 +73,7 @@ func (c *Checker) Ready(ctx context.Context, v api.Viewer, q api.ReadyRequest) (
 		k.answer.Places = map[string]string{}
 	}
 	if c.Confirm(ctx) != nil {
-		k.note("this node cannot reach a majority of the nodes, so its answer may be out of date")
+		k.note("this node cannot reach a quorum, so its response may be out of date")
 	}
 	err := k.run(ctx, q, cluster, releases)
 	k.answer.Ready = len(k.answer.Missing)+len(k.answer.Problems) == 0

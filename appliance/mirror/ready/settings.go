@@ -115,7 +115,7 @@ func (k *check) checkLogin(ctx context.Context, host string, repos []meta.RepoNa
 		if principals[login] == nil {
 			who, err := k.logIn(ctx, host, login)
 			if err != nil {
-				k.problem("the login for %s in %s fails: %v; replace it", host, secret, err)
+				k.problem("the credentials for %s in %s fail: %v; replace them", host, secret, err)
 				return
 			}
 			principals[login] = who
@@ -127,9 +127,9 @@ func (k *check) checkLogin(ctx context.Context, host string, repos []meta.RepoNa
 	switch {
 	case len(denied) == 0:
 	case len(principals) == 1 && principals[remote.Login{}] != nil:
-		k.problem("%s has no login for %s: make one with skerry token create, and add it", secret, host)
+		k.problem("%s has no credentials for %s: create a token with skerry token create, and add it", secret, host)
 	default:
-		k.problem("the login for %s in %s may not pull %s: give it the role with skerry role grant", host, secret,
+		k.problem("the credentials for %s in %s may not pull %s: grant the role with skerry role grant", host, secret,
 			few(denied))
 	}
 }

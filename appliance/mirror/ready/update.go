@@ -126,7 +126,7 @@ func (k *check) checkAlone(ctx context.Context, version string) error {
 	if len(here) == 0 {
 		here = []string{defaultArchitecture}
 	}
-	k.note("no OpenShift cluster tells its version, so the releases on the way are not checked")
+	k.note("no OpenShift cluster reports its version, so the releases on the way are not checked")
 	for _, architecture := range here {
 		k.checkKnown(version, architecture)
 		w := wantVersions(k.channelOf("", version, architecture), version, version, architecture)

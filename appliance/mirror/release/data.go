@@ -142,7 +142,7 @@ func (p *dataParser) block(file string, text []byte) error {
 		return fmt.Errorf("to: %w", err)
 	}
 	if doc.From == "" {
-		return errors.New("from is missing: want a regular expression, such as .*")
+		return errors.New("from is missing: expected a regular expression, such as .*")
 	}
 	b := &block{file: file}
 	if len(doc.MatchingRules) > 0 {

@@ -29,7 +29,7 @@ const (
 )
 
 // ErrNoData is the error for an archive or a directory without graph data.
-var ErrNoData = errors.New("it has no graph data: want the folders channels and blocked-edges")
+var ErrNoData = errors.New("it has no graph data: expected the folders channels and blocked-edges")
 
 // dataFiles collects the files that may be graph data.
 type dataFiles struct {

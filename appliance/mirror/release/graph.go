@@ -167,7 +167,7 @@ const versionBytesMax = 100
 func checkVersion(text string) error {
 	short, _, _ := strings.Cut(text, "+")
 	if len(text) > versionBytesMax || semver.Canonical("v"+text) != "v"+short {
-		return fmt.Errorf("%.100q is not a version: want three numbers, such as 4.20.3", text)
+		return fmt.Errorf("%.100q is not a version: expected three numbers, such as 4.20.3", text)
 	}
 	return nil
 }

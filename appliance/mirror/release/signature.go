@@ -38,7 +38,7 @@ func ParseKeys(armored ...string) (k Keys, err error) {
 	for _, text := range armored {
 		blocks := strings.Split(text, keyBegins)[1:]
 		if len(blocks) == 0 {
-			return Keys{}, errors.New("it is not a public GPG key: want a text that begins with " + keyBegins)
+			return Keys{}, errors.New("it is not a public GPG key: expected a text that begins with " + keyBegins)
 		}
 		for _, block := range blocks {
 			ring, err := openpgp.ReadArmoredKeyRing(strings.NewReader(keyBegins + block))

@@ -232,7 +232,7 @@ func parseQuestion(r *http.Request) (question, error) {
 	}
 	invalid := func(name, value, example string) error {
 		return &failure{http.StatusBadRequest, "invalid_params", fmt.Sprintf(
-			"invalid client parameters: %s %.100q: want a name such as %s", name, value, example)}
+			"invalid client parameters: %s %.100q: expected a name such as %s", name, value, example)}
 	}
 	switch {
 	case !values.Has("channel"):

@@ -63,7 +63,7 @@ func (p *payload) mediaType(sent string) (string, error) {
 	// The type becomes the Content-Type of answers. Browsers do not run types that begin with application/, and manifests
 	// have no others.
 	if !strings.HasPrefix(sent, "application/") || strings.ContainsFunc(sent, notInType) || len(sent) > 255 {
-		return "", invalid("%.300q is no media type of a manifest", sent)
+		return "", invalid("%.300q is not a media type of a manifest", sent)
 	}
 	return sent, nil
 }

@@ -38,8 +38,8 @@ func (b *Budget) Tags(text string) (*regexp.Regexp, error) {
 func (b *Budget) CheckTags(text string) error {
 	tree, err := b.parse(text)
 	if err == nil && !canMatch(tree, tagCharacters[:len(tagCharacters)-2], tagCharacters, tagMax) {
-		err = fmt.Errorf("%.300q, or one of its alternatives, can match no tag: want an expression such as v[0-9]+; "+
-			"tags have only letters, digits and . _ -", text)
+		err = fmt.Errorf("%.300q, or one of its alternatives, can match no tag: "+
+			"expected an expression such as v[0-9]+; tags have only letters, digits and . _ -", text)
 	}
 	return err
 }
@@ -53,8 +53,8 @@ func (b *Budget) Images(text string) (*regexp.Regexp, error) {
 	}
 	const characters = tagCharacters + "/:@[]*?"
 	if !canMatch(tree, characters, characters, PatternBytesMax) {
-		return nil, fmt.Errorf("%.300q, or one of its alternatives, can match no image: want an expression such as "+
-			"quay.io/team/.*", text)
+		return nil, fmt.Errorf("%.300q, or one of its alternatives, can match no image: "+
+			"expected an expression such as quay.io/team/.*", text)
 	}
 	return regexp.Compile(text)
 }

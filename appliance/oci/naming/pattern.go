@@ -34,7 +34,7 @@ func example(pattern string) string {
 // checkLength returns an error if a pattern is too long.
 func checkLength(pattern string) error {
 	if len(pattern) > PatternBytesMax {
-		return fmt.Errorf("%.40q… has %d bytes: want a pattern of at most %d", pattern, len(pattern), PatternBytesMax)
+		return fmt.Errorf("%.40q… has %d bytes: expected a pattern of at most %d", pattern, len(pattern), PatternBytesMax)
 	}
 	return nil
 }
@@ -60,7 +60,7 @@ func CheckRepositories(pattern string) error {
 	if err := checkLength(pattern); err != nil || isPath(example(pattern)) {
 		return err
 	}
-	return fmt.Errorf("%q can match no repository: want one pattern in lower case, such as prod/*", pattern)
+	return fmt.Errorf("%q can match no repository: expected one pattern in lower case, such as prod/*", pattern)
 }
 
 // CheckTags returns an error if a pattern with * and ? can match no tag.
@@ -86,7 +86,7 @@ func checkTags(pattern, simple string) error {
 	if err := checkLength(pattern); err != nil || wholeTag.MatchString(example(simple)) {
 		return err
 	}
-	return fmt.Errorf("%q can match no tag: want one pattern, such as v*; tags have only letters, digits and . _ -",
+	return fmt.Errorf("%q can match no tag: expected one pattern, such as v*; tags have only letters, digits and . _ -",
 		pattern)
 }
 
@@ -107,7 +107,7 @@ func CheckHosts(pattern string) error {
 	if err := checkLength(pattern); err != nil || isAddress(example(pattern)) {
 		return err
 	}
-	return fmt.Errorf("%q can match no registry: want a host, which may have * and ?, and a port", pattern)
+	return fmt.Errorf("%q can match no registry: expected a host, which may have * and ?, and a port", pattern)
 }
 
 // CheckScope returns an error if no image can be in a scope. A scope is host[:port][/path], or *.domain for all hosts
@@ -120,7 +120,8 @@ func CheckScope(scope string) error {
 	domain, wild := strings.CutPrefix(host, "*.")
 	switch {
 	case !isAddress(domain) || wild && (below || strings.Contains(domain, ":")) || below && !isPath(rest):
-		return fmt.Errorf("%q can match no image: want host[:port][/path] or *.domain, without a / or * at the end", scope)
+		return fmt.Errorf("%q can match no image: expected host[:port][/path] or *.domain, "+
+			"without a / or * at the end", scope)
 	case below && !IsHost(host):
 		return fmt.Errorf("%q can match no image: begin with the registry, such as %s/%s", scope, Hub, scope)
 	}

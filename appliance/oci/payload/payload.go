@@ -22,7 +22,7 @@ const (
 )
 
 // ErrNoRelease is the error for an image that names no components.
-var ErrNoRelease = errors.New("it has no /" + References + ": it is no release image of OpenShift")
+var ErrNoRelease = errors.New("it has no /" + References + ": it is not an OpenShift release image")
 
 // Components returns the images that the file [References] names. It returns [plain.ErrLimit] for a file that is too
 // large.

@@ -15,7 +15,8 @@ import (
 const pauseMax = 3660 * 24 * 3600
 
 // ErrNoSite is returned by a registry that has joined no centre.
-var ErrNoSite = fmt.Errorf("%w: this registry is no site; run skerry site join, or give the name of one of its sites",
+var ErrNoSite = fmt.Errorf("%w: this registry is not a site; run skerry site join, "+
+	"or give the name of one of its sites",
 	meta.ErrNotFound)
 
 // Status is [api.SitesOperator.Centre]. It looks at the images, so it notices what a user has deleted just now.
@@ -49,7 +50,7 @@ func (a *Agent) Change(ctx context.Context, q api.CentreChange) (s api.CentreSta
 	case api.CentreLeave:
 		return a.leave(ctx)
 	default:
-		err = fmt.Errorf("%w: action %.50q: want join, pause, resume or leave", api.ErrInvalid, q.Action)
+		err = fmt.Errorf("%w: action %.50q: expected join, pause, resume or leave", api.ErrInvalid, q.Action)
 	}
 	if err != nil {
 		return s, err
@@ -59,7 +60,7 @@ func (a *Agent) Change(ctx context.Context, q api.CentreChange) (s api.CentreSta
 
 func (a *Agent) pause(ctx context.Context, q api.CentreChange) error {
 	if q.Seconds < 0 || q.Seconds > pauseMax {
-		return fmt.Errorf("%w: a pause of %d seconds: want at most ten years", api.ErrInvalid, q.Seconds)
+		return fmt.Errorf("%w: a pause of %d seconds: expected at most ten years", api.ErrInvalid, q.Seconds)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

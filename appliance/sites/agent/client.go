@@ -85,7 +85,7 @@ func (c *client) ask(ctx context.Context, path string, body any, limit time.Dura
 		return nil, fmt.Errorf("the centre does not answer: %w", err)
 	}
 	defer resp.Body.Close()
-	if answer, err = plain.ReadAll(resp.Body, "the answer of the centre", sites.RecordBytesMax); err != nil {
+	if answer, err = plain.ReadAll(resp.Body, "the response of the centre", sites.RecordBytesMax); err != nil {
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusOK {
@@ -158,7 +158,7 @@ func (a *Agent) exchange(ctx context.Context, p *pass) (s sites.State, docs map[
 		return s, nil, err
 	}
 	if err := json.Unmarshal(answer, &s); err != nil || s.State == "" || s.Epoch == "" {
-		return sites.State{}, nil, fmt.Errorf("the answer of %s is not that of a centre; check the proxies", p.login.URL)
+		return sites.State{}, nil, fmt.Errorf("the response of %s is not that of a centre; check the proxies", p.login.URL)
 	}
 	docs = sites.Documents{}
 	fetch := func(d digest.Digest) ([]byte, error) {

@@ -108,7 +108,7 @@ func (a *Agent) takeSigned(ctx context.Context, l *Login, q api.CentreDiskReques
 		return refusal{errors.New("the disk is of another centre, or its key was changed; " +
 			"run skerry site write at the centre of this site")}
 	case !bundle.SignedBy(q.CentreKey, q.State.Text, q.State.Signature) || json.Unmarshal(q.State.Text, &s) != nil:
-		return refusal{errors.New("the state is damaged or was changed, because its signature is wrong; " +
+		return refusal{errors.New("the state is corrupt or was changed, because its signature is wrong; " +
 			"run skerry site write at the centre again")}
 	case s.Wanted == nil || s.Site != l.Site: // its order is about another site, so take must not record it
 		return refusal{fmt.Errorf("the state is for another site, and this is %s; "+

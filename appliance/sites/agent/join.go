@@ -65,7 +65,7 @@ func (a *Agent) login(name string) (*Login, error) {
 		err = json.Unmarshal(doc, l)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the login for the centre: %w", err)
+		return nil, fmt.Errorf("read the credentials for the centre: %w", err)
 	}
 	return l, nil
 }
@@ -138,7 +138,7 @@ func (a *Agent) newLogin(ctx context.Context, token sites.Token) (*Login, error)
 		return nil, err
 	}
 	if now != nil && (now.Site != l.Site || now.CentreKey != l.CentreKey) {
-		return nil, fmt.Errorf("%w: this registry is the site %s already; run skerry site leave first",
+		return nil, fmt.Errorf("%w: this registry is already the site %s; run skerry site leave first",
 			api.ErrConflict, now.Site)
 	}
 	if now != nil && now.Token == l.Token {
@@ -166,7 +166,7 @@ func centreURL(address string, token sites.Token) (string, error) {
 	}
 	u, err := url.Parse(strings.TrimSuffix(address, "/"))
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || u.String() != u.Scheme+"://"+u.Host {
-		return "", errors.New("the address of the centre is invalid: want https://HOST[:PORT]")
+		return "", errors.New("the address of the centre is invalid: expected https://HOST[:PORT]")
 	}
 	local := u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
 	if u.Scheme == "http" && token.CA != (sites.Hash{}) && !local {

@@ -188,7 +188,7 @@ func (a *Agent) adopt(ctx context.Context, l *ledger, s sites.State, docs map[di
 			continue
 		}
 		if docs[r.Revision] == nil {
-			return fmt.Errorf("the list of images of the rollout %s has not come", r.Name)
+			return fmt.Errorf("the list of images of the rollout %s has not arrived", r.Name)
 		}
 		if _, err := sites.ParseRevision(r.Revision, docs[r.Revision]); err != nil {
 			return refusal{err}

@@ -50,11 +50,11 @@ func (d Disk) Present() error {
 	near, _ := fs.Glob(os.DirFS(string(d)), "*/"+keyName) // the pattern is valid
 	for _, file := range append(near, "../"+keyName) {
 		if d.has(file) {
-			return fmt.Errorf("%s is no disk of a centre; name the directory %s", d, filepath.Dir(d.path(file)))
+			return fmt.Errorf("%s is not a disk of a centre; name the directory %s", d, filepath.Dir(d.path(file)))
 		}
 	}
-	return fmt.Errorf("%s is no disk of a centre, because it has no %s; check that the disk is mounted, and name the "+
-		"directory that skerry site write has written", d, keyName)
+	return fmt.Errorf("%s is not a disk of a centre, because it has no %s; check that the disk is mounted, "+
+		"and name the directory that skerry site write has written", d, keyName)
 }
 
 // read returns the content of a file, or nil if there is none.

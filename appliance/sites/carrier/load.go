@@ -48,7 +48,7 @@ func (d Disk) load(
 	}
 	b, err := bundle.Open(string(d), nil)
 	if err != nil {
-		return r, fmt.Errorf("the disk is damaged, run skerry site write at the centre again: %w", err)
+		return r, fmt.Errorf("the disk is corrupt, run skerry site write at the centre again: %w", err)
 	}
 	s, full, err := fitting(ctx, b, room, missing)
 	if err != nil {
@@ -71,7 +71,7 @@ func (d Disk) load(
 		return r, fmt.Errorf("the disk leaves out a layer that this site has lost, and the next disk brings it: %s: %s",
 			r.Damaged[0].Name, r.Damaged[0].Why)
 	}
-	return r, fmt.Errorf("the disk is damaged, run skerry site write at the centre again: %s: %s",
+	return r, fmt.Errorf("the disk is corrupt, run skerry site write at the centre again: %s: %s",
 		r.Damaged[0].Name, r.Damaged[0].Why)
 }
 

@@ -188,15 +188,15 @@ func (c *Centre) Report(ctx context.Context, signed api.Signed) (got api.SiteRep
 func (c *Centre) authenticReport(ctx context.Context, signed api.Signed) (*sites.DiskReport, *site, error) {
 	r := new(sites.DiskReport)
 	if json.Unmarshal(signed.Text, r) != nil || !bundle.SignedBy(r.Join.PublicKey, signed.Text, signed.Signature) {
-		return nil, nil, fmt.Errorf("%w: the report is damaged or was changed, because its signature is wrong; "+
+		return nil, nil, fmt.Errorf("%w: the report is corrupt or was changed, because its signature is wrong; "+
 			"run skerry site read at the site again", api.ErrInvalid)
 	}
 	r.Trim()
 	_, err := c.Join(ctx, r.Join)
 	if errors.Is(err, api.ErrUnauthorized) {
 		c.refuse(r.Join.Site)
-		return nil, nil, fmt.Errorf("%w: this centre does not know the login of %.100q; if that is its site, run "+
-			"skerry site token --disk --replace, and join again", api.ErrInvalid, r.Join.Site)
+		return nil, nil, fmt.Errorf("%w: this centre does not know the credentials of %.100q; if that is its site, "+
+			"run skerry site token --disk --replace, and join again", api.ErrInvalid, r.Join.Site)
 	}
 	if err != nil {
 		return nil, nil, err

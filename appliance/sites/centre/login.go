@@ -36,7 +36,7 @@ type login struct {
 }
 
 var (
-	errLogin = fmt.Errorf("%w: the centre does not know this login; run skerry site token --replace there, "+
+	errLogin = fmt.Errorf("%w: the centre does not know these credentials; run skerry site token --replace there, "+
 		"and join again", api.ErrUnauthorized)
 	errToken = fmt.Errorf("%w: the token was used, was replaced or has expired; run skerry site token at the centre "+
 		"for a new one", api.ErrUnauthorized)
@@ -66,7 +66,8 @@ func (c *Centre) Token(ctx context.Context, q api.SiteTokenRequest) (t api.SiteT
 		return t, err
 	}
 	if before.SecretHash != "" && !q.Replace {
-		return t, fmt.Errorf("%w: the site %s has joined already; add --replace to end its login", api.ErrConflict, s.name)
+		return t, fmt.Errorf("%w: the site %s has already joined; "+
+			"add --replace to revoke its credentials", api.ErrConflict, s.name)
 	}
 	id, epoch, err := c.begin(ctx)
 	if err != nil {

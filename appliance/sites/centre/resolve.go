@@ -128,7 +128,7 @@ func (c *Centre) deleted(v *view, r *rollout) stall {
 	for _, i := range v.needed(r) {
 		if _, _, err := c.Meta.StatManifest(i.Repository, i.Digest); meta.Absent(err) {
 			return stall{api.StateDegraded, fmt.Sprintf("%s was deleted here, so sites cannot fetch it; "+
-				"run skerry undelete %[1]s, or skerry rollout resume %s to go on without it", i, r.Name)}
+				"run skerry undelete %[1]s, or skerry rollout resume %s to continue without it", i, r.Name)}
 		}
 	}
 	return stall{}
@@ -199,7 +199,7 @@ func (c *Centre) images(r *rollout) (all []sites.Image, err error) {
 		}
 	}
 	if len(names) > resource.RolloutImagesMax {
-		return nil, degraded("spec.images selects %d images: want at most %d; set newest, or split the rollout",
+		return nil, degraded("spec.images selects %d images: expected at most %d; set newest, or split the rollout",
 			len(names), resource.RolloutImagesMax)
 	}
 	known := make(map[sites.Ref]sites.Image, len(r.images))

@@ -114,7 +114,7 @@ func (c *Centre) Sites(ctx context.Context, q api.SitesQuery) ([]api.SiteStatus,
 		return q.State == "" || strings.EqualFold(state, strings.ReplaceAll(q.State, " ", ""))
 	}
 	if !slices.ContainsFunc(api.SiteStates(), asked) {
-		return nil, fmt.Errorf("%w: state %.100q: want %s", api.ErrInvalid, q.State, strings.Join(api.SiteStates(), ", "))
+		return nil, fmt.Errorf("%w: state %.100q: expected %s", api.ErrInvalid, q.State, strings.Join(api.SiteStates(), ", "))
 	}
 	t, err := c.table(ctx)
 	if err != nil {

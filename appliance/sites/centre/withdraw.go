@@ -53,7 +53,7 @@ func parseImage(text string) (w api.Withdrawal, err error) {
 		w.Tag, err = meta.ParseTag(tag)
 	}
 	if w.Digest = d; err != nil || tag == "" && d == "" {
-		return w, fmt.Errorf("%w: image %.300q: want REPOSITORY:TAG or REPOSITORY@DIGEST", api.ErrInvalid, text)
+		return w, fmt.Errorf("%w: image %.300q: expected REPOSITORY:TAG or REPOSITORY@DIGEST", api.ErrInvalid, text)
 	}
 	return w, nil
 }

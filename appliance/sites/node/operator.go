@@ -100,7 +100,7 @@ func (s *Sites) AnswerSite(ctx context.Context, q api.SiteCall) (doc []byte, err
 		}
 		result, err = s.AsCentre.Trust(asked, s.Anchors(asked.Host))
 	case sites.SiteOf(q.Secret) == "":
-		return nil, fmt.Errorf("%w: this operation needs the login of a site", api.ErrUnauthorized)
+		return nil, fmt.Errorf("%w: this operation needs site credentials", api.ErrUnauthorized)
 	case q.Operation == api.SiteRevision:
 		_ = s.Cluster.Confirm(ctx) // without a leader, this node answers from what it has
 		return s.AsCentre.Revision(q.Secret, digest.Digest(q.Name))

@@ -73,7 +73,7 @@ func (d *Dir) Add(ctx context.Context, fetch Fetch, keep int) (*Added, error) {
 		return nil, cmp.Or(ctx.Err(), explain(d.path, err))
 	}
 	if err := a.free(ctx); err != nil {
-		a.NotFreed = "old points are not removed: " + explain(d.path, err).Error()
+		a.NotFreed = "old snapshots are not removed: " + explain(d.path, err).Error()
 	}
 	return &a.Added, nil
 }
@@ -98,8 +98,8 @@ func (r *Report) lack(target string) string {
 	if len(r.Lacking) > 0 {
 		example = "of " + r.Lacking[0].Image
 	}
-	return fmt.Sprintf("point %d in %s lacks blobs that the registry cannot read, for example %s: run skerry scrub, and "+
-		"push the images again that skerry status lists", r.Point, target, example)
+	return fmt.Sprintf("snapshot %d in %s lacks blobs that the registry cannot read, for example %s: "+
+		"run skerry scrub, and push the images again that skerry status lists", r.Point, target, example)
 }
 
 // begin locks the directory, and reads what it has.
@@ -145,7 +145,7 @@ type brokenError struct{ cause error }
 
 // Error implements error.
 func (e brokenError) Error() string {
-	return "no point was added: " + cmp.Or(e.cause, io.ErrUnexpectedEOF).Error()
+	return "no snapshot was added: " + cmp.Or(e.cause, io.ErrUnexpectedEOF).Error()
 }
 
 // attempt fetches and stores a point. After an error it removes the incomplete point, which may fill the disk.
@@ -269,8 +269,8 @@ func (a *addition) blob(d digest.Digest, size int64, content io.Reader) error {
 // commit completes the new point, and gives it its number.
 func (a *addition) commit(ctx context.Context, tail archiveInfo) error {
 	if a.blobs == nil || len(a.good.lacks(a.blobs)) != len(tail.Damaged) {
-		return errors.New("blobs were damaged on their way from the registry: check the network and the memory, and " +
-			"repeat the backup")
+		return errors.New("blobs were corrupted in transit from the registry: check the network and the memory, " +
+			"and repeat the backup")
 	}
 	if err := a.verifyMetadata(); err != nil {
 		return err

@@ -128,7 +128,7 @@ func readMembers(ctx context.Context, tr *tar.Reader, visit func(*tar.Header) er
 }
 
 // errMember is returned for a member that an archive cannot have.
-var errMember = errors.New("unknown member: the archive is damaged, or a newer version wrote it")
+var errMember = errors.New("unknown member: the archive is corrupt, or a newer version wrote it")
 
 // blobOf returns the digest in the name of a member.
 func blobOf(name string) (digest.Digest, error) {
@@ -183,7 +183,7 @@ func (r *restorer) finish(tail archiveInfo) error {
 		r.report.Damaged = append(r.report.Damaged, d)
 	}
 	if r.report.Blobs != blobs || r.report.Bytes != bytes {
-		return fmt.Errorf("the archive should have %d blobs of %d bytes, but has %d of %d: it is damaged, use another one",
+		return fmt.Errorf("the archive should have %d blobs of %d bytes, but has %d of %d: it is corrupt, use another one",
 			r.report.Blobs, r.report.Bytes, blobs, bytes)
 	}
 	return nil

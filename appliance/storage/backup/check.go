@@ -76,7 +76,7 @@ func (d *Dir) Check(ctx context.Context, number int, log *slog.Logger) (all []Ve
 		all = append(all, v)
 	}
 	if err := d.markAll(seen); err != nil {
-		return all, fmt.Errorf("the next backup cannot know of the damaged blobs: %w", explain(d.path, err))
+		return all, fmt.Errorf("the next backup cannot know of the corrupt blobs: %w", explain(d.path, err))
 	}
 	return all, nil
 }

@@ -108,9 +108,9 @@ func TestADamagedPointFreesNothing(t *testing.T) {
 		ok(t, os.Truncate(filepath.Join(s.path, pointPath(2), name), 0))
 		d := must(OpenDir(s.path))
 		_, err := d.Restore(t.Context(), 0, filepath.Join(t.TempDir(), "data"), config.Storage{}, quiet())
-		wantError(t, err, "choose a point with --point")
+		wantError(t, err, "choose a snapshot with --point")
 		ok(t, d.Close())
-		if a := s.add(2, "c"); !strings.Contains(a.NotFreed, "point 2 is damaged") {
+		if a := s.add(2, "c"); !strings.Contains(a.NotFreed, "snapshot 2 is corrupt") {
 			t.Errorf("%s: added %+v", name, a)
 		}
 		s.want("abc", 1, 2, 3)
@@ -126,7 +126,7 @@ func TestBadDataMakesNoPoint(t *testing.T) {
 	wantError(t, err, "another registry")
 	s.id, s.garbled = "ours", "b"
 	_, err = s.try(1, "b")
-	wantError(t, err, "damaged on their way")
+	wantError(t, err, "corrupted in transit")
 	s.db = make([]byte, len(s.db))
 	_, err = s.try(1, "a")
 	wantError(t, err, "run skerry check")
@@ -137,7 +137,7 @@ func TestOnlyAPreparedDirectoryIsWritten(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.add(1, "a")
-	wantError(t, Init(t.Context(), s.path, Owner{}), "prepared already")
+	wantError(t, Init(t.Context(), s.path, Owner{}), "already initialized")
 	ok(t, os.Remove(filepath.Join(s.path, dirMark)))
 	ok(t, Init(t.Context(), s.path, Owner{}))
 	s.want("a", 1)

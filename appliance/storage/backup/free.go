@@ -65,7 +65,7 @@ func (a *addition) plan(ctx context.Context) (old []int, needed blobList, err er
 			return nil, nil, err
 		}
 		if err != nil {
-			return nil, nil, fmt.Errorf("point %d is damaged: check the disk, and run %s: %w", p.Number,
+			return nil, nil, fmt.Errorf("snapshot %d is corrupt: check the disk, and run %s: %w", p.Number,
 				plain.Command("rm", "-r", filepath.Join(a.path, pointPath(p.Number))), err)
 		}
 		complete, whole := !hasComplete && len(p.info.Damaged) == 0, !hasWhole && len(a.good.lacks(blobs)) == 0

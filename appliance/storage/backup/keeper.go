@@ -130,7 +130,7 @@ func (k *Keeper) BackupChanges(ctx context.Context, have io.Reader, w io.Writer)
 // that a mistake in a command is not a problem of the registry.
 func (k *Keeper) NoteBackup(ctx context.Context, n api.BackupNote, actor string) error {
 	if n.Target == "" || len(n.Target) > noteBytesMax || n.Seconds < 0 || n.Seconds > noteSecondsMax {
-		return fmt.Errorf("%w: want a target of at most %d bytes, and the seconds that the backup took",
+		return fmt.Errorf("%w: expected a target of at most %d bytes, and the seconds that the backup took",
 			api.ErrInvalid, noteBytesMax)
 	}
 	dir := k.cfg.Live.Now().Backup.Dir

@@ -15,7 +15,7 @@ import (
 type blobList map[digest.Digest]int64
 
 // errList is returned for text that is not a blobList.
-var errList = errors.New("want a line with digest and size for each blob")
+var errList = errors.New("expected a line with digest and size for each blob")
 
 // parseList reads the text of a list.
 func parseList(text io.Reader) (blobList, error) {

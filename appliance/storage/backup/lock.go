@@ -12,7 +12,7 @@ import (
 )
 
 // ErrBusy is returned if another process uses a backup directory in a way that excludes the caller.
-var ErrBusy = errors.New("another backup, check or restore uses the directory; try again when it has ended")
+var ErrBusy = errors.New("another backup, check or restore uses the directory; try again when it has finished")
 
 // lock locks the directory until Close or the end of the process, so that no lock is ever stale. A writer excludes all
 // others, and is rejected on a bare mount point. The lock must remain on the mark, because released versions lock it.

@@ -194,20 +194,20 @@ func (d *Dir) choose(number int) ([]Point, error) {
 		return nil, explain(d.path, err)
 	}
 	if len(points) == 0 {
-		return nil, fmt.Errorf("%s has no point yet: no backup into it has been completed", d.path)
+		return nil, fmt.Errorf("%s has no snapshot yet: no backup into it has been completed", d.path)
 	}
 	if number != 0 {
 		points = slices.DeleteFunc(points, func(p Point) bool { return p.Number != number })
 	}
 	if len(points) == 0 {
-		return nil, fmt.Errorf("%s has no point %d: %s", d.path, number, d.listThem())
+		return nil, fmt.Errorf("%s has no snapshot %d: %s", d.path, number, d.listThem())
 	}
 	return points, nil
 }
 
 // listThem returns the advice to choose a point.
 func (d *Dir) listThem() string {
-	return "run " + plain.Command("skerry", "backup", "--list", d.path) + ", and choose a point with --point"
+	return "run " + plain.Command("skerry", "backup", "--list", d.path) + ", and choose a snapshot with --point"
 }
 
 // Restore is [Restore] for a point. The number 0 means the newest point.
@@ -225,7 +225,7 @@ func (d *Dir) Restore(
 			return explain(d.path, err)
 		}
 		if err != nil {
-			return fmt.Errorf("point %d cannot be restored: %s: %w", p.Number, d.listThem(), err)
+			return fmt.Errorf("snapshot %d cannot be restored: %s: %w", p.Number, d.listThem(), err)
 		}
 		return d.copyBlobs(ctx, r, p, blobs, map[digest.Digest]bool{})
 	})

@@ -193,7 +193,7 @@ func (r *restorer) withDB(log *slog.Logger, use func(*meta.DB) error) (err error
 	}
 	path := filepath.Join(dir, archiveDB)
 	if _, err := os.Stat(path); err != nil {
-		return errors.New("the backup has no metadata: it is damaged, use another one")
+		return errors.New("the backup has no metadata: it is corrupt, use another one")
 	}
 	db, err := meta.OpenDB(meta.DBConfig{Dir: dir, Log: log})
 	if err != nil {

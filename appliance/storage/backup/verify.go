@@ -78,7 +78,7 @@ type scratchError struct{ cause error }
 
 // Error implements error.
 func (e scratchError) Error() string {
-	return "the check needs room for a copy of the metadata: name a directory on a local disk with TMPDIR: " +
+	return "the check needs space for a copy of the metadata: name a directory on a local disk with TMPDIR: " +
 		e.cause.Error()
 }
 

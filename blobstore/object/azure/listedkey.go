@@ -105,7 +105,7 @@ func (l *listedKey) connect(ctx context.Context) (driver.StorageDriver, error) {
 		return nil, err
 	}
 	if len(list.Keys) == 0 || list.Keys[0].Value == "" {
-		return nil, errors.New("the answer has no key")
+		return nil, errors.New("the response has no key")
 	}
 	cfg := l.cfg
 	cfg.Key = list.Keys[0].Value

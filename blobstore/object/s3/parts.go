@@ -199,7 +199,7 @@ func (u *upload) copyRange(ctx context.Context, i int, source *string, first, la
 		return err
 	}
 	if o.CopyPartResult == nil {
-		return errors.New("the answer to the copy of a part has no result")
+		return errors.New("the response to the copy of a part has no result")
 	}
 	u.parts[i] = types.CompletedPart{PartNumber: partNumber(i), ETag: o.CopyPartResult.ETag}
 	return nil

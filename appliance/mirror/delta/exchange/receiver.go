@@ -144,7 +144,7 @@ func (d *download) await(ctx context.Context, urgency int) (remote.DeltaAnswer, 
 // Rebuild implements [replicate.Delta].
 func (d *download) Rebuild(ctx context.Context, layer, received *blobstore.Upload, urgency int) error {
 	if d.request.Digest != "" && received.Check(d.request.Digest) != nil {
-		err := errors.New("the delta was damaged on its way")
+		err := errors.New("the delta was corrupted in transit")
 		if !d.resumed { // otherwise the first bytes may be those of another delta
 			d.failed(ctx, err)
 		}

@@ -67,7 +67,7 @@ func (q Request) renderValues(c *helm.Chart) (common.Values, error) {
 	if q.KubeVersion != "" {
 		v, err := common.ParseKubeVersion(q.KubeVersion)
 		if err != nil {
-			return nil, fmt.Errorf("kubeVersion %q: want a version of Kubernetes, such as 1.34.0", q.KubeVersion)
+			return nil, fmt.Errorf("kubeVersion %q: expected a version of Kubernetes, such as 1.34.0", q.KubeVersion)
 		}
 		cluster.KubeVersion = *v
 	}
