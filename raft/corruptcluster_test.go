@@ -58,6 +58,7 @@ func TestLeaderSendsASnapshotInsteadOfACorruptEntry(t *testing.T) {
 		propose(t, members[0].node, "release-1.0")
 		proposeMany(t, members[:2])
 		members[0].flip(t, "release-1.0")
+		<-time.After(2 * time.Second) // until each request with the intact entry has failed
 		members[2].restart(t)
 		sameLedgers(t, members)
 		if members[2].ledger.installed() == 0 {

@@ -63,7 +63,10 @@ func TestNodeStopsIfTheLeaderLacksAnAppliedEntry(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inFakeTime(t, func(t *testing.T) {
-				m, rest := forget(t, c.lost, c.later, func(cfg *raft.Config) { cfg.SnapshotThreshold = c.threshold })
+				m, rest := forget(t, c.lost, c.later, func(cfg *raft.Config) {
+					cfg.SnapshotThreshold = c.threshold
+					cfg.SegmentSize = 2 << 10 // raft-wal still reads the truncated entries of its last segment
+				})
 				<-time.After(time.Second) // until the others have compacted
 				m.restart(t)
 				wantDiverged(t, m)

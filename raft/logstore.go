@@ -35,7 +35,7 @@ type logStore struct {
 	log         *logger
 	grown       chan struct{} // receives a value when enough bytes were appended to truncate the log
 	grownBytes  int64
-	full        func(error)                // called with the cause when the disk is full, and with nil when it is not any more
+	full        func(error)                // called with the cause when the disk is full, and with nil afterwards
 	checkpoint  func() uint64              // returns the last entry that is durable in the state machine
 	suspect     chan struct{}              // receives a value when a read has failed
 	faults      func(*os.File) io.ReaderAt // Config.faults

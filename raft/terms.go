@@ -62,7 +62,7 @@ type termsTransport struct {
 	node *Node
 }
 
-// termsMagic precedes the termStarts in the field Peers. hashicorp/raft reads that field only in snapshots of version 0.
+// termsMagic precedes the termStarts in the field Peers. hashicorp/raft reads it only in snapshots of version 0.
 const termsMagic = "skterms1"
 
 // InstallSnapshot implements hraft.Transport.
