@@ -99,7 +99,7 @@ func dataDir(c *cli.Context) (string, error) {
 	conf, err := machine(c)
 	var mistakes setting.Mistakes
 	if err != nil && (!errors.As(err, &mistakes) || mistakes.About("data") || mistakes.About("")) {
-		return "", fmt.Errorf("find the data directory (--data names it): %w", err)
+		return "", fmt.Errorf("find the data directory (--data sets it): %w", err)
 	}
 	return conf.Values.Data, settings.CheckDataPath(conf.Values.Data)
 }
