@@ -28,6 +28,9 @@ import (
 // timeout is the time after which a node counts as hung.
 const timeout = time.Minute
 
+// notesSuffix names the directory in which a node notes the mount of its data directory.
+const notesSuffix = ".notes"
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -175,6 +178,7 @@ func (r *registry) addNode(t *testing.T) {
 		Listen: fmt.Sprintf("127.%d.%d.%d:25000", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250)),
 		Args:   []string{"--log-snapshot-entries", "20", "--log-trailing-entries", "5", "--log-snapshot-every", "100ms"},
 		Env: []string{
+			"XDG_STATE_HOME=" + data + notesSuffix,
 			"SKERRY_DATA=" + data, "SKERRY_NODE=" + name, "SKERRY_VOTE_AFTER=100ms", "SKERRY_LOG_SEGMENT_BYTES=1MiB",
 		},
 	})}
@@ -230,10 +234,10 @@ func (f fileState) readAt(offset, size int) []byte {
 	return b
 }
 
-// readDir reads a data directory, without the socket and the reserve, which has no content.
+// readDir reads a data directory, without the socket and the content of the reserve.
 func readDir(t *testing.T, dir string) (state dirState) {
 	read := func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || name == "skerry.sock" || name == "storage/reserve" {
+		if err != nil || name == "skerry.sock" {
 			return err
 		}
 		info, err := entry.Info()
@@ -241,10 +245,10 @@ func readDir(t *testing.T, dir string) (state dirState) {
 			return err
 		}
 		var content []byte
-		if !entry.IsDir() {
+		if !entry.IsDir() && name != "storage/reserve" {
 			content, err = os.ReadFile(filepath.Join(dir, name))
 		}
-		state[name] = fileState{info.Mode(), int64(len(content)), bytes.TrimRight(content, "\x00")}
+		state[name] = fileState{info.Mode(), max(info.Size(), int64(len(content))), bytes.TrimRight(content, "\x00")}
 		return err
 	}
 	await(t, "the files", func() error { // a running node renames files
@@ -257,6 +261,7 @@ func readDir(t *testing.T, dir string) (state dirState) {
 // restore replaces a data directory.
 func (s dirState) restore(t *testing.T, dir string) {
 	must(t, os.RemoveAll(dir))
+	must(t, os.RemoveAll(dir+notesSuffix))
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		file := s[name]
 		path := filepath.Join(dir, name)
