@@ -50,7 +50,7 @@ func TestAFifthJobMustWait(t *testing.T) {
 			as["admin"].follow("/console/upstreams/import", form)
 		}
 		for path, want := range map[string]string{
-			"/console/upstreams/import": `value="quay.io/a/b:1"`, "/console/upstreams/": "You must wait",
+			"/console/upstreams/import": `value="quay.io/a/b:1"`, "/console/upstreams/": "Try again later",
 		} {
 			status, page, _ := as["admin"].post(path, form)
 			if status != http.StatusTooManyRequests || !strings.Contains(page, want) {
