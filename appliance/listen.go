@@ -30,8 +30,8 @@ const (
 	headerBytesMax             = 64 << 10
 )
 
-// public returns the handler of the public address.
-func (a *Appliance) public() http.Handler {
+// publicHandler returns the handler of the public address.
+func (a *Appliance) publicHandler() http.Handler {
 	guard := api.Config{
 		Operator: a.operator(), Admit: a.access.Admits, View: a.access.Views, Audit: a.access.RecordControl, Log: a.log,
 		Changeable: a.server.UnderLeader,
@@ -83,9 +83,9 @@ func (a *Appliance) files() http.Handler {
 	return a.server.Files(a.registry, console.Sessions{Authority: a.access.Authority})
 }
 
-// local returns the handler of the local socket. A user who may open the socket administers the registry, and pulls and
-// pushes without a login.
-func (a *Appliance) local() http.Handler {
+// socketHandler returns the handler of the local socket. A user who may open the socket administers the registry, and
+// pulls and pushes without a login.
+func (a *Appliance) socketHandler() http.Handler {
 	control := api.Handler(api.Config{
 		Operator: a.operator(), Admit: access.AdmitLocal, View: access.ViewLocal, Audit: a.access.RecordLocal, Log: a.log,
 		Changeable: a.server.UnderLeader,
@@ -148,8 +148,8 @@ func (a *Appliance) listen(ctx context.Context) (err error) {
 // serve answers requests on all listeners until ctx ends. Then it returns when the running requests are done, or when
 // the drain timeout is over.
 func (a *Appliance) serve(ctx context.Context) error {
-	public := a.httpServer(a.server.Counted(a.public()))
-	local := a.httpServer(a.server.Guarded(a.local()))
+	public := a.httpServer(a.server.Counted(a.publicHandler()))
+	local := a.httpServer(a.server.Guarded(a.socketHandler()))
 	stopScrapers := a.serveScrapers()
 	g, ctx := errgroup.WithContext(ctx)
 	listeners, servers := []net.Listener{a.publicListener}, []*http.Server{public}

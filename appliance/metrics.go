@@ -108,7 +108,7 @@ func (a *Appliance) serveScrapers() (stop func() error) {
 	if a.metricsListener == nil {
 		return func() error { return nil }
 	}
-	srv, done := a.httpServer(a.scraped()), make(chan error, 1)
+	srv, done := a.httpServer(a.metricsHandler()), make(chan error, 1)
 	go func() { done <- srv.Serve(a.metricsListener) }() // ends with stop
 	return func() error {
 		err := srv.Close()
@@ -119,8 +119,8 @@ func (a *Appliance) serveScrapers() (stop func() error) {
 	}
 }
 
-// scraped returns the handler of the address for scrapers.
-func (a *Appliance) scraped() http.Handler {
+// metricsHandler returns the handler of the address for scrapers.
+func (a *Appliance) metricsHandler() http.Handler {
 	scrape := a.metrics.handler(a.log)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/metrics" {

@@ -17,7 +17,7 @@ import (
 // peerHandler returns the server that answers other nodes.
 func (a *Appliance) peerHandler() *http.Server {
 	return peer.Server(a.cfg.Traces.Handler(peer.Handler(peer.Config{
-		Agreement: a.cluster.Node, Confirm: a.cluster.Confirm, Status: a.peerStatus, Public: a.forwarded(),
+		Agreement: a.cluster.Node, Confirm: a.cluster.Confirm, Status: a.peerStatus, Public: a.forwardedHandler(),
 		Blob: a.storage.LocalBlob, RequestFetch: a.storage.Fetch, Accept: a.storage.Accept,
 		LockBlob: a.storage.LockBlob, Snapshot: a.cluster.SendSnapshot,
 		Renew: a.meta.RenewTouched, Sweep: a.gc.SweepSoon, Release: a.gc.Release,
@@ -46,10 +46,10 @@ func (a *Appliance) peerStatus(context.Context) peer.Status {
 	return status
 }
 
-// forwarded returns the handler for client requests that other nodes forward. It serves them as if the client had
-// connected to this node, with the address and the certificate of the client.
-func (a *Appliance) forwarded() http.Handler {
-	public := a.cfg.Traces.Handler(a.server.Counted(a.public()), server.Route)
+// forwardedHandler returns the handler for client requests that other nodes forward. It serves them as if the client
+// had connected to this node, with the address and the certificate of the client.
+func (a *Appliance) forwardedHandler() http.Handler {
+	public := a.cfg.Traces.Handler(a.server.Counted(a.publicHandler()), server.Route)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asker, ok := peer.ForwardedClientOf(r.Context())
 		if !ok {

@@ -220,7 +220,7 @@ func (s *Store) Stat(_ context.Context, d digest.Digest) (Info, error) {
 	if err != nil {
 		return Info{}, fmt.Errorf("stat blob %s: %w", d, s.readError(err))
 	}
-	return Info{Digest: d, Size: st.Size, Time: published(st)}, nil
+	return Info{Digest: d, Size: st.Size, Time: publishTime(st)}, nil
 }
 
 // Open opens a blob for reading. The caller must close it. The file stays readable if the blob is removed or
@@ -286,12 +286,12 @@ func (s *Store) readAll(b blobName, p []byte) error {
 // stat needs only one system call and creates no os.FileInfo.
 func (s *Store) stat(name string) (st unix.Stat_t, err error) {
 	name = s.os.path(name)
-	if err := uninterrupted(func() error { return unix.Lstat(name, &st) }); err != nil {
+	if err := retryOnEINTR(func() error { return unix.Lstat(name, &st) }); err != nil {
 		return st, &os.PathError{Op: "stat", Path: name, Err: err}
 	}
 	return st, nil
 }
 
-// published returns when the file was renamed to its digest, which is the last change of its inode. The last write
+// publishTime returns when the file was renamed to its digest, which is the last change of its inode. The last write
 // may have been days earlier.
-func published(st unix.Stat_t) time.Time { return time.Unix(st.Ctim.Unix()) }
+func publishTime(st unix.Stat_t) time.Time { return time.Unix(st.Ctim.Unix()) }

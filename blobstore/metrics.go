@@ -122,11 +122,11 @@ func (c gauges) Collect(to chan<- prometheus.Metric) {
 		gauge(c.inodesFree, float64(usage.Inodes-usage.Files))
 		gauge(c.reserve, float64(usage.Reserve))
 		for p := Normal; p <= Critical; p++ {
-			gauge(c.pressure, one(p == usage.State), p.String())
+			gauge(c.pressure, boolToFloat(p == usage.State), p.String())
 		}
 	}
 	usable := c.store.Err() == nil
-	if gauge(c.usable, one(usable)); !usable || errors.Is(err, stall.ErrTimeout) {
+	if gauge(c.usable, boolToFloat(usable)); !usable || errors.Is(err, stall.ErrTimeout) {
 		return
 	}
 	uploads := func() ([]string, error) { return c.store.names(uploadsDir) }
@@ -150,7 +150,7 @@ func (c gauges) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-func one(b bool) float64 {
+func boolToFloat(b bool) float64 {
 	if b {
 		return 1
 	}

@@ -24,7 +24,7 @@ type osDisk struct {
 
 // change calls do with a descriptor of the directory. It returns an [ErrDisk] if that is not the expected directory.
 func (d osDisk) change(do func(dir int) error) error {
-	return uninterrupted(func() error {
+	return retryOnEINTR(func() error {
 		fd, err := unix.Open(d.dir, unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 		if err != nil {
 			return err
@@ -120,7 +120,7 @@ func (d osDisk) openFD(name string, flags int) (fd int, err error) {
 		return err
 	}
 	if flags&unix.O_ACCMODE == unix.O_RDONLY {
-		err = uninterrupted(func() error { return openAt(unix.AT_FDCWD, d.path(name)) })
+		err = retryOnEINTR(func() error { return openAt(unix.AT_FDCWD, d.path(name)) })
 	} else {
 		err = d.change(func(dir int) error { return openAt(dir, name) })
 	}
@@ -137,7 +137,7 @@ func (d osDisk) read(name string, p []byte) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	err = uninterrupted(func() (err error) {
+	err = retryOnEINTR(func() (err error) {
 		n, err = unix.Pread(fd, p, 0)
 		return err
 	})
@@ -153,7 +153,7 @@ func (osDisk) allocate(f *os.File, off, n int64) error {
 	if !fits(int(f.Fd()), off+n) {
 		return &os.PathError{Op: "allocate", Path: f.Name(), Err: unix.ENOSPC}
 	}
-	err := uninterrupted(func() error {
+	err := retryOnEINTR(func() error {
 		return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, off, n)
 	})
 	if err == nil || errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.ENOSYS) {
@@ -185,7 +185,7 @@ func (osDisk) flush(f *os.File) {
 
 // sync makes the bytes and the size of f durable, but not its timestamps.
 func (osDisk) sync(f *os.File) error {
-	if err := uninterrupted(func() error { return unix.Fdatasync(int(f.Fd())) }); err != nil {
+	if err := retryOnEINTR(func() error { return unix.Fdatasync(int(f.Fd())) }); err != nil {
 		return &os.PathError{Op: "sync", Path: f.Name(), Err: err}
 	}
 	return nil
@@ -217,7 +217,7 @@ func (d osDisk) remove(name string) error {
 func (d osDisk) syncDir(name string) error {
 	return d.change(func(dir int) error {
 		var fd int
-		err := uninterrupted(func() (err error) {
+		err := retryOnEINTR(func() (err error) {
 			fd, err = unix.Openat(dir, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC|unix.O_NOFOLLOW, 0)
 			return err
 		})
@@ -229,8 +229,8 @@ func (d osDisk) syncDir(name string) error {
 	})
 }
 
-// uninterrupted repeats a system call that was interrupted by a signal.
-func uninterrupted(call func() error) error {
+// retryOnEINTR repeats a system call that was interrupted by a signal.
+func retryOnEINTR(call func() error) error {
 	for {
 		if err := call(); err != unix.EINTR { //nolint:errorlint // a bare errno, and hot
 			return err

@@ -79,7 +79,7 @@ type measurement struct {
 
 func (s *Store) measure() (measurement, error) {
 	var st unix.Statfs_t
-	if err := uninterrupted(func() error { return unix.Statfs(s.os.dir, &st) }); err != nil {
+	if err := retryOnEINTR(func() error { return unix.Statfs(s.os.dir, &st) }); err != nil {
 		return measurement{}, &os.PathError{Op: "statfs", Path: s.os.dir, Err: err}
 	}
 	free := int64(st.Bavail) * st.Frsize

@@ -275,7 +275,7 @@ func (s *Store) Resume(scope, id string) (*Upload, error) {
 	if found {
 		state.file, err = s.os.open(state.path(), unix.O_RDWR)
 	} else {
-		err = s.recall(state)
+		err = s.loadSession(state)
 	}
 	if err != nil {
 		s.sessions.forget(state)
@@ -284,8 +284,8 @@ func (s *Store) Resume(scope, id string) (*Upload, error) {
 	return &Upload{store: s, state: state, held: true}, nil
 }
 
-// recall fills a blank session from the file of the upload.
-func (s *Store) recall(state *session) error {
+// loadSession fills a blank session from the file of the upload.
+func (s *Store) loadSession(state *session) error {
 	for _, alg := range algorithms() {
 		f, err := s.os.open(state.key.path(alg), unix.O_RDWR)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -334,7 +334,7 @@ func (s *Store) StatUpload(scope, id string) (size int64, started time.Time, err
 // returns the time of the last write.
 func statUpload(name string) (size int64, started time.Time, err error) {
 	var st unix.Statx_t
-	err = uninterrupted(func() error {
+	err = retryOnEINTR(func() error {
 		const want = unix.STATX_SIZE | unix.STATX_MTIME | unix.STATX_BTIME
 		return unix.Statx(unix.AT_FDCWD, name, unix.AT_SYMLINK_NOFOLLOW, want, &st)
 	})

@@ -64,7 +64,7 @@ func (w walk) blob(d digest.Digest, file string) bool {
 	case err != nil:
 		return w.fail(Info{Digest: d}, w.store.readError(err))
 	}
-	return w.yield(Info{Digest: d, Size: st.Size, Time: published(st)}, nil)
+	return w.yield(Info{Digest: d, Size: st.Size, Time: publishTime(st)}, nil)
 }
 
 func (w walk) fail(i Info, err error) bool { return w.yield(i, fmt.Errorf("list blobs: %w", err)) }

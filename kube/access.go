@@ -98,7 +98,7 @@ func (c *Cluster) has(ctx context.Context, u User, r right) error {
 	}
 	said, err := known.get(ctx, fmt.Sprintf("%s %q", u.key(), r), patience, func(ctx context.Context) (bool, error) {
 		status, err := access(ctx, by, r.of(u))
-		if nonsense(err) {
+		if isInvalidRequest(err) {
 			return false, nil
 		}
 		return status.Allowed && !status.Denied, err
@@ -110,7 +110,7 @@ func (c *Cluster) has(ctx context.Context, u User, r right) error {
 // limited time.
 func (c *Cluster) decide(said answer[bool], err error) error {
 	switch {
-	case said.value && (err == nil || c.stands(said.until)):
+	case said.value && (err == nil || c.stillHonoured(said.until)):
 		return nil
 	case err != nil:
 		return err

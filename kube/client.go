@@ -90,8 +90,8 @@ func access(ctx context.Context, by *rest.RESTClient, q authorizationv1.SubjectA
 	return answer.Status, err
 }
 
-// mine asks whether we have a right ourselves.
-func (c client) mine(ctx context.Context, verb, group, resource string) (bool, error) {
+// hasOwnRight asks whether we have a right ourselves.
+func (c client) hasOwnRight(ctx context.Context, verb, group, resource string) (bool, error) {
 	var answer authorizationv1.SelfSubjectAccessReview
 	err := c.own.Post().Resource("selfsubjectaccessreviews").
 		Body(&authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{

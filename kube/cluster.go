@@ -125,10 +125,10 @@ func (c *Cluster) unavailable() error {
 	return nil
 }
 
-// stands reports whether a permission that expired at until is still honored, because the cluster cannot be asked. A
-// single failed call extends it only by minutes, because a user who has lost the right could cause the failure. While
-// the cluster is unavailable, a permission is honored if it was valid at most a day before.
-func (c *Cluster) stands(until time.Time) bool {
+// stillHonoured reports whether a permission that expired at until is still honored, because the cluster cannot be
+// asked. A single failed call extends it only by minutes, because a user who has lost the right could cause the
+// failure. While the cluster is unavailable, a permission is honored if it was valid at most a day before.
+func (c *Cluster) stillHonoured(until time.Time) bool {
 	if now := c.standing.Load(); now.trouble != nil {
 		return now.since.Before(until.Add(heldAway))
 	}
@@ -166,7 +166,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 		last := c.standing.Load()
 		now, before := *last, last.trouble
 		now.over = make(chan struct{})
-		if now.trouble = c.look(ctx, &now.version); now.trouble == nil {
+		if now.trouble = c.probeAPIServer(ctx, &now.version); now.trouble == nil {
 			c.updateGroups(ctx, &now)
 		}
 		if now.trouble != nil && before == nil {
@@ -183,8 +183,8 @@ func (c *Cluster) Run(ctx context.Context) error {
 		}
 		c.standing.Store(&now)
 		close(last.over)
-		c.tell(ctx, before, now.trouble)
-		if !c.rest(ctx, now.trouble != nil) {
+		c.logAvailability(ctx, before, now.trouble)
+		if !c.waitForNextCheck(ctx, now.trouble != nil) {
 			return nil
 		}
 	}
@@ -202,8 +202,8 @@ func (c *Cluster) learn(ctx context.Context, now *standing) {
 	}
 }
 
-// tell logs if the cluster has become unavailable or available.
-func (c *Cluster) tell(ctx context.Context, before, now error) {
+// logAvailability logs if the cluster has become unavailable or available.
+func (c *Cluster) logAvailability(ctx context.Context, before, now error) {
 	switch {
 	case now != nil && before == nil:
 		c.cfg.Log.WarnContext(ctx, "Kubernetes API unavailable; users keep the permissions that they had",
@@ -213,8 +213,8 @@ func (c *Cluster) tell(ctx context.Context, before, now error) {
 	}
 }
 
-// rest waits for the next check. It returns false if ctx ends first.
-func (c *Cluster) rest(ctx context.Context, trouble bool) bool {
+// waitForNextCheck waits for the next check. It returns false if ctx ends first.
+func (c *Cluster) waitForNextCheck(ctx context.Context, trouble bool) bool {
 	pause := lookEvery
 	if trouble {
 		pause = lookAgain
@@ -234,14 +234,15 @@ func (c *Cluster) rest(ctx context.Context, trouble bool) bool {
 	return ctx.Err() == nil
 }
 
-// look checks that the API server would answer our questions about users. It must answer as quickly as users need it.
-func (c *Cluster) look(ctx context.Context, found *string) error {
+// probeAPIServer checks that the API server would answer our questions about users. It must answer as quickly as users
+// need it.
+func (c *Cluster) probeAPIServer(ctx context.Context, found *string) error {
 	ctx, cancel := c.Within(ctx, waitMax)
 	defer cancel()
 	for _, need := range []struct{ group, resource string }{
 		{"authentication.k8s.io", "tokenreviews"}, {"authorization.k8s.io", "subjectaccessreviews"},
 	} {
-		may, err := c.client.mine(ctx, "create", need.group, need.resource)
+		may, err := c.client.hasOwnRight(ctx, "create", need.group, need.resource)
 		if context.Cause(ctx) != nil {
 			err = context.Cause(ctx)
 		}

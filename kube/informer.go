@@ -79,11 +79,11 @@ func (i *Informer[T]) Run(ctx context.Context) error {
 // follow lists and watches objects until ctx ends.
 func (i *Informer[T]) follow(ctx context.Context) {
 	named := cache.ReflectorOptions{TypeDescription: i.resource.GroupResource().String()}
-	for pause := again(); ctx.Err() == nil; {
+	for pause := retryBackoff(); ctx.Err() == nil; {
 		err := cache.NewReflectorWithOptions(i.source(), nil, (*store[T])(i), named).ListAndWatchWithContext(ctx)
 		i.note(err)
 		if err == nil { // the server has ended the watch, which is normal
-			pause = again()
+			pause = retryBackoff()
 		}
 		i.cluster.pause(ctx, pause.Step())
 	}
@@ -93,7 +93,7 @@ func (i *Informer[T]) follow(ctx context.Context) {
 // is incomplete while the API server starts. A request for the resource itself is refused then, and gets 404 only if
 // the resource does not exist.
 func (i *Informer[T]) lookFor(ctx context.Context) {
-	for pause := again(); ctx.Err() == nil; i.cluster.pause(ctx, pause.Step()) {
+	for pause := retryBackoff(); ctx.Err() == nil; i.cluster.pause(ctx, pause.Step()) {
 		ctx, cancel := context.WithTimeoutCause(ctx, callMax, errSlow)
 		_, err := i.cluster.Objects(i.resource).List(ctx, metav1.ListOptions{Limit: 1})
 		if err != nil && context.Cause(ctx) != nil {
@@ -117,8 +117,8 @@ func (i *Informer[T]) note(err error) {
 	i.trouble = err
 }
 
-// again returns the pauses between attempts.
-func again() wait.Backoff {
+// retryBackoff returns the pauses between attempts.
+func retryBackoff() wait.Backoff {
 	return wait.Backoff{Duration: time.Second, Factor: 2, Jitter: 0.5, Steps: 6, Cap: 30 * time.Second}
 }
 

@@ -173,8 +173,8 @@ func accepted(raw string, status authenticationv1.TokenReviewStatus) []string {
 	return nil
 }
 
-// over reports whether a token has expired according to its own claims, so that the cluster need not be asked.
-func over(raw string, now time.Time) bool {
+// tokenExpired reports whether a token has expired according to its own claims, so that the cluster need not be asked.
+func tokenExpired(raw string, now time.Time) bool {
 	end := unverified(raw).Expiry
 	return end != nil && end.Time().Before(now.Add(-clockSkew))
 }

@@ -102,21 +102,21 @@ func (c *Cluster) User(ctx context.Context, token string) (User, time.Time, erro
 func (c *Cluster) review(ctx context.Context, token string) (User, error) {
 	status, err := c.client.review(ctx, token, wantedFor(token))
 	switch {
-	case nonsense(err):
+	case isInvalidRequest(err):
 		return User{}, nil
 	case err != nil:
 		return User{}, err
 	case status.Authenticated:
 		c.accepted.add(accepted(token, status)...)
 		return userOf(status.User), nil
-	case failedCall.MatchString(status.Error) && !over(token, c.cfg.Now()):
+	case failedCall.MatchString(status.Error) && !tokenExpired(token, c.cfg.Now()):
 		return User{}, fmt.Errorf("%w: %s", ErrUnchecked, status.Error)
 	}
 	return User{}, nil
 }
 
-// nonsense reports whether the API server has refused the question itself, so that a repetition is useless.
-func nonsense(err error) bool {
+// isInvalidRequest reports whether the API server has refused the question itself, so that a repetition is useless.
+func isInvalidRequest(err error) bool {
 	return apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsRequestEntityTooLargeError(err)
 }
 

@@ -289,7 +289,7 @@ func (c *checker) checkDigest(k, v []byte) {
 		c.counts.blobDigests++
 	case kindManifest:
 		payload := c.get(bucketContents, keyID(i))
-		if payload == nil || !names(k[1:], payload) {
+		if payload == nil || !isDigestOf(k[1:], payload) {
 			c.problem("I6", bucketDigests, k, "content %d (%d bytes) is not what %s says",
 				i, len(payload), unpackDigest(k[1:]))
 		}
@@ -311,7 +311,7 @@ func (c *checker) checkBlob(k, v []byte) {
 		c.problem("digest", bucketBlobs, k, "%s is not found by its digest", unpackDigest(rec.packed))
 	}
 	i, _ := parseID(k)
-	if c.checkHolders(bucketBlobs, k, rec.holders) == 0 && c.members.place == "" && !elsewhere(c.tx, i) {
+	if c.checkHolders(bucketBlobs, k, rec.holders) == 0 && c.members.place == "" && !hasOrigin(c.tx, i) {
 		c.problem("I1", bucketBlobs, k, "%s is held by no node", unpackDigest(rec.packed))
 	}
 }

@@ -58,9 +58,9 @@ func (s *Store) Collect(ctx context.Context, c Collect) (CollectReport, error) {
 	}
 	var err error
 	if c.DryRun {
-		err = run.rehearse(ctx)
+		err = run.dryRun(ctx)
 	} else {
-		s.touched.turn()
+		s.touched.beginRun()
 		if err = run.run(ctx); err == nil {
 			s.touched.done()
 		}
@@ -93,8 +93,8 @@ type garbage struct {
 	packed []byte
 }
 
-// rehearse makes the same decisions as run, but on one state of the database and without a barrier.
-func (c *collection) rehearse(ctx context.Context) error {
+// dryRun makes the same decisions as run, but on one state of the database and without a barrier.
+func (c *collection) dryRun(ctx context.Context) error {
 	now := c.store.now().UnixMilli()
 	if err := c.hold(ctx); err != nil {
 		return err
@@ -222,7 +222,7 @@ func (c *collection) condemn(ctx context.Context, cmd condemn) error {
 // untouched leaves out the blobs that a client may have learned of since the mark.
 func (c *collection) untouched(chunk []garbage) (ids []uint64) {
 	for _, g := range chunk {
-		if !c.told(unpackDigest(g.packed)) {
+		if !c.clientMayKnow(unpackDigest(g.packed)) {
 			ids = append(ids, g.id)
 		}
 	}

@@ -64,9 +64,9 @@ func (c *collection) counted(tx *txn, i id, rec blobRecord) bool {
 	return false
 }
 
-// told reports whether a client may have learned of d since the mark. An ordinary collection also respects what
-// clients learned before the mark.
-func (c *collection) told(d digest.Digest) bool {
+// clientMayKnow reports whether a client may have learned of d since the mark. An ordinary collection also respects
+// what clients learned before the mark.
+func (c *collection) clientMayKnow(d digest.Digest) bool {
 	if c.want.Now {
 		return c.store.touched.since(d)
 	}

@@ -27,7 +27,7 @@ func copiesOf(tx *txn, m *members, i id, rec blobRecord) (BlobCopies, error) {
 	return BlobCopies{
 		ID: uint64(i), Digest: unpackDigest(rec.packed), Size: rec.size, Holders: holders,
 		Created: time.UnixMilli(rec.created), Lease: time.UnixMilli(rec.lease),
-		Elsewhere: len(holders) == 0 && elsewhere(tx, i),
+		Elsewhere: len(holders) == 0 && hasOrigin(tx, i),
 	}, err
 }
 

@@ -286,11 +286,11 @@ func (c *change) deleteManifest(cmd *deleteManifest) (any, error) {
 			return nil, err
 		}
 	}
-	return nil, c.bury(r, i, v, reasonDelete, cmd.stamp)
+	return nil, c.writeTombstone(r, i, v, reasonDelete, cmd.stamp)
 }
 
-// bury replaces a manifest and its tags by a tombstone. v is the record of the manifest.
-func (c *change) bury(r repoID, i id, v []byte, reason string, s stamp) error {
+// writeTombstone replaces a manifest and its tags by a tombstone. v is the record of the manifest.
+func (c *change) writeTombstone(r repoID, i id, v []byte, reason string, s stamp) error {
 	v = bytes.Clone(v) // the memory of the record is invalid after a write
 	rec, err := unpackManifest(v)
 	if err != nil {

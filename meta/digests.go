@@ -112,8 +112,8 @@ func unpackDigest(b []byte) digest.Digest {
 	return digest.Digest(buf[:k+2*size])
 }
 
-// names reports whether packed is the digest of content.
-func names(packed, content []byte) bool {
+// isDigestOf reports whether packed is the digest of content.
+func isDigestOf(packed, content []byte) bool {
 	if !validPacked(packed) {
 		return false
 	}

@@ -115,7 +115,7 @@ func (e *evictables) find(ctx context.Context, tx *txn) error {
 		if rec.lease > e.now || !slices.ContainsFunc(rec.holders, full) {
 			continue
 		}
-		if ok, err := e.may(tx, from); err != nil {
+		if ok, err := e.mayEvict(tx, from); err != nil {
 			return err
 		} else if ok {
 			e.used[i] = rec.created
@@ -124,8 +124,8 @@ func (e *evictables) find(ctx context.Context, tx *txn) error {
 	return nil
 }
 
-// may reports whether a blob with these origins may be evicted.
-func (e *evictables) may(tx *txn, all []originKey) (bool, error) {
+// mayEvict reports whether a blob with these origins may be evicted.
+func (e *evictables) mayEvict(tx *txn, all []originKey) (bool, error) {
 	for _, key := range all {
 		may, asked := e.asked[key]
 		if !asked {

@@ -63,7 +63,7 @@ func (c *change) followTag(cmd *followTag) (any, error) {
 	if !validRepoName(cmd.Repo) || !validTag(cmd.Tag) {
 		return nil, ErrName
 	}
-	untold, err := c.untold(repo, t)
+	untold, err := c.tagEventPending(repo, t)
 	if err != nil {
 		return nil, err
 	}

@@ -114,7 +114,7 @@ func lastEvent(tx *txn, r repoID, t Tag) (rec eventRecord, err error) {
 
 // addEvent writes an event to the history and, if necessary, to the outbox. It drops the oldest events.
 func (c *change) addEvent(r repoID, t Tag, generation int64, rec eventRecord) error {
-	if err := c.tell(r, t, generation, rec); err != nil {
+	if err := c.addToOutbox(r, t, generation, rec); err != nil {
 		return err
 	}
 	if err := c.changeStreamOf(r); err != nil {

@@ -148,7 +148,7 @@ func (c *change) importManifest(cmd *importManifest) (any, error) {
 func (c *change) mayImport(cmd importManifest) error {
 	repo := RepoName(cmd.Repo)
 	for _, t := range cmd.Tags {
-		if untold, err := c.untold(repo, Tag(t)); err != nil {
+		if untold, err := c.tagEventPending(repo, Tag(t)); err != nil {
 			return err
 		} else if untold {
 			return ErrConflict

@@ -141,7 +141,7 @@ func (c *change) makeMove(m tagMove, s stamp) error {
 		if _, _, here := findManifest(c.tx, r, child); !here {
 			continue
 		}
-		if err := c.tell(r, "", 0, eventRecord{changePush, child, c.now, s.Actor}); err != nil {
+		if err := c.addToOutbox(r, "", 0, eventRecord{changePush, child, c.now, s.Actor}); err != nil {
 			return err
 		}
 	}

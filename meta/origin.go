@@ -137,8 +137,8 @@ func owned(tx *txn, i id, r repoID) bool {
 	return v != nil && !claimed(v)
 }
 
-// elsewhere reports whether blob i has an origin.
-func elsewhere(tx *txn, i id) bool {
+// hasOrigin reports whether blob i has an origin.
+func hasOrigin(tx *txn, i id) bool {
 	for _, v := range under(bucket(tx, bucketLinks), keyID(i)) {
 		if len(v) > 0 {
 			return true

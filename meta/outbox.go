@@ -177,7 +177,7 @@ func (db *DB) Refused(repo RepoName, t Tag) (problem string, err error) {
 // Untold reports whether a change of a tag still waits in the outbox, and was not set aside.
 func (db *DB) Untold(repo RepoName, t Tag) (waits bool, err error) {
 	err = db.view(func(tx *txn) error {
-		waits, err = untold(tx, repo, t)
+		waits, err = tagEventPending(tx, repo, t)
 		return err
 	})
 	return waits, err
@@ -200,8 +200,8 @@ func (c *change) setOutbox(rec outboxRecord) error {
 	return bucket(c.tx, bucketSystem).Put([]byte(outboxKey), encode(rec))
 }
 
-// tell adds an event to the outbox if the outbox is open. For a manifest, t is empty.
-func (c *change) tell(r repoID, t Tag, generation int64, rec eventRecord) error {
+// addToOutbox adds an event to the outbox if the outbox is open. For a manifest, t is empty.
+func (c *change) addToOutbox(r repoID, t Tag, generation int64, rec eventRecord) error {
 	box, err := c.outbox()
 	if err != nil || box.To == "" || c.followed {
 		return err
@@ -365,12 +365,12 @@ const problemMax = 1 << 10
 // Sent removes messages, at most 1000, after the receiver has accepted them. It ignores messages that do not exist
 // any more.
 func (s *Store) Sent(ctx context.Context, told []Message) error {
-	return s.settle(ctx, told, sent{})
+	return s.proposeSent(ctx, told, sent{})
 }
 
 // TellAgain releases messages, at most 1000, that were set aside, so that they are sent again.
 func (s *Store) TellAgain(ctx context.Context, m []Message) error {
-	return s.settle(ctx, m, sent{Again: true})
+	return s.proposeSent(ctx, m, sent{Again: true})
 }
 
 // SetAside marks messages, at most 1000, that the receiver does not accept. They stay in the outbox. problem must not
@@ -380,10 +380,10 @@ func (s *Store) SetAside(ctx context.Context, m []Message, problem string) error
 		return errors.New("set message aside: the reason is missing")
 	}
 	problem = strings.ToValidUTF8(problem[:min(len(problem), problemMax)], "")
-	return s.settle(ctx, m, sent{Problem: problem})
+	return s.proposeSent(ctx, m, sent{Problem: problem})
 }
 
-func (s *Store) settle(ctx context.Context, m []Message, c sent) error {
+func (s *Store) proposeSent(ctx context.Context, m []Message, c sent) error {
 	c.stamp = s.stamp("")
 	for _, m := range m {
 		key, err := m.key()
@@ -427,10 +427,12 @@ func (c *change) sent(cmd *sent) (any, error) {
 	return nil, nil
 }
 
-// untold reports whether a change of a tag still waits in the outbox.
-func (c *change) untold(repo RepoName, t Tag) (bool, error) { return untold(c.tx, repo, t) }
+// tagEventPending reports whether a change of a tag still waits in the outbox.
+func (c *change) tagEventPending(repo RepoName, t Tag) (bool, error) {
+	return tagEventPending(c.tx, repo, t)
+}
 
-func untold(tx *txn, repo RepoName, t Tag) (bool, error) {
+func tagEventPending(tx *txn, repo RepoName, t Tag) (bool, error) {
 	for _, v := range under(bucket(tx, bucketOutbox), keyMessages(repo, t)) {
 		var m messageRecord
 		if err := decode(v, &m); err != nil || m.Problem == "" {

@@ -284,7 +284,7 @@ func (c *change) pruneManifests(cmd *pruneManifests) (any, error) {
 		if !may {
 			continue
 		}
-		if err := c.bury(r, i, v, reasonPrune, cmd.stamp); err != nil {
+		if err := c.writeTombstone(r, i, v, reasonPrune, cmd.stamp); err != nil {
 			return nil, err
 		}
 		reply.Deleted = append(reply.Deleted, uint64(at))

@@ -91,7 +91,7 @@ func (s *Store) PutManifest(ctx context.Context, c PutManifest) error {
 
 // valid checks what the state machine relies on, whoever proposed it.
 func (p putManifest) valid() bool {
-	if !validRepoName(p.Repo) || len(p.Payload) > manifestMax || !names(p.Digest, p.Payload) { // I6
+	if !validRepoName(p.Repo) || len(p.Payload) > manifestMax || !isDigestOf(p.Digest, p.Payload) { // I6
 		return false
 	}
 	if len(p.Subject) > 0 && !validPacked(p.Subject) {
@@ -140,7 +140,7 @@ func (c *change) admit(r repoID, cmd putManifest, refs []id) (id, error) {
 		}
 	}
 	if len(cmd.Tags) == 0 && getManifest(c.tx, r, i) == nil {
-		if err := c.tell(r, "", 0, eventRecord{changePush, cmd.Digest, c.now, cmd.Actor}); err != nil {
+		if err := c.addToOutbox(r, "", 0, eventRecord{changePush, cmd.Digest, c.now, cmd.Actor}); err != nil {
 			return 0, err
 		}
 	}

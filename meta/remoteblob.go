@@ -120,7 +120,7 @@ func (db *DB) RemoteBeside(repo RepoName, d digest.Digest) (rest []RemoteBlob, e
 			return err
 		}
 		i, _ := findID(tx, kindBlob, packed)
-		all, err := beside(tx, r, i)
+		all, err := siblingBlobs(tx, r, i)
 		if err != nil {
 			return err
 		}
@@ -140,8 +140,8 @@ func (db *DB) RemoteBeside(repo RepoName, d digest.Digest) (rest []RemoteBlob, e
 	return rest, err
 }
 
-// beside returns the blobs of all manifests of r that refer to blob i.
-func beside(tx *txn, r repoID, i id) (all []id, err error) {
+// siblingBlobs returns the blobs of all manifests of r that refer to blob i.
+func siblingBlobs(tx *txn, r repoID, i id) (all []id, err error) {
 	var refs []id
 	for _, v := range under(bucket(tx, bucketManifests), keyRepo(r)) {
 		if refs, err = unpackRefs(v, refs[:0]); err != nil {

@@ -16,9 +16,9 @@ func (s *Store) RenewTouched(ctx context.Context) error {
 	if s.touched.none() {
 		return nil
 	}
-	s.touched.turn()
+	s.touched.beginRun()
 	run := collection{store: s, report: CollectReport{DryRun: true}}
-	err := run.rehearse(ctx)
+	err := run.dryRun(ctx)
 	if err == nil {
 		err = run.renewLeases(ctx)
 	}

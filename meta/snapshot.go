@@ -133,7 +133,7 @@ func heldBlobs(tx *txn, node NodeID, after id, n int) (held []Blob, last id, mor
 			return held, last, false, fmt.Errorf("blob %x: %w", k, errors.Join(ErrCorrupt, err))
 		}
 		last = i
-		if node == anyNode && (len(rec.holders) > 0 || !elsewhere(tx, i)) || alive && m.holds(node, rec.holders) {
+		if node == anyNode && (len(rec.holders) > 0 || !hasOrigin(tx, i)) || alive && m.holds(node, rec.holders) {
 			held = append(held, rec.blob())
 		}
 	}

@@ -59,9 +59,9 @@ func (t *touches) add(d digest.Digest) {
 	})
 }
 
-// turn begins a run. After that, has also includes the digests recorded before. The filters of failed runs are
+// beginRun begins a run. After that, has also includes the digests recorded before. The filters of failed runs are
 // merged, except for the last one, because a late add may still write to it.
-func (t *touches) turn() {
+func (t *touches) beginRun() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.now.Swap(nil)

@@ -45,7 +45,7 @@ func (c *change) undeleteManifest(cmd *undeleteManifest) (any, error) {
 	if err := c.fitsAgain(RepoName(cmd.Repo), g, g.Tags); err != nil {
 		return nil, err
 	}
-	if err := c.exhume(r, i, g); err != nil {
+	if err := c.restoreManifest(r, i, g); err != nil {
 		return nil, err
 	}
 	for _, name := range g.Tags {
@@ -76,9 +76,9 @@ func (c *change) findGrave(r repoID, packed []byte) (id, tombstone, error) {
 	return i, g, nil
 }
 
-// exhume restores a deleted manifest without its tags. Its blobs exist, because the collector marks the references of
-// deleted manifests. Links that were removed meanwhile are created again.
-func (c *change) exhume(r repoID, i id, g tombstone) error {
+// restoreManifest restores a deleted manifest without its tags. Its blobs exist, because the collector marks the
+// references of deleted manifests. Links that were removed meanwhile are created again.
+func (c *change) restoreManifest(r repoID, i id, g tombstone) error {
 	rec, err := unpackManifest(g.Manifest)
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func (c *change) undeleteTag(cmd *undeleteTag) (any, error) {
 		if err := c.fitsAgain(RepoName(cmd.Repo), g, []string{cmd.Tag}); err != nil {
 			return nil, err
 		}
-		if err := c.exhume(r, i, g); err != nil {
+		if err := c.restoreManifest(r, i, g); err != nil {
 			return nil, err
 		}
 		v = getManifest(c.tx, r, i)

@@ -75,7 +75,7 @@ func (v *verifier) matches(packed, payload []byte) bool {
 	if sum != 0 && slot.Load() == sum {
 		return true
 	}
-	if !names(packed, payload) {
+	if !isDigestOf(packed, payload) {
 		return false
 	}
 	slot.Store(sum)

@@ -96,30 +96,30 @@ type Config struct {
 
 // withDefaults returns c with every zero value replaced.
 func (c Config) withDefaults() Config {
-	def(&c.SnapshotDir, filepath.Join(c.Dir, "received"))
-	def(&c.SegmentSize, 64<<20)
-	def(&c.CommandMax, 16<<20)
-	def(&c.SnapshotThreshold, 8192)
-	def(&c.SnapshotInterval, 2*time.Minute)
-	def(&c.SnapshotBytes, 4*int64(c.SegmentSize))
+	setDefault(&c.SnapshotDir, filepath.Join(c.Dir, "received"))
+	setDefault(&c.SegmentSize, 64<<20)
+	setDefault(&c.CommandMax, 16<<20)
+	setDefault(&c.SnapshotThreshold, 8192)
+	setDefault(&c.SnapshotInterval, 2*time.Minute)
+	setDefault(&c.SnapshotBytes, 4*int64(c.SegmentSize))
 	if c.Listener == nil {
-		def(&c.TrailingLogs, 128) // no node needs them, but an empty log would be a special case
+		setDefault(&c.TrailingLogs, 128) // no node needs them, but an empty log would be a special case
 	}
-	def(&c.TrailingLogs, 16384)
-	def(&c.Election, 500*time.Millisecond)
-	def(&c.LeaderWait, 2*time.Second)
-	def(&c.Voters.Max, 5)
-	def(&c.Voters.Stable, 10*time.Second)
-	def(&c.Voters.Failed, 30*time.Second)
+	setDefault(&c.TrailingLogs, 16384)
+	setDefault(&c.Election, 500*time.Millisecond)
+	setDefault(&c.LeaderWait, 2*time.Second)
+	setDefault(&c.Voters.Max, 5)
+	setDefault(&c.Voters.Stable, 10*time.Second)
+	setDefault(&c.Voters.Failed, 30*time.Second)
 	if c.Address == "" && c.Listener != nil {
 		c.Address = c.Listener.Addr().String()
 	}
-	def(&c.Address, c.NodeID)
+	setDefault(&c.Address, c.NodeID)
 	return c
 }
 
-// def sets *v to value if it is zero.
-func def[T comparable](v *T, value T) {
+// setDefault sets *v to value if it is zero.
+func setDefault[T comparable](v *T, value T) {
 	var zero T
 	if *v == zero {
 		*v = value

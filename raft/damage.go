@@ -55,7 +55,7 @@ func (n *Node) awaitDisk() {
 	}
 	for pause := verifyPause; n.pause(pause); pause = min(2*pause, verifyPauseMax) {
 		vote, err := openVote(n.cfg.Dir)
-		if err != nil || vote.close() != nil || room(n.cfg.Dir, roomMin) != nil {
+		if err != nil || vote.close() != nil || checkFreeSpace(n.cfg.Dir, roomMin) != nil {
 			continue
 		}
 		if at, err := n.durablePosition(); err == nil && n.continues(at) == nil {

@@ -65,9 +65,9 @@ func allocate(f *os.File, size int64) error {
 	}
 }
 
-// room returns an error if the disk does not have size bytes left. It allocates them for a moment, because only an
-// allocation also checks quotas.
-func room(dir string, size int64) error {
+// checkFreeSpace returns an error if the disk does not have size bytes left. It allocates them for a moment, because
+// only an allocation also checks quotas.
+func checkFreeSpace(dir string, size int64) error {
 	f, err := os.CreateTemp(dir, "room-*")
 	if err == nil {
 		err = allocate(f, size)

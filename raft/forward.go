@@ -45,7 +45,7 @@ func (n *Node) ProposeHere(ctx context.Context, from string, command []byte) (
 		return 0, nil, fmt.Errorf("propose here: %w", ErrNoLeader)
 	}
 	defer since(n.proposals, time.Now())
-	index, answer, err = n.agree(ctx, command)
+	index, answer, err = n.commitAsLeader(ctx, command)
 	if errors.Is(err, ErrClosed) { // the caller's own node is not closed
 		err = fmt.Errorf("%w: the leader was closed", ErrOutcomeUnknown)
 	}
@@ -101,7 +101,7 @@ func (n *Node) onlyFollows() bool { return n.cfg.Peers == nil && n.cfg.Listener 
 // proposeOnce sends the command to the current leader once.
 func (n *Node) proposeOnce(ctx context.Context, command []byte) ([]byte, error) {
 	if n.raft.State() == hraft.Leader {
-		_, answer, err := n.agree(ctx, command)
+		_, answer, err := n.commitAsLeader(ctx, command)
 		return answer, err
 	}
 	trouble, err := n.gate.enter()
@@ -111,7 +111,7 @@ func (n *Node) proposeOnce(ctx context.Context, command []byte) ([]byte, error) 
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	to, err := n.follows()
+	to, err := n.remoteLeader()
 	if err != nil {
 		return nil, err
 	}
@@ -129,8 +129,8 @@ func (n *Node) proposeOnce(ctx context.Context, command []byte) ([]byte, error) 
 	return answer, nil
 }
 
-// follows returns the leader, if it is another node that can be reached through Peers.
-func (n *Node) follows() (Server, error) {
+// remoteLeader returns the leader, if it is another node that can be reached through Peers.
+func (n *Node) remoteLeader() (Server, error) {
 	address, id := n.raft.LeaderWithID()
 	if id == "" || string(id) == n.cfg.NodeID || n.cfg.Peers == nil {
 		return Server{}, ErrNoLeader
@@ -181,8 +181,8 @@ func (n *Node) whileLeads(ctx context.Context, id string, grace time.Duration) (
 	return ctx, cancel
 }
 
-// agree has a command committed by hashicorp/raft. This node must be the leader.
-func (n *Node) agree(ctx context.Context, command []byte) (uint64, []byte, error) {
+// commitAsLeader has a command committed by hashicorp/raft. This node must be the leader.
+func (n *Node) commitAsLeader(ctx context.Context, command []byte) (uint64, []byte, error) {
 	if n.cfg.Stamp != nil {
 		stamped, done, err := n.cfg.Stamp(ctx, command)
 		if err != nil {

@@ -101,7 +101,7 @@ func (s *logStore) rewriteLocked(check logCheck, cause error) error {
 	if err != nil {
 		return err
 	}
-	if err := room(s.dir, roomMin); err != nil {
+	if err := checkFreeSpace(s.dir, roomMin); err != nil {
 		return err
 	}
 	s.broken = true
@@ -156,7 +156,7 @@ func (s *logStore) openOver(meta types.MetaStore) (*wal.WAL, error) {
 
 // reopenLocked replaces a log with a failed append. It returns an error if there is no room to continue.
 func (s *logStore) reopenLocked() error {
-	if err := room(s.dir, roomMin); err != nil {
+	if err := checkFreeSpace(s.dir, roomMin); err != nil {
 		return err
 	}
 	// Entries of the failed append that did reach the disk were never acknowledged. raft reuses their indexes, so they

@@ -80,11 +80,11 @@ func valuesOf() []value {
 	v := func(name, help string, of func(Status) float64) value { return value{desc(name, help), of} }
 	return []value{
 		v("leading", "1 while this node leads and accepts commands.",
-			func(s Status) float64 { return one(s.Leading) }),
+			func(s Status) float64 { return boolToFloat(s.Leading) }),
 		v("accepting", "1 while commands are accepted, 0 while a full disk or a stopped state machine prevents it.",
-			func(s Status) float64 { return one(s.Err == nil) }),
+			func(s Status) float64 { return boolToFloat(s.Err == nil) }),
 		v("log_corrupt", "1 while this node serves only reads because it has lost a log entry or its vote.",
-			func(s Status) float64 { return one(errors.Is(s.Err, ErrDamaged)) }),
+			func(s Status) float64 { return boolToFloat(errors.Is(s.Err, ErrDamaged)) }),
 		v("term", "Term of the last election.", func(s Status) float64 { return float64(s.Term) }),
 		v("voters", "Nodes that count for the majority.", func(s Status) float64 { return float64(s.Voters) }),
 		v("first_index", "Index of the first entry in the log, 0 when it is empty.",
@@ -114,7 +114,7 @@ func (c gauges) Collect(to chan<- prometheus.Metric) {
 	}
 	is := c.node.raft.State()
 	for _, s := range []hraft.RaftState{hraft.Follower, hraft.Candidate, hraft.Leader, hraft.Shutdown} {
-		gauge(c.state, one(s == is), strings.ToLower(s.String()))
+		gauge(c.state, boolToFloat(s == is), strings.ToLower(s.String()))
 	}
 	status := c.node.Status()
 	for _, v := range c.values {
@@ -139,7 +139,7 @@ func sizeOf(dir string) (bytes int64, err error) {
 	return bytes, err
 }
 
-func one(b bool) float64 {
+func boolToFloat(b bool) float64 {
 	if b {
 		return 1
 	}

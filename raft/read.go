@@ -79,7 +79,7 @@ func (n *Node) ReadIndexHere(ctx context.Context, from string) (uint64, error) {
 
 // ask sends the read request to the leader.
 func (n *Node) ask() (uint64, error) {
-	to, err := n.follows()
+	to, err := n.remoteLeader()
 	if err != nil {
 		return 0, err
 	}

@@ -106,7 +106,7 @@ func (r *rewrite) copySuffix(s types.SegmentInfo) (types.SegmentInfo, error) {
 	for _, e := range entries {
 		size += int64(len(e.payload)) + 4*frameHead
 	}
-	if first <= r.checkpoint && isNoSpace(room(r.dir, size)) { // copy only what is needed
+	if first <= r.checkpoint && isNoSpace(checkFreeSpace(r.dir, size)) { // copy only what is needed
 		skip := min(r.checkpoint+1-first, uint64(len(entries)))
 		first, entries = first+skip, entries[skip:]
 	}

@@ -223,8 +223,8 @@ func (p *Public) Challenge() http.Handler {
 	})
 }
 
-// again makes run retry failed requests at once.
-func (a *acmeSource) again() {
+// retryNow makes run retry failed requests at once.
+func (a *acmeSource) retryNow() {
 	select {
 	case a.kick <- struct{}{}:
 	default: // run has not handled the last one yet

@@ -10,7 +10,7 @@ import (
 func (p *Public) Anchors(name string) []byte {
 	all := p.CA()
 	shown, err := p.certificate(&cryptotls.ClientHelloInfo{ServerName: name})
-	if err != nil || p.localCA != nil && shown == p.localCA.shown(nil) {
+	if err != nil || p.localCA != nil && shown == p.localCA.currentLeaf(nil) {
 		return all
 	}
 	last := shown.Certificate[len(shown.Certificate)-1]

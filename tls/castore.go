@@ -71,15 +71,15 @@ func (k *caStore) authority(now time.Time) (_ *authority, err error) {
 	return k.last, err
 }
 
-// passing reports whether the authority exists in memory only.
-func (k *caStore) passing() bool {
+// isInterim reports whether the authority exists in memory only.
+func (k *caStore) isInterim() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.interim
 }
 
-// settle drops an authority in memory. The next call of authority uses the one in the directory.
-func (k *caStore) settle() {
+// dropInterim drops an authority in memory. The next call of authority uses the one in the directory.
+func (k *caStore) dropInterim() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.last, k.interim = nil, false

@@ -88,8 +88,8 @@ func (p *Peers) forget(c *peerConn) {
 	delete(p.live, c)
 }
 
-// serving returns the configuration for a handshake with a node.
-func (p *Peers) serving(protocol string) (*cryptotls.Config, error) {
+// serverConfig returns the configuration for a handshake with a node.
+func (p *Peers) serverConfig(protocol string) (*cryptotls.Config, error) {
 	own := p.shown.Load()
 	config := &cryptotls.Config{
 		MinVersion:   cryptotls.VersionTLS13,
@@ -103,7 +103,7 @@ func (p *Peers) serving(protocol string) (*cryptotls.Config, error) {
 		config.Certificates[0].Certificate = [][]byte{own.leaf.Leaf.Raw, p.renewed().ca.cert.Raw}
 		return config, nil
 	}
-	if p.keeper.passing() {
+	if p.keeper.isInterim() {
 		return nil, errNoCluster
 	}
 	// crypto/tls checks that the node has the key of its certificate. Its own check of the chain would use the clock.
@@ -128,7 +128,7 @@ func (p *Peers) arrive(c *peerConn) {
 		}
 	}
 	if err == nil && c.protocol != ProtocolJoin {
-		err = p.single(c)
+		err = p.checkNotDuplicate(c)
 	}
 	if err == nil {
 		c.admitted.Store(true)

@@ -51,7 +51,7 @@ var (
 // Dial returns [ErrOtherServer] if server is not empty and another server answers. It returns [ErrOtherCluster] if the
 // node belongs to another cluster, and [ErrRefused] if the node refuses the connection.
 func (p *Peers) Dial(ctx context.Context, protocol, address, server string) (net.Conn, error) {
-	c, err := dial(ctx, address, p.dialing(protocol, server))
+	c, err := dial(ctx, address, p.clientConfig(protocol, server))
 	p.metrics.dialed(protocol, err)
 	if err != nil && server != "" {
 		return nil, fmt.Errorf("dial %s (%s): %w", server, address, err)
@@ -62,8 +62,8 @@ func (p *Peers) Dial(ctx context.Context, protocol, address, server string) (net
 	return &counted{c, p.metrics.traffic(protocol)}, nil
 }
 
-// dialing returns the configuration for a handshake with a member. If server is empty, any member will do.
-func (p *Peers) dialing(protocol, server string) *cryptotls.Config {
+// clientConfig returns the configuration for a handshake with a member. If server is empty, any member will do.
+func (p *Peers) clientConfig(protocol, server string) *cryptotls.Config {
 	own := p.shown.Load()
 	return &cryptotls.Config{
 		NextProtos: []string{protocol},

@@ -58,8 +58,8 @@ func (p proof) holds(address string, now time.Time) bool {
 	return p.address == address && (p.process != "" || since >= 0 && since < guessFor)
 }
 
-// single returns ErrDuplicate if another process answers at the address of c's server.
-func (p *Peers) single(c *peerConn) error {
+// checkNotDuplicate returns ErrDuplicate if another process answers at the address of c's server.
+func (p *Peers) checkNotDuplicate(c *peerConn) error {
 	address := p.addressOf(c.server)
 	if address == "" || c.process == "" {
 		return nil
@@ -117,7 +117,7 @@ func (p *Peers) identify(server, address string) proof {
 
 // askIdentity returns the identity of the process that answers at an address.
 func (p *Peers) askIdentity(ctx context.Context, address string) (identity, error) {
-	c, err := dial(ctx, address, p.dialing(protocolWho, ""))
+	c, err := dial(ctx, address, p.clientConfig(protocolWho, ""))
 	if err != nil {
 		return identity{}, err
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // Look is one round of Run.
-func (p *Public) Look(ctx context.Context) { p.look(ctx) }
+func (p *Public) Look(ctx context.Context) { p.refreshParts(ctx) }
 
 // CertmagicStorage is a Storage as certmagic sees it.
 func CertmagicStorage(s Storage) certmagic.Storage { return acmeStorage{s} }

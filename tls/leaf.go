@@ -54,9 +54,9 @@ func leafTerm(r reading, ca *authority, stored *cryptotls.Certificate) term {
 	return t
 }
 
-// trouble returns the reason why a leaf must be replaced, or "" if it is good for the term, the authority and the
+// renewalReason returns the reason why a leaf must be replaced, or "" if it is good for the term, the authority and the
 // names. The leaf may be nil.
-func (t term) trouble(leaf *cryptotls.Certificate, ca *authority, names []string) string {
+func (t term) renewalReason(leaf *cryptotls.Certificate, ca *authority, names []string) string {
 	if leaf == nil {
 		return "none for these names"
 	}

@@ -43,8 +43,8 @@ type handshake struct {
 	public *cryptotls.Config // nil if clients are not accepted
 }
 
-// let sets the configuration for clients. If public is nil, clients are refused.
-func (d *muxListener) let(public *cryptotls.Config) {
+// setPublicConfig sets the configuration for clients. If public is nil, clients are refused.
+func (d *muxListener) setPublicConfig(public *cryptotls.Config) {
 	w := &handshake{config: &cryptotls.Config{}, public: public}
 	if public != nil {
 		// All connections share one config, because sessions could not be resumed otherwise.
@@ -62,7 +62,7 @@ func (p *Peers) open(l net.Listener, public *cryptotls.Config) *muxListener {
 		Listener: l, peers: p,
 		clients: make(chan net.Conn), closed: make(chan struct{}), arriving: map[net.Conn]struct{}{},
 	}
-	d.let(public)
+	d.setPublicConfig(public)
 	p.mu.Lock()
 	closed := p.closed
 	if !closed {
@@ -87,7 +87,7 @@ func (d *muxListener) accept() {
 			return
 		}
 		if err != nil {
-			if _, ok := d.peers.refusals.tell("accept"); ok {
+			if _, ok := d.peers.refusals.shouldLog("accept"); ok {
 				d.peers.cfg.Log.Warn("cannot accept connections", "err", err)
 			}
 			<-time.After(retryAccept)
@@ -175,7 +175,7 @@ func (d *muxListener) hand(c net.Conn) {
 func (d *muxListener) choose(hello *cryptotls.ClientHelloInfo, public *cryptotls.Config) (*cryptotls.Config, error) {
 	if len(hello.SupportedProtos) == 1 && isOurs(hello.SupportedProtos[0]) {
 		hello.Conn.(*pendingConn).protocol = hello.SupportedProtos[0]
-		return d.peers.serving(hello.SupportedProtos[0])
+		return d.peers.serverConfig(hello.SupportedProtos[0])
 	}
 	if public == nil {
 		return nil, errNoProtocol

@@ -82,9 +82,9 @@ func (s *localCA) renew() error {
 		return err
 	}
 	valid := leafTerm(r, ca, s.stored)
-	leaf, trouble := s.stored, valid.trouble(s.stored, ca, names)
+	leaf, trouble := s.stored, valid.renewalReason(s.stored, ca, names)
 	if old := s.issued.Load(); trouble != "" && !r.sure && old != nil {
-		leaf, trouble = old.leaf, valid.trouble(old.leaf, ca, names)
+		leaf, trouble = old.leaf, valid.renewalReason(old.leaf, ca, names)
 	}
 	if trouble != "" {
 		var text []byte
@@ -123,10 +123,10 @@ func (s *localCA) refresh() error {
 	return cmp.Or(unsaved(cmp.Or(copyErr, leafErr)), listErr)
 }
 
-// shown returns the leaf for a client that connects now. If the leaf is not valid now, shown renews it at once,
+// currentLeaf returns the leaf for a client that connects now. If the leaf is not valid now, shown renews it at once,
 // without waiting for Run. That happens after the clock was set, or the machine has slept. It does the same
 // for an address that the machine got after the start, for example by DHCP.
-func (s *localCA) shown(conn net.Conn) *cryptotls.Certificate {
+func (s *localCA) currentLeaf(conn net.Conn) *cryptotls.Certificate {
 	leaf := s.issued.Load().leaf
 	if now := s.clock.now(); now.Before(leaf.Leaf.NotBefore) || now.After(leaf.Leaf.NotAfter) || s.newAddress(leaf, conn) {
 		if err := s.renew(); err == nil { // on an error, Run reports it

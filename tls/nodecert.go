@@ -47,7 +47,7 @@ func (p *Peers) renewed() *nodeCert {
 	own := p.shown.Load()
 	ca, err := p.keeper.authority(p.cfg.Now())
 	if err != nil { // for example, the disk is full
-		if _, ok := p.refusals.tell("authority"); ok {
+		if _, ok := p.refusals.shouldLog("authority"); ok {
 			p.cfg.Log.Warn("cannot renew certificate authority", "err", err)
 		}
 		return own

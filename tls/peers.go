@@ -125,7 +125,7 @@ func (p *Peers) BootstrapListener() net.Listener {
 // FinishBootstrap must be called when this node has become part of a cluster; see PeersConfig.Bootstrap. From then on
 // the authority in Dir is used, or created if there is none.
 func (p *Peers) FinishBootstrap() error {
-	p.keeper.settle()
+	p.keeper.dropInterim()
 	return p.issue()
 }
 

@@ -205,15 +205,15 @@ func (p *Public) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-tick.C:
-			p.look(ctx)
+			p.refreshParts(ctx)
 		case <-ctx.Done():
 			return nil
 		}
 	}
 }
 
-// look refreshes all parts once and logs the changes.
-func (p *Public) look(ctx context.Context) {
+// refreshParts refreshes all parts once and logs the changes.
+func (p *Public) refreshParts(ctx context.Context) {
 	for _, of := range p.parts() {
 		p.statusLog.note(ctx, of.name, of.refresh())
 	}
@@ -254,7 +254,7 @@ func (p *Public) Reload() error {
 		errs = append(errs, err)
 	}
 	if p.acme != nil {
-		p.acme.again()
+		p.acme.retryNow()
 	}
 	return errors.Join(errs...)
 }
@@ -290,7 +290,7 @@ func (p *Public) Wrap(l net.Listener) net.Listener {
 		p.acme.public.Store(&at)
 	}
 	if d, ok := l.(*muxListener); ok && d.peers == p.peers {
-		d.let(p.config)
+		d.setPublicConfig(p.config)
 		return d
 	}
 	if p.peers != nil {
@@ -320,5 +320,5 @@ func (p *Public) certificate(hello *cryptotls.ClientHelloInfo) (*cryptotls.Certi
 	case own != nil:
 		return own.cert, nil
 	}
-	return p.localCA.shown(hello.Conn), nil
+	return p.localCA.currentLeaf(hello.Conn), nil
 }

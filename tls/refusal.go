@@ -62,15 +62,15 @@ func (r *refusals) refuse(protocol, server string, from net.Addr, err error) {
 	if splitErr != nil {
 		host = from.String()
 	}
-	if more, ok := r.tell(strings.Join([]string{protocol, server, host}, " ")); ok {
+	if more, ok := r.shouldLog(strings.Join([]string{protocol, server, host}, " ")); ok {
 		r.log.Warn("node refused", "protocol", protocol, "server", server, "remote", from.String(),
 			"err", err, "not_told", more)
 	}
 }
 
-// tell reports whether the caller should log a warning for key. It returns false if the last one was less than a
+// shouldLog reports whether the caller should log a warning for key. It returns false if the last one was less than a
 // minute ago. more is the number of warnings suppressed since the last one.
-func (r *refusals) tell(key string) (more int, ok bool) {
+func (r *refusals) shouldLog(key string) (more int, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.now()

@@ -32,7 +32,7 @@ func (a *acmeSource) run(ctx context.Context) {
 	for {
 		a.statusLog.note(ctx, partACME, a.connect())
 		for _, name := range slices.Sorted(maps.Keys(a.names)) {
-			a.tend(ctx, a.names[name])
+			a.renewIfDue(ctx, a.names[name])
 		}
 		timer := time.NewTimer(a.pause())
 		select {
@@ -117,9 +117,9 @@ func (a *acmeSource) pause() time.Duration {
 	return max(pause, shortPause)
 }
 
-// tend requests a certificate if one is due, and records the result. After a failure it sets the time of the next
+// renewIfDue requests a certificate if one is due, and records the result. After a failure it sets the time of the next
 // request.
-func (a *acmeSource) tend(ctx context.Context, n *acmeName) {
+func (a *acmeSource) renewIfDue(ctx context.Context, n *acmeName) {
 	var err error
 	if a.due(n) {
 		g := a.client.Load()

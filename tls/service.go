@@ -32,7 +32,7 @@ func (s *serviceCert) choose(hello *cryptotls.ClientHelloInfo) (*cryptotls.Confi
 		return nil, err
 	}
 	names, valid := []string{name}, leafTerm(r, ca, nil)
-	if s.shown != nil && valid.trouble(&s.shown.Certificates[0], ca, names) == "" {
+	if s.shown != nil && valid.renewalReason(&s.shown.Certificates[0], ca, names) == "" {
 		return s.shown, nil
 	}
 	leaf, _, err := newLeaf(ca, names, valid)

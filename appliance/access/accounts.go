@@ -125,11 +125,11 @@ func (o accounts) DeleteUser(ctx context.Context, name, actor string) error {
 // Tokens implements api.AccessOperator.
 func (o accounts) Tokens(context.Context) ([]api.Token, error) {
 	all, err := o.access.Meta.Tokens()
-	return o.shown(all), err
+	return o.withoutSecrets(all), err
 }
 
-// shown returns tokens without their secrets.
-func (o accounts) shown(all []meta.Token) []api.Token {
+// withoutSecrets returns tokens without their secrets.
+func (o accounts) withoutSecrets(all []meta.Token) []api.Token {
 	now := o.access.Cluster.Clock.Latest()
 	tokens := make([]api.Token, len(all))
 	for i, t := range all {

@@ -71,8 +71,8 @@ func (a *auditLog) Full() error {
 // Blocked reports whether the output of the records takes none, or too few.
 func (a *auditLog) Blocked() bool { return a.records != nil && a.records.Blocked() }
 
-// briefly runs an operation of the file, but does not wait for a hung disk.
-func (a *auditLog) briefly(operation func() error) error {
+// runWithTimeout runs an operation of the file, but does not wait for a hung disk.
+func (a *auditLog) runWithTimeout(operation func() error) error {
 	_, err := stall.Call(&a.calls, stall.Brief, func() (struct{}, error) { return struct{}{}, operation() })
 	if errors.Is(err, stall.ErrTimeout) {
 		a.file.log.Warn("the audit log does not respond", "file", a.file.path)
@@ -84,7 +84,7 @@ func (a *auditLog) briefly(operation func() error) error {
 // reopen opens the audit file again, after logrotate has renamed it. If that fails, the old file stays in use.
 func (a *auditLog) reopen() {
 	if a.file != nil {
-		_ = a.briefly(a.file.reopen) // problems reports the error
+		_ = a.runWithTimeout(a.file.reopen) // problems reports the error
 	}
 }
 
@@ -139,7 +139,7 @@ func (a *auditLog) close() error {
 	for _, record := range a.queue.Flush() {
 		a.file.divert(record)
 	}
-	return a.briefly(a.file.close)
+	return a.runWithTimeout(a.file.close)
 }
 
 // loginFailed records a login that failed or was refused.

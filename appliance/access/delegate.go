@@ -109,7 +109,7 @@ func named(name string) func(meta.Token) bool {
 // Tokens implements api.DelegateOperator.
 func (d delegate) Tokens(context.Context) ([]api.Token, error) {
 	tokens, _, err := d.visible()
-	return d.all.shown(tokens), err
+	return d.all.withoutSecrets(tokens), err
 }
 
 // AddToken implements api.DelegateOperator. A token ann/NAME belongs to the account ann, and a robot team/NAME to the

@@ -225,7 +225,7 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader) 
 	c.Authorize(req)
 	resp, err := c.HTTP.Do(req)
 	if err != nil {
-		return nil, unreached(req.URL, err)
+		return nil, unreachableError(req.URL, err)
 	}
 	if resp.StatusCode < 300 {
 		return resp, nil
@@ -239,9 +239,9 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader) 
 	return nil, f
 }
 
-// unreached returns the error for a server that did not respond. The error names the address of the server, but not the
-// path of the request. For the local socket it adds no address, because err names the data directory already.
-func unreached(at *url.URL, err error) error {
+// unreachableError returns the error for a server that did not respond. The error names the address of the server, but
+// not the path of the request. For the local socket it adds no address, because err names the data directory already.
+func unreachableError(at *url.URL, err error) error {
 	var call *url.Error
 	if errors.As(err, &call) {
 		err = call.Err

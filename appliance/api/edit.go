@@ -112,11 +112,11 @@ const (
 func (h *handler) editRoutes() []route {
 	toEvent := func(p *ImagesReport) event { return event{Images: p} }
 	return []route{
-		h.forUsers("POST "+imagesDeletePath, "Delete images", progressing(h, toEvent,
+		h.forUsers("POST "+imagesDeletePath, "Delete images", withProgress(h, toEvent,
 			func(r *http.Request, _ string, q ImagesRequest, progress func(ImagesReport)) (ImagesReport, error) {
 				return h.Operator.DeleteImages(r, q, progress)
 			})),
-		h.forUsers("POST "+imagesUndeletePath, "Restore deleted images", progressing(h, toEvent,
+		h.forUsers("POST "+imagesUndeletePath, "Restore deleted images", withProgress(h, toEvent,
 			func(r *http.Request, _ string, q ImagesRequest, progress func(ImagesReport)) (ImagesReport, error) {
 				return h.Operator.UndeleteImages(r, q, progress)
 			})),

@@ -104,7 +104,7 @@ func (h *handler) registryRoutes() []route {
 				return h.Operator.Prune(r.Context(), q, actor)
 			})),
 		h.forAdmins("POST "+Prefix+"/scrub", "Compare every blob with its digest",
-			progressing(h, func(p *ScrubReport) event { return event{Scrub: p} },
+			withProgress(h, func(p *ScrubReport) event { return event{Scrub: p} },
 				func(r *http.Request, _ string, q ScrubRequest, progress func(ScrubReport)) (ScrubReport, error) {
 					return h.Operator.Scrub(r.Context(), q, progress)
 				})),

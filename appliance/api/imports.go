@@ -61,7 +61,7 @@ const importPath = Prefix + "/import"
 
 func (h *handler) importRoute() route {
 	return h.forAdmins("POST "+importPath, "Import images from other registries",
-		progressing(h, func(p *ImportReport) event { return event{Import: p} },
+		withProgress(h, func(p *ImportReport) event { return event{Import: p} },
 			func(r *http.Request, actor string, q ImportRequest, progress func(ImportReport)) (ImportReport, error) {
 				report, err := h.Operator.Import(r.Context(), q, actor, progress)
 				if n := len(report.Lacking); n > 0 {

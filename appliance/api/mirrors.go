@@ -109,7 +109,7 @@ const mirrorPlanPath = Prefix + "/mirror/plan"
 
 func (h *handler) mirrorPlanRoute() route {
 	return h.forAdmins("POST "+mirrorPlanPath, "Estimate what an import or a mirror downloads",
-		progressing(h, func(p *MirrorPlan) event { return event{Plan: p} },
+		withProgress(h, func(p *MirrorPlan) event { return event{Plan: p} },
 			func(r *http.Request, _ string, q MirrorPlanRequest, progress func(MirrorPlan)) (MirrorPlan, error) {
 				outcome.Of(r.Context()).DryRun = true
 				return h.Operator.PlanMirror(r.Context(), q, progress)

@@ -129,9 +129,9 @@ func writeJSON(w http.ResponseWriter, v any) error {
 	return json.NewEncoder(w).Encode(v)
 }
 
-// progressing returns a long operation. It decodes a Q from the request and calls f. Each report of progress and the
+// withProgress returns a long operation. It decodes a Q from the request and calls f. Each report of progress and the
 // result of f become one line of the response, by toEvent.
-func progressing[Q, R any](
+func withProgress[Q, R any](
 	h *handler, toEvent func(*R) event, f func(r *http.Request, actor string, q Q, progress func(R)) (R, error),
 ) operation {
 	m := messages{reflect.TypeFor[Q](), reflect.TypeFor[event](), contentLines}

@@ -15,7 +15,7 @@ const (
 // Audience returns the audience of a repository, or of all repositories of a namespace. It returns "" if a Kubernetes
 // cluster decides.
 func (a *Authority) Audience(on string) (Audience, error) {
-	p, err := a.now()
+	p, err := a.currentPolicy()
 	if err != nil {
 		return "", err
 	}

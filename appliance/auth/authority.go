@@ -157,8 +157,8 @@ func New(cfg Config) (*Authority, error) {
 	return a, err
 }
 
-// now returns the current policy. If nothing has changed, it takes no lock and reads only memory.
-func (a *Authority) now() (*policy, error) {
+// currentPolicy returns the current policy. If nothing has changed, it takes no lock and reads only memory.
+func (a *Authority) currentPolicy() (*policy, error) {
 	generation, directories := a.cfg.Source.AccessGeneration(), a.directories()
 	if p := a.policy.Load(); p.is(generation, directories) {
 		return p, nil
@@ -213,7 +213,7 @@ func (a *Authority) load(last *policy, generation uint64) (*policy, error) {
 // [ErrNoCredentials]. It returns [ErrBadCredentials] for wrong credentials, a [*LimitError] after too many failed
 // logins, and [ErrUnavailable] if another server does not answer. Other errors come from the [Source] or the context.
 func (a *Authority) Authenticate(r *http.Request) (*Principal, error) {
-	p, err := a.now()
+	p, err := a.currentPolicy()
 	if err != nil {
 		return nil, err
 	}
@@ -232,7 +232,7 @@ func (a *Authority) Authenticate(r *http.Request) (*Principal, error) {
 		id = a.identify(useSession + " " + header[0])
 	}
 	l := a.recall(p, id)
-	if l == nil || l.chosen && !a.heeded(r, p, id, header[0]) {
+	if l == nil || l.chosen && !a.mayUseCachedLogin(r, p, id, header[0]) {
 		if l, err = a.verify(r, p, id, header[0]); err != nil {
 			return nil, err
 		}
@@ -276,7 +276,7 @@ func (a *Authority) recall(p *policy, id [32]byte) *login {
 		l, ok = a.passwords.get(id)
 	}
 	a.mu.RUnlock()
-	if !ok || !a.holds(l) {
+	if !ok || !a.unexpired(l) {
 		return nil
 	}
 	if l.serial == p.serial {
@@ -292,10 +292,10 @@ func (a *Authority) recall(p *policy, id [32]byte) *login {
 	return &renewed
 }
 
-// heeded reports whether this client may use the cached login for a right password. It returns false if the address of
-// the client is over the limit for guesses, and has never sent this password. Otherwise an attacker could guess against
-// the cache without limit.
-func (a *Authority) heeded(r *http.Request, p *policy, id [32]byte, header string) bool {
+// mayUseCachedLogin reports whether this client may use the cached login for a right password. It returns false if the
+// address of the client is over the limit for guesses, and has never sent this password. Otherwise an attacker could
+// guess against the cache without limit.
+func (a *Authority) mayUseCachedLogin(r *http.Request, p *policy, id [32]byte, header string) bool {
 	here := seen{id, ClientAddress(a.cfg.Front.Original(r))}
 	a.mu.RLock()
 	_, before := a.seen.get(here)
@@ -304,7 +304,7 @@ func (a *Authority) heeded(r *http.Request, p *policy, id [32]byte, header strin
 		return true
 	}
 	c, _ := a.read(header)
-	p.place(&c)
+	p.routeLogin(&c)
 	c.count = attempt{here.address, c.name}
 	if a.limits.wait(a.limits.guesses(c.count)...) > 0 && !a.provenAt(c, c.count.address) {
 		return false
@@ -322,17 +322,17 @@ type seen struct {
 	address string
 }
 
-// knew reports whether the token with this id was right at its last verification.
-func (a *Authority) knew(id [32]byte) bool {
+// wasValidToken reports whether the token with this id was right at its last verification.
+func (a *Authority) wasValidToken(id [32]byte) bool {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
 	_, ok := a.verified.get(id)
 	return ok
 }
 
-// holds reports whether l has not expired. It also returns false if the clock was set back, so that the proof is
+// unexpired reports whether l has not expired. It also returns false if the clock was set back, so that the proof is
 // verified again.
-func (a *Authority) holds(l *login) bool {
+func (a *Authority) unexpired(l *login) bool {
 	if l.holds != nil {
 		return l.holds()
 	}

@@ -94,7 +94,7 @@ func (a *Authority) FinishSignIn(r *http.Request, server, sealed string) (sessio
 // signInIssued returns a session for the user in an ID token that the OIDC issuer has given to this registry. The
 // session outlives that token, because ID tokens are often valid for only a few minutes.
 func (a *Authority) signInIssued(r *http.Request, token, nonce string) (string, error) {
-	p, err := a.now()
+	p, err := a.currentPolicy()
 	if err != nil {
 		return "", err
 	}

@@ -66,11 +66,11 @@ func (a *Authority) directories() []string {
 // openshiftForm matches the tokens of OpenShift's OAuth server. No person chooses such a password.
 var openshiftForm = regexp.MustCompile(`^sha256~[A-Za-z0-9_-]{43}$`)
 
-// place decides who checks the secret of a Basic login, and gives the login the name under which it is counted. It
+// routeLogin decides who checks the secret of a Basic login, and gives the login the name under which it is counted. It
 // returns false if the secret must be refused without a check.
 //
 // The registry cannot forbid passwords in a directory that look like tokens, and a Kubernetes cluster must not see one.
-func (p *policy) place(c *proof) bool {
+func (p *policy) routeLogin(c *proof) bool {
 	if c.method == MethodKubernetes && len(p.directories) > 0 && !openshiftForm.MatchString(c.secret) {
 		exact, _ := p.named(c.name)
 		bare, _ := p.named(BareName(c.name))
@@ -95,11 +95,11 @@ func (p *policy) place(c *proof) bool {
 // asked marks the proofs in Authority.wrong that a directory was asked about.
 const asked = "directory"
 
-// member checks a password with the directories.
+// verifyWithDirectories checks a password with the directories.
 //
 // A new password counts as a guess for its name before the answer is known. A remembered password passes while the
 // directory is away or slow, so each other answer tells a guesser that the password is not the remembered one.
-func (a *Authority) member(ctx context.Context, c proof) (*login, error) {
+func (a *Authority) verifyWithDirectories(ctx context.Context, c proof) (*login, error) {
 	buckets := a.limits.guesses(c.count)
 	fresh := !a.knownWrong(c.id, asked)
 	if fresh {
@@ -113,7 +113,7 @@ func (a *Authority) member(ctx context.Context, c proof) (*login, error) {
 		}
 		return nil, err
 	}
-	p, err := a.now() // with the account that the login has created
+	p, err := a.currentPolicy() // with the account that the login has created
 	if err != nil {
 		return nil, err
 	}

@@ -196,8 +196,8 @@ func (a *Authority) holder(p *policy, c claims) *Principal {
 	return who
 }
 
-// ours reports whether a signed token names this registry as its issuer. It verifies nothing.
-func ours(raw string) bool {
+// issuedByRegistry reports whether a signed token names this registry as its issuer. It verifies nothing.
+func issuedByRegistry(raw string) bool {
 	_, rest, _ := strings.Cut(raw, ".")
 	payload, _, _ := strings.Cut(rest, ".")
 	return claimedIssuer(payload) == issuer

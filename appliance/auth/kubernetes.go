@@ -86,7 +86,7 @@ const (
 // of a token, because the cluster must never see a password that a person has typed.
 func (a *Authority) foreign(c proof, bearer bool) bool {
 	if a.cfg.Kubernetes == nil || strings.HasPrefix(c.secret, TokenPrefix) || a.cfg.OIDC.issued(c.secret) ||
-		looksSigned(c.secret) && ours(c.secret) {
+		looksSigned(c.secret) && issuedByRegistry(c.secret) {
 		return false
 	}
 	return bearer || ofACluster(c.secret)
@@ -103,8 +103,8 @@ func ofACluster(secret string) bool {
 	return looksSigned(secret) || slices.ContainsFunc(prefixes, begins)
 }
 
-// guest verifies a token with the Kubernetes cluster.
-func (a *Authority) guest(ctx context.Context, p *policy, c proof) (*login, error) {
+// verifyWithKubernetes verifies a token with the Kubernetes cluster.
+func (a *Authority) verifyWithKubernetes(ctx context.Context, p *policy, c proof) (*login, error) {
 	userOf := a.cfg.Kubernetes.UserByToken
 	if isGiven(ctx) {
 		userOf = a.cfg.Kubernetes.UserByGivenToken
@@ -156,7 +156,7 @@ func (a *Authority) OpenShiftToken(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		writeJSON(w, http.StatusUnauthorized, map[string]string{"details": "unable to validate token: " + err.Error()})
 	case who.Method == MethodKubernetes:
-		writeJSON(w, http.StatusOK, echo(a.shown(r)))
+		writeJSON(w, http.StatusOK, echo(a.presentedSecret(r)))
 	default:
 		a.ServeHTTP(w, r)
 	}
@@ -166,8 +166,8 @@ func echo(token string) map[string]string {
 	return map[string]string{"token": token, "access_token": token}
 }
 
-// shown returns the password or the token in the Authorization header of r.
-func (a *Authority) shown(r *http.Request) string {
+// presentedSecret returns the password or the token in the Authorization header of r.
+func (a *Authority) presentedSecret(r *http.Request) string {
 	c, _ := a.read(r.Header.Get("Authorization"))
 	return c.secret
 }

@@ -125,14 +125,14 @@ func (o *OIDC) Run(ctx context.Context) error {
 			o.cfg.Log.InfoContext(ctx, "oidc issuer answers again", "issuer", o.cfg.Issuer)
 		}
 		failing = err != nil
-		if !o.rest(ctx, pause) {
+		if !o.waitForNextFetch(ctx, pause) {
 			return nil
 		}
 	}
 }
 
-// rest waits until pause has passed or a fetch is requested. It returns false if ctx ends first.
-func (o *OIDC) rest(ctx context.Context, pause time.Duration) bool {
+// waitForNextFetch waits until pause has passed or a fetch is requested. It returns false if ctx ends first.
+func (o *OIDC) waitForNextFetch(ctx context.Context, pause time.Duration) bool {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
@@ -172,7 +172,7 @@ func (o *OIDC) fetchKeys(ctx context.Context) (*issuerKeys, error) {
 	if err := provider.Claims(&found); err != nil {
 		return nil, fmt.Errorf("discover: %w", err)
 	}
-	if !o.called(found.Issuer) { // the library's own check would require an exact match
+	if !o.hasIssuerURL(found.Issuer) { // the library's own check would require an exact match
 		return nil, fmt.Errorf("discover: the issuer calls itself %.200q, not %q", found.Issuer, o.cfg.Issuer)
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, found.Keys, nil)
@@ -330,16 +330,16 @@ func signingAlgorithms() []string {
 	}
 }
 
-// called reports whether name is the URL of the issuer. It ignores a trailing slash, because operators often add or
-// omit one in the configuration. It also ignores https://, because Google's tokens can lack it.
-func (o *OIDC) called(name string) bool {
+// hasIssuerURL reports whether name is the URL of the issuer. It ignores a trailing slash, because operators often add
+// or omit one in the configuration. It also ignores https://, because Google's tokens can lack it.
+func (o *OIDC) hasIssuerURL(name string) bool {
 	bare := func(s string) string { return strings.TrimSuffix(strings.TrimPrefix(s, "https://"), "/") }
 	return bare(name) == bare(o.cfg.Issuer)
 }
 
 // issued reports whether a token names this issuer. It verifies nothing. It returns false if o is nil.
 func (o *OIDC) issued(raw string) bool {
-	return o != nil && looksSigned(raw) && o.called(claimedIssuer(strings.Split(raw, ".")[1]))
+	return o != nil && looksSigned(raw) && o.hasIssuerURL(claimedIssuer(strings.Split(raw, ".")[1]))
 }
 
 // verify checks a token and returns its user.
@@ -347,7 +347,7 @@ func (o *OIDC) verify(ctx context.Context, raw string, now func() time.Time) (us
 	_, rest, _ := strings.Cut(raw, ".")
 	payload, _, _ := strings.Cut(rest, ".")
 	got := claimedIssuer(payload)
-	if !o.called(got) { // check this first, so that a token of another issuer causes no fetch
+	if !o.hasIssuerURL(got) { // check this first, so that a token of another issuer causes no fetch
 		return user{}, fmt.Errorf("token is issued by %.200q, not by %q", got, o.cfg.Issuer)
 	}
 	signed := &signature{OIDC: o}

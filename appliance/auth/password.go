@@ -28,12 +28,12 @@ type flight struct {
 func (a *Authority) password(ctx context.Context, c proof) (*login, error) {
 	f := flight{c.id, a.provenAt(c, c.count.address)}
 	for {
-		landed, first, err := a.board(f)
+		landed, first, err := a.joinFlight(f)
 		if err != nil {
 			return nil, err
 		}
 		if first {
-			defer a.land(f)
+			defer a.endFlight(f)
 			return a.hash(ctx, c, f.proven)
 		}
 		select {
@@ -42,14 +42,14 @@ func (a *Authority) password(ctx context.Context, c proof) (*login, error) {
 			return nil, ctx.Err()
 		}
 		// There is no result if the first client has gone, or if the limits have refused it.
-		if l, _, err := a.settled(c); !errors.Is(err, errGuess) {
+		if l, _, err := a.recheckPassword(c); !errors.Is(err, errGuess) {
 			return l, err
 		}
 	}
 }
 
-// board joins a flight. If first is true, the caller must compute the hash, and then call land.
-func (a *Authority) board(f flight) (landed <-chan struct{}, first bool, err error) {
+// joinFlight joins a flight. If first is true, the caller must compute the hash, and then call endFlight.
+func (a *Authority) joinFlight(f flight) (landed <-chan struct{}, first bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if landed, ok := a.flights[f]; ok {
@@ -62,7 +62,7 @@ func (a *Authority) board(f flight) (landed <-chan struct{}, first bool, err err
 	return nil, true, nil
 }
 
-func (a *Authority) land(f flight) {
+func (a *Authority) endFlight(f flight) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	close(a.flights[f])
@@ -84,7 +84,7 @@ func (a *Authority) hash(ctx context.Context, c proof, proven bool) (*login, err
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	l, p, err := a.settled(c)
+	l, p, err := a.recheckPassword(c)
 	if !errors.Is(err, errGuess) {
 		return l, err
 	}
@@ -93,19 +93,20 @@ func (a *Authority) hash(ctx context.Context, c proof, proven bool) (*login, err
 		a.noteWrong(c.id, hash)
 		return nil, ErrBadCredentials
 	}
-	if l, err = a.passed(p, c, hash); err == nil {
+	if l, err = a.cacheLogin(p, c, hash); err == nil {
 		a.prove(c)
 	}
 	return l, err
 }
 
-// settled looks at a password again after a wait. Meanwhile, other attempts may have exceeded the limits or compared
-// the same password, or the password may have changed. If a hash is still needed, it returns errGuess and the policy.
-func (a *Authority) settled(c proof) (*login, *policy, error) {
-	if wait := a.held(c); wait > 0 {
+// recheckPassword looks at a password again after a wait. Meanwhile, other attempts may have exceeded the limits or
+// compared the same password, or the password may have changed. If a hash is still needed, it returns errGuess and the
+// policy.
+func (a *Authority) recheckPassword(c proof) (*login, *policy, error) {
+	if wait := a.guessDelay(c); wait > 0 {
 		return nil, nil, &LimitError{RetryAfter: wait}
 	}
-	p, err := a.now()
+	p, err := a.currentPolicy()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -133,8 +134,8 @@ func (a *Authority) noteWrong(id [32]byte, hash string) {
 	a.wrong.put(id, hash)
 }
 
-// passed caches and returns the login for a password that matches hash.
-func (a *Authority) passed(p *policy, c proof, hash string) (*login, error) {
+// cacheLogin caches and returns the login for a password that matches hash.
+func (a *Authority) cacheLogin(p *policy, c proof, hash string) (*login, error) {
 	l, err := a.accept(p, func(p *policy) *Principal {
 		account, ok := p.accounts[c.name]
 		if !ok || account.Secret != hash {

@@ -23,7 +23,7 @@ type policy struct {
 	spellings  spellings
 	members    sync.Map // the name of an account → *parsedMember; filled at each first use
 
-	// Authority.now sets these fields.
+	// Authority.currentPolicy sets these fields.
 	serial      uint64 // differs from that of all earlier policies
 	directories []string
 }

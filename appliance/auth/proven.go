@@ -41,7 +41,7 @@ func (k keys) sum(parts ...string) uint64 {
 // secretOf returns the stored hash of the account that c names. It returns "" if c is not a password, or if the account
 // is unknown or belongs to a directory.
 func (a *Authority) secretOf(c proof) string {
-	p, err := a.now()
+	p, err := a.currentPolicy()
 	if err != nil || c.method != MethodPassword || isMember(p.accounts[c.name]) {
 		return ""
 	}

@@ -85,7 +85,7 @@ func (a *Authority) askedByGet(r *http.Request) (tokenRequest, error) {
 	}
 	return tokenRequest{
 		who: who, scopes: q["scope"], offline: q.Get("offline_token") == "true",
-		shown: a.shown(r),
+		shown: a.presentedSecret(r),
 	}, err
 }
 
@@ -102,7 +102,7 @@ func (a *Authority) askedByPost(w http.ResponseWriter, r *http.Request) (tokenRe
 	switch f.Get("grant_type") {
 	case "password":
 		login := withBasic(r, f)
-		q.shown = a.shown(login)
+		q.shown = a.presentedSecret(login)
 		q.who, err = a.Authenticate(login)
 	case "refresh_token":
 		q.refresh = f.Get("refresh_token")
@@ -123,7 +123,7 @@ func withBasic(r *http.Request, f url.Values) *http.Request {
 
 // refreshed verifies a refresh token, and returns the principal to which it was issued.
 func (a *Authority) refreshed(r *http.Request, raw string) (*Principal, error) {
-	p, err := a.now()
+	p, err := a.currentPolicy()
 	if err != nil {
 		return nil, err
 	}

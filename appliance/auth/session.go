@@ -94,7 +94,7 @@ func (a *Authority) SessionToken(r *http.Request) (token string, life time.Durat
 	case who.scope != nil: // the new token would allow more than this one
 		return "", 0, ErrBadCredentials
 	case who.Method == MethodKubernetes:
-		return a.shown(r), who.life(a.cfg.Now(), sessionLife), nil
+		return a.presentedSecret(r), who.life(a.cfg.Now(), sessionLife), nil
 	}
 	token, err = a.issue(who, useSession, r.Host, sessionLife, nil)
 	return token, who.life(a.cfg.Now(), sessionLife), err

@@ -211,16 +211,16 @@ func (a *Authority) save(ctx context.Context, s signOut) error {
 	}
 	a.unsaved.remove(s)
 	all, _ := a.savedSignOuts("") // after an error, a later sign-out removes the old records
-	all = needless(all, a.cfg.Now())
+	all = obsoleteSignOuts(all, a.cfg.Now())
 	for _, old := range all[:min(len(all), signOutsTidied)] {
 		_ = a.cfg.Records.DeleteSecret(ctx, old.name()) // after an error, a later sign-out tries again
 	}
 	return nil
 }
 
-// needless returns the sign-outs that can be removed: their sessions have expired, or a later sign-out has ended all
-// sessions of their user.
-func needless(all []signOut, now time.Time) []signOut {
+// obsoleteSignOuts returns the sign-outs that can be removed: their sessions have expired, or a later sign-out has
+// ended all sessions of their user.
+func obsoleteSignOuts(all []signOut, now time.Time) []signOut {
 	ended := map[string]int64{}
 	for _, s := range all {
 		if s.session == allSessions && s.at <= now.Unix() {

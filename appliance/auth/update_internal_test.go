@@ -8,7 +8,7 @@ import (
 
 // Compiled reports whether the current policy equals the policy that is compiled from all.
 func (a *Authority) Compiled(all meta.Access) bool {
-	p, err := a.now()
+	p, err := a.currentPolicy()
 	if err != nil {
 		return false
 	}

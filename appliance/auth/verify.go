@@ -31,8 +31,8 @@ var errGuess = errors.New("not looked at yet")
 // verify checks credentials that have no valid login in the cache.
 func (a *Authority) verify(r *http.Request, p *policy, id [32]byte, header string) (*login, error) {
 	c, ok := a.read(header)
-	ok = ok && (c.name == "" || p.place(&c))
-	c.id, c.again = id, a.knew(id)
+	ok = ok && (c.name == "" || p.routeLogin(&c))
+	c.id, c.again = id, a.wasValidToken(id)
 	return a.try(r, c, func(ctx context.Context, c proof) (*login, error) {
 		if !ok {
 			return nil, ErrBadCredentials
@@ -58,7 +58,7 @@ func (a *Authority) try(
 	if guessed {
 		// A token that the cluster has refused before is sent to it again, but does not count as a new guess.
 		guessed = c.method != MethodKubernetes || !a.knownWrong(c.id, "")
-		if wait := a.held(c); wait > 0 && guessed {
+		if wait := a.guessDelay(c); wait > 0 && guessed {
 			news := a.limits.refused(append(a.limits.guesses(c.count), a.limits.guessesAnywhere(c.count))...)
 			return nil, a.tooMany(ctx, r, c, &LimitError{RetryAfter: wait}, news)
 		}
@@ -104,10 +104,10 @@ func (a *Authority) tooMany(ctx context.Context, r *http.Request, c proof, err *
 	return err
 }
 
-// held returns how long a guess must wait. A password that was right from this address before never waits. A password
-// that was right from another address waits only for the limits of this address. With the limit of the account, an
-// attacker could lock the owner out; with no limit, an attacker could try any number of passwords.
-func (a *Authority) held(c proof) time.Duration {
+// guessDelay returns how long a guess must wait. A password that was right from this address before never waits. A
+// password that was right from another address waits only for the limits of this address. With the limit of the
+// account, an attacker could lock the owner out; with no limit, an attacker could try any number of passwords.
+func (a *Authority) guessDelay(c proof) time.Duration {
 	here := a.limits.wait(a.limits.guesses(c.count)...)
 	anywhere := a.limits.wait(a.limits.guessesAnywhere(c.count))
 	if c.method == MethodKubernetes { // the token belongs to no account, so the limit of accounts does not apply
@@ -137,7 +137,8 @@ func (a *Authority) read(header string) (c proof, ok bool) {
 		raw, err := base64.StdEncoding.DecodeString(strings.TrimSpace(rest))
 		c.name, c.secret, ok = strings.Cut(string(raw), ":")
 		ok = ok && err == nil
-		if c.name == ocUser && (strings.HasPrefix(c.secret, TokenPrefix) || looksSigned(c.secret) && ours(c.secret)) {
+		if c.name == ocUser &&
+			(strings.HasPrefix(c.secret, TokenPrefix) || looksSigned(c.secret) && issuedByRegistry(c.secret)) {
 			c.name = "" // the token identifies its user
 		}
 	}
@@ -152,7 +153,7 @@ func (a *Authority) methodOf(c proof, bearer bool) Method {
 		return MethodKubernetes
 	case strings.HasPrefix(c.secret, TokenPrefix):
 		return MethodToken
-	case looksSigned(c.secret) && (c.name == "" || a.cfg.OIDC != nil || ours(c.secret)):
+	case looksSigned(c.secret) && (c.name == "" || a.cfg.OIDC != nil || issuedByRegistry(c.secret)):
 		return MethodOIDC // also for the signed tokens of this registry
 	}
 	return MethodPassword
@@ -168,17 +169,17 @@ func (a *Authority) check(ctx context.Context, p *policy, c proof) (*login, erro
 		return nil, errGuess
 	case c.method == MethodToken:
 		return a.robot(p, c)
-	case c.method == MethodOIDC && ours(c.secret):
+	case c.method == MethodOIDC && issuedByRegistry(c.secret):
 		return a.bearer(p, c)
 	case c.method == MethodOIDC:
-		return a.issued(ctx, p, c)
+		return a.verifyOIDCToken(ctx, p, c)
 	case c.name == "":
 		return nil, ErrBadCredentials // a bearer token of an unknown form
 	}
 	hash := p.accounts[c.name].Secret
 	switch {
 	case matchesFast(hash, c.secret):
-		return a.passed(p, c, hash)
+		return a.cacheLogin(p, c, hash)
 	case a.knownWrong(c.id, hash):
 		return nil, ErrBadCredentials
 	}
@@ -188,16 +189,16 @@ func (a *Authority) check(ctx context.Context, p *policy, c proof) (*login, erro
 // guess verifies the proofs for which check returns errGuess: chosen passwords, and tokens of the Kubernetes cluster.
 func (a *Authority) guess(ctx context.Context, c proof) (*login, error) {
 	if c.directory {
-		return a.member(ctx, c)
+		return a.verifyWithDirectories(ctx, c)
 	}
 	if c.method != MethodKubernetes {
 		return a.password(ctx, c)
 	}
-	p, err := a.now()
+	p, err := a.currentPolicy()
 	if err != nil {
 		return nil, err
 	}
-	l, err := a.guest(ctx, p, c)
+	l, err := a.verifyWithKubernetes(ctx, p, c)
 	if errors.Is(err, ErrBadCredentials) {
 		a.noteWrong(c.id, "")
 	}
@@ -226,9 +227,9 @@ func (a *Authority) robot(p *policy, c proof) (*login, error) {
 	})
 }
 
-// issued verifies a token of the OIDC issuer. The user of the token never acts as an account, even if an account has
-// the same name.
-func (a *Authority) issued(ctx context.Context, p *policy, c proof) (*login, error) {
+// verifyOIDCToken verifies a token of the OIDC issuer. The user of the token never acts as an account, even if an
+// account has the same name.
+func (a *Authority) verifyOIDCToken(ctx context.Context, p *policy, c proof) (*login, error) {
 	if a.cfg.OIDC == nil {
 		return nil, ErrBadCredentials
 	}

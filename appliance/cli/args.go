@@ -15,7 +15,7 @@ import (
 // drops all words but the name of the command.
 func flagsFirst(app *cli.App, args []string) []string {
 	if completes(args) {
-		return append(reorder(app, untyped(args)), completionFlag)
+		return append(reorder(app, withoutCompletionFlag(args)), completionFlag)
 	}
 	if only := helpOrUnknown(app.Commands, args); only != nil {
 		return only
@@ -154,9 +154,9 @@ const completionFlag = "--generate-bash-completion"
 // completes reports whether the command line is a completion request of a shell.
 func completes(args []string) bool { return len(args) > 1 && args[len(args)-1] == completionFlag }
 
-// untyped returns args without the completion flag. It also drops a flag directly before that one, because the user has
-// not finished typing its name or value. Both flags are still in os.Args.
-func untyped(args []string) []string {
+// withoutCompletionFlag returns args without the completion flag. It also drops a flag directly before that one,
+// because the user has not finished typing its name or value. Both flags are still in os.Args.
+func withoutCompletionFlag(args []string) []string {
 	args = args[: len(args)-1 : len(args)-1]
 	if last := len(args) - 1; last > 0 && strings.HasPrefix(args[last], "-") {
 		return args[:last:last]

@@ -147,7 +147,7 @@ func writeArchive(c *cli.Context, client *api.Client, file string) (err error) {
 	if len(r.Damaged) == 0 {
 		noteBackup(c, client, api.BackupNote{Target: absolute(file), Index: r.Index, Seconds: time.Since(began).Seconds()})
 	}
-	return whole(c, r)
+	return reportMissingBlobs(c, r)
 }
 
 // archiveFile writes an archive to a regular file.
@@ -184,8 +184,8 @@ func takeBackup(c *cli.Context, client *api.Client, w io.Writer) (r *backup.Repo
 	return r, err
 }
 
-// whole lists on standard error the blobs that a backup lacks. It returns errFound if there are any.
-func whole(c *cli.Context, r *backup.Report) error {
+// reportMissingBlobs lists on standard error the blobs that a backup lacks. It returns errFound if there are any.
+func reportMissingBlobs(c *cli.Context, r *backup.Report) error {
 	if len(r.Damaged) == 0 {
 		return nil
 	}

@@ -120,7 +120,7 @@ func addPoint(c *cli.Context, client *api.Client, name string) error {
 	if err != nil {
 		return err
 	}
-	if err = whole(c, &added.Report); added.NotFreed != "" {
+	if err = reportMissingBlobs(c, &added.Report); added.NotFreed != "" {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, added.NotFreed)
 		return errFound
 	}

@@ -86,7 +86,7 @@ func bundleLoad(c *cli.Context) error {
 	l.Progress = m.show
 	r, err := l.Load(c.Context, from)
 	if err != nil {
-		damaged(c, r.Damaged)
+		printDamaged(c, r.Damaged)
 		return m.broken(err)
 	}
 	m.end()
@@ -97,11 +97,11 @@ func bundleLoad(c *cli.Context) error {
 		for _, tag := range r.Kept {
 			row(w, "Kept", tag, "a newer bundle has set it")
 		}
-		partials(w, r.Partial)
-		refusals(w, r.Refused)
-		untagged(w, r.Untagged)
-		lacking(w, r.Lacking)
-		nameless(w, from, c.String("to"))
+		printPartialIndexes(w, r.Partial)
+		printPolicyRefusals(w, r.Refused)
+		printRefusedTags(w, r.Untagged)
+		printMissingBase(w, r.Lacking)
+		printAssignedNames(w, from, c.String("to"))
 		if r.Manifests > 0 {
 			nextStep(w, from, c.String("to"))
 		}
@@ -109,15 +109,15 @@ func bundleLoad(c *cli.Context) error {
 			row(w, "Next", step)
 		}
 	})
-	damaged(c, r.Damaged)
+	printDamaged(c, r.Damaged)
 	if err == nil && len(r.Refused)+len(r.Untagged)+len(r.Lacking)+len(r.Damaged) > 0 {
 		return errFound
 	}
 	return err
 }
 
-// damaged lists the damaged images on standard error.
-func damaged(c *cli.Context, all []bundle.Refusal) {
+// printDamaged lists the damaged images on standard error.
+func printDamaged(c *cli.Context, all []bundle.Refusal) {
 	if len(all) == 0 {
 		return
 	}
@@ -128,8 +128,9 @@ func damaged(c *cli.Context, all []bundle.Refusal) {
 	_ = w.Flush() // if the write fails, the exit code still shows the problem
 }
 
-// nameless lists the names given to images that had no name in the archive, and explains how to choose other names.
-func nameless(w io.Writer, from bundle.Source, prefix string) {
+// printAssignedNames lists the names given to images that had no name in the archive, and explains how to choose other
+// names.
+func printAssignedNames(w io.Writer, from bundle.Source, prefix string) {
 	a, is := from.(*archive.Archive)
 	if !is || len(a.Named) == 0 {
 		return
@@ -152,15 +153,15 @@ func nextStep(w io.Writer, from bundle.Source, prefix string) {
 	}
 }
 
-// partials lists the indexes of which only some platforms are in the source.
-func partials(w io.Writer, all []bundle.Partial) {
+// printPartialIndexes lists the indexes of which only some platforms are in the source.
+func printPartialIndexes(w io.Writer, all []bundle.Partial) {
 	for _, p := range all {
 		row(w, "Partial", p.Name, p.String())
 	}
 }
 
-// refusals lists the images that the image policy refuses, and the remedy.
-func refusals(w io.Writer, all []bundle.Refusal) {
+// printPolicyRefusals lists the images that the image policy refuses, and the remedy.
+func printPolicyRefusals(w io.Writer, all []bundle.Refusal) {
 	for _, r := range all {
 		row(w, "Refused", r.Name, r.Why)
 	}
@@ -169,8 +170,8 @@ func refusals(w io.Writer, all []bundle.Refusal) {
 	}
 }
 
-// untagged lists the images whose tags the registry refuses, and the remedy.
-func untagged(w io.Writer, all []bundle.Refusal) {
+// printRefusedTags lists the images whose tags the registry refuses, and the remedy.
+func printRefusedTags(w io.Writer, all []bundle.Refusal) {
 	for _, r := range all {
 		row(w, "No tag", r.Name, r.Why)
 	}
@@ -179,8 +180,8 @@ func untagged(w io.Writer, all []bundle.Refusal) {
 	}
 }
 
-// lacking lists the images that depend on an earlier archive, and the remedy.
-func lacking(w io.Writer, all []string) {
+// printMissingBase lists the images that depend on an earlier archive, and the remedy.
+func printMissingBase(w io.Writer, all []string) {
 	for _, name := range all {
 		row(w, "Lacking", name, "neither the archive nor the registry has it")
 	}
@@ -221,11 +222,11 @@ func bundleDiff(c *cli.Context) error {
 		}
 		row(w, fmt.Sprintf("%d new or changed, %d unchanged; at most %d blobs of %s to send",
 			len(d.Names), d.Same, d.Blobs, human.Size(d.Bytes)))
-		partials(w, d.Partial)
-		refusals(w, d.Refused)
-		nameless(w, from, c.String("to"))
+		printPartialIndexes(w, d.Partial)
+		printPolicyRefusals(w, d.Refused)
+		printAssignedNames(w, from, c.String("to"))
 	})
-	damaged(c, d.Damaged)
+	printDamaged(c, d.Damaged)
 	if err == nil && len(d.Damaged) > 0 {
 		return errFound
 	}

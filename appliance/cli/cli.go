@@ -103,14 +103,14 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 		Action:               noCommand,
 	}
 	addCommands(app)
-	settle(app.Commands)
+	applySharedHandling(app.Commands)
 	return app
 }
 
-// settle gives all commands the shared handling of usage errors, help and contexts, because urfave/cli does not pass
-// the settings of the app on to its commands. A command without ArgsUsage refuses arguments; otherwise "prune team/app"
-// would prune all repositories.
-func settle(commands []*cli.Command) {
+// applySharedHandling gives all commands the shared handling of usage errors, help and contexts, because urfave/cli
+// does not pass the settings of the app on to its commands. A command without ArgsUsage refuses arguments; otherwise
+// "prune team/app" would prune all repositories.
+func applySharedHandling(commands []*cli.Command) {
 	for _, c := range commands {
 		c.OnUsageError = onUsageError
 		c.HideHelpCommand = true
@@ -127,7 +127,7 @@ func settle(commands []*cli.Command) {
 		if usesContext(c) {
 			c.Action = inContext(c.Action)
 		}
-		settle(c.Subcommands)
+		applySharedHandling(c.Subcommands)
 	}
 }
 

@@ -244,7 +244,7 @@ func clusterRevoke(c *cli.Context) error {
 		return err
 	}
 	return eachArg(c, func(id string) error {
-		return succeeded(c, listed(client.RevokeInvitation(c.Context, id), "cluster token list"),
+		return succeeded(c, withListHint(client.RevokeInvitation(c.Context, id), "cluster token list"),
 			"Revoked the join token %s.", id)
 	})
 }

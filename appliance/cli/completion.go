@@ -41,7 +41,7 @@ func completionCommand() *cli.Command {
 				if script, err = c.App.ToFishCompletion(); err != nil {
 					return err
 				}
-				names := strings.Join(asking(newApp(io.Discard, io.Discard).Commands), " ")
+				names := strings.Join(commandsWithCompletion(newApp(io.Discard, io.Discard).Commands), " ")
 				script += strings.ReplaceAll(fishCompletion, "COMMANDS", names)
 			default:
 				return usagef("shell %q: expected bash, zsh or fish", args[0])
@@ -52,14 +52,14 @@ func completionCommand() *cli.Command {
 	}
 }
 
-// asking returns the names of the commands that have a completion function. For these commands, the fish script must
-// call the program.
-func asking(commands []*cli.Command) (names []string) {
+// commandsWithCompletion returns the names of the commands that have a completion function. For these commands, the
+// fish script must call the program.
+func commandsWithCompletion(commands []*cli.Command) (names []string) {
 	for _, c := range commands {
 		if c.BashComplete != nil {
 			names = append(names, c.Names()...)
 		}
-		names = append(names, asking(c.Subcommands)...)
+		names = append(names, commandsWithCompletion(c.Subcommands)...)
 	}
 	return names
 }

@@ -137,7 +137,7 @@ func usualLogin(host, name string) (known, password string, ok bool) {
 	}
 	for _, login := range logins.Of(host, "") {
 		r := http.Request{Header: http.Header{}}
-		login.Show(&r)
+		login.SetAuthHeader(&r)
 		known, password, ok = r.BasicAuth()
 		if ok && password != "" && (name == "" || name == known) {
 			return known, password, true
@@ -173,9 +173,9 @@ func readCAFile(file string) ([]byte, error) {
 	return certfile.PEM(certs...), nil
 }
 
-// listed adds a hint to a "not found" error: the command that lists the existing names. It returns other errors
+// withListHint adds a hint to a "not found" error: the command that lists the existing names. It returns other errors
 // unchanged.
-func listed(err error, command string) error {
+func withListHint(err error, command string) error {
 	var f *api.Failure
 	if errors.As(err, &f) && f.Code == http.StatusNotFound {
 		return fmt.Errorf("%w; run skerry %s to see what exists", err, command)

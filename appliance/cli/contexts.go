@@ -151,11 +151,11 @@ func useContext(c *cli.Context) error {
 func chosenContext(c *cli.Context) (savedLogin, error) {
 	name := c.String("context")
 	switch {
-	case typed(c, "context"):
-		if typed(c, "server") || typed(c, "data") {
+	case onCommandLine(c, "context"):
+		if onCommandLine(c, "server") || onCommandLine(c, "data") {
 			return savedLogin{}, usagef("--context already selects a registry; omit --server and --data")
 		}
-	case typed(c, "server"), typed(c, "data"), c.String("server") != "":
+	case onCommandLine(c, "server"), onCommandLine(c, "data"), c.String("server") != "":
 		return savedLogin{}, nil
 	case name == "" && os.Getenv("SKERRY_DATA") != "":
 		return savedLogin{}, nil
@@ -179,8 +179,8 @@ func chosenContext(c *cli.Context) (savedLogin, error) {
 	return all.find(name)
 }
 
-// typed reports whether flag is on the command line. Unlike IsSet, it ignores environment variables.
-func typed(c *cli.Context, flag string) bool {
+// onCommandLine reports whether flag is on the command line. Unlike IsSet, it ignores environment variables.
+func onCommandLine(c *cli.Context, flag string) bool {
 	args, _ := c.App.Metadata[metaArgs].([]string)
 	if i := slices.Index(args, "--"); i >= 0 {
 		args = args[:i]

@@ -84,7 +84,7 @@ func diagnoseFile(base string, at time.Time) string {
 // diagnoseFiles builds an archive from the files of a registry that is not running. found is the error of the attempt
 // to connect.
 func diagnoseFiles(c *cli.Context, found error) ([]byte, error) {
-	conf, err := machine(c) // after an error, conf has the settings that could be read
+	conf, err := machineConfig(c) // after an error, conf has the settings that could be read
 	if c.IsSet("data") {
 		conf.Values.Data = c.String("data")
 	}

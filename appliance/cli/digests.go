@@ -28,7 +28,7 @@ func wholeDigest(ctx context.Context, client *api.Client, name string) (string, 
 	}
 	image, err := client.Image(ctx, repo, reference)
 	if err != nil {
-		return "", listed(err, plain.Command("ls", repo))
+		return "", withListHint(err, plain.Command("ls", repo))
 	}
 	return repo + "@" + image.Digest.String(), nil
 }

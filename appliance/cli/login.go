@@ -151,7 +151,7 @@ func newLogin(c *cli.Context, host string) (name, password string, stored bool, 
 	name = c.String("username")
 	given := 0
 	for _, flag := range []string{"token", "password-stdin", "password-file"} {
-		if typed(c, flag) {
+		if onCommandLine(c, flag) {
 			given++
 		}
 	}
@@ -159,7 +159,7 @@ func newLogin(c *cli.Context, host string) (name, password string, stored bool, 
 		return "", "", false, usagef("choose one of --token, --password-stdin and --password-file")
 	}
 	switch token := c.String("token"); {
-	case token != "" && (typed(c, "username") || typed(c, "u")):
+	case token != "" && (onCommandLine(c, "username") || onCommandLine(c, "u")):
 		return "", "", false, usagef("--token logs in without --username; for a token with a name, use --password-stdin")
 	case token == "-":
 		password, err = readSecret(c.App.Reader)

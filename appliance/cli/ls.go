@@ -118,7 +118,7 @@ func list(c *cli.Context) error {
 			}
 		}
 		if err = listTags(c, client, f, name); isAbsent(err) {
-			return listed(err, "ls")
+			return withListHint(err, "ls")
 		}
 		return err
 	}
@@ -226,7 +226,7 @@ func showRepositories(c *cli.Context, all []api.Repository, err error) error {
 	if err != nil {
 		return err
 	}
-	nothing(c, len(all), "repositories")
+	noteIfEmpty(c, len(all), "repositories")
 	return show(c, all, func(w io.Writer) {
 		row(w, "REPOSITORY", "TAGS", "SIZE", "PUSHED", "LAST PULL", "BY")
 		for _, r := range all {
@@ -249,7 +249,7 @@ func listTags(c *cli.Context, client *api.Client, f api.Filter, repo string) err
 	if err != nil {
 		return err
 	}
-	nothing(c, len(all), "images")
+	noteIfEmpty(c, len(all), "images")
 	return show(c, all, func(w io.Writer) {
 		row(w, "TAG", "DIGEST", "SIZE", "PUSHED", "LAST PULL", "PLATFORMS")
 		for _, t := range all {
@@ -269,9 +269,9 @@ func pullAge(last time.Time, uncounted bool) string {
 	return human.ShortAge(last)
 }
 
-// nothing prints a note on standard error if a table is empty. JSON and YAML need no note, because they show an empty
-// list.
-func nothing(c *cli.Context, n int, what string) {
+// noteIfEmpty prints a note on standard error if a table is empty. JSON and YAML need no note, because they show an
+// empty list.
+func noteIfEmpty(c *cli.Context, n int, what string) {
 	if n == 0 && (c.String("output") == "table" || c.String("output") == "wide") {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "No %s found.\n", what)
 	}

@@ -26,13 +26,13 @@ func Main() int {
 	go func() { // ends with the process
 		<-signals
 		stop()
-		end(<-signals)
+		exitBySignal(<-signals)
 	}()
 	return Run(ctx, os.Args, os.Stdout, os.Stderr)
 }
 
-// end kills the process with the signal s, so that the parent sees the signal in the exit status.
-func end(s os.Signal) {
+// exitBySignal kills the process with the signal s, so that the parent sees the signal in the exit status.
+func exitBySignal(s os.Signal) {
 	signal.Reset(s)
 	if number, ok := s.(syscall.Signal); ok {
 		_ = syscall.Kill(os.Getpid(), number)

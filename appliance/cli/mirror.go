@@ -60,7 +60,7 @@ func mirrorStatus(c *cli.Context) error {
 		row(w, "NAME", "STATE", "RATE", "SPEED", "THIS MONTH", "SAVED", "FORECAST", "LIMIT", "NOTE")
 		for _, u := range s.Upstreams {
 			row(w, u.Name, u.State, rate(u.Rate), rate(u.Speed), human.Size(u.Used), human.Size(u.Saved), human.Size(u.Forecast),
-				some(u.Monthly), upstreamNote(u))
+				sizeOrDash(u.Monthly), upstreamNote(u))
 			for _, why := range u.Failing {
 				row(w, "", "", "", "", "", "", "", "", "not mirrored: "+strings.ReplaceAll(why, "\n", "; "))
 			}
@@ -191,14 +191,15 @@ func planRows(w io.Writer, p api.MirrorPlan) {
 			row(w, u.Registry, "-", "-", "-", rate(u.Rate), left, "-", bound)
 			continue
 		}
-		row(w, u.Registry, u.Images, human.Size(u.Bytes), human.Size(u.NewBytes), rate(u.Rate), left, lasts(u.Seconds), bound)
+		row(w, u.Registry, u.Images, human.Size(u.Bytes), human.Size(u.NewBytes), rate(u.Rate), left,
+			formatDuration(u.Seconds), bound)
 	}
 	fresh := int64(0)
 	for _, u := range p.Upstreams {
 		fresh += u.NewBytes
 	}
 	if len(p.Upstreams) > 1 {
-		row(w, "total", p.Images, human.Size(p.Bytes), human.Size(fresh), "", "", lasts(p.Seconds))
+		row(w, "total", p.Images, human.Size(p.Bytes), human.Size(fresh), "", "", formatDuration(p.Seconds))
 	}
 	row(w)
 	if p.Disk != nil {
@@ -219,8 +220,8 @@ func planRows(w io.Writer, p api.MirrorPlan) {
 	}
 }
 
-// some formats a size. It returns "-" for 0, which means unknown or unlimited.
-func some(bytes int64) string {
+// sizeOrDash formats a size. It returns "-" for 0, which means unknown or unlimited.
+func sizeOrDash(bytes int64) string {
 	if bytes == 0 {
 		return "-"
 	}
@@ -234,8 +235,8 @@ func rate(bytes int64) string {
 	return human.Size(bytes) + "/s"
 }
 
-// lasts formats a duration with its two largest units. It returns "unknown" for nil.
-func lasts(seconds *int64) string {
+// formatDuration formats a duration with its two largest units. It returns "unknown" for nil.
+func formatDuration(seconds *int64) string {
 	if seconds == nil {
 		return "unknown"
 	}

@@ -167,12 +167,12 @@ func printPlan(c *cli.Context, p nodeconfig.Plan) error {
 			return err
 		}
 	}
-	tell(c, p.Runtime, append(p.Notes, p.Needs)...)
+	printActivation(c, p.Runtime, append(p.Notes, p.Needs)...)
 	return nil
 }
 
-// tell prints on standard error how a change takes effect in a runtime, and then the notes.
-func tell(c *cli.Context, r nodeconfig.Runtime, notes ...string) {
+// printActivation prints on standard error how a change takes effect in a runtime, and then the notes.
+func printActivation(c *cli.Context, r nodeconfig.Runtime, notes ...string) {
 	_, _ = fmt.Fprintf(c.App.ErrWriter, "%s: %s.\n", r, r.Effect())
 	for _, n := range notes {
 		if n != "" {
@@ -186,7 +186,7 @@ func installNodeConfig(
 ) error {
 	here := machine.Root == ""
 	if here {
-		if err := answers(c, site); err != nil {
+		if err := checkEndpoints(c, site); err != nil {
 			return fmt.Errorf("nothing was written: %w", err)
 		}
 	}
@@ -197,11 +197,11 @@ func installNodeConfig(
 	all, err := installAll(c, machine, plans)
 	for _, done := range all {
 		r := done.plan.Runtime
-		rivals, lost := machine.Rivals(r)
+		conflicts, lost := machine.Conflicts(r)
 		if tellChanges(c, r, done.changes) {
-			tell(c, r, slices.Concat(done.plan.Notes, done.needs, rivals)...)
+			printActivation(c, r, slices.Concat(done.plan.Notes, done.needs, conflicts)...)
 		} else if lost {
-			tell(c, r, rivals...)
+			printActivation(c, r, conflicts...)
 		}
 		if lost && site.Named && err == nil {
 			err = errFound // other settings make pulls from a named upstream bypass this registry
@@ -227,7 +227,7 @@ func installAll(c *cli.Context, machine nodeconfig.Machine, plans []nodeconfig.P
 	now := installed{plan: plans[0], needs: []string{plans[0].Needs}}
 	now.changes, err = machine.Install(now.plan, func() (err error) {
 		if machine.Root == "" {
-			if now.needs, err = judge(c.Context, now.plan.Runtime); err != nil {
+			if now.needs, err = checkWithRuntime(c.Context, now.plan.Runtime); err != nil {
 				return err
 			}
 		}
@@ -251,7 +251,7 @@ func removeNodeConfig(c *cli.Context, machine nodeconfig.Machine, runtimes []nod
 			return refused(r, err)
 		}
 		if tellChanges(c, r, changes) {
-			tell(c, r)
+			printActivation(c, r)
 		}
 		if slices.ContainsFunc(changes, func(f nodeconfig.Change) bool { return f.Done == nodeconfig.Left }) {
 			left = errFound

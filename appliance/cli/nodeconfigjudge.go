@@ -12,9 +12,9 @@ import (
 	"skerry.dev/skerry/appliance/plain"
 )
 
-// judge checks the written files with the runtime's own program. Only containerd and docker offer such a check. The
-// notes explain what the user must change so that the runtime reads the files.
-func judge(ctx context.Context, r nodeconfig.Runtime) (notes []string, err error) {
+// checkWithRuntime checks the written files with the runtime's own program. Only containerd and docker offer such a
+// check. The notes explain what the user must change so that the runtime reads the files.
+func checkWithRuntime(ctx context.Context, r nodeconfig.Runtime) (notes []string, err error) {
 	if r == nodeconfig.Containerd {
 		dump, failed := exec.CommandContext(ctx, "containerd", "config", "dump").Output()
 		if failed != nil { // containerd has no configuration file

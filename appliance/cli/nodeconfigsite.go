@@ -230,8 +230,8 @@ func searched(c *cli.Context, client *api.Client) ([]string, error) {
 	return image.Spec.RegistrySources.ContainerRuntimeSearchRegistries, nil
 }
 
-// answers returns nil if at least one endpoint answers with a certificate that the runtimes will trust.
-func answers(c *cli.Context, site nodeconfig.Site) error {
+// checkEndpoints returns nil if at least one endpoint answers with a certificate that the runtimes will trust.
+func checkEndpoints(c *cli.Context, site nodeconfig.Site) error {
 	transport, err := tls.ForeignTransport(site.CA, false)
 	if err != nil {
 		return err

@@ -72,7 +72,7 @@ func restore(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return whole(c, r)
+	return reportMissingBlobs(c, r)
 }
 
 // readBackup opens a backup with a progress bar. It calls dir for a backup directory, and archive for an archive.

@@ -121,7 +121,7 @@ func roleRevoke(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return succeeded(c, listed(client.Revoke(c.Context, g), "role list"),
+	return succeeded(c, withListHint(client.Revoke(c.Context, g), "role list"),
 		"Revoked the role %s from %s.", g.Role, g.Subject)
 }
 

@@ -96,7 +96,7 @@ func dataDir(c *cli.Context) (string, error) {
 	if c.IsSet("data") {
 		return c.String("data"), settings.CheckDataPath(c.String("data"))
 	}
-	conf, err := machine(c)
+	conf, err := machineConfig(c)
 	var mistakes setting.Mistakes
 	if err != nil && (!errors.As(err, &mistakes) || mistakes.About("data") || mistakes.About("")) {
 		return "", fmt.Errorf("find the data directory (--data sets it): %w", err)
@@ -107,7 +107,7 @@ func dataDir(c *cli.Context) (string, error) {
 // storage returns the storage settings from the variables and the configuration file. It is for commands that open the
 // blobs without a running registry.
 func storage(c *cli.Context) (config.Storage, error) {
-	conf, err := machine(c)
+	conf, err := machineConfig(c)
 	if err != nil {
 		return config.Storage{}, fmt.Errorf("find the blobs: %w", err)
 	}
@@ -119,9 +119,9 @@ func settingSources(c *cli.Context) settings.Sources {
 	return settings.Sources{File: c.String("config"), Flags: given(c), OtherVariables: otherVariables(c.App.Commands)}
 }
 
-// machine reads the configuration from the variables and the file only. It is for commands that do not have
+// machineConfig reads the configuration from the variables and the file only. It is for commands that do not have
 // [serveFlags].
-func machine(c *cli.Context) (*settings.Configuration, error) {
+func machineConfig(c *cli.Context) (*settings.Configuration, error) {
 	return settings.Read(settings.Sources{
 		File: os.Getenv("SKERRY_CONFIG"), OtherVariables: otherVariables(c.App.Commands),
 	})

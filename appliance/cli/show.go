@@ -56,9 +56,9 @@ func showImage(c *cli.Context) error {
 	if isAbsent(err) {
 		tags, err2 := client.Tags(c.Context, api.TagsQuery{Filter: api.Filter{Limit: 1}, Repository: meta.RepoName(repo)})
 		if err2 == nil && len(tags.Items) > 0 {
-			return listed(err, plain.Command("ls", repo))
+			return withListHint(err, plain.Command("ls", repo))
 		}
-		return listed(err, "ls")
+		return withListHint(err, "ls")
 	}
 	if err != nil {
 		return err

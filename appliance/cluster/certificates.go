@@ -42,7 +42,7 @@ func (c certificates) Store(ctx context.Context, name string, value []byte) erro
 
 // Delete implements tls.Storage.
 func (c certificates) Delete(ctx context.Context, name string) error {
-	return unless(meta.ErrNotFound, c.meta.DeleteSecret(ctx, secretsACME+name))
+	return ignoreError(meta.ErrNotFound, c.meta.DeleteSecret(ctx, secretsACME+name))
 }
 
 // List implements tls.Storage.
@@ -57,16 +57,16 @@ func (c certificates) List(_ context.Context, prefix string) ([]string, error) {
 // Lock implements tls.Storage.
 func (c certificates) Lock(ctx context.Context, name string, d time.Duration) (bool, error) {
 	err := c.meta.TakeLock(ctx, secretsACME+name, c.node, d)
-	return err == nil, unless(meta.ErrConflict, err)
+	return err == nil, ignoreError(meta.ErrConflict, err)
 }
 
 // Unlock implements tls.Storage.
 func (c certificates) Unlock(ctx context.Context, name string) error {
-	return unless(meta.ErrNotFound, c.meta.DropLock(ctx, secretsACME+name, c.node))
+	return ignoreError(meta.ErrNotFound, c.meta.DropLock(ctx, secretsACME+name, c.node))
 }
 
-// unless returns err, or nil if err is the expected one.
-func unless(expected, err error) error {
+// ignoreError returns err, or nil if err is the expected one.
+func ignoreError(expected, err error) error {
 	if errors.Is(err, expected) {
 		return nil
 	}

@@ -75,15 +75,15 @@ type Cluster struct {
 	known     atomic.Pointer[meta.DB] // db, for connections that arrive before db is open; nil until then
 	Inbound   remote.Link             // limits the traffic into this zone, from other zones and other registries
 
-	routes     *routes                 // where the other nodes answer
-	names      names                   // how they are found without DNS
-	pods       pods                    // the StatefulSet of this node
-	savedPeers peerList                // owned by savePeerList
-	restartLog atomic.Bool             // see ReopenCause
-	stopSearch func()                  // ends the search for other nodes; nil if it was not started
-	verdict    atomic.Pointer[verdict] // on the address of this node; never nil
-	rivalry    atomic.Pointer[rivalry] // with other registries among the peers; never nil
-	pollNow    chan struct{}           // gets a value if the next poll should not wait
+	routes     *routes                    // where the other nodes answer
+	names      names                      // how they are found without DNS
+	pods       pods                       // the StatefulSet of this node
+	savedPeers peerList                   // owned by savePeerList
+	restartLog atomic.Bool                // see ReopenCause
+	stopSearch func()                     // ends the search for other nodes; nil if it was not started
+	verdict    atomic.Pointer[verdict]    // on the address of this node; never nil
+	splitCheck atomic.Pointer[splitCheck] // with other registries among the peers; never nil
+	pollNow    chan struct{}              // gets a value if the next poll should not wait
 
 	refusedRead atomic.Pointer[time.Time] // see RefusesReads
 
@@ -104,7 +104,7 @@ func New(cfg Config) *Cluster {
 		c.pods.api = cfg.Kube
 	}
 	c.verdict.Store(new(verdict))
-	c.rivalry.Store(c.firstRivalry())
+	c.splitCheck.Store(c.firstSplitCheck())
 	return c
 }
 
@@ -131,7 +131,7 @@ func (c *Cluster) Open(ctx context.Context) (err error) {
 		c.loadAddresses()
 		c.startSearch(ctx)
 	}
-	return c.withCorruption(ctx, c.agree(ctx))
+	return c.withCorruption(ctx, c.startLog(ctx))
 }
 
 // Run polls the other nodes and watches the log until ctx ends. It returns an error if only a restart of the process
@@ -139,7 +139,7 @@ func (c *Cluster) Open(ctx context.Context) (err error) {
 func (c *Cluster) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.duplicateLoop(ctx) })
-	g.Go(func() error { return c.rivalLoop(ctx) })
+	g.Go(func() error { return c.splitCheckLoop(ctx) })
 	g.Go(func() error { return c.pollLoop(ctx) })
 	g.Go(func() error { return c.addressLoop(ctx) })
 	g.Go(func() error { return c.nameLoop(ctx) })

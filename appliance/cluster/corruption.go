@@ -71,7 +71,7 @@ func (c *Cluster) markCorrupt(ctx context.Context, cause error) {
 	if c.checkMarker() != nil {
 		return
 	}
-	if err := c.Dir.Write(datadir.Corrupt, briefly(cause)+"\n"); err != nil {
+	if err := c.Dir.Write(datadir.Corrupt, withoutRemedy(cause)+"\n"); err != nil {
 		c.Log.WarnContext(ctx, "cannot mark the metadata for repair", "err", err)
 	}
 	point.At("repair.marked")
@@ -87,8 +87,8 @@ func (c *Cluster) checkMarker() error {
 	return fmt.Errorf("%w: %s; start the registry to repair it, or run skerry check --repair", meta.ErrDamaged, cause)
 }
 
-// briefly returns the problem in err without its remedy, which follows a semicolon.
-func briefly(err error) string {
+// withoutRemedy returns the problem in err without its remedy, which follows a semicolon.
+func withoutRemedy(err error) string {
 	text, _, _ := strings.Cut(datadir.Named(err.Error()), "\n")
 	text, _, _ = strings.Cut(text, "; ")
 	return fmt.Sprintf("%.300s", strings.TrimPrefix(text, "open metadata: "))

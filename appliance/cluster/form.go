@@ -43,11 +43,11 @@ func (c *Cluster) form(ctx context.Context) error {
 		}
 		if members == nil {
 			c.Log.InfoContext(ctx, "founding a new cluster with all peers")
-			return found(c.Dir)
+			return markFounder(c.Dir)
 		}
 		admission, err := c.joinAny(ctx, members)
 		if err == nil {
-			return c.admitted(ctx, admission)
+			return c.saveMembership(ctx, admission)
 		}
 		if errors.Is(err, ErrNodeRemoved) {
 			return fmt.Errorf("join the cluster: %w; give this node a new data directory", err)

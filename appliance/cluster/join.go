@@ -56,9 +56,9 @@ func founded(d *datadir.Dir) bool {
 	return metaErr == nil || logErr == nil
 }
 
-// found marks this data directory as the first one of a new cluster. After this, the node never joins another cluster,
-// even if it crashes.
-func found(d *datadir.Dir) error { return d.Mkdir(datadir.Meta) }
+// markFounder marks this data directory as the first one of a new cluster. After this, the node never joins another
+// cluster, even if it crashes.
+func markFounder(d *datadir.Dir) error { return d.Mkdir(datadir.Meta) }
 
 // joins reports whether this node has to join a cluster with a token.
 func (c *Cluster) joins() bool { return c.Member == nil && c.Settings.Join != "" }
@@ -66,16 +66,16 @@ func (c *Cluster) joins() bool { return c.Member == nil && c.Settings.Join != ""
 // join lets a new data directory join the cluster that the settings name.
 func (c *Cluster) join(ctx context.Context) error {
 	defer c.answer(nil)() // the leader tries the address of this node
-	admission, err := c.ask(ctx)
+	admission, err := c.requestAdmission(ctx)
 	if err != nil {
 		return fmt.Errorf("join the cluster of %s: %w", c.Settings.Join, err)
 	}
-	return c.admitted(ctx, admission)
+	return c.saveMembership(ctx, admission)
 }
 
-// admitted stores the membership in the data directory. It writes the record last, so after a crash before that the
-// node joins again with the same server ID.
-func (c *Cluster) admitted(ctx context.Context, admission peer.Admission) error {
+// saveMembership stores the membership in the data directory. It writes the record last, so after a crash before that
+// the node joins again with the same server ID.
+func (c *Cluster) saveMembership(ctx context.Context, admission peer.Admission) error {
 	dir, err := c.Dir.Sub(datadir.TLS)
 	if err != nil {
 		return fmt.Errorf("join the cluster: %w", err)
@@ -92,8 +92,8 @@ func (c *Cluster) admitted(ctx context.Context, admission peer.Admission) error 
 // joinAgain is the pause between attempts to join, because the other node may still be starting.
 const joinAgain = 2 * time.Second
 
-// ask asks a member for admission. It repeats the request until an answer is final, or until ctx ends.
-func (c *Cluster) ask(ctx context.Context) (peer.Admission, error) {
+// requestAdmission asks a member for admission. It repeats the request until an answer is final, or until ctx ends.
+func (c *Cluster) requestAdmission(ctx context.Context) (peer.Admission, error) {
 	token, err := peer.ParseToken(c.Settings.Token)
 	if err != nil {
 		return peer.Admission{}, err

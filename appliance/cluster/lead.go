@@ -34,8 +34,8 @@ func (c *Cluster) Leading() bool {
 func (c *Cluster) WhileLeading(ctx context.Context, jobs ...func(context.Context) error) error {
 	for ctx.Err() == nil {
 		now, changed := c.Node.Leadership()
-		rivalry := c.rivalry.Load()
-		if now.Leading && !c.Dir.ReadOnly() && rivalry.yields == nil {
+		splitCheck := c.splitCheck.Load()
+		if now.Leading && !c.Dir.ReadOnly() && splitCheck.yields == nil {
 			if err := c.runAsLeader(ctx, now, jobs); err != nil {
 				return err
 			}
@@ -44,7 +44,7 @@ func (c *Cluster) WhileLeading(ctx context.Context, jobs ...func(context.Context
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-rivalry.ended:
+		case <-splitCheck.ended:
 		}
 	}
 	return nil
@@ -60,14 +60,14 @@ func (c *Cluster) runAsLeader(ctx context.Context, began raft.Leadership, jobs [
 	}
 	for ctx.Err() == nil {
 		now, changed := c.Node.Leadership()
-		rivalry := c.rivalry.Load()
-		if now != began || rivalry.yields != nil {
+		splitCheck := c.splitCheck.Load()
+		if now != began || splitCheck.yields != nil {
 			break
 		}
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-rivalry.ended:
+		case <-splitCheck.ended:
 		}
 	}
 	end()

@@ -57,8 +57,8 @@ func (c *Cluster) openLogDir() (err error) {
 	return nil
 }
 
-// agree starts the log of all changes to the metadata.
-func (c *Cluster) agree(ctx context.Context) (err error) {
+// startLog starts the log of all changes to the metadata.
+func (c *Cluster) startLog(ctx context.Context) (err error) {
 	if err := c.openLogDir(); err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (c *Cluster) agree(ctx context.Context) (err error) {
 		return c.replay()
 	}
 	if c.Dir.ReadOnly() {
-		if err := c.secede(); err != nil && !errors.Is(err, raft.ErrDamaged) { // a halted node does not vote either
+		if err := c.becomeStandalone(); err != nil && !errors.Is(err, raft.ErrDamaged) { // a halted node does not vote either
 			return err
 		}
 	}

@@ -23,9 +23,9 @@ func (c *Cluster) replay() error {
 	return nil
 }
 
-// secede turns the in-memory copy of a read-only data directory into a registry of its own, which other nodes cannot
-// reach. Otherwise the node could vote, forget its vote when the process ends, and vote again.
-func (c *Cluster) secede() error {
+// becomeStandalone turns the in-memory copy of a read-only data directory into a registry of its own, which other nodes
+// cannot reach. Otherwise the node could vote, forget its vote when the process ends, and vote again.
+func (c *Cluster) becomeStandalone() error {
 	if err := c.replay(); err != nil {
 		return err
 	}

@@ -85,7 +85,7 @@ func (c *Cluster) recoverAlone(ctx context.Context, proceed func(Remainder) erro
 	if err := proceed(r); err != nil {
 		return err
 	}
-	return c.forget(ctx)
+	return c.removeOtherNodes(ctx)
 }
 
 // remainderPage is the number of blobs that remainder reads in one transaction.
@@ -118,9 +118,9 @@ func (c *Cluster) remainder() (Remainder, error) {
 	}
 }
 
-// forget makes this node the only voter. It removes the other nodes with entries in the log, so that nodes that join
-// later know about the removal.
-func (c *Cluster) forget(ctx context.Context) (err error) {
+// removeOtherNodes makes this node the only voter. It removes the other nodes with entries in the log, so that nodes
+// that join later know about the removal.
+func (c *Cluster) removeOtherNodes(ctx context.Context) (err error) {
 	if err := c.db.Checkpoint(0, nil); err != nil { // the log continues after the last checkpoint
 		return fmt.Errorf("make metadata durable: %w", err)
 	}

@@ -30,9 +30,9 @@ type Repair struct {
 func (c *Cluster) OpenRepair(ctx context.Context, cause error) (*Repair, error) {
 	r := &Repair{cluster: c, cause: cause, sources: c.localSources()}
 	if r.unreadable() {
-		c.Log.ErrorContext(ctx, "metadata is unreadable", "err", briefly(cause))
+		c.Log.ErrorContext(ctx, "metadata is unreadable", "err", withoutRemedy(cause))
 	} else {
-		c.Log.ErrorContext(ctx, "metadata is corrupt", "err", briefly(cause))
+		c.Log.ErrorContext(ctx, "metadata is corrupt", "err", withoutRemedy(cause))
 		c.markCorrupt(ctx, cause)
 	}
 	if err := c.openWithoutMetadata(ctx); err != nil {
@@ -53,7 +53,7 @@ func (r *Repair) unreadable() bool {
 // Message returns the node, the cause and the remedy. It may be called concurrently with Run.
 func (r *Repair) Message() string {
 	text := fmt.Sprintf("Node %s serves nothing, because it cannot use its metadata (%s). ",
-		r.cluster.Settings.Node, briefly(r.cause))
+		r.cluster.Settings.Node, withoutRemedy(r.cause))
 	if obstacle := r.obstacle.Load(); obstacle != nil {
 		return text + "It cannot repair itself yet: " + *obstacle + "; see corruption.md."
 	}

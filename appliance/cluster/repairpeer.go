@@ -65,7 +65,7 @@ func fromAnyPeer(peers []peer.Node, try func(peer.Node) error) error {
 		case errors.Is(err, peer.ErrUnknownCall):
 			failures = append(failures, n.Address+" has an older version")
 		default:
-			failures = append(failures, n.Address+": "+briefly(err))
+			failures = append(failures, n.Address+": "+withoutRemedy(err))
 		}
 	}
 	return errors.New(strings.Join(failures, ", "))

@@ -55,7 +55,7 @@ func (c *Cluster) finishRepair(ctx context.Context, cause error, source string) 
 	}
 	point.At("repair.unmarked")
 	c.Log.WarnContext(ctx, "metadata repaired", "source", source)
-	b, err := json.Marshal(api.Repair{Time: c.Clock.Wall(), Cause: briefly(cause), Source: source})
+	b, err := json.Marshal(api.Repair{Time: c.Clock.Wall(), Cause: withoutRemedy(cause), Source: source})
 	if err == nil {
 		err = c.Dir.Write(datadir.Repaired, string(b)+"\n")
 	}
@@ -70,7 +70,7 @@ func (c *Cluster) RepairStatus() api.RepairStatus {
 	s := api.RepairStatus{Last: c.repaired}
 	if c.spare != nil {
 		if err := c.spare.Missing(); err != nil {
-			s.NoSpare = briefly(err)
+			s.NoSpare = withoutRemedy(err)
 		}
 	}
 	return s

@@ -39,7 +39,7 @@ func (s *source) try(ctx context.Context) error {
 	return s.err
 }
 
-func (s *source) failure() string { return "from " + s.name + ": " + briefly(s.err) }
+func (s *source) failure() string { return "from " + s.name + ": " + withoutRemedy(s.err) }
 
 // localSources returns the sources on the own disk, the last checkpoint first. Each gives the exact state.
 func (c *Cluster) localSources() []*source {

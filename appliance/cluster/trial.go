@@ -52,7 +52,7 @@ func (c *Cluster) TryMember(ctx context.Context, server string, addresses []stri
 		t.Address, t.Cause = address, causeOf(err).text
 	}
 	if address != "" {
-		c.found(ctx, server, address)
+		c.recordRoute(ctx, server, address)
 	}
 	return t
 }

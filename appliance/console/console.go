@@ -139,7 +139,7 @@ func (c *console) visit(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodPost {
 		limit = changeTime
 	}
-	r, cancel := within(r, limit)
+	r, cancel := withTimeout(r, limit)
 	defer cancel()
 	v := &visit{console: c, w: w, r: r}
 	at, known := c.Authority.Address(r)
@@ -155,8 +155,8 @@ func (c *console) visit(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// within returns r with the timeout d.
-func within(r *http.Request, d time.Duration) (*http.Request, context.CancelFunc) {
+// withTimeout returns r with the timeout d.
+func withTimeout(r *http.Request, d time.Duration) (*http.Request, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(r.Context(), d)
 	return r.WithContext(ctx), cancel
 }
@@ -175,7 +175,7 @@ func (v *visit) serve() error {
 		return errMethod
 	}
 	if path == "signin" {
-		return v.signIn(http.StatusOK, signInPage{To: inside(v.r.URL.Query().Get("to"))})
+		return v.signIn(http.StatusOK, signInPage{To: safeRedirectPath(v.r.URL.Query().Get("to"))})
 	}
 	if server, is := strings.CutPrefix(path, "signin/"); is {
 		return v.signInAt(server)
@@ -188,7 +188,7 @@ func (v *visit) serve() error {
 	if err != nil {
 		return err
 	}
-	leave, err := v.turn()
+	leave, err := v.waitForRenderSlot()
 	if err != nil {
 		return err
 	}
@@ -207,9 +207,9 @@ func (v *visit) section(path string) (s section, rest string, err error) {
 	return s, rest, err
 }
 
-// turn waits until fewer than pagesMax pages are being rendered, or returns errBusy after pageWait. If it succeeds, the
-// caller must call leave when the page is done.
-func (v *visit) turn() (leave func(), err error) {
+// waitForRenderSlot waits until fewer than pagesMax pages are being rendered, or returns errBusy after pageWait. If it
+// succeeds, the caller must call leave when the page is done.
+func (v *visit) waitForRenderSlot() (leave func(), err error) {
 	wait := time.NewTimer(pageWait)
 	defer wait.Stop()
 	select {
@@ -242,12 +242,12 @@ type shell struct {
 	Stuck  string  // the reason why changes are impossible now, or ""
 }
 
-// show renders the template name into a buffer and then sends it, so that an error never leaves half a page. here is
-// the key of the current section in the menu.
+// show renders the template name into a buffer and then sends it, so that an error never leaves half a page. here
+// is the key of the current section in the menu.
 func (v *visit) show(status int, name, title, here string, page any) error {
 	s := shell{
 		Title: title, Host: v.at.Host, Theme: v.theme(), Files: v.files().path, Menu: v.menu(here),
-		Back: v.here(), CA: v.CA, Page: page, Result: v.result(),
+		Back: v.currentURL(), CA: v.CA, Page: page, Result: v.result(),
 	}
 	if !v.anonymous() {
 		s.User, s.Person, s.Account = v.who.String(), v.who.IsUser(), v.who.HasAccount()

@@ -38,11 +38,11 @@ func (v *visit) copyImage(p place) error {
 	if err != nil {
 		return v.askAgain("images", q, err)
 	}
-	return v.pointed(made, imagesRoot+string(made.Repository)+":"+string(made.Tag))
+	return v.redirectAfterTagging(made, imagesRoot+string(made.Repository)+":"+string(made.Tag))
 }
 
-// pointed redirects to the page to, with a result that names the image to which the tag now points.
-func (v *visit) pointed(i api.CopiedImage, to string) error {
+// redirectAfterTagging redirects to the page to, with a result that names the image to which the tag now points.
+func (v *visit) redirectAfterTagging(i api.CopiedImage, to string) error {
 	title := fmt.Sprintf("%s:%s points to %s now.", i.Repository, i.Tag, human.Digest(i.Digest))
 	r := result{Sign: "ok", Title: title}
 	if i.Was != "" && i.Was != i.Digest {
@@ -81,7 +81,7 @@ func (v *visit) pointTag(repo meta.RepoName) error {
 	if err != nil {
 		return err
 	}
-	return v.pointed(made, imagesRoot+name)
+	return v.redirectAfterTagging(made, imagesRoot+name)
 }
 
 // name returns the reference of an image, as clients write it.

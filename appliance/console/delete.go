@@ -45,9 +45,9 @@ func (v *visit) deleteChosen(repo meta.RepoName) error {
 		return err
 	}
 	if len(names) == 0 {
-		return v.done(v.back(), result{Sign: "warn", Title: "No image was selected."})
+		return v.done(v.returnURL(), result{Sign: "warn", Title: "No image was selected."})
 	}
-	return v.delete(repo, names, v.back())
+	return v.delete(repo, names, v.returnURL())
 }
 
 // delete deletes images of a repository, and redirects to the page to. If the user may restore the images, the result
@@ -62,7 +62,7 @@ func (v *visit) delete(repo meta.RepoName, names []string, to string) error {
 			return err
 		}
 	}
-	r := result{Sign: "ok", Title: changed(report, "deleted"), Lines: staying(report.Refused)}
+	r := result{Sign: "ok", Title: changed(report, "deleted"), Lines: refusalLines(report.Refused)}
 	if len(report.Images) == 0 {
 		r.Sign = "warn"
 		return v.done(to, r)
@@ -95,8 +95,8 @@ func changed(report api.ImagesReport, how string) string {
 	return many(len(tags), "tag was ", "tags were ") + how + ": " + listing(tags) + "."
 }
 
-// staying returns a line for each refused image, with the reason.
-func staying(all []api.RefusedImage) (lines []string) {
+// refusalLines returns a line for each refused image, with the reason.
+func refusalLines(all []api.RefusedImage) (lines []string) {
 	for _, i := range all {
 		lines = append(lines, i.Image+" is unchanged: "+withoutCommand(i.Reason)+".")
 	}
@@ -210,7 +210,7 @@ func (v *visit) undo(repo meta.RepoName) error {
 			names = append(names, namesOf(d)...)
 		}
 	}
-	return v.restore(names, v.back())
+	return v.restore(names, v.returnURL())
 }
 
 // milliseconds parses a Unix time in milliseconds. It returns the zero time if the text is not a number.
@@ -252,7 +252,7 @@ func (v *visit) restore(names []string, to string) error {
 			return err
 		}
 	}
-	r := result{Sign: "ok", Title: changed(report, "restored"), Lines: staying(report.Refused)}
+	r := result{Sign: "ok", Title: changed(report, "restored"), Lines: refusalLines(report.Refused)}
 	if len(report.Refused) > 0 {
 		r.Sign = "warn"
 	}

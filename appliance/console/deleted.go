@@ -104,7 +104,7 @@ func (v *visit) deletedList(repo meta.RepoName) (l deletedList, err error) {
 	l.Count = len(rows)
 	l.page(rows, q.Get("after"))
 	l.First, l.Next = pages(v.r.URL, l.Next)
-	l.Back = inside(v.r.URL.RequestURI())
+	l.Back = safeRedirectPath(v.r.URL.RequestURI())
 	return l, nil
 }
 
@@ -152,7 +152,7 @@ func (v *visit) restoreChosen(rest string) error {
 	}
 	names := strings.Fields(strings.Join(chosen, " "))
 	if len(names) == 0 {
-		return v.done(v.back(), result{Sign: "warn", Title: "No image was selected."})
+		return v.done(v.returnURL(), result{Sign: "warn", Title: "No image was selected."})
 	}
-	return v.restore(names, v.back())
+	return v.restore(names, v.returnURL())
 }

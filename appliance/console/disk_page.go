@@ -117,7 +117,7 @@ func kindsOf(u api.DiskUsage, p api.PruningStatus, now config.Config) []diskKind
 	}
 	gone := diskKind{
 		diskLine: diskLine{"sk-gone", "Deleted images", u.Images.Deleted}, Frees: u.Images.Deleted,
-		Room: "They can be restored for " + lasting(now.Grace) + ".",
+		Room: "They can be restored for " + formatDuration(now.Grace) + ".",
 	}
 	if gone.Bytes > 0 {
 		gone.Offer = &offer{diskRoot, "free", "Free now", false}
@@ -139,7 +139,7 @@ func kindsOf(u api.DiskUsage, p api.PruningStatus, now config.Config) []diskKind
 }
 
 func collectionFacts(s api.Status, now config.Config) (all []fact) {
-	all = append(all, fact{Name: "Garbage collection", Text: "every " + lasting(now.CollectEvery)})
+	all = append(all, fact{Name: "Garbage collection", Text: "every " + formatDuration(now.CollectEvery)})
 	p := s.Pruning
 	switch {
 	case p.Error != "":

@@ -39,10 +39,10 @@ func (v *visit) fail(err error) {
 	status, p := http.StatusInternalServerError, problem{Icon: "warning", Title: "The request failed"}
 	switch {
 	case errors.Is(err, auth.ErrExpired):
-		v.leadTo(signInPath + "?ended&" + url.Values{"to": {v.here()}}.Encode())
+		v.leadTo(signInPath + "?ended&" + url.Values{"to": {v.currentURL()}}.Encode())
 		return
 	case errors.Is(err, api.ErrUnauthorized), isUnauthorized(err):
-		v.leadTo(signInPath + "?" + url.Values{"to": {v.here()}}.Encode())
+		v.leadTo(signInPath + "?" + url.Values{"to": {v.currentURL()}}.Encode())
 		return
 	case meta.Absent(err), errors.Is(err, meta.ErrName):
 		status, p = http.StatusNotFound, v.absent()

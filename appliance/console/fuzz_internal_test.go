@@ -37,9 +37,9 @@ func FuzzInside(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, to string) {
-		u, err := url.Parse(inside(to))
+		u, err := url.Parse(safeRedirectPath(to))
 		if err != nil || u.Scheme != "" || u.Host != "" || !strings.HasPrefix(path.Clean(u.Path)+"/", root) {
-			t.Errorf("%q leads to %q, %v", to, inside(to), err)
+			t.Errorf("%q leads to %q, %v", to, safeRedirectPath(to), err)
 		}
 	})
 }

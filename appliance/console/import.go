@@ -61,7 +61,7 @@ func (v *visit) importImages() error {
 			Images: []string{p.Source}, Platforms: q.Platforms,
 		}))
 	} else {
-		err = v.start("Import "+p.Source, at, bring(q))
+		err = v.start("Import "+p.Source, at, importJob(q))
 	}
 	if m, is := reasonOf(err); is {
 		p.mistake = m
@@ -75,8 +75,8 @@ func words(text string) []string {
 	return strings.FieldsFunc(text, func(c rune) bool { return c == ',' || c == ' ' })
 }
 
-// bring returns a job that imports images.
-func bring(q api.ImportRequest) func(context.Context, *api.Client, func(report)) (report, error) {
+// importJob returns a job that imports images.
+func importJob(q api.ImportRequest) func(context.Context, *api.Client, func(report)) (report, error) {
 	return func(ctx context.Context, c *api.Client, tell func(report)) (report, error) {
 		r, err := c.Import(ctx, q, func(p api.ImportReport) { tell(importReport(p)) })
 		return importReport(r), err
@@ -126,19 +126,19 @@ func planReport(p api.MirrorPlan) (out report) {
 		}
 		out.Facts = append(out.Facts, fact{Name: "On the disks", Text: text})
 	}
-	out.Facts = append(out.Facts, fact{Name: "Duration", Text: takes(p.Seconds)})
+	out.Facts = append(out.Facts, fact{Name: "Duration", Text: formatEstimate(p.Seconds)})
 	out.Columns = []string{"Registry", "Images", "To download", "Duration", "Limited by", "Not included"}
 	for _, u := range p.Upstreams {
 		out.add(row{Name: u.Registry, Cells: []string{
-			humanize.Comma(int64(u.Images)), human.Size(u.Bytes), takes(u.Seconds), cmp.Or(u.BoundBy, "no limit"),
+			humanize.Comma(int64(u.Images)), human.Size(u.Bytes), formatEstimate(u.Seconds), cmp.Or(u.BoundBy, "no limit"),
 			strings.Join(u.Errors, "; "),
 		}})
 	}
 	return out
 }
 
-// takes formats an estimated duration in at most two units.
-func takes(seconds *int64) string {
+// formatEstimate formats an estimated duration in at most two units.
+func formatEstimate(seconds *int64) string {
 	if seconds == nil {
 		return "unknown"
 	}
@@ -152,5 +152,5 @@ func takes(seconds *int64) string {
 	case d >= time.Hour:
 		return fmt.Sprintf("%d h %d min", d/time.Hour, d%time.Hour/time.Minute)
 	}
-	return lasting(d.Round(time.Second))
+	return formatDuration(d.Round(time.Second))
 }

@@ -170,7 +170,7 @@ func (s jobState) Crumbs() []crumb { return []crumb{s.Back, {s.Title, s.Path}} }
 
 // Took returns how long the job took.
 func (s jobState) Took() string {
-	return lasting(max(time.Second, s.Ended.Sub(s.Began).Round(time.Second)))
+	return formatDuration(max(time.Second, s.Ended.Sub(s.Began).Round(time.Second)))
 }
 
 // A report describes the progress or the result of a job.

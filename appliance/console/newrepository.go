@@ -235,7 +235,7 @@ func (v *visit) createStream(p newRepositoryPage, repo meta.RepoName) error {
 func (v *visit) importInto(p newRepositoryPage, repo meta.RepoName) error {
 	q := api.ImportRequest{Source: p.Source, Repository: repo}
 	q.Filter.Tags = words(p.Tags)
-	err := v.start("Import "+p.Source, crumb{"Images", imagesRoot}, bring(q))
+	err := v.start("Import "+p.Source, crumb{"Images", imagesRoot}, importJob(q))
 	if m, is := reasonOf(err); is {
 		p.mistake = m
 		return v.showNewRepository(p)

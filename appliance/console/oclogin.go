@@ -62,7 +62,7 @@ func (v *visit) askOCLogin(rest string) error {
 	forms := "form-action 'self' " + oc
 	v.w.Header().Set("Content-Security-Policy", strings.Replace(policy, "form-action 'self'", forms, 1))
 	return v.ask("", question{
-		Crumbs: []crumb{{"oc login", v.here()}},
+		Crumbs: []crumb{{"oc login", v.currentURL()}},
 		Title:  "Let oc log in as " + v.who.String() + "?", Button: "Log in", Back: l.answer("error", "access_denied"),
 		Lines: []string{
 			"The oc command on this computer can then do everything that you can do, for up to 12 hours.",

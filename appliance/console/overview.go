@@ -146,7 +146,7 @@ func (v *visit) forTeams(p *overviewPage) error {
 		if err != nil {
 			return err
 		}
-		t := team{Name: s.Name, Label: audienceLabel(audience), May: v.may(s.Name), Repositories: s.Repositories}
+		t := team{Name: s.Name, Label: audienceLabel(audience), May: v.teamRole(s.Name), Repositories: s.Repositories}
 		if v.who.Has("system:image-pusher", s.Name) {
 			p.Push = s.Name
 		}

@@ -91,7 +91,7 @@ func (v *visit) changePassword() error {
 	}}
 	if sealed, err := v.Authority.SignIn(v.r, v.who.Name, next); err == nil { // otherwise the next page asks for it
 		name, _ := v.session()
-		v.keep(name, sealed)
+		v.setSessionCookie(name, sealed)
 	}
 	return v.done(root, changed)
 }

@@ -52,9 +52,10 @@ func parsePlace(text string) (p place, err error) {
 	return p, err
 }
 
-// inside returns to if it is the path of a console page, with an optional query, or the path of a file. Otherwise it
-// returns the first page. This prevents open redirects, because a link from another site can contain any target.
-func inside(to string) string {
+// safeRedirectPath returns to if it is the path of a console page, with an optional query, or the path of a file.
+// Otherwise it returns the first page. This prevents open redirects, because a link from another site can contain any
+// target.
+func safeRedirectPath(to string) string {
 	u, err := url.Parse(to)
 	if err != nil || u.Scheme != "" || u.Host != "" || u.User != nil || u.Opaque != "" {
 		return root

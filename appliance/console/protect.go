@@ -41,7 +41,7 @@ func (v *visit) protect(repo meta.RepoName) error {
 		tags = append(tags, pattern)
 	}
 	if len(tags) == 0 {
-		return v.done(v.back(), result{Sign: "warn", Title: "No tag was selected."})
+		return v.done(v.returnURL(), result{Sign: "warn", Title: "No tag was selected."})
 	}
 	err := v.control().ChangeTagRules(v.r.Context(), func(rules []meta.TagRule) ([]meta.TagRule, error) {
 		for _, tag := range tags {
@@ -57,9 +57,9 @@ func (v *visit) protect(repo meta.RepoName) error {
 		if !ok {
 			return err
 		}
-		return v.done(v.back(), result{Sign: "warn", Title: "Nothing was protected.", Lines: []string{m.Error}})
+		return v.done(v.returnURL(), result{Sign: "warn", Title: "Nothing was protected.", Lines: []string{m.Error}})
 	}
-	return v.done(v.back(), result{Sign: "ok", Title: "Nobody can change or delete " + listing(tags) + " now."})
+	return v.done(v.returnURL(), result{Sign: "ok", Title: "Nobody can change or delete " + listing(tags) + " now."})
 }
 
 // unprotect removes a rule, which may apply to other repositories, too.
@@ -81,8 +81,8 @@ func (v *visit) unprotect(repo meta.RepoName) error {
 		return err
 	}
 	if !found {
-		return v.done(v.back(), result{Sign: "warn", Title: "This rule was already removed."})
+		return v.done(v.returnURL(), result{Sign: "warn", Title: "This rule was already removed."})
 	}
 	title := "Users with push permission can change " + old.Tags + " in " + old.Repositories + " again."
-	return v.done(v.back(), result{Sign: "ok", Title: title})
+	return v.done(v.returnURL(), result{Sign: "ok", Title: title})
 }

@@ -56,7 +56,7 @@ func (v *visit) done(to string, r result) error {
 		return err
 	}
 	v.setResult(v.Authority.Seal(cookieResult, text), resultSeconds)
-	v.leadTo(inside(to))
+	v.leadTo(safeRedirectPath(to))
 	return nil
 }
 

@@ -28,7 +28,7 @@ func (v *visit) resume() error {
 	in, renewed, err := v.Authority.Resume(v.r, sealed)
 	v.r = in
 	if err != nil && sealed != "" {
-		v.forget()
+		v.clearSessionCookies()
 		return err
 	}
 	v.who, err = v.Authority.Authenticate(in) // without a session, a client certificate can still authenticate
@@ -36,10 +36,10 @@ func (v *visit) resume() error {
 	case errors.Is(err, auth.ErrNoCredentials):
 		return nil
 	case errors.Is(err, auth.ErrBadCredentials): // the password has changed, or the account was deleted
-		v.forget()
+		v.clearSessionCookies()
 		return auth.ErrExpired
 	case renewed != "":
-		v.keep(name, renewed)
+		v.setSessionCookie(name, renewed)
 	}
 	return err
 }
@@ -55,15 +55,15 @@ func (v *visit) session() (name, sealed string) {
 	return "", ""
 }
 
-// keep sets the session cookie.
-func (v *visit) keep(name, sealed string) {
+// setSessionCookie sets the session cookie.
+func (v *visit) setSessionCookie(name, sealed string) {
 	http.SetCookie(v.w, &http.Cookie{
 		Name: name, Value: sealed, Path: "/", Secure: name == cookieSecure, HttpOnly: true, SameSite: http.SameSiteLaxMode,
 	})
 }
 
-// forget deletes the session cookies in this browser.
-func (v *visit) forget() {
+// clearSessionCookies deletes the session cookies in this browser.
+func (v *visit) clearSessionCookies() {
 	for _, name := range []string{cookieSecure, cookiePlain} {
 		if _, err := v.r.Cookie(name); err == nil {
 			http.SetCookie(v.w, &http.Cookie{
@@ -105,25 +105,25 @@ func (v *visit) post(path string) error {
 	return answer()
 }
 
-// back returns the address of the page that has submitted the form. This is the form field "to" or, if that is empty,
-// the part of the path before /-/.
-func (v *visit) back() string {
+// returnURL returns the address of the page that has submitted the form. This is the form field "to" or, if that is
+// empty, the part of the path before /-/.
+func (v *visit) returnURL() string {
 	if to := v.r.PostForm.Get("to"); to != "" {
-		return inside(to)
+		return safeRedirectPath(to)
 	}
 	path, _, _ := strings.Cut(v.r.URL.Path, "/-/")
 	if strings.Count(path, "/") == strings.Count(root, "/") { // the path of a section ends with a slash
 		path += "/"
 	}
-	return inside(path)
+	return safeRedirectPath(path)
 }
 
-// here returns the address of the page that the reader is viewing.
-func (v *visit) here() string {
+// currentURL returns the address of the page that the reader is viewing.
+func (v *visit) currentURL() string {
 	if v.r.Method == http.MethodPost {
-		return v.back()
+		return v.returnURL()
 	}
-	return inside(v.r.URL.RequestURI())
+	return safeRedirectPath(v.r.URL.RequestURI())
 }
 
 func (v *visit) leadTo(path string) { http.Redirect(v.w, v.r, path, http.StatusSeeOther) }
@@ -149,7 +149,7 @@ func (v *visit) signIn(status int, p signInPage) error {
 
 // login checks the name and the password of the form.
 func (v *visit) login() error {
-	p := signInPage{To: inside(v.r.PostForm.Get("to")), Name: v.r.PostForm.Get("name")}
+	p := signInPage{To: safeRedirectPath(v.r.PostForm.Get("to")), Name: v.r.PostForm.Get("name")}
 	sealed, err := v.Authority.SignIn(v.r, p.Name, v.r.PostForm.Get("password"))
 	if err != nil {
 		return v.notSignedIn(p, err)
@@ -158,7 +158,7 @@ func (v *visit) login() error {
 	if from, err := url.Parse(v.r.Header.Get("Origin")); v.at.Scheme != "https" || err == nil && from.Scheme == "http" {
 		name = cookiePlain
 	}
-	v.keep(name, sealed)
+	v.setSessionCookie(name, sealed)
 	v.leadTo(p.To)
 	return nil
 }
@@ -191,7 +191,7 @@ func (v *visit) notSignedIn(p signInPage, err error) error {
 func (v *visit) signOut() error {
 	_, sealed := v.session()
 	err := v.Authority.SignOut(v.r.Context(), sealed)
-	v.forget()
+	v.clearSessionCookies()
 	if err == nil {
 		v.leadTo(signInPath)
 		return nil
@@ -221,6 +221,6 @@ func (v *visit) setTheme() error {
 	http.SetCookie(v.w, &http.Cookie{ // console.js sets it, too
 		Name: cookieTheme, Value: theme, Path: root, MaxAge: yearSeconds, SameSite: http.SameSiteLaxMode,
 	})
-	v.leadTo(inside(v.r.PostForm.Get("to")))
+	v.leadTo(safeRedirectPath(v.r.PostForm.Get("to")))
 	return nil
 }

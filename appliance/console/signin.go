@@ -20,7 +20,7 @@ func (v *visit) signInAt(server string) error {
 	if !v.r.URL.Query().Has("state") {
 		back := v.at
 		back.Path = signInPath + "/" + server
-		to := inside(v.r.URL.Query().Get("to"))
+		to := safeRedirectPath(v.r.URL.Query().Get("to"))
 		address, sealed, err := v.Authority.BeginSignIn(v.r.Context(), server, back.String(), to)
 		if err != nil {
 			return v.notSignedIn(signInPage{To: to}, err)
@@ -35,7 +35,7 @@ func (v *visit) signInAt(server string) error {
 	}
 	v.setAttempt("", -1)
 	session, to, err := v.Authority.FinishSignIn(v.r, server, kept)
-	p := signInPage{To: inside(to)}
+	p := signInPage{To: safeRedirectPath(to)}
 	switch {
 	case errors.Is(err, auth.ErrAttempt):
 		p.Error = "This sign-in took too long, or started in another browser. Try again."
@@ -54,7 +54,7 @@ func (v *visit) signInAt(server string) error {
 	if v.at.Scheme == "https" {
 		name = cookieSecure
 	}
-	v.keep(name, session)
+	v.setSessionCookie(name, session)
 	v.leadTo(p.To)
 	return nil
 }

@@ -188,7 +188,7 @@ func (v *visit) team(name string, form memberForm, about *aboutForm) error {
 	if p.About.Team = p.Team; about != nil {
 		p.About = *about
 	}
-	p.Label, p.May, p.Admin = audienceLabel(p.Audience), v.may(name), v.viewer.Admin
+	p.Label, p.May, p.Admin = audienceLabel(p.Audience), v.teamRole(name), v.viewer.Admin
 	if p.Manages {
 		if p.Members, err = v.members(name); err != nil {
 			return err

@@ -115,7 +115,7 @@ func (v *visit) ownTeams() (all []teamRow, err error) {
 		if err != nil {
 			return nil, err
 		}
-		all[i].Label, all[i].May = audienceLabel(audience), v.may(t.Name)
+		all[i].Label, all[i].May = audienceLabel(audience), v.teamRole(t.Name)
 	}
 	slices.SortFunc(all, func(a, b teamRow) int { return cmp.Compare(a.Name, b.Name) })
 	return all, nil
@@ -126,8 +126,8 @@ func (v *visit) manages(team string) bool {
 	return v.viewer.Admin || !v.anonymous() && v.who.Delegates(team)
 }
 
-// may returns the role of the reader in a team, with the name that the list of the members has for it.
-func (v *visit) may(team string) string {
+// teamRole returns the role of the reader in a team, with the name that the list of the members has for it.
+func (v *visit) teamRole(team string) string {
 	switch {
 	case v.manages(team):
 		return roleName(roleAdmin)

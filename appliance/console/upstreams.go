@@ -155,7 +155,7 @@ func mirrorsOf(o resource.UpstreamObject, u api.UpstreamStatus) (all []mirror) {
 	for _, m := range o.Spec.Mirror {
 		one := mirror{Repository: u.Name + "/" + m.Repository, Tags: tagsText(m.TagFilter), Every: "1 h"}
 		if m.Every != nil {
-			one.Every = lasting(m.Every.Duration)
+			one.Every = formatDuration(m.Every.Duration)
 		}
 		for _, why := range u.Failing {
 			if problem, is := strings.CutPrefix(why, m.Repository+": "); is {

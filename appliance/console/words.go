@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// lasting formats a duration in the largest unit that needs no fraction.
-func lasting(d time.Duration) string {
+// formatDuration formats a duration in the largest unit that needs no fraction.
+func formatDuration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
 	case d >= 2*day && d%day == 0:

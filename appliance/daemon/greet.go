@@ -16,9 +16,9 @@ import (
 	"skerry.dev/skerry/tls/certfile"
 )
 
-// greet prints the first commands to try, for a user who has just started the registry. certificate is the file of
-// tls-cert, or "".
-func greet(w io.Writer, a *appliance.Appliance, data, certificate string) {
+// printFirstSteps prints the first commands to try, for a user who has just started the registry. certificate is the
+// file of tls-cert, or "".
+func printFirstSteps(w io.Writer, a *appliance.Appliance, data, certificate string) {
 	host := ClientHost(a.Addr())
 	if path, err := filepath.Abs(data); err == nil {
 		data = path

@@ -48,9 +48,9 @@ type process struct {
 	conf *settings.Configuration // in force; a setting that needs a restart keeps its old value
 }
 
-// live runs the appliance until ctx ends or the appliance fails, and closes it. If Run returns [appliance.ErrReopen],
-// live reopens the appliance and continues.
-func (p *process) live(ctx context.Context) error {
+// runAppliance runs the appliance until ctx ends or the appliance fails, and closes it. If Run returns
+// [appliance.ErrReopen], live reopens the appliance and continues.
+func (p *process) runAppliance(ctx context.Context) error {
 	for {
 		err := p.run(ctx)
 		if !errors.Is(err, appliance.ErrReopen) {
@@ -74,7 +74,7 @@ func (p *process) reopen(ctx context.Context) error {
 	defer p.mu.Unlock()
 	opening, done := context.WithTimeout(ctx, reopenMax)
 	defer done()
-	go p.feed(opening)                   // ends when reopen returns, or after reopenMax
+	go p.runWatchdog(opening)            // ends when reopen returns, or after reopenMax
 	next, err := p.appliance.Reopen(ctx) // not the context opening, because the new appliance keeps its context
 	if err != nil {
 		return err
@@ -84,15 +84,15 @@ func (p *process) reopen(ctx context.Context) error {
 	return nil
 }
 
-// feed sends keep-alive messages to the watchdog until ctx ends. Unlike pet, it does not check the appliance.
-func (p *process) feed(ctx context.Context) {
+// runWatchdog sends keep-alive messages to the watchdog until ctx ends. Unlike pet, it does not check the appliance.
+func (p *process) runWatchdog(ctx context.Context) {
 	if p.supervisor.watchdog <= 0 {
 		return
 	}
 	t := time.NewTicker(p.supervisor.watchdog / 4)
 	defer t.Stop()
 	for {
-		p.supervisor.tell("WATCHDOG=1")
+		p.supervisor.notify("WATCHDOG=1")
 		select {
 		case <-t.C:
 		case <-ctx.Done():
@@ -159,7 +159,7 @@ func (p *process) supervise(ctx context.Context, stop <-chan struct{}) {
 		case <-hangup:
 			_, _ = p.reload(ctx) // reload logs the result
 		case <-alive:
-			p.pet(ctx)
+			p.sendKeepAlive(ctx)
 		case <-status.C:
 			if now := p.status(); now != told {
 				told = now
@@ -174,7 +174,7 @@ func (p *process) stopping() {
 	p.mu.Lock()
 	limit := p.conf.Values.DrainTimeout + stopMargin
 	p.mu.Unlock()
-	p.supervisor.tell("STOPPING=1\nEXTEND_TIMEOUT_USEC=%d", limit.Microseconds())
+	p.supervisor.notify("STOPPING=1\nEXTEND_TIMEOUT_USEC=%d", limit.Microseconds())
 }
 
 // reopening notifies the supervisor that the process reloads, and extends the timeout to cover the reopening.
@@ -183,18 +183,18 @@ func (p *process) reopening() {
 	limit := p.conf.Values.DrainTimeout + reopenMax
 	p.mu.Unlock()
 	p.supervisor.reloading()
-	p.supervisor.tell("EXTEND_TIMEOUT_USEC=%d", limit.Microseconds())
+	p.supervisor.notify("EXTEND_TIMEOUT_USEC=%d", limit.Microseconds())
 }
 
-// pet sends a keep-alive message to the watchdog, unless the appliance hangs.
-func (p *process) pet(ctx context.Context) {
+// sendKeepAlive sends a keep-alive message to the watchdog, unless the appliance hangs.
+func (p *process) sendKeepAlive(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, p.supervisor.watchdog/4)
 	defer cancel()
 	if err := p.appliance.Alive(ctx); err != nil {
 		p.log.ErrorContext(ctx, "the process hangs: the watchdog is not told otherwise", "err", err)
 		return
 	}
-	p.supervisor.tell("WATCHDOG=1")
+	p.supervisor.notify("WATCHDOG=1")
 }
 
 // reload reads the configuration again, and applies the settings that need no restart. If it returns an error, no
@@ -203,7 +203,7 @@ func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.supervisor.reloading()
-	defer p.supervisor.tell("READY=1")
+	defer p.supervisor.notify("READY=1")
 	report := api.ReloadReport{Changes: []api.SettingChange{}}
 	next, err := settings.Load(p.sources)
 	var changes []setting.Change

@@ -85,7 +85,7 @@ func serveUnder(ctx context.Context, cfg Config, supervisor *supervisor) (err er
 		p.log.WarnContext(ctx, "configuration", "warning", x.Keys[0]+": "+x.Text)
 	}
 	if !toJournal(cfg.Stderr) {
-		greet(screen.New(p.conf.Values.Output.Lines), p.appliance, p.conf.Values.Data, p.conf.Values.TLSCert)
+		printFirstSteps(screen.New(p.conf.Values.Output.Lines), p.appliance, p.conf.Values.Data, p.conf.Values.TLSCert)
 	}
 	serving := []any{"addr", p.appliance.Addr().String(), "tls", p.appliance.TLS()}
 	if fingerprint, err := tls.Fingerprint(p.appliance.CA()); err == nil { // fails without an own CA
@@ -94,7 +94,7 @@ func serveUnder(ctx context.Context, cfg Config, supervisor *supervisor) (err er
 	p.log.InfoContext(ctx, "serving", serving...)
 	started := time.AfterFunc(startTail, returnProgramPages)
 	defer started.Stop()
-	if err = p.live(ctx); err == nil {
+	if err = p.runAppliance(ctx); err == nil {
 		p.log.InfoContext(ctx, "stopped") // after a crash, the log lacks this line
 	}
 	return err
@@ -104,7 +104,7 @@ func serveUnder(ctx context.Context, cfg Config, supervisor *supervisor) (err er
 func (p *process) maintain(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	go p.feed(ctx) // ends with ctx
+	go p.runWatchdog(ctx) // ends with ctx
 	p.supervisor.ready("in maintenance: nothing is served until the setting maintenance is removed")
 	return server.Maintenance(ctx, p.conf.Values.Config, p.log)
 }

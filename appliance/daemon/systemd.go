@@ -42,27 +42,27 @@ func newSupervisor() (*supervisor, error) {
 	return s, nil
 }
 
-// tell sends one message of NAME=value lines. It ignores errors, because the registry must keep working if the
+// notify sends one message of NAME=value lines. It ignores errors, because the registry must keep working if the
 // supervisor does not listen.
-func (s *supervisor) tell(format string, args ...any) {
+func (s *supervisor) notify(format string, args ...any) {
 	if s.conn != nil {
 		_, _ = fmt.Fprintf(s.conn, format, args...)
 	}
 }
 
 // status sets the text that systemctl status shows.
-func (s *supervisor) status(text string) { s.tell("STATUS=%s", statusLine(text)) }
+func (s *supervisor) status(text string) { s.notify("STATUS=%s", statusLine(text)) }
 
 // ready announces the end of the start, with the first status.
 func (s *supervisor) ready(status string) {
 	s.started.Store(true)
-	s.tell("READY=1\nSTATUS=%s", statusLine(status))
+	s.notify("READY=1\nSTATUS=%s", statusLine(status))
 }
 
 // repairing keeps systemd from ending a process that repairs its metadata, however long that takes.
 func (s *supervisor) repairing(status string) {
 	s.ready(status)
-	s.tell("WATCHDOG=1")
+	s.notify("WATCHDOG=1")
 }
 
 // failedStartPause is how long a service stays after its start has failed. systemd clears the status at each attempt,
@@ -91,7 +91,7 @@ func statusLine(text string) string {
 func (s *supervisor) reloading() {
 	var now unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now); err == nil {
-		s.tell("RELOADING=1\nMONOTONIC_USEC=%d", now.Nano()/int64(time.Microsecond))
+		s.notify("RELOADING=1\nMONOTONIC_USEC=%d", now.Nano()/int64(time.Microsecond))
 	}
 }
 

@@ -38,15 +38,15 @@ func newHider(secrets []string) hider {
 		if len(s) < secretMin {
 			continue
 		}
-		for _, form := range written(s) {
+		for _, form := range encodedForms(s) {
 			pairs = append(pairs, form, hidden)
 		}
 	}
 	return hider{strings.NewReplacer(pairs...), secretForms()}
 }
 
-// written returns s as logs, JSON and URLs write it.
-func written(s string) []string {
+// encodedForms returns s as logs, JSON and URLs write it.
+func encodedForms(s string) []string {
 	quoted, text := strconv.Quote(s), []byte(nil)
 	text, _ = json.Marshal(s) // never fails for a string
 	return []string{

@@ -145,7 +145,7 @@ func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) er
 	if conditional(req) {
 		blobHeaders(w.Header(), b, false)
 		http.ServeContent(tls.BulkWriter(headersFirst(w, b), req), req, "", time.Time{}, r.logged(req.Context(), b, f))
-		r.sending(req, b, announced(w.Header()))
+		r.sending(req, b, contentLength(w.Header()))
 		return nil
 	}
 	blobHeaders(w.Header(), b, true)

@@ -105,8 +105,8 @@ func (n *namespace) linked(d digest.Digest, size int64) {
 	}
 }
 
-// spread calls put, which stores a manifest, when the blobs of the manifest have their copies.
-func (n *namespace) spread(ctx context.Context, blobs []digest.Digest, put func() error) error {
+// putWhenReplicated calls put, which stores a manifest, when the blobs of the manifest have their copies.
+func (n *namespace) putWhenReplicated(ctx context.Context, blobs []digest.Digest, put func() error) error {
 	if n.cluster == nil || len(blobs) == 0 {
 		return put()
 	}
@@ -121,9 +121,9 @@ func (n *namespace) uploadName(id string) string {
 	return n.cluster.Node() + "." + id
 }
 
-// elsewhere forwards a request for an upload that another node has. That node authorizes the request itself. If this
-// node has the upload, elsewhere removes the name of the node from t.upload.
-func (h *front) elsewhere(w http.ResponseWriter, r *http.Request, t *target) (answered bool, err error) {
+// forwardUpload forwards a request for an upload that another node has. That node authorizes the request itself. If
+// this node has the upload, elsewhere removes the name of the node from t.upload.
+func (h *front) forwardUpload(w http.ResponseWriter, r *http.Request, t *target) (answered bool, err error) {
 	node, id, named := strings.Cut(t.upload, ".")
 	switch {
 	case !named: // the upload was started when this node was alone

@@ -47,12 +47,13 @@ type Origins interface {
 // ErrUnlisted means that the upstream has failed to list referrers, and that there is no earlier list.
 var ErrUnlisted = errors.New("the referrers are not cached, and the upstream did not list them")
 
-// refer updates the referrers of a cached manifest. If that fails, it adds a warning to the response, and may return a
-// fault. The fault is always temporary, because clients take other statuses for a registry without the referrers API.
-func (h *front) refer(w http.ResponseWriter, r *http.Request, t target) error {
+// refreshReferrers updates the referrers of a cached manifest. If that fails, it adds a warning to the response, and
+// may return a fault. The fault is always temporary, because clients take other statuses for a registry without the
+// referrers API.
+func (h *front) refreshReferrers(w http.ResponseWriter, r *http.Request, t target) error {
 	err := h.origins.Refer(r, t.repo, t.digest)
 	if err != nil {
-		h.unasked(w)
+		h.warnStale(w)
 	}
 	if !errors.Is(err, ErrUnlisted) {
 		return nil
@@ -101,15 +102,15 @@ func (h *front) refresh(w http.ResponseWriter, r *http.Request, t target) {
 		return
 	}
 	if age, err := h.origins.Refresh(r, t.repo, t.tag); err != nil {
-		h.unasked(w)
+		h.warnStale(w)
 		if age > 0 {
 			w.Header()["Age"] = []string{strconv.Itoa(int(age.Seconds()))}
 		}
 	}
 }
 
-// unasked adds the warning that an answer may be stale.
-func (h *front) unasked(w http.ResponseWriter) {
+// warnStale adds the warning that an answer may be stale.
+func (h *front) warnStale(w http.ResponseWriter) {
 	w.Header()["Warning"] = valueUnasked
 	h.metrics.readStale.Inc()
 }
@@ -123,7 +124,7 @@ func (h *front) tags(w http.ResponseWriter, r *http.Request, repo meta.RepoName,
 		var all []meta.Tag
 		var is bool
 		if all, is, unasked = h.origins.Tags(r, repo); unasked != nil {
-			h.unasked(w)
+			h.warnStale(w)
 		}
 		if is {
 			from, found := slices.BinarySearch(all, meta.Tag(last))

@@ -9,9 +9,9 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// named handles the parameter ns, which names the registry of the image (OCI distribution specification, "Registry
-// Proxying"). It sets the target to the repository here that should have the image.
-func (h *front) named(w http.ResponseWriter, r *http.Request, t *target) error {
+// applyNSParameter handles the parameter ns, which names the registry of the image (OCI distribution specification,
+// "Registry Proxying"). It sets the target to the repository here that should have the image.
+func (h *front) applyNSParameter(w http.ResponseWriter, r *http.Request, t *target) error {
 	if h.origins == nil || t.repo == "" || !strings.Contains(r.URL.RawQuery, "ns=") ||
 		r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return nil

@@ -31,7 +31,7 @@ func (h *front) getReferrers(w http.ResponseWriter, r *http.Request, t target) e
 		return err
 	}
 	if h.origins != nil && last == "" {
-		if err := h.refer(w, r, t); err != nil {
+		if err := h.refreshReferrers(w, r, t); err != nil {
 			return err
 		}
 	}

@@ -255,7 +255,7 @@ func (h *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec := h.metrics.begin(w)
 	defer h.metrics.end(rec, r, t.kind)
 	if err == nil {
-		err = h.named(rec, r, &t)
+		err = h.applyNSParameter(rec, r, &t)
 	}
 	h.answer(rec, r, t, err)
 }
@@ -293,7 +293,7 @@ func (h *front) answer(w http.ResponseWriter, r *http.Request, t target, err err
 func (h *front) serve(w http.ResponseWriter, r *http.Request, t target) error {
 	read := r.Method == http.MethodGet || r.Method == http.MethodHead
 	if t.kind == kindUpload {
-		if answered, err := h.elsewhere(w, r, &t); answered || err != nil {
+		if answered, err := h.forwardUpload(w, r, &t); answered || err != nil {
 			return err
 		}
 	}

@@ -78,7 +78,7 @@ func (r repository) push(ctx context.Context, p push) (Manifest, error) {
 	if err := r.sort(ctx, m, &c); err != nil {
 		return m, err
 	}
-	err = r.spread(ctx, c.Blobs, func() error { return r.meta.PutManifest(ctx, c) })
+	err = r.putWhenReplicated(ctx, c.Blobs, func() error { return r.meta.PutManifest(ctx, c) })
 	if errors.Is(err, ErrCopies) {
 		err = r.orClaimed(c.Blobs, err)
 	}

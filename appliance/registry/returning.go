@@ -102,8 +102,8 @@ func (n *namespace) sending(r *http.Request, b meta.Blob, bytes int64) {
 	sent.Add(bytes)
 }
 
-// announced returns the Content-Length in the headers of an answer.
-func announced(head http.Header) int64 {
+// contentLength returns the Content-Length in the headers of an answer.
+func contentLength(head http.Header) int64 {
 	n, err := strconv.ParseInt(head.Get("Content-Length"), 10, 64)
 	if err != nil {
 		return 0 // either no bytes of the blob, or several ranges

@@ -57,9 +57,10 @@ func scopeOf(ip netip.Addr) (s scope) {
 	return s
 }
 
-// closed reports whether an address never has a registry, because it is link-local or belongs to a metadata service.
-// The listed addresses are the services of Amazon, Google, Scaleway, Alibaba, Azure and Oracle that are not link-local.
-func closed(ip netip.Addr) bool {
+// forbiddenAddress reports whether an address never has a registry, because it is link-local or belongs to a metadata
+// service. The listed addresses are the services of Amazon, Google, Scaleway, Alibaba, Azure and Oracle that are not
+// link-local.
+func forbiddenAddress(ip netip.Addr) bool {
 	return slices.ContainsFunc(destinations(ip), func(ip netip.Addr) bool {
 		return ip.IsLinkLocalUnicast() || ip.IsMulticast() || slices.ContainsFunc([]string{
 			"fd00:ec2::/32", "fd20:ce::/32", "fd00:42::42/128", "100.100.100.200/32", "168.63.129.16/32", "192.0.0.192/32",

@@ -34,8 +34,8 @@ func TestTheAddressInsideAnAddressCounts(t *testing.T) {
 		"2001:db8::169.254.169.254":    {public, false},
 	} {
 		ip := netip.MustParseAddr(address)
-		if scopeOf(ip) != want.scope || closed(ip) != want.closed {
-			t.Errorf("%s: scope %d, closed %t; want %+v", address, scopeOf(ip), closed(ip), want)
+		if scopeOf(ip) != want.scope || forbiddenAddress(ip) != want.closed {
+			t.Errorf("%s: scope %d, closed %t; want %+v", address, scopeOf(ip), forbiddenAddress(ip), want)
 		}
 	}
 }

@@ -289,7 +289,7 @@ func (c *Client) ask(
 			break
 		}
 	}
-	if worst.Status == http.StatusForbidden && beside(what) {
+	if worst.Status == http.StatusForbidden && isAttachmentRequest(what) {
 		worst.Status = http.StatusNotFound
 	}
 	switch { // a login that was not used may be the reason

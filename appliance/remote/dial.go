@@ -96,7 +96,7 @@ type route struct {
 // the site if it proves a name of the registry's own domain. Its storage may have one, because clouds give private
 // addresses to the names of their object stores.
 func (n *Network) refuse(r route, host string, ip netip.Addr) error {
-	if closed(ip) {
+	if forbiddenAddress(ip) {
 		return errHidden
 	}
 	if r.within != nil {

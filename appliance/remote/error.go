@@ -134,19 +134,19 @@ func asError(from string, err error, secrets ...string) *Error {
 	if errors.As(err, &known) {
 		e := *known
 		if e.From = from; e.Err != nil && !errors.As(e.Err, new(*withheldError)) {
-			e.Err = published(e.Err, secrets)
+			e.Err = redactError(e.Err, secrets)
 		}
 		return &e
 	}
 	var answer *transport.Error
 	if !errors.As(err, &answer) {
-		return &Error{From: from, Err: published(err, secrets)}
+		return &Error{From: from, Err: redactError(err, secrets)}
 	}
 	e := &Error{From: from, Status: answer.StatusCode}
 	if len(answer.Errors) > 0 { // otherwise the answer is not from a registry
 		said := answer.Errors[0]
 		said.Detail = nil // usually the name of the repository again
-		e.Err = published(errors.New(said.String()), secrets)
+		e.Err = redactError(errors.New(said.String()), secrets)
 	}
 	return e
 }
@@ -161,8 +161,8 @@ type publicError struct {
 // shownMax limits how much of an error clients see, in bytes.
 const shownMax = 512
 
-// published returns err in the form that clients may see. A registry may repeat the secrets that it was sent.
-func published(err error, secrets []string) error {
+// redactError returns err in the form that clients may see. A registry may repeat the secrets that it was sent.
+func redactError(err error, secrets []string) error {
 	line, _, _ := strings.Cut(Hide(err.Error(), secrets...), "\n")
 	return publicError{strings.ToValidUTF8(line[:min(len(line), shownMax)], ""), err}
 }

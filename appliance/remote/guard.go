@@ -43,7 +43,7 @@ func (g *guard) pass(r *http.Request) (*http.Response, error) {
 	if r.URL.Scheme != "https" && !g.insecure {
 		return nil, &Error{From: r.URL.Host, Err: errPlain}
 	}
-	if shows(r) && r.URL.Host != g.host && !g.knows(r.URL.Host) {
+	if containsLogin(r) && r.URL.Host != g.host && !g.knows(r.URL.Host) {
 		why := &withheldError{g.host, r.URL.Host, g.login.from}
 		return nil, refusal{&Error{From: r.URL.Host, Status: http.StatusUnauthorized, Err: why}}
 	}
@@ -64,11 +64,11 @@ func (g *guard) pass(r *http.Request) (*http.Response, error) {
 		if abandoned(r.Context()) { //nolint:contextcheck // the context of the request
 			return nil, err
 		}
-		if !lasting(err) {
+		if !isPermanent(err) {
 			err = brokenError{err}
 		}
 		// During the pause, requests with other logins get this error, too.
-		return nil, g.failed(r, q, &Error{From: r.URL.Host, Err: published(err, g.secrets())})
+		return nil, g.failed(r, q, &Error{From: r.URL.Host, Err: redactError(err, g.secrets())})
 	}
 	if r.URL.Path == "/v2/" && (answer.StatusCode == http.StatusOK || answer.StatusCode == http.StatusUnauthorized) {
 		g.deltas(answer.Header.Get(HeadDeltas))
@@ -107,8 +107,8 @@ func ranked(r *http.Request, e *Error) error {
 	return e
 }
 
-// shows reports whether a request contains a login. A token that was issued for a login does not count, because it is
-// valid for one registry alone.
-func shows(r *http.Request) bool {
+// containsLogin reports whether a request contains a login. A token that was issued for a login does not count, because
+// it is valid for one registry alone.
+func containsLogin(r *http.Request) bool {
 	return strings.HasPrefix(r.Header.Get("Authorization"), "Basic ") || r.Method == http.MethodPost
 }

@@ -30,8 +30,8 @@ type Login struct {
 // same reports whether two logins are equal, even if they are stored in different places.
 func (l Login) same(other Login) bool { return l.auth == other.auth && l.unusable == other.unusable }
 
-// Show adds the login to a request. The zero Login adds nothing.
-func (l Login) Show(r *http.Request) {
+// SetAuthHeader adds the login to a request. The zero Login adds nothing.
+func (l Login) SetAuthHeader(r *http.Request) {
 	if l != (Login{}) {
 		r.SetBasicAuth(l.auth.Username, l.auth.Password)
 	}
@@ -158,10 +158,10 @@ func (k Keyring) Of(host, repository string) (logins []Login) {
 	return logins
 }
 
-// shown reports whether a login for registry may be sent to host, which the registry names for its tokens. It may be
-// sent if host is in the same domain, if the login is also for host, or if an entry for host has sameAs. Otherwise a
-// registry could send its logins anywhere.
-func (k Keyring) shown(l Login, registry, host string) bool {
+// maySendLogin reports whether a login for registry may be sent to host, which the registry names for its tokens. It
+// may be sent if host is in the same domain, if the login is also for host, or if an entry for host has sameAs.
+// Otherwise a registry could send its logins anywhere.
+func (k Keyring) maySendLogin(l Login, registry, host string) bool {
 	same := func(key key) bool {
 		return key.sameAs != "" && naming.SameHost(key.sameAs, registry) && key.fits(host, key.path)
 	}

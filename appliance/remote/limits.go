@@ -143,9 +143,9 @@ func (w chain) takes(t time.Time, n int64) (s Estimate, ok bool) {
 		for i := range w {
 			w[i].Used += piece
 		}
-		s.Busy += lasts(piece, rate)
+		s.Busy += transferTime(piece, rate)
 		if n -= piece; n == 0 {
-			s.Whole = d + lasts(piece, rate)
+			s.Whole = d + transferTime(piece, rate)
 			return s, true
 		}
 		d += next

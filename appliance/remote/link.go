@@ -166,7 +166,7 @@ func (l *Link) allow(n int, use Priority) (allowed int, wait time.Duration) {
 	if least := now.Add(-burst); l.free.Before(least) {
 		l.free = least
 	}
-	l.free = l.free.Add(lasts(int64(n), rate))
+	l.free = l.free.Add(transferTime(int64(n), rate))
 	return n, 0
 }
 
@@ -175,12 +175,12 @@ func (l *Link) giveBack(n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if rate := l.limits.part(time.Now()); rate > 0 {
-		l.free = l.free.Add(-lasts(int64(n), rate))
+		l.free = l.free.Add(-transferTime(int64(n), rate))
 	}
 }
 
-// lasts returns how long n bytes take at a rate.
-func lasts(n, rate int64) time.Duration {
+// transferTime returns how long n bytes take at a rate.
+func transferTime(n, rate int64) time.Duration {
 	return time.Duration(float64(n) / float64(rate) * float64(time.Second))
 }
 
@@ -220,8 +220,8 @@ func (l *Link) refileLocked(now time.Time) {
 	l.here = l.here.AsOf(l.month)
 }
 
-// turn changes the number of open bodies.
-func (l *Link) turn(bodies int) {
+// addOpenBodies changes the number of open bodies.
+func (l *Link) addOpenBodies(bodies int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.settleLocked(time.Now())
@@ -290,7 +290,7 @@ func (l *Link) Under(limits Limits) LinkState {
 
 // Count returns body, and counts what is read from it. The caller must close it.
 func (l *Link) Count(body io.ReadCloser) io.ReadCloser {
-	l.turn(1)
+	l.addOpenBodies(1)
 	return &counted{ReadCloser: body, link: l}
 }
 
@@ -311,7 +311,7 @@ func (c *counted) Read(p []byte) (int, error) {
 // Close implements [io.Closer].
 func (c *counted) Close() error {
 	if !c.closed.Swap(true) {
-		c.link.turn(-1)
+		c.link.addOpenBodies(-1)
 	}
 	return c.ReadCloser.Close()
 }

@@ -14,9 +14,9 @@ import (
 // schema1 is the beginning of the media types of manifests in the format Docker schema 1, signed or not.
 const schema1 = "application/vnd.docker.distribution.manifest.v1+"
 
-// beside reports whether a request is for a tag that may have referrers, or signatures of cosign. Virtual repositories
-// of Artifactory answer 403 if such a tag does not exist.
-func beside(what string) bool {
+// isAttachmentRequest reports whether a request is for a tag that may have referrers, or signatures of cosign. Virtual
+// repositories of Artifactory answer 403 if such a tag does not exist.
+func isAttachmentRequest(what string) bool {
 	return strings.HasPrefix(what, "manifests/sha256-") || strings.HasPrefix(what, "manifests/sha512-")
 }
 

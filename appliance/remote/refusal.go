@@ -31,7 +31,7 @@ func (c *Client) turnedAway(q request, login Login, e *Error, after bool) *turne
 		return nil
 	}
 	last, known := c.admitted.Get(q.at.Name())
-	worked := known && last == login && !beside(q.what)
+	worked := known && last == login && !isAttachmentRequest(q.what)
 	if e.Status == http.StatusUnauthorized && (e.general || e.basic || worked) ||
 		e.Status == http.StatusForbidden && e.general && worked {
 		return &turnedAway{login, e}

@@ -96,9 +96,9 @@ func (e Lasting) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e Lasting) Unwrap() error { return e.Err }
 
-// lasting reports whether a transport will return err again, until somebody changes a name, a certificate or a rule.
-// Connections break in too many forms to list them, so all other errors count as temporary.
-func lasting(err error) bool {
+// isPermanent reports whether a transport will return err again, until somebody changes a name, a certificate or a
+// rule. Connections break in too many forms to list them, so all other errors count as temporary.
+func isPermanent(err error) bool {
 	var name *net.DNSError
 	var op *net.OpError
 	return errors.As(err, new(Lasting)) || errors.Is(err, errHidden) || untrusted(err) ||

@@ -72,7 +72,7 @@ func (s session) mayHaveExpired(q request, e *Error) bool {
 	if !e.stranger || e.By != "" || len(s.guard.tokens.all()) == 0 {
 		return false
 	}
-	optional := beside(q.what) || strings.HasPrefix(q.what, "referrers/")
+	optional := isAttachmentRequest(q.what) || strings.HasPrefix(q.what, "referrers/")
 	return !optional || time.Since(s.began)-time.Duration(s.guard.proven.Load()) > provenFor
 }
 
@@ -167,7 +167,7 @@ func (c *Client) logIn(ctx context.Context, at name.Repository, r Repository, lo
 		patience: &c.backoff, host: host, insecure: r.Insecure, login: login, via: c.via(), next: next, sent: sent,
 		link:   func() *Link { return c.cfg.Link(host) },
 		deltas: func(format string) { c.formats.Add(host, format) },
-		knows:  func(realm string) bool { return r.Logins.shown(login, host, realm) },
+		knows:  func(realm string) bool { return r.Logins.maySendLogin(login, host, realm) },
 	}
 	guarded := transport.NewUserAgent(g, c.cfg.Agent)
 	logged, err := transport.NewWithContext(ctx, at.Registry, auth, guarded, []string{at.Scope(transport.PullScope)})

@@ -27,7 +27,7 @@ func (s *Server) Counted(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.Traffic.Running.Add(1) // before reading closing, so that either the stop or this request notices the other
 		defer s.Traffic.Running.Add(-1)
-		if s.closing.Load() && !finishing(r) {
+		if s.closing.Load() && !servedWhileStopping(r) {
 			refuse(w, r, s.notClosing())
 			return
 		}
@@ -37,23 +37,23 @@ func (s *Server) Counted(h http.Handler) http.Handler {
 			s.Traffic.add(time.Since(began))
 		}
 		if r.Method != http.MethodGet && r.Method != http.MethodHead && strings.HasPrefix(r.URL.Path, "/v2/") &&
-			!s.elsewhere(r.URL.Path) {
+			!s.isRemoteUpload(r.URL.Path) {
 			s.Traffic.pushed.Store(time.Now().UnixNano())
 		}
 	})
 }
 
-// elsewhere reports whether path is that of an upload on another node. A stop does not wait for the next request of
-// such an upload, because any node can take it. Otherwise a busy cluster would keep the node from stopping.
-func (s *Server) elsewhere(path string) bool {
+// isRemoteUpload reports whether path is that of an upload on another node. A stop does not wait for the next request
+// of such an upload, because any node can take it. Otherwise a busy cluster would keep the node from stopping.
+func (s *Server) isRemoteUpload(path string) bool {
 	_, session, _ := strings.Cut(path, "/blobs/uploads/")
 	node, _, named := strings.Cut(session, ".")
 	return named && node != cluster.UploadNode(s.Cluster.Self())
 }
 
-// finishing reports whether the node still serves this request while it stops. These are the requests of running
-// uploads, for tokens, and of probes.
-func finishing(r *http.Request) bool {
+// servedWhileStopping reports whether the node still serves this request while it stops. These are the requests of
+// running uploads, for tokens, and of probes.
+func servedWhileStopping(r *http.Request) bool {
 	path := r.URL.Path
 	if path == "/token" || path == auth.TokenPath { // a push may need a new token before it can go on
 		return true

@@ -47,11 +47,11 @@ func (h healthGauges) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
 	reads, writes := 1.0, 1.0
-	for i, c := range h.server.writing() {
+	for i, c := range h.server.pushChecks() {
 		ok := 1.0
 		if c.err() != nil {
 			ok, writes = 0, 0
-			if i < len(h.server.readable()) { // these checks come first in writing
+			if i < len(h.server.pullChecks()) { // these checks come first in writing
 				reads = 0
 			}
 		}

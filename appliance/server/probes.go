@@ -20,15 +20,15 @@ type check struct {
 // majority.
 const takesPartMax = 30 * time.Second
 
-// alive returns the checks of /livez, which only need an answer. If a restart can repair a problem, the process ends by
-// itself.
-func (s *Server) alive() []check {
+// livenessChecks returns the checks of /livez, which only need an answer. If a restart can repair a problem, the
+// process ends by itself.
+func (s *Server) livenessChecks() []check {
 	return []check{{"ping", func() error { return nil }}}
 }
 
-// readable returns the checks for pulls. They need no other node (I8).
-func (s *Server) readable() []check {
-	return append(s.alive(),
+// pullChecks returns the checks for pulls. They need no other node (I8).
+func (s *Server) pullChecks() []check {
+	return append(s.livenessChecks(),
 		check{"shutdown", s.notClosing},
 		check{"management-state", s.Objects.NotRemoved},
 		check{"one-registry", s.Cluster.Yields},
@@ -37,8 +37,8 @@ func (s *Server) readable() []check {
 	)
 }
 
-// writing returns the checks for pushes: those for pulls, and those of writingAlone.
-func (s *Server) writing() []check { return append(s.readable(), s.writingAlone()...) }
+// pushChecks returns the checks for pushes: those for pulls, and those of writingAlone.
+func (s *Server) pushChecks() []check { return append(s.pullChecks(), s.writingAlone()...) }
 
 // writingAlone returns the checks that only pushes need. They read only memory.
 func (s *Server) writingAlone() []check {
@@ -54,8 +54,11 @@ func (s *Server) writingAlone() []check {
 	}
 }
 
-// starting returns the checks that a node must pass before the next one may be stopped. It must serve pulls and vote.
-func (s *Server) starting() []check { return append(s.readable(), check{"majority", s.takesPart}) }
+// startupChecks returns the checks that a node must pass before the next one may be stopped. It must serve pulls and
+// vote.
+func (s *Server) startupChecks() []check {
+	return append(s.pullChecks(), check{"majority", s.takesPart})
+}
 
 // takesPart returns an error until a leader has contacted this node after its start. If no other pod serves pulls,
 // this one must serve them at once (I8).
@@ -125,13 +128,13 @@ func (s *Server) ServeProbe(w http.ResponseWriter, r *http.Request) {
 	var checks []check
 	switch r.URL.Path {
 	case "/healthz", "/livez":
-		checks = s.alive()
+		checks = s.livenessChecks()
 	case "/readyz":
-		checks = s.readable()
+		checks = s.pullChecks()
 	case "/readyz/writes":
-		checks = s.writing()
+		checks = s.pushChecks()
 	case "/readyz/start":
-		checks = s.starting()
+		checks = s.startupChecks()
 	default:
 		http.NotFound(w, r)
 		return

@@ -162,7 +162,7 @@ func (p *Parts) ProblemsKey() string {
 
 // problems returns what the parts of this node, and the other nodes, report as wrong. It reads only memory.
 func (p *Parts) problems() []resource.Problem {
-	all := slices.Concat(p.Cluster.RivalProblems(), p.integrityConditions(), p.ownProblems(), p.Storage.OtherDisks(),
+	all := slices.Concat(p.Cluster.SplitProblems(), p.integrityConditions(), p.ownProblems(), p.Storage.OtherDisks(),
 		p.Cluster.ClockProblems(), p.Members.Problems())
 	return append(all, p.peerProblems(all)...)
 }

@@ -54,8 +54,8 @@ func (c *comparer) Compare(ctx context.Context, d digest.Digest) {
 	}
 }
 
-// doubt starts a comparison of d without waiting for it.
-func (c *comparer) doubt(ctx context.Context, d digest.Digest) { _ = c.begin(ctx, d) }
+// startComparison starts a comparison of d without waiting for it.
+func (c *comparer) startComparison(ctx context.Context, d digest.Digest) { _ = c.begin(ctx, d) }
 
 // begin starts a comparison of d, unless one is running or has succeeded lately. The result is readable when the
 // comparison is over.

@@ -25,7 +25,7 @@ type verdict struct {
 // repeated after a few seconds.
 func (s *Store) moveLoop(ctx context.Context) error {
 	for {
-		next, err := s.consider(ctx)
+		next, err := s.nextLocation(ctx)
 		if next != nil && ctx.Err() == nil {
 			if err = s.Reopen(ctx, *next); err == nil {
 				return ErrReopen
@@ -42,9 +42,9 @@ func (s *Store) moveLoop(ctx context.Context) error {
 	}
 }
 
-// consider returns the location to move to now, or nil. It also records the reason for the status. In a cluster, the
-// leader decides, and the other nodes follow.
-func (s *Store) consider(ctx context.Context) (*Location, error) {
+// nextLocation returns the location to move to now, or nil. It also records the reason for the status. In a cluster,
+// the leader decides, and the other nodes follow.
+func (s *Store) nextLocation(ctx context.Context) (*Location, error) {
 	if next, err := s.followed(); next != nil || err != nil {
 		return next, err
 	}
@@ -58,7 +58,7 @@ func (s *Store) consider(ctx context.Context) (*Location, error) {
 	move, err := s.unmoved(want, lacks)
 	ready := move != nil && move.UnderWay && !s.triedJustNow(want)
 	if ready {
-		move, err = s.try(ctx, want)
+		move, err = s.probeLocation(ctx, want)
 	}
 	if err != nil || ctx.Err() != nil {
 		return nil, err
@@ -111,9 +111,9 @@ func (s *Store) unmoved(want Location, lacks string) (*resource.Move, error) {
 	}, nil
 }
 
-// try checks whether the object store of a location can be used. It only claims a bucket if no blobs would be left
-// behind.
-func (s *Store) try(ctx context.Context, want Location) (*resource.Move, error) {
+// probeLocation checks whether the object store of a location can be used. It only claims a bucket if no blobs would be
+// left behind.
+func (s *Store) probeLocation(ctx context.Context, want Location) (*resource.Move, error) {
 	good := &resource.Move{
 		Reason: resource.MoveUnderWay, UnderWay: true,
 		Text: "the registry reopens with blobs " + want.where(),

@@ -29,7 +29,7 @@ func (d *identityDocument) parse() (identity, error) {
 	}
 	switch d.Type {
 	case "matchExact":
-		return same, nil
+		return matchExact, nil
 	case "matchRepoDigestOrExact":
 		return sameUnlessDigest, nil
 	case "matchRepository":
@@ -39,7 +39,7 @@ func (d *identityDocument) parse() (identity, error) {
 		if err != nil || reference.IsNameOnly(want) {
 			return nil, fmt.Errorf("dockerReference: %q must be a repository with a tag or digest", d.DockerReference)
 		}
-		return func(_, signed reference.Named) bool { return same(want, signed) }, nil
+		return func(_, signed reference.Named) bool { return matchExact(want, signed) }, nil
 	case "exactRepository":
 		want, err := parseName(d.DockerRepository)
 		if err != nil || !reference.IsNameOnly(want) {
@@ -57,15 +57,15 @@ func (d *identityDocument) parse() (identity, error) {
 		"exactReference, exactRepository or remapIdentity", d.Type)
 }
 
-// same implements matchExact.
-func same(image, signed reference.Named) bool {
+// matchExact implements matchExact.
+func matchExact(image, signed reference.Named) bool {
 	return signed != nil && !reference.IsNameOnly(signed) && signed.String() == image.String()
 }
 
 // sameUnlessDigest implements matchRepoDigestOrExact.
 func sameUnlessDigest(image, signed reference.Named) bool {
 	if _, tagged := image.(reference.Tagged); tagged {
-		return same(image, signed)
+		return matchExact(image, signed)
 	}
 	return signed != nil && !reference.IsNameOnly(signed) && signed.Name() == image.Name()
 }

@@ -51,10 +51,10 @@ func parseKeys(all [][]byte) (keys []key, err error) {
 	return keys, nil
 }
 
-// made reports whether value is a signature of message by the owner of the key. podman and cosign 3 differ in two
+// verifies reports whether value is a signature of message by the owner of the key. podman and cosign 3 differ in two
 // cases, and both ways are accepted. For ECDSA, podman always uses SHA-256, and cosign a hash of the curve's size. For
 // Ed25519, podman signs the message, and cosign its hash (Ed25519ph).
-func (k key) made(message, value []byte) bool {
+func (k key) verifies(message, value []byte) bool {
 	sum := sha256.Sum256(message)
 	switch public := k.PublicKey.(type) {
 	case *ecdsa.PublicKey:
@@ -79,7 +79,7 @@ func (k key) made(message, value []byte) bool {
 // Made reports whether signature is a signature of message by the owner of a public key. It accepts the formats of
 // podman and cosign.
 func Made(public crypto.PublicKey, message, signature []byte) bool {
-	return key{PublicKey: public}.made(message, signature)
+	return key{PublicKey: public}.verifies(message, signature)
 }
 
 // hashed returns the hash of message.

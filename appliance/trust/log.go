@@ -83,13 +83,13 @@ func (e *entry) isIn(logs []key) error {
 	case len(e.promise) == 0 && e.proof == nil:
 		return errors.New("the log entry has neither a signed timestamp nor an inclusion proof; sign the image again")
 	case len(e.promise) == 0:
-		return e.proof.shows(e.Body, logs)
+		return e.proof.verifyInclusion(e.Body, logs)
 	}
 	said, err := json.Marshal(e)
 	if err != nil {
 		return fmt.Errorf("encode log entry: %w", err)
 	}
-	if !slices.ContainsFunc(logs, func(k key) bool { return k.made(said, e.promise) }) {
+	if !slices.ContainsFunc(logs, func(k key) bool { return k.verifies(said, e.promise) }) {
 		return errors.New("cryptographic signature verification of Rekor SET failed")
 	}
 	return nil

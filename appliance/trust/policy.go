@@ -51,7 +51,7 @@ func Parse(text []byte, file File) (*Policy, error) {
 		text, err = yaml.YAMLToJSONStrict(text) // JSON is YAML, and this parser detects duplicate keys
 	}
 	if err == nil {
-		err = strictly(text, &doc)
+		err = decodeStrict(text, &doc)
 	}
 	if err != nil {
 		err = fmt.Errorf("read policy: %w", err)
@@ -121,7 +121,7 @@ func checkScope(name string) error {
 func parseRules(scope string, text json.RawMessage, file File) rules {
 	r := rules{scope: scope}
 	var docs []requirementDocument
-	if err := strictly(text, &docs); err != nil {
+	if err := decodeStrict(text, &docs); err != nil {
 		r.err = fmt.Errorf("%s: %w", scope, err)
 		return r
 	}
@@ -141,8 +141,8 @@ func parseRules(scope string, text json.RawMessage, file File) rules {
 	return r
 }
 
-// strictly parses JSON, and refuses unknown fields. An empty text leaves into as it is.
-func strictly(text []byte, into any) error {
+// decodeStrict parses JSON, and refuses unknown fields. An empty text leaves into as it is.
+func decodeStrict(text []byte, into any) error {
 	if len(text) == 0 {
 		return nil
 	}

@@ -25,8 +25,8 @@ type proof struct {
 	} `json:"checkpoint"`
 }
 
-// shows returns an error unless one of the logs has the entry with this body.
-func (p *proof) shows(body []byte, logs []key) error {
+// verifyInclusion returns an error unless one of the logs has the entry with this body.
+func (p *proof) verifyInclusion(body []byte, logs []key) error {
 	size, root, err := readCheckpoint(p.Checkpoint.Text, logs)
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func readCheckpoint(text string, logs []key) (size uint64, root []byte, err erro
 	for _, line := range strings.SplitN(signatures, "\n", cosignersMax) {
 		encoded, ofLog := strings.CutPrefix(line, "— "+origin+" ")
 		value, err := base64.StdEncoding.DecodeString(encoded)
-		made := func(k key) bool { return k.made([]byte(note+"\n"), value[keyHintBytes:]) }
+		made := func(k key) bool { return k.verifies([]byte(note+"\n"), value[keyHintBytes:]) }
 		if ofLog && err == nil && len(value) > keyHintBytes && slices.ContainsFunc(logs, made) {
 			return size, root, nil
 		}

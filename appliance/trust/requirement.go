@@ -206,7 +206,7 @@ func (r signed) accept(s subject, one Signature, now time.Time) (by string, err 
 		}
 	}
 	if r.authority != nil {
-		if err := r.authority.vouches(leaf, one.chain, now); err != nil {
+		if err := r.authority.verifyCertificate(leaf, one.chain, now); err != nil {
 			return "", err
 		}
 	}

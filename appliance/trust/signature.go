@@ -239,7 +239,7 @@ func (s Signature) leaf() (*x509.Certificate, error) {
 // signer returns the key that made the signature.
 func (s Signature) signer(all []key) (key, error) {
 	for _, k := range all {
-		if k.made(s.message, s.value) {
+		if k.verifies(s.message, s.value) {
 			return k, nil
 		}
 	}

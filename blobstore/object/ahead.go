@@ -93,7 +93,7 @@ func (a *sender) beginLocked() bool {
 	default:
 		return false
 	}
-	err := a.store.own(a.ctx)
+	err := a.store.checkOwnership(a.ctx)
 	if err == nil {
 		a.parcel, err = a.store.begin(a.ctx, a.store.pieces, a.path)
 	}

@@ -69,7 +69,7 @@ func Check(ctx context.Context, cfg Config) error {
 // connect returns a client for the bucket of cfg.
 func connect(ctx context.Context, cfg Config) (backend.Client, error) {
 	if cfg.Absent != nil {
-		return absent(cfg.Absent), nil
+		return failingClient(cfg.Absent), nil
 	}
 	if file := cfg.Identity.TokenFile; file != "" {
 		if _, err := plain.ReadFile(file); err != nil {
@@ -98,8 +98,8 @@ func canonical(endpoint string) string {
 	return u.String()
 }
 
-// absent returns a client whose requests all fail with why.
-func absent(why error) backend.Client {
+// failingClient returns a client whose requests all fail with why.
+func failingClient(why error) backend.Client {
 	return backend.Client{
 		StorageDriver: backend.Failing{Err: why}, Atomic: true,
 		Abort:  func(context.Context, string) error { return why },

@@ -29,15 +29,15 @@ func (s *Store) explain(asked context.Context, err error) error {
 	case asked.Err() != nil:
 		return context.Cause(asked)
 	}
-	code, text := s.backend.Status(bare(err))
+	code, text := s.backend.Status(unwrapDriverError(err))
 	kind := blobstore.ErrUnavailable
 	switch {
 	case code == 0: // the text is about the network of the registry, and not for clients
-		if errors.Is(bare(err), context.Canceled) { // by a timeout of this package, because asked has not ended
+		if errors.Is(unwrapDriverError(err), context.Canceled) { // by a timeout of this package, because asked has not ended
 			text = errStalled.Error()
 		}
-		e := s.because(kind, "no answer")
-		e.Detail = s.cfg.harmless(text)
+		e := s.errorWithReason(kind, "no answer")
+		e.Detail = s.cfg.sanitize(text)
 		return e
 	case code == http.StatusRequestTimeout, code == http.StatusTooManyRequests:
 	case code == http.StatusInsufficientStorage:
@@ -45,13 +45,13 @@ func (s *Store) explain(asked context.Context, err error) error {
 	case code >= 300 && code < 500:
 		kind = blobstore.ErrRefused
 	}
-	return s.because(kind, text)
+	return s.errorWithReason(kind, text)
 }
 
-// because returns an error of a kind with a reason for clients.
-func (s *Store) because(kind error, reason string) *blobstore.ReasonError {
+// errorWithReason returns an error of a kind with a reason for clients.
+func (s *Store) errorWithReason(kind error, reason string) *blobstore.ReasonError {
 	store := string(s.cfg.Kind) + " " + s.cfg.Bucket
-	return &blobstore.ReasonError{Kind: kind, Store: store, Reason: s.cfg.harmless(reason)}
+	return &blobstore.ReasonError{Kind: kind, Store: store, Reason: s.cfg.sanitize(reason)}
 }
 
 const (
@@ -64,8 +64,8 @@ const (
 // query finds the query of a URL, which may have a signature or the ID of an upload.
 var query = regexp.MustCompile(`(://[^\s"?]*)\?[^\s"]*`)
 
-// harmless returns a text of the object store or its library as one line of limited length, without secrets.
-func (c Config) harmless(text string) string {
+// sanitize returns a text of the object store or its library as one line of limited length, without secrets.
+func (c Config) sanitize(text string) string {
 	for _, secret := range []string{c.Key, c.Identity.Secret} {
 		if len(secret) >= secretMin {
 			text = strings.ReplaceAll(text, secret, "(hidden)")
@@ -76,9 +76,9 @@ func (c Config) harmless(text string) string {
 	return fmt.Sprintf("%.*s", reasonMax, strings.Join(words, " "))
 }
 
-// bare removes the type with which distribution's drivers wrap their errors, because it hides the inner error from
-// [errors.As].
-func bare(err error) error {
+// unwrapDriverError removes the type with which distribution's drivers wrap their errors, because it hides the inner
+// error from [errors.As].
+func unwrapDriverError(err error) error {
 	var wrapped driver.Error
 	if errors.As(err, &wrapped) && wrapped.Detail != nil {
 		return wrapped.Detail

@@ -41,20 +41,20 @@ func (s *Store) hold(asked context.Context, d digest.Digest, wait bool, within t
 		return nil, nil, blobstore.ErrPinned
 	}
 	if s.cfg.Others == nil {
-		return asked, func() { s.names.give(d) }, nil
+		return asked, func() { s.names.release(d) }, nil
 	}
 	// Their timers start later than this one, and run twice as long.
 	ctx, cancel := context.WithTimeoutCause(asked, within, errStalled)
 	others, err := s.cfg.Others(ctx, d, 2*within)
 	if err != nil {
 		cancel()
-		s.names.give(d)
+		s.names.release(d)
 		return nil, nil, err
 	}
 	return ctx, func() {
 		others()
 		cancel()
-		s.names.give(d)
+		s.names.release(d)
 	}, nil
 }
 

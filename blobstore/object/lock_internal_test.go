@@ -60,6 +60,6 @@ func TestWhatIsYieldedComesBack(t *testing.T) {
 		if ctx.Err() == nil {
 			t.Error("another process pins it, and this one may still remove it")
 		}
-		one.names.give(d)
+		one.names.release(d)
 	})
 }

@@ -93,7 +93,7 @@ func (n *names) unpin(d digest.Digest) {
 	n.changed.Broadcast()
 }
 
-// take reserves d, so that it cannot be pinned until give is called. If d is pinned, take waits if wait is set, and
+// take reserves d, so that it cannot be pinned until a call of release. If d is pinned, take waits if wait is set, and
 // returns false otherwise.
 func (n *names) take(d digest.Digest, wait bool) bool {
 	n.mu.Lock()
@@ -108,7 +108,7 @@ func (n *names) take(d digest.Digest, wait bool) bool {
 	return true
 }
 
-func (n *names) give(d digest.Digest) {
+func (n *names) release(d digest.Digest) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.taken, d)

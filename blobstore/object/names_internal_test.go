@@ -61,7 +61,7 @@ func TestWhatIsTakenIsNotPinned(t *testing.T) {
 		t.Error("pinned what is being removed")
 	case <-time.After(20 * time.Millisecond):
 	}
-	n.give(d)
+	n.release(d)
 	<-pinned
 }
 
@@ -73,7 +73,7 @@ func TestProgressEndsWithoutSteps(t *testing.T) {
 		t.Errorf("ended by %v", context.Cause(ctx))
 	}
 	ctx, p = watch(t.Context(), 10*time.Millisecond)
-	p.rest()
+	p.suspend()
 	select {
 	case <-ctx.Done():
 		t.Error("ended while nothing was waited for")

@@ -29,9 +29,9 @@ type claim struct {
 // node of the registry has taken the right one.
 func (s *Store) Claim(owner string, take bool) { s.claim.Store(&claim{owner, take}) }
 
-// own returns nil if the bucket belongs to this registry. Unknown blobs in it are then garbage of this registry.
-// After the first success, own sends no more requests.
-func (s *Store) own(ctx context.Context) error {
+// checkOwnership returns nil if the bucket belongs to this registry. Unknown blobs in it are then garbage of this
+// registry. After the first success, own sends no more requests.
+func (s *Store) checkOwnership(ctx context.Context) error {
 	if s.owned.Load() {
 		return nil
 	}
@@ -118,7 +118,7 @@ func (c Config) Location() string {
 func (s *Store) Reach(ctx context.Context) error {
 	err := s.reach(ctx)
 	if err == nil && s.claim.Load() != nil {
-		err = s.own(ctx)
+		err = s.checkOwnership(ctx)
 	}
 	if ctx.Err() == nil {
 		s.trouble.Store(nil)
@@ -176,5 +176,5 @@ func Own(ctx context.Context, cfg Config, owner string, take bool) error {
 		return s.ownedBy(ctx, owner)
 	}
 	s.Claim(owner, true)
-	return s.own(ctx)
+	return s.checkOwnership(ctx)
 }

@@ -42,13 +42,13 @@ func (s *Store) begin(asked context.Context, through backend.Client, path string
 		p.end(true)
 		return nil, err
 	}
-	p.progress.rest()
+	p.progress.suspend()
 	return p, nil
 }
 
 // send adds all bytes of r. After each piece that the object store accepts, the timeout begins again.
 func (p *parcel) send(r io.Reader) error {
-	defer p.progress.rest()
+	defer p.progress.suspend()
 	buf := p.store.buffers.Get().(*buffer)
 	defer p.store.buffers.Put(buf)
 	for {

@@ -41,7 +41,7 @@ func (s *Store) ProbeRedirect(ctx context.Context) {
 	var rejected *error
 	if err != nil {
 		err = fmt.Errorf("a download from a signed URL fails: %s; check storage-endpoint, the bucket policy, proxies "+
-			"and the clock, or set storage-disable-redirect", s.cfg.harmless(err.Error()))
+			"and the clock, or set storage-disable-redirect", s.cfg.sanitize(err.Error()))
 		rejected = &err
 	}
 	if was := s.rejected.Swap(rejected); (was == nil) != (err == nil) {

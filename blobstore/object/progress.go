@@ -20,8 +20,8 @@ func watch(ctx context.Context, within time.Duration) (context.Context, *progres
 // step starts the timeout again.
 func (p *progress) step(within time.Duration) { p.timer.Reset(within) }
 
-// rest stops the timeout while the object store is not the one that the request waits for.
-func (p *progress) rest() { p.timer.Stop() }
+// suspend stops the timeout while the object store is not the one that the request waits for.
+func (p *progress) suspend() { p.timer.Stop() }
 
 // end ends the context.
 func (p *progress) end() {

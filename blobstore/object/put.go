@@ -26,11 +26,11 @@ func (s *Store) publishRest(
 		return nil, err
 	}
 	if most := s.backend.ChunksMax; most > 0 && size > most*s.cfg.ChunkBytes() {
-		return nil, s.because(blobstore.ErrRefused, fmt.Sprintf(
+		return nil, s.errorWithReason(blobstore.ErrRefused, fmt.Sprintf(
 			"%d bytes are more than %d chunks of %d bytes; set a larger storage-chunk-mib", size, most, s.cfg.ChunkBytes()))
 	}
 	defer s.metrics.observe("put", &err)()
-	if err := s.own(ctx); err != nil {
+	if err := s.checkOwnership(ctx); err != nil {
 		return nil, s.vanished(err)
 	}
 	pin := s.names.pin(d)
@@ -74,7 +74,7 @@ func (s *Store) Unwritten() error {
 // for a missing upload.
 func (s *Store) vanished(err error) error {
 	if errors.Is(err, blobstore.ErrNotFound) {
-		return s.because(blobstore.ErrUnavailable, "an object is missing right after it was written")
+		return s.errorWithReason(blobstore.ErrUnavailable, "an object is missing right after it was written")
 	}
 	return err
 }

@@ -137,7 +137,7 @@ func (r *reader) connect(asked context.Context) (err error) {
 		p.end()
 		return r.store.explain(asked, err)
 	}
-	p.rest()
+	p.suspend()
 	r.body, r.at, r.watch = body, r.off, p
 	return nil
 }
@@ -182,7 +182,7 @@ func (r *reader) read(p []byte) (int, error) {
 	}
 	r.watch.step(r.store.cfg.StallTimeout)
 	n, err := r.body.Read(p[:min(int64(len(p)), r.size-r.off)])
-	r.watch.rest()
+	r.watch.suspend()
 	r.off += int64(n)
 	r.at = r.off
 	if n > 0 || err == nil {
@@ -203,7 +203,7 @@ func (r *reader) skip() {
 	if gap := r.off - r.at; r.body != nil && gap > 0 && gap <= skipMax {
 		r.watch.step(r.store.cfg.StallTimeout)
 		n, _ := io.CopyN(io.Discard, r.body, gap) // after an error, a new request is sent
-		r.watch.rest()
+		r.watch.suspend()
 		r.at += n
 	}
 }

@@ -35,7 +35,7 @@ func TestAStoreThatSignsNothingIsNotAskedEachTime(t *testing.T) {
 		var log bytes.Buffer
 		d := &signer{Failing: backend.Failing{Err: errors.New("403 signBlob")}}
 		s := &Store{log: slog.New(slog.NewTextHandler(&log, nil)), cfg: Config{}.withDefaults()}
-		s.backend = absent(d.Err)
+		s.backend = failingClient(d.Err)
 		s.backend.StorageDriver = d
 		s.probed.Store(true)
 		r := httptest.NewRequest(http.MethodGet, "/", nil)

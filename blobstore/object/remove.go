@@ -51,7 +51,7 @@ func (s *Store) Remove(
 }
 
 func (s *Store) remove(ctx context.Context, path string) (freed int64, err error) {
-	if err := s.own(ctx); err != nil {
+	if err := s.checkOwnership(ctx); err != nil {
 		return 0, err
 	}
 	info, err := s.stat(ctx, path)

@@ -76,7 +76,7 @@ func (s *Store) quarantine(asked context.Context, path string, before blobstore.
 		return false, err
 	}
 	defer release()
-	if err := s.own(ctx); err != nil {
+	if err := s.checkOwnership(ctx); err != nil {
 		return false, err
 	}
 	now, err := s.Stat(ctx, before.Digest)
@@ -113,7 +113,7 @@ func (s *Store) Quarantined(ctx context.Context) (infos []blobstore.Info, err er
 
 // PurgeQuarantine is [blobstore.Store.PurgeQuarantine].
 func (s *Store) PurgeQuarantine(ctx context.Context, before time.Time) (n int, bytes int64, err error) {
-	if err := s.own(ctx); err != nil {
+	if err := s.checkOwnership(ctx); err != nil {
 		return 0, 0, fmt.Errorf("purge quarantine: %w", err)
 	}
 	for o, err := range s.walk(ctx, quarantineDir) {

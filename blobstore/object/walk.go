@@ -58,7 +58,7 @@ func (s *Store) list(asked context.Context, dir string, each func(driver.FileInf
 		if o.IsDir() {
 			return nil
 		}
-		p.rest()
+		p.suspend()
 		enough = enough || !each(o)
 		p.step(s.cfg.StallTimeout)
 		if enough {

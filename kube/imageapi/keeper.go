@@ -63,7 +63,7 @@ func (a *API) keep(ctx context.Context) error {
 			continue
 		}
 		for _, repo := range repos {
-			k.look(ctx, repo)
+			k.syncStream(ctx, repo)
 		}
 		at = last
 		next := k.startImports(ctx, g)
@@ -98,8 +98,8 @@ func (k *keeper) changedSince(at uint64) (repos []meta.RepoName, last uint64, er
 	return repos, last, err
 }
 
-// look moves the tags of a stream that track another tag, and notes when the others are to be imported.
-func (k *keeper) look(ctx context.Context, repo meta.RepoName) {
+// syncStream moves the tags of a stream that track another tag, and notes when the others are to be imported.
+func (k *keeper) syncStream(ctx context.Context, repo meta.RepoName) {
 	before := k.due[repo]
 	delete(k.due, repo)
 	if _, err := k.Meta.Resource(meta.StreamKind, "", string(repo)); err != nil { // without an object, there is no spec

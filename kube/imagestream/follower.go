@@ -138,7 +138,7 @@ func (s *Syncer) compare(ctx context.Context, of target) error {
 // settled is true, the last change of the tag was our own, or the tag existed when the Syncer started.
 func (s *Syncer) follow(ctx context.Context, of target, was digest.Digest, gone, settled bool) error {
 	// The order matters: a change of ours leaves the outbox after the stream has it, and the watch shows it later still.
-	if untold, err := s.untold(of); err != nil {
+	if untold, err := s.changePending(of); err != nil {
 		return err
 	} else if untold || s.unseen(of) {
 		return errNewer
@@ -181,9 +181,9 @@ func (s *Syncer) follow(ctx context.Context, of target, was digest.Digest, gone,
 	return nil
 }
 
-// untold reports whether a change of a tag is on its way to the stream. That includes a change that is aside only
-// because its attempts fail: the stream may show an older change of ours, whose answer was lost.
-func (s *Syncer) untold(of target) (bool, error) {
+// changePending reports whether a change of a tag is on its way to the stream. That includes a change that is aside
+// only because its attempts fail: the stream may show an older change of ours, whose answer was lost.
+func (s *Syncer) changePending(of target) (bool, error) {
 	if waits, err := s.Meta.Untold(of.repo, of.tag); waits || err != nil {
 		return waits, err
 	}

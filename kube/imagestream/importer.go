@@ -24,11 +24,11 @@ func (s *Syncer) imports(of target) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.foreign[of] = retry{at: time.Now()}
-	s.arrive()
+	s.wakeImportLoop()
 }
 
-// arrive wakes importLoop.
-func (s *Syncer) arrive() {
+// wakeImportLoop wakes importLoop.
+func (s *Syncer) wakeImportLoop() {
 	select {
 	case s.arrived <- struct{}{}:
 	default: // a signal is waiting already
@@ -84,7 +84,7 @@ func (s *Syncer) importOne(ctx context.Context, of target, r retry) {
 	if there, is := stream.tags[of.tag]; !is || err == nil && here.Digest == there {
 		return // the tag has changed in the stream, or the image is here already
 	}
-	if untold, _ := s.untold(of); untold { // after an error, the import fails too
+	if untold, _ := s.changePending(of); untold { // after an error, the import fails too
 		s.moved.Add(of) // the follower waits for the newer change
 		return
 	}
@@ -107,5 +107,5 @@ func (s *Syncer) importOne(ctx context.Context, of target, r retry) {
 	if _, news := s.foreign[of]; !news {
 		s.foreign[of] = retry{time.Now().Add(pause), r.attempts + 1}
 	}
-	s.arrive()
+	s.wakeImportLoop()
 }

@@ -36,7 +36,7 @@ var (
 // problemOf returns the text with which a message is set aside after err.
 func problemOf(err error) string {
 	switch {
-	case impossible(err):
+	case isInvalidObject(err):
 		err = fmt.Errorf("%w: %w", errImpossible, err)
 	case tooLarge(err):
 		err = fmt.Errorf("%w (%w); delete tags of the stream, or shorten its history with "+
@@ -50,7 +50,7 @@ func problemOf(err error) string {
 // attemptsFor returns how often a message may fail with err before it is set aside.
 func attemptsFor(err error) int {
 	switch {
-	case errors.Is(err, errNoNamespace), impossible(err):
+	case errors.Is(err, errNoNamespace), isInvalidObject(err):
 		return 1
 	case errors.Is(err, errUnreadable):
 		return unreadMax
@@ -83,9 +83,9 @@ func reasonOf(problem string) string {
 	return reasonOther
 }
 
-// impossible reports whether the cluster considers the object itself invalid, so that no administrator can help. If an
-// administrator has forbidden the object, the status is the same, but the cause is another one.
-func impossible(err error) bool {
+// isInvalidObject reports whether the cluster considers the object itself invalid, so that no administrator can help.
+// If an administrator has forbidden the object, the status is the same, but the cause is another one.
+func isInvalidObject(err error) bool {
 	var status apierrors.APIStatus
 	if !apierrors.IsInvalid(err) || !errors.As(err, &status) {
 		return false

@@ -75,13 +75,13 @@ func (s *Syncer) send(ctx context.Context) error {
 			s.Log.WarnContext(ctx, "image streams not updated", "err", err)
 			pause(ctx, retryFirst)
 		}
-		t.rest(ctx, changed, min(max(gatherFor, 10*t.read), gatherMax))
+		t.waitForMessages(ctx, changed, min(max(gatherFor, 10*t.read), gatherMax))
 	}
 	return nil
 }
 
-// rest waits until there may be messages to send.
-func (t *sender) rest(ctx context.Context, changed <-chan struct{}, gather time.Duration) {
+// waitForMessages waits until there may be messages to send.
+func (t *sender) waitForMessages(ctx context.Context, changed <-chan struct{}, gather time.Duration) {
 	if !pause(ctx, gather) {
 		return
 	}
@@ -150,7 +150,7 @@ func (t *sender) pass(ctx context.Context, revive bool) error {
 			}
 		}
 		t.read += time.Since(began)
-		if err := t.tell(ctx, page, revive); err != nil {
+		if err := t.sendPage(ctx, page, revive); err != nil {
 			return err
 		}
 	}
@@ -158,9 +158,9 @@ func (t *sender) pass(ctx context.Context, revive bool) error {
 	return nil
 }
 
-// tell sends a page of messages. It sends the messages of one tag in their order, and removes them from the outbox
+// sendPage sends a page of messages. It sends the messages of one tag in their order, and removes them from the outbox
 // afterwards. After a crash in between, the next sender finds that they have arrived.
-func (t *sender) tell(ctx context.Context, page []meta.Message, revive bool) error {
+func (t *sender) sendPage(ctx context.Context, page []meta.Message, revive bool) error {
 	var (
 		mu    sync.Mutex // guards what follows
 		told  []meta.Message
@@ -180,7 +180,7 @@ func (t *sender) tell(ctx context.Context, page []meta.Message, revive bool) err
 			continue
 		}
 		calls.Go(func() error {
-			done, problem := t.one(ctx, of, messages)
+			done, problem := t.sendGroup(ctx, of, messages)
 			mu.Lock()
 			defer mu.Unlock()
 			told = append(told, messages[:done]...)
@@ -247,9 +247,9 @@ func (t *sender) due(of target, messages []meta.Message, revive bool) bool {
 	return !tried || taken > 0 && taken >= t.passes-1
 }
 
-// one sends the messages of one tag, or a single message without a tag. done is how many messages can be removed from
-// the outbox. If problem is not empty, the message after these must be set aside for that reason.
-func (t *sender) one(ctx context.Context, of target, messages []meta.Message) (done int, problem string) {
+// sendGroup sends the messages of one tag, or a single message without a tag. done is how many messages can be removed
+// from the outbox. If problem is not empty, the message after these must be set aside for that reason.
+func (t *sender) sendGroup(ctx context.Context, of target, messages []meta.Message) (done int, problem string) {
 	last := messages[len(messages)-1]
 	if done = t.arrived(of, messages); last.Problem != "" && t.overtaken(last) {
 		done = len(messages)
@@ -260,7 +260,7 @@ func (t *sender) one(ctx context.Context, of target, messages []meta.Message) (d
 		err := t.message(ctx, m)
 		switch {
 		case err == nil:
-			t.told(m)
+			t.recordAccepted(m)
 		case ctx.Err() != nil:
 			return done, ""
 		case m.Problem != "" && refused(err) && done < len(messages)-1: // a newer message follows, so drop this one
@@ -288,8 +288,8 @@ func (t *sender) overtaken(m meta.Message) bool {
 	return err == nil && now.Digest != m.Digest || errors.Is(err, meta.ErrNotFound)
 }
 
-// told records that the cluster has accepted a message.
-func (t *sender) told(m meta.Message) {
+// recordAccepted records that the cluster has accepted a message.
+func (t *sender) recordAccepted(m meta.Message) {
 	t.Metrics.told(m)
 	if m.Problem == "" {
 		return

@@ -112,7 +112,7 @@ func (s observed) desired() (w desired) {
 	pods := &resource.Workload{
 		Namespace: s.set.Metadata.Namespace, Name: s.set.Metadata.Name, Generation: s.set.Metadata.Generation,
 		Replicas: s.set.replicas(), Ready: s.set.Status.ReadyReplicas, Updated: s.set.Status.UpdatedReplicas,
-		Ephemeral: s.set.fleeting(s.data),
+		Ephemeral: s.set.isEphemeral(s.data),
 	}
 	w.came.Workload = pods
 	if s.service != nil {
@@ -147,7 +147,7 @@ func (s observed) managed(w *desired) {
 		if err != nil {
 			w.wrong = append(w.wrong, err.Error())
 		} else {
-			w.apply, w.exactly = append(w.apply, workload), s.exactly()
+			w.apply, w.exactly = append(w.apply, workload), s.replacePatches()
 		}
 		if replicas != s.spec.Replicas {
 			w.followSpec("replicas", replicas)

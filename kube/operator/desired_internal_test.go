@@ -255,7 +255,7 @@ func TestTheVolumeOfTheData(t *testing.T) {
 	for dir, fleeting := range map[string]bool{
 		"/var/lib/skerry": false, "/var/lib/skerry/data": false, "/tmp/data": true, "/var/lib/skerry2": true,
 	} {
-		if got := set.fleeting(dir); got != fleeting {
+		if got := set.isEphemeral(dir); got != fleeting {
 			t.Errorf("%s: fleeting %v, want %v", dir, got, fleeting)
 		}
 	}

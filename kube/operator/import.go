@@ -32,9 +32,9 @@ func (b imported) kinds() (names []string) {
 	return names
 }
 
-// bring imports the objects of the cluster. It imports referenced objects first, so that no object is in force without
-// them.
-func (o *Operator) bring(ctx context.Context, set *statefulSet) (b imported, err error) {
+// importObjects imports the objects of the cluster. It imports referenced objects first, so that no object is in force
+// without them.
+func (o *Operator) importObjects(ctx context.Context, set *statefulSet) (b imported, err error) {
 	b = imported{
 		objects: map[string]*unstructured.Unstructured{}, at: map[reference]string{},
 		invalid: map[string]string{}, unknown: map[string][]string{},

@@ -153,7 +153,7 @@ func (s *configServer) rounds(n int, leader *Operator, nodes ...*deputy) {
 		if leader == nil {
 			continue
 		}
-		if _, err := leader.look(s.t.Context()); !errors.Is(err, ErrNotStored) {
+		if _, err := leader.runRound(s.t.Context()); !errors.Is(err, ErrNotStored) {
 			s.t.Fatalf("the round of the leader: %v", err)
 		}
 	}

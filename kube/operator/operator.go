@@ -71,7 +71,7 @@ func New(cfg Config) *Operator {
 // Run applies the objects in rounds, until ctx ends.
 func (o *Operator) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
-		config, err := o.look(ctx)
+		config, err := o.runRound(ctx)
 		if ctx.Err() == nil {
 			o.report(ctx, err)
 			pause := lookEvery
@@ -111,8 +111,8 @@ func (o *Operator) report(ctx context.Context, err error) {
 	}
 }
 
-// look runs one round. It returns the Config that it has applied.
-func (o *Operator) look(ctx context.Context) (*unstructured.Unstructured, error) {
+// runRound runs one round. It returns the Config that it has applied.
+func (o *Operator) runRound(ctx context.Context) (*unstructured.Unstructured, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookMax)
 	defer cancel()
 	config, err := o.checkManaged(ctx)
@@ -137,7 +137,7 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 	if err != nil {
 		return nil, err
 	}
-	in, err := o.bring(ctx, set)
+	in, err := o.importObjects(ctx, set)
 	if err != nil {
 		return nil, err
 	}
@@ -158,10 +158,10 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 	if err := o.cfg.Registry.Note(ctx, w.came); err != nil {
 		return config, err
 	}
-	if err := o.tell(ctx, in, s.release); err != nil {
+	if err := o.writeStatuses(ctx, in, s.release); err != nil {
 		return config, err
 	}
-	if err := o.end(ctx, s, w.last); err != nil || w.came.Trouble == "" {
+	if err := o.finishRemoval(ctx, s, w.last); err != nil || w.came.Trouble == "" {
 		return config, err
 	}
 	return config, errors.New(w.came.Trouble)
@@ -176,8 +176,8 @@ func (o *Operator) leaveAlone(ctx context.Context, why error) error {
 	return errors.Join(why, o.cfg.Registry.Note(ctx, resource.Kubernetes{}))
 }
 
-// end does the last step of a removal, which stops all pods, including this one.
-func (o *Operator) end(ctx context.Context, s observed, last *object) error {
+// finishRemoval does the last step of a removal, which stops all pods, including this one.
+func (o *Operator) finishRemoval(ctx context.Context, s observed, last *object) error {
 	if last != nil {
 		o.last = last
 	}

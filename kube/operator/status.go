@@ -20,8 +20,8 @@ import (
 // tellTries is how often a status is written if other programs change the object at the same time.
 const tellTries = 4
 
-// tell writes the status of the objects where it has changed. On OpenShift it also writes a summary.
-func (o *Operator) tell(ctx context.Context, in imported, release string) error {
+// writeStatuses writes the status of the objects where it has changed. On OpenShift it also writes a summary.
+func (o *Operator) writeStatuses(ctx context.Context, in imported, release string) error {
 	conditions := map[string][]resource.Condition{}
 	version := ""
 	for _, k := range resource.Kinds() {

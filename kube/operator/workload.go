@@ -56,8 +56,8 @@ func (s *statefulSet) container() corev1.Container {
 	return corev1.Container{}
 }
 
-// fleeting reports whether the volume with a directory is deleted together with its pod.
-func (s *statefulSet) fleeting(dir string) bool {
+// isEphemeral reports whether the volume with a directory is deleted together with its pod.
+func (s *statefulSet) isEphemeral(dir string) bool {
 	volume, at := "", ""
 	for _, m := range s.container().VolumeMounts {
 		path := strings.TrimSuffix(m.MountPath, "/")
@@ -151,9 +151,9 @@ type change struct {
 	Value any    `json:"value"`
 }
 
-// exactly returns changes of fields that must be replaced as a whole, because apply would merge them with those of the
-// manifest. Defaults apply only to fields that nothing else has set.
-func (s observed) exactly() (all []change) {
+// replacePatches returns changes of fields that must be replaced as a whole, because apply would merge them with those
+// of the manifest. Defaults apply only to fields that nothing else has set.
+func (s observed) replacePatches() (all []change) {
 	c, pod := s.set.container(), s.set.Spec.Template.Spec
 	add := func(path string, now, want any) {
 		if !equality.Semantic.DeepEqual(now, want) {

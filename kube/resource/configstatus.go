@@ -97,7 +97,7 @@ func (c Config) conditions(f ConfigFacts) []operatorv1.OperatorCondition {
 		}
 	}
 	if c.State == Removed {
-		text := "The registry is removed: requests are refused, its data stays" + c.comeback(f)
+		text := "The registry is removed: requests are refused, its data stays" + c.restartInstructions(f)
 		return []operatorv1.OperatorCondition{
 			condition("Available", true, "Removed", text),
 			condition("Progressing", false, "Removed", text),

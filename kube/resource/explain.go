@@ -35,7 +35,7 @@ func Explain(path string) (string, error) {
 	}
 	fmt.Fprintf(&b, "\n\n%s\n", wrapped(text))
 	b.WriteString(k.verdictOn(at))
-	if t, _ = inner(t); t.Kind() == reflect.Struct && !reads(t) {
+	if t, _ = inner(t); t.Kind() == reflect.Struct && !hasUnmarshaler(t) {
 		known := fieldsOf(t)
 		for _, name := range sortedKeys(known) {
 			fmt.Fprintf(&b, "\n  %s: %s", name, typeName(known[name]))
@@ -72,7 +72,7 @@ func (k Kind) field(path string) (t reflect.Type, at, text string, err error) {
 		known := fieldsOf(t)
 		next, ok := known[name]
 		if !ok {
-			return nil, "", "", fmt.Errorf("%s: unknown field %s%s", k.Short, name, meant(name, sortedKeys(known)))
+			return nil, "", "", fmt.Errorf("%s: unknown field %s%s", k.Short, name, suggestName(name, sortedKeys(known)))
 		}
 		text, t, at = docOf(t, name), next, strings.TrimPrefix(at+list+"."+name, ".")
 	}

@@ -79,10 +79,10 @@ func FindKind(word string) (Kind, error) {
 			return k, nil
 		}
 	}
-	return Kind{}, fmt.Errorf("there are no objects of kind %q; there are %s", word, strings.Join(shorts(), ", "))
+	return Kind{}, fmt.Errorf("there are no objects of kind %q; there are %s", word, strings.Join(shortNames(), ", "))
 }
 
-func shorts() (names []string) {
+func shortNames() (names []string) {
 	for _, k := range kinds() {
 		names = append(names, k.Short)
 	}

@@ -134,9 +134,9 @@ func (w Workload) generations() []operatorv1.GenerationStatus {
 	}}
 }
 
-// comeback returns the instructions to start a removed registry that runs in pods. The user must start the pods,
-// because no process is left to notice a change of the object. Without pods, comeback returns "".
-func (c Config) comeback(f ConfigFacts) string {
+// restartInstructions returns the instructions to start a removed registry that runs in pods. The user must start the
+// pods, because no process is left to notice a change of the object. Without pods, restartInstructions returns "".
+func (c Config) restartInstructions(f ConfigFacts) string {
 	w := f.Kubernetes.Workload
 	if w == nil {
 		return ""

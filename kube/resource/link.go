@@ -102,8 +102,8 @@ func (l *UpstreamLink) link() *Link {
 func (l LinkLimits) limits() *Link {
 	is := &Link{Rate: amount(l.BytesPerSecond), Monthly: amount(l.MonthlyBytes)}
 	for _, w := range l.Windows {
-		from, _ := clock(w.From)
-		to, _ := clock(w.To)
+		from, _ := parseTimeOfDay(w.From)
+		to, _ := parseTimeOfDay(w.To)
 		if to <= from {
 			to += day
 		}
@@ -123,8 +123,8 @@ func ReadWindows(lines []string) ([]Window, error) {
 		words := strings.Fields(line)
 		last := max(0, len(words)-1)
 		from, to, _ := strings.Cut(strings.Join(words[last:], ""), "-")
-		_, err := clock(from)
-		if _, wrong := clock(to); err != nil || wrong != nil || slices.ContainsFunc(words[:last], notWeekday) {
+		_, err := parseTimeOfDay(from)
+		if _, wrong := parseTimeOfDay(to); err != nil || wrong != nil || slices.ContainsFunc(words[:last], notWeekday) {
 			return nil, fmt.Errorf("%q: expected times in UTC, such as 22:00-06:00, or days and times, "+
 				"such as Sat Sun 06:00-22:00", line)
 		}
@@ -144,8 +144,8 @@ func amount(q *resource.Quantity) int64 {
 
 var clockPattern = regexp.MustCompile(`^(\d\d):(\d\d)$`)
 
-// clock parses a time of the day, and returns the minutes since midnight.
-func clock(s string) (int, error) {
+// parseTimeOfDay parses a time of the day, and returns the minutes since midnight.
+func parseTimeOfDay(s string) (int, error) {
 	parts := clockPattern.FindStringSubmatch(s)
 	if parts == nil {
 		return 0, fmt.Errorf("%q: expected a time of day, such as 22:00", s)
@@ -188,10 +188,10 @@ func validateWindows(windows []LinkWindow, path string, p *problems) {
 		for j, name := range w.Days {
 			oneOf(p, at+"days["+itoa(j)+"]", name, weekdays()...)
 		}
-		if _, err := clock(w.From); err != nil {
+		if _, err := parseTimeOfDay(w.From); err != nil {
 			p.add(at+"from", "%v", err)
 		}
-		if _, err := clock(w.To); err != nil {
+		if _, err := parseTimeOfDay(w.To); err != nil {
 			p.add(at+"to", "%v", err)
 		}
 	}

@@ -80,7 +80,7 @@ func (o Object) kind() (Kind, error) {
 			LDAPKind)
 	case !ok:
 		return k, fmt.Errorf("kind %s of %s is not supported; the kinds are %s",
-			o.Kind, o.APIVersion, strings.Join(shorts(), ", "))
+			o.Kind, o.APIVersion, strings.Join(shortNames(), ", "))
 	case o.APIVersion != k.APIVersion():
 		return k, fmt.Errorf("kind %s of %s: expected %s of %s", o.Kind, o.APIVersion, k.Name, k.APIVersion())
 	}

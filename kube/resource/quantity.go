@@ -60,15 +60,15 @@ func Unmarshal(doc []byte, into any) error {
 	if err := in.Decode(&tree); err != nil {
 		return err
 	}
-	doc, err := json.Marshal(tamed(tree, reflect.TypeOf(into)))
+	doc, err := json.Marshal(replaceExtremeQuantities(tree, reflect.TypeOf(into)))
 	if err != nil {
 		return err
 	}
 	return json.Unmarshal(doc, into)
 }
 
-// tamed replaces the extreme quantities in the JSON of a type.
-func tamed(tree any, t reflect.Type) any {
+// replaceExtremeQuantities replaces the extreme quantities in the JSON of a type.
+func replaceExtremeQuantities(tree any, t reflect.Type) any {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
@@ -81,12 +81,12 @@ func tamed(tree any, t reflect.Type) any {
 	switch node := tree.(type) {
 	case []any:
 		for i := 0; i < len(node) && t.Kind() == reflect.Slice; i++ {
-			node[i] = tamed(node[i], t.Elem())
+			node[i] = replaceExtremeQuantities(node[i], t.Elem())
 		}
 	case map[string]any:
 		for name, value := range node {
 			if field := fieldType(t, name); field != nil {
-				node[name] = tamed(value, field)
+				node[name] = replaceExtremeQuantities(value, field)
 			}
 		}
 	}

@@ -120,7 +120,7 @@ func compare(old, next []byte, secretPath string) (changes []Change, generation 
 	}
 	fromPaths, toPaths := sortedKeys(from), sortedKeys(to)
 	for _, path := range toPaths {
-		silent := silence(from[path]) && silence(to[path]) ||
+		silent := meansUnset(from[path]) && meansUnset(to[path]) ||
 			opened(path, from[path], toPaths) || opened(path, to[path], fromPaths)
 		if from[path] == to[path] || silent || identity(path) {
 			continue
@@ -135,9 +135,9 @@ func compare(old, next []byte, secretPath string) (changes []Change, generation 
 	return changes, generation, nil
 }
 
-// silence reports whether a value means the same as a missing field. 0 does not, because a pruner with keepTagRevisions
-// 0 differs from the default. An empty string does not either, because a label may have this value.
-func silence(leaf string) bool { return leaf == "" || leaf == "false" || leaf == `"0s"` }
+// meansUnset reports whether a value means the same as a missing field. 0 does not, because a pruner with
+// keepTagRevisions 0 differs from the default. An empty string does not either, because a label may have this value.
+func meansUnset(leaf string) bool { return leaf == "" || leaf == "false" || leaf == `"0s"` }
 
 // opened reports whether the leaf at a path is an empty mapping that has fields in another tree. paths must be the
 // sorted paths of the other tree.

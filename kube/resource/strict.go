@@ -52,7 +52,7 @@ func decode(doc []byte, v any, p *problems) error {
 	}
 	wrong := new(json.UnmarshalTypeError)
 	if err := json.Unmarshal(js, v); errors.As(err, &wrong) {
-		p.add(wrong.Field, "expected %s, not a %s", words(wrong.Type), wrong.Value)
+		p.add(wrong.Field, "expected %s, not a %s", describeType(wrong.Type), wrong.Value)
 	} else if err != nil {
 		return fmt.Errorf("read object: %w", err)
 	}
@@ -74,8 +74,8 @@ func Known(doc []byte) (known []byte, unknownPaths []string, err error) {
 	return known, unknownPaths, err
 }
 
-// words describes a type for users who do not know Go.
-func words(t reflect.Type) string {
+// describeType describes a type for users who do not know Go.
+func describeType(t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.Bool:
 		return "true or false"
@@ -104,7 +104,7 @@ func unknown(tree any, t reflect.Type, path string, p *problems) (any, bool) {
 		p.add(path, "%v", err)
 		return tree, p.later != nil // Known leaves the error to Decode
 	}
-	if reads(t) {
+	if hasUnmarshaler(t) {
 		return read, true
 	}
 	switch node := tree.(type) {
@@ -129,7 +129,7 @@ func readValue(value any, t reflect.Type, path string) (any, error) {
 		return readQuantity(value, path)
 	case t == reflect.TypeFor[metav1.Duration]():
 		return readDuration(value, path)
-	case reads(t):
+	case hasUnmarshaler(t):
 		js, err := json.Marshal(value)
 		return value, cmp.Or(err, json.Unmarshal(js, reflect.New(t).Interface()))
 	}
@@ -157,7 +157,7 @@ func checkType(value any, t reflect.Type) error {
 	case kind == reflect.String && (have == "a bool" || have == "a number"):
 		return fmt.Errorf("expected a string, not %s; put the value in quotes", have)
 	}
-	return fmt.Errorf("expected %s, not %s", words(t), have)
+	return fmt.Errorf("expected %s, not %s", describeType(t), have)
 }
 
 func unknownIn(node map[string]any, t reflect.Type, path string, p *problems) {
@@ -182,7 +182,7 @@ func unknownIn(node map[string]any, t reflect.Type, path string, p *problems) {
 		case t.Kind() == reflect.Struct:
 			hint := ""
 			if p.count < problemsMax {
-				hint = meant(name, sortedKeys(known))
+				hint = suggestName(name, sortedKeys(known))
 			}
 			p.add(at, "unknown field%s", hint)
 			delete(node, name) // otherwise the decoder could read it, unchecked, as a field in another letter case
@@ -190,8 +190,8 @@ func unknownIn(node map[string]any, t reflect.Type, path string, p *problems) {
 	}
 }
 
-// reads reports whether a type parses its own JSON.
-func reads(t reflect.Type) bool {
+// hasUnmarshaler reports whether a type parses its own JSON.
+func hasUnmarshaler(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
@@ -226,8 +226,8 @@ func sortedKeys[V any](m map[string]V) []string {
 	return keys
 }
 
-// meant returns a hint for an unknown name: the most similar known name, or the list of all known names.
-func meant(name string, known []string) string {
+// suggestName returns a hint for an unknown name: the most similar known name, or the list of all known names.
+func suggestName(name string, known []string) string {
 	best, at := "", max(2, len(name)/3)+1
 	for _, k := range known {
 		if len(name) > 2*len(k) { // so that a long name cannot make the comparison slow

@@ -52,9 +52,9 @@ func (r *conflicts) wait(k key, images []container, now time.Time) time.Duration
 	return max(0, last.at.Add(last.pause()).Sub(now))
 }
 
-// gave records the images that were set in a workload. It reports whether something else seems to change them back each
-// time.
-func (r *conflicts) gave(k key, images []container, now time.Time) bool {
+// recordImages records the images that were set in a workload. It reports whether something else seems to change them
+// back each time.
+func (r *conflicts) recordImages(k key, images []container, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	next := given{containers: images, at: now}

@@ -12,7 +12,7 @@ func TestWhoeverIsContradictedWaitsEverLonger(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	var sets int
 	for end := now.Add(50 * time.Minute); now.Before(end); sets++ { // each time it is changed back at once
-		told := r.gave(k, mine, now)
+		told := r.recordImages(k, mine, now)
 		if told != (sets > 1) {
 			t.Errorf("set %d times: told %v", sets+1, told)
 		}
@@ -33,7 +33,7 @@ func TestWhoeverIsContradictedWaitsEverLonger(t *testing.T) {
 	}
 	for range 5 { // whoever applies a manifest with another image now and then is helped at once
 		now = now.Add(conflictMost + conflictSoon)
-		if wait := r.wait(k, mine, now); wait != 0 || r.gave(k, mine, now) {
+		if wait := r.wait(k, mine, now); wait != 0 || r.recordImages(k, mine, now) {
 			t.Errorf("a manifest applied again waits %v", wait)
 		}
 	}

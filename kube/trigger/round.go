@@ -106,7 +106,7 @@ func (r *round) changed(k key, before, now *workload) {
 func (r *round) watchTags(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed, began := r.Tags.Changed(), time.Now() // before the check, so that no change is missed in between
-		r.look()
+		r.queueOutdated()
 		rest := time.NewTimer(min(max(restShare*time.Since(began), restLeast), restMost))
 		select {
 		case <-ctx.Done():
@@ -120,8 +120,8 @@ func (r *round) watchTags(ctx context.Context) {
 	}
 }
 
-// look queues the workloads whose tags have changed since the last check.
-func (r *round) look() {
+// queueOutdated queues the workloads whose tags have changed since the last check.
+func (r *round) queueOutdated() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for t, f := range r.named {
@@ -145,7 +145,7 @@ func (r *round) update(ctx context.Context, k key) error {
 	ctx, cancel := context.WithTimeout(ctx, callMax)
 	defer cancel()
 	if w.wrong != "" {
-		return r.tell(ctx, k, w, "annotation "+annotationKey+": "+w.wrong)
+		return r.reportProblem(ctx, k, w, "annotation "+annotationKey+": "+w.wrong)
 	}
 	old, err := r.outdated(w)
 	if err != nil || len(old) == 0 {
@@ -166,15 +166,16 @@ func (r *round) update(ctx context.Context, k key) error {
 			r.Log.InfoContext(ctx, "workload updated to new image of its tag",
 				"kind", k.name, "workload", k.object.String(), "container", c.name, "image", c.image)
 		}
-		if r.conflicts.gave(k, old, time.Now()) {
-			_ = r.tell(ctx, k, w, contested) // if this fails, the log still has it
+		if r.conflicts.recordImages(k, old, time.Now()) {
+			_ = r.reportProblem(ctx, k, w, contested) // if this fails, the log still has it
 		}
 	case apierrors.IsNotFound(err):
 		return nil
 	case apierrors.IsConflict(err), apierrors.ReasonForError(err) == metav1.StatusReasonUnknown:
 		// The workload has changed, or the cluster is unavailable. The queue tries again.
 	default:
-		_ = r.tell(ctx, k, w, "its image cannot be changed: "+err.Error()) // if this fails, the next attempt reports it
+		// if this fails, the next attempt reports it
+		_ = r.reportProblem(ctx, k, w, "its image cannot be changed: "+err.Error())
 	}
 	return err
 }

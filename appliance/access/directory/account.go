@@ -183,8 +183,9 @@ func (p *provider) admit(ctx context.Context, e ldap.Entry, was meta.Account) (m
 	return was, unavailable("your account cannot be stored now; try again")
 }
 
-// expel stops the account of a user who has left. The remembered logins end, even if the account cannot be changed.
-func (p *provider) expel(ctx context.Context, a meta.Account, why ldap.Denial) {
+// disableAccount stops the account of a user who has left. The remembered logins end, even if the account cannot be
+// changed.
+func (p *provider) disableAccount(ctx context.Context, a meta.Account, why ldap.Denial) {
 	p.memory.forget(func(l *login) bool { return l.account == a.Name })
 	if a.Secret == "" {
 		return

@@ -71,7 +71,7 @@ func (p *provider) find(ctx context.Context, name string) (e ldap.Entry, err err
 // missing handles a user with an account whom the directory does not find. It returns [auth.ErrUnavailable] if that
 // answer cannot be trusted.
 func (p *provider) missing(ctx context.Context, q request) error {
-	if err := p.braked(ctx); err != nil {
+	if err := p.checkNotFoundTrusted(ctx); err != nil {
 		return p.failed(ctx, err)
 	}
 	if q.last != nil {
@@ -83,7 +83,7 @@ func (p *provider) missing(ctx context.Context, q request) error {
 // decide checks the password of an entry. account has no secret if it does not exist yet.
 func (p *provider) decide(ctx context.Context, q request, e ldap.Entry, account meta.Account) (*login, error) {
 	if e.Left != "" { // whatever the password is
-		p.expel(ctx, account, e.Left)
+		p.disableAccount(ctx, account, e.Left)
 	}
 	hash := p.d.sum(e.ID, q.password)
 	err := p.bind(ctx, e, q)
@@ -100,7 +100,7 @@ func (p *provider) decide(ctx context.Context, q request, e ldap.Entry, account 
 	}
 	switch {
 	case e.Left == "" && (denial == ldap.Disabled || denial == ldap.Expired):
-		p.expel(ctx, account, denial)
+		p.disableAccount(ctx, account, denial)
 	case e.Left != "" && denial != ldap.Wrong: // OpenLDAP accepts the password of an account after shadowExpire
 		denial = e.Left
 	}
@@ -122,12 +122,12 @@ func (p *provider) refusal(denial ldap.Denial, e ldap.Entry) error {
 	if denial == ldap.Wrong {
 		return wrongPassword{r}
 	}
-	r.Sentence = sentence(denial, p.spec.Name)
+	r.Sentence = denialMessage(denial, p.spec.Name)
 	return r
 }
 
-// sentence tells a user why a directory refuses the login, and what to do.
-func sentence(denial ldap.Denial, directory string) string {
+// denialMessage tells a user why a directory refuses the login, and what to do.
+func denialMessage(denial ldap.Denial, directory string) string {
 	const (
 		change = "; change it there, then log in again"
 		ask    = "; ask the administrators of the directory"

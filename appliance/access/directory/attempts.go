@@ -70,8 +70,8 @@ func (p *provider) bind(ctx context.Context, e ldap.Entry, q request) error {
 	return err
 }
 
-// pardon forgets the wrong passwords of an entry.
-func (p *provider) pardon(id string) {
+// forgetWrongPasswords forgets the wrong passwords of an entry.
+func (p *provider) forgetWrongPasswords(id string) {
 	a := p.memory.attemptsOf(id)
 	a.mu.Lock()
 	defer a.mu.Unlock()

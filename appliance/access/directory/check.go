@@ -73,8 +73,8 @@ func (p *provider) count(ctx context.Context) (c census, err error) {
 	return c, err
 }
 
-// braked returns an error if the answer "not found" cannot be trusted now.
-func (p *provider) braked(ctx context.Context) error {
+// checkNotFoundTrusted returns an error if the answer "not found" cannot be trusted now.
+func (p *provider) checkNotFoundTrusted(ctx context.Context) error {
 	const fresh = time.Second // so that many logins share one search
 	p.counting.Lock()
 	defer p.counting.Unlock()

@@ -63,7 +63,7 @@ func (d *Directories) Login(ctx context.Context, name, password string) (a auth.
 		if f, err = d.await(ctx, q); err == nil {
 			return f.at.accepted(f.login), nil
 		}
-		if !errors.Is(err, auth.ErrUnavailable) || q.last == nil || !q.at.keeps(q.last) {
+		if !errors.Is(err, auth.ErrUnavailable) || q.last == nil || !q.at.validDuringOutage(q.last) {
 			return a, err
 		}
 	}
@@ -75,11 +75,11 @@ func (d *Directories) Login(ctx context.Context, name, password string) (a auth.
 func (q *request) recall() bool {
 	q.at, q.last = nil, nil
 	for _, p := range q.set.all {
-		if l := p.memory.recall(q.key); l != nil && p.fits(l) {
+		if l := p.memory.recall(q.key); l != nil && p.accountUnchanged(l) {
 			q.at, q.last = p, l
 		}
 	}
-	return q.last != nil && q.at.holds(q.last)
+	return q.last != nil && q.at.validFromCache(q.last)
 }
 
 // isName reports whether a name may be sent to a directory.
@@ -88,20 +88,20 @@ func isName(name string) bool {
 		strings.TrimSpace(name[strings.LastIndexByte(name, '\\')+1:]) != ""
 }
 
-// fits reports whether the account of a login is still as it was, and can be used.
-func (p *provider) fits(l *login) bool {
+// accountUnchanged reports whether the account of a login is still as it was, and can be used.
+func (p *provider) accountUnchanged(l *login) bool {
 	account, err := p.d.cfg.Meta.Account(l.account)
 	m, _ := auth.MemberOf(account)
 	return err == nil && m.Stopped == "" && m.Binding() == l.binding
 }
 
-// keeps reports whether a login may be accepted if the directory gives no answer.
-func (p *provider) keeps(l *login) bool {
+// validDuringOutage reports whether a login may be accepted if the directory gives no answer.
+func (p *provider) validDuringOutage(l *login) bool {
 	return !l.forgotten.Load() && p.d.within(l.accepted, p.spec.KeepLogins)
 }
 
-// holds reports whether a login may be accepted without asking the directory.
-func (p *provider) holds(l *login) bool {
+// validFromCache reports whether a login may be accepted without asking the directory.
+func (p *provider) validFromCache(l *login) bool {
 	known := knownFor
 	if p.spec.KeepLogins > 0 {
 		known = min(known, p.spec.KeepLogins)
@@ -113,7 +113,7 @@ func (p *provider) holds(l *login) bool {
 }
 
 func (p *provider) accepted(l *login) auth.Accepted {
-	return auth.Accepted{Account: l.account, Binding: l.binding, Holds: func() bool { return p.holds(l) }}
+	return auth.Accepted{Account: l.account, Binding: l.binding, Holds: func() bool { return p.validFromCache(l) }}
 }
 
 // await returns the answer of the directories. For a remembered login it waits only briefly.
@@ -122,12 +122,12 @@ func (d *Directories) await(ctx context.Context, q request) (*flight, error) {
 		a.generation == d.cfg.Meta.AccessGeneration() {
 		return nil, a.err
 	}
-	f := d.board(ctx, q)
+	f := d.joinFlight(ctx, q)
 	if f == nil {
 		return nil, errCrowded()
 	}
 	var enough <-chan time.Time // a nil channel is never ready
-	if q.last != nil && q.at.keeps(q.last) {
+	if q.last != nil && q.at.validDuringOutage(q.last) {
 		enough = time.After(rememberedWaits - time.Since(f.began))
 	}
 	select {
@@ -140,8 +140,8 @@ func (d *Directories) await(ctx context.Context, q request) (*flight, error) {
 	}
 }
 
-// board returns the flight of a login, and starts it if necessary. It returns nil if there are too many.
-func (d *Directories) board(ctx context.Context, q request) *flight {
+// joinFlight returns the flight of a login, and starts it if necessary. It returns nil if there are too many.
+func (d *Directories) joinFlight(ctx context.Context, q request) *flight {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if f := d.flights[q.key]; f != nil || d.closed || len(d.flights) >= flightsMax {
@@ -150,10 +150,10 @@ func (d *Directories) board(ctx context.Context, q request) *flight {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	f := &flight{began: time.Now(), cancel: cancel, done: make(chan struct{})}
 	d.flights[q.key] = f
-	go func() { // ends with the timeouts in fly, or with Close
+	go func() { // ends with the timeouts in runFlight, or with Close
 		defer close(f.done)
 		defer cancel()
-		d.fly(ctx, q, f)
+		d.runFlight(ctx, q, f)
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		delete(d.flights, q.key)
@@ -161,8 +161,8 @@ func (d *Directories) board(ctx context.Context, q request) *flight {
 	return f
 }
 
-// fly waits for its turn, asks the directories, and keeps a refusal for a short time.
-func (d *Directories) fly(ctx context.Context, q request, f *flight) {
+// runFlight waits for its turn, asks the directories, and keeps a refusal for a short time.
+func (d *Directories) runFlight(ctx context.Context, q request, f *flight) {
 	const queueMax = 4 * time.Second // with ldap.Patience, less than the 15 seconds that docker waits
 
 	// Another flight may have ended between the request's look at the memory and the start of this one.

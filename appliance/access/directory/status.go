@@ -24,7 +24,7 @@ func (d *Directories) Status() (all []api.LDAPStatus) {
 				"run skerry status on the leader")
 		}
 		for _, l := range p.memory.all() {
-			if p.keeps(l) && p.fits(l) {
+			if p.validDuringOutage(l) && p.accountUnchanged(l) {
 				s.Remembered++
 				if end := l.accepted.shown.Add(p.spec.KeepLogins); end.After(s.Until) {
 					s.Until = end

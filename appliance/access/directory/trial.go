@@ -224,7 +224,7 @@ func (t *trial) password(ctx context.Context, e ldap.Entry) (err error) {
 	}
 	denial := e.Left
 	if denial != "" || errors.As(err, &denial) {
-		return errors.New(strings.Replace(sentence(denial, t.p.spec.Name), "your ", "the ", 1))
+		return errors.New(strings.Replace(denialMessage(denial, t.p.spec.Name), "your ", "the ", 1))
 	}
 	switch {
 	case err != nil:
@@ -232,7 +232,7 @@ func (t *trial) password(ctx context.Context, e ldap.Entry) (err error) {
 	case t.q.Password == "":
 		t.done(t.step, "not tested")
 	default:
-		t.p.pardon(e.ID)
+		t.p.forgetWrongPasswords(e.ID)
 		t.set.answers.put(t.p.d.sum(strings.ToLower(t.q.User), t.q.Password), answer{})
 		t.report.Accepted = true
 		t.done(t.step, "accepted")

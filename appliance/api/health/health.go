@@ -82,7 +82,7 @@ func Service(s api.Status) string {
 // problem already, that finding stays the only one.
 func withConditions(all []Finding, conditions []api.Condition) []Finding {
 	for _, c := range conditions {
-		level, title := meaning(c)
+		level, title := levelAndTitle(c)
 		if level == OK {
 			continue
 		}
@@ -106,8 +106,8 @@ func withConditions(all []Finding, conditions []api.Condition) []Finding {
 	return all
 }
 
-// meaning returns the level of a condition, and the title for its findings.
-func meaning(c api.Condition) (level Level, title string) {
+// levelAndTitle returns the level of a condition, and the title for its findings.
+func levelAndTitle(c api.Condition) (level Level, title string) {
 	switch is := c.Status == "True"; {
 	case is && strings.HasSuffix(c.Type, "Degraded"):
 		return Warning, "The registry is degraded."

@@ -88,7 +88,7 @@ func (c *Client) secure(ctx context.Context, w *wire, scheme, address string) (n
 		}
 		if err := goldap.GetLDAPError(answer); err != nil {
 			return nil, "", awayf("%s does not offer StartTLS (%s); give the server a certificate, or use ldaps://", address,
-				words(err))
+				describeResponse(err))
 		}
 	}
 	host, _, _ := net.SplitHostPort(address) // the dial has accepted the address

@@ -48,15 +48,16 @@ func (c Config) explain(on *conn, what string, err error) error {
 		if c.Insecure {
 			return awayf("%s rejects clear text (%d); remove spec.insecure", c.Name, code)
 		}
-		return awayf("%s requires another authentication method (%s); allow simple binds over TLS there", c.Name, words(err))
+		return awayf("%s requires another authentication method (%s); allow simple binds over TLS there", c.Name,
+			describeResponse(err))
 	case goldap.LDAPResultBusy, goldap.LDAPResultUnavailable:
-		return awayf("%s is unavailable (%s); look at the log of the server", c.Name, words(err))
+		return awayf("%s is unavailable (%s); look at the log of the server", c.Name, describeResponse(err))
 	}
-	return fmt.Errorf("%s rejects %s (%s); look at the log of the server", c.Name, what, words(err))
+	return fmt.Errorf("%s rejects %s (%s); look at the log of the server", c.Name, what, describeResponse(err))
 }
 
-// words describes an answer of a server.
-func words(err error) string {
+// describeResponse describes an answer of a server.
+func describeResponse(err error) string {
 	var answer *goldap.Error
 	if !errors.As(err, &answer) {
 		return err.Error()

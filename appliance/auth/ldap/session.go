@@ -147,7 +147,7 @@ func (s *Session) failed(err error, base, field string) error {
 	switch {
 	case c.BindDN == "" && goldap.IsErrorAnyOf(err, goldap.LDAPResultOperationsError,
 		goldap.LDAPResultInsufficientAccessRights, goldap.LDAPResultUnwillingToPerform):
-		return fmt.Errorf("%s rejects an anonymous search (%s); set spec.bindDN (--bind-dn)", c.Name, words(err))
+		return fmt.Errorf("%s rejects an anonymous search (%s); set spec.bindDN (--bind-dn)", c.Name, describeResponse(err))
 	case goldap.IsErrorAnyOf(err, goldap.LDAPResultNoSuchObject, goldap.LDAPResultReferral):
 		return fmt.Errorf("%s has no entry %s, or hides it from %s; correct the base in %s, or spec.bindDN", c.Name, base,
 			cmp.Or(c.BindDN, "anonymous searches"), field)

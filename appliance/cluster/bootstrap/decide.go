@@ -38,7 +38,7 @@ func Decide(self peer.Hello, agreed []string, sights []ProbeResult) Decision {
 		return Decision{Wait: text}
 	}
 	here := gather(self, sights)
-	if text := misfits(self, here); text != "" {
+	if text := incompatibility(self, here); text != "" {
 		return Decision{Wait: text}
 	}
 	if text := lost(agreed, here); text != "" {
@@ -93,8 +93,8 @@ func gather(self peer.Hello, sights []ProbeResult) []peer.Hello {
 	return here
 }
 
-// misfits returns why these nodes cannot form a cluster, or "" if they can.
-func misfits(self peer.Hello, here []peer.Hello) string {
+// incompatibility returns why these nodes cannot form a cluster, or "" if they can.
+func incompatibility(self peer.Hello, here []peer.Hello) string {
 	called := map[string]bool{}
 	for _, h := range here {
 		if called[h.Name] {

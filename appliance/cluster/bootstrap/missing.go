@@ -42,13 +42,13 @@ func missing(sights []ProbeResult) string {
 		if s.Address != "" && s.Address != s.Peer {
 			where = fmt.Sprintf("%s (%s)", s.Peer, s.Address)
 		}
-		all = append(all, fmt.Sprintf("%s: %v", where, brief(s.Err)))
+		all = append(all, fmt.Sprintf("%s: %v", where, withoutAddress(s.Err)))
 	}
 	return strings.Join(all, "; ")
 }
 
-// brief removes the dialed address from an error, because the message has it already.
-func brief(err error) error {
+// withoutAddress removes the dialed address from an error, because the message has it already.
+func withoutAddress(err error) error {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "dial" {
 		return op.Err

@@ -95,12 +95,12 @@ func (c *Clock) Follow(db Metadata, others bool) {
 }
 
 // Now returns the time of the registry. All stored times can be compared with it.
-func (c *Clock) Now() time.Time { return c.look().time }
+func (c *Clock) Now() time.Time { return c.currentView().time }
 
 // Latest returns the time with which the ends of tokens are compared. It is the later one of the registry's time and
 // the shown time, because an end that has come must hold if a clock goes back.
 func (c *Clock) Latest() time.Time {
-	v := c.look()
+	v := c.currentView()
 	if v.doubted {
 		return v.shown
 	}
@@ -109,7 +109,7 @@ func (c *Clock) Latest() time.Time {
 
 // Told returns the time that this node tells the others. It is zero until this node has compared clocks.
 func (c *Clock) Told() (t time.Time) {
-	if v := c.look(); !v.unsure {
+	if v := c.currentView(); !v.unsure {
 		t = v.time
 	}
 	return t
@@ -117,13 +117,13 @@ func (c *Clock) Told() (t time.Time) {
 
 // Before returns the time of a change that has the given age now. Nothing gets older by a step.
 func (c *Clock) Before(age time.Duration) time.Time {
-	v := c.look()
+	v := c.currentView()
 	return v.state.Before(v.time, age)
 }
 
 // FileBefore is [Clock.Before] for the times of files, which come from the machine's clock.
 func (c *Clock) FileBefore(age time.Duration) time.Time {
-	v := c.look()
+	v := c.currentView()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := v.wall.Add(-age)
@@ -137,20 +137,20 @@ func (c *Clock) FileBefore(age time.Duration) time.Time {
 
 // MachineAhead returns how far the clock of this machine is ahead of the shown time.
 func (c *Clock) MachineAhead() time.Duration {
-	v := c.look()
+	v := c.currentView()
 	return v.wall.Sub(v.shown)
 }
 
 // FromMachine converts a time that somebody has chosen by the clock of this machine.
 func (c *Clock) FromMachine(t time.Time) time.Time {
-	if d := c.Latest().Sub(c.look().wall); d.Abs() > near {
+	if d := c.Latest().Sub(c.currentView().wall); d.Abs() > near {
 		return t.Add(d)
 	}
 	return t
 }
 
-// look returns the view as of now. It takes no lock, unless the view is old or a time has stepped.
-func (c *Clock) look() view {
+// currentView returns the view as of now. It takes no lock, unless the view is old or a time has stepped.
+func (c *Clock) currentView() view {
 	wall, at := c.machine()
 	v := *c.view.Load()
 	passed := at - v.at

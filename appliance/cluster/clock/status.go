@@ -23,7 +23,7 @@ type Status struct {
 
 // Status returns what has happened to the time.
 func (c *Clock) Status() Status {
-	v := c.look()
+	v := c.currentView()
 	lead, last := v.time.Sub(v.shown), v.state.LastStep()
 	const remedy = "If the clock is right, run skerry clock accept"
 	switch {
@@ -56,7 +56,7 @@ func (c *Clock) Wrong() error {
 	if s := c.Status(); s.wrong {
 		return fmt.Errorf("%w. %s", ErrDoubt, s.Text)
 	}
-	if c.look().unsure {
+	if c.currentView().unsure {
 		return fmt.Errorf("%w until this node has compared its clock with the others", ErrDoubt)
 	}
 	return nil

@@ -19,7 +19,7 @@ const (
 // Due returns the step that the leader must record before it stamps another command, and the count for
 // [meta.Store.SetClock].
 func (c *Clock) Due() (step meta.Step, count uint64, due bool) {
-	v := c.look()
+	v := c.currentView()
 	lag, last := v.shown.Sub(v.time), v.state.LastStep()
 	step = meta.Step{From: v.time, To: v.shown}
 	switch {
@@ -44,7 +44,7 @@ func (c *Clock) back(v view) meta.Step {
 	lead := v.time.Sub(v.shown)
 	switch b := c.booted; {
 	case v.shown.Before(c.built):
-	case returns(v.state.Gaps, lead):
+	case cancelsGaps(v.state.Gaps, lead):
 		g := v.state.Gaps[len(v.state.Gaps)-1]
 		to := later(v.shown, v.time.Add(g.From.Sub(g.To)))
 		return meta.Step{From: v.time, To: to, Since: g.To, Floor: g.From, Cause: meta.CauseReturn}
@@ -65,16 +65,16 @@ func stepBack(v view, right time.Time, cause meta.Cause) meta.Step {
 	return meta.Step{From: v.time, To: later(v.shown, since), Since: since, Floor: since, Cause: cause}
 }
 
-// about reports whether a step has nearly the size of an earlier one. The machine may have been off in between.
-func about(step, earlier time.Duration) bool {
+// similarStep reports whether a step has nearly the size of an earlier one. The machine may have been off in between.
+func similarStep(step, earlier time.Duration) bool {
 	return (step - earlier).Abs() <= max(min(slewMax, earlier/2), earlier/10)
 }
 
-// returns reports whether a step back takes the last gaps away again.
-func returns(gaps []meta.Gap, by time.Duration) bool {
+// cancelsGaps reports whether a step back takes the last gaps away again.
+func cancelsGaps(gaps []meta.Gap, by time.Duration) bool {
 	var sum time.Duration
 	for _, g := range slices.Backward(gaps) {
-		if sum += g.To.Sub(g.From); about(by, sum) {
+		if sum += g.To.Sub(g.From); similarStep(by, sum) {
 			return true
 		}
 	}
@@ -84,7 +84,7 @@ func returns(gaps []meta.Gap, by time.Duration) bool {
 // undoes reports whether a step forward takes back the last step, which had believed a wrong clock.
 func undoes(s meta.ClockState, by time.Duration) bool {
 	last := s.LastStep()
-	return last.Cause == meta.CauseBack && about(by, -last.By()) && s.Last.Sub(last.To) < max(settle, -last.By())
+	return last.Cause == meta.CauseBack && similarStep(by, -last.By()) && s.Last.Sub(last.To) < max(settle, -last.By())
 }
 
 // A hole has the stored changes before and after a shown time.
@@ -113,7 +113,7 @@ var ErrNotAccepted = errors.New("the clock is not accepted")
 
 // Accept returns the step after which the registry goes by the shown time, and waits for nothing.
 func (c *Clock) Accept() (step meta.Step, count uint64, err error) {
-	v := c.look()
+	v := c.currentView()
 	switch {
 	case v.shown.Before(c.built):
 		return step, 0, fmt.Errorf("%w: it is before the date of this program; set the clock", ErrNotAccepted)

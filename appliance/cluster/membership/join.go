@@ -56,7 +56,7 @@ func (j joins) Register(ctx context.Context, m peer.Member, by string) (uint16, 
 	}
 	for _, other := range j.Meta.Nodes() {
 		if !other.Gone() && other.Server != m.Server && (other.Name == m.Name || other.Address == m.Address) {
-			return 0, j.taken(ctx, other)
+			return 0, j.conflictError(ctx, other)
 		}
 	}
 	id, err := j.Meta.PutNode(ctx, n, by)
@@ -67,9 +67,9 @@ func (j joins) Register(ctx context.Context, m peer.Member, by string) (uint16, 
 	return uint16(id), err
 }
 
-// taken returns the error for a node that wants to join with the name or the address of the member n. It advises to
-// remove n only if n does not answer.
-func (j joins) taken(ctx context.Context, n meta.Node) error {
+// conflictError returns the error for a node that wants to join with the name or the address of the member n. It
+// advises to remove n only if n does not answer.
+func (j joins) conflictError(ctx context.Context, n meta.Node) error {
 	const rename = "start the new node with --node and a name of its own, and with --advertise and an address of its own"
 	if n.Server != j.Server {
 		j.Nodes.Poll(ctx, n)

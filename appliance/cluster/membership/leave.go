@@ -97,15 +97,15 @@ func (m *Manager) leave(ctx context.Context) error {
 	}
 	d := departure{Manager: m, self: n, looked: time.Now(), progress: progress{advanced: time.Now()}}
 	empty := func(ctx context.Context) error { return m.Empty(ctx, n.ID) }
-	if err := d.insist(ctx, m.BeginLeaving, empty); err != nil {
+	if err := d.retrySteps(ctx, m.BeginLeaving, empty); err != nil {
 		return err
 	}
 	m.Drain(ctx)
-	if err := d.insist(ctx, empty); err != nil {
+	if err := d.retrySteps(ctx, empty); err != nil {
 		return err
 	}
 	d.final = true
-	return d.insist(ctx,
+	return d.retrySteps(ctx,
 		func(context.Context) error { return m.Dir.Write(datadir.Left, "") },
 		func(ctx context.Context) error { return m.Meta.PutSecret(ctx, leavingName+n.Server, []byte(emptied)) },
 		func(ctx context.Context) error { return m.removed(ctx, m.Server) })
@@ -122,9 +122,9 @@ type departure struct {
 	final bool
 }
 
-// insist runs the steps in order, and repeats each one until it succeeds. It returns early if ctx ends, and with
+// retrySteps runs the steps in order, and repeats each one until it succeeds. It returns early if ctx ends, and with
 // errWanted if the pod is wanted again.
-func (d *departure) insist(ctx context.Context, steps ...func(context.Context) error) error {
+func (d *departure) retrySteps(ctx context.Context, steps ...func(context.Context) error) error {
 	for len(steps) > 0 {
 		try, cancel := context.WithTimeout(ctx, stepMax)
 		err := steps[0](try)

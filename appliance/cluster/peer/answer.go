@@ -147,8 +147,8 @@ type yielded struct {
 	Longest time.Duration `json:"longest"` // nanoseconds
 }
 
-// yield locks a blob of the shared bucket for another node.
-func (h *handler) yield(w http.ResponseWriter, r *http.Request) error {
+// lockBlob locks a blob of the shared bucket for another node.
+func (h *handler) lockBlob(w http.ResponseWriter, r *http.Request) error {
 	b, err := readBody(w, r, smallMax)
 	if err != nil {
 		return err

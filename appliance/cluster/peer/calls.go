@@ -15,7 +15,7 @@ import (
 // answer. [ErrNotSent] and the [Sentinel] errors of that node tell what happened to the command. After any other error,
 // the command may have been committed or not.
 func (c *Client) Propose(ctx context.Context, to Node, command []byte) (index uint64, answer []byte, err error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	req, err := request(ctx, http.MethodPost, to, pathCommands, command)
 	if err != nil {
@@ -31,13 +31,13 @@ func (c *Client) Propose(ctx context.Context, to Node, command []byte) (index ui
 
 // ReadIndex asks a node, which should be the leader, for its read index.
 func (c *Client) ReadIndex(ctx context.Context, to Node) (index uint64, err error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	req, err := request(ctx, http.MethodPost, to, pathReadIndex, nil)
 	if err != nil {
 		return 0, err
 	}
-	again(req)
+	markIdempotent(req)
 	head, _, err := c.ask(req, to, smallMax)
 	if err != nil {
 		return 0, err
@@ -56,7 +56,7 @@ func indexIn(head http.Header, to Node) (uint64, error) {
 
 // Status asks a node for its state.
 func (c *Client) Status(ctx context.Context, to Node) (s Status, err error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	req, err := request(ctx, http.MethodGet, to, pathStatus, nil)
 	if err != nil {
@@ -85,7 +85,7 @@ func (c *Client) Sweep(ctx context.Context, to Node) error { return c.tell(ctx, 
 // LockBlob asks a node not to use a blob of the shared bucket for the given time. 0 ends the lock. It returns an error
 // if the node needs the blob.
 func (c *Client) LockBlob(ctx context.Context, to Node, d digest.Digest, longest time.Duration) error {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	b, err := json.Marshal(yielded{d.String(), longest})
 	if err != nil {
@@ -101,20 +101,20 @@ func (c *Client) LockBlob(ctx context.Context, to Node, d digest.Digest, longest
 
 // tell sends a request without a body.
 func (c *Client) tell(ctx context.Context, to Node, path string) error {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	req, err := request(ctx, http.MethodPost, to, path, nil)
 	if err != nil {
 		return err
 	}
-	again(req)
+	markIdempotent(req)
 	_, _, err = c.ask(req, to, smallMax)
 	return err
 }
 
 // RequestFetch asks a node to fetch now those of the blobs that it lacks.
 func (c *Client) RequestFetch(ctx context.Context, to Node, digests []digest.Digest) error {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	for len(digests) > 0 {
 		n := min(len(digests), wantMax)
@@ -131,7 +131,7 @@ func (c *Client) RequestFetch(ctx context.Context, to Node, digests []digest.Dig
 		if err != nil {
 			return err
 		}
-		again(req)
+		markIdempotent(req)
 		if _, _, err := c.ask(req, to, smallMax); err != nil {
 			return err
 		}

@@ -115,8 +115,9 @@ func request(ctx context.Context, method string, to Node, path string, body []by
 	return req, nil
 }
 
-// again allows the transport to repeat a request if the connection breaks. The request must be harmless to repeat.
-func again(req *http.Request) { req.Header["Idempotency-Key"] = nil }
+// markIdempotent allows the transport to repeat a request if the connection breaks. The request must be harmless to
+// repeat.
+func markIdempotent(req *http.Request) { req.Header["Idempotency-Key"] = nil }
 
 // raw sends a request. If it fails, the error tells whether the other node may have acted on it. The caller must close
 // the body.
@@ -169,8 +170,8 @@ func (c *Client) ask(req *http.Request, to Node, most int64) (http.Header, []byt
 	return resp.Header, b, nil
 }
 
-// bounded adds a timeout to a context without a deadline.
-func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+// withDefaultTimeout adds a timeout to a context without a deadline.
+func withDefaultTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return ctx, func() {}
 	}

@@ -17,7 +17,7 @@ import (
 func (c *Client) SendBlobs(
 	ctx context.Context, to Node, blobs map[digest.Digest][]byte,
 ) (stored []digest.Digest, err error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	var body bytes.Buffer
 	for d, b := range blobs {
@@ -28,7 +28,7 @@ func (c *Client) SendBlobs(
 	if err != nil {
 		return nil, err
 	}
-	again(req)
+	markIdempotent(req)
 	_, b, err := c.ask(req, to, wantMax*256)
 	if err != nil {
 		return nil, err

@@ -12,13 +12,13 @@ const diagnosisMax = 64 << 20
 // Diagnose asks a node for an archive about its state, in the format of Config.Diagnose. If the version of that node is
 // too old, Diagnose returns [ErrUnknownCall].
 func (c *Client) Diagnose(ctx context.Context, to Node) ([]byte, error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	req, err := request(ctx, http.MethodPost, to, pathDiagnose, nil)
 	if err != nil {
 		return nil, err
 	}
-	again(req)
+	markIdempotent(req)
 	_, b, err := c.ask(req, to, diagnosisMax)
 	return b, err
 }

@@ -220,7 +220,7 @@ func (h *handler) route(path string) (call func(http.ResponseWriter, *http.Reque
 	case path == pathRelease:
 		call, method = h.release, http.MethodPost
 	case path == pathYield:
-		call, method = h.yield, http.MethodPost
+		call, method = h.lockBlob, http.MethodPost
 	case path == pathInUse:
 		call, method = h.inUse, http.MethodPost
 	case path == pathSites:
@@ -232,7 +232,7 @@ func (h *handler) route(path string) (call func(http.ResponseWriter, *http.Reque
 	case path == pathSnapshot:
 		call, method = h.snapshot, http.MethodPost
 	case path == pathTry:
-		call, method = h.try, http.MethodPost
+		call, method = h.dialBack, http.MethodPost
 	case path == pathJoin:
 		call, method = h.join, http.MethodPost
 	case path == pathHello:

@@ -36,7 +36,7 @@ type InUseQuestion struct {
 
 // InUse asks a node, which should be the leader, which images are in use.
 func (c *Client) InUse(ctx context.Context, to Node, q InUseQuestion) (u InUse, err error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	b, err := json.Marshal(q)
 	if err != nil {
@@ -46,7 +46,7 @@ func (c *Client) InUse(ctx context.Context, to Node, q InUseQuestion) (u InUse, 
 	if err != nil {
 		return u, err
 	}
-	again(req)
+	markIdempotent(req)
 	_, b, err = c.ask(req, to, inUseMax)
 	if err != nil {
 		return u, err

@@ -133,7 +133,7 @@ func (h *handler) admission(
 	case err != nil:
 		return a, asked, fmt.Errorf("cannot find the leader: %w", err)
 	case here:
-		a, err = h.welcome(ctx, asked, joinOrigin(r))
+		a, err = h.addMember(ctx, asked, joinOrigin(r))
 	case r.Header.Get(headerHop) != "":
 		err = fmt.Errorf("%w: the leader has changed; try again", ErrLoop)
 	default:
@@ -154,9 +154,9 @@ func (h *handler) proven(w http.ResponseWriter, r *http.Request) (bool, error) {
 	return true, h.prove(w, r)
 }
 
-// welcome makes a node a member. It registers the node first, so that all members know it before it takes part in raft.
-// If a step fails, the node can simply ask again.
-func (h *handler) welcome(ctx context.Context, asked joinRequest, origin string) (a Admission, err error) {
+// addMember makes a node a member. It registers the node first, so that all members know it before it takes part in
+// raft. If a step fails, the node can simply ask again.
+func (h *handler) addMember(ctx context.Context, asked joinRequest, origin string) (a Admission, err error) {
 	if !asked.proven {
 		invitation, err := h.cfg.Join.Invitation(ctx, asked.ID)
 		if err != nil {

@@ -63,7 +63,7 @@ type call struct {
 
 // do sends the request and returns the body of the answer.
 func (c call) do(ctx context.Context) ([]byte, error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	conn, err := c.dial(ctx)
 	if err != nil {
@@ -76,11 +76,11 @@ func (c call) do(ctx context.Context) ([]byte, error) {
 	}
 	trusted := func(*http.Response) bool { return true }
 	if c.secret != "" {
-		if trusted, err = c.secret.show(conn, req); err != nil { //nolint:bodyclose // there is no response yet
+		if trusted, err = c.secret.addProof(conn, req); err != nil { //nolint:bodyclose // there is no response yet
 			return nil, err
 		}
 	}
-	transport := single(conn)
+	transport := singleConnTransport(conn)
 	defer transport.CloseIdleConnections()
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
@@ -100,9 +100,9 @@ func (c call) do(ctx context.Context) ([]byte, error) {
 	return b, nil
 }
 
-// show adds a proof to a request that this node knows the secret. It returns a function that checks the proof in the
-// answer.
-func (s Secret) show(conn net.Conn, req *http.Request) (trusted func(*http.Response) bool, err error) {
+// addProof adds a proof to a request that this node knows the secret. It returns a function that checks the proof in
+// the answer.
+func (s Secret) addProof(conn net.Conn, req *http.Request) (trusted func(*http.Response) bool, err error) {
 	c, ok := conn.(bound)
 	if !ok {
 		return nil, errors.New("the secret cannot be proved on a connection without a binding")
@@ -117,8 +117,8 @@ func (s Secret) show(conn net.Conn, req *http.Request) (trusted func(*http.Respo
 	return func(resp *http.Response) bool { return s.proven(proofAnswers, binding, resp.Header) != "" }, nil
 }
 
-// single returns a transport that sends one request over an existing connection.
-func single(conn net.Conn) *http.Transport {
+// singleConnTransport returns a transport that sends one request over an existing connection.
+func singleConnTransport(conn net.Conn) *http.Transport {
 	var used atomic.Bool
 	return &http.Transport{
 		DialContext: func(context.Context, string, string) (net.Conn, error) {

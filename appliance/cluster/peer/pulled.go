@@ -10,13 +10,13 @@ const pulledMax = 4 << 20
 
 // Pulled asks a node when its clients pulled which blobs. The answer is in the format of Config.Pulled.
 func (c *Client) Pulled(ctx context.Context, to Node) ([]byte, error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	req, err := request(ctx, http.MethodPost, to, pathPulled, nil)
 	if err != nil {
 		return nil, err
 	}
-	again(req)
+	markIdempotent(req)
 	_, b, err := c.ask(req, to, pulledMax)
 	return b, err
 }

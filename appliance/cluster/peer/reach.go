@@ -24,7 +24,7 @@ type Trial struct {
 // TryMe asks a node to connect to this one. The node tries the addresses, and then the host that the request came from.
 // Older versions answer with [ErrUnknownCall].
 func (c *Client) TryMe(ctx context.Context, to Node, addresses []string) (t Trial, err error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	b, err := json.Marshal(addresses)
 	if err != nil {
@@ -34,7 +34,7 @@ func (c *Client) TryMe(ctx context.Context, to Node, addresses []string) (t Tria
 	if err != nil {
 		return t, err
 	}
-	again(req)
+	markIdempotent(req)
 	if _, b, err = c.ask(req, to, smallMax); err != nil {
 		return t, err
 	}
@@ -44,8 +44,8 @@ func (c *Client) TryMe(ctx context.Context, to Node, addresses []string) (t Tria
 	return t, nil
 }
 
-// try connects to the node that asks for it.
-func (h *handler) try(w http.ResponseWriter, r *http.Request) error {
+// dialBack connects to the node that asks for it.
+func (h *handler) dialBack(w http.ResponseWriter, r *http.Request) error {
 	if h.cfg.TryMember == nil {
 		return fmt.Errorf("%w: this node tries no addresses", ErrUnknownCall)
 	}

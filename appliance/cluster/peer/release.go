@@ -25,7 +25,7 @@ type releaseQuestion struct {
 // Release asks a node to drop the uploads that no client continues. With dryRun the node only counts them. It also
 // returns the repositories that clients of that node are pushing to.
 func (c *Client) Release(ctx context.Context, to Node, dryRun bool) (r Released, err error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	b, err := json.Marshal(releaseQuestion{dryRun})
 	if err != nil {
@@ -35,7 +35,7 @@ func (c *Client) Release(ctx context.Context, to Node, dryRun bool) (r Released,
 	if err != nil {
 		return r, err
 	}
-	again(req)
+	markIdempotent(req)
 	_, b, err = c.ask(req, to, releasedMax)
 	if err != nil {
 		return r, err

@@ -41,7 +41,7 @@ func (c *Client) Snapshot(ctx context.Context, to Node, barrier bool) (info Snap
 	if err != nil {
 		return info, nil, err
 	}
-	again(req)
+	markIdempotent(req)
 	late := time.AfterFunc(verifyMax, func() { cancel(ErrStalled) })
 	resp, err := c.send(c.bulk, req, to)
 	late.Stop()

@@ -186,9 +186,9 @@ func (d *Dir) Renew() error {
 	}
 	// Storage itself stays, because it may be a mount point or a link. Left is removed last, so that the next start
 	// continues an interrupted Renew.
-	err := empty(d.Path, lock, Left, Storage, storageDisk)
+	err := removeContents(d.Path, lock, Left, Storage, storageDisk)
 	if disk, lookErr := LookAtDisk(d.Path); err == nil && lookErr == nil && disk.Info != nil && !disk.Foreign {
-		err = within(d.Join(Storage), disk.Info, func(dir string) error { return empty(dir, diskMark) })
+		err = withPinnedDir(d.Join(Storage), disk.Info, func(dir string) error { return removeContents(dir, diskMark) })
 	}
 	if err != nil {
 		return fmt.Errorf("empty the data directory: %w", err)
@@ -196,8 +196,8 @@ func (d *Dir) Renew() error {
 	return durable.Remove(d.Join(Left))
 }
 
-// empty removes the content of dir durably, except the given names and lost+found.
-func empty(dir string, except ...string) error {
+// removeContents removes the content of dir durably, except the given names and lost+found.
+func removeContents(dir string, except ...string) error {
 	all, err := os.ReadDir(dir)
 	if err != nil {
 		return err

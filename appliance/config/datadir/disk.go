@@ -76,7 +76,7 @@ func (d Disk) Known() bool { return d.Ours && d.Mount == d.WasMount }
 //
 // Accept returns [ErrReplaced] if a disk was mounted or unmounted since [LookAtDisk].
 func (d Disk) Accept() error {
-	return within(d.data, d.dataInfo, func(data string) error {
+	return withPinnedDir(d.data, d.dataInfo, func(data string) error {
 		record := diskRecord{ID: d.id, Mount: d.Mount}
 		if !d.Ours {
 			record.ID = strings.ToLower(rand.Text())
@@ -96,7 +96,7 @@ func (d Disk) Accept() error {
 func (d Disk) mark(dir, id string) error {
 	write := func(dir string) error { return writeFile(dir, diskMark, id+"\n") }
 	if d.Info != nil {
-		return within(dir, d.Info, write)
+		return withPinnedDir(dir, d.Info, write)
 	}
 	if err := makeDir(dir); err != nil {
 		return err

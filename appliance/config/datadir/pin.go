@@ -52,9 +52,9 @@ func PinnedPath(dir *os.File) string {
 	return path
 }
 
-// within calls change with the pinned path of the directory dir. It returns [ErrReplaced] instead if dir is not the
-// directory that the caller has examined.
-func within(dir string, examined fs.FileInfo, change func(pinned string) error) error {
+// withPinnedDir calls change with the pinned path of the directory dir. It returns [ErrReplaced] instead if dir is not
+// the directory that the caller has examined.
+func withPinnedDir(dir string, examined fs.FileInfo, change func(pinned string) error) error {
 	p, err := openPin(dir)
 	if err != nil {
 		return err

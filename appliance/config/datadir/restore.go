@@ -81,7 +81,7 @@ func (r *Restoration) inspect(path string) error {
 		name := e.Name()
 		switch {
 		case name == LostAndFound || name == lock || name == restoring+".tmp" || interrupted && name == restoring:
-		case restored(name) && (interrupted && slices.Contains(before, name) || hollow(filepath.Join(path, name))):
+		case restored(name) && (interrupted && slices.Contains(before, name) || isEmptyDir(filepath.Join(path, name))):
 			r.kept = append(r.kept, name)
 		case !restored(name) || !interrupted:
 			return fmt.Errorf("%s %w, it has %s: give a new or empty directory with --data", path, ErrNotEmpty, name)
@@ -96,8 +96,8 @@ func restored(name string) bool {
 	return slices.Contains(names, strings.TrimSuffix(name, ".tmp"))
 }
 
-// hollow reports whether path leads to an empty directory.
-func hollow(path string) bool {
+// isEmptyDir reports whether path leads to an empty directory.
+func isEmptyDir(path string) bool {
 	entries, err := os.ReadDir(path)
 	return err == nil && (len(entries) == 0 || len(entries) == 1 && entries[0].Name() == LostAndFound)
 }

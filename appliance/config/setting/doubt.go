@@ -18,8 +18,8 @@ func (s Setting) IsPath() bool {
 	return is
 }
 
-// doubt returns the character of a word that its author probably does not mean, or nil.
-func (s Setting) doubt(word string) *plain.Typo {
+// suspectCharacter returns the character of a word that its author probably does not mean, or nil.
+func (s Setting) suspectCharacter(word string) *plain.Typo {
 	switch s.Value.(type) {
 	case scalar[time.Duration], size:
 		return nil // their parsers accept all spaces, and name other characters

@@ -124,7 +124,7 @@ func (f file) entry(key, value *yaml.Node) {
 	}
 	var doubt *Mistake
 	for _, n := range append([]*yaml.Node{value}, value.Content...) {
-		if t := s.doubt(n.Value).In(n); t != nil && doubt == nil && n.Tag != "!!null" {
+		if t := s.suspectCharacter(n.Value).In(n); t != nil && doubt == nil && n.Tag != "!!null" {
 			doubt = new(f.typo(t, s.Key))
 		}
 	}

@@ -62,7 +62,7 @@ func (t Table) Resolve(src Sources) (Resolved, error) {
 			r.set(s, Origin{Flag, s.Flag()}, words)
 		}
 	}
-	resolved := Resolved{Origins: r.origins, Warnings: t.strangers(given, src.Others)}
+	resolved := Resolved{Origins: r.origins, Warnings: t.unknownVariables(given, src.Others)}
 	for _, s := range t {
 		if doubt := r.doubts[s.Key]; doubt != nil {
 			resolved.Doubts = append(resolved.Doubts, *doubt)
@@ -77,7 +77,7 @@ func (t Table) Resolve(src Sources) (Resolved, error) {
 func (r *resolving) set(s Setting, at Origin, words []string) {
 	var doubt *Mistake
 	for _, word := range words {
-		if t := s.doubt(word); t != nil && doubt == nil {
+		if t := s.suspectCharacter(word); t != nil && doubt == nil {
 			doubt = &Mistake{Origin: at, Key: s.Key, Text: t.Error()}
 		}
 	}
@@ -115,9 +115,9 @@ func variables(environ []string) map[string]string {
 	return given
 }
 
-// strangers returns a warning for each unknown variable. It ignores the variables that Kubernetes sets for a Service
-// named skerry.
-func (t Table) strangers(given map[string]string, others []string) []string {
+// unknownVariables returns a warning for each unknown variable. It ignores the variables that Kubernetes sets for a
+// Service named skerry.
+func (t Table) unknownVariables(given map[string]string, others []string) []string {
 	names := slices.Clone(others)
 	for _, s := range t {
 		names = append(names, s.Variable())

@@ -64,8 +64,9 @@ func (c *Catalog) scan(ctx context.Context) (done func(), err error) {
 	}
 }
 
-// see returns an error if the viewer may not pull from repo. It is the error of a repository that does not exist.
-func see(ctx context.Context, v api.Viewer, repo meta.RepoName) error {
+// checkVisible returns an error if the viewer may not pull from repo. It is the error of a repository that does not
+// exist.
+func checkVisible(ctx context.Context, v api.Viewer, repo meta.RepoName) error {
 	may, err := mayPull(ctx, v, repo)
 	if err == nil && !may {
 		err = unknown(v, repo)

@@ -28,7 +28,7 @@ type Detail struct {
 func (c *Catalog) Detail(
 	ctx context.Context, v api.Viewer, repo meta.RepoName, d digest.Digest,
 ) (detail Detail, err error) {
-	if err := see(ctx, v, repo); err != nil {
+	if err := checkVisible(ctx, v, repo); err != nil {
 		return detail, err
 	}
 	m, err := c.Meta.Manifest(repo, d)

@@ -35,7 +35,7 @@ const (
 
 // Image implements [api.ImagesOperator]. Without a reference, it describes the tag latest.
 func (c *Catalog) Image(ctx context.Context, v api.Viewer, repo meta.RepoName, reference string) (api.Image, error) {
-	if err := see(ctx, v, repo); err != nil {
+	if err := checkVisible(ctx, v, repo); err != nil {
 		return api.Image{}, err
 	}
 	i := api.Image{Repository: repo}
@@ -82,7 +82,7 @@ func (c *Catalog) Image(ctx context.Context, v api.Viewer, repo meta.RepoName, r
 func (c *Catalog) History(
 	ctx context.Context, v api.Viewer, repo meta.RepoName, tag meta.Tag,
 ) ([]meta.TagEvent, error) {
-	if err := see(ctx, v, repo); err != nil {
+	if err := checkVisible(ctx, v, repo); err != nil {
 		return nil, err
 	}
 	events, err := c.Meta.History(repo, tag)

@@ -39,7 +39,7 @@ func (c *Catalog) Repositories(ctx context.Context, v api.Viewer, q api.Reposito
 func (c *Catalog) addRepositories(
 	ctx context.Context, v api.Viewer, q api.RepositoriesQuery, p *page[*api.Repository],
 ) error {
-	if !direct(q.Filter) || q.Untagged {
+	if !indexSuffices(q.Filter) || q.Untagged {
 		done, err := c.scan(ctx)
 		if err != nil {
 			return err
@@ -87,13 +87,13 @@ func (c *Catalog) eachUsage(
 	ctx context.Context, q api.RepositoriesQuery, from rank, f func(meta.Usage) (bool, error),
 ) error {
 	n := readMax
-	if direct(q.Filter) && !q.Untagged {
+	if indexSuffices(q.Filter) && !q.Untagged {
 		n = min(n, limit(q.Filter)+1)
 	}
 	last, bySize := meta.Usage{Name: from.name, Bytes: from.value}, q.Sort == api.BySize
 	next := func() ([]meta.Usage, bool, error) { return c.Meta.RepositoriesBySize(last, n) }
 	if !bySize {
-		last.Name = beginning(q.Filter, from, q.Within)
+		last.Name = startAfter(q.Filter, from, q.Within)
 		next = func() ([]meta.Usage, bool, error) { return c.Meta.RepositoriesByName(last.Name, n) }
 	}
 	for more := true; more; {
@@ -103,7 +103,7 @@ func (c *Catalog) eachUsage(
 			return err
 		}
 		for _, u := range all {
-			if last = u; !bySize && past(u.Name, q.Within) {
+			if last = u; !bySize && beyondPrefix(u.Name, q.Within) {
 				return ctx.Err()
 			}
 			if goOn, err := f(u); err != nil || !goOn {
@@ -123,7 +123,7 @@ func (c *Catalog) eachRepository(
 	ctx context.Context, v api.Viewer, q api.RepositoriesQuery, from rank, f func(meta.RepoName) (bool, error),
 ) error {
 	prefix := cmp.Or(q.Prefix, q.Within)
-	last := beginning(q.Filter, from, prefix)
+	last := startAfter(q.Filter, from, prefix)
 	for more := true; more; {
 		var names []meta.RepoName
 		var err error
@@ -132,7 +132,7 @@ func (c *Catalog) eachRepository(
 		}
 		for _, name := range names {
 			last = string(name)
-			if past(last, prefix) {
+			if beyondPrefix(last, prefix) {
 				return ctx.Err()
 			}
 			may, err := shows(ctx, v, q, name)

@@ -26,7 +26,7 @@ const (
 
 // Tags implements [api.ImagesOperator].
 func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.TagPage, error) {
-	if err := see(ctx, v, q.Repository); err != nil {
+	if err := checkVisible(ctx, v, q.Repository); err != nil {
 		return api.TagPage{}, err
 	}
 	p, err := newPage[found](q.Filter)
@@ -140,7 +140,7 @@ type found struct {
 
 // addImages puts the tags on a page, or the images without a tag, if the query is about them.
 func (c *Catalog) addImages(ctx context.Context, q api.TagsQuery, p *page[found]) error {
-	if !direct(q.Filter) || q.Untagged {
+	if !indexSuffices(q.Filter) || q.Untagged {
 		done, err := c.scan(ctx)
 		if err != nil {
 			return err
@@ -162,7 +162,7 @@ func (c *Catalog) addImages(ctx context.Context, q api.TagsQuery, p *page[found]
 		return c.Meta.EachUntagged(q.Repository, add)
 	}
 	want := meta.Wanted{Bytes: q.Sort == api.BySize || q.Larger > 0, Pulls: !q.Idle.IsZero()}
-	return c.Meta.EachTag(q.Repository, beginning(q.Filter, p.after, ""), want, func(u meta.ImageUse) bool {
+	return c.Meta.EachTag(q.Repository, startAfter(q.Filter, p.after, ""), want, func(u meta.ImageUse) bool {
 		if q.Match == "" || meta.MatchGlob(q.Match, string(u.Tag)) {
 			add(u)
 		}
@@ -173,14 +173,14 @@ func (c *Catalog) addImages(ctx context.Context, q api.TagsQuery, p *page[found]
 // byName reports whether the list has the order of the index, so that a full page ends the search.
 func byName(f api.Filter) bool { return f.Sort == "" || f.Sort == api.ByName }
 
-// direct reports whether the index alone finds the items of a page.
-func direct(f api.Filter) bool {
+// indexSuffices reports whether the index alone finds the items of a page.
+func indexSuffices(f api.Filter) bool {
 	return byName(f) && f.Match == "" && f.Before.IsZero() && f.Larger == 0 && f.Idle.IsZero()
 }
 
 // eachTag calls f for the tags that match, sorted by name, until f returns false.
 func (c *Catalog) eachTag(ctx context.Context, q api.TagsQuery, from rank, f func(meta.Tag) (bool, error)) error {
-	last := beginning(q.Filter, from, q.Prefix)
+	last := startAfter(q.Filter, from, q.Prefix)
 	for more := true; more; {
 		var tags []meta.Tag
 		var err error
@@ -189,7 +189,7 @@ func (c *Catalog) eachTag(ctx context.Context, q api.TagsQuery, from rank, f fun
 		}
 		for _, tag := range tags {
 			last = string(tag)
-			if past(last, q.Prefix) {
+			if beyondPrefix(last, q.Prefix) {
 				return ctx.Err()
 			}
 			if !strings.HasPrefix(last, q.Prefix) || q.Match != "" && !meta.MatchGlob(q.Match, last) {
@@ -211,7 +211,7 @@ func (c *Catalog) eachTag(ctx context.Context, q api.TagsQuery, from rank, f fun
 func (c *Catalog) TagNames(ctx context.Context, v api.Viewer, repo meta.RepoName, pattern string, limit int) (
 	tags []meta.Tag, more bool, err error,
 ) {
-	if err := see(ctx, v, repo); err != nil {
+	if err := checkVisible(ctx, v, repo); err != nil {
 		return nil, false, err
 	}
 	done, err := c.scan(ctx)
@@ -229,8 +229,8 @@ func (c *Catalog) TagNames(ctx context.Context, v api.Viewer, repo meta.RepoName
 	return tags, more, err
 }
 
-// beginning returns the name after which to read: no item of the page stands before it.
-func beginning(f api.Filter, from rank, prefix string) string {
+// startAfter returns the name after which to read: no item of the page stands before it.
+func startAfter(f api.Filter, from rank, prefix string) string {
 	if byName(f) && from.name > prefix {
 		return from.name
 	}
@@ -241,5 +241,5 @@ func beginning(f api.Filter, from rank, prefix string) string {
 	return prefix[:len(prefix)-1] + string(prefix[len(prefix)-1]-1) + "~"
 }
 
-// past reports whether name and all names after it are beyond those that begin with prefix.
-func past(name, prefix string) bool { return name > prefix && !strings.HasPrefix(name, prefix) }
+// beyondPrefix reports whether name and all names after it are beyond those that begin with prefix.
+func beyondPrefix(name, prefix string) bool { return name > prefix && !strings.HasPrefix(name, prefix) }

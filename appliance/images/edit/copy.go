@@ -27,7 +27,7 @@ func (e *Editor) CopyImage(r *http.Request, q api.CopyRequest) (i api.CopiedImag
 	switch {
 	case err != nil:
 		return i, err
-	case source.whole():
+	case source.isRepository():
 		return i, fmt.Errorf("%w: image %s: expected REPOSITORY:TAG or REPOSITORY@DIGEST", api.ErrInvalid, source.text)
 	case target.digest != "":
 		return i, fmt.Errorf("%w: image %s: expected REPOSITORY or REPOSITORY:TAG", api.ErrInvalid, target.text)
@@ -190,7 +190,7 @@ func (e *Editor) RevertTag(r *http.Request, q api.RevertRequest) (i api.CopiedIm
 	if err != nil {
 		return i, fmt.Errorf("history of %s:%s: %w", repo, t, err)
 	}
-	d, err := earlier(history, q.Revision)
+	d, err := imageAtRevision(history, q.Revision)
 	if err != nil {
 		return i, fmt.Errorf("%w: %s:%s %w", api.ErrConflict, repo, t, err)
 	}
@@ -207,8 +207,8 @@ func (e *Editor) RevertTag(r *http.Request, q api.RevertRequest) (i api.CopiedIm
 	return i, err
 }
 
-// earlier returns to which image a tag pointed at a revision; with 0, before it got its present image.
-func earlier(history []meta.TagEvent, revision int64) (digest.Digest, error) {
+// imageAtRevision returns to which image a tag pointed at a revision; with 0, before it got its present image.
+func imageAtRevision(history []meta.TagEvent, revision int64) (digest.Digest, error) {
 	now := history[0].Digest
 	if history[0].Change == meta.ChangeDelete {
 		now = ""

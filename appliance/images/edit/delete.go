@@ -123,7 +123,7 @@ func choice(all []*selection, repo meta.RepoName) deletion.Choice {
 // missing says why a name deletes nothing. Only repositories that the caller may see change the answer.
 func (e *Editor) missing(r *http.Request, s *selection) string {
 	below, _, err := e.Meta.Repositories(s.repo+"/", repositories)
-	if err == nil && s.whole() && slices.ContainsFunc(below, func(name meta.RepoName) bool {
+	if err == nil && s.isRepository() && slices.ContainsFunc(below, func(name meta.RepoName) bool {
 		return strings.HasPrefix(string(name), s.repo+"/") && e.sees(r, name)
 	}) {
 		return "there is no such repository; for all repositories below it, name " + plain.Command(s.repo+"/*")

@@ -101,21 +101,21 @@ func byRepo(all []*selection) (named map[meta.RepoName][]*selection, patterns []
 	return named, patterns
 }
 
-// whole reports whether the selection is a whole repository.
-func (s *selection) whole() bool { return s.tag == "" && s.digest == "" }
+// isRepository reports whether the selection is a whole repository.
+func (s *selection) isRepository() bool { return s.tag == "" && s.digest == "" }
 
 // exact reports whether the selection names one tag or manifest, and not a pattern.
-func (s *selection) exact() bool { return !s.whole() && !isPattern(s.tag) }
+func (s *selection) exact() bool { return !s.isRepository() && !isPattern(s.tag) }
 
 func (s *selection) inRepo(repo meta.RepoName) bool {
 	return s.repo == string(repo) || isPattern(s.repo) && meta.MatchGlob(s.repo, string(repo))
 }
 
 func (s *selection) hasTag(t meta.Tag) bool {
-	return s.tag != "" && meta.MatchGlob(s.tag, string(t)) || s.whole()
+	return s.tag != "" && meta.MatchGlob(s.tag, string(t)) || s.isRepository()
 }
 
-func (s *selection) hasManifest(d digest.Digest) bool { return s.digest == d || s.whole() }
+func (s *selection) hasManifest(d digest.Digest) bool { return s.digest == d || s.isRepository() }
 
 // repositories is how many names are read at once.
 const repositories = 1000

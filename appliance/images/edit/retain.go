@@ -58,7 +58,7 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 		Editor: e, r: r, q: q, actor: actor, rules: rules, guard: e.Keep.FromRetention(usedWithin), since: since,
 		chosen: map[meta.RepoName]map[meta.Tag]bool{},
 	}
-	changing, err := run.foresee(r.Context(), &report)
+	changing, err := run.dryRun(r.Context(), &report)
 	if err != nil || q.DryRun || len(changing) == 0 {
 		return report, err
 	}
@@ -74,9 +74,9 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 	return report, nil
 }
 
-// foresee decides about every tag without any change, and returns the repositories in which tags must be deleted. After
+// dryRun decides about every tag without any change, and returns the repositories in which tags must be deleted. After
 // a dry run, the report has all decisions. Otherwise it has those of the other repositories.
-func (n *retention) foresee(ctx context.Context, report *api.RetentionReport) (changing []meta.RepoName, err error) {
+func (n *retention) dryRun(ctx context.Context, report *api.RetentionReport) (changing []meta.RepoName, err error) {
 	gone := map[meta.RepoName][]digest.Digest{}
 	names, err := n.allRepositories()
 	if err != nil {
@@ -147,7 +147,7 @@ func (n *retention) plan(ctx context.Context, name meta.RepoName) (*deletion.Pla
 		if held, err = n.Meta.HeldManifests(name, false); err == nil {
 			p := deletion.NewPlan(name, held, protected, used)
 			var all []api.RetainedTag
-			if all, err = n.judge(p, pushes); err == nil {
+			if all, err = n.applyRules(p, pushes); err == nil {
 				err = n.keepGraphData(all)
 			}
 			if err == nil {
@@ -180,8 +180,8 @@ type candidate struct {
 	pulled time.Time // zero if there was none, or if the rule does not ask
 }
 
-// judge applies the rules to the tags of a repository.
-func (n *retention) judge(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) (all []api.RetainedTag, err error) {
+// applyRules applies the rules to the tags of a repository.
+func (n *retention) applyRules(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) (all []api.RetainedTag, err error) {
 	by, pullsOf := make([][]candidate, len(n.rules)), n.Meta.PullsIn(p.Repo)
 	for _, i := range p.Items {
 		for _, t := range i.Tags {
@@ -265,15 +265,15 @@ func (n *retention) apply(rule resource.RetentionRule, tags []candidate) []api.R
 		case n.chosen[c.Repository] != nil && !n.chosen[c.Repository][c.Tag]:
 			c.Reason = "the tag was not due when this run began"
 		default:
-			c.Delete, c.Reason = true, why(rule)
+			c.Delete, c.Reason = true, deletionReason(rule)
 		}
 		all[i] = c.RetainedTag
 	}
 	return all
 }
 
-// why returns the reason for a deletion.
-func why(r resource.RetentionRule) string {
+// deletionReason returns the reason for a deletion.
+func deletionReason(r resource.RetentionRule) string {
 	var all []string
 	if r.Newest > 0 {
 		all = append(all, fmt.Sprintf("not among the newest %d", r.Newest))

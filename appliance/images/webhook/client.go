@@ -153,18 +153,18 @@ func (c *client) post(r *http.Request, secrets []string) error {
 	case errors.Is(err, remote.ErrOwn):
 		return fmt.Errorf("%w; to allow it, set spec.addresses to Loopback", err)
 	case err != nil:
-		return errors.New(shown(err.Error(), secrets)) // it quotes an answer that is no HTTP
+		return errors.New(excerpt(err.Error(), secrets)) // it quotes an answer that is no HTTP
 	}
 	defer func() { _ = answer.Body.Close() }()
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, answerRead)) // only for the message
 	if answer.StatusCode < 200 || answer.StatusCode > 299 {
-		return &statusError{answer.StatusCode, shown(string(text), secrets), pauseOf(answer)}
+		return &statusError{answer.StatusCode, excerpt(string(text), secrets), pauseOf(answer)}
 	}
 	return nil
 }
 
-// shown returns the beginning of a text that the program sent, as one line and without the secrets.
-func shown(text string, secrets []string) string {
+// excerpt returns the beginning of a text that the program sent, as one line and without the secrets.
+func excerpt(text string, secrets []string) string {
 	text = strings.TrimSpace(remote.Hide(text, secrets...))
 	return plain.Line(strings.ToValidUTF8(text[:min(len(text), answerMax)], ""))
 }

@@ -238,8 +238,8 @@ func (q *queue) setState(ctx context.Context, s state) error {
 	return nil
 }
 
-// bury makes the oldest event a dead letter. If there are too many, the oldest dead letter is deleted.
-func (q *queue) bury(ctx context.Context, problem string) error {
+// deadLetterOldest makes the oldest event a dead letter. If there are too many, the oldest dead letter is deleted.
+func (q *queue) deadLetterOldest(ctx context.Context, problem string) error {
 	e, _ := q.first()
 	s := q.state
 	s.Dead = append(slices.Clone(s.Dead), dead{e, problem})
@@ -251,8 +251,8 @@ func (q *queue) bury(ctx context.Context, problem string) error {
 	return q.save(ctx)
 }
 
-// revive appends all dead letters to the queue again.
-func (q *queue) revive(ctx context.Context, sendAgain string) error {
+// requeueDeadLetters appends all dead letters to the queue again.
+func (q *queue) requeueDeadLetters(ctx context.Context, sendAgain string) error {
 	for _, d := range q.state.Dead {
 		q.add(d.event)
 	}

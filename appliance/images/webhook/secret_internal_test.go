@@ -15,7 +15,7 @@ func TestHeadersOfASecretAreCleanedAndHidden(t *testing.T) {
 	if err != nil || len(h) != 3 || h.Get("Authorization") != "Basic YW5uOmh1bnRlcjI=" {
 		t.Errorf("%v (%v)", h, err)
 	}
-	if got := shown("hunter2, YW5uOmh1bnRlcjI=, the-key", secrets); got != "(hidden), (hidden), (hidden)" {
+	if got := excerpt("hunter2, YW5uOmh1bnRlcjI=, the-key", secrets); got != "(hidden), (hidden), (hidden)" {
 		t.Errorf("an answer is shown as %q", got)
 	}
 }

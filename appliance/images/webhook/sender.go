@@ -189,7 +189,7 @@ func (w *worker) run(ctx context.Context) {
 			w.Log.WarnContext(ctx, "cannot save the events of a webhook", "webhook", w.settings().Name, "err", err)
 			pause = retryFirst
 		}
-		w.rest(ctx, changes, pause)
+		w.waitForChanges(ctx, changes, pause)
 	}
 }
 
@@ -206,9 +206,9 @@ func (w *worker) load(ctx context.Context) (err error) {
 	return err
 }
 
-// rest waits for changes, at least for gatherFor. If pause is not 0, events wait. Then rest returns after pause, or
-// when the settings have changed.
-func (w *worker) rest(ctx context.Context, changes <-chan struct{}, pause time.Duration) {
+// waitForChanges waits for changes, at least for gatherFor. If pause is not 0, events wait. Then waitForChanges returns
+// after pause, or when the settings have changed.
+func (w *worker) waitForChanges(ctx context.Context, changes <-chan struct{}, pause time.Duration) {
 	if pause == 0 {
 		if !wait.For(ctx, max(gatherFor, gatherMore*w.read)) {
 			return
@@ -234,7 +234,7 @@ func (w *worker) rest(ctx context.Context, changes <-chan struct{}, pause time.D
 func (w *worker) round(ctx context.Context) (pause time.Duration, err error) {
 	hook := w.settings()
 	if hook.SendAgain != w.queue.state.SendAgain {
-		if err := w.queue.revive(ctx, hook.SendAgain); err != nil {
+		if err := w.queue.requeueDeadLetters(ctx, hook.SendAgain); err != nil {
 			return 0, err
 		}
 	}
@@ -359,5 +359,5 @@ func (w *worker) giveUp(ctx context.Context, hook resource.Webhook, e event) (ti
 	}
 	problem := w.queue.state.Problem
 	w.Log.WarnContext(ctx, "event given up", "webhook", hook.Name, "event", e.ID, "err", problem)
-	return time.Millisecond, w.queue.bury(ctx, problem)
+	return time.Millisecond, w.queue.deadLetterOldest(ctx, problem)
 }

@@ -60,8 +60,8 @@ func newContents() *contents {
 // count returns how many images are known, including those that cannot be loaded.
 func (c *contents) count() int { return len(c.named) + len(c.unnamed) + len(c.left) + len(c.recalled) }
 
-// leave records that an image cannot be loaded.
-func (c *contents) leave(name string, err error) {
+// recordUnloadable records that an image cannot be loaded.
+func (c *contents) recordUnloadable(name string, err error) {
 	c.left = append(c.left, bundle.Refusal{Name: name, Why: fmt.Sprintf("%.1000s", err.Error())})
 }
 
@@ -81,7 +81,7 @@ func OpenAs(repository string, paths ...string) (*Archive, error) {
 			if len(paths) == 1 {
 				return nil, errors.Join(fmt.Errorf("%s: %w", name, err), c.turns.Close())
 			}
-			c.all.leave(name, err)
+			c.all.recordUnloadable(name, err)
 		}
 	}
 	a := &Archive{

@@ -138,7 +138,7 @@ func (c *collector) try(one candidate) {
 		return
 	}
 	if err != nil {
-		c.all.leave(at.name, err)
+		c.all.recordUnloadable(at.name, err)
 	}
 }
 
@@ -163,13 +163,13 @@ func (c *collector) tryArchive(one candidate, at spot) error {
 	return c.enter(parts, at)
 }
 
-// pass records an error of a format. Other programs use names like index.json too, so the error counts as damage only
-// if the tree has blobs.
-func (c *collector) pass(t *tree, at spot, err error) {
+// recordFormatError records an error of a format. Other programs use names like index.json too, so the error counts as
+// damage only if the tree has blobs.
+func (c *collector) recordFormatError(t *tree, at spot, err error) {
 	var other otherError
 	switch {
 	case errors.Is(err, plain.ErrLimit), !errors.As(err, &other) && t.hasBlobs():
-		c.all.leave(at.name, err)
+		c.all.recordUnloadable(at.name, err)
 	case len(c.hints) < flawsNamed:
 		c.hints = append(c.hints, fmt.Sprintf("%.1000s", err.Error()))
 	}

@@ -54,7 +54,7 @@ func (t *tree) docker(c *contents) error {
 				names = []string{i.Config}
 			}
 			for _, name := range names {
-				c.leave(name, err)
+				c.recordUnloadable(name, err)
 			}
 			continue
 		}
@@ -104,7 +104,7 @@ func (i dockerImage) names() (names []string) {
 func (c *contents) call(name string, m bundle.Named) {
 	n, err := parseName(name)
 	if err != nil {
-		c.leave(name, err)
+		c.recordUnloadable(name, err)
 		return
 	}
 	n.Digest, n.MediaType = m.Digest, m.MediaType

@@ -136,7 +136,7 @@ func (t *tree) list(c *contents, all []ocispec.Descriptor) {
 			err = m.Digest.Validate()
 		}
 		if err != nil {
-			c.leave(cmp.Or(nameIn(m), string(m.Digest)), err)
+			c.recordUnloadable(cmp.Or(nameIn(m), string(m.Digest)), err)
 			continue
 		}
 		if kind, is := belongs(m); is {

@@ -67,7 +67,7 @@ func (t *tree) mirrored() (*contents, error) {
 			n.Tag = last
 			text, err := t.read(name)
 			if err != nil {
-				c.leave(repository+":"+last, err)
+				c.recordUnloadable(repository+":"+last, err)
 				continue
 			}
 			n.Digest = digest.FromBytes(text)

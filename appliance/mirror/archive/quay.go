@@ -115,7 +115,7 @@ func readQuay(db string, blobs map[digest.Digest]*file) (*contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.beside(order)
+	c.addReferrers(order)
 	return c, nil
 }
 
@@ -125,9 +125,9 @@ type quayManifest struct {
 	digest     digest.Digest
 }
 
-// beside adds the referrers of the named images, and of the children of named indexes. Referrers have no tags of their
-// own.
-func (c *contents) beside(all []quayManifest) {
+// addReferrers adds the referrers of the named images, and of the children of named indexes. Referrers have no tags of
+// their own.
+func (c *contents) addReferrers(all []quayManifest) {
 	referrers := map[quayManifest][]quayManifest{} // by subject
 	for _, m := range all {
 		if refers := manifest.Stored(c.made[m.digest]); refers.Subject != nil { // invalid manifests are reported later

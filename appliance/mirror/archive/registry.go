@@ -73,7 +73,7 @@ func (t *tree) registryAt(at, top string) *contents {
 			continue
 		}
 		if err := t.follow(name, &n); err != nil {
-			c.leave(strings.TrimSuffix(n.Repository+":"+n.Tag, ":"), err)
+			c.recordUnloadable(strings.TrimSuffix(n.Repository+":"+n.Tag, ":"), err)
 			continue
 		}
 		switch {

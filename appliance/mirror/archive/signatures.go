@@ -50,7 +50,7 @@ func (t *tree) releaseSignatures(c *contents, top string) {
 	for _, name := range slices.Sorted(maps.Keys(releases)) {
 		for _, f := range files[releases[name].Digest] {
 			if err := c.addSignature(releases[name], f); err != nil {
-				c.leave("the GPG signature of "+name, err)
+				c.recordUnloadable("the GPG signature of "+name, err)
 			}
 		}
 	}

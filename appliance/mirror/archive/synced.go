@@ -40,7 +40,7 @@ func (t *tree) synced() (*contents, error) {
 		list := t.files[dir+syncedManifest]
 		delete(t.files, dir+syncedManifest)
 		if err != nil {
-			c.leave(path.Clean(dir), err)
+			c.recordUnloadable(path.Clean(dir), err)
 			continue
 		}
 		c.files[n.Digest] = list

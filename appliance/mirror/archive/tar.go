@@ -137,7 +137,7 @@ func (t *tree) keep(f *file, r *bufio.Reader, head *tar.Header) (err error) {
 		f.kept.packed, err = packingOf(f.name, r)
 	case f.size > documentMax(f.name):
 	case f.size < linkBytesMax || signed(f.name) != "" || len(magic) > 0 && strings.IndexByte("{[", magic[0]) >= 0:
-		if err := t.take(int(f.size), f.name); err != nil {
+		if err := t.chargeMemory(int(f.size), f.name); err != nil {
 			return err
 		}
 		f.kept.text = make([]byte, f.size)

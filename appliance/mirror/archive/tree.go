@@ -96,7 +96,7 @@ func newTree(places *int) *tree {
 func (t *tree) add(f *file) error {
 	if strings.Contains(f.name, registryLayers) && path.Base(f.name) == "link" {
 		t.had[markOf(path.Base(path.Dir(f.name)))] = true
-		return t.take(markBytes, f.name)
+		return t.chargeMemory(markBytes, f.name)
 	}
 	use := useOf(f.name)
 	if use == unknown {
@@ -108,7 +108,7 @@ func (t *tree) add(f *file) error {
 	f.place = *t.places
 	*t.places++
 	t.files[f.name] = f
-	return t.take(len(f.name)+fileBytes, f.name)
+	return t.chargeMemory(len(f.name)+fileBytes, f.name)
 }
 
 // link records that a name links to another one.
@@ -117,11 +117,11 @@ func (t *tree) link(name, to string) error {
 		return nil
 	}
 	t.links[name] = to
-	return t.take(len(name)+len(to)+fileBytes, name)
+	return t.chargeMemory(len(name)+len(to)+fileBytes, name)
 }
 
-// take accounts for the memory that the named file needs. It returns an error if the total exceeds room.
-func (t *tree) take(bytes int, name string) error {
+// chargeMemory accounts for the memory that the named file needs. It returns an error if the total exceeds room.
+func (t *tree) chargeMemory(bytes int, name string) error {
 	if t.taken += bytes; t.taken > t.room {
 		return plain.Limitf("the names and manifests of %d files, up to %.100q, are over the limit of %d MiB: "+
 			"unpack the archive, or load the directories one by one", len(t.files), name, t.room>>20)

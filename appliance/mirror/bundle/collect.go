@@ -55,7 +55,7 @@ func (r Registries) repository(from, name string) remote.Repository {
 // source returns a repository for walks. It repeats requests after temporary failures.
 func (r Registries) source(at remote.Repository) *source.Registry {
 	return &source.Registry{Client: r.Client, Ask: func(ctx context.Context, f func(remote.Repository) error) error {
-		_, err := patiently(ctx, r, at, func() (struct{}, error) { return struct{}{}, f(at) })
+		_, err := withRetries(ctx, r, at, func() (struct{}, error) { return struct{}{}, f(at) })
 		return err
 	}}
 }
@@ -229,7 +229,7 @@ func (c *collector) tags(ctx context.Context, pattern string) ([]string, error) 
 	if !isPattern(pattern) {
 		return []string{pattern}, nil
 	}
-	all, err := patiently(ctx, c.from, c.at, func() ([]string, error) { return c.source.Tags(ctx, c.at) })
+	all, err := withRetries(ctx, c.from, c.at, func() ([]string, error) { return c.source.Tags(ctx, c.at) })
 	if len(all) > 0 && errors.Is(err, remote.ErrStale) {
 		c.lacking = append(c.lacking, fmt.Sprintf("new tags of %s: %v", c.Name, remote.ErrStale))
 	} else if err != nil {
@@ -256,7 +256,9 @@ func missing(err error) bool {
 
 // tagged collects the image of a tag. gone means that the tag is absent; some registries list those of deleted images.
 func (c *collector) tagged(ctx context.Context, tag string) (gone bool, err error) {
-	d, err := patiently(ctx, c.from, c.at, func() (digest.Digest, error) { return c.from.Client.Current(ctx, c.at, tag) })
+	d, err := withRetries(ctx, c.from, c.at, func() (digest.Digest, error) {
+		return c.from.Client.Current(ctx, c.at, tag)
+	})
 	if d != "" && errors.Is(err, remote.ErrStale) {
 		c.lacking = append(c.lacking, fmt.Sprintf("changes of %s:%s: %v", c.Name, tag, remote.ErrStale))
 	} else if err != nil {
@@ -361,7 +363,7 @@ func (f *found) addGraph(root Manifest, g graph.Graph) {
 
 // lacks returns a message if the image runs on none of the requested platforms, and "" otherwise.
 func (c *collector) lacks(ctx context.Context, m Manifest, payload []byte) (string, error) {
-	images, err := patiently(ctx, c.from, c.at, func() ([]ocispec.Descriptor, error) {
+	images, err := withRetries(ctx, c.from, c.at, func() ([]ocispec.Descriptor, error) {
 		return c.from.Client.Listed(ctx, c.at, payload)
 	})
 	return lacking(m.name(c.Name), images, c.platforms), err

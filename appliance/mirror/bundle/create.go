@@ -103,10 +103,10 @@ func (c Creator) Create(ctx context.Context, dir string, q Request) (Index, erro
 	if c.Planned != nil {
 		c.Planned(s.Summary, w.total())
 	}
-	if err := w.room(); err != nil {
+	if err := w.checkFreeSpace(); err != nil {
 		return Index{}, err
 	}
-	if err := w.rest(ctx); err != nil {
+	if err := w.writeRemainder(ctx); err != nil {
 		return Index{}, err
 	}
 	if err := s.withoutLost(dir); err != nil {

@@ -127,8 +127,8 @@ func (o *loading) needing(d digest.Digest) (shelves []*shelf) {
 	return shelves
 }
 
-// spoil marks the manifests that wait for the blob d as damaged, because the blob cannot be loaded.
-func (o *loading) spoil(ctx context.Context, d digest.Digest, why string) error {
+// markDependentsDamaged marks the manifests that wait for the blob d as damaged, because the blob cannot be loaded.
+func (o *loading) markDependentsDamaged(ctx context.Context, d digest.Digest, why string) error {
 	for _, s := range o.wanted[d] {
 		o.mu.Lock()
 		for _, w := range s.waiting[d] {
@@ -136,7 +136,7 @@ func (o *loading) spoil(ctx context.Context, d digest.Digest, why string) error 
 		}
 		delete(s.waiting, d)
 		o.mu.Unlock()
-		if err := o.settle(ctx, s, "", kept); err != nil {
+		if err := o.pushReadyManifests(ctx, s, "", kept); err != nil {
 			return err
 		}
 	}
@@ -148,7 +148,7 @@ func (o *loading) place(ctx context.Context, s *shelf, w *waiting) error {
 	lacks := ""
 	if w.why == "" && len(w.lists) > 0 {
 		var err error
-		if lacks, err = o.judge(ctx, s, w); err != nil {
+		if lacks, err = o.checkChildren(ctx, s, w); err != nil {
 			return err
 		}
 	}
@@ -177,9 +177,9 @@ func (o *loading) place(ctx context.Context, s *shelf, w *waiting) error {
 	return nil
 }
 
-// judge checks the children of an index. It returns a message that names the damaged children, or "". If no image is
-// left, it marks the index itself as damaged. The caller must hold mu.
-func (o *loading) judge(ctx context.Context, s *shelf, w *waiting) (lacks string, err error) {
+// checkChildren checks the children of an index. It returns a message that names the damaged children, or "". If no
+// image is left, it marks the index itself as damaged. The caller must hold mu.
+func (o *loading) checkChildren(ctx context.Context, s *shelf, w *waiting) (lacks string, err error) {
 	var bad []string
 	some := false
 	for _, d := range w.lists {
@@ -227,7 +227,7 @@ func (o *loading) base(ctx context.Context) error {
 		return err
 	}
 	for _, d := range missing {
-		if err := o.spoil(ctx, d, o.whyMissing(d)); err != nil {
+		if err := o.markDependentsDamaged(ctx, d, o.whyMissing(d)); err != nil {
 			return err
 		}
 	}

@@ -124,7 +124,7 @@ func (o *loading) compare(ctx context.Context, c *Comparison, repository string,
 	for i, name := range m.names(repository) {
 		var was digest.Digest
 		if len(m.Tags) > 0 {
-			was, err = o.To.names(ctx, repository, m.Tags[i])
+			was, err = o.To.resolveTag(ctx, repository, m.Tags[i])
 		} else if there, asked := o.To.has(ctx, repository, m.Digest); there || asked != nil {
 			was, err = m.Digest, asked
 		}

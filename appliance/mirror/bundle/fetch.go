@@ -61,7 +61,7 @@ func (w *writer) manifest(ctx context.Context, d digest.Digest) (payload []byte,
 	for _, r := range w.state.Index.Repositories {
 		if r.has(d) {
 			from := w.from.repository(r.From, r.Name)
-			return patiently(ctx, w.from, from, func() ([]byte, error) {
+			return withRetries(ctx, w.from, from, func() ([]byte, error) {
 				_, payload, err := w.from.Client.Manifest(ctx, from, d)
 				return payload, err
 			})
@@ -81,17 +81,17 @@ func (r Registries) stream(
 	ctx context.Context, from remote.Repository, d digest.Digest, size, at int64, into func([]byte) error,
 ) error {
 	buf := make([]byte, copyBytes)
-	p := r.patience(from)
+	p := r.newRetryPolicy(from)
 	for at < size {
 		n, err := r.streamSome(ctx, from, d, size, at, into, buf)
 		if err == nil {
 			return nil
 		}
 		if at += n; n > 0 {
-			p = r.patience(from)
+			p = r.newRetryPolicy(from)
 		}
 		ended := n > 0 && errors.Is(err, io.ErrUnexpectedEOF) // perhaps without a length, so that nothing has broken
-		if errors.As(err, new(errOurs)) || !ended && !p.again(ctx, err) {
+		if errors.As(err, new(errOurs)) || !ended && !p.waitToRetry(ctx, err) {
 			return fmt.Errorf("fetch %s: %w", d, cmp.Or(ctx.Err(), err))
 		}
 	}

@@ -33,7 +33,7 @@ func (r Registries) Files(
 	from := r.repository(ref.from, ref.name)
 	d := ref.digest
 	if d == "" {
-		d, err = patiently(ctx, r, from, func() (digest.Digest, error) { return r.Client.Resolve(ctx, from, ref.tag) })
+		d, err = withRetries(ctx, r, from, func() (digest.Digest, error) { return r.Client.Resolve(ctx, from, ref.tag) })
 		if err != nil {
 			return err
 		}
@@ -59,7 +59,7 @@ func (r Registries) layers(
 	ctx context.Context, from remote.Repository, d digest.Digest, platforms []Platform,
 ) ([]ocispec.Descriptor, error) {
 	for range depthMax {
-		payload, err := patiently(ctx, r, from, func() (payload []byte, err error) {
+		payload, err := withRetries(ctx, r, from, func() (payload []byte, err error) {
 			_, payload, err = r.Client.Manifest(ctx, from, d)
 			return payload, err
 		})

@@ -55,7 +55,7 @@ func (t Target) Have(ctx context.Context) (h Have, err error) {
 			return h, err
 		}
 		for _, tag := range tags {
-			d, err := t.names(ctx, r, tag)
+			d, err := t.resolveTag(ctx, r, tag)
 			if err == nil && d != "" { // d is "" if the tag has been deleted meanwhile
 				err = s.manifest(ctx, r, d, 0)
 			}

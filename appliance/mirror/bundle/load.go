@@ -149,14 +149,14 @@ func (o *loading) plan(ctx context.Context) error {
 			}
 		}
 		for _, m := range signedFirst(all) {
-			o.shelve(s, m)
+			o.queueManifest(s, m)
 		}
 	}
 	return nil
 }
 
-// shelve queues a manifest, and records the blobs for which it waits.
-func (o *loading) shelve(s *shelf, m arriving) {
+// queueManifest queues a manifest, and records the blobs for which it waits.
+func (o *loading) queueManifest(s *shelf, m arriving) {
 	w := &waiting{Manifest: m.Manifest, lists: m.manifests, blobs: m.blobs}
 	w.push = len(m.Optional) > 0 // an earlier push without these blobs does not keep them
 	if m.attached {
@@ -190,7 +190,7 @@ func (o *loading) run(ctx context.Context) error {
 		return err
 	}
 	for _, s := range o.shelves { // push the manifests that did not wait for any blob
-		if err := o.settle(ctx, s, "", kept); err != nil {
+		if err := o.pushReadyManifests(ctx, s, "", kept); err != nil {
 			return err
 		}
 	}
@@ -208,13 +208,13 @@ func (o *loading) blob(ctx context.Context, b Blob) error {
 		if err == nil && i == 0 {
 			err = o.send(ctx, s, b, is != absent)
 			if why := flaw(ctx, err); why != "" {
-				return o.spoil(ctx, b.Digest, why)
+				return o.markDependentsDamaged(ctx, b.Digest, why)
 			}
 		} else if err == nil && is == absent {
 			err = o.link(ctx, s, shelves[0], b.Digest)
 		}
 		if err == nil {
-			err = o.settle(ctx, s, b.Digest, is)
+			err = o.pushReadyManifests(ctx, s, b.Digest, is)
 		}
 		if err != nil {
 			return err
@@ -237,7 +237,7 @@ func (o *loading) send(ctx context.Context, s *shelf, b Blob, there bool) error 
 	taken := false
 	if !there {
 		var err error
-		if there, taken, err = o.spare(ctx, s, b, count); err != nil {
+		if there, taken, err = o.trySkipUpload(ctx, s, b, count); err != nil {
 			return err
 		}
 	}
@@ -276,9 +276,9 @@ func (o *loading) open(b Blob, at int64, count *tally) (io.ReadCloser, error) {
 	return counted{body, count}, nil
 }
 
-// spare tries to avoid sending a blob to a local registry. It returns there if the blob could be mounted from another
-// repository, and taken if the registry has read the blob from the disk itself.
-func (o *loading) spare(ctx context.Context, s *shelf, b Blob, count *tally) (there, taken bool, err error) {
+// trySkipUpload tries to avoid sending a blob to a local registry. It returns there if the blob could be mounted from
+// another repository, and taken if the registry has read the blob from the disk itself.
+func (o *loading) trySkipUpload(ctx context.Context, s *shelf, b Blob, count *tally) (there, taken bool, err error) {
 	files, is := o.from.(Filer)
 	if !is || !o.To.Local {
 		return false, false, nil
@@ -287,14 +287,14 @@ func (o *loading) spare(ctx context.Context, s *shelf, b Blob, count *tally) (th
 		return there, false, err
 	}
 	taken, err = o.To.take(ctx, s.name, b, files.Sections(b), count)
-	if wrongBytes(err) && o.sound(ctx, b) { // the registry sees other files, or a power cut damaged its upload
+	if wrongBytes(err) && o.matchesDigest(ctx, b) { // the registry sees other files, or a power cut damaged its upload
 		return false, false, nil
 	}
 	return false, taken, o.blame(b, count, err)
 }
 
-// sound reads a blob from the source, and reports whether it matches its digest.
-func (o *loading) sound(ctx context.Context, b Blob) bool {
+// matchesDigest reads a blob from the source, and reports whether it matches its digest.
+func (o *loading) matchesDigest(ctx context.Context, b Blob) bool {
 	body, err := o.from.Open(b)
 	if err != nil {
 		return false
@@ -341,9 +341,9 @@ func (c counted) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// settle records that a repository has the blob d, which may be "". Then it pushes the manifests at the front of the
-// queue that wait for no more blobs.
-func (o *loading) settle(ctx context.Context, s *shelf, d digest.Digest, was presence) error {
+// pushReadyManifests records that a repository has the blob d, which may be "". Then it pushes the manifests at the
+// front of the queue that wait for no more blobs.
+func (o *loading) pushReadyManifests(ctx context.Context, s *shelf, d digest.Digest, was presence) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	s.arrived(d, was)
@@ -370,7 +370,7 @@ func (s *shelf) arrived(d digest.Digest, was presence) {
 // reports them as kept. The caller must hold mu.
 func (o *loading) tagsToSet(ctx context.Context, repository string, m Manifest) (tags []string, err error) {
 	for _, tag := range m.Tags {
-		named, err := o.To.names(ctx, repository, tag)
+		named, err := o.To.resolveTag(ctx, repository, tag)
 		if err != nil {
 			return nil, err
 		}

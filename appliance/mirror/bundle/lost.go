@@ -39,8 +39,8 @@ func (x *Index) several() bool {
 	return images > 1
 }
 
-// rest writes the rest of the archive. It leaves out lost blobs, and records them in the state.
-func (w *writer) rest(ctx context.Context) error {
+// writeRemainder writes the rest of the archive. It leaves out lost blobs, and records them in the state.
+func (w *writer) writeRemainder(ctx context.Context) error {
 	for {
 		err := w.write(ctx, len(w.entries))
 		var lost *lostError
@@ -70,7 +70,7 @@ func (w *writer) leaveOut(lost *lostError) (err error) {
 	if w.entries, err = archive(x); err != nil {
 		return err
 	}
-	return w.cut(begin)
+	return w.truncate(begin)
 }
 
 // withoutLost removes the images that need a lost blob from the index, and adds them to Lacking. An index of several

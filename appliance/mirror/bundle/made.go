@@ -154,7 +154,7 @@ func (r Registries) Manifest(ctx context.Context, image string) (ocispec.Descrip
 	}
 	at, d := r.repository(ref.from, ref.name), ref.digest
 	if d == "" {
-		d, err = patiently(ctx, r, at, func() (digest.Digest, error) { return r.Client.Resolve(ctx, at, ref.tag) })
+		d, err = withRetries(ctx, r, at, func() (digest.Digest, error) { return r.Client.Resolve(ctx, at, ref.tag) })
 		if err != nil {
 			return ocispec.Descriptor{}, nil, err
 		}

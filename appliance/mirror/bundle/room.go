@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// room returns an error if the disk is too small for the rest of the archive, so that Create fails now and not hours
-// later.
-func (w *writer) room() error {
+// checkFreeSpace returns an error if the disk is too small for the rest of the archive, so that Create fails now and
+// not hours later.
+func (w *writer) checkFreeSpace() error {
 	var disk unix.Statfs_t
 	if unix.Statfs(w.dir, &disk) != nil || disk.Blocks == 0 {
 		return nil // the free space is unknown; a write fails if the disk is full

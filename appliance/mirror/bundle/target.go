@@ -88,8 +88,8 @@ func (t Target) look(ctx context.Context, repository, what string, d digest.Dige
 	return false, nil, refusal(fmt.Sprintf("ask %s for %s", repository, d), answer)
 }
 
-// names returns the digest to which a tag points, or "" if the tag does not exist.
-func (t Target) names(ctx context.Context, repository, tag string) (digest.Digest, error) {
+// resolveTag returns the digest to which a tag points, or "" if the tag does not exist.
+func (t Target) resolveTag(ctx context.Context, repository, tag string) (digest.Digest, error) {
 	answer, err := t.do(ctx, http.MethodHead, repository, "manifests/"+tag, nil, 0, nil)
 	if err != nil {
 		return "", err

@@ -79,7 +79,7 @@ func (w *writer) write(ctx context.Context, n int) error {
 			return &lostError{d.entry.digest, err}
 		}
 		before = d.entry
-		if err := w.cut(d.entry.at); err != nil {
+		if err := w.truncate(d.entry.at); err != nil {
 			return err
 		}
 	}
@@ -143,7 +143,7 @@ func (w *writer) entry(ctx context.Context, e *entry) error {
 	buf := make([]byte, copyBytes)
 	for w.at < min(end, w.known) {
 		p := buf[:min(int64(len(buf)), end-w.at)]
-		n, err := w.again(p)
+		n, err := w.readWritten(p)
 		if err != nil {
 			return err
 		}
@@ -167,7 +167,7 @@ func (w *writer) fixed(e *entry, text []byte) error {
 			return w.add(text)
 		}
 		p := make([]byte, len(text))
-		n, err := w.again(p)
+		n, err := w.readWritten(p)
 		if err != nil {
 			return err
 		}
@@ -179,9 +179,9 @@ func (w *writer) fixed(e *entry, text []byte) error {
 	return nil
 }
 
-// again reads bytes that are already on disk into p, and advances past them. It stops at the end of the complete parts,
-// or at known.
-func (w *writer) again(p []byte) (int, error) {
+// readWritten reads bytes that are already on disk into p, and advances past them. It stops at the end of the complete
+// parts, or at known.
+func (w *writer) readWritten(p []byte) (int, error) {
 	limit := w.known
 	if w.at < w.start {
 		limit = w.start
@@ -190,7 +190,7 @@ func (w *writer) again(p []byte) (int, error) {
 	if err := readArchive(w.dir, w.state.Index.PartSize, p, w.at); err != nil {
 		return 0, err
 	}
-	return len(p), w.passed(p)
+	return len(p), w.advance(p)
 }
 
 // add appends to the archive.
@@ -201,7 +201,7 @@ func (w *writer) add(p []byte) error {
 			return w.full(fmt.Errorf("write bundle: %w", err))
 		}
 		w.known = w.at + n
-		if err := w.passed(p[:n]); err != nil {
+		if err := w.advance(p[:n]); err != nil {
 			return err
 		}
 		p = p[n:]
@@ -209,8 +209,8 @@ func (w *writer) add(p []byte) error {
 	return nil
 }
 
-// passed advances past the bytes p. At the end of a part, it completes the part and opens the next.
-func (w *writer) passed(p []byte) error {
+// advance advances past the bytes p. At the end of a part, it completes the part and opens the next.
+func (w *writer) advance(p []byte) error {
 	if w.at >= w.start {
 		_, _ = w.sum.Write(p) // never fails
 	}
@@ -242,8 +242,8 @@ func (w *writer) endPart() error {
 	return w.state.save(w.dir)
 }
 
-// cut truncates the archive at the offset at, and saves the state.
-func (w *writer) cut(at int64) error {
+// truncate truncates the archive at the offset at, and saves the state.
+func (w *writer) truncate(at int64) error {
 	x := &w.state.Index
 	first := int(at / x.PartSize)
 	for i := first; ; i++ {

@@ -79,12 +79,12 @@ func (c *Cache) Download(
 	if err = errors.Join(err, f.Close()); err != nil {
 		return blame(rb.Origin, err)
 	}
-	return c.kept(ctx, repo, d)
+	return c.waitUntilStored(ctx, repo, d)
 }
 
-// kept waits until the metadata records a downloaded blob as stored. It fails if the disk had no room: then a client
-// could read the blob, but nothing was stored.
-func (c *Cache) kept(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
+// waitUntilStored waits until the metadata records a downloaded blob as stored. It fails if the disk had no room: then
+// a client could read the blob, but nothing was stored.
+func (c *Cache) waitUntilStored(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
 	ctx, cancel := context.WithTimeout(ctx, keptMax)
 	defer cancel()
 	for {

@@ -22,7 +22,7 @@ const thinMax = 2_000_000
 func (c *Cache) delta(ctx context.Context, rb meta.RemoteBlob, urgency int) (replicate.Delta, error) {
 	names := c.mirrors.all(ctx).Of(rb.Origin.Name, false)
 	at := slices.IndexFunc(names, func(name string) bool {
-		return c.Client.MayHaveDeltas(name, delta.Format) && c.Links.thin(hostOf(name))
+		return c.Client.MayHaveDeltas(name, delta.Format) && c.Links.bandwidthScarce(hostOf(name))
 	})
 	if at < 0 {
 		return nil, nil
@@ -58,14 +58,14 @@ func (c *Cache) near(_ context.Context, d digest.Digest) bool {
 		return false
 	}
 	return slices.ContainsFunc(c.Meta.Nodes(), func(n meta.Node) bool {
-		usable := n.ID == c.Nodes.Self() || c.Nodes.Reachable(n.ID) && !c.apart(replicate.Place{Zone: n.Zone})
+		usable := n.ID == c.Nodes.Self() || c.Nodes.Reachable(n.ID) && !c.unfitToFetch(replicate.Place{Zone: n.Zone})
 		return usable && slices.Contains(copies[0].Holders, n.ID)
 	}) || c.Nodes.SingleNode() && len(copies[0].Holders) > 0
 }
 
-// thin reports whether bytes from a registry are scarce. They are, unless the link is known to be fast and has no
-// budget. A delta on a fast link costs seconds, but a whole layer on a slow link costs a quarter of an hour.
-func (l *Links) thin(host string) bool {
+// bandwidthScarce reports whether bytes from a registry are scarce. They are, unless the link is known to be fast and
+// has no budget. A delta on a fast link costs seconds, but a whole layer on a slow link costs a quarter of an hour.
+func (l *Links) bandwidthScarce(host string) bool {
 	link, zone := l.measure(host).State(), l.cfg.Inbound.State()
 	limited := func(s remote.State) bool { return s.Monthly > 0 || s.Rate > 0 && s.Rate <= thinMax }
 	return limited(link) || limited(zone) || link.Speed <= thinMax

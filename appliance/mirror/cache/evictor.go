@@ -71,7 +71,7 @@ func (v *Evictor) loop(ctx context.Context) error {
 	for pause := evictLook; wait.For(ctx, pause); {
 		pause = evictLook
 		if v.cfg.Objects.Effective().Upstreams.Len() == 0 || v.cfg.Bucket {
-			v.short(nil)
+			v.recordShortage(nil)
 			continue
 		}
 		if !begun { // ignore the error for now: if a disk needs room, evict fails with it, and the status shows it
@@ -86,7 +86,7 @@ func (v *Evictor) loop(ctx context.Context) error {
 			}
 		}
 		if ctx.Err() == nil {
-			v.short(err)
+			v.recordShortage(err)
 		}
 	}
 	return nil
@@ -113,8 +113,8 @@ func (v *Evictor) overfullNodes() map[meta.NodeID]peer.Excess {
 	return all
 }
 
-// short records why a disk is still too full. nil clears the reason.
-func (v *Evictor) short(err error) {
+// recordShortage records why a disk is still too full. nil clears the reason.
+func (v *Evictor) recordShortage(err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.done.Error = ""; err != nil {

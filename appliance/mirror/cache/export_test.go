@@ -13,7 +13,7 @@ func (c *Cache) UseTransport(rt http.RoundTripper) (err error) {
 }
 
 // Thin reports whether layers from a registry are worth deltas.
-func (l *Links) Thin(host string) bool { return l.thin(host) }
+func (l *Links) Thin(host string) bool { return l.bandwidthScarce(host) }
 
 // Measure returns the link that measures the speed of a registry.
 func (l *Links) Measure(host string) *remote.Link { return l.measure(host) }

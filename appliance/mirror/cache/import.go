@@ -148,7 +148,7 @@ func (c *Cache) ImportWanted(ctx context.Context, w Wanted, all ...meta.Origin) 
 	first := meta.ErrNotFound
 	for _, at := range all {
 		err := c.Ask(ctx, at, func(r remote.Repository) error {
-			switch from := c.here(r.Name); from {
+			switch from := c.localRepository(r.Name); from {
 			case "":
 			case w.Repo: // the origin is this repository, which lacks the manifest
 				return meta.ErrNotFound
@@ -167,7 +167,7 @@ func (c *Cache) ImportWanted(ctx context.Context, w Wanted, all ...meta.Origin) 
 				Actor: w.by(), Again: w.Again, Limited: w.Limited,
 			})
 		})
-		if !elsewhere(err) && !trust.Refused(err) {
+		if !worthTryingNext(err) && !trust.Refused(err) {
 			return err
 		}
 		if errors.Is(first, meta.ErrNotFound) {

@@ -79,7 +79,7 @@ func (c *Cache) Refresh(r *http.Request, repo meta.RepoName, tag meta.Tag) (age 
 	now, err := lookOnce(ctx, c.lookups, key, missing == nil, func(ctx context.Context) lookup {
 		now, _ := c.lookups.last.Get(key) // the lookup for another client may have just ended
 		if !time.Now().Before(now.next) {
-			now = c.look(ctx, of, repo, tag, now)
+			now = c.refreshTag(ctx, of, repo, tag, now)
 			c.lookups.last.Add(key, now)
 		}
 		return now
@@ -93,8 +93,8 @@ func (c *Cache) Refresh(r *http.Request, repo meta.RepoName, tag meta.Tag) (age 
 	return now.age(), now.err
 }
 
-// lookOnce calls look, which asks an upstream, once for all concurrent callers with the same key. If here is true, this
-// registry has an older answer to serve; then lookOnce returns errSlow after staleAfter, and look goes on.
+// lookOnce calls refreshTag, which asks an upstream, once for all concurrent callers with the same key. If here is
+// true, this registry has an older answer to serve; then lookOnce returns errSlow after staleAfter, and look goes on.
 func lookOnce[T any](
 	ctx context.Context, l *lookups, key string, here bool, look func(context.Context) T,
 ) (now T, err error) {
@@ -141,8 +141,8 @@ func (l lookup) age() time.Duration {
 	return time.Since(l.known)
 }
 
-// look updates a tag to the image that it names in the upstream, and returns the result for lookups.last.
-func (c *Cache) look(ctx context.Context, of cachedRepo, repo meta.RepoName, tag meta.Tag, last lookup) lookup {
+// refreshTag updates a tag to the image that it names in the upstream, and returns the result for lookups.last.
+func (c *Cache) refreshTag(ctx context.Context, of cachedRepo, repo meta.RepoName, tag meta.Tag, last lookup) lookup {
 	err := c.follows(ctx, of, repo, tag)
 	if err != nil {
 		c.Log.DebugContext(ctx, "cached tag not refreshed", "repo", repo, "tag", tag, "err", err)

@@ -56,7 +56,7 @@ func (m *mirrors) ofCluster(ctx context.Context) resource.Mirrors {
 // Ask calls f with the mirrors of an origin and with the origin itself, until f succeeds. If a registry is temporarily
 // unable to answer, Ask repeats the calls for some seconds. If all calls fail, it returns the first error.
 func (c *Cache) Ask(ctx context.Context, at meta.Origin, f func(remote.Repository) error) error {
-	return c.insist(ctx, at, c.mirrors.all(ctx).Of(at.Name, false), remote.ShortFailure, f)
+	return c.askWithRetries(ctx, at, c.mirrors.all(ctx).Of(at.Name, false), remote.ShortFailure, f)
 }
 
 // AskNames is like [Cache.Ask], for tags and lists. It uses only mirrors that are up to date for tags.
@@ -71,11 +71,12 @@ func (c *Cache) askNames(ctx context.Context, at meta.Origin, here bool, f func(
 	if here {
 		most = 0
 	}
-	return c.insist(ctx, at, c.mirrors.all(ctx).Of(at.Name, true), most, f)
+	return c.askWithRetries(ctx, at, c.mirrors.all(ctx).Of(at.Name, true), most, f)
 }
 
-// insist calls askEach again while one of the registries has a temporary failure that has not lasted longer than most.
-func (c *Cache) insist(
+// askWithRetries calls askEach again while one of the registries has a temporary failure that has not lasted longer
+// than most.
+func (c *Cache) askWithRetries(
 	ctx context.Context, at meta.Origin, names []string, most time.Duration, f func(remote.Repository) error,
 ) error {
 	var retry remote.Retry
@@ -89,7 +90,7 @@ func (c *Cache) insist(
 			return err
 		})
 		again := func(why error) bool { return retry.Again(ctx, why, most) }
-		if !elsewhere(err) || !slices.ContainsFunc(temporary, again) {
+		if !worthTryingNext(err) || !slices.ContainsFunc(temporary, again) {
 			return err
 		}
 	}
@@ -105,7 +106,7 @@ func (c *Cache) askEach(
 	first := remote.ErrOurs
 	for _, name := range names {
 		err := f(c.repository(ctx, meta.Origin{Name: name, Insecure: at.Insecure, Via: at.Via}))
-		if !elsewhere(err) {
+		if !worthTryingNext(err) {
 			return err
 		}
 		if errors.Is(first, remote.ErrOurs) || errors.Is(first, meta.ErrNotFound) || remote.Absent(first) && busy(err) {
@@ -122,8 +123,8 @@ func busy(err error) bool {
 	return errors.As(err, &said) && said.Status != 0 && remote.Temporary(err)
 }
 
-// elsewhere reports whether another registry may succeed after one has failed with err.
-func elsewhere(err error) bool {
+// worthTryingNext reports whether another registry may succeed after one has failed with err.
+func worthTryingNext(err error) bool {
 	var said *remote.Error
 	return errors.As(err, &said) || errors.Is(err, meta.ErrNotFound)
 }
@@ -133,8 +134,8 @@ func sameRepository(a, b meta.Origin) bool {
 	return a.Name == b.Name || naming.Name(a.Name) == naming.Name(b.Name)
 }
 
-// here returns the local repository that a name with a host means, or "" if it belongs to another registry.
-func (c *Cache) here(name string) meta.RepoName {
+// localRepository returns the local repository that a name with a host means, or "" if it belongs to another registry.
+func (c *Cache) localRepository(name string) meta.RepoName {
 	if host, path, _ := strings.Cut(name, "/"); c.Objects.Ours(host) {
 		return meta.RepoName(path)
 	}
@@ -151,7 +152,7 @@ func (c *Cache) copyLocalAs(ctx context.Context, w Wanted, r remote.Repository, 
 			return err
 		}
 		req.RemoteAddr = "image stream " + string(w.Repo)
-		login.Show(req)
+		login.SetAuthHeader(req)
 		who, err := c.Authenticate(req)
 		nobody := login == (remote.Login{}) && errors.Is(err, auth.ErrNoCredentials)
 		// The request without a login is anonymous. It must not have the rights of the client that caused the import.

@@ -69,7 +69,7 @@ func (c *Cache) fetcher(repo meta.RepoName) meta.NodeID {
 			places = append(places, replicate.Place{ID: n.ID, Host: n.Name, Zone: n.Zone, Capacity: n.Capacity})
 		}
 	}
-	if near := slices.DeleteFunc(slices.Clone(places), c.apart); len(near) > 0 {
+	if near := slices.DeleteFunc(slices.Clone(places), c.unfitToFetch); len(near) > 0 {
 		places = near
 	}
 	wanted := replicate.Wanted(digest.FromString(key), 0, places, replicate.Policy{Copies: 1})
@@ -79,10 +79,10 @@ func (c *Cache) fetcher(repo meta.RepoName) meta.NodeID {
 	return wanted[0]
 }
 
-// apart reports whether the node at p should not fetch from upstreams for this node. A node behind a limited link
-// fetches for its own zone alone. Otherwise blobs would cross that link twice: for the client that reads them, and as a
-// copy.
-func (c *Cache) apart(p replicate.Place) bool {
+// unfitToFetch reports whether the node at p should not fetch from upstreams for this node. A node behind a limited
+// link fetches for its own zone alone. Otherwise blobs would cross that link twice: for the client that reads them, and
+// as a copy.
+func (c *Cache) unfitToFetch(p replicate.Place) bool {
 	if own := c.Zones.OwnZone(); c.Objects.ZoneLink(own) != nil {
 		return p.Zone != own
 	}

@@ -101,7 +101,7 @@ func (c *Cache) placesOf(host, path string) (all places) {
 		all.add(cache.Name + "/" + path)
 	}
 	c.addBelow(&all, host, path) // the cache may have another name
-	if first, _, below := strings.Cut(path, "/"); !below || c.inhabited(first) {
+	if first, _, below := strings.Cut(path, "/"); !below || c.hasRepositories(first) {
 		all.add(path)
 	}
 	return all
@@ -110,7 +110,7 @@ func (c *Cache) placesOf(host, path string) (all places) {
 // addBelow adds the repositories in which imports and bundles put the images of a registry.
 func (c *Cache) addBelow(all *places, host, path string) {
 	for _, name := range remote.Places(host) {
-		if c.inhabited(name) {
+		if c.hasRepositories(name) {
 			all.add(name + "/" + path)
 		}
 	}
@@ -148,9 +148,9 @@ func (c *Cache) cacheOf(host string) (cache resource.Upstream, is bool) {
 	return all.Get(naming.Host(host))
 }
 
-// inhabited reports whether there is a repository below namespace. If there is none, a request for an image there gets
-// 404 at once. Otherwise the client would be asked for a login, and might send one that is for another registry.
-func (c *Cache) inhabited(namespace string) bool {
+// hasRepositories reports whether there is a repository below namespace. If there is none, a request for an image there
+// gets 404 at once. Otherwise the client would be asked for a login, and might send one that is for another registry.
+func (c *Cache) hasRepositories(namespace string) bool {
 	found, _, err := c.Meta.Repositories(namespace+"/", 1)
 	return err != nil || len(found) > 0 && strings.HasPrefix(string(found[0]), namespace+"/")
 }

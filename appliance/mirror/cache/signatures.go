@@ -70,7 +70,7 @@ func (c *Cache) signatures(
 	err = c.Ask(ctx, i.Origin, func(r remote.Repository) error {
 		search := admission.Search{
 			Source: c.graphOf(r, i.Repo), Enough: enough,
-			Blob: func(b ocispec.Descriptor) ([]byte, error) { return c.small(ctx, r, b) },
+			Blob: func(b ocispec.Descriptor) ([]byte, error) { return c.readSmallBlob(ctx, r, b) },
 		}
 		found, err := search.Run(ctx, image.Digest)
 		if len(found) > 0 {
@@ -163,8 +163,8 @@ func (c *Cache) stored(i meta.Import) bool {
 	return err == nil && now.Digest == i.Digest
 }
 
-// small reads a blob into memory. The caller must have checked its size.
-func (c *Cache) small(ctx context.Context, r remote.Repository, b ocispec.Descriptor) ([]byte, error) {
+// readSmallBlob reads a blob into memory. The caller must have checked its size.
+func (c *Cache) readSmallBlob(ctx context.Context, r remote.Repository, b ocispec.Descriptor) ([]byte, error) {
 	body, _, err := c.Client.Blob(ctx, r, b.Digest, 0, -1)
 	if remote.Absent(err) {
 		return nil, nil // this signature is not valid, but another one may be

@@ -121,7 +121,7 @@ func unrendered(annotations map[string]string, images []string) (notes []string)
 		rendered[n.repository] = true
 	}
 	for _, l := range listed {
-		if n, err := parseName(full(l.Image)); err == nil && !rendered[n.repository] {
+		if n, err := parseName(qualifiedName(l.Image)); err == nil && !rendered[n.repository] {
 			notes = append(notes, fmt.Sprintf("%.300s, which only Chart.yaml lists; if you need it, name it in "+
 				"additionalImages", l.Image))
 		}

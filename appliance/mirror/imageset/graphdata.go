@@ -39,8 +39,8 @@ func isURL(source string) bool {
 	return strings.Contains(source, "://") && !strings.HasPrefix(source, "docker://")
 }
 
-// beside returns the address of another route of an update service.
-func beside(graph *url.URL, route string) *url.URL {
+// siblingURL returns the address of another route of an update service.
+func siblingURL(graph *url.URL, route string) *url.URL {
 	at := *graph
 	dir := strings.TrimSuffix(path.Dir(path.Clean("/"+at.Path)), "/v1")
 	at.Path, at.RawPath = path.Join("/", dir, route), ""
@@ -77,8 +77,8 @@ func (u *supplier) loadData(ctx context.Context) (err error) {
 		if at, err = parseService(from); err != nil {
 			return fmt.Errorf("the graph data: update service: %w", err)
 		}
-		at = beside(at, "graph-data")
-		from = public(at).String()
+		at = siblingURL(at, "graph-data")
+		from = redactURL(at).String()
 		u.archive, _, err = u.get(ctx, at, "*/*", payload.GraphDataBytesMax)
 	case absent == nil && info.IsDir():
 		u.data, err = release.ReadDataDir(os.DirFS(from))
@@ -181,7 +181,7 @@ func before(a, b string) bool { return semver.Compare("v"+a, "v"+b) < 0 }
 // node reads the facts of a release from its image. It returns nil if the vendor has no such image, because a channel
 // also lists versions that were built only for other architectures.
 func (u *supplier) node(ctx context.Context, version, architecture string) (*release.Node, error) {
-	image := fmt.Sprintf("%s:%s-%s", releaseRepository, version, machine(architecture))
+	image := fmt.Sprintf("%s:%s-%s", releaseRepository, version, releaseArchitecture(architecture))
 	if n, known := u.nodes[image]; known {
 		return n, nil
 	}

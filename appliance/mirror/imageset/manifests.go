@@ -166,7 +166,7 @@ func (m *manifests) followPaths(o map[string]any) {
 		}
 		for text := range strings.FieldsSeq(out.String()) {
 			if hasVersion(text) {
-				m.images, m.paths[i].found = append(m.images, full(text)), true
+				m.images, m.paths[i].found = append(m.images, qualifiedName(text)), true
 			}
 		}
 	}
@@ -222,7 +222,7 @@ func (m *manifests) mapping(key string, v map[string]any) error {
 		}
 		return fmt.Errorf("%.300q is not the name of an image", image)
 	}
-	m.images = append(m.images, full(image))
+	m.images = append(m.images, qualifiedName(image))
 	return nil
 }
 
@@ -248,7 +248,7 @@ func (m *manifests) mention(key, value string) {
 		return
 	}
 	if hasVersion(value) {
-		m.images = append(m.images, full(value))
+		m.images = append(m.images, qualifiedName(value))
 	} else if _, err := reference.Parse(value); err == nil && key == "image" && strings.Contains(value, "/") {
 		m.note(value + " has no tag or digest; if it is an image, add it with its tag")
 	}
@@ -271,8 +271,9 @@ func field(mapping any, key string) string {
 	return text
 }
 
-// full returns an image name with its registry. As in other tools, a name without a registry belongs to Docker Hub.
-func full(image string) string {
+// qualifiedName returns an image name with its registry. As in other tools, a name without a registry belongs to Docker
+// Hub.
+func qualifiedName(image string) string {
 	image = strings.TrimPrefix(image, "docker://")
 	host, path, more := strings.Cut(image, "/")
 	if more && naming.IsHost(host) {

@@ -56,7 +56,7 @@ func (f *File) entriesFor(catalog string) []operator {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(f.openshift.Mirror.Operators), func(o operator) bool {
-		return full(o.Catalog) != catalog
+		return qualifiedName(o.Catalog) != catalog
 	})
 }
 

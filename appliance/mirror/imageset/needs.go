@@ -88,7 +88,7 @@ func platformNames(platforms []bundle.Platform) (names []string) {
 func (c *configuration) needs(ctx context.Context, s *Set, files Files, n *Needs, by map[string]string) (err error) {
 	m := &c.Mirror
 	for _, i := range m.AdditionalImages {
-		if err := s.add(i.Platforms, full(i.Name)); err != nil {
+		if err := s.add(i.Platforms, qualifiedName(i.Name)); err != nil {
 			return fmt.Errorf("mirror.additionalImages: %s: %w", i.Name, err)
 		}
 	}
@@ -112,7 +112,7 @@ func (p platform) needs() (api.NeededReleases, error) {
 		Architectures: architectures, Platforms: platformNames(only), Graph: p.Graph, KubeVirt: p.KubeVirtContainer,
 	}
 	if p.Release != "" {
-		r.Release = full(p.Release)
+		r.Release = qualifiedName(p.Release)
 		return r, err
 	}
 	for _, c := range p.Channels {
@@ -155,7 +155,7 @@ func (o operator) needs(ctx context.Context, s *Set, files Files, n *Needs, by m
 	if strings.HasPrefix(o.Catalog, "oci:") {
 		return errors.New("a catalog in a directory is not read: name one in a registry")
 	}
-	name := full(o.Catalog)
+	name := qualifiedName(o.Catalog)
 	if err := s.add(o.Platforms, name); err != nil {
 		return err
 	}
@@ -174,8 +174,8 @@ func (o operator) needs(ctx context.Context, s *Set, files Files, n *Needs, by m
 		for _, b := range selected[p].bundles() {
 			images := all[p].bundles[b].images
 			for _, image := range images {
-				by[full(image)] = cmp.Or(by[full(image)], "operator "+b)
-				_ = s.add(o.Platforms, full(image)) // the platforms were checked with the catalog
+				by[qualifiedName(image)] = cmp.Or(by[qualifiedName(image)], "operator "+b)
+				_ = s.add(o.Platforms, qualifiedName(image)) // the platforms were checked with the catalog
 			}
 		}
 	}

@@ -77,7 +77,7 @@ func (c *configuration) resolve(ctx context.Context, s *Set, files Files, u Upda
 		if i.TargetRepo != "" || i.TargetTag != "" {
 			s.note("%s: targetRepo and targetTag: it keeps the name that it has", i.Name)
 		}
-		if err := s.add(i.Platforms, full(i.Name)); err != nil {
+		if err := s.add(i.Platforms, qualifiedName(i.Name)); err != nil {
 			return fmt.Errorf("mirror.additionalImages: %s: %w", i.Name, err)
 		}
 	}

@@ -139,8 +139,8 @@ func (p platform) architectures() (names []string, only []bundle.Platform, err e
 	return names, only, nil
 }
 
-// machine returns the name of an architecture in the tags and in the boot images of releases.
-func machine(architecture string) string {
+// releaseArchitecture returns the name of an architecture in the tags and in the boot images of releases.
+func releaseArchitecture(architecture string) string {
 	return cmp.Or(map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[architecture], architecture)
 }
 
@@ -151,7 +151,7 @@ func (p platform) releases(ctx context.Context, architectures []string, u *suppl
 		if len(p.Channels) > 0 {
 			s.note("mirror.platform.channels: mirror.platform.release replaces them")
 		}
-		return []string{full(p.Release)}, nil
+		return []string{qualifiedName(p.Release)}, nil
 	}
 	var channels []release.Channel
 	exact, byGraph := true, p.Graph
@@ -192,7 +192,7 @@ func (u *supplier) tagged(channels []release.Channel, architectures []string) (a
 	for _, c := range channels {
 		for _, a := range architectures {
 			u.show(release.Selection{Name: c.Name, Releases: []release.Release{{Version: c.MinVersion}}}, a)
-			all = append(all, fmt.Sprintf("%s:%s-%s", releaseRepository, c.MinVersion, machine(a)))
+			all = append(all, fmt.Sprintf("%s:%s-%s", releaseRepository, c.MinVersion, releaseArchitecture(a)))
 		}
 	}
 	return all
@@ -225,7 +225,7 @@ func (u *supplier) releases(
 					one.Name, r.Payload, r.Version)
 			}
 			version, _, _ := strings.Cut(r.Version, "+") // a tag cannot have this sign
-			image := fmt.Sprintf("%s:%s-%s@%s", full(repository), version, machine(architecture), d)
+			image := fmt.Sprintf("%s:%s-%s@%s", qualifiedName(repository), version, releaseArchitecture(architecture), d)
 			if !slices.Contains(all, image) {
 				all = append(all, image)
 			}
@@ -237,7 +237,7 @@ func (u *supplier) releases(
 // machines returns the architectures whose images for KubeVirt are wanted, by their names in the boot images.
 func machines(architectures []string, only []bundle.Platform) (names []string) {
 	for _, p := range only {
-		names = append(names, machine(p.Architecture))
+		names = append(names, releaseArchitecture(p.Architecture))
 	}
 	if len(names) > 0 {
 		return names
@@ -246,7 +246,7 @@ func machines(architectures []string, only []bundle.Platform) (names []string) {
 		return []string{"x86_64", "s390x"} // as oc-mirror
 	}
 	for _, a := range architectures {
-		names = append(names, machine(a))
+		names = append(names, releaseArchitecture(a))
 	}
 	return names
 }

@@ -36,7 +36,7 @@ const (
 func (u *supplier) store(image string) string {
 	switch {
 	case u.Signatures == "" && u.skerry != nil:
-		at := beside(u.skerry, "signatures")
+		at := siblingURL(u.skerry, "signatures")
 		at.RawQuery = ""
 		return at.String()
 	case u.Signatures == "" && strings.HasPrefix(image, vendorPrefix):
@@ -124,16 +124,16 @@ func (u *supplier) download(ctx context.Context, store string, d digest.Digest) 
 			break
 		}
 		if errors.Is(err, plain.ErrLimit) {
-			return all, fmt.Errorf("%s: %w: check --signatures", public(file), err)
+			return all, fmt.Errorf("%s: %w: check --signatures", redactURL(file), err)
 		}
 		if err != nil {
-			u.storeErr = fmt.Errorf("%s: %w; try again, or name another store with --signatures URL", public(at), err)
+			u.storeErr = fmt.Errorf("%s: %w; try again, or name another store with --signatures URL", redactURL(at), err)
 			break
 		}
 		all = append(all, signature)
 	}
 	if len(all) == 0 && u.storeErr == nil {
-		return nil, fmt.Errorf("%s has none: check --signatures", public(at))
+		return nil, fmt.Errorf("%s has none: check --signatures", redactURL(at))
 	}
 	return all, u.storeErr
 }

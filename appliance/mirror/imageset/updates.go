@@ -86,14 +86,14 @@ func (u *supplier) graph(
 	at.RawQuery = query.Encode()
 	text, header, err := u.get(ctx, at, "application/json", graphBytesMax)
 	if err != nil {
-		return nil, fmt.Errorf("update service %s: %w; try again, %s", public(at), err, remedy)
+		return nil, fmt.Errorf("update service %s: %w; try again, %s", redactURL(at), err, remedy)
 	}
 	if header.Get(headerSkerry) != "" {
 		u.skerry = at
 	}
 	g, err := release.ParseGraph(text)
 	if err != nil {
-		return nil, fmt.Errorf("update service %s: its response is not an update graph: %w; %s", public(at), err, remedy)
+		return nil, fmt.Errorf("update service %s: its response is not an update graph: %w; %s", redactURL(at), err, remedy)
 	}
 	return g, nil
 }
@@ -106,8 +106,10 @@ func parseService(text string) (*url.URL, error) {
 	return at, nil
 }
 
-// public returns an address without the parts that may have credentials.
-func public(at *url.URL) *url.URL { return &url.URL{Scheme: at.Scheme, Host: at.Host, Path: at.Path} }
+// redactURL returns an address without the parts that may have credentials.
+func redactURL(at *url.URL) *url.URL {
+	return &url.URL{Scheme: at.Scheme, Host: at.Host, Path: at.Path}
+}
 
 // A statusError is an answer of a service with another status than 200.
 type statusError struct {
@@ -133,7 +135,7 @@ func (u *supplier) get(ctx context.Context, at *url.URL, accept string, limit in
 			why.Status, most = http.StatusBadGateway, min(most, remote.ShortFailure)
 		}
 		if u.From.Waits != nil {
-			retry.Waits = func(_ error, pause time.Duration) { u.From.Waits(fmt.Errorf("%s: %w", public(at), err), pause) }
+			retry.Waits = func(_ error, pause time.Duration) { u.From.Waits(fmt.Errorf("%s: %w", redactURL(at), err), pause) }
 		}
 		if !retry.Again(ctx, why, most) {
 			return text, header, cmp.Or(ctx.Err(), err)

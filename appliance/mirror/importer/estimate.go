@@ -44,9 +44,9 @@ func (b bound) transferTime(n int64) time.Duration {
 // rate returns the rate in bytes per second that applies outside of the time windows. 0 means no limit.
 func (b bound) rate() int64 { return b.Rate / int64(max(b.Sharing, 1)) }
 
-// reckon estimates how long the bytes of u take from its upstream into the zone of the node that mirrors. It records in
-// u which of the two links is the slower one, and the limits of both.
-func (im *Importer) reckon(u *planned, zone bound) (takes remote.Estimate, ok bool) {
+// estimateDuration estimates how long the bytes of u take from its upstream into the zone of the node that mirrors. It
+// records in u which of the two links is the slower one, and the limits of both.
+func (im *Importer) estimateDuration(u *planned, zone bound) (takes remote.Estimate, ok bool) {
 	link := im.Links.To(u.Registry)
 	if link == nil {
 		link = &remote.Link{}

@@ -108,7 +108,7 @@ func (i *transfer) storeNode(ctx context.Context, as meta.Tag, n graph.Node, tho
 	switch {
 	case n.Parent != "":
 		return i.storePart(ctx, n, thorough)
-	case i.names(as, n.Digest):
+	case i.tagPointsTo(as, n.Digest):
 		return i.amend(ctx, n, thorough)
 	}
 	return i.store(ctx, n, cache.Wanted{Later: as})
@@ -191,14 +191,14 @@ func (i *transfer) tagAttachments(ctx context.Context, g *graph.Graph) error {
 
 // setTag points a tag to a manifest. It does nothing for an empty tag.
 func (i *transfer) setTag(ctx context.Context, tag meta.Tag, n graph.Node) error {
-	if tag == "" || i.names(tag, n.Digest) {
+	if tag == "" || i.tagPointsTo(tag, n.Digest) {
 		return nil
 	}
 	return i.store(ctx, n, cache.Wanted{Tag: tag})
 }
 
-// names reports whether a tag points to d here.
-func (i *transfer) names(tag meta.Tag, d digest.Digest) bool {
+// tagPointsTo reports whether a tag points to d here.
+func (i *transfer) tagPointsTo(tag meta.Tag, d digest.Digest) bool {
 	now, err := i.Meta.ResolveTag(i.repo, tag)
 	return err == nil && now.Digest == d
 }

@@ -81,11 +81,12 @@ func (i *transfer) countPart(ctx context.Context, n graph.Node) error {
 			return err
 		}
 	}
-	return i.reckon(blobs)
+	return i.countMissingBlobs(blobs)
 }
 
-// reckon counts the blobs of a manifest that would have to be fetched. It must agree with [cache.Cache.Download].
-func (i *transfer) reckon(all []ocispec.Descriptor) error {
+// countMissingBlobs counts the blobs of a manifest that would have to be fetched. It must agree with
+// [cache.Cache.Download].
+func (i *transfer) countMissingBlobs(all []ocispec.Descriptor) error {
 	for _, blob := range all {
 		d := blob.Digest
 		b, err := i.Meta.Blob(i.repo, d)
@@ -134,10 +135,10 @@ func (im *Importer) PlanMirror(
 				Images: all.Images + u.Images + len(r.Images), Bytes: all.Bytes + u.Bytes + r.TotalBytes,
 			})
 		}
-		if err := u.reckon(ctx, p, tell); err != nil {
+		if err := u.countDownloads(ctx, p, tell); err != nil {
 			return all, err
 		}
-		takes, ok := im.reckon(u, zone)
+		takes, ok := im.estimateDuration(u, zone)
 		// The upstreams are mirrored one after another, but while one is closed or spent, the others go on.
 		total.Whole, total.Busy, known = max(total.Whole, takes.Whole), total.Busy+takes.Busy, known && ok
 		all.Upstreams = append(all.Upstreams, u.UpstreamPlan)
@@ -152,8 +153,9 @@ func (im *Importer) PlanMirror(
 	return all, nil
 }
 
-// reckon counts what is to be copied from the upstream. It collects other errors in u, and returns only that of ctx.
-func (u *planned) reckon(ctx context.Context, p *plan, tell func(api.ImportReport)) error {
+// countDownloads counts what is to be copied from the upstream. It collects other errors in u, and returns only that of
+// ctx.
+func (u *planned) countDownloads(ctx context.Context, p *plan, tell func(api.ImportReport)) error {
 	before := p.disk
 	for _, j := range u.jobs {
 		j.i.plan, j.i.progress = p, tell

@@ -33,7 +33,7 @@ func (i *transfer) tags(ctx context.Context, fits func(string) bool) error {
 		return err
 	}
 	if i.actor != "" {
-		i.unfit(names)
+		i.reportUnmatchedPatterns(names)
 	}
 	if i.newest > 0 {
 		fitting := slices.DeleteFunc(names, func(name string) bool { return !fits(name) })
@@ -56,8 +56,8 @@ func (i *transfer) tags(ctx context.Context, fits func(string) bool) error {
 	return nil
 }
 
-// unfit adds the requested patterns that match no tag of the repository to the report.
-func (i *transfer) unfit(names []string) {
+// reportUnmatchedPatterns adds the requested patterns that match no tag of the repository to the report.
+func (i *transfer) reportUnmatchedPatterns(names []string) {
 	one, globs := i.filter, i.filter.Tags
 	if len(globs) == 0 {
 		globs = []string{""}

@@ -61,7 +61,7 @@ func TestAllDirectoriesOfPodmanCount(t *testing.T) {
 		}
 		n.write(etc+"registries.conf.d/skerry.conf", planned(threeNodes(), "skerry.conf"))
 		n.write(etc+"certs.d/a.example:5000/ca.crt", certificate)
-		notes, lost := n.Rivals(nodeconfig.Podman)
+		notes, lost := n.Conflicts(nodeconfig.Podman)
 		got := strings.ReplaceAll(strings.Join(notes, "\n"), n.Root, "")
 		if lost != c.lost || len(notes) != min(len(c.note), 1) || !strings.Contains(got, c.note) {
 			t.Errorf("%s: %q, lost %t; want %q, %t", name, got, lost, c.note, c.lost)

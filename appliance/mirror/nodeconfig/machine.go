@@ -66,15 +66,15 @@ const (
 // Install writes the files of a plan, and restores the files that only an earlier plan had. It is idempotent. Then it
 // calls check, unless check is nil. If check or any other step fails, Install undoes all its changes.
 func (m Machine) Install(p Plan, check func() error) ([]Change, error) {
-	return m.settle(p.Runtime, p.Files, check)
+	return m.reconcileFiles(p.Runtime, p.Files, check)
 }
 
 // Remove restores the files of a runtime to their state before the first Install. In shared files, it keeps the changes
 // that other programs have made since.
-func (m Machine) Remove(r Runtime) ([]Change, error) { return m.settle(r, nil, nil) }
+func (m Machine) Remove(r Runtime) ([]Change, error) { return m.reconcileFiles(r, nil, nil) }
 
-// settle installs the wanted files of a runtime, and restores all its other recorded files.
-func (m Machine) settle(r Runtime, wanted []File, check func() error) (changes []Change, err error) {
+// reconcileFiles installs the wanted files of a runtime, and restores all its other recorded files.
+func (m Machine) reconcileFiles(r Runtime, wanted []File, check func() error) (changes []Change, err error) {
 	jobs, err := m.jobs(r, wanted)
 	if err != nil {
 		return nil, fmt.Errorf("nothing was written:\n%w", err)
@@ -186,7 +186,7 @@ func (m Machine) job(r Runtime, f File) (job, error) {
 		if err != nil {
 			return j, err
 		}
-		if j.base, j.left, err = apart(have, before, File{Path: f.Path, Content: ours}); err != nil {
+		if j.base, j.left, err = contentWithoutOurs(have, before, File{Path: f.Path, Content: ours}); err != nil {
 			return j, err
 		}
 	}
@@ -209,9 +209,9 @@ func (m Machine) job(r Runtime, f File) (job, error) {
 	return j, err
 }
 
-// apart returns the content that a file would have without ours. left is true if the file is not shared and was edited
-// after the installation. Such a file now belongs to the administrator.
-func apart(have, before []byte, ours File) (base []byte, left bool, err error) {
+// contentWithoutOurs returns the content that a file would have without ours. left is true if the file is not shared
+// and was edited after the installation. Such a file now belongs to the administrator.
+func contentWithoutOurs(have, before []byte, ours File) (base []byte, left bool, err error) {
 	after := ours.Content
 	if ours.Shared() {
 		if after, err = ours.merge(before); err != nil {

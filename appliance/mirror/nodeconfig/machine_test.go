@@ -227,13 +227,13 @@ func TestChangedFilesAreKept(t *testing.T) {
 }
 
 // If two tables name the same registry, podman silently uses the one that it reads last.
-func TestRivalsAreNamed(t *testing.T) {
+func TestConflictsAreNamed(t *testing.T) {
 	n := newNode(t)
 	n.write("/etc/containers/registries.conf", "[[registry]]\nlocation = \"quay.io\"\nblocked = true\n"+
 		"[[registry.mirror]]\nlocation = \"r.team.example:5443\"\n")
 	n.write("/etc/containers/registries.conf.d/z.conf", "[[registry]]\nprefix = 'r.team.example:5443'\nlocation = \"x\"\n")
 	n.install(threeNodes(), nodeconfig.Podman)
-	notes, lost := n.Rivals(nodeconfig.Podman)
+	notes, lost := n.Conflicts(nodeconfig.Podman)
 	got := strings.ReplaceAll(strings.Join(notes, "\n"), n.Root, "")
 	const want = "/etc/containers/registries.conf has settings for quay.io, too: " +
 		"those in /etc/containers/registries.conf.d/skerry.conf count\n" +
@@ -253,13 +253,13 @@ func TestRegistriesThatArePassedByAreNamed(t *testing.T) {
 	} {
 		n := newNode(t)
 		n.install(threeNodes(), r)
-		if notes, _ := n.Rivals(r); len(notes) > 0 {
+		if notes, _ := n.Conflicts(r); len(notes) > 0 {
 			t.Errorf("%s: alone there is %q", r, notes)
 		}
 		n.remove(r)
 		n.write(file, "mirrors: {docker.io: {endpoint: ['https://own.example']}}\n")
 		n.install(threeNodes(), r)
-		notes, lost := n.Rivals(r)
+		notes, lost := n.Conflicts(r)
 		if !lost || len(notes) != 1 || !strings.Contains(notes[0], "settings for docker.io alone") {
 			t.Errorf("%s: there is %q", r, notes)
 		}
@@ -289,7 +289,7 @@ func TestNoEndpointUnderARewriteOfOthers(t *testing.T) {
 		if got := n.etc()[registries]; !strings.Contains(got, theirs) {
 			t.Errorf("%s: their mirror became\n%s", c.name, got)
 		}
-		notes, lost := n.Rivals(nodeconfig.K3s)
+		notes, lost := n.Conflicts(nodeconfig.K3s)
 		if lost != c.lost || c.lost && !strings.Contains(notes[0], "has a rewrite") {
 			t.Errorf("%s: it is said: %q", c.name, notes)
 		}

@@ -26,7 +26,7 @@ func TestRegistriesConfIsReadAsTOML(t *testing.T) {
 func TestInvalidRegistriesConfIsReported(t *testing.T) {
 	n := newNode(t)
 	n.write("/etc/containers/registries.conf", "[[registry]\n")
-	notes, _ := n.Rivals(nodeconfig.Podman)
+	notes, _ := n.Conflicts(nodeconfig.Podman)
 	if len(notes) != 1 || !strings.Contains(notes[0], "registries.conf is invalid") {
 		t.Errorf("notes %q, want one about the file", notes)
 	}

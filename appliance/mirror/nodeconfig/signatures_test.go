@@ -30,7 +30,7 @@ func TestSignaturesThatAreNotFoundAreNamed(t *testing.T) {
 		n.write("/etc/containers/policy.json", c.policy)
 		n.write("/etc/containers/registries.d/site.yaml", c.registries)
 		n.install(threeNodes(), nodeconfig.Podman)
-		notes, _ := n.Rivals(nodeconfig.Podman)
+		notes, _ := n.Conflicts(nodeconfig.Podman)
 		if c.note == "" && len(notes) > 0 || c.note != "" && (len(notes) != 1 || !strings.Contains(notes[0], c.note)) {
 			t.Errorf("%s: there is %q, want %q", name, notes, c.note)
 		}

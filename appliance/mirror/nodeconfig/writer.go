@@ -57,11 +57,11 @@ func replace(path string, content []byte, like fs.FileInfo) error {
 	if err := durable.MkdirAll(filepath.Dir(path), 0o755); err != nil { // the runtimes of all users read it
 		return err
 	}
-	return durable.WriteShared(path, content, func(f *os.File) error { return resemble(f, like) })
+	return durable.WriteShared(path, content, func(f *os.File) error { return copyModeAndOwner(f, like) })
 }
 
-// resemble gives f the mode and the owner of like. If like is nil, all users may read f.
-func resemble(f *os.File, like fs.FileInfo) error {
+// copyModeAndOwner gives f the mode and the owner of like. If like is nil, all users may read f.
+func copyModeAndOwner(f *os.File, like fs.FileInfo) error {
 	if like == nil {
 		return f.Chmod(0o644)
 	}
@@ -78,7 +78,7 @@ func discard(path string) error {
 	if err := durable.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	for dir := filepath.Dir(path); ours(dir); dir = filepath.Dir(dir) {
+	for dir := filepath.Dir(path); removableWhenEmpty(dir); dir = filepath.Dir(dir) {
 		if durable.Remove(dir) != nil {
 			break // the directory is not empty
 		}
@@ -86,8 +86,8 @@ func discard(path string) error {
 	return nil
 }
 
-// ours reports whether dir must be removed when it is empty. An empty directory for one registry would hide the
-// defaults for all registries.
-func ours(dir string) bool {
+// removableWhenEmpty reports whether dir must be removed when it is empty. An empty directory for one registry would
+// hide the defaults for all registries.
+func removableWhenEmpty(dir string) bool {
 	return filepath.Base(filepath.Dir(dir)) == "certs.d" || strings.Contains(dir, records)
 }

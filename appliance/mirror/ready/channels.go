@@ -100,7 +100,7 @@ func (k *check) checkChannels(ctx context.Context, q api.NeededReleases, archite
 		return nil
 	}
 	w.fetch.Channels = q.Channels
-	way, err := k.way(ctx, release.Query{Channel: last, Architecture: architecture, Version: low}, high)
+	way, err := k.updatePath(ctx, release.Query{Channel: last, Architecture: architecture, Version: low}, high)
 	if err != nil {
 		return err
 	}

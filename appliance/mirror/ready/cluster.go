@@ -84,7 +84,7 @@ func (k *check) checkCluster(ctx context.Context) error {
 		k.record(uses[n], p)
 	}
 	for _, why := range slices.Sorted(maps.Keys(c.skipped)) {
-		k.note(fmt.Sprintf("images %s are not checked: %s", why, few(c.skipped[why])))
+		k.note(fmt.Sprintf("images %s are not checked: %s", why, listFirstNames(c.skipped[why])))
 	}
 	return nil
 }
@@ -210,10 +210,10 @@ func (k *check) record(u usage.Use, p pull) {
 func (k *check) route(i image, host string, f finding) {
 	c := k.cluster
 	if host == "" {
-		c.unmirrored = once(c.unmirrored, i.repository())
+		c.unmirrored = appendUnique(c.unmirrored, i.repository())
 		return
 	}
-	if c.hosts = once(c.hosts, host); f.why == "" && !naming.SameHost(i.host, host) {
-		c.mirrored[host] = once(c.mirrored[host], f.repo)
+	if c.hosts = appendUnique(c.hosts, host); f.why == "" && !naming.SameHost(i.host, host) {
+		c.mirrored[host] = appendUnique(c.mirrored[host], f.repo)
 	}
 }

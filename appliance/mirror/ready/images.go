@@ -84,7 +84,7 @@ func (k *check) places(i image) []meta.RepoName {
 	if i.host == "" && !i.local {
 		_, official, _ := strings.Cut(i.repository(), "/")
 		for _, place := range k.Places(naming.Hub, meta.RepoName(official)) {
-			all = once(all, place)
+			all = appendUnique(all, place)
 		}
 	}
 	return all

@@ -138,18 +138,18 @@ func (k *check) miss(m api.Missing) {
 		return
 	}
 	for _, by := range m.NeededBy {
-		k.answer.Missing[at].NeededBy = once(k.answer.Missing[at].NeededBy, by)
+		k.answer.Missing[at].NeededBy = appendUnique(k.answer.Missing[at].NeededBy, by)
 	}
 }
 
 func (k *check) problem(format string, args ...any) {
-	k.answer.Problems = once(k.answer.Problems, fmt.Sprintf(format, args...))
+	k.answer.Problems = appendUnique(k.answer.Problems, fmt.Sprintf(format, args...))
 }
 
-func (k *check) note(text string) { k.answer.Notes = once(k.answer.Notes, text) }
+func (k *check) note(text string) { k.answer.Notes = appendUnique(k.answer.Notes, text) }
 
-// once appends an item unless the list has it.
-func once[T comparable](list []T, item T) []T {
+// appendUnique appends an item unless the list has it.
+func appendUnique[T comparable](list []T, item T) []T {
 	if slices.Contains(list, item) {
 		return list
 	}

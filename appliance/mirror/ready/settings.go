@@ -38,7 +38,7 @@ func (k *check) checkSettings(ctx context.Context) {
 	k.checkUpstream()
 	if c.knowsMirrors() && len(c.unmirrored) > 0 {
 		k.problem("no mirror of the cluster leads to this registry for %s: %s. If a mirror has another name of this "+
-			"registry, add that name to the setting names", few(c.unmirrored), applyNodeConfig)
+			"registry, add that name to the setting names", listFirstNames(c.unmirrored), applyNodeConfig)
 	}
 	for _, host := range c.hosts {
 		trusted := c.ProxyCA + "\n" + c.MachineCA + "\n" + c.RegistryCAs[strings.Replace(host, ":", "..", 1)]
@@ -51,8 +51,8 @@ func (k *check) checkSettings(ctx context.Context) {
 	}
 }
 
-// few lists the first names.
-func few[S ~string](names []S) string {
+// listFirstNames lists the first names.
+func listFirstNames[S ~string](names []S) string {
 	const most = 5
 	var shown []string
 	for _, name := range slices.Sorted(slices.Values(names))[:min(len(names), most)] {
@@ -130,7 +130,7 @@ func (k *check) checkLogin(ctx context.Context, host string, repos []meta.RepoNa
 		k.problem("%s has no credentials for %s: create a token with skerry token create, and add it", secret, host)
 	default:
 		k.problem("the credentials for %s in %s may not pull %s: grant the role with skerry role grant", host, secret,
-			few(denied))
+			listFirstNames(denied))
 	}
 }
 
@@ -142,7 +142,7 @@ func (k *check) logIn(ctx context.Context, host string, login remote.Login) (*au
 		return nil, err
 	}
 	r.RemoteAddr = "pull secret of the cluster"
-	login.Show(r)
+	login.SetAuthHeader(r)
 	who, err := k.Authenticate(r)
 	if errors.Is(err, auth.ErrNoCredentials) && who != nil {
 		return who, nil

@@ -92,7 +92,8 @@ func (k *check) checkUpdate(ctx context.Context, version string) error {
 		_, err := k.checkVersion(ctx, version, w)
 		return err
 	}
-	way, err := k.way(ctx, release.Query{Channel: channel, Architecture: architecture, Version: now.Version}, version)
+	way, err := k.updatePath(ctx, release.Query{Channel: channel, Architecture: architecture, Version: now.Version},
+		version)
 	if err != nil {
 		return err
 	}
@@ -137,9 +138,9 @@ func (k *check) checkAlone(ctx context.Context, version string) error {
 	return nil
 }
 
-// way returns a path of updates through the releases here. If the channel of the query does not have the version at
-// which the path begins, the path first leads through earlier channels.
-func (k *check) way(ctx context.Context, q release.Query, to string) (updates.Way, error) {
+// updatePath returns a path of updates through the releases here. If the channel of the query does not have the version
+// at which the path begins, the path first leads through earlier channels.
+func (k *check) updatePath(ctx context.Context, q release.Query, to string) (updates.Way, error) {
 	last, err := k.view.Path(ctx, q, to)
 	data, key := k.view.Data, fmt.Sprint(q, to)
 	if err != nil || last.Found || data == nil || data.Has(q.Channel, q.Architecture, q.Version) || k.checked[key] {
@@ -165,7 +166,7 @@ func (k *check) wayThrough(ctx context.Context, q release.Query, stop, to string
 	}
 	kind, _, _ := strings.Cut(q.Channel, "-")
 	q.Channel = k.channelOf(kind+"-"+minorOf(stop), stop, q.Architecture)
-	w, err := k.way(ctx, q, stop)
+	w, err := k.updatePath(ctx, q, stop)
 	w.Releases, w.Risks = append(w.Releases, last.Releases...), append(w.Risks, last.Risks...)
 	return w, err
 }

@@ -64,7 +64,7 @@ func checkKeys(object []byte, l level) error {
 			continue
 		}
 		if seen&(1<<at) != 0 {
-			return twice(known[at])
+			return duplicateKeyError(known[at])
 		}
 		seen |= 1 << at
 		if err := checkValue(value, below(known[at])); err != nil {
@@ -101,13 +101,13 @@ func checkOther(key string, known []string, others map[string]bool) error {
 		return unclear("the key %.100q must be written %q, because only some clients ignore the case", key, known[at])
 	}
 	if others[name] {
-		return twice(key)
+		return duplicateKeyError(key)
 	}
 	others[name] = true
 	return nil
 }
 
-func twice(key string) error {
+func duplicateKeyError(key string) error {
 	return unclear("the key %.100q occurs twice in an object, and clients differ in which value they take; remove one",
 		key)
 }

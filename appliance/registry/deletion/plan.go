@@ -105,9 +105,9 @@ func (p *Plan) Decide(c Choice) {
 		i.Gone = len(i.stay)+len(i.attached) == 0 && (i.named || i.swept || len(i.Remove) > 0)
 		p.keepUsed(i)
 	}
-	for p.sparing() {
+	for p.spareNeededParts() {
 	}
-	for p.following() {
+	for p.addDependents() {
 	}
 }
 
@@ -181,8 +181,8 @@ func (p *Plan) keepUsed(i *Item) {
 	i.Gone, i.kept, i.stay, i.Remove = false, true, append(i.stay, i.Remove...), nil
 }
 
-// sparing spares what belongs to an image that stays. It reports whether there was anything.
-func (p *Plan) sparing() (changed bool) {
+// spareNeededParts spares what belongs to an image that stays. It reports whether there was anything.
+func (p *Plan) spareNeededParts() (changed bool) {
 	for _, i := range p.Items {
 		if !i.Gone || i.Deleted {
 			continue
@@ -212,10 +212,10 @@ func (i *Item) mentions(referrer *Item) bool {
 		!slices.ContainsFunc(i.Tags, func(t meta.Tag) bool { return t.AttachedTo() != referrer.Subject })
 }
 
-// following adds the parts and the signatures of images that go. It reports whether there was anything.
-func (p *Plan) following() (changed bool) {
+// addDependents adds the parts and the signatures of images that go. It reports whether there was anything.
+func (p *Plan) addDependents() (changed bool) {
 	for _, i := range p.Items {
-		wholes := i.wholes()
+		wholes := i.parentImages()
 		if i.Gone || i.kept || len(i.stay) > 0 || len(wholes) == 0 || slices.ContainsFunc(wholes, stays) {
 			continue
 		}
@@ -231,8 +231,8 @@ func (p *Plan) following() (changed bool) {
 	return changed
 }
 
-// wholes returns the images to which an item belongs.
-func (i *Item) wholes() []*Item {
+// parentImages returns the images to which an item belongs.
+func (i *Item) parentImages() []*Item {
 	if i.subject == nil && len(i.about) == 0 {
 		return i.parents
 	}
@@ -262,14 +262,14 @@ func (p *Plan) Gone() (all []digest.Digest) {
 }
 
 // Follows reports whether an item goes only because another one goes.
-func (i *Item) Follows() bool { return len(i.Remove) == 0 && !i.named && len(i.wholes()) > 0 }
+func (i *Item) Follows() bool { return len(i.Remove) == 0 && !i.named && len(i.parentImages()) > 0 }
 
 // depth is how many items, one after the other, have to go before this one, and 1. It looks at each item once, because
 // indexes may list each other in very many ways.
 func (i *Item) depth() int {
 	if i.level == 0 {
 		i.level = 1 // attached tags can form a circle
-		for _, whole := range i.wholes() {
+		for _, whole := range i.parentImages() {
 			i.level = max(i.level, 1+whole.depth())
 		}
 	}

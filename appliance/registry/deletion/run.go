@@ -52,18 +52,18 @@ func (r *Run) Do(ctx context.Context, p *Plan) error {
 		}
 	}
 	for _, depth := range slices.Sorted(maps.Keys(waves)) {
-		if err := r.wave(ctx, p.Repo, waves[depth]); err != nil {
+		if err := r.deleteBatch(ctx, p.Repo, waves[depth]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// wave deletes items that do not belong to each other. Those with tags go one by one, and the others in pages.
-func (r *Run) wave(ctx context.Context, repo meta.RepoName, items []*Item) error {
+// deleteBatch deletes items that do not belong to each other. Those with tags go one by one, and the others in pages.
+func (r *Run) deleteBatch(ctx context.Context, repo meta.RepoName, items []*Item) error {
 	var single, loose []*Item
 	for _, i := range items {
-		belongs := slices.ContainsFunc(i.wholes(), stays)
+		belongs := slices.ContainsFunc(i.parentImages(), stays)
 		switch {
 		case belongs && i.Follows(): // its image was not deleted after all
 			i.Gone = false

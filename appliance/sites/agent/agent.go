@@ -142,8 +142,8 @@ func (a *Agent) forget() {
 	a.term = newTerm()
 }
 
-// poke asks for a pass soon.
-func (a *Agent) poke() {
+// requestPass asks for a pass soon.
+func (a *Agent) requestPass() {
 	select {
 	case a.wake <- struct{}{}:
 	default:
@@ -184,9 +184,9 @@ func (a *Agent) round(ctx context.Context, next *schedule) (pause time.Duration,
 	a.term.resting = (a.downloads.ended() || a.term.resting) && !regular
 	a.term.hurry = false
 	p, err := a.pass(ctx)
-	asks := p != nil && p.login.URL != "" && (regular || next.backoff == 0 && news(a.term.reported, p.report))
+	asks := p != nil && p.login.URL != "" && (regular || next.backoff == 0 && isUrgentReport(a.term.reported, p.report))
 	if p != nil && !asks {
-		a.steer(ctx, p)
+		a.scheduleDownload(ctx, p)
 	}
 	a.mu.Unlock()
 	if p == nil || p.login.URL == "" {
@@ -198,13 +198,13 @@ func (a *Agent) round(ctx context.Context, next *schedule) (pause time.Duration,
 		if next.took = time.Since(began); regular || failed || time.Until(next.due) > every {
 			next.set(every, failed)
 		}
-		a.poke() // the next pass applies the answer
+		a.requestPass() // the next pass applies the answer
 	}
 	return max(min(passEvery, time.Until(next.due)), passRest), err
 }
 
-// news reports whether a report must not wait for the next regular sync. The progress of a download can wait.
-func news(sent, now sites.Report) bool {
+// isUrgentReport reports whether a report must not wait for the next regular sync. The progress of a download can wait.
+func isUrgentReport(sent, now sites.Report) bool {
 	gist := func(r sites.Report) (all []any) {
 		for _, o := range r.Rollouts {
 			all = append(all, o.Name, o.Revision, o.Attached, o.Missing.Any(), len(o.Problems), o.Waits)

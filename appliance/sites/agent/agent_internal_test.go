@@ -104,10 +104,10 @@ func (w *world) want(images string, withdrawals ...api.Withdrawal) api.CentreSta
 // follow gives the site w.state, and returns its row after the download.
 func (w *world) follow(docs sites.Documents) api.CentreStatus {
 	w.t.Helper()
-	w.must(w.take(w.t.Context(), "ship", w.state, docs))
+	w.must(w.storeState(w.t.Context(), "ship", w.state, docs))
 	p, err := w.pass(w.t.Context())
 	w.must(err)
-	if w.steer(w.t.Context(), p); w.downloads.done != nil {
+	if w.scheduleDownload(w.t.Context(), p); w.downloads.done != nil {
 		<-w.downloads.done
 	}
 	w.downloads.ended()
@@ -166,11 +166,11 @@ func TestOnlyANewerStateCounts(t *testing.T) {
 	w.want("a=1")
 	older := w.state
 	w.want("a=2")
-	if err := w.take(t.Context(), "ship", older, nil); !errors.Is(err, sites.ErrOlder) {
+	if err := w.storeState(t.Context(), "ship", older, nil); !errors.Is(err, sites.ErrOlder) {
 		t.Errorf("an older state: %v", err)
 	}
 	older.Order = sites.Order{Epoch: "two"}
-	if err := w.take(t.Context(), "ship", older, nil); !errors.Is(err, sites.ErrEpoch) {
+	if err := w.storeState(t.Context(), "ship", older, nil); !errors.Is(err, sites.ErrEpoch) {
 		t.Errorf("a state of an unknown epoch: %v", err)
 	}
 	w.state.Order = sites.Order{Epoch: "two", Follows: "one"}

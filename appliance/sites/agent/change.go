@@ -78,7 +78,7 @@ func (a *Agent) pause(ctx context.Context, q api.CentreChange) error {
 		l.PausedUntil = a.Now().Add(time.Duration(q.Seconds) * time.Second)
 	}
 	a.term.hurry = true
-	a.poke()
+	a.requestPass()
 	return a.save(ctx, l)
 }
 

@@ -111,7 +111,7 @@ func (a *Agent) sync(ctx context.Context, p *pass) (every time.Duration, failed 
 		return p.l.Wanted.Spec.Interval(), true
 	}
 	if state.State != "" {
-		taken := a.take(ctx, p.login.Site, state, docs)
+		taken := a.storeState(ctx, p.login.Site, state, docs)
 		a.term.reported, a.term.turns, a.term.refusal = p.report, state.Turns, ""
 		if taken != nil {
 			a.term.turns = nil

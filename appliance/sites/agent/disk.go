@@ -123,7 +123,7 @@ func (a *Agent) takeSigned(ctx context.Context, l *Login, q api.CentreDiskReques
 				"run skerry site write at the centre again", r.Name)}
 		}
 	}
-	err := a.take(ctx, l.Site, s, q.Revisions)
+	err := a.storeState(ctx, l.Site, s, q.Revisions)
 	switch why, is := errors.AsType[refusal](err); {
 	case errors.Is(err, sites.ErrOlder):
 		return refusal{errors.New("the disk is older than the state that this site has; use a newer disk")}

@@ -90,9 +90,9 @@ func (d *downloads) shortage(key string) string {
 	return d.full[key].text
 }
 
-// steer starts a download for the rollouts that have a turn, or ends one that has lost a turn. The caller must hold
-// a.mu.
-func (a *Agent) steer(ctx context.Context, p *pass) {
+// scheduleDownload starts a download for the rollouts that have a turn, or ends one that has lost a turn. The caller
+// must hold a.mu.
+func (a *Agent) scheduleDownload(ctx context.Context, p *pass) {
 	var jobs []*job
 	var names []string
 	for _, j := range p.jobs {
@@ -135,7 +135,7 @@ func (a *Agent) steer(ctx context.Context, p *pass) {
 		d.mu.Lock()
 		d.names, d.failed = nil, !ok && ctx.Err() == nil
 		d.mu.Unlock()
-		a.poke()
+		a.requestPass()
 	}()
 }
 
@@ -164,7 +164,7 @@ func (a *Agent) download(ctx context.Context, j *job, images []sites.Image, plat
 			return false
 		}
 		a.downloads.record(i.Ref(), err)
-		a.poke()
+		a.requestPass()
 		if inRow++; !remote.Temporary(err) {
 			inRow = 0
 		}
@@ -209,7 +209,7 @@ func (a *Agent) room(ctx context.Context, j *job, images []sites.Image, platform
 	d.mu.Lock()
 	s := d.full[key]
 	d.mu.Unlock()
-	if s.text = ""; a.short(j.toCome) != "" { // the estimate counts shared layers for each image
+	if s.text = ""; a.spaceShortage(j.toCome) != "" { // the estimate counts shared layers for each image
 		if s.estimate != j.toCome {
 			s.estimate, s.need = 0, j.toCome
 			if need, err := a.Line.Need(ctx, images, platforms); err == nil {
@@ -232,11 +232,11 @@ func (a *Agent) makeRoom(ctx context.Context, size int64) (full string) {
 	if need, free, onDisks := a.Disk.Room(size); onDisks && need > free {
 		a.Disk.Free(ctx, need-free)
 	}
-	return a.short(size)
+	return a.spaceShortage(size)
 }
 
-// short is like [Agent.makeRoom], but frees nothing.
-func (a *Agent) short(size int64) (full string) {
+// spaceShortage is like [Agent.makeRoom], but frees nothing.
+func (a *Agent) spaceShortage(size int64) (full string) {
 	need, free, onDisks := a.Disk.Room(size)
 	if !onDisks || need <= free {
 		return ""

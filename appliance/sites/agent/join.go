@@ -124,7 +124,7 @@ func (a *Agent) begin(ctx context.Context, l *Login) error {
 	}
 	a.forget()
 	a.term.hurry = true
-	a.poke()
+	a.requestPass()
 	a.Log.InfoContext(ctx, "joined a centre", "site", l.Site, "centre", l.URL)
 	return nil
 }

@@ -130,9 +130,9 @@ type refusal struct{ error }
 // Unwrap returns the reason.
 func (r refusal) Unwrap() error { return r.error }
 
-// take stores an authentic state for the site called name. docs has the revisions and lists that are not stored yet.
-// If one of them is missing, take stores only the withdrawals. The caller must hold a.mu.
-func (a *Agent) take(ctx context.Context, name string, s sites.State, docs map[digest.Digest][]byte) error {
+// storeState stores an authentic state for the site called name. docs has the revisions and lists that are not stored
+// yet. If one of them is missing, take stores only the withdrawals. The caller must hold a.mu.
+func (a *Agent) storeState(ctx context.Context, name string, s sites.State, docs map[digest.Digest][]byte) error {
 	l, err := a.ledger()
 	if err != nil {
 		return err

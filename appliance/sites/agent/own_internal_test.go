@@ -70,7 +70,7 @@ func TestARolloutThatIsCreatedAgainRemovesNothing(t *testing.T) {
 	w.must(err)
 	w.want("a=1 b=2")
 	w.state.Rollouts = []sites.Rollout{{Name: "base", ID: "another", Revision: earlier}}
-	w.must(w.take(t.Context(), "ship", w.state, map[digest.Digest][]byte{earlier: doc}))
+	w.must(w.storeState(t.Context(), "ship", w.state, map[digest.Digest][]byte{earlier: doc}))
 	p, err := w.pass(t.Context())
 	w.must(err)
 	w.is(p.status(), "Ready", "", "a=1 b=2")

@@ -202,11 +202,11 @@ func (p *pass) work(ctx context.Context, j *job) (err error) {
 		j.report.Waits = "the tags of " + j.Name + " have not moved yet"
 	case !complete:
 	case !due || p.move(ctx, j, append(moves, drops...)):
-		err = p.tidy(ctx, j)
+		err = p.removeLeftovers(ctx, j)
 	}
 	if key := keyOf(j.Rollout); p.term.begun[key] && p.abandons(j) {
 		delete(p.term.begun, key)
-		p.poke() // the next pass takes the newest revision
+		p.requestPass() // the next pass takes the newest revision
 	}
 	return err
 }
@@ -321,7 +321,7 @@ func (p *pass) move(ctx context.Context, j *job, moves []meta.TagMove) bool {
 		j.fail("%v; no existing tag of the rollout moves until the rule at the site allows it", immutable)
 	case errors.Is(err, meta.ErrConflict), errors.Is(err, meta.ErrNotFound): // a user was faster
 		j.report.Waits = "the tags of " + j.Name + " have not moved yet"
-		p.poke()
+		p.requestPass()
 	default:
 		j.fail("%v", err)
 	}

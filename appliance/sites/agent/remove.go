@@ -193,8 +193,9 @@ func (p *pass) drops(ctx context.Context, j *job) (all []meta.TagMove) {
 	return all
 }
 
-// tidy removes the images that only earlier revisions of a rollout named. Their tags must have moved or gone.
-func (p *pass) tidy(ctx context.Context, j *job) (errs error) {
+// removeLeftovers removes the images that only earlier revisions of a rollout named. Their tags must have moved or
+// gone.
+func (p *pass) removeLeftovers(ctx context.Context, j *job) (errs error) {
 	if p.l.Wanted.Hold || j.Paused {
 		return nil
 	}

@@ -113,8 +113,8 @@ type identity struct {
 	Epoch string `json:"epoch"`
 }
 
-// standing returns the identity, which is zero if there is none, and the present epoch. Any node may call it.
-func (c *Centre) standing() (id identity, epoch string, err error) {
+// identityAndEpoch returns the identity, which is zero if there is none, and the present epoch. Any node may call it.
+func (c *Centre) identityAndEpoch() (id identity, epoch string, err error) {
 	doc, err := c.Meta.Secret(identitySecret)
 	if errors.Is(err, meta.ErrNotFound) {
 		return id, "", nil
@@ -131,13 +131,13 @@ func (c *Centre) standing() (id identity, epoch string, err error) {
 
 // held reports whether the centre was restored, and no administrator has resumed it since. Any node may call it.
 func (c *Centre) held() (bool, error) {
-	id, epoch, err := c.standing()
+	id, epoch, err := c.identityAndEpoch()
 	return id.Epoch != epoch, err
 }
 
 // begin returns the identity and the present epoch, and creates them if necessary.
 func (c *Centre) begin(ctx context.Context) (id identity, epoch string, err error) {
-	if id, epoch, err = c.standing(); err != nil || epoch != "" {
+	if id, epoch, err = c.identityAndEpoch(); err != nil || epoch != "" {
 		return id, epoch, err
 	}
 	if epoch, err = c.Meta.BeginEpoch(ctx); err != nil {

@@ -35,7 +35,7 @@ func (c *Centre) Disk(ctx context.Context, q api.SiteDiskRequest) (d api.SiteDis
 	}
 	d.Without, d.Notes = layers.sorted(), slices.Compact(slices.Sorted(slices.Values(d.Notes)))
 	d.Lacking = slices.Compact(slices.Sorted(slices.Values(d.Lacking)))
-	id, _, err := c.standing()
+	id, _, err := c.identityAndEpoch()
 	d.CentreKey = id.PublicKey
 	return d, err
 }
@@ -84,7 +84,7 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, al
 	for _, i := range needed {
 		d.Images = append(d.Images, c.onDisk(ctx, i, state.Spec.Platforms))
 	}
-	if !whole(&last.Report) { // the last disk may have failed for a layer that the site has lost
+	if !reportsComplete(&last.Report) { // the last disk may have failed for a layer that the site has lost
 		had = nil
 	}
 	layers.add(ctx, c.Meta.DB, state.Spec.Platforms, needed, had)
@@ -133,7 +133,7 @@ func (c *Centre) onDisk(ctx context.Context, i sites.Image, platforms []string) 
 }
 
 func (c *Centre) sign(state sites.State) (s api.Signed, err error) {
-	id, _, err := c.standing()
+	id, _, err := c.identityAndEpoch()
 	if err != nil {
 		return s, err
 	}
@@ -160,14 +160,14 @@ func (k *contact) outdated(epoch string) bool { return k.Report.Seen != "" && k.
 
 // Report is [api.SiteDisksOperator.SiteReport].
 func (c *Centre) Report(ctx context.Context, signed api.Signed) (got api.SiteReported, err error) {
-	if err := c.lead(ctx); err != nil {
+	if err := c.requireLeader(ctx); err != nil {
 		return got, err
 	}
 	r, s, err := c.authenticReport(ctx, signed)
 	if err != nil {
 		return got, err
 	}
-	_, epoch, err := c.standing()
+	_, epoch, err := c.identityAndEpoch()
 	if err != nil {
 		return got, err
 	}

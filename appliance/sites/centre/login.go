@@ -103,7 +103,7 @@ func (c *Centre) Join(ctx context.Context, j sites.Join) (joined sites.Joined, e
 	if err != nil {
 		return joined, err
 	}
-	id, epoch, err := c.standing()
+	id, epoch, err := c.identityAndEpoch()
 	joined.PublicKey = id.PublicKey
 	switch {
 	case err != nil:

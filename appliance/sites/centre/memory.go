@@ -64,11 +64,11 @@ func pageOf(site string) int {
 	return int(h.Sum32() % pages)
 }
 
-// patience returns after how long without a report a site is away.
-func (s *site) patience() time.Duration { return missedMax*s.spec.Interval() + slack }
+// awayTimeout returns after how long without a report a site is away.
+func (s *site) awayTimeout() time.Duration { return missedMax*s.spec.Interval() + slack }
 
-// lead returns an error unless this node leads. At the first call in a term, it reads the saved reports.
-func (c *Centre) lead(ctx context.Context) error {
+// requireLeader returns an error unless this node leads. At the first call in a term, it reads the saved reports.
+func (c *Centre) requireLeader(ctx context.Context) error {
 	term, err := c.Term(ctx)
 	if err != nil {
 		return err
@@ -100,10 +100,10 @@ func (m *memory) contact(s *site) *contact {
 // away reports whether a site has missed too many syncs.
 func (m *memory) away(s *site, k *contact, now time.Time) bool {
 	if !k.heard.IsZero() {
-		return time.Since(k.heard) > s.patience()
+		return time.Since(k.heard) > s.awayTimeout()
 	}
 	// The last leader may have got later reports than the saved one.
-	return time.Since(m.began) > s.patience() || now.Sub(k.Seen) > s.patience()+seenEvery+pages*saveEvery
+	return time.Since(m.began) > s.awayTimeout() || now.Sub(k.Seen) > s.awayTimeout()+seenEvery+pages*saveEvery
 }
 
 // turn gives a site a turn to fetch for a rollout, or ends its turn, and reports whether the site has one.
@@ -127,7 +127,7 @@ func (m *memory) turn(r *rollout, s *site, wants bool) bool {
 	if len(holders) >= r.Concurrency {
 		return false
 	}
-	holders[s.name] = now.Add(s.patience())
+	holders[s.name] = now.Add(s.awayTimeout())
 	return true
 }
 
@@ -142,7 +142,7 @@ func (c *Centre) saveNext(ctx context.Context) error {
 	if at < 0 {
 		return nil
 	}
-	if err := c.lead(ctx); err != nil { // the page may be of an earlier term
+	if err := c.requireLeader(ctx); err != nil { // the page may be of an earlier term
 		return err
 	}
 	return c.save(ctx, page)

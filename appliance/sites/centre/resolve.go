@@ -145,7 +145,7 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *history, accepted d
 	if err != nil || d == h.present() {
 		return err
 	}
-	if loss := loss(r.images, images); loss != "" && d != accepted {
+	if loss := describeLargeRemoval(r.images, images); loss != "" && d != accepted {
 		h.Pending = d
 		return stall{api.StateWaiting, loss + "; if that is right, run skerry rollout resume " + r.Name}
 	}
@@ -164,8 +164,9 @@ func promote(all []digest.Digest, d digest.Digest) []digest.Digest {
 	return append([]digest.Digest{d}, earlier[:min(len(earlier), revisionsKept-1)]...)
 }
 
-// loss describes a change that removes so much from the sites that it may be a typo. It returns "" for other changes.
-func loss(before, after []sites.Image) string {
+// describeLargeRemoval describes a change that removes so much from the sites that it may be a typo. It returns "" for
+// other changes.
+func describeLargeRemoval(before, after []sites.Image) string {
 	repos := map[meta.RepoName]bool{}
 	for _, i := range after {
 		repos[i.Repository] = true

@@ -158,7 +158,7 @@ func (t *table) hold(all listed) *api.Hold {
 
 // ChangeRollout is [api.SitesOperator.ChangeRollout].
 func (c *Centre) ChangeRollout(ctx context.Context, q api.RolloutChange) (result api.RolloutChanged, err error) {
-	if err := c.lead(ctx); err != nil {
+	if err := c.requireLeader(ctx); err != nil {
 		return result, err
 	}
 	if q.Restored {
@@ -212,7 +212,7 @@ func (c *Centre) accept(ctx context.Context, before *rollout) (result api.Rollou
 		return result, err
 	}
 	if before.history.Pending != "" && r.history.present() == before.history.Pending {
-		result.Accepted = loss(before.images, r.images)
+		result.Accepted = describeLargeRemoval(before.images, r.images)
 	}
 	result.Waits = r.history.Problem
 	return result, nil

@@ -31,7 +31,7 @@ type Sync struct {
 // Sync takes the report of a site, and returns its state with its turns. It returns [api.ErrUnauthorized] for a wrong
 // secret, and [api.ErrForbidden] for the secret of another site.
 func (c *Centre) Sync(ctx context.Context, q Sync) (state sites.State, err error) {
-	if err := c.lead(ctx); err != nil {
+	if err := c.requireLeader(ctx); err != nil {
 		return state, err
 	}
 	s, l, err := c.authenticate(q.Secret)
@@ -121,7 +121,8 @@ func (m *memory) note(s *site, next *contact) (urgent bool) {
 		m.dirty[page], next.saved = true, next.heard
 	}
 	m.contacts[page][s.name] = next
-	return before != nil && before.Report.State == next.Report.State && whole(&before.Report) && !whole(&next.Report)
+	return before != nil && before.Report.State == next.Report.State && reportsComplete(&before.Report) &&
+		!reportsComplete(&next.Report)
 }
 
 // same reports whether two reports differ only in numbers that change all the time.
@@ -130,8 +131,8 @@ func same(a, b sites.Report) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// whole reports whether a report names no missing image and no problem.
-func whole(r *sites.Report) bool {
+// reportsComplete reports whether a report names no missing image and no problem.
+func reportsComplete(r *sites.Report) bool {
 	return r.Problem == "" && !slices.ContainsFunc(r.Rollouts, func(o sites.RolloutReport) bool {
 		return o.Missing.Any() || len(o.Problems) > 0
 	})

@@ -26,7 +26,7 @@ type table struct {
 
 // table updates the revisions first, so that no site is ready for a revision that a push has just outdated.
 func (c *Centre) table(ctx context.Context) (*table, error) {
-	if err := c.lead(ctx); err != nil {
+	if err := c.requireLeader(ctx); err != nil {
 		return nil, err
 	}
 	stalled := c.resolveAll(ctx)
@@ -34,7 +34,7 @@ func (c *Centre) table(ctx context.Context) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	id, epoch, err := c.standing()
+	id, epoch, err := c.identityAndEpoch()
 	return &table{v, c, sites.NewJudge(c.revisions, v.withdrawals), id.Epoch != epoch, epoch, c.Now(), stalled}, err
 }
 
@@ -74,7 +74,7 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 			row.Problem = ""
 		}
 		row.State, row.ReadyBy = api.StateAway, time.Time{}
-	case !k.twice.IsZero() && time.Since(k.twice) < s.patience():
+	case !k.twice.IsZero() && time.Since(k.twice) < s.awayTimeout():
 		row.State = api.StateDuplicateLogin
 		row.Problem = "two registries use this login; run skerry site token --replace " + s.name + ", and join one again"
 	case t.held:

@@ -12,7 +12,7 @@ import (
 // Trust signs that the certificates in ca identify the centre. It returns [meta.ErrNotFound] if the registry has never
 // made a token for a site. Any node may call it.
 func (c *Centre) Trust(q sites.TrustRequest, ca []byte) (t sites.Trust, err error) {
-	id, _, err := c.standing()
+	id, _, err := c.identityAndEpoch()
 	if err != nil {
 		return t, err
 	}
@@ -27,6 +27,6 @@ func (c *Centre) Trust(q sites.TrustRequest, ca []byte) (t sites.Trust, err erro
 // Made reports whether this registry has made a token. Any node may call it.
 func (c *Centre) Made(token string) bool {
 	t, err := sites.ParseToken(token)
-	id, _, _ := c.standing() // after an error, no token fits
+	id, _, _ := c.identityAndEpoch() // after an error, no token fits
 	return err == nil && t.Key == sha256.Sum256([]byte(id.PublicKey))
 }

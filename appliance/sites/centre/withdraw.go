@@ -18,7 +18,7 @@ func (c *Centre) Withdraw(ctx context.Context, q api.WithdrawRequest) (result ap
 	if err != nil {
 		return result, err
 	}
-	if err := c.lead(ctx); err != nil {
+	if err := c.requireLeader(ctx); err != nil {
 		return result, err
 	}
 	c.changing.Lock()

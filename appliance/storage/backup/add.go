@@ -117,7 +117,7 @@ func (a *addition) begin() (err error) {
 	if err := a.tidy(); err != nil {
 		return err
 	}
-	a.stock, err = a.survey()
+	a.stock, err = a.listBlobs()
 	return err
 }
 

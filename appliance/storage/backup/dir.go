@@ -137,9 +137,9 @@ func (d *Dir) change(op, name string, do func() error) error {
 	return do()
 }
 
-// give lets root create files for the owner of the directory, who continues the backups. It ignores errors, because
-// some file systems have no owners.
-func (d *Dir) give(name string) {
+// chownToOwner lets root create files for the owner of the directory, who continues the backups. It ignores errors,
+// because some file systems have no owners.
+func (d *Dir) chownToOwner(name string) {
 	if os.Geteuid() == 0 && d.owner.UID != 0 {
 		_ = d.root.Lchown(name, d.owner.UID, d.owner.GID)
 	}
@@ -153,7 +153,7 @@ func (d *Dir) mkdir(name string) error {
 	if err := d.mkdir(path.Dir(name)); err != nil {
 		return err
 	}
-	defer d.give(name)
+	defer d.chownToOwner(name)
 	return d.change("mkdir", name, func() error { return d.root.Mkdir(name, 0o700) })
 }
 
@@ -165,7 +165,7 @@ func (d *Dir) create(name string, alg digest.Algorithm, content io.Reader) (dige
 		if err != nil {
 			return err
 		}
-		d.give(name)
+		d.chownToOwner(name)
 		_, err = io.CopyBuffer(io.MultiWriter(f, sum.Hash()), struct{ io.Reader }{content}, d.buffer)
 		if err == nil {
 			err = d.change("sync", name, f.Sync)
@@ -233,8 +233,8 @@ type stock struct {
 	damaged blobList // marked by a check; the size is 0 if the file is missing
 }
 
-// survey lists the blobs without reading them. It ignores files that are not named as blobs are.
-func (d *Dir) survey() (stock, error) {
+// listBlobs lists the blobs without reading them. It ignores files that are not named as blobs are.
+func (d *Dir) listBlobs() (stock, error) {
 	s := stock{blobList{}, blobList{}}
 	err := fs.WalkDir(d.root.FS(), dirBlobs, func(name string, e fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {

@@ -68,7 +68,7 @@ func (d *Dir) prepare(ctx context.Context) error {
 				filepath.Join(d.path, "skerry"))
 		}
 	}
-	d.give(".")
+	d.chownToOwner(".")
 	if err := d.tidy(); err != nil {
 		return err
 	}

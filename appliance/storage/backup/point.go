@@ -60,7 +60,7 @@ func (d *Dir) Points() ([]Point, error) {
 
 // assess returns the points with Missing and Error set. It omits the points that a running backup has removed.
 func (d *Dir) assess(points []Point) ([]Point, error) {
-	have, err := d.survey() // first, because a backup removes a point before its blobs
+	have, err := d.listBlobs() // first, because a backup removes a point before its blobs
 	if err != nil {
 		return nil, err
 	}

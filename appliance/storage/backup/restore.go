@@ -103,7 +103,7 @@ func (r *restorer) run(
 	if err := fill(r); err != nil {
 		return err
 	}
-	return r.withDB(log, func(db *meta.DB) error { return r.found(ctx, db, log) })
+	return r.withDB(log, func(db *meta.DB) error { return r.initCluster(ctx, db, log) })
 }
 
 // begin starts with the description of a backup.
@@ -211,8 +211,8 @@ func (r *restorer) withDB(log *slog.Logger, use func(*meta.DB) error) (err error
 	return use(db)
 }
 
-// found turns the database into the state of a new cluster with one node.
-func (r *restorer) found(ctx context.Context, db *meta.DB, log *slog.Logger) error {
+// initCluster turns the database into the state of a new cluster with one node.
+func (r *restorer) initCluster(ctx context.Context, db *meta.DB, log *slog.Logger) error {
 	host, err := os.Hostname()
 	if err != nil {
 		host = "restored"

@@ -151,7 +151,7 @@ func intact(t *testing.T, dir, when string) (numbers []int) {
 	t.Helper()
 	d := must(OpenDir(dir))
 	defer d.Close()
-	have := must(d.survey()).good
+	have := must(d.listBlobs()).good
 	for blob := range have {
 		if digest.FromBytes(must(d.root.ReadFile(blobPath(blob)))) != blob {
 			t.Fatalf("%s: blob %s has wrong bytes", when, blob)

@@ -50,7 +50,7 @@ type Collector struct {
 	confirmed  atomic.Uint64 // the notices that caughtUp has taken into account, and one more; 0 before the first time
 	sweepSoon  chan struct{} // signals that garbage was collected; has room for one signal
 	Pruned     lastPrune     // for the status
-	relief     relief        // for the errors of refused pushes
+	relief     freeableCache // for the errors of refused pushes
 
 	approved atomic.Pointer[[]uint64] // see approveTrash
 }

@@ -21,19 +21,19 @@ type lastPrune struct {
 	mu  sync.Mutex // guards run
 	run resource.PrunerRun
 
-	next foresight
+	next pruneForecast
 }
 
 const (
-	// foresightShare limits the time that is spent on forecasts of the pruner. A forecast is used for this many times as
+	// forecastShare limits the time that is spent on forecasts of the pruner. A forecast is used for this many times as
 	// long as it took.
-	foresightShare = 10
-	// foreseenMax is how many manifests the status names.
-	foreseenMax = 10
+	forecastShare = 10
+	// forecastMax is how many manifests the status names.
+	forecastMax = 10
 )
 
-// foresight is the forecast of the pruner's next run.
-type foresight struct {
+// pruneForecast is the forecast of the pruner's next run.
+type pruneForecast struct {
 	mu    sync.Mutex // held while the forecast is computed, because other callers need the result, too
 	known api.PruningStatus
 	until time.Time // when known becomes stale
@@ -139,15 +139,15 @@ func (g *Collector) PruningStatus(ctx context.Context) (s api.PruningStatus) {
 	defer f.mu.Unlock()
 	began := time.Now()
 	if began.After(f.until) || f.known.Next == nil || !f.known.Next.Equal(next) {
-		f.known = g.foresee(ctx, s)
-		f.until = began.Add((1 + foresightShare) * time.Since(began))
+		f.known = g.addForecast(ctx, s)
+		f.until = began.Add((1 + forecastShare) * time.Since(began))
 	}
 	f.known.Retention = s.Retention
 	return f.known
 }
 
-// foresee adds to s what the next run would delete if nothing changed until then.
-func (g *Collector) foresee(ctx context.Context, s api.PruningStatus) api.PruningStatus {
+// addForecast adds to s what the next run would delete if nothing changed until then.
+func (g *Collector) addForecast(ctx context.Context, s api.PruningStatus) api.PruningStatus {
 	rules, err := g.retention(ctx, api.PruneRequest{DryRun: true})
 	var report meta.PruneReport
 	if err == nil {
@@ -158,7 +158,7 @@ func (g *Collector) foresee(ctx context.Context, s api.PruningStatus) api.Prunin
 		s.Error = err.Error()
 	}
 	s.Revisions, s.Manifests = len(report.Revisions), len(report.Manifests)
-	for _, m := range report.Manifests[:min(foreseenMax, len(report.Manifests))] {
+	for _, m := range report.Manifests[:min(forecastMax, len(report.Manifests))] {
 		s.Images = append(s.Images, string(m.Repo)+"@"+m.Digest.String())
 	}
 	return s

@@ -21,8 +21,8 @@ var errCollecting = errors.New("a garbage collection is running")
 // reliefMax is how long the computation may take, because health probes wait for it, too.
 const reliefMax = time.Second
 
-// A relief remembers how many bytes a collection would free.
-type relief struct {
+// A freeableCache remembers how many bytes a collection would free.
+type freeableCache struct {
 	mu    sync.Mutex // guards the rest; held while the metadata is read
 	until time.Time
 	bytes int64
@@ -30,7 +30,7 @@ type relief struct {
 }
 
 // forget lets the next call of MakeRoom compute the result again.
-func (l *relief) forget() {
+func (l *freeableCache) forget() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.until = time.Time{}

@@ -84,7 +84,7 @@ func (r *Replicator) waitSince(ctx context.Context, begun time.Time, ds []digest
 	for {
 		// Before the look, so that no change is missed in between.
 		changed, arrived := r.cfg.Meta.Changed(), r.arrived.rising()
-		verdict, err := b.look(ctx)
+		verdict, err := b.checkCopies(ctx)
 		if err != nil || verdict.complete {
 			return false, err
 		}
@@ -137,9 +137,9 @@ func (r *Replicator) refuses(ds []digest.Digest) (bool, error) {
 		return false, fmt.Errorf("read copies again: %w", err)
 	}
 	r.arrived.join(copies)
-	v := r.look()
+	v := r.currentView()
 	return slices.ContainsFunc(copies, func(c meta.BlobCopies) bool {
-		if !v.short(c) {
+		if !v.underReplicated(c) {
 			return false
 		}
 		refused, _ := v.judge(c)
@@ -169,8 +169,8 @@ type verdict struct {
 	err      error // [ErrCopies], if refused
 }
 
-// look checks the copies, and asks other nodes for the missing ones.
-func (b *barrier) look(ctx context.Context) (verdict, error) {
+// checkCopies checks the copies, and asks other nodes for the missing ones.
+func (b *barrier) checkCopies(ctx context.Context) (verdict, error) {
 	copies, err := b.cfg.Meta.Copies(b.missing...)
 	if err == nil && len(copies) < len(b.missing) && !b.confirmed {
 		// Another node may have received the blob, and this one may not know that yet.
@@ -183,8 +183,8 @@ func (b *barrier) look(ctx context.Context) (verdict, error) {
 		return verdict{}, fmt.Errorf("read copies: %w", err)
 	}
 	b.arrived.join(copies)
-	v := b.Replicator.look()
-	short := slices.DeleteFunc(copies, func(c meta.BlobCopies) bool { return !v.short(c) && len(c.Holders) > 0 })
+	v := b.Replicator.currentView()
+	short := slices.DeleteFunc(copies, func(c meta.BlobCopies) bool { return !v.underReplicated(c) && len(c.Holders) > 0 })
 	b.missing = b.missing[:0]
 	out := verdict{complete: len(short) == 0, hopeless: true}
 	for _, c := range short {

@@ -82,7 +82,7 @@ func (r *Replicator) whenOpen(ctx context.Context, tr *transfer, ask func() erro
 		if putOff(err) == 0 || tr.from.Retried && r.transfers.unread(tr) {
 			return err
 		}
-		r.transfers.rest(tr, func() { pause(ctx, min(putOff(err), turnEvery)) })
+		r.transfers.yieldSlot(tr, func() { pause(ctx, min(putOff(err), turnEvery)) })
 	}
 	return ctx.Err()
 }
@@ -96,7 +96,7 @@ func (r *Replicator) viaDelta(ctx context.Context, tr *transfer, d Delta) (*blob
 	}
 	defer func() { _ = received.Cancel() }() // has no effect after Close
 	if whole, err := r.pullDelta(ctx, tr, d, received); whole != nil || err != nil {
-		if received.Size() > 0 && !errors.Is(err, errLie) && !errors.Is(err, errWhole) && !unkept(err) {
+		if received.Size() > 0 && !errors.Is(err, errLie) && !errors.Is(err, errWhole) && !isLocalDiskError(err) {
 			_ = received.Close() // if the whole blob does not come either, the next transfer continues the delta
 		}
 		return nil, whole, err

@@ -81,7 +81,7 @@ func (r *Replicator) fetch(ctx context.Context, tr *transfer) {
 	switch {
 	case errors.Is(err, errHere):
 		r.announced.add(ctx, d, pin, tr.urgent.Load())
-	case tr.from != nil && unkept(err) && ctx.Err() == nil:
+	case tr.from != nil && isLocalDiskError(err) && ctx.Err() == nil:
 		r.metrics.unkept.Inc()
 		r.log.WarnContext(ctx, "blob of another registry not kept on this disk",
 			"digest", d, "from", tr.from.Name, "err", err)
@@ -109,7 +109,7 @@ func (r *Replicator) fetch(ctx context.Context, tr *transfer) {
 // refetch queues d again after wrong bytes.
 func (r *Replicator) refetch(d digest.Digest) {
 	all, err := r.cfg.Meta.Copies(d)
-	if v := r.look(); err == nil && len(all) > 0 && v.keeper() {
+	if v := r.currentView(); err == nil && len(all) > 0 && v.keeper() {
 		r.transfers.want(all[0], classPush)
 	}
 }
@@ -122,7 +122,7 @@ func (r *Replicator) receive(ctx context.Context, tr *transfer) (*blobstore.Pin,
 		return nil, errAbandoned
 	}
 	// A reader of an upstream may have looked at the metadata just before an earlier transfer ended.
-	if pin, err := r.here(ctx, c); err == nil && (tr.from == nil || tr.from.Recorded()) {
+	if pin, err := r.pinIfPresent(ctx, c); err == nil && (tr.from == nil || tr.from.Recorded()) {
 		return pin, errHere
 	} else if err == nil {
 		pin.Release() // this copy may come from another source than the client may read
@@ -165,8 +165,10 @@ func (r *Replicator) receive(ctx context.Context, tr *transfer) (*blobstore.Pin,
 	return pin, nil
 }
 
-// unkept reports whether a transfer ended because of this disk.
-func unkept(err error) bool { return errors.Is(err, errUnkept) || errors.Is(err, blobstore.ErrFull) }
+// isLocalDiskError reports whether a transfer ended because of this disk.
+func isLocalDiskError(err error) bool {
+	return errors.Is(err, errUnkept) || errors.Is(err, blobstore.ErrFull)
+}
 
 // stage creates the upload of a transfer, or continues that of an earlier transfer from the same upstream.
 func (r *Replicator) stage(tr *transfer) (u *blobstore.Upload, err error) {
@@ -183,8 +185,8 @@ func (r *Replicator) stage(tr *transfer) (u *blobstore.Upload, err error) {
 	return u, nil
 }
 
-// here pins the blob if it is on this disk and has the right size.
-func (r *Replicator) here(ctx context.Context, c meta.BlobCopies) (*blobstore.Pin, error) {
+// pinIfPresent pins the blob if it is on this disk and has the right size.
+func (r *Replicator) pinIfPresent(ctx context.Context, c meta.BlobCopies) (*blobstore.Pin, error) {
 	pin, err := r.cfg.Bytes.Pin(ctx, c.Digest)
 	if err != nil {
 		return nil, err
@@ -204,7 +206,7 @@ func (r *Replicator) here(ctx context.Context, c meta.BlobCopies) (*blobstore.Pi
 // uses a single node, so that the culprit is found.
 func (r *Replicator) blame(ctx context.Context, from []meta.Node, d digest.Digest, err error) {
 	if len(from) == 1 {
-		r.caught(ctx, from[0], d, err)
+		r.recordCorruptSender(ctx, from[0], d, err)
 		return
 	}
 	r.health.mixed.note(d)
@@ -248,7 +250,7 @@ func (r *Replicator) pull(ctx context.Context, tr *transfer, u *blobstore.Upload
 			switch {
 			case err == nil:
 				return from, nil
-			case ctx.Err() != nil, unkept(err), errors.Is(err, errAbandoned),
+			case ctx.Err() != nil, isLocalDiskError(err), errors.Is(err, errAbandoned),
 				sent.asked == len(nodes) && r.givesWay(tr, u, err):
 				return from, err
 			}
@@ -273,7 +275,7 @@ func (r *Replicator) givesWay(tr *transfer, u *blobstore.Upload, err error) bool
 // urgent, goesOn waits a moment first.
 func (r *Replicator) goesOn(ctx context.Context, tr *transfer, s sent, err error) bool {
 	if putOff(err) > 0 {
-		r.transfers.rest(tr, func() { pause(ctx, turnEvery) })
+		r.transfers.yieldSlot(tr, func() { pause(ctx, turnEvery) })
 		return true
 	}
 	return s.bytes >= stallBytes
@@ -285,7 +287,7 @@ func (r *Replicator) holders(c meta.BlobCopies, from []meta.Node) ([]meta.Node, 
 	if err != nil || len(now) == 0 {
 		return nil, err
 	}
-	v := r.look()
+	v := r.currentView()
 	nodes := r.sources(v, now[0])
 	if len(nodes) == 0 || !r.health.mixed.since(c.Digest, r.cfg.Distrust) {
 		return append(r.unrecorded(v, now[0], nodes), nodes...), nil
@@ -320,9 +322,9 @@ func (r *Replicator) pullOne(
 	case err == nil:
 		err = io.ErrUnexpectedEOF
 	case errors.Is(err, errLie):
-		r.caught(ctx, b.node, tr.copies.Digest, err)
+		r.recordCorruptSender(ctx, b.node, tr.copies.Digest, err)
 	}
-	if ctx.Err() == nil && !unkept(err) && !errors.Is(err, errAbandoned) && putOff(err) == 0 {
+	if ctx.Err() == nil && !isLocalDiskError(err) && !errors.Is(err, errAbandoned) && putOff(err) == 0 {
 		r.health.fails.note(b.node.ID)
 	}
 	return s, fmt.Errorf("fetch from %s: %w", b.node.Name, err)

@@ -88,7 +88,7 @@ func (f *follower) step(p []byte) (int, error) {
 		err = errFar
 	}
 	if err != nil {
-		if f.dirty && !errors.Is(err, errHere) && !errors.Is(err, errFar) && !unkept(err) {
+		if f.dirty && !errors.Is(err, errHere) && !errors.Is(err, errFar) && !isLocalDiskError(err) {
 			return 0, fmt.Errorf("follow transfer: %w", err)
 		}
 		f.other, err = f.instead(err, f.off)

@@ -158,7 +158,7 @@ func (r *Replicator) spread(ctx context.Context) {
 		r.log.WarnContext(ctx, "copies not requested yet", "blobs", len(ds), "err", err)
 		return
 	}
-	v := r.look()
+	v := r.currentView()
 	for _, c := range copies {
 		nodes := v.lacking(c, r.health.slow)
 		if len(nodes) == 0 {
@@ -238,7 +238,7 @@ func (r *Replicator) Hint(ds []digest.Digest) error {
 func (r *Replicator) receiveLoop(ctx context.Context) {
 	for {
 		changed := r.cfg.Meta.Changed()
-		if !r.understand(ctx) {
+		if !r.processHints(ctx) {
 			changed = nil // no hint waits for a change of the metadata
 		}
 		select {
@@ -250,9 +250,9 @@ func (r *Replicator) receiveLoop(ctx context.Context) {
 	}
 }
 
-// understand queues transfers for the blobs that the metadata knows. It reports whether there are hints about unknown
+// processHints queues transfers for the blobs that the metadata knows. It reports whether there are hints about unknown
 // blobs. It also removes expired hints.
-func (r *Replicator) understand(ctx context.Context) (left bool) {
+func (r *Replicator) processHints(ctx context.Context) (left bool) {
 	i := &r.inbox
 	i.mu.Lock()
 	ds := make([]digest.Digest, 0, len(i.pending))
@@ -272,7 +272,7 @@ func (r *Replicator) understand(ctx context.Context) (left bool) {
 		r.log.WarnContext(ctx, "hints not processed", "blobs", len(ds), "err", err)
 		return true
 	}
-	v := r.look()
+	v := r.currentView()
 	for _, c := range copies {
 		switch {
 		case slices.Contains(c.Holders, v.self):

@@ -29,13 +29,13 @@ type Place struct {
 	Full, Away bool
 }
 
-// takes reports whether p has room for a blob of size bytes.
-func (p Place) takes(size int64) bool {
+// hasRoomFor reports whether p has room for a blob of size bytes.
+func (p Place) hasRoomFor(size int64) bool {
 	return !p.Full && !p.Away && (p.Free == 0 || p.Free >= size)
 }
 
-// beside reports whether p is known to be on the same machine as other.
-func (p Place) beside(other Place) bool { return p.Machine != "" && p.Machine == other.Machine }
+// sameMachine reports whether p is known to be on the same machine as other.
+func (p Place) sameMachine(other Place) bool { return p.Machine != "" && p.Machine == other.Machine }
 
 // Wanted returns the nodes that should hold d, best first. There are fewer than the policy demands if too few hosts
 // have room for size bytes.
@@ -67,7 +67,7 @@ func candidates(d digest.Digest, size int64, places []Place, holders []meta.Node
 	all := make([]candidate, 0, len(places))
 	for i := range places {
 		p := &places[i]
-		if p.takes(size) || !p.Away && slices.Contains(holders, p.ID) {
+		if p.hasRoomFor(size) || !p.Away && slices.Contains(holders, p.ID) {
 			all = append(all, candidate{p, score(blob, p, mean)})
 		}
 	}
@@ -79,7 +79,7 @@ type round struct{ zones, machines bool }
 
 // clash reports whether the round must not choose p together with c.
 func (r round) clash(c candidate, p *Place) bool {
-	return c.Host == p.Host || r.zones && c.Zone == p.Zone || r.machines && c.beside(*p)
+	return c.Host == p.Host || r.zones && c.Zone == p.Zone || r.machines && c.sameMachine(*p)
 }
 
 // rounds returns the searches for places, the most demanding first.

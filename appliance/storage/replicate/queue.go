@@ -218,8 +218,8 @@ func (t *transfers) done(tr *transfer, l lane) {
 	t.work.set()
 }
 
-// rest calls wait. Meanwhile another transfer may run instead of tr.
-func (t *transfers) rest(tr *transfer, wait func()) {
+// yieldSlot calls wait. Meanwhile another transfer may run instead of tr.
+func (t *transfers) yieldSlot(tr *transfer, wait func()) {
 	back := t.giveWay(tr, 0)
 	wait()
 	back()

@@ -41,7 +41,7 @@ func (r *Replicator) findLost(ctx context.Context) error {
 			if !slices.Contains(c.Holders, self) {
 				continue
 			}
-			there, err := r.whole(ctx, c)
+			there, err := r.hasCompleteCopy(ctx, c)
 			if err != nil {
 				return err
 			}
@@ -55,8 +55,8 @@ func (r *Replicator) findLost(ctx context.Context) error {
 	}
 }
 
-// whole reports whether c is on this disk with the right size.
-func (r *Replicator) whole(ctx context.Context, c meta.BlobCopies) (bool, error) {
+// hasCompleteCopy reports whether c is on this disk with the right size.
+func (r *Replicator) hasCompleteCopy(ctx context.Context, c meta.BlobCopies) (bool, error) {
 	info, err := r.cfg.Bytes.Stat(ctx, c.Digest)
 	if errors.Is(err, blobstore.ErrNotFound) {
 		return false, nil
@@ -73,7 +73,7 @@ func (r *Replicator) Lost(ctx context.Context, ds []digest.Digest) error {
 		return nil
 	}
 	if r.alone() {
-		return r.again(ctx, ds...)
+		return r.refetchFromUpstreams(ctx, ds...)
 	}
 	if _, err := r.cfg.Meta.DropHolder(ctx, r.cfg.Self(), ds, meta.Lost{}); err != nil {
 		return fmt.Errorf("record lost blobs: %w", err)
@@ -84,16 +84,16 @@ func (r *Replicator) Lost(ctx context.Context, ds []digest.Digest) error {
 	}
 	r.arrived.join(copies)
 	r.metrics.lost.Add(float64(len(copies)))
-	v := r.look()
+	v := r.currentView()
 	for _, c := range copies {
 		// A push may have restored the blob in the meantime.
-		if pin, err := r.here(ctx, c); err == nil {
+		if pin, err := r.pinIfPresent(ctx, c); err == nil {
 			r.announced.add(ctx, c.Digest, pin, true)
 			continue
 		}
 		if c.Elsewhere {
 			r.log.WarnContext(ctx, "last copy of a blob lost, fetching it from its upstream again", "digest", c.Digest)
-			if err := r.again(ctx, c.Digest); err != nil {
+			if err := r.refetchFromUpstreams(ctx, c.Digest); err != nil {
 				return err
 			}
 			continue
@@ -115,7 +115,7 @@ func (r *Replicator) Lost(ctx context.Context, ds []digest.Digest) error {
 
 // adopt records blobs that are on this disk and in the metadata, if this node is not recorded as their holder.
 func (r *Replicator) adopt(ctx context.Context) error {
-	if !r.look().keeper() {
+	if !r.currentView().keeper() {
 		return nil
 	}
 	self := r.cfg.Self()
@@ -127,7 +127,7 @@ func (r *Replicator) adopt(ctx context.Context) error {
 			if slices.Contains(c.Holders, self) {
 				continue
 			}
-			if pin, err := r.here(ctx, c); err == nil {
+			if pin, err := r.pinIfPresent(ctx, c); err == nil {
 				r.announced.add(ctx, c.Digest, pin, false)
 			}
 		}

@@ -104,8 +104,8 @@ func (s *scans) lose(d digest.Digest) {
 	}
 }
 
-// again puts back lost blobs that could not be reported.
-func (s *scans) again(ds []digest.Digest) {
+// requeueLost puts back lost blobs that could not be reported.
+func (s *scans) requeueLost(ds []digest.Digest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, d := range ds {
@@ -184,7 +184,7 @@ func (r *Replicator) scanLoop(ctx context.Context) {
 				r.scans.failed.set()
 			}
 		}
-		r.recover(ctx)
+		r.reportLost(ctx)
 		report, err := r.scan(ctx, time.Since(since) >= r.cfg.Surplus)
 		switch {
 		case ctx.Err() != nil:
@@ -198,24 +198,24 @@ func (r *Replicator) scanLoop(ctx context.Context) {
 			retry = min(2*retry, r.cfg.Backstop)
 		}
 		worked := min(time.Since(begun), time.Duration(scanPage+report.Blobs)*scanBlobMax)
-		if !pause(ctx, scanShare*worked) || !r.rest(ctx, nodes, changed, report, retry) {
+		if !pause(ctx, scanShare*worked) || !r.waitForNextScan(ctx, nodes, changed, report, retry) {
 			return
 		}
 	}
 }
 
-// recover reports the blobs that readers did not find on this disk.
-func (r *Replicator) recover(ctx context.Context) {
+// reportLost reports the blobs that readers did not find on this disk.
+func (r *Replicator) reportLost(ctx context.Context) {
 	ds := r.scans.takeLost()
 	if err := r.Lost(ctx, ds); err != nil && ctx.Err() == nil {
 		r.log.WarnContext(ctx, "lost blobs not recorded", "blobs", len(ds), "err", err)
-		r.scans.again(ds)
+		r.scans.requeueLost(ds)
 	}
 }
 
-// rest waits until there is a reason for the next scan. It returns false if ctx ends first. nodes are the nodes of the
-// last scan, and changed is closed by the first change since then.
-func (r *Replicator) rest(
+// waitForNextScan waits until there is a reason for the next scan. It returns false if ctx ends first. nodes are the
+// nodes of the last scan, and changed is closed by the first change since then.
+func (r *Replicator) waitForNextScan(
 	ctx context.Context, nodes []meta.Node, changed <-chan struct{}, report Report, retry time.Duration,
 ) bool {
 	longest := r.cfg.Backstop
@@ -246,7 +246,7 @@ func (r *Replicator) rest(
 				again = failed.C
 			}
 		case <-changed:
-			if (report.Held > report.Dropped || r.scans.took.Load()) && !r.look().keeper() {
+			if (report.Held > report.Dropped || r.scans.took.Load()) && !r.currentView().keeper() {
 				return pause(ctx, drainPause) // other nodes may have copies now that allow this one to drop its own
 			}
 			changed = r.cfg.Meta.Changed()
@@ -278,7 +278,7 @@ func (r *Replicator) scan(ctx context.Context, steady bool) (report Report, err 
 			break
 		}
 		after = page[len(page)-1].ID
-		v := r.look()
+		v := r.currentView()
 		surplus, lacking := r.considerPage(v, page, &report)
 		few = append(few, lacking[:min(len(lacking), fewMax-len(few))]...)
 		for _, c := range page {
@@ -308,7 +308,7 @@ func (r *Replicator) considerPage(
 			continue
 		}
 		before := report.Late + report.Lost
-		if r.consider(v, c, report) {
+		if r.checkBlob(v, c, report) {
 			surplus = append(surplus, c)
 		}
 		if report.Late+report.Lost > before {
@@ -318,10 +318,10 @@ func (r *Replicator) considerPage(
 	return surplus, lacking
 }
 
-// consider checks one blob. It returns true if this node holds the blob without need.
-func (r *Replicator) consider(v view, c meta.BlobCopies, report *Report) (surplus bool) {
+// checkBlob checks one blob. It returns true if this node holds the blob without need.
+func (r *Replicator) checkBlob(v view, c meta.BlobCopies, report *Report) (surplus bool) {
 	report.Blobs++
-	short := v.short(c)
+	short := v.underReplicated(c)
 	if short {
 		report.Short++
 		if older(c.Created, r.cfg.Patience) {
@@ -332,7 +332,7 @@ func (r *Replicator) consider(v view, c meta.BlobCopies, report *Report) (surplu
 		report.Lost++
 		return false
 	}
-	if short && r.cut(v, c) {
+	if short && r.holdersUnreachable(v, c) {
 		report.Cut++
 	}
 	held := slices.Contains(c.Holders, v.self)
@@ -366,9 +366,9 @@ func (r *Replicator) consider(v view, c meta.BlobCopies, report *Report) (surplu
 	return true
 }
 
-// cut reports whether all holders of c have been unreachable for long. A draining node still counts as reachable here,
-// though its copies do not count.
-func (r *Replicator) cut(v view, c meta.BlobCopies) bool {
+// holdersUnreachable reports whether all holders of c have been unreachable for long. A draining node still counts as
+// reachable here, though its copies do not count.
+func (r *Replicator) holdersUnreachable(v view, c meta.BlobCopies) bool {
 	return len(v.counted(c.Holders)) == 0 && !slices.ContainsFunc(c.Holders, func(id meta.NodeID) bool {
 		return id == v.self || !r.cfg.Condition(id).Away
 	})
@@ -393,14 +393,14 @@ func (r *Replicator) appendDroppable(
 // stay if several nodes drop the same blob at once (I1).
 func (r *Replicator) dropSurplus(ctx context.Context, surplus []meta.BlobCopies, report *Report) error {
 	// A node that leaves needs no approval, because its removal may be what ends a suspension.
-	if len(surplus) > 0 && r.look().keeper() {
+	if len(surplus) > 0 && r.currentView().keeper() {
 		if err := r.cfg.Meta.ApproveDeletion(ctx); err != nil {
 			r.log.DebugContext(ctx, "keeping surplus copies", "err", err) // the status has the reason
 			return ctx.Err()
 		}
 	}
 	for page := range slices.Chunk(surplus, scanPage) {
-		if err := r.dropPage(ctx, r.look(), page, report); err != nil {
+		if err := r.dropPage(ctx, r.currentView(), page, report); err != nil {
 			return err
 		}
 	}
@@ -422,7 +422,7 @@ func (r *Replicator) dropPage(ctx context.Context, v view, page []meta.BlobCopie
 			continue
 		}
 		// A push has found the blob here in the meantime and relies on it, so it becomes a copy again.
-		if pin, err := r.here(ctx, of[d]); err == nil {
+		if pin, err := r.pinIfPresent(ctx, of[d]); err == nil {
 			r.announced.add(ctx, d, pin, false)
 		}
 	}

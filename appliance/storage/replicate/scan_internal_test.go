@@ -26,7 +26,7 @@ func BenchmarkConsider(b *testing.B) {
 	}
 	var report Report
 	for i := 0; b.Loop(); i++ {
-		r.consider(v, blobs[i%len(blobs)], &report)
+		r.checkBlob(v, blobs[i%len(blobs)], &report)
 	}
 	if report.Fetch+report.Short+report.Surplus > 0 {
 		b.Fatalf("all is where it belongs, and yet %+v", report)

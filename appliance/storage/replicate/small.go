@@ -59,7 +59,7 @@ func (r *Replicator) sendSmall(ctx context.Context, n meta.Node, all hints) (res
 // start records them.
 func (r *Replicator) Accept(ctx context.Context, blobs map[digest.Digest][]byte) (stored []digest.Digest) {
 	r.scans.clusterFormed()
-	if !r.look().keeper() {
+	if !r.currentView().keeper() {
 		return nil
 	}
 	var mu sync.Mutex // guards stored
@@ -88,7 +88,7 @@ func (r *Replicator) Accept(ctx context.Context, blobs map[digest.Digest][]byte)
 
 // accept makes a blob durable, and pins it.
 func (r *Replicator) accept(ctx context.Context, d digest.Digest, b []byte) (*blobstore.Pin, error) {
-	if pin, err := r.here(ctx, meta.BlobCopies{Digest: d, Size: int64(len(b))}); err == nil {
+	if pin, err := r.pinIfPresent(ctx, meta.BlobCopies{Digest: d, Size: int64(len(b))}); err == nil {
 		return pin, nil
 	}
 	u, err := r.cfg.Bytes.Create(scope, d.Algorithm(), int64(len(b)))

@@ -143,7 +143,7 @@ func (r *Replicator) askOne(
 	silent := !late.Stop()
 	if err == nil && size != c.Size {
 		err = errors.Join(fmt.Errorf("%d bytes instead of %d: %w", size, c.Size, errLie), raw.Close())
-		r.caught(ctx, n, c.Digest, err)
+		r.recordCorruptSender(ctx, n, c.Digest, err)
 	}
 	if err != nil {
 		// A canceled request is not the fault of the node, and neither is a missing blob.
@@ -162,8 +162,9 @@ func (r *Replicator) askOne(
 	return answer{node: n, body: b}
 }
 
-// caught records that n sent wrong bytes for d. It also sends n a hint about d, which makes n check its copy.
-func (r *Replicator) caught(ctx context.Context, n meta.Node, d digest.Digest, err error) {
+// recordCorruptSender records that n sent wrong bytes for d. It also sends n a hint about d, which makes n check its
+// copy.
+func (r *Replicator) recordCorruptSender(ctx context.Context, n meta.Node, d digest.Digest, err error) {
 	r.health.reportCorrupt(n.ID, d)
 	r.outbox.put(n.ID, d, 0)
 	r.metrics.lies.Inc()

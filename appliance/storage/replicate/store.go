@@ -187,9 +187,9 @@ const triesMax = 3
 func (r *Replicator) openAway(
 	ctx context.Context, c meta.BlobCopies, from *Upstream, tries int,
 ) (io.ReadSeekCloser, error) {
-	v := r.look()
+	v := r.currentView()
 	at := v.at(v.self)
-	if at < 0 || !v.places[at].takes(c.Size) {
+	if at < 0 || !v.places[at].hasRoomFor(c.Size) {
 		if at >= 0 && from != nil {
 			r.metrics.unkept.Inc()
 		}
@@ -204,10 +204,10 @@ func (r *Replicator) openAway(
 		f.tail = func(p []byte, off int64) (int, <-chan struct{}) { return r.readTail(ctx, tr, p, off) }
 	}
 	f.instead = func(err error, off int64) (io.ReadSeekCloser, error) {
-		if unkept(err) {
+		if isLocalDiskError(err) {
 			return r.openRest(ctx, tr, off)
 		}
-		return r.instead(ctx, c, from, err, off, tries)
+		return r.openFallback(ctx, c, from, err, off, tries)
 	}
 	if err := f.await(); err != nil {
 		_ = f.Close() // the error of await matters more
@@ -216,9 +216,9 @@ func (r *Replicator) openAway(
 	return f, nil
 }
 
-// instead opens the blob in another way, for a reader at off whose transfer ended with err. If that is impossible, it
-// returns err.
-func (r *Replicator) instead(
+// openFallback opens the blob in another way, for a reader at off whose transfer ended with err. If that is impossible,
+// it returns err.
+func (r *Replicator) openFallback(
 	ctx context.Context, c meta.BlobCopies, from *Upstream, err error, off int64, tries int,
 ) (f io.ReadSeekCloser, _ error) {
 	cause := err

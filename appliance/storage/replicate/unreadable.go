@@ -42,7 +42,7 @@ func (r *Replicator) replace(ctx context.Context, d digest.Digest) {
 	case r.heldByOthers(copies[0]):
 		r.transfers.want(copies[0], classRepair)
 	default:
-		err = r.again(ctx, d)
+		err = r.refetchFromUpstreams(ctx, d)
 	}
 	if err != nil {
 		r.log.WarnContext(ctx, "cannot replace unreadable blob", "digest", d, "err", err)

@@ -71,13 +71,13 @@ func (s *Store) OpenFrom(ctx context.Context, b meta.Blob, from *Upstream) (io.R
 
 // Fetch queues the transfer of a blob from an upstream, with the lowest urgency.
 func (r *Replicator) Fetch(b meta.Blob, from *Upstream) {
-	if v := r.look(); v.takes(unheld(b)) {
+	if v := r.currentView(); v.takes(unheld(b)) {
 		r.transfers.wantFrom(unheld(b), from, classMove)
 	}
 }
 
-// again fetches lost blobs from the upstreams that they came from, if these are known.
-func (r *Replicator) again(ctx context.Context, ds ...digest.Digest) error {
+// refetchFromUpstreams fetches lost blobs from the upstreams that they came from, if these are known.
+func (r *Replicator) refetchFromUpstreams(ctx context.Context, ds ...digest.Digest) error {
 	copies, err := r.cfg.Meta.Copies(ds...)
 	if err != nil {
 		return fmt.Errorf("fetch lost blobs again: %w", err)
@@ -195,7 +195,7 @@ func (r *Replicator) pullRest(ctx context.Context, tr *transfer, u *blobstore.Up
 	}
 	err := r.pullFrom(ctx, tr, u, part{tr.from, tr.copies, first})
 	some := u.Size() >= stallBytes && !tr.hidden
-	if err != nil && some && !errors.Is(err, errLie) && !unkept(err) {
+	if err != nil && some && !errors.Is(err, errLie) && !isLocalDiskError(err) {
 		_ = u.Close() // keeps the upload; if that fails, the next transfer starts from the beginning
 	}
 	return err
@@ -241,13 +241,13 @@ func (r *Replicator) pullFrom(ctx context.Context, tr *transfer, u *blobstore.Up
 			return nil
 		case err == nil:
 			err = io.ErrUnexpectedEOF
-		case ctx.Err() != nil, unkept(err), errors.Is(err, errLie):
+		case ctx.Err() != nil, isLocalDiskError(err), errors.Is(err, errLie):
 			return err
 		case errors.As(err, &later):
 			if tr.from.Retried && u.Size() == 0 && r.transfers.unread(tr) {
 				return err
 			}
-			r.transfers.rest(tr, func() { pause(ctx, min(later.After, turnEvery)) })
+			r.transfers.yieldSlot(tr, func() { pause(ctx, min(later.After, turnEvery)) })
 			continue
 		}
 		switch {
@@ -286,22 +286,22 @@ func (from *Upstream) retry() func(context.Context, error) bool {
 func (r *Replicator) keep(ctx context.Context, tr *transfer, pin *blobstore.Pin) {
 	d := tr.copies.Digest
 	err := tr.from.Kept(ctx)
-	if unsaid(err) && ctx.Err() == nil {
+	if cannotCommit(err) && ctx.Err() == nil {
 		err = r.keepLater(ctx, tr, err)
 	}
 	pin.Release()
 	switch {
 	case err == nil:
 		r.Linked(d)
-	case ctx.Err() != nil, unsaid(err): // the next start finds the blob
+	case ctx.Err() != nil, cannotCommit(err): // the next start finds the blob
 	default:
 		r.log.WarnContext(ctx, "blob of another registry not recorded", "digest", d, "from", tr.from.Name, "err", err)
 		_ = r.unlink(ctx, d)
 	}
 }
 
-// unsaid reports whether a record failed because the cluster cannot commit anything now.
-func unsaid(err error) bool {
+// cannotCommit reports whether a record failed because the cluster cannot commit anything now.
+func cannotCommit(err error) bool {
 	return errors.Is(err, meta.ErrUnavailable) || errors.Is(err, meta.ErrUnsettled)
 }
 
@@ -314,7 +314,7 @@ func (r *Replicator) keepLater(ctx context.Context, tr *transfer, err error) err
 	case 1: // log it once, because it concerns all blobs that follow
 		r.log.WarnContext(ctx, "fetched blobs served but not recorded yet", "err", err)
 	}
-	for unsaid(err) && pause(ctx, announceAgain) {
+	for cannotCommit(err) && pause(ctx, announceAgain) {
 		err = tr.from.Kept(ctx)
 	}
 	if r.transfers.recorded(tr) == 0 {

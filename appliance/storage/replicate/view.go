@@ -17,8 +17,8 @@ type view struct {
 	rule   Rule
 }
 
-// look returns the current view.
-func (r *Replicator) look() view {
+// currentView returns the current view.
+func (r *Replicator) currentView() view {
 	v := view{self: r.cfg.Self(), policy: r.cfg.Policy()}
 	for _, n := range r.cfg.Meta.Nodes() {
 		if n.Gone() {
@@ -89,8 +89,8 @@ func (v view) wanted(c meta.BlobCopies) []meta.NodeID {
 	return choose(candidates(c.Digest, c.Size, v.places, c.Holders), v.policy)
 }
 
-// short reports whether c has too few copies, or in too few zones.
-func (v view) short(c meta.BlobCopies) bool { return !v.rule.meets(v.counted(c.Holders)) }
+// underReplicated reports whether c has too few copies, or in too few zones.
+func (v view) underReplicated(c meta.BlobCopies) bool { return !v.rule.meets(v.counted(c.Holders)) }
 
 // lacking returns the places whose copies would complete c, best first. It leaves out those for which avoid returns
 // true, so there may be too few.
@@ -105,7 +105,7 @@ func (v view) lacking(c meta.BlobCopies, avoid func(meta.NodeID) bool) []meta.No
 		for _, p := range ranked {
 			h, z := spread(append(slices.Clip(chosen), p))
 			useful := z > zones && zones < v.rule.Zones || !r.zones && hosts < v.rule.Copies
-			if h > hosts && useful && (!r.machines || !slices.ContainsFunc(chosen, p.beside)) {
+			if h > hosts && useful && (!r.machines || !slices.ContainsFunc(chosen, p.sameMachine)) {
 				chosen, more = append(chosen, p), append(more, p)
 				hosts, zones = h, z
 			}
@@ -179,5 +179,5 @@ func (v view) missing(c meta.BlobCopies) []meta.NodeID {
 // takes reports whether this node has room for c, and does not hold it yet.
 func (v view) takes(c meta.BlobCopies) bool {
 	at := v.at(v.self)
-	return at >= 0 && v.places[at].takes(c.Size) && !slices.Contains(c.Holders, v.self)
+	return at >= 0 && v.places[at].hasRoomFor(c.Size) && !slices.Contains(c.Holders, v.self)
 }

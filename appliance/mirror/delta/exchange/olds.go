@@ -39,8 +39,9 @@ func (i *image) index(d digest.Digest) int {
 	return slices.IndexFunc(i.Layers, func(l ocispec.Descriptor) bool { return l.Digest == d })
 }
 
-// olds returns the layers of the repository from which a delta of the wanted layer is probably small, the newest first.
-func (r *Receiver) olds(ctx context.Context, w Wanted) (olds []meta.Blob) {
+// baseCandidates returns the layers of the repository from which a delta of the wanted layer is probably small, the
+// newest first.
+func (r *Receiver) baseCandidates(ctx context.Context, w Wanted) (olds []meta.Blob) {
 	next, earlier := r.images(w.Repo, w.Layer.Digest)
 	if next == nil || len(earlier) == 0 {
 		return nil
@@ -125,7 +126,7 @@ func (i *image) counterpart(next *image, at int) digest.Digest {
 	}
 	if next.commands != nil {
 		command := next.commands[at]
-		if same := only(i.commands, command); same >= 0 && only(next.commands, command) >= 0 {
+		if same := uniqueIndex(i.commands, command); same >= 0 && uniqueIndex(next.commands, command) >= 0 {
 			at = same
 		}
 	}
@@ -135,8 +136,8 @@ func (i *image) counterpart(next *image, at int) digest.Digest {
 	return i.Layers[at].Digest
 }
 
-// only returns the index of s if list has it exactly once, and else -1.
-func only(list []string, s string) int {
+// uniqueIndex returns the index of s if list has it exactly once, and else -1.
+func uniqueIndex(list []string, s string) int {
 	at := slices.Index(list, s)
 	if at >= 0 && slices.Contains(list[at+1:], s) {
 		return -1

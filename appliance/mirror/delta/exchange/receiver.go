@@ -75,7 +75,7 @@ func (r *Receiver) Plan(ctx context.Context, w Wanted) replicate.Delta {
 	if at, is := r.distrusted.Get(w.Sender); is && time.Since(at) < distrustFor {
 		return nil
 	}
-	olds := r.olds(ctx, w)
+	olds := r.baseCandidates(ctx, w)
 	if len(olds) == 0 || !r.cfg.Fits() {
 		return nil
 	}

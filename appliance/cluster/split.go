@@ -21,8 +21,8 @@ import (
 // RestoreSkip is the least number of indexes that the log of a restored registry leaves out. No other log gets so far.
 const RestoreSkip = 1 << 40
 
-// rivalMemory is how long a silent node of another registry counts. It covers a restart of that node.
-const rivalMemory = 2 * time.Minute
+// foreignMemory is how long a silent node of another registry counts. It covers a restart of that node.
+const foreignMemory = 2 * time.Minute
 
 // Clients get these errors without a login, so the errors name no nodes.
 var (
@@ -31,25 +31,25 @@ var (
 		"skerry status names the remedy")
 )
 
-// A rival is a peer that belongs to another registry.
-type rival struct {
+// A foreignPeer is a peer that belongs to another registry.
+type foreignPeer struct {
 	origin peer.Origin
 	seen   time.Time
 }
 
-// A rivalry is the result of a look at the peers. It is immutable.
-type rivalry struct {
+// A splitCheck is the result of a look at the peers. It is immutable.
+type splitCheck struct {
 	yields  error            // why this node leaves the clients to other nodes; nil if it does not
 	problem resource.Problem // zero if there is none
 	ended   chan struct{}    // closed when there is another result
 }
 
 // Yields returns why this node must get no clients although it could serve them, or nil. It reads only memory.
-func (c *Cluster) Yields() error { return c.rivalry.Load().yields }
+func (c *Cluster) Yields() error { return c.splitCheck.Load().yields }
 
-// firstRivalry returns the result that holds until the first look. A pod gets clients as soon as it is ready.
-func (c *Cluster) firstRivalry() *rivalry {
-	r := &rivalry{ended: make(chan struct{})}
+// firstSplitCheck returns the result that holds until the first look. A pod gets clients as soon as it is ready.
+func (c *Cluster) firstSplitCheck() *splitCheck {
+	r := &splitCheck{ended: make(chan struct{})}
 	if _, ok := c.pod(); ok {
 		r.yields = errNotLooked
 	}
@@ -66,25 +66,25 @@ func (c *Cluster) origin() peer.Origin {
 	return peer.Origin{Server: nodes[0].Server, Time: nodes[0].Joined, Restored: index >= RestoreSkip}
 }
 
-// rivalLoop looks for nodes of other registries among the peers until ctx ends.
-func (c *Cluster) rivalLoop(ctx context.Context) error {
+// splitCheckLoop looks for nodes of other registries among the peers until ctx ends.
+func (c *Cluster) splitCheckLoop(ctx context.Context) error {
 	if c.Secret == "" || len(c.Settings.Peers.Addresses) == 0 {
-		c.setRivalry(ctx, rivalry{})
+		c.setSplitCheck(ctx, splitCheck{})
 		return nil
 	}
-	rivals := map[string]rival{} // by name
+	foreign := map[string]foreignPeer{} // by name
 	for next := true; next; next = wait.For(ctx, pollEvery) {
 		hellos, own := c.meetPeers(ctx), c.origin()
-		maps.DeleteFunc(rivals, func(name string, r rival) bool {
-			return time.Since(r.seen) > rivalMemory ||
+		maps.DeleteFunc(foreign, func(name string, r foreignPeer) bool {
+			return time.Since(r.seen) > foreignMemory ||
 				slices.ContainsFunc(hellos, func(h peer.Hello) bool { return h.Name == name })
 		})
 		for _, h := range hellos {
 			if h.Origin.Differs(own) {
-				rivals[h.Name] = rival{h.Origin, time.Now()}
+				foreign[h.Name] = foreignPeer{h.Origin, time.Now()}
 			}
 		}
-		c.setRivalry(ctx, c.judgeRivals(own, rivals))
+		c.setSplitCheck(ctx, c.checkSplit(own, foreign))
 	}
 	return nil
 }
@@ -101,19 +101,19 @@ func (c *Cluster) meetPeers(ctx context.Context) []peer.Hello {
 	return slices.DeleteFunc(hellos, func(h peer.Hello) bool { return h.Server == "" })
 }
 
-// judgeRivals decides whether this node yields.
-func (c *Cluster) judgeRivals(own peer.Origin, rivals map[string]rival) (r rivalry) {
+// checkSplit decides whether this node yields.
+func (c *Cluster) checkSplit(own peer.Origin, foreign map[string]foreignPeer) (r splitCheck) {
 	if p, ok := c.pod(); ok && c.Removed.Load() { // after a recovery, the old nodes can even have a majority
-		return rivalry{yields: ErrNotMember, problem: resource.Problem{
-			Reason: "NodeRemoved", Message: p.Name + " was removed from the registry, and is not ready. " + c.emptying(p.Name),
+		return splitCheck{yields: ErrNotMember, problem: resource.Problem{
+			Reason: "NodeRemoved", Message: p.Name + " was removed from the registry, and is not ready. " + c.wipeRemedy(p.Name),
 		}}
 	}
-	if len(rivals) == 0 {
+	if len(foreign) == 0 {
 		return r
 	}
 	best := own
 	origins := map[string]peer.Origin{c.Settings.Node: own}
-	for name, other := range rivals {
+	for name, other := range foreign {
 		if origins[name] = other.origin; other.origin.Precedes(best) {
 			best = other.origin
 		}
@@ -137,26 +137,26 @@ func (c *Cluster) judgeRivals(own peer.Origin, rivals map[string]rival) (r rival
 	r.problem = resource.Problem{Reason: "TwoRegistries", Message: fmt.Sprintf(
 		"The nodes belong to different registries. The one on %s (%s) serves the clients. The one on %s is not ready, "+
 			"and may have images that the first one lacks. %s. To keep it instead, do that with %[1]s",
-		strings.Join(serving, ", "), best, strings.Join(yielding, ", "), c.emptying(yielding...))}
+		strings.Join(serving, ", "), best, strings.Join(yielding, ", "), c.wipeRemedy(yielding...))}
 	return r
 }
 
-// emptying returns the remedy for nodes that must give up their data.
-func (c *Cluster) emptying(names ...string) string {
+// wipeRemedy returns the remedy for nodes that must give up their data.
+func (c *Cluster) wipeRemedy(names ...string) string {
 	if p, ok := c.pod(); ok {
 		return "To delete its data and join again, run: " + p.Empty(names...)
 	}
 	return "To give it up, start " + strings.Join(names, ", ") + " with an empty data directory"
 }
 
-// setRivalry puts a result into force, and logs it if it is new. Only rivalLoop may call it.
-func (c *Cluster) setRivalry(ctx context.Context, r rivalry) {
-	before := c.rivalry.Load()
+// setSplitCheck puts a result into force, and logs it if it is new. Only splitCheckLoop may call it.
+func (c *Cluster) setSplitCheck(ctx context.Context, r splitCheck) {
+	before := c.splitCheck.Load()
 	if ctx.Err() != nil || errors.Is(r.yields, before.yields) && r.problem == before.problem {
 		return
 	}
 	r.ended = make(chan struct{})
-	c.rivalry.Store(&r)
+	c.splitCheck.Store(&r)
 	close(before.ended)
 	if r.problem.Reason != "" {
 		c.Log.ErrorContext(ctx, "the peers are not one registry", "ready", r.yields == nil, "problem", r.problem.Message)
@@ -165,9 +165,9 @@ func (c *Cluster) setRivalry(ctx context.Context, r rivalry) {
 	}
 }
 
-// RivalProblems returns the problem of peers that belong to another registry. It reads only memory.
-func (c *Cluster) RivalProblems() []resource.Problem {
-	if p := c.rivalry.Load().problem; p.Reason != "" {
+// SplitProblems returns the problem of peers that belong to another registry. It reads only memory.
+func (c *Cluster) SplitProblems() []resource.Problem {
+	if p := c.splitCheck.Load().problem; p.Reason != "" {
 		return []resource.Problem{p}
 	}
 	return nil

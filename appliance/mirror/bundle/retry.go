@@ -20,23 +20,23 @@ const (
 	demandsMax, busyMax = 6, 15 * time.Minute
 )
 
-// A patience decides whether one request is repeated. It follows [remote.Temporary] as caches do, but waits longer,
+// A retryPolicy decides whether one request is repeated. It follows [remote.Temporary] as caches do, but waits longer,
 // because no client waits for a bundle.
-type patience struct {
+type retryPolicy struct {
 	from    Registries
 	host    string
 	retry   remote.Retry
 	demands int
 }
 
-// patience returns the patience for a new request to a repository.
-func (r Registries) patience(at remote.Repository) *patience {
+// newRetryPolicy returns the policy for a new request to a repository.
+func (r Registries) newRetryPolicy(at remote.Repository) *retryPolicy {
 	host, _, _ := strings.Cut(at.Name, "/")
-	return &patience{from: r, host: host, retry: remote.Retry{Waits: r.Waits}}
+	return &retryPolicy{from: r, host: host, retry: remote.Retry{Waits: r.Waits}}
 }
 
-// again pauses and returns true if the request must be repeated after err.
-func (p *patience) again(ctx context.Context, err error) bool {
+// waitToRetry pauses and returns true if the request must be repeated after err.
+func (p *retryPolicy) waitToRetry(ctx context.Context, err error) bool {
 	var e *remote.Error
 	if !errors.As(err, &e) {
 		return false
@@ -44,7 +44,7 @@ func (p *patience) again(ctx context.Context, err error) bool {
 	most := awayMax
 	switch {
 	case e.Demanded:
-		return p.obey(ctx, e)
+		return p.waitRetryAfter(ctx, e)
 	case remote.OfOneObject(err):
 		most = objectMax
 	case e.Status != 0 || p.from.Client.Answered(p.host):
@@ -56,8 +56,9 @@ func (p *patience) again(ctx context.Context, err error) bool {
 	return p.retry.Again(ctx, err, most)
 }
 
-// obey makes the pause that a registry demands, and returns true. It returns false if the registry demands too much.
-func (p *patience) obey(ctx context.Context, e *remote.Error) bool {
+// waitRetryAfter makes the pause that a registry demands, and returns true. It returns false if the registry demands
+// too much.
+func (p *retryPolicy) waitRetryAfter(ctx context.Context, e *remote.Error) bool {
 	if p.demands++; p.demands > demandsMax || e.RetryAfter > busyMax {
 		return false
 	}
@@ -67,14 +68,14 @@ func (p *patience) obey(ctx context.Context, e *remote.Error) bool {
 	return wait.For(ctx, e.RetryAfter)
 }
 
-// patiently calls ask, which asks the repository at, and repeats the call after temporary failures.
-func patiently[T any](ctx context.Context, r Registries, at remote.Repository, ask func() (T, error)) (T, error) {
-	for p := r.patience(at); ; {
+// withRetries calls ask, which asks the repository at, and repeats the call after temporary failures.
+func withRetries[T any](ctx context.Context, r Registries, at remote.Repository, ask func() (T, error)) (T, error) {
+	for p := r.newRetryPolicy(at); ; {
 		answer, err := ask()
 		if err == nil {
 			return answer, nil
 		}
-		if !p.again(ctx, err) {
+		if !p.waitToRetry(ctx, err) {
 			return answer, cmp.Or(ctx.Err(), err)
 		}
 	}

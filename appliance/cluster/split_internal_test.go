@@ -15,11 +15,11 @@ func TestARemovedPodGetsNoClients(t *testing.T) {
 	t.Parallel()
 	c := &Cluster{Config: Config{Kube: new(kube.Cluster)}}
 	c.Settings.Node, c.Settings.Peers.SecretName = "skerry-1", "skerry-cluster"
-	if r := c.judgeRivals(peer.Origin{}, nil); r.yields != nil {
+	if r := c.checkSplit(peer.Origin{}, nil); r.yields != nil {
 		t.Errorf("a member yields: %v", r.yields)
 	}
 	c.Removed.Store(true)
-	r := c.judgeRivals(peer.Origin{}, nil)
+	r := c.checkSplit(peer.Origin{}, nil)
 	if !errors.Is(r.yields, ErrNotMember) || !strings.Contains(r.problem.Message, "pvc data-skerry-1") {
 		t.Errorf("a removed pod: %v, %q; want a refusal, and the commands for a new volume", r.yields, r.problem.Message)
 	}
@@ -48,9 +48,9 @@ func TestALeaderThatYieldsRunsNoJobs(t *testing.T) {
 		}
 	}
 	next("begin")
-	s.setRivalry(ctx, rivalry{yields: errYields})
+	s.setSplitCheck(ctx, splitCheck{yields: errYields})
 	next("end")
-	s.setRivalry(ctx, rivalry{})
+	s.setSplitCheck(ctx, splitCheck{})
 	next("begin again")
 	cancel()
 	next("end with its context")

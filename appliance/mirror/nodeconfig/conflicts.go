@@ -12,12 +12,12 @@ import (
 	"strings"
 )
 
-// Rivals returns notes about other settings on the machine that conflict with the installed plan of a runtime. lost is
+// Conflicts returns notes about other settings on the machine that conflict with the installed plan of a runtime. lost is
 // true if these settings make some pulls bypass this registry.
-func (m Machine) Rivals(r Runtime) (notes []string, lost bool) {
+func (m Machine) Conflicts(r Runtime) (notes []string, lost bool) {
 	switch r {
 	case Podman:
-		return m.podmanRivals()
+		return m.podmanConflicts()
 	case Containerd:
 		notes = m.ownHosts(ContainerdDir)
 	case Docker:
@@ -90,8 +90,8 @@ func (m Machine) ownMirrors(r Runtime, file string) (notes []string) {
 	return notes
 }
 
-// podmanRivals is [Machine.Rivals] for podman, whose settings may differ from user to user.
-func (m Machine) podmanRivals() (notes []string, lost bool) {
+// podmanConflicts is [Machine.Conflicts] for podman, whose settings may differ from user to user.
+func (m Machine) podmanConflicts() (notes []string, lost bool) {
 	for _, v := range m.views() {
 		twice, passed := v.tablesTwice()
 		hidden := v.hidden()
