@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Conflicts returns notes about other settings on the machine that conflict with the installed plan of a runtime. lost is
+// Conflicts returns notes on other settings on the machine that conflict with the installed plan of a runtime. lost is
 // true if these settings make some pulls bypass this registry.
 func (m Machine) Conflicts(r Runtime) (notes []string, lost bool) {
 	switch r {
