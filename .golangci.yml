@@ -55,9 +55,9 @@ linters:
           deny:
             - {pkg: go.etcd.io/bbolt, desc: only meta opens this door}
         pgp:
-          files: ["!**/appliance/mirror/release/**"]
+          files: ["!**/appliance/openshift/release/**"]
           deny:
-            - {pkg: github.com/ProtonMail/go-crypto, desc: only appliance/mirror/release opens this door}
+            - {pkg: github.com/ProtonMail/go-crypto, desc: only appliance/openshift/release opens this door}
         tls:
           files: ["!**/tls/**", "!**/test/**", "!$test"]
           deny:

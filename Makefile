@@ -126,8 +126,8 @@ SYSTEM   = $$(grep -rl --include='*_test.go' '^//go:build system' $(SOURCES))
 SYSTEMS  = sed -n 's/^func \(Test[^(]*\).*/\1/p' $(SYSTEM) | paste -sd '|'
 # Packages start in this order. Their tests take long, so at the end they would leave a core idle. Those that wait and
 # those that compute take turns.
-LONGFIRST = ./appliance ./appliance/cli ./appliance/storage/replicate ./raft ./meta ./kube ./appliance/mirror/archive \
-            ./kube/imagestream ./appliance/mirror/bundle ./kube/usage ./blobstore/object ./tls ./test/promises
+LONGFIRST = ./appliance ./appliance/cli ./appliance/storage/replicate ./raft ./meta ./kube ./appliance/airgap/archive \
+            ./kube/imagestream ./appliance/airgap/bundle ./kube/usage ./blobstore/object ./tls ./test/promises
 SOURCES  = ./appliance ./blobstore ./kube ./meta ./raft ./tls ./test
 FOLDERS  = sed 's,/[^/]*$$,,' | sort -u
 # The race detector runs in the packages in which the code or a test starts a goroutine.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/mirror/bundle"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )

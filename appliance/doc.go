@@ -8,8 +8,11 @@
 //	server/      limits for requests and pushes, draining, probes
 //	diagnose/    archives about the state of all nodes
 //	sites/       a centre and its sites         centre · agent · node · carrier
-//	mirror/      images of other registries     cache · importer · imageset · release · bundle · archive · nodeconfig
-//	                                            files · updates · delta · ready
+//	files/       files between a directory and a tag
+//	nodeconfig/  the configuration of container runtimes
+//	airgap/      images on disks                imageset · bundle · archive
+//	openshift/   releases and updates           release · updates · ready
+//	mirror/      images of other registries     cache · importer · delta
 //	kubernetes/  the cluster around Skerry      api
 //	images/      what the registry holds        catalog · edit · whole · webhook
 //	access/      who may do what, the audit     admission · directory
@@ -29,6 +32,9 @@
 //
 // Each folder is a wing. It imports only wings that stand below it here, and the packages beside appliance: kube, and
 // the foundations blobstore, meta, raft and tls. If a part needs a higher one at run time, it gets a function.
+//
+// A few small packages are below all of that, so kube and the foundations may import them, too: those of the last row,
+// api/outcome, and the parsers manifest, naming and fileset. They import only each other.
 // test/ladder_test.go holds the order, and checks that this map is complete.
 //
 // # A push
@@ -53,47 +59,27 @@
 //
 // # Glossary
 //
-// The code and the manual use these words in one meaning:
+// appliance/doc/architecture.md has the terms of the manual. The code also uses these:
 //
 //	admission     the decision whether an image may come in, by the image policy
 //	applied       of a log entry: this node has changed its metadata accordingly
-//	blob          bytes with a digest: a layer or a configuration
 //	bucket        storage in an object store, which has the blobs instead of the disks
-//	bundle        images in a file, for registries without a network connection
 //	cache         a repository that serves a repository of an upstream, and keeps what was pulled
-//	centre        a registry from which other registries, its sites, get their images
-//	cluster       all nodes of one registry; "Kubernetes cluster" is the other kind
-//	committed     of a log entry: a majority has it on its disks
-//	delta         the difference between a layer and an old layer; a sender makes it, and a receiver rebuilds the layer
+//	committed     of a log entry: a quorum has it on its disks
 //	entry         a change of the metadata in the log
 //	file          a layer with a name, which /files/ serves
 //	garbage       blobs and manifests without references
-//	grace         the time for which garbage and deleted images are kept
 //	holder        a node that has a copy of a blob
-//	leader        the node that orders the changes, and runs the jobs that only one node may run
-//	link          of a blob: the permission of a repository to read it; of a network: the connection to an upstream, or
-//	              into a zone, with its rate, budget and times
+//	link          of a blob: the permission of a repository to read it
 //	location      the place of the blobs: the disks of the nodes, or a bucket
 //	log           the replicated log of changes; messages for people go to the logger
-//	manifest      the description of an image, or the index of several
 //	node          one process with one data directory
-//	object        a configuration object: Config, ImagePruner, Upstream and others
 //	operator      the person, or the program, that uses the control API
 //	peer          another node, as a network address
 //	pin           protects a blob from removal while it is in use
-//	quarantine    the directory for damaged blobs, which are never served
-//	reserve       disk space that only deletes and the log may use
-//	revision      of a rollout: its images at one time
-//	rollout       names images, and selects the sites that must have them
-//	scrub         to compare all blobs with their digests
-//	settings      flags, variables and skerry.yaml of one node
-//	site          a registry that follows a centre
 //	tombstone     the record of a deleted manifest, kept until the grace ends
-//	upstream      another registry as a source of images
-//	voter         a node whose vote counts for the majority
+//	voter         a node whose vote counts for the quorum
 //	wing          a folder of appliance, with the packages in it
-//	witness       a voter without blobs
-//	zone          a place whose nodes can fail together, as in the label topology.kubernetes.io/zone
 //
-// The invariants I1 to I14, which comments cite, are explained in appliance/doc/invariants.md.
+// The invariants I1 to I15, which comments cite, are explained in appliance/doc/invariants.md.
 package appliance

@@ -17,8 +17,8 @@ import (
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/console"
 	kubeapi "skerry.dev/skerry/appliance/kubernetes/api"
-	"skerry.dev/skerry/appliance/mirror/updates"
 	"skerry.dev/skerry/appliance/oci/fileset"
+	"skerry.dev/skerry/appliance/openshift/updates"
 	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/tls"
 )

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/appliance"
-	"skerry.dev/skerry/appliance/mirror/bundle"
+	"skerry.dev/skerry/appliance/airgap/bundle"
 )
 
 // clones says whether the file system has files that share their blocks.

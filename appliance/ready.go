@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"skerry.dev/skerry/appliance/images/whole"
-	"skerry.dev/skerry/appliance/mirror/ready"
 	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/openshift/ready"
 	"skerry.dev/skerry/kube/resource"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/access/admission"
-	"skerry.dev/skerry/appliance/mirror/updates"
+	"skerry.dev/skerry/appliance/openshift/updates"
 	"skerry.dev/skerry/kube/resource"
 )
 

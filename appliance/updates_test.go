@@ -15,9 +15,9 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/config"
-	"skerry.dev/skerry/appliance/mirror/release/releasetest"
-	"skerry.dev/skerry/appliance/mirror/updates/updatestest"
 	"skerry.dev/skerry/appliance/oci/payload"
+	"skerry.dev/skerry/appliance/openshift/release/releasetest"
+	"skerry.dev/skerry/appliance/openshift/updates/updatestest"
 )
 
 const updatesPath = "/api/upgrades_info/graph"

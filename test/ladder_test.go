@@ -21,7 +21,8 @@ const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash," +
 // import its own wing, the wings below it, and the packages beside appliance.
 var wings = []string{
 	"cli", "daemon", "",
-	"console", "status", "server", "diagnose", "sites", "mirror", "kubernetes", "images", "access",
+	"console", "status", "server", "diagnose", "sites", "files", "nodeconfig", "airgap", "openshift", "mirror",
+	"kubernetes", "images", "access",
 	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "oci", "trace", "plain",
 	"wait", "lru", "build",
 }
@@ -49,13 +50,13 @@ var ladder = map[string][]string{
 		"appliance/api", "appliance/api/health", "appliance/auth", "appliance/config", "appliance/images/catalog",
 		"kube/resource", "meta",
 	},
-	"appliance/mirror/archive": {"appliance/mirror/bundle", "appliance/oci/payload"},
-	"appliance/mirror/bundle": {
+	"appliance/airgap/archive": {"appliance/airgap/bundle", "appliance/oci/payload"},
+	"appliance/airgap/bundle": {
 		"appliance/auth", "appliance/oci/graph", "appliance/remote", "appliance/remote/source", "appliance/trust", "meta",
 	},
-	"appliance/mirror/imageset/chart": {},
-	"appliance/mirror/nodeconfig":     {},
-	"appliance/mirror/release":        {"appliance/trust"}, // no network, no files
+	"appliance/airgap/imageset/chart": {},
+	"appliance/nodeconfig":            {},
+	"appliance/openshift/release":     {"appliance/trust"}, // no network, no files
 	"appliance/registry/deletion":     {"meta"},
 	"appliance/remote":                {},
 	"appliance/storage/replicate":     {"blobstore", "meta"}, // copies of the one, recorded in the other
@@ -127,10 +128,10 @@ var doors = map[string][]string{
 		"tls", "test/skerry", "test/bench", "test/conformance", "test/crash", "test/clients", "test/packaging",
 		"test/kubelet/machine",
 	},
-	"github.com/BurntSushi/toml":             {"appliance/mirror/nodeconfig"},
+	"github.com/BurntSushi/toml":             {"appliance/nodeconfig"},
 	"github.com/KimMachineGun/automemlimit/": {"appliance/daemon"},
-	"github.com/Masterminds/semver/":         {"appliance/mirror/imageset", "kube/imageapi", "kube/resource"},
-	"github.com/ProtonMail/":                 {"appliance/mirror/release", "appliance/mirror/release/releasetest"},
+	"github.com/Masterminds/semver/":         {"appliance/airgap/imageset", "kube/imageapi", "kube/resource"},
+	"github.com/ProtonMail/":                 {"appliance/openshift/release", "appliance/openshift/release/releasetest"},
 	"github.com/chromedp/":                   {"test/console"},
 	"github.com/coreos/go-oidc/":             {"appliance/auth"},
 	"github.com/go-asn1-ber/":                {"appliance/auth/ldap"},
@@ -162,16 +163,16 @@ var doors = map[string][]string{
 	"go.uber.org/zap":                {"tls"},
 	"golang.org/x/oauth2":            {"appliance/auth"},
 	"go.yaml.in/yaml/v3": {
-		"appliance/config/setting", "appliance/mirror/imageset", "appliance/mirror/nodeconfig", "appliance/plain",
+		"appliance/config/setting", "appliance/airgap/imageset", "appliance/nodeconfig", "appliance/plain",
 		"appliance/console", "kube/resource",
 	},
 	"gopkg.in/evanphx/json-patch.v4": {"kube/patch"},
-	"helm.sh/":                       {"appliance/mirror/imageset/chart"},
+	"helm.sh/":                       {"appliance/airgap/imageset/chart"},
 	"k8s.io/": {
 		"kube", "kube/apiserver", "kube/imageapi", "kube/imagestream", "kube/operator", "kube/podimages", "kube/resource",
-		"kube/trigger", "kube/usage", "kube/userapi", "appliance/mirror/imageset",
+		"kube/trigger", "kube/usage", "kube/userapi", "appliance/airgap/imageset",
 	},
-	"k8s.io/client-go/": {"kube", "appliance/mirror/imageset"}, // the connection; JSONPath
+	"k8s.io/client-go/": {"kube", "appliance/airgap/imageset"}, // the connection; JSONPath
 	"oras.land/":        {"test/clients"},
 }
 

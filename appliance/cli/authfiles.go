@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"skerry.dev/skerry/appliance/mirror/nodeconfig"
+	"skerry.dev/skerry/appliance/nodeconfig"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
 )

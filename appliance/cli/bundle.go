@@ -11,9 +11,9 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/airgap/imageset"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/mirror/bundle"
-	"skerry.dev/skerry/appliance/mirror/imageset"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/mirror/release/releasetest"
+	"skerry.dev/skerry/appliance/openshift/release/releasetest"
 )
 
 func TestABundleWithAFilteredCatalogGoesOnAfterAKill(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"skerry.dev/skerry/appliance/mirror/bundle"
+	"skerry.dev/skerry/appliance/airgap/bundle"
 )
 
 // A vendor is an update service and a registry without tags. It maps digests, and the word graph, to its answers.

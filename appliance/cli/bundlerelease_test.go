@@ -12,8 +12,8 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/mirror/imageset"
-	"skerry.dev/skerry/appliance/mirror/release/releasetest"
+	"skerry.dev/skerry/appliance/airgap/imageset"
+	"skerry.dev/skerry/appliance/openshift/release/releasetest"
 )
 
 func TestABundleOfReleasesGoesOnAfterAKill(t *testing.T) {

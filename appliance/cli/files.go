@@ -11,9 +11,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/mirror/bundle"
-	"skerry.dev/skerry/appliance/mirror/files"
+	"skerry.dev/skerry/appliance/files"
 	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"

@@ -9,9 +9,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/mirror/bundle"
-	"skerry.dev/skerry/appliance/mirror/nodeconfig"
+	"skerry.dev/skerry/appliance/nodeconfig"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"

@@ -6,8 +6,8 @@ import (
 	"os/signal"
 	"syscall"
 
+	"skerry.dev/skerry/appliance/airgap/imageset/chart"
 	"skerry.dev/skerry/appliance/mirror/delta/child"
-	"skerry.dev/skerry/appliance/mirror/imageset/chart"
 )
 
 // Main runs the command line of this process, and returns its exit code. The first SIGTERM or interrupt cancels the

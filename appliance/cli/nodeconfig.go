@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance/mirror/nodeconfig"
+	"skerry.dev/skerry/appliance/nodeconfig"
 )
 
 func nodeConfigCommand() *cli.Command {

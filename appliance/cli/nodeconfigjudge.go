@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"skerry.dev/skerry/appliance/mirror/nodeconfig"
+	"skerry.dev/skerry/appliance/nodeconfig"
 	"skerry.dev/skerry/appliance/plain"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/opencontainers/go-digest"
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/mirror/bundle"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/carrier"

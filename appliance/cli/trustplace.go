@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"skerry.dev/skerry/appliance/mirror/nodeconfig"
+	"skerry.dev/skerry/appliance/nodeconfig"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/blobstore/durable"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"skerry.dev/skerry/appliance/mirror/bundle"
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/registry"
 )
 

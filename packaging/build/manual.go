@@ -15,7 +15,7 @@ func (j job) manual(doc func(from, to string) *files.Content) (all files.Content
 	const home = "/usr/share/doc/skerry/"
 	for _, part := range []string{
 		"README.md", "SECURITY.md", "appliance/doc",
-		"appliance/mirror/bundle/FORMAT.md", "appliance/storage/backup/FORMAT.md", "blobstore/FORMAT.md", "meta/FORMAT.md",
+		"appliance/airgap/bundle/FORMAT.md", "appliance/storage/backup/FORMAT.md", "blobstore/FORMAT.md", "meta/FORMAT.md",
 		"test/bench/README.md", "test/cluster/README.md",
 		"packaging/grafana", "packaging/helm", "packaging/kubernetes", "packaging/openshift",
 		"packaging/prometheus", "packaging/proxies",

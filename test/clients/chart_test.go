@@ -22,7 +22,7 @@ func TestABundleHasTheImagesThatHelmTemplateShows(t *testing.T) {
 	defer proxy.Close()
 	b.env = append(b.env, "HTTPS_PROXY="+proxy.URL, "HTTP_PROXY="+proxy.URL)
 	b.skopeoLogin()
-	for _, f := range txtar.Parse([]byte(b.read("../../appliance/mirror/imageset/testdata/charts.txtar"))).Files {
+	for _, f := range txtar.Parse([]byte(b.read("../../appliance/airgap/imageset/testdata/charts.txtar"))).Files {
 		b.write(f.Name, strings.ReplaceAll(string(f.Data), "r.test", b.Addr))
 	}
 	b.run("helm", "package", "stack")

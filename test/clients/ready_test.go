@@ -24,9 +24,9 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"skerry.dev/skerry/appliance/mirror/release/releasetest"
-	"skerry.dev/skerry/appliance/mirror/updates/updatestest"
 	"skerry.dev/skerry/appliance/oci/payload"
+	"skerry.dev/skerry/appliance/openshift/release/releasetest"
+	"skerry.dev/skerry/appliance/openshift/updates/updatestest"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/test/skerry"
 )

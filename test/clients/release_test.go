@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"skerry.dev/skerry/appliance/mirror/release/releasetest"
+	"skerry.dev/skerry/appliance/openshift/release/releasetest"
 	"skerry.dev/skerry/test/skerry"
 )
 

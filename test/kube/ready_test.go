@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"skerry.dev/skerry/appliance/mirror/release/releasetest"
 	"skerry.dev/skerry/appliance/oci/payload"
+	"skerry.dev/skerry/appliance/openshift/release/releasetest"
 	"skerry.dev/skerry/test/kube/plane"
 	"skerry.dev/skerry/test/skerry"
 )

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"skerry.dev/skerry/appliance/mirror/bundle"
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/carrier"
 	"skerry.dev/skerry/test/skerry"

@@ -12,8 +12,8 @@ import (
 	"net/http"
 	"sync/atomic"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/mirror/bundle"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/tls"
 )

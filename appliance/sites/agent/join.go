@@ -13,8 +13,8 @@ import (
 	"net/url"
 	"strings"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/mirror/bundle"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/tls"

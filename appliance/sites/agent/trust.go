@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"net/url"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/mirror/bundle"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/tls"
 )

@@ -9,7 +9,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"skerry.dev/skerry/appliance/mirror/bundle"
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/sites"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
-	"skerry.dev/skerry/appliance/mirror/bundle"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/trust"

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/mirror/bundle"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"

@@ -4,7 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 
-	"skerry.dev/skerry/appliance/mirror/bundle"
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/meta"
 )

@@ -1,0 +1,136 @@
+package archive
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/airgap/bundle"
+)
+
+// The registry distribution stores names in DATA/docker/registry/v2/repositories/NAME/_manifests/…, and blobs in
+// DATA/docker/registry/v2/blobs/sha256/ab/abc…/data.
+const (
+	registryPrefix       = "docker/registry/v2/"
+	registryLayers       = "/_layers/"
+	registryRepositories = "repositories/"
+	registryManifests    = "/_manifests/"
+)
+
+// registryData returns the directories with the data of a registry. They may be many levels deep.
+func (t *tree) registryData() []string {
+	all := map[string]bool{}
+	for name := range t.files {
+		before, _, manifests := strings.Cut(name, registryManifests)
+		if i := strings.Index(before, registryRepositories); manifests && i >= 0 {
+			all[before[:i]] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+// registry reads the data of the first registry in a tree. The search of the directories finds the others.
+func (t *tree) registry() (*contents, error) {
+	all := t.registryData()
+	if len(all) == 0 {
+		return nil, nil
+	}
+	at := all[0]
+	top := strings.TrimSuffix(at, registryPrefix)
+	c := t.registryAt(at, top)
+	t.releaseSignatures(c, top)
+	t.drop(at+registryRepositories, at+"blobs/", top+mirrorWork) // the layouts of oc-mirror are working copies
+	return c, nil
+}
+
+// registryAt reads the data of a registry. It includes images without tags, because clients may pull them by digest.
+// It reports images whose manifests are missing, because the garbage collection of old registries deletes some
+// manifests that are in use. In an incremental archive of oc-mirror, a missing manifest is not damage, because an
+// earlier archive has it. top is the directory that such an archive begins with.
+func (t *tree) registryAt(at, top string) *contents {
+	c := newContents()
+	var before time.Time
+	c.when, before = t.mirrorTimes(top)
+	c.had = t.had
+	var untagged []bundle.Named
+	tagged := map[bundle.Named]bool{}                        // by repository and digest
+	for _, name := range slices.Sorted(maps.Keys(t.files)) { // blobs come before repositories
+		rest, is := strings.CutPrefix(name, at)
+		if !is {
+			continue
+		}
+		if d, is := registryBlob(rest); is {
+			c.files[d] = t.files[name]
+			continue
+		}
+		n, is := registryLink(rest)
+		if !is {
+			continue
+		}
+		if err := t.follow(name, &n); err != nil {
+			c.recordUnloadable(strings.TrimSuffix(n.Repository+":"+n.Tag, ":"), err)
+			continue
+		}
+		switch {
+		case c.files[n.Digest] == nil && !before.IsZero():
+			if n.Tag != "" && t.files[name].mtime > before.Unix() {
+				c.recalled = append(c.recalled, n)
+			}
+		case n.Tag != "":
+			c.named = append(c.named, n)
+			tagged[bundle.Named{Repository: n.Repository, Digest: n.Digest}] = true
+		default:
+			untagged = append(untagged, n)
+		}
+	}
+	for _, n := range untagged {
+		if c.files[n.Digest] != nil || !tagged[n] { // report a missing manifest only once
+			c.named = append(c.named, n)
+		}
+	}
+	return c
+}
+
+// follow reads the digest of the manifest that a link refers to.
+func (t *tree) follow(name string, n *bundle.Named) error {
+	text, err := t.read(name)
+	if err != nil {
+		return err
+	}
+	if n.Digest = digest.Digest(strings.TrimSpace(string(text))); n.Digest.Validate() == nil {
+		return nil
+	}
+	if len(text) == 0 {
+		return fmt.Errorf("%s is empty", name)
+	}
+	return fmt.Errorf("%s has no digest, but %.80q: copy it again", name, text)
+}
+
+// registryLink returns the repository and the tag of the file that links a manifest. For a link by digest, the tag is
+// empty.
+func registryLink(name string) (n bundle.Named, is bool) {
+	repository, link, is := strings.Cut(strings.TrimPrefix(name, registryRepositories), registryManifests)
+	if !is || path.Base(link) != "link" {
+		return n, false
+	}
+	tag, tagged := strings.CutSuffix(strings.TrimPrefix(link, "tags/"), "/current/link")
+	if !tagged {
+		return bundle.Named{Repository: repository}, strings.HasPrefix(link, "revisions/") // not the history of a tag
+	}
+	return bundle.Named{Repository: repository, Tag: tag}, true
+}
+
+// registryBlob returns the digest of the blob in a file.
+func registryBlob(name string) (digest.Digest, bool) {
+	parts := strings.Split(name, "/")
+	if len(parts) != 5 || parts[0] != "blobs" || parts[4] != "data" {
+		return "", false
+	}
+	d := digest.NewDigestFromEncoded(digest.Algorithm(parts[1]), parts[3])
+	return d, d.Validate() == nil
+}

@@ -1,0 +1,90 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/oci/payload"
+	"skerry.dev/skerry/appliance/plain"
+)
+
+// mirrorSignatures is the directory in which oc-mirror keeps the GPG signatures of releases, as TAG-sha256-HEX.
+const mirrorSignatures = mirrorWork + "signatures/"
+
+// signed returns the digest of the release whose signature is in a file, or "" for another file.
+func signed(name string) digest.Digest {
+	dir, base := path.Split(name)
+	_, encoded, _ := strings.Cut(base, "-sha256-")
+	d := digest.NewDigestFromEncoded(digest.SHA256, encoded)
+	if !strings.HasSuffix(dir, mirrorSignatures) || d.Validate() != nil {
+		return ""
+	}
+	return d
+}
+
+// releaseSignatures adds the signatures of oc-mirror to their releases in c, in the form that a bundle has. It skips
+// those of other releases, because the directory also has the signatures of all earlier archives.
+func (t *tree) releaseSignatures(c *contents, top string) {
+	files := map[digest.Digest][]*file{}
+	for name, f := range t.files {
+		if d := signed(name); d != "" && strings.HasPrefix(name, top+mirrorSignatures) {
+			files[d] = append(files[d], f)
+		}
+	}
+	releases := map[string]bundle.Named{}
+	for _, n := range c.named {
+		if files[n.Digest] != nil && c.files[n.Digest] != nil {
+			releases[n.Repository+"@"+n.Digest.String()] = n
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(releases)) {
+		for _, f := range files[releases[name].Digest] {
+			if err := c.addSignature(releases[name], f); err != nil {
+				c.recordUnloadable("the GPG signature of "+name, err)
+			}
+		}
+	}
+}
+
+func (c *contents) addSignature(release bundle.Named, f *file) error {
+	if f.size == 0 || f.size > payload.SignatureBytesMax {
+		return plain.Limitf("%s is empty, or over the limit of %s: copy it again", f.name,
+			plain.Bytes(payload.SignatureBytesMax))
+	}
+	signature, err := f.document(payload.SignatureBytesMax)
+	if err != nil {
+		return err
+	}
+	text, err := c.files[release.Digest].document(documentBytesMax)
+	if err != nil {
+		return err
+	}
+	mediaType := cmp.Or(manifest.Stored(text).MediaType, ocispec.MediaTypeImageManifest)
+	subject := ocispec.Descriptor{MediaType: mediaType, Digest: release.Digest, Size: int64(len(text))}
+	a := payload.Signature(subject, signature)
+	for _, blob := range a.Blobs {
+		c.files[digest.FromBytes(blob)] = &file{name: f.name, size: int64(len(blob)), from: memory(blob)}
+	}
+	d := digest.FromBytes(a.Manifest)
+	c.made[d], c.named = a.Manifest, append(c.named, bundle.Named{Repository: release.Repository, Digest: d})
+	return nil
+}
+
+// memory is the [holder] of one file that is not on a disk.
+type memory []byte
+
+func (m memory) open(*file) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(m)), nil }
+
+func (memory) sections(*file) []bundle.Section { return nil }
+
+func (memory) outer() nesting { return nesting{} }

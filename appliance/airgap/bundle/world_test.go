@@ -1,0 +1,197 @@
+package bundle_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/opencontainers/go-digest"
+	"github.com/opencontainers/image-spec/specs-go"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/blobstore"
+	"skerry.dev/skerry/meta"
+)
+
+// A site is a registry over real stores, without a login.
+type site struct {
+	t      *testing.T
+	host   string
+	client *http.Client
+	db     *meta.DB
+	app    http.Handler
+
+	mu     sync.Mutex
+	index  uint64
+	before func(http.ResponseWriter, *http.Request) bool // returns true if it has answered; may be nil
+}
+
+func newSite(t *testing.T) *site {
+	t.Helper()
+	s := &site{t: t, client: http.DefaultClient}
+	dir := t.TempDir()
+	var err error
+	s.db, err = meta.OpenDB(meta.DBConfig{Dir: filepath.Join(dir, "meta")})
+	s.must(err)
+	t.Cleanup(func() { s.must(s.db.Close()) })
+	blobs, err := blobstore.Open(blobstore.Config{
+		Dir: filepath.Join(dir, "blobs"), Reserve: -1, Soft: 100, High: 100, Critical: 100,
+	})
+	s.must(err)
+	t.Cleanup(func() { s.must(blobs.Close()) })
+	app, err := registry.Handler(context.WithoutCancel(t.Context()), registry.Config{
+		Meta: meta.NewStore(s.db, s, meta.StoreConfig{}), Blobs: blobs, Secret: "s",
+	})
+	s.must(err)
+	s.app = app
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s.mu.Lock()
+		before := s.before
+		s.mu.Unlock()
+		if before == nil || !before(w, r) {
+			app.ServeHTTP(w, r)
+		}
+	}))
+	t.Cleanup(server.Close)
+	s.host = strings.TrimPrefix(server.URL, "http://")
+	return s
+}
+
+// Propose applies a command at once, in place of a replicated log.
+func (s *site) Propose(_ context.Context, command []byte) ([]byte, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.index++
+	results, err := s.db.Apply([]uint64{s.index}, [][]byte{command}, nil)
+	if err != nil {
+		return nil, err
+	}
+	return results[0], nil
+}
+
+func (s *site) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// answer makes f see each request before the registry does.
+func (s *site) answer(f func(http.ResponseWriter, *http.Request) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.before = f
+}
+
+func (s *site) target() bundle.Target {
+	return bundle.Target{HTTP: s.client, Base: "http://" + s.host}
+}
+
+// creator returns a Creator for which the site is this registry.
+func (s *site) creator() bundle.Creator {
+	s.t.Helper()
+	client, err := remote.New(remote.Config{
+		Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) {
+			return bundle.OrCached{RoundTripper: s}, nil
+		},
+	})
+	s.must(err)
+	return bundle.Creator{From: bundle.Registries{Client: client, Here: "this.registry"}}
+}
+
+// RoundTrip sends every request to the site, whatever its host.
+func (s *site) RoundTrip(r *http.Request) (*http.Response, error) {
+	to := r.Clone(r.Context())
+	to.URL.Scheme, to.URL.Host, to.Host = "http", s.host, s.host
+	answer, err := http.DefaultTransport.RoundTrip(to)
+	if err == nil {
+		answer.Request = r
+	}
+	return answer, err
+}
+
+// An image is a pushed manifest with its blobs.
+type image struct {
+	ocispec.Descriptor
+	blobs []ocispec.Descriptor
+}
+
+// push creates an image with layers of these sizes, and pushes it under a tag, or by digest if tag is "". The same seed
+// gives the same image.
+func (s *site) push(repository, tag string, seed uint64, subject *ocispec.Descriptor, sizes ...int) image {
+	s.t.Helper()
+	m := ocispec.Manifest{
+		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest, Subject: subject,
+	}
+	random := rand.NewChaCha8([32]byte{byte(seed)})
+	layerType := ocispec.MediaTypeImageLayer
+	if strings.HasPrefix(tag, "sha256-") { // an attachment has no filesystem
+		layerType = "application/vnd.dsse.envelope.v1+json"
+	}
+	for _, size := range sizes {
+		layer := make([]byte, size)
+		_, _ = random.Read(layer) // never fails
+		m.Layers = append(m.Layers, s.blob(repository, layerType, layer))
+	}
+	config := fmt.Appendf(nil, `{"architecture":"amd64","os":"linux","author":"%d"}`, seed)
+	m.Config = s.blob(repository, ocispec.MediaTypeImageConfig, config)
+	return image{s.manifest(repository, tag, m.MediaType, m), append(m.Layers, m.Config)}
+}
+
+func (s *site) blob(repository, mediaType string, b []byte) ocispec.Descriptor {
+	s.t.Helper()
+	d := digest.FromBytes(b)
+	s.do(http.MethodPost, "/v2/"+repository+"/blobs/uploads/?digest="+d.String(), "", string(b), http.StatusCreated)
+	return ocispec.Descriptor{MediaType: mediaType, Digest: d, Size: int64(len(b))}
+}
+
+func (s *site) manifest(repository, tag, mediaType string, m any) ocispec.Descriptor {
+	s.t.Helper()
+	b, err := json.Marshal(m)
+	s.must(err)
+	d := ocispec.Descriptor{MediaType: mediaType, Digest: digest.FromBytes(b), Size: int64(len(b))}
+	name := tag
+	if name == "" {
+		name = d.Digest.String()
+	}
+	s.do(http.MethodPut, "/v2/"+repository+"/manifests/"+name, mediaType, string(b), http.StatusCreated)
+	return d
+}
+
+func (s *site) do(method, path, mediaType, body string, want int) http.Header {
+	s.t.Helper()
+	r, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.host+path, strings.NewReader(body))
+	s.must(err)
+	if mediaType != "" {
+		r.Header.Set("Content-Type", mediaType)
+	}
+	answer, err := s.client.Do(r)
+	s.must(err)
+	defer answer.Body.Close()
+	if answer.StatusCode != want {
+		s.t.Fatalf("%s %s: %s, want %d", method, path, answer.Status, want)
+	}
+	return answer.Header
+}
+
+// holds fails the test unless a repository has the image under a tag, with all its blobs.
+func (s *site) holds(repository, tag string, i image) {
+	s.t.Helper()
+	head := s.do(http.MethodHead, "/v2/"+repository+"/manifests/"+tag, "", "", http.StatusOK)
+	if got := head.Get("Docker-Content-Digest"); got != i.Digest.String() {
+		s.t.Errorf("%s:%s is %s, want %s", repository, tag, got, i.Digest)
+	}
+	for _, b := range i.blobs {
+		s.do(http.MethodHead, "/v2/"+repository+"/blobs/"+b.Digest.String(), "", "", http.StatusOK)
+	}
+}

@@ -1,0 +1,180 @@
+package imageset
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/kube/resource"
+)
+
+// ImagesMax is how many images a file may name, including the images of its catalogs and charts.
+const ImagesMax = 50_000
+
+// A File is a parsed list of images, a parsed ImageSetConfiguration, or a chart.
+type File struct {
+	Platforms []bundle.Platform // the platforms to take from indexes; empty means all
+	PartSize  int64             // the size of a bundle's parts, in bytes; 0 if the file does not set it
+	Updates   Updates           // the caller sets it; used only for channels of OpenShift
+	Catalogs  Extender          // the caller sets it; if nil, catalogs of operators are not filtered
+
+	images    []string
+	lines     bool // the file is plain text with one image on each line
+	notes     []string
+	blocked   blocked
+	openshift *configuration // nil for a list
+	chart     *chartWanted   // nil unless the file is a chart
+}
+
+// A Set holds the images that a file resolves to.
+type Set struct {
+	bundle.Wanted
+	Notes []string // messages about the parts of the file that a bundle will not cover
+}
+
+// Files reads the files in an image, as [bundle.Registries.Files] does.
+type Files func(
+	ctx context.Context, image string, platforms []bundle.Platform, dir string, each func(string, io.Reader) error,
+) error
+
+// list is the YAML form of a plain list.
+type list struct {
+	Images    []string `json:"images"`
+	Platforms []string `json:"platforms"`
+	Blocked   []string `json:"blocked"`
+}
+
+// Parse parses a file with one image on each line, a mapping of oc, a YAML list, manifests of Kubernetes, or an
+// ImageSetConfiguration.
+func Parse(text []byte) (*File, error) {
+	text = plain.Text(text)
+	lines, strange := namesIn(text)
+	switch {
+	case strange == nil:
+		return lines, nil
+	case errors.Is(strange, plain.ErrLimit):
+		return nil, strange
+	case isManifests(text):
+		var m manifests
+		err := m.read(text)
+		return &File{images: m.images, notes: m.notes}, err
+	}
+	if items := bytes.Count(text, []byte("- ")) + bytes.Count(text, []byte(",")); items > ImagesMax+ImagesMax/10 {
+		return nil, errTooMany // fail early, because the parser would take seconds
+	}
+	parts, err := resource.Objects(text)
+	switch {
+	case errors.Is(err, plain.ErrLimit):
+		return nil, err
+	case err != nil && len(lines.images) > 0:
+		return nil, strange
+	case err != nil:
+		return nil, err
+	case len(parts) > 0 && strings.HasSuffix(parts[0].Place, "]"):
+		return itemsIn(parts)
+	case len(parts) != 1:
+		return nil, fmt.Errorf("there are %d documents in it: expected one", len(parts))
+	}
+	return parseDocument(parts[0].Text, strange)
+}
+
+// parseDocument parses lists under images and other keys, or an ImageSetConfiguration. It returns strange if the
+// document is no mapping.
+func parseDocument(text []byte, strange error) (*File, error) {
+	var head struct{ APIVersion, Kind string }
+	if err := yaml.Unmarshal(text, &head); err != nil {
+		return nil, strange
+	}
+	f := &File{}
+	switch {
+	case head.Kind == "" && head.APIVersion == "":
+		return f, f.list(text)
+	case head.Kind == "ImageSetConfiguration" && strings.HasPrefix(head.APIVersion, "mirror.openshift.io/"):
+		f.openshift = &configuration{}
+		if err := resource.Read(text, f.openshift); err != nil {
+			return nil, err
+		}
+		f.PartSize = f.openshift.ArchiveSize << 30
+		for _, b := range f.openshift.Mirror.BlockedImages {
+			if err := f.blocked.addExpression(b.Name); err != nil {
+				return nil, fmt.Errorf("mirror.blockedImages: %.300q: %w", b.Name, err)
+			}
+		}
+		return f, nil
+	}
+	return nil, fmt.Errorf("it is a %s of %s: expected images: with a list, one image in each line, manifests, "+
+		"or an ImageSetConfiguration of mirror.openshift.io", head.Kind, head.APIVersion)
+}
+
+var errTooMany = plain.Limitf("it is over the limit of %d images; make several bundles, or use patterns for tags, "+
+	"such as team/app:v*", ImagesMax)
+
+func (f *File) list(text []byte) error {
+	var l list
+	if err := resource.Read(text, &l); err != nil {
+		return err
+	}
+	for _, name := range l.Platforms {
+		p, err := bundle.ParsePlatform(name)
+		if err != nil {
+			return err
+		}
+		f.Platforms = append(f.Platforms, p)
+	}
+	if f.images = l.Images; len(l.Images) > ImagesMax {
+		return errTooMany
+	}
+	for _, b := range l.Blocked {
+		if err := f.blocked.addName(b); err != nil {
+			return fmt.Errorf("blocked: %w", err)
+		}
+	}
+	return nil
+}
+
+// Images resolves the file to a set of images, without duplicates and blocked images. It calls files to read the
+// release images and the catalogs that the file names.
+func (f *File) Images(ctx context.Context, files Files) (*Set, error) {
+	s := &Set{Wanted: bundle.Wanted{Images: slices.Clone(f.images), Hub: f.lines, Blocked: f.blocked.covers}}
+	s.Notes = slices.Clone(f.notes)
+	if f.chart != nil {
+		if err := f.chart.resolve(ctx, s); err != nil {
+			return nil, err
+		}
+	}
+	if f.openshift != nil {
+		if err := f.openshift.resolve(ctx, s, files, f.Updates, f.Catalogs); err != nil {
+			return nil, err
+		}
+	}
+	for _, entry := range f.blocked.unused(s.Images) {
+		s.note("nothing for %s under blocked, which matches no image of the list", entry)
+	}
+	named, seen := len(s.Images), map[string]bool{}
+	s.Images = slices.DeleteFunc(s.Images, func(image string) bool {
+		twice := seen[image]
+		seen[image] = true
+		return twice || f.blocked.covers(image)
+	})
+	if len(s.Images) > ImagesMax {
+		return nil, errTooMany
+	}
+	// A signature has no name, and does not come without its release.
+	empty := len(s.Images) == 0 && !slices.ContainsFunc(s.Made, func(m bundle.Made) bool { return m.Image != "" })
+	if empty && named > 0 {
+		return nil, fmt.Errorf("it blocks all %d images that it names", named)
+	}
+	if empty {
+		return nil, errors.New(strings.Join(slices.Concat([]string{"it names no images"}, s.Notes, s.Lacking),
+			"\n  left out: "))
+	}
+	return s, nil
+}

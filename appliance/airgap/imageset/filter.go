@@ -1,0 +1,179 @@
+package imageset
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/airgap/bundle"
+)
+
+// An Extender makes images from other images, as [bundle.Registries] does.
+type Extender interface {
+	Manifest(ctx context.Context, image string) (ocispec.Descriptor, []byte, error)
+	Extend(ctx context.Context, image string, e bundle.Extension) (bundle.Made, error)
+}
+
+// filtered returns the extension that makes a catalog image serve only the offers. Its bytes depend only on the kept
+// documents, not on their order, their files or the time.
+func filtered(documents *shelf, offers map[string]offer) (bundle.Extension, error) {
+	// The old files are hidden twice. Some tools know no opaque directories, and oc image extract reads nothing outside
+	// the directory that it extracts.
+	hide, show := newLayer(), newLayer()
+	hide.file(".wh.configs", nil)
+	show.directory("configs")
+	show.file("configs/.wh..wh..opq", nil)
+	plainName := regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
+	for _, name := range slices.Sorted(maps.Keys(documents.packages)) {
+		o, offered := offers[name]
+		if !offered && name != "" {
+			continue
+		}
+		text, err := o.write(documents.packages[name])
+		if err != nil {
+			return bundle.Extension{}, fmt.Errorf("package %s: %w", name, err)
+		}
+		if !plainName.MatchString(name) {
+			name = "_" + digest.FromString(name).Encoded()
+		}
+		show.directory("configs/" + name)
+		show.file("configs/"+name+"/catalog.json", text)
+	}
+	// The command of the vendor names a cache of the whole catalog, and opm refuses a cache that does not fit.
+	e := bundle.Extension{Command: []string{"serve", "/configs"}, Comment: "catalog filtered by skerry bundle create"}
+	e.Layers = []bundle.Layer{hide.finish(), show.finish()}
+	return e, errors.Join(hide.err, show.err)
+}
+
+// write returns the documents of a package that belong to the offer, one on each line.
+func (o offer) write(all []shelved) ([]byte, error) {
+	var lines [][]byte
+	all = slices.DeleteFunc(slices.Clone(all), func(d shelved) bool {
+		return d.schema == schemaBundle && !o.bundles[d.name] || d.schema == schemaChannel && o.channels[d.name] == nil
+	})
+	order := []string{schemaBundle, schemaChannel, schemaPackage} // from last to first; other schemas follow
+	slices.SortStableFunc(all, func(a, b shelved) int {
+		return cmp.Or(slices.Index(order, b.schema)-slices.Index(order, a.schema), cmp.Compare(a.schema, b.schema),
+			cmp.Compare(a.name, b.name))
+	})
+	for _, d := range all {
+		text, err := d.text()
+		if err == nil {
+			text, err = o.edit(d, text)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s %s: %w", d.schema, d.name, err)
+		}
+		if text != nil {
+			lines = append(lines, text, []byte("\n"))
+		}
+	}
+	return slices.Concat(lines...), nil
+}
+
+// A catalogEntry is an entry of an olm.channel or of an olm.deprecations.
+type catalogEntry struct {
+	Name      string
+	Reference struct{ Schema, Name string }
+}
+
+// edit removes from a document what the offer lacks. It returns nil if nothing remains.
+func (o offer) edit(d shelved, text []byte) (_ []byte, err error) {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(text, &fields); err != nil {
+		return nil, err
+	}
+	switch d.schema {
+	case schemaPackage:
+		fields["defaultChannel"], err = json.Marshal(o.defaultChannel)
+	case schemaChannel:
+		left := maps.Clone(o.channels[d.name]) // an entry may be repeated
+		fields["entries"], err = keepEntries(fields["entries"], func(e catalogEntry) bool {
+			defer delete(left, e.Name)
+			return left[e.Name]
+		})
+	case schemaDeprecations:
+		fields["entries"], err = keepEntries(fields["entries"], func(e catalogEntry) bool {
+			r := e.Reference
+			return r.Schema == schemaPackage || r.Schema == schemaChannel && o.channels[r.Name] != nil ||
+				r.Schema == schemaBundle && o.bundles[r.Name]
+		})
+	}
+	if entries, has := fields["entries"]; err != nil || has && entries == nil {
+		return nil, err
+	}
+	return json.Marshal(fields)
+}
+
+// keepEntries filters a list of JSON. It returns nil if no entry remains.
+func keepEntries(list json.RawMessage, keep func(catalogEntry) bool) (json.RawMessage, error) {
+	var all, kept []json.RawMessage
+	if len(list) == 0 {
+		return nil, nil
+	}
+	if err := json.Unmarshal(list, &all); err != nil {
+		return nil, err
+	}
+	for _, text := range all {
+		var e catalogEntry
+		if err := json.Unmarshal(text, &e); err != nil {
+			return nil, err
+		}
+		if keep(e) {
+			kept = append(kept, text)
+		}
+	}
+	if len(kept) == 0 {
+		return nil, nil
+	}
+	return json.Marshal(kept)
+}
+
+// A layer is a layer in the making. Its files belong to root, and every user may read them.
+type layer struct {
+	content bytes.Buffer
+	packed  *gzip.Writer
+	diff    digest.Digester
+	archive *tar.Writer
+	err     error
+}
+
+func newLayer() *layer {
+	l := &layer{diff: digest.SHA256.Digester()}
+	l.packed = gzip.NewWriter(&l.content)
+	l.archive = tar.NewWriter(io.MultiWriter(l.packed, l.diff.Hash()))
+	return l
+}
+
+func (l *layer) directory(name string) {
+	head := &tar.Header{Typeflag: tar.TypeDir, Name: name + "/", Mode: 0o755, ModTime: time.Unix(0, 0)}
+	l.err = errors.Join(l.err, l.archive.WriteHeader(head))
+}
+
+func (l *layer) file(name string, content []byte) {
+	err := l.archive.WriteHeader(&tar.Header{
+		Typeflag: tar.TypeReg, Name: name, Mode: 0o644, ModTime: time.Unix(0, 0), Size: int64(len(content)),
+	})
+	if err == nil {
+		_, err = l.archive.Write(content)
+	}
+	l.err = errors.Join(l.err, err)
+}
+
+func (l *layer) finish() bundle.Layer {
+	l.err = errors.Join(l.err, l.archive.Close(), l.packed.Close())
+	return bundle.Layer{Content: l.content.Bytes(), DiffID: l.diff.Digest()}
+}

@@ -1,0 +1,83 @@
+package imageset_test
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/appliance/airgap/imageset"
+)
+
+func pod(spec string) string {
+	return "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec: " + spec + "\n"
+}
+
+func TestManifestsAreAListOfImages(t *testing.T) {
+	pinned := "r.test/a:1@sha256:" + strings.Repeat("a", 64)
+	const asJSON = `{"apiVersion": "v1", "kind": "Pod", "spec": {"containers": [{"image": "r.test/a"}]}}`
+	schema := "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nspec: {image: 'r.test/no:1', text: '" +
+		strings.Repeat("a, ", 110_000) + "'}\n---\n"
+	for name, c := range map[string]struct{ file, want, note string }{
+		"containers and volumes": {
+			file: "Pulled: r.test/chart:1\n---\n# Source: a\n" + pod("{containers: [{image: nginx}, {image: auto}], "+
+				"initContainers: [{image: '"+pinned+"'}], volumes: [{image: {reference: r.test/data}}]}") +
+				"status: {image: 'r.test/old:1'}\n---\n",
+			want: "docker.io/library/nginx " + pinned + " r.test/data",
+		},
+		"what an operator starts": {
+			file: pod("{containers: [{args: [--image=r.test/a:1, --gpu=vendor.test/gpu:1, --image-policy=Always], " +
+				"env: [{name: RELATED_IMAGE_B, value: 'r.test/b:1'}, {name: DB, value: 'db.test/c:1'}]}]}"),
+			want: "r.test/a:1 r.test/b:1",
+		},
+		"custom resources": {
+			file: "apiVersion: a.test/v1\nkind: DB\nmetadata: {name: one}\nspec: {image: 'redis:8', os: {image: ubuntu}, " +
+				"proxy: {image: team/proxy}, to: {kind: DockerImage, name: r.test/b}}",
+			want: "docker.io/library/redis:8 r.test/b", note: "DB one: team/proxy has no tag",
+		},
+		"a list":          {file: `{"apiVersion": "v1", "kind": "List", "items": [` + asJSON + "]}", want: "r.test/a"},
+		"values of JSON":  {file: asJSON + "\n" + strings.Replace(asJSON, "/a", "/b", 1), want: "r.test/a r.test/b"},
+		"large documents": {file: schema + schema + pod("{containers: [{image: r.test/a}]}"), want: "r.test/a"},
+		"a template": {
+			file: pod("{containers: [{image: r.test/a}, {image: '{{ .image }}'}]}"),
+			want: "r.test/a", note: "Pod web: \"{{ .image }}\" is a pattern or has a variable",
+		},
+	} {
+		s, err := imagesOf(t, c.file, nil)
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+			continue
+		}
+		notes := strings.Join(s.Notes, "\n")
+		if strings.Join(s.Images, " ") != c.want || !strings.Contains(notes, c.note) || c.note == "" && notes != "" {
+			t.Errorf("%s: %q with the notes %q; want %s", name, s.Images, notes, c.want)
+		}
+	}
+}
+
+func TestADirectoryOfManifestsIsAListOfImages(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, "site/a.yaml", pod("{containers: [{image: r.test/a}]}"))
+	write(t, "site/below/b.yml", "\ufeff"+pod("{containers: [{image: r.test/b}]}"))
+	write(t, "site/._a.yaml", "\x00\x05apiVersion")
+	write(t, "site/.git/c.yaml", pod("{containers: [{image: r.test/c}]}"))
+	write(t, "site/chart/Chart.yaml", "apiVersion: v2")
+	write(t, "site/values.yaml", "image: r.test/d:1")
+	if err := os.Symlink("site", ".link"); err != nil {
+		t.Fatal(err)
+	}
+	for _, dir := range []string{"site", ".link", "."} {
+		f, err := imageset.Open(dir)
+		if err != nil || !imageset.HasFiles(dir) {
+			t.Fatal(dir, err)
+		}
+		s, err := f.Images(t.Context(), nil)
+		if err != nil || !slices.Equal(s.Images, []string{"r.test/a", "r.test/b"}) || len(s.Notes) != 2 {
+			t.Errorf("%s: %+v, %v", dir, s, err)
+		}
+	}
+	write(t, "site/kustomization.yaml", "images: [{name: r.test/a, newTag: '2'}]")
+	if _, err := imageset.Open("site"); err == nil || !strings.Contains(err.Error(), "kustomization.yaml: a kustomi") {
+		t.Errorf("with a kustomization: %v", err)
+	}
+}

@@ -1,0 +1,183 @@
+package imageset
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/remote"
+)
+
+// ErrNotHere is the error of the function that [File.Needs] calls, if the registry does not have the image completely.
+var ErrNotHere = errors.New("it is not here")
+
+// Needs is what a file asks of the registry behind an air gap.
+type Needs struct {
+	Images   []api.NeededImage
+	Releases api.NeededReleases // the registry resolves them, because it has the graph data
+	Missing  []api.Missing      // operators that the catalogs in the registry do not have
+	Notes    []string           // messages about the parts of the file that are not covered
+}
+
+// Locate returns the wanted release images that the registry has, as REPOSITORY@DIGEST.
+type Locate func(api.NeededReleases) ([]string, error)
+
+// Needs resolves the file without the network. files must read the images in the registry. A catalog that is not there
+// counts as one image, because it cannot tell its operators.
+func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, err error) {
+	s := &Set{Wanted: bundle.Wanted{Images: slices.Clone(f.images)}, Notes: slices.Clone(f.notes)}
+	by := map[string]string{}
+	if f.chart != nil {
+		err = f.chart.resolve(ctx, s)
+	}
+	if f.openshift != nil {
+		err = f.openshift.needs(ctx, s, files, &n, by)
+	}
+	if err == nil && n.Releases.KubeVirt {
+		err = f.openshift.Mirror.Platform.needsKubeVirt(ctx, s, files, locate)
+	}
+	if err != nil {
+		return n, err
+	}
+	n.Notes = s.Notes
+	seen := map[string]bool{}
+	for _, image := range s.Images {
+		if !seen[image] && !f.blocked.covers(image) {
+			needed := f.Needed(image, s.Platforms[image])
+			needed.NeededBy = by[image]
+			n.Images = append(n.Images, needed)
+		}
+		seen[image] = true
+	}
+	if len(n.Images) > ImagesMax {
+		return n, errTooMany
+	}
+	if r := n.Releases; len(n.Images)+len(r.Channels) == 0 && r.Release == "" && !r.Graph {
+		return n, errors.New(strings.Join(append([]string{"it names no images"}, s.Notes...), "\n  left out: "))
+	}
+	return n, nil
+}
+
+// Needed describes an image of the file. Only a list of lines may mean Docker Hub by a name without a host.
+func (f *File) Needed(image string, platforms []bundle.Platform) api.NeededImage {
+	if host, _, below := strings.Cut(image, "/"); !f.lines && host != "" && (!below || !naming.IsHost(host)) {
+		image = "/" + image
+	}
+	if len(f.Platforms) > 0 {
+		platforms = f.Platforms
+	}
+	return api.NeededImage{Name: image, Platforms: platformNames(platforms)}
+}
+
+func platformNames(platforms []bundle.Platform) (names []string) {
+	for _, p := range platforms {
+		names = append(names, remote.Platform(p).String())
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// needs adds the images to s, and the rest to n. by gets the package for each image of an operator.
+func (c *configuration) needs(ctx context.Context, s *Set, files Files, n *Needs, by map[string]string) (err error) {
+	m := &c.Mirror
+	for _, i := range m.AdditionalImages {
+		if err := s.add(i.Platforms, qualifiedName(i.Name)); err != nil {
+			return fmt.Errorf("mirror.additionalImages: %s: %w", i.Name, err)
+		}
+	}
+	if n.Releases, err = m.Platform.needs(); err != nil {
+		return err
+	}
+	for _, o := range m.Operators {
+		if err := o.needs(ctx, s, files, n, by); err != nil {
+			return fmt.Errorf("mirror.operators: %s: %w", o.Catalog, err)
+		}
+	}
+	if err := m.Helm.resolve(ctx, s); err != nil {
+		return fmt.Errorf("mirror.helm: %w", err)
+	}
+	return nil
+}
+
+func (p platform) needs() (api.NeededReleases, error) {
+	architectures, only, err := p.architectures()
+	r := api.NeededReleases{
+		Architectures: architectures, Platforms: platformNames(only), Graph: p.Graph, KubeVirt: p.KubeVirtContainer,
+	}
+	if p.Release != "" {
+		r.Release = qualifiedName(p.Release)
+		return r, err
+	}
+	for _, c := range p.Channels {
+		if c.Type == "okd" {
+			return r, fmt.Errorf("mirror.platform.channels: %s: name the release image of OKD in mirror.platform.release",
+				c.Name)
+		}
+		r.Channels = append(r.Channels, api.NeededChannel{
+			Name: c.Name, MinVersion: c.MinVersion, MaxVersion: c.MaxVersion, ShortestPath: c.ShortestPath, Full: c.Full,
+		})
+	}
+	return r, err
+}
+
+// needsKubeVirt adds the disk images that the releases in the registry name.
+func (p platform) needsKubeVirt(ctx context.Context, s *Set, files Files, locate Locate) error {
+	wanted, _ := p.needs() // the caller has checked p
+	architectures, only, _ := p.architectures()
+	if wanted.Release == "" && len(wanted.Channels) == 0 {
+		return nil
+	}
+	releases, err := locate(wanted)
+	if err != nil {
+		return err
+	}
+	read := func(ctx context.Context, r string, _ []bundle.Platform, dir string, f func(string, io.Reader) error) error {
+		return files(ctx, r, only, dir, f)
+	}
+	for _, r := range releases {
+		if err := s.addKubeVirt(ctx, read, "/"+r, machines(architectures, only)); err != nil && !errors.Is(err, ErrNotHere) {
+			return fmt.Errorf("mirror.platform.kubeVirtContainer: %s: %w", r, err)
+		}
+	}
+	s.Notes = append(s.Notes, s.Lacking...)
+	return nil
+}
+
+// needs adds the catalog, and the operators that the entry selects from the catalog in the registry.
+func (o operator) needs(ctx context.Context, s *Set, files Files, n *Needs, by map[string]string) error {
+	if strings.HasPrefix(o.Catalog, "oci:") {
+		return errors.New("a catalog in a directory is not read: name one in a registry")
+	}
+	name := qualifiedName(o.Catalog)
+	if err := s.add(o.Platforms, name); err != nil {
+		return err
+	}
+	all, _, err := readCatalog(ctx, files, name, s.Platforms[name], nil)
+	if errors.Is(err, ErrNotHere) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	selected, unfit := o.selections(all, &Set{}) // its notes are for the maker of a bundle
+	if unfit != nil {
+		n.Missing = append(n.Missing, api.Missing{Kind: api.MissingOperators, Name: name, Reason: unfit.Error()})
+	}
+	for _, p := range slices.Sorted(maps.Keys(selected)) {
+		for _, b := range selected[p].bundles() {
+			images := all[p].bundles[b].images
+			for _, image := range images {
+				by[qualifiedName(image)] = cmp.Or(by[qualifiedName(image)], "operator "+b)
+				_ = s.add(o.Platforms, qualifiedName(image)) // the platforms were checked with the catalog
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,218 @@
+package files
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"sync/atomic"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+	"golang.org/x/sync/errgroup"
+
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/fileset"
+)
+
+// atOnce is how many files are read or sent at the same time. Small files mostly wait for the disk of the registry.
+const atOnce = 8
+
+// A Progress is told how many bytes of a step are done. It must be safe for concurrent use.
+type Progress func(done, total int64)
+
+// A Report is the result of an upload or a download.
+type Report struct {
+	Digest  digest.Digest `json:"digest,omitempty"` // of the manifest
+	Files   int           `json:"files"`
+	Bytes   int64         `json:"bytes"`
+	Skipped []Skip        `json:"skipped"`
+}
+
+// An Uploader puts files into a tag.
+type Uploader struct {
+	To         bundle.Target
+	Repository string
+	Tag        string // if empty, the files get only a digest
+	Replace    bool   // whether the tag loses its other files
+	// Reading and Sending show the progress of the two steps. They may be nil.
+	Reading, Sending Progress
+}
+
+// Upload sends the files that the registry lacks, and then changes the tag in one step. After an error, the tag is as
+// it was. Upload refuses a tag that has anything but files. If two uploads to one tag end at once, the last one wins.
+func (u Uploader) Upload(ctx context.Context, s *Selection) (Report, error) {
+	report := Report{Skipped: s.Skipped, Files: len(s.files)}
+	if len(s.files) == 0 {
+		return report, errors.New("there are no files to upload; name a file, or a directory with files")
+	}
+	files := make(fileset.Set, len(s.files))
+	for i, f := range s.files { // so far with any digest, which takes the same room in the manifest
+		files[i] = fileset.File{Name: f.name, Size: f.size, Created: f.modified, Digest: digest.FromString(f.name)}
+		report.Bytes += f.size
+	}
+	if _, err := u.manifest(ctx, files); err != nil {
+		return report, err
+	}
+	read := newTally(u.Reading, report.Bytes)
+	err := forEach(ctx, len(files), func(ctx context.Context, i int) (err error) {
+		files[i].Digest, err = hashFile(ctx, s.files[i].entry, read)
+		return err
+	})
+	if err == nil {
+		err = u.send(ctx, s.files, files, newTally(u.Sending, report.Bytes))
+	}
+	if err != nil {
+		return report, err
+	}
+	payload, err := u.manifest(ctx, files) // again, because another upload may have ended in the meantime
+	if err != nil {
+		return report, err
+	}
+	report.Digest = digest.FromBytes(payload)
+	return report, u.To.PushManifest(ctx, u.Repository, u.Tag, payload)
+}
+
+// manifest returns the manifest that the tag must get.
+func (u Uploader) manifest(ctx context.Context, files fileset.Set) (payload []byte, err error) {
+	if u.Tag != "" {
+		if payload, err = u.To.Tagged(ctx, u.Repository, u.Tag); err != nil {
+			return nil, err
+		}
+	}
+	m, other := newArtifact(), ""
+	if payload != nil {
+		m, other = readArtifact(payload)
+	}
+	if other != "" {
+		return nil, fmt.Errorf("%s:%s is %s, so nothing was changed; upload the files to another tag, "+
+			"or delete this one first with skerry rm", u.Repository, u.Tag, other)
+	}
+	return withFiles(m, files, u.Replace)
+}
+
+// send pushes the empty configuration and the files. Equal files are sent once.
+func (u Uploader) send(ctx context.Context, sources []source, files fileset.Set, sent *tally) error {
+	empty := ocispec.DescriptorEmptyJSON
+	err := u.To.PushBlob(ctx, u.Repository, empty, func(int64) (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(empty.Data)), nil
+	})
+	if err != nil {
+		return err
+	}
+	first := map[digest.Digest]int{}
+	for i, f := range files {
+		if _, known := first[f.Digest]; !known {
+			first[f.Digest] = i
+		}
+	}
+	return forEach(ctx, len(files), func(ctx context.Context, i int) error {
+		f, part := files[i], &share{of: sent}
+		if first[f.Digest] == i {
+			blob := ocispec.Descriptor{Digest: f.Digest, Size: f.Size}
+			err := u.To.PushBlob(ctx, u.Repository, blob, func(at int64) (io.ReadCloser, error) {
+				return openAt(ctx, sources[i].entry, at, part)
+			})
+			if err != nil {
+				return sendError(sources[i], err)
+			}
+		}
+		part.reach(f.Size)
+		return nil
+	})
+}
+
+// sendError names the file that could not be sent.
+func sendError(f source, err error) error {
+	refused, is := errors.AsType[*bundle.RefusedError](err)
+	if is && refused.Status == http.StatusBadRequest && strings.Contains(refused.Words, "digest") {
+		return changed(f.entry)
+	}
+	return fmt.Errorf("upload %s: %w", f.name, err)
+}
+
+func changed(e entry) error {
+	return fmt.Errorf("%s has changed while it was read; run the command again when the file is complete", e.path)
+}
+
+// forEach calls do for each number below n, several at once, until a call fails.
+func forEach(ctx context.Context, n int, do func(ctx context.Context, i int) error) error {
+	g, running := errgroup.WithContext(ctx)
+	g.SetLimit(atOnce)
+	for i := 0; i < n && running.Err() == nil; i++ {
+		g.Go(func() error { return do(running, i) })
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// hashFile returns the digest of a file.
+func hashFile(ctx context.Context, e entry, read *tally) (digest.Digest, error) {
+	f, err := openAt(ctx, e, 0, &share{of: read})
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	return digest.FromReader(f)
+}
+
+// A reading is an open file whose size was known before. It reports its progress.
+type reading struct {
+	file    *os.File
+	entry   entry
+	at      int64
+	part    *share
+	stopped func() error
+}
+
+func openAt(ctx context.Context, e entry, at int64, part *share) (io.ReadCloser, error) {
+	f, err := os.Open(e.path)
+	if err != nil {
+		return nil, err
+	}
+	return &reading{file: f, entry: e, at: at, part: part, stopped: ctx.Err}, nil
+}
+
+// Read implements [io.Reader]. It fails if the file has another size than before.
+func (r *reading) Read(p []byte) (int, error) {
+	if err := r.stopped(); err != nil {
+		return 0, err
+	}
+	n, err := r.file.ReadAt(p, r.at)
+	if r.at += int64(n); r.at > r.entry.size || errors.Is(err, io.EOF) && r.at < r.entry.size {
+		return 0, changed(r.entry)
+	}
+	r.part.reach(r.at)
+	return n, err
+}
+
+// Close implements [io.Closer].
+func (r *reading) Close() error { return r.file.Close() }
+
+// A tally adds up the progress of several files.
+type tally struct {
+	show  Progress // may be nil
+	total int64
+	done  atomic.Int64
+}
+
+func newTally(show Progress, total int64) *tally { return &tally{show: show, total: total} }
+
+// A share is the part of one file in a tally.
+type share struct {
+	of *tally
+	at atomic.Int64
+}
+
+// reach records that the first n bytes of the file are done.
+func (s *share) reach(n int64) {
+	if done := s.of.done.Add(n - s.at.Swap(n)); s.of.show != nil && s.of.total > 0 {
+		s.of.show(done, s.of.total)
+	}
+}

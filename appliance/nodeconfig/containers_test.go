@@ -1,0 +1,89 @@
+package nodeconfig_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/appliance/nodeconfig"
+)
+
+func TestAllDirectoriesOfPodmanCount(t *testing.T) {
+	const (
+		etc, usr = "/etc/containers/", "/usr/share/containers/"
+		table    = "[[registry]]\nlocation = \"quay.io\"\n"
+		cosign   = `{"transports": {"docker": {"quay.io": [{"type": "sigstoreSigned"}]}}}`
+		attach   = "default-docker: {use-sigstore-attachments: true}"
+		weWin    = "those in " + etc + "registries.conf.d/skerry.conf count"
+	)
+	for name, c := range map[string]struct {
+		files []string // paths and contents
+		note  string   // a substring of the only note; "" means no note
+		lost  bool
+	}{
+		"the vendor's main file": {[]string{usr + "registries.conf", table}, weWin, false},
+		"only one main file":     {[]string{usr + "registries.conf", table, etc + "registries.conf", ""}, "", false},
+		"an earlier name":        {[]string{usr + "registries.conf.d/a.conf", table}, weWin, false},
+		"a later name":           {[]string{usr + "registries.conf.d/z.conf", table}, "z.conf count", true},
+		"a name that is masked": {
+			[]string{usr + "registries.conf.d/z.conf", table, etc + "registries.conf.d/z.conf", ""}, "", false,
+		},
+		"a part of the registry": {
+			[]string{usr + "registries.conf.d/a.conf", "[[registry]]\nprefix = \"quay.io/team\"\n"}, "quay.io/team alone", true,
+		},
+		"another extension": {[]string{usr + "registries.conf.d/z.conf.old", table}, "", false},
+		"for root":          {[]string{etc + "registries.rootful.conf.d/z.conf", table}, "z.conf count", true},
+		"for other users":   {[]string{usr + "registries.rootless.conf.d/z.conf", table}, "z.conf count", true},
+		"for one user": {
+			[]string{etc + "registries.rootless.conf.d/1000/z.conf", table}, "z.conf count", true,
+		},
+		"in a home": {
+			[]string{"/home/ann/.config/containers/registries.conf.d/z.conf", table}, "z.conf count", true,
+		},
+		"our name with precedence":    {[]string{etc + "registries.rootful.conf.d/skerry.conf", ""}, "instead of", true},
+		"our name without precedence": {[]string{usr + "registries.conf.d/skerry.conf", table}, "", false},
+		"our CA is hidden":            {[]string{etc + "certs.rootful.d/a.example:5000/client.key", ""}, "instead of", true},
+		"the vendor's policy": {
+			[]string{usr + "policy.json", cosign}, usr + "policy.json requires signatures", false,
+		},
+		"only one policy": {[]string{usr + "policy.json", cosign, etc + "policy.json", "{}"}, "", false},
+		"the vendor's attachments": {
+			[]string{etc + "policy.json", cosign, usr + "registries.d/a.yaml", attach}, "", false,
+		},
+		"attachments that are masked": {
+			[]string{etc + "policy.json", cosign, usr + "registries.d/a.yaml", attach, etc + "registries.d/a.yaml", ""},
+			"requires signatures", false,
+		},
+	} {
+		n := newNode(t)
+		for i := 0; i < len(c.files); i += 2 {
+			n.write(c.files[i], c.files[i+1])
+		}
+		n.write(etc+"registries.conf.d/skerry.conf", planned(threeNodes(), "skerry.conf"))
+		n.write(etc+"certs.d/a.example:5000/ca.crt", certificate)
+		notes, lost := n.Conflicts(nodeconfig.Podman)
+		got := strings.ReplaceAll(strings.Join(notes, "\n"), n.Root, "")
+		if lost != c.lost || len(notes) != min(len(c.note), 1) || !strings.Contains(got, c.note) {
+			t.Errorf("%s: %q, lost %t; want %q, %t", name, got, lost, c.note, c.lost)
+		}
+	}
+}
+
+// planned returns the content of a file in the plan for podman.
+func planned(s nodeconfig.Site, name string) string {
+	files := s.Plan(nodeconfig.Podman).Files
+	at := slices.IndexFunc(files, func(f nodeconfig.File) bool { return strings.HasSuffix(f.Path, name) })
+	return string(files[at].Content)
+}
+
+func TestPodmanIsFoundByTheFilesOfItsVendor(t *testing.T) {
+	n := newNode(t)
+	n.write("/usr/share/containers/registries.conf",
+		"[[registry]]\nlocation = 'quay.io'\n[[registry.mirror]]\nlocation = 'mirror.example'\n")
+	if got := n.Runtimes(); !slices.Equal(got, []nodeconfig.Runtime{nodeconfig.Podman}) {
+		t.Errorf("found %v", got)
+	}
+	if got := n.Mirrors("quay.io"); !slices.Equal(got, []string{"mirror.example"}) {
+		t.Errorf("the mirrors are %v", got)
+	}
+}

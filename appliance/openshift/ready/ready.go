@@ -1,0 +1,157 @@
+package ready
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync/atomic"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/images/whole"
+	"skerry.dev/skerry/appliance/openshift/updates"
+	"skerry.dev/skerry/kube/usage"
+	"skerry.dev/skerry/meta"
+)
+
+// These are the names of the parts of an answer.
+const (
+	partImages     = "Images"
+	partCluster    = "What the cluster runs"
+	partSignatures = "Signatures"
+)
+
+// A Checker implements [api.ReadyOperator]. It is safe for concurrent use. All fields are required, except Cluster.
+type Checker struct {
+	Whole   whole.Checker
+	Updates *updates.Service
+	// Places returns the repositories in which a pull finds an image of the registry called host. "" is this registry.
+	Places func(host string, repo meta.RepoName) []meta.RepoName
+	// Ours reports whether host is a name of this registry.
+	Ours func(host string) bool
+	// CA returns the certificate in PEM that a client of host must trust, or nil if the CA is not the registry's own.
+	CA func(host string) []byte
+	// Authenticate checks the login of a request.
+	Authenticate func(*http.Request) (*auth.Principal, error)
+	// Confirm returns nil if this node has all committed changes.
+	Confirm func(context.Context) error
+	// Cluster reads the Kubernetes cluster. It is nil if there is none.
+	Cluster func(context.Context) ([]usage.Use, usage.Setup, error)
+}
+
+var _ api.ReadyOperator = (*Checker)(nil)
+
+// A check is the work for one request. Only find, pull and the methods that they call may run concurrently.
+type check struct {
+	*Checker
+	viewer api.Viewer
+	answer api.Readiness
+	listed map[[2]string]int // the index in answer.Missing, by kind and name
+	tags   atomic.Int64      // that were compared with patterns
+
+	cluster *cluster        // nil unless the cluster is checked
+	view    *updates.View   // nil unless releases are checked
+	checked map[string]bool // the releases that are counted, and the paths that were searched in vain
+}
+
+// Ready implements [api.ReadyOperator].
+func (c *Checker) Ready(ctx context.Context, v api.Viewer, q api.ReadyRequest) (api.Readiness, error) {
+	releases := len(q.Releases.Channels) > 0 || q.Releases.Release != "" || q.Releases.Graph
+	cluster := len(q.Versions) > 0 || len(q.Images) == 0 && !releases
+	if err := c.allow(v, q, cluster || releases); err != nil {
+		return api.Readiness{}, err
+	}
+	if cluster && len(q.Versions) == 0 && c.Cluster == nil {
+		return api.Readiness{}, fmt.Errorf("%w: this node has no Kubernetes cluster: name a version of OpenShift, or "+
+			"a list of images with --file", api.ErrInvalid)
+	}
+	k := &check{Checker: c, viewer: v, listed: map[[2]string]int{}, checked: map[string]bool{}, answer: api.Readiness{
+		Paths: [][]string{}, Parts: []api.ReadyPart{}, Missing: []api.Missing{}, Problems: []string{}, Notes: []string{},
+	}}
+	if q.Locate {
+		k.answer.Places = map[string]string{}
+	}
+	if c.Confirm(ctx) != nil {
+		k.note("this node cannot reach a quorum, so its response may be out of date")
+	}
+	err := k.run(ctx, q, cluster, releases)
+	k.answer.Ready = len(k.answer.Missing)+len(k.answer.Problems) == 0
+	return k.answer, err
+}
+
+// allow checks the size of a request, and the role of the viewer.
+func (*Checker) allow(v api.Viewer, q api.ReadyRequest, forAdmins bool) error {
+	const versionsMax = 32
+	switch {
+	case forAdmins && !v.Admin:
+		return fmt.Errorf("%w: only administrators of the registry may check the cluster and releases of OpenShift; "+
+			"a list of images needs only the right to pull", api.ErrForbidden)
+	case len(q.Images) > api.ReadyImagesMax:
+		return fmt.Errorf("%w: there are more than %d images: send several requests", api.ErrInvalid, api.ReadyImagesMax)
+	case max(len(q.Versions), len(q.Releases.Channels), len(q.Releases.Architectures)) > versionsMax:
+		return fmt.Errorf("%w: there are more than %d versions or channels: name fewer", api.ErrInvalid, versionsMax)
+	}
+	return checkVersions(q.Versions)
+}
+
+func (k *check) run(ctx context.Context, q api.ReadyRequest, cluster, releases bool) (err error) {
+	if cluster || releases {
+		if k.view, err = k.Updates.View(ctx); err != nil {
+			return err
+		}
+	}
+	if cluster && k.Cluster != nil {
+		if err := k.checkCluster(ctx); err != nil {
+			return err
+		}
+	}
+	for _, version := range q.Versions {
+		if err := k.checkUpdate(ctx, version); err != nil {
+			return err
+		}
+	}
+	if releases {
+		if err := k.checkReleases(ctx, q.Releases); err != nil {
+			return err
+		}
+	}
+	if k.cluster != nil {
+		k.checkSettings(ctx)
+	}
+	k.signaturesLast()
+	return k.checkList(ctx, q.Images)
+}
+
+// signaturesLast moves the count of signatures behind the counts of their images.
+func (k *check) signaturesLast() {
+	rank := func(p api.ReadyPart) int { return slices.Index([]string{partSignatures}, p.Name) }
+	slices.SortStableFunc(k.answer.Parts, func(a, b api.ReadyPart) int { return rank(a) - rank(b) })
+}
+
+// miss lists a missing item once, with all that need it.
+func (k *check) miss(m api.Missing) {
+	key := [2]string{m.Kind, m.Name}
+	at, known := k.listed[key]
+	if !known {
+		k.listed[key], k.answer.Missing = len(k.answer.Missing), append(k.answer.Missing, m)
+		return
+	}
+	for _, by := range m.NeededBy {
+		k.answer.Missing[at].NeededBy = appendUnique(k.answer.Missing[at].NeededBy, by)
+	}
+}
+
+func (k *check) problem(format string, args ...any) {
+	k.answer.Problems = appendUnique(k.answer.Problems, fmt.Sprintf(format, args...))
+}
+
+func (k *check) note(text string) { k.answer.Notes = appendUnique(k.answer.Notes, text) }
+
+// appendUnique appends an item unless the list has it.
+func appendUnique[T comparable](list []T, item T) []T {
+	if slices.Contains(list, item) {
+		return list
+	}
+	return append(list, item)
+}
