@@ -402,7 +402,8 @@ func (a *Appliance) Run(ctx context.Context) error {
 	g.Go(func() error { return a.kubernetes.Run(ctx) })
 	g.Go(func() error { return a.jobs.Run(ctx) })
 	g.Go(func() error { return a.kubeAPI.Run(ctx) })
-	if err := g.Wait(); a.cause == nil {
+	err := g.Wait()
+	if a.cause == nil {
 		return datadir.NamedError(err)
 	}
 	return ErrReopen // whichever part has met the corruption first

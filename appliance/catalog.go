@@ -29,7 +29,8 @@ func (a *Appliance) diskUse() (catalog.Disk, error) {
 		return d, err
 	}
 	dir := filepath.Join(a.dir.Origin, datadir.Storage) // blobstore/FORMAT.md describes its directories
-	d.Uploads, d.Quarantine = filepath.Join(dir, "uploads"), filepath.Join(dir, "quarantine")
+	d.Uploads = filepath.Join(dir, "uploads")
+	d.Quarantine = filepath.Join(dir, "quarantine")
 	if a.storage.Bucket != nil || a.cluster.Facts().Nodes > 0 {
 		d.Blobs = filepath.Join(dir, "blobs")
 	}

@@ -49,7 +49,8 @@ func (a *Appliance) publicHandler() http.Handler {
 		Cluster: registryCluster{a}, Jobs: a.jobs, Live: &a.live, Activities: a.access.Activities,
 		HasSites: a.sites.IsCentre,
 	}, http.HandlerFunc(a.server.ServeProbe))
-	files, graph := a.files(), a.server.Limited(a.updates)
+	files := a.files()
+	graph := a.server.Limited(a.updates)
 	return a.server.Guarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path := r.URL.Path
 		switch {
@@ -152,17 +153,21 @@ func (a *Appliance) serve(ctx context.Context) error {
 	local := a.httpServer(a.server.Guarded(a.socketHandler()))
 	stopScrapers := a.serveScrapers()
 	g, ctx := errgroup.WithContext(ctx)
-	listeners, servers := []net.Listener{a.publicListener}, []*http.Server{public}
+	listeners := []net.Listener{a.publicListener}
+	servers := []*http.Server{public}
 	if a.socketListener != nil {
-		listeners, servers = append(listeners, a.socketListener), append(servers, local)
+		listeners = append(listeners, a.socketListener)
+		servers = append(servers, local)
 	}
 	if a.acmeListener != nil {
-		listeners, servers = append(listeners, a.acmeListener), append(servers, a.httpServer(a.tls.Challenge()))
+		listeners = append(listeners, a.acmeListener)
+		servers = append(servers, a.httpServer(a.tls.Challenge()))
 	}
 	if a.filesListener != nil {
 		plain := a.httpServer(a.server.PlainFiles(a.files(), a.addr, a.tls.Challenge))
 		plain.ConnContext = server.Gentle
-		listeners, servers = append(listeners, a.filesListener), append(servers, plain)
+		listeners = append(listeners, a.filesListener)
+		servers = append(servers, plain)
 	}
 	for i, srv := range servers {
 		l := listeners[i]

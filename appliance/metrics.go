@@ -108,7 +108,8 @@ func (a *Appliance) serveScrapers() (stop func() error) {
 	if a.metricsListener == nil {
 		return func() error { return nil }
 	}
-	srv, done := a.httpServer(a.metricsHandler()), make(chan error, 1)
+	srv := a.httpServer(a.metricsHandler())
+	done := make(chan error, 1)
 	go func() { done <- srv.Serve(a.metricsListener) }() // ends with stop
 	return func() error {
 		err := srv.Close()

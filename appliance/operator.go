@@ -62,7 +62,8 @@ func (o operator) Status(ctx context.Context) (api.Status, error) {
 	if s.Partial {
 		return s, err
 	}
-	s.Pruning, s.Sites = o.a.gc.PruningStatus(ctx), o.a.sites.Summary(ctx)
+	s.Pruning = o.a.gc.PruningStatus(ctx)
+	s.Sites = o.a.sites.Summary(ctx)
 	lost := slices.Concat(o.a.storage.LostBlobs(), s.Quarantined, s.Missing)
 	if err != nil || len(lost) == 0 {
 		return s, err

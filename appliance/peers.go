@@ -40,7 +40,8 @@ func (a *Appliance) peerStatus(context.Context) peer.Status {
 		Shared: a.cluster.Clock.Told(), Stuck: a.members.Stuck(), Integrity: a.parts().IntegrityProblems(),
 	}
 	if s.Leading {
-		status.InUse, status.Evicted = a.kubernetes.InUseStatus(), peer.Evictions(a.cache.Evictor.Evicted())
+		status.InUse = a.kubernetes.InUseStatus()
+		status.Evicted = peer.Evictions(a.cache.Evictor.Evicted())
 	}
 	a.parts().AddHealth(&status)
 	return status

@@ -141,5 +141,6 @@ func (a *Appliance) openDeltas() {
 		Log: a.log, Meta: a.meta, Uploads: a.storage.Bytes(), Open: a.storage.OpenOnce, ReadBlob: a.storage.ReadBlob,
 		Compare: a.storage.Comparer.Compare, Usage: a.storage.Usage, Fits: child.Fits,
 	}
-	a.sender, a.receiver = exchange.NewSender(cfg), exchange.NewReceiver(cfg)
+	a.sender = exchange.NewSender(cfg)
+	a.receiver = exchange.NewReceiver(cfg)
 }

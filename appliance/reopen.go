@@ -49,7 +49,8 @@ type handover struct {
 // is reopened when there is room.
 func openOnAnyDisk(ctx context.Context, cfg Config, from handover, log *slog.Logger) (*Appliance, error) {
 	a, err := open(ctx, cfg, &from, log)
-	if from.noRoom = err; datadir.NoRoom(err) {
+	from.noRoom = err
+	if datadir.NoRoom(err) {
 		return open(ctx, cfg, &from, log)
 	}
 	return a, err

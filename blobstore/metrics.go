@@ -126,7 +126,8 @@ func (c gauges) Collect(to chan<- prometheus.Metric) {
 		}
 	}
 	usable := c.store.Err() == nil
-	if gauge(c.usable, boolToFloat(usable)); !usable || errors.Is(err, stall.ErrTimeout) {
+	gauge(c.usable, boolToFloat(usable))
+	if !usable || errors.Is(err, stall.ErrTimeout) {
 		return
 	}
 	uploads := func() ([]string, error) { return c.store.names(uploadsDir) }

@@ -91,10 +91,14 @@ func (c *Cluster) May(ctx context.Context, u User, act Act, repo string) error {
 
 // has returns nil if u has the right.
 func (c *Cluster) has(ctx context.Context, u User, r right) error {
-	known, by, patience := c.rights, c.client.rights, waitMax
+	known := c.rights
+	by := c.client.rights
+	patience := waitMax
 	if u.Name == Anonymous().Name {
 		// Most anonymous users have a login, and send it after a challenge, so they need not wait long.
-		known, by, patience = c.everybodys, c.client.passersby, passerbyMax
+		known = c.everybodys
+		by = c.client.passersby
+		patience = passerbyMax
 	}
 	said, err := known.get(ctx, fmt.Sprintf("%s %q", u.key(), r), patience, func(ctx context.Context) (bool, error) {
 		status, err := access(ctx, by, r.of(u))

@@ -189,7 +189,9 @@ func RequestOf(r *http.Request) (q Request) {
 		q.Namespace, parts = parts[1], parts[2:]
 	}
 	parts = append(parts, "", "")
-	q.Resource, q.Name, q.Subresource = parts[0], parts[1], parts[2]
+	q.Resource = parts[0]
+	q.Name = parts[1]
+	q.Subresource = parts[2]
 	options := r.URL.Query()
 	switch one := q.Name != ""; r.Method {
 	case http.MethodGet, http.MethodHead:
@@ -197,7 +199,8 @@ func RequestOf(r *http.Request) (q Request) {
 		if one {
 			break
 		}
-		if q.Verb = "list"; slices.Contains([]string{"true", "1"}, options.Get("watch")) {
+		q.Verb = "list"
+		if slices.Contains([]string{"true", "1"}, options.Get("watch")) {
 			q.Verb = "watch"
 		}
 		if only, err := fields.ParseSelector(options.Get("fieldSelector")); err == nil {
@@ -210,7 +213,8 @@ func RequestOf(r *http.Request) (q Request) {
 	case http.MethodPatch:
 		q.Verb = "patch"
 	case http.MethodDelete:
-		if q.Verb = "delete"; !one {
+		q.Verb = "delete"
+		if !one {
 			q.Verb = "deletecollection"
 		}
 	}

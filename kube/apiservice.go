@@ -36,7 +36,8 @@ func (c *Cluster) TrustService(ctx context.Context, ca func() ([]byte, error)) {
 // trustService puts the certificate of the authority into the APIService.
 func (c *Cluster) trustService(ctx context.Context, ca func() ([]byte, error)) error {
 	cert, err := ca()
-	a, encoded := c.standing.Load().aggregation, base64.StdEncoding.EncodeToString(cert)
+	a := c.standing.Load().aggregation
+	encoded := base64.StdEncoding.EncodeToString(cert)
 	if err != nil || a == nil || a.ca == encoded {
 		return err
 	}

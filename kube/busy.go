@@ -67,7 +67,8 @@ func (c *Cluster) Within(ctx context.Context, d time.Duration) (_ context.Contex
 	check = func() {
 		why, more := errSlow, time.Duration(0)
 		if until := c.busy.until.Load(); until != nil && until.After(began) {
-			why, more = errBusy, min(time.Until(until.Add(d)), time.Until(last))
+			why = errBusy
+			more = min(time.Until(until.Add(d)), time.Until(last))
 		}
 		if more <= 0 || ctx.Err() != nil {
 			end(why)

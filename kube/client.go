@@ -60,7 +60,9 @@ func newClient(server *rest.Config) (c client, err error) {
 		{&c.own, authorizationv1.SchemeGroupVersion, -1, 0},
 	} {
 		limited := *server
-		limited.GroupVersion, limited.QPS, limited.Burst = &each.group, each.perSecond, each.atOnce
+		limited.GroupVersion = &each.group
+		limited.QPS = each.perSecond
+		limited.Burst = each.atOnce
 		if *each.into, err = rest.RESTClientForConfigAndClient(&limited, shared); err != nil {
 			return c, err
 		}

@@ -174,7 +174,8 @@ func (c *Cluster) Run(ctx context.Context) error {
 		}
 		if left := due.Sub(c.cfg.Now()); now.trouble == nil && (left <= 0 || left > learnEvery) { // or a clock went back
 			c.learn(ctx, &now)
-			if due = c.cfg.Now().Add(learnEvery); now.keys != nil || now.zoneError != nil {
+			due = c.cfg.Now().Add(learnEvery)
+			if now.keys != nil || now.zoneError != nil {
 				due = c.cfg.Now().Add(lookEvery)
 			}
 		}

@@ -237,7 +237,9 @@ func (s *store[T]) Replace(all []any, _ string) error {
 	}
 	s.mu.Lock()
 	before := s.known
-	s.known, s.synced, s.trouble = maps.Clone(now), true, nil
+	s.known = maps.Clone(now)
+	s.synced = true
+	s.trouble = nil
 	s.mu.Unlock()
 	for name, old := range before {
 		if _, is := now[name]; !is {

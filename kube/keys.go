@@ -111,7 +111,8 @@ func (k *keys) verify(raw string, accepted []string, now time.Time) (User, error
 	if err := c.ValidateWithLeeway(wanted, clockSkew); err != nil {
 		return User{}, fmt.Errorf("verify token: %w", err)
 	}
-	namespace, account := of.Kubernetes.Namespace, of.Kubernetes.Account
+	namespace := of.Kubernetes.Namespace
+	account := of.Kubernetes.Account
 	name := accountPrefix + namespace + ":" + account.Name
 	if c.Expiry == nil || namespace == "" || account.Name == "" || c.Subject != name {
 		return User{}, errors.New("verify token: it names no service account")

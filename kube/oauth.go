@@ -39,7 +39,8 @@ func (c *Cluster) OAuth(ctx context.Context) (s OAuthServer, err error) {
 	if err := c.client.read(ctx, "/.well-known/oauth-authorization-server", &found); err != nil {
 		return s, c.reportFailure(err)
 	}
-	s.AuthURL, s.TokenURL = found.AuthURL, found.TokenURL
+	s.AuthURL = found.AuthURL
+	s.TokenURL = found.TokenURL
 	if s.Client, s.Secret, err = c.account(); err != nil {
 		return s, err
 	}

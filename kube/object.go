@@ -41,7 +41,9 @@ func (c *Cluster) ID(ctx context.Context) (string, error) {
 // newObjects returns the client for objects. It has no timeout, because watches last long.
 func newObjects(server *rest.Config) (dynamic.Interface, error) {
 	patient := rest.CopyConfig(server)
-	patient.Timeout, patient.QPS, patient.Burst = 0, objectsPerSecond, objectsAtOnce
+	patient.Timeout = 0
+	patient.QPS = objectsPerSecond
+	patient.Burst = objectsAtOnce
 	patient.WarningHandler = rest.NoWarnings{} // warnings are for users of kubectl
 	shared, err := httpClient(patient)
 	if err != nil {
@@ -92,7 +94,8 @@ func (c *Cluster) fetchGroups(ctx context.Context) (names []string, err error) {
 func (c *Cluster) updateGroups(ctx context.Context, now *standing) {
 	err := c.findGroups(ctx, now)
 	if why := text(err); why != now.unclear {
-		if now.unclear = why; err != nil && !errors.Is(err, errUnfinished) {
+		now.unclear = why
+		if err != nil && !errors.Is(err, errUnfinished) {
 			c.cfg.Log.WarnContext(ctx, "cannot find out which APIs the Kubernetes cluster has", "err", err)
 		}
 	}

@@ -60,7 +60,9 @@ func (pagedSource) IsWatchListSemanticsUnSupported() bool { return true }
 // reduce returns the kept part of an object.
 func (i *Informer[T]) reduce(o *unstructured.Unstructured) *kept[T] {
 	k := &kept[T]{value: i.keep(o)}
-	k.Name, k.Namespace, k.ResourceVersion = o.GetName(), o.GetNamespace(), o.GetResourceVersion()
+	k.Name = o.GetName()
+	k.Namespace = o.GetNamespace()
+	k.ResourceVersion = o.GetResourceVersion()
 	return k
 }
 

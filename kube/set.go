@@ -67,7 +67,9 @@ func (c *Cluster) readSet(ctx context.Context, s *Set) error {
 	if err := c.client.read(ctx, s.path(), &found); err != nil {
 		return err
 	}
-	s.Service, s.Replicas, s.Start = found.Spec.ServiceName, found.Spec.Replicas, found.Spec.Ordinals.Start
+	s.Service = found.Spec.ServiceName
+	s.Replicas = found.Spec.Replicas
+	s.Start = found.Spec.Ordinals.Start
 	s.version = found.Metadata.ResourceVersion
 	s.Fresh = found.Metadata.Generation == 1 && s.Replicas == 1 && found.Metadata.Annotations[replicasNote] == ""
 	for _, t := range found.Spec.VolumeClaimTemplates {

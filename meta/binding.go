@@ -54,7 +54,10 @@ func parseBinding(key []byte) (b Binding, ok bool) {
 	if len(parts) != 4 {
 		return b, false
 	}
-	b.Kind, b.Subject, b.Role, b.On = SubjectKind(parts[0]), string(parts[1]), string(parts[2]), string(parts[3])
+	b.Kind = SubjectKind(parts[0])
+	b.Subject = string(parts[1])
+	b.Role = string(parts[2])
+	b.On = string(parts[3])
 	return b, b.valid()
 }
 
@@ -88,7 +91,8 @@ func bindings(tx *txn, prefix []byte) (all []Binding, err error) {
 		if !ok {
 			return nil, fmt.Errorf("role binding %q: %w", k, ErrCorrupt)
 		}
-		b.Created, b.Actor = time.UnixMilli(rec.Created), rec.Actor
+		b.Created = time.UnixMilli(rec.Created)
+		b.Actor = rec.Actor
 		all = append(all, b)
 	}
 	return all, nil

@@ -46,7 +46,9 @@ func (r blobRecord) pack() []byte {
 // unpackBlob decodes a record. Its field packed is valid only within the transaction.
 func unpackBlob(v []byte) (r blobRecord, err error) {
 	u := unpacker{b: v}
-	r.size, r.created, r.lease = int64(u.uint()), u.time(), u.time()
+	r.size = int64(u.uint())
+	r.created = u.time()
+	r.lease = u.time()
 	if n := u.count(1); n > 0 {
 		r.holders = make([]NodeID, n)
 		for i := range r.holders {
@@ -63,7 +65,9 @@ func unpackBlob(v []byte) (r blobRecord, err error) {
 // unpackBlobHead decodes only the fields that a pull needs.
 func unpackBlobHead(v []byte) (size, lease int64, err error) {
 	u := unpacker{b: v}
-	size, _, lease = int64(u.uint()), u.time(), u.time()
+	size = int64(u.uint())
+	_ = u.time()
+	lease = u.time()
 	if u.bad {
 		return 0, 0, fmt.Errorf("blob record %x: %w", v, ErrCorrupt)
 	}
@@ -237,7 +241,8 @@ func (c *change) holdBlob(cmd linkBlob) (i id, err error) {
 		if rec, err = getBlob(c.tx, i); err != nil {
 			return 0, err
 		}
-		if c.resize(&rec, cmd.Size); rec.size != cmd.Size {
+		c.resize(&rec, cmd.Size)
+		if rec.size != cmd.Size {
 			return 0, ErrConflict
 		}
 	} else if err := c.newID(kindBlob, cmd.Digest, &i); err != nil {
@@ -273,7 +278,8 @@ func (c *change) linkFrom(i id, r repoID, from source) error {
 	if err := c.protect(i); err != nil {
 		return err
 	}
-	old, link := bucket(c.tx, bucketLinks).Get(keyLink(i, r)), from.pack()
+	old := bucket(c.tx, bucketLinks).Get(keyLink(i, r))
+	link := from.pack()
 	if bytes.Equal(old, link) && old != nil {
 		return nil
 	}

@@ -100,7 +100,8 @@ func findFreelist(r io.ReaderAt, m boltMeta) (at, pages int64, err error) {
 	at += boltHeader
 	pages = int64(u.Uint16(head[10:]))
 	if pages == 0xFFFF { // the number does not fit into the field and is stored before the first page
-		at, pages = at+8, int64(u.Uint64(head[boltHeader:]))
+		at = at + 8
+		pages = int64(u.Uint64(head[boltHeader:]))
 	}
 	if pages < 0 || pages > m.size/m.pageSize {
 		return 0, 0, fmt.Errorf("the freelist has an invalid length: %d", pages)

@@ -134,7 +134,8 @@ func (w *treeWalk) bucket(value []byte) error {
 	if len(value) < boltBucketHeader {
 		return fmt.Errorf("its header has only %d bytes", len(value))
 	}
-	root, inline := binary.NativeEndian.Uint64(value), boltPage(value[boltBucketHeader:])
+	root := binary.NativeEndian.Uint64(value)
+	inline := boltPage(value[boltBucketHeader:])
 	if root != 0 && len(inline) == 0 {
 		return w.page(root, nil, 0)
 	}

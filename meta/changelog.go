@@ -51,7 +51,8 @@ func (l *changeLog) put(key any) {
 	defer l.mu.Unlock()
 	l.recent = append(l.recent, keyChange{l.generation.Add(1), key})
 	if len(l.recent) > changeLogMax {
-		l.dropped, l.recent = l.recent[0].generation, l.recent[1:]
+		l.dropped = l.recent[0].generation
+		l.recent = l.recent[1:]
 	}
 }
 

@@ -120,7 +120,8 @@ func (c *checker) run() error {
 		{bucketPulls, c.checkPulls},
 	} {
 		for k, v := range under(bucket(c.tx, part.bucket), nil) {
-			if part.check(k, v); c.err != nil {
+			part.check(k, v)
+			if c.err != nil {
 				return c.err
 			}
 		}

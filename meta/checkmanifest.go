@@ -162,7 +162,8 @@ func (c *checker) checkEvent(k, v []byte) {
 
 func (c *checker) checkDropped(k, v []byte) {
 	u := unpacker{b: v}
-	if u.time(); !u.ok() || len(k) <= 4 {
+	u.time()
+	if !u.ok() || len(k) <= 4 {
 		c.problem("record", bucketDropped, k, "bad key or value %x", v)
 		return
 	}

@@ -70,7 +70,8 @@ type sumFacts struct {
 func (k *keptSums) list() (all []sumFacts, disk [useCount]int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.load(true); k.now == nil {
+	k.load(true)
+	if k.now == nil {
 		return nil, disk
 	}
 	k.now.order()

@@ -77,7 +77,8 @@ func (m timeMap) tag(_, v []byte) ([]byte, error) {
 
 func (m timeMap) dropped(_, v []byte) ([]byte, error) {
 	u, p := unpacker{b: v}, packer{}
-	if p.time(m.grace(u.time())); !u.ok() {
+	p.time(m.grace(u.time()))
+	if !u.ok() {
 		return nil, fmt.Errorf("end of a grace %x: %w", v, ErrCorrupt)
 	}
 	return p.b, nil
@@ -173,7 +174,9 @@ func (r stepRecord) timeMap(last stepRecord, grace int64) timeMap {
 // ChangesAround returns the times of the last stored change that is not after t, and of the first one after it. A time
 // is zero if there is no such change. It reads all records.
 func (db *DB) ChangesAround(t time.Time) (before, after time.Time, err error) {
-	at, lo, hi := t.UnixMilli(), int64(0), int64(math.MaxInt64)
+	at := t.UnixMilli()
+	lo := int64(0)
+	hi := int64(math.MaxInt64)
 	same := func(t int64) int64 { return t }
 	m := timeMap{grace: same, lock: same, token: func(t, _ int64) int64 { return t }, past: func(t int64) int64 {
 		if t <= at {

@@ -22,7 +22,9 @@ func getCluster(tx *txn) (r clusterRecord, err error) {
 		return clusterRecord{level: 1}, nil
 	}
 	u := unpacker{b: v}
-	last, gone, level := u.uint(), u.uint(), u.uint()
+	last := u.uint()
+	gone := u.uint()
+	level := u.uint()
 	r = clusterRecord{NodeID(last), NodeID(gone), uint16(level)}
 	if !u.ok() || uint64(r.last) != last || uint64(r.gone) != gone || uint64(r.level) != level {
 		return r, fmt.Errorf("cluster record %x: %w", v, ErrCorrupt)

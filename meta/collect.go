@@ -209,7 +209,8 @@ func (c *collection) condemn(ctx context.Context, cmd condemn) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	cmd.stamp, cmd.Epoch = c.store.stamp(""), c.begun.Epoch
+	cmd.stamp = c.store.stamp("")
+	cmd.Epoch = c.begun.Epoch
 	var reply condemnReply
 	if err := c.store.propose(ctx, c.either(cmd, condemnNow(cmd)), &reply); err != nil {
 		return fmt.Errorf("condemn: %w", err)

@@ -43,7 +43,8 @@ func splitCommand(command []byte) (t *commandType, body []byte, err error) {
 	if command[0] != commandVersion || command[1] != 0 {
 		return nil, nil, fmt.Errorf("command version %d flags %#x: %w", command[0], command[1], ErrCommand)
 	}
-	number, known := int(binary.BigEndian.Uint16(command[2:])), theCommands().byNumber
+	number := int(binary.BigEndian.Uint16(command[2:]))
+	known := theCommands().byNumber
 	if number >= len(known) || known[number] == nil {
 		return nil, nil, fmt.Errorf("apply command type %d: %w", number, ErrCommand)
 	}

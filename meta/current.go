@@ -47,7 +47,8 @@ func decodeCurrent(b []byte) (c current, err error) {
 	if len(b) < currentHead+4 || string(b[:len(currentMagic)]) != currentMagic {
 		return c, errors.New("the file has another format")
 	}
-	body, sum := b[:len(b)-4], binary.BigEndian.Uint32(b[len(b)-4:])
+	body := b[:len(b)-4]
+	sum := binary.BigEndian.Uint32(b[len(b)-4:])
 	if crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)) != sum {
 		return c, errors.New("the checksum is wrong")
 	}

@@ -228,7 +228,9 @@ func (db *DB) Apply(indexes []uint64, commands [][]byte, position []byte) (resul
 	defer db.metrics.applied(time.Now())
 	next := db.follow(indexes, len(commands), position)
 	results = make([][]byte, len(commands))
-	nodes, clock, sums := db.nodes.Load(), db.clock.Load(), db.sumBook()
+	nodes := db.nodes.Load()
+	clock := db.clock.Load()
+	sums := db.sumBook()
 	after := make([]totalAt, len(commands))
 	err = db.update(room(commands), func(tx *txn) error {
 		for i, c := range commands {
@@ -277,7 +279,8 @@ func (db *DB) follow(indexes []uint64, commands int, position []byte) logPositio
 		panic(fmt.Sprintf("meta: %d indexes for %d commands", len(indexes), commands))
 	}
 	db.marks.Lock()
-	last, kept := db.applied.index, db.applied.position
+	last := db.applied.index
+	kept := db.applied.position
 	db.marks.Unlock()
 	for _, i := range indexes {
 		if i <= last {

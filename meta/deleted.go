@@ -128,7 +128,9 @@ func (s *Store) deletedTags(repo RepoName, manifests []Deleted) (all []Deleted, 
 			case !deleted || slices.Contains(m.Tags, t):
 				continue // the manifest was removed for good, or restores the tag
 			default:
-				d.MediaType, d.Size, d.Until = m.MediaType, m.Size, slices.MinFunc([]time.Time{d.Until, m.Until}, time.Time.Compare)
+				d.MediaType = m.MediaType
+				d.Size = m.Size
+				d.Until = slices.MinFunc([]time.Time{d.Until, m.Until}, time.Time.Compare)
 			}
 			all = append(all, d)
 		}

@@ -61,7 +61,8 @@ func (s *Store) Evict(ctx context.Context, ids []uint64) (blobs, bytes int64, er
 		if err := s.propose(ctx, evict{s.stamp(""), chunk}, &reply); err != nil {
 			return blobs, bytes, fmt.Errorf("evict %d blobs: %w", len(ids), err)
 		}
-		blobs, bytes = blobs+reply.Blobs, bytes+reply.Bytes
+		blobs = blobs + reply.Blobs
+		bytes = bytes + reply.Bytes
 	}
 	return blobs, bytes, nil
 }
@@ -107,7 +108,9 @@ func (c *change) evictBlob(i id) (size int64, evicted bool, err error) {
 	if err != nil || len(holders) == 0 {
 		return 0, false, err
 	}
-	rec.holders, rec.packed = nil, slices.Clone(rec.packed) // the memory of the record is invalid after a write
+	// the memory of the record is invalid after a write
+	rec.holders = nil
+	rec.packed = slices.Clone(rec.packed)
 	if err := c.putBlob(i, rec); err != nil {
 		return 0, false, err
 	}

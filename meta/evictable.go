@@ -95,7 +95,8 @@ func (e *evictables) find(ctx context.Context, tx *txn) error {
 	if err := m.load(tx); err != nil || m.place != "" { // shared storage takes no room on the nodes
 		return err
 	}
-	looked, full := 0, func(n NodeID) bool { return slices.Contains(e.Nodes, n) }
+	looked := 0
+	full := func(n NodeID) bool { return slices.Contains(e.Nodes, n) }
 	for k, v := range under(bucket(tx, bucketBlobs), nil) {
 		if looked++; looked%4096 == 0 && ctx.Err() != nil {
 			return ctx.Err()
@@ -138,7 +139,8 @@ func (e *evictables) mayEvict(tx *txn, all []originKey) (bool, error) {
 				return false, err
 			}
 			may = e.May(RepoName(rec.Name), o)
-			e.asked[key], e.repos[key.repo] = may, RepoName(rec.Name)
+			e.asked[key] = may
+			e.repos[key.repo] = RepoName(rec.Name)
 		}
 		if !may {
 			return false, nil

@@ -144,7 +144,9 @@ func (c *change) adopt(from, r repoID, packed []byte, actor string, depth int) e
 	if len(rec.subject) > 0 {
 		referrer = bytes.Clone(bucket(c.tx, bucketReferrers).Get(keyReferrer(from, rec.subject, rec.packed)))
 	}
-	rec.pushed, rec.put, rec.actor = c.now, c.now, actor
+	rec.pushed = c.now
+	rec.put = c.now
+	rec.actor = actor
 	if err := c.insertManifest(r, i, rec, referrer); err != nil {
 		return err
 	}

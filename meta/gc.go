@@ -36,7 +36,8 @@ type gcBeginReply struct {
 }
 
 func (c *change) gcBegin(*gcBegin) (any, error) {
-	c.state.Epoch, c.state.Ceiling = c.entry, c.state.LastID
+	c.state.Epoch = c.entry
+	c.state.Ceiling = c.state.LastID
 	_, err := emptied(c.tx, bucketBarrier)
 	return gcBeginReply{c.state.Epoch, c.state.Ceiling}, err
 }

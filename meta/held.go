@@ -89,7 +89,9 @@ func (g tombstone) held() (HeldManifest, error) {
 	for _, t := range g.Tags {
 		m.Tags = append(m.Tags, Tag(t))
 	}
-	m.Deleted, m.DeletedAt, m.Loose = true, time.UnixMilli(g.Time), g.Reason == reasonPrune
+	m.Deleted = true
+	m.DeletedAt = time.UnixMilli(g.Time)
+	m.Loose = g.Reason == reasonPrune
 	return m, err
 }
 

@@ -62,7 +62,8 @@ func tagUse(tag, v []byte, facts []imageFacts, pulls *follower, parts partPulls)
 	u := ImageUse{Tag: Tag(tag), Pushed: pushed}
 	var byDigest pullRecord
 	if at, found := slices.BinarySearchFunc(facts, i, imageFacts.compare); found {
-		u.Bytes, byDigest = facts[at].bytes, facts[at].pulls
+		u.Bytes = facts[at].bytes
+		byDigest = facts[at].pulls
 	}
 	if err != nil || pulls == nil {
 		return u, err

@@ -159,7 +159,8 @@ func (s *Store) RepositoriesWithDeleted() (names []RepoName, err error) {
 					if err != nil {
 						return err
 					}
-					seen[r], names = true, append(names, RepoName(rec.Name))
+					seen[r] = true
+					names = append(names, RepoName(rec.Name))
 				}
 				k, _ = c.Seek(keyRepo(r + 1))
 			}

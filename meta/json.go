@@ -58,7 +58,8 @@ func bothNames(plain any) ([]byte, error) {
 	both := make(map[string]json.RawMessage, 2*len(fields))
 	for name, value := range fields {
 		first, size := utf8.DecodeRuneInString(name)
-		both[name], both[string(unicode.ToLower(first))+name[size:]] = value, value
+		both[name] = value
+		both[string(unicode.ToLower(first))+name[size:]] = value
 	}
 	return json.Marshal(both)
 }

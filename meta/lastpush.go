@@ -35,7 +35,8 @@ func (db *DB) LastPushes(repo RepoName) (all map[Tag]LastPush, err error) {
 				return err
 			}
 			i, _ := parseID(k)
-			tags, put := tagsOn(tx, r, i), time.UnixMilli(rec.put)
+			tags := tagsOn(tx, r, i)
+			put := time.UnixMilli(rec.put)
 			explained := exact && !put.Before(exactFrom)
 			for _, t := range tags {
 				if all[t], err = lastPush(tx, r, t); err != nil {

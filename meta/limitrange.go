@@ -11,7 +11,8 @@ import (
 func (e *QuotaError) tooLarge(amount func(int64) string) string {
 	has, allowed := amount(e.Asked), amount(e.Allowed)
 	if has == allowed { // rounded
-		has, allowed = humanize.Comma(e.Asked)+" B", humanize.Comma(e.Allowed)+" B"
+		has = humanize.Comma(e.Asked) + " B"
+		allowed = humanize.Comma(e.Allowed) + " B"
 	}
 	return fmt.Sprintf("exceeded limit range %s: the image has %s, and %s are allowed; push a smaller image, or ask %s "+
 		"for a higher limit", e.Quota, has, allowed, cmp.Or(e.Contact, "an administrator"))

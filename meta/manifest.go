@@ -49,11 +49,13 @@ func (r manifestRecord) pack() []byte {
 	p.raw(r.packed)
 	p.uint(uint64(r.size))
 	code := mediaTypeCode(r.mediaType)
-	if p.uint(code); code == 0 {
+	p.uint(code)
+	if code == 0 {
 		p.string(r.mediaType)
 	}
 	p.string(r.artifactType)
-	if p.byte(0); len(r.subject) > 0 {
+	p.byte(0)
+	if len(r.subject) > 0 {
 		p.b[len(p.b)-1] = 1
 		p.raw(r.subject)
 	}
@@ -87,7 +89,9 @@ func unpackManifestHead(v []byte) (r manifestRecord, u unpacker, err error) {
 	default:
 		u.fail()
 	}
-	r.pushed, r.put, r.actor = u.time(), u.time(), u.string()
+	r.pushed = u.time()
+	r.put = u.time()
+	r.actor = u.string()
 	if u.bad {
 		return r, u, fmt.Errorf("manifest record %.200x: %w", v, ErrCorrupt)
 	}
@@ -338,7 +342,8 @@ func unpackChild(v []byte) (origin uint64, has bool, err error) {
 
 // pointChild records the origin of an index's child, unless the repository has the child.
 func (c *change) pointChild(r repoID, packed []byte, parent id, origin uint64) error {
-	children, key := bucket(c.tx, bucketChildren), keyChild(r, packed, parent)
+	children := bucket(c.tx, bucketChildren)
+	key := keyChild(r, packed, parent)
 	if v := children.Get(key); len(v) == 0 || v[0] == childPresent {
 		return nil
 	}

@@ -292,7 +292,8 @@ func (c *change) fillOutbox(*fillOutbox) (any, error) {
 			box.After = last.repo + "\x00" + last.tag
 			return nil, c.setOutbox(box)
 		}
-		if last = at; at.tag == "" {
+		last = at
+		if at.tag == "" {
 			continue
 		}
 		if err := c.repost(RepoName(at.repo), at.id, Tag(at.tag)); err != nil {
@@ -327,7 +328,8 @@ func everyTag(tx *txn, after place) func(yield func(place) bool) {
 				continue
 			}
 			for t := range following(bucket(tx, bucketTags), keyRepo(at.id), []byte(after.tag)) {
-				if at.tag = string(t); !yield(at) {
+				at.tag = string(t)
+				if !yield(at) {
 					return
 				}
 			}

@@ -59,7 +59,8 @@ func (p *pullNotes) add(k pullKey, r pullRecord) {
 		p.notes = make(map[pullKey]*pullRecord)
 	}
 	// The names are parts of a longer text, which must not stay in memory.
-	k.repo, k.tag = RepoName(strings.Clone(string(k.repo))), Tag(strings.Clone(string(k.tag)))
+	k.repo = RepoName(strings.Clone(string(k.repo)))
+	k.tag = Tag(strings.Clone(string(k.tag)))
 	first := r // r itself would be allocated for every pull
 	p.notes[k] = &first
 	if len(p.notes) == pullNotesMax/2 {

@@ -42,7 +42,9 @@ func (s *Store) PutNode(ctx context.Context, n Node, actor string) (NodeID, erro
 		n.Level = Level
 	}
 	if old, err := s.Node(n.Server); err == nil && !old.Gone() {
-		n.ID, n.State, n.Joined = old.ID, old.State, old.Joined
+		n.ID = old.ID
+		n.State = old.State
+		n.Joined = old.Joined
 		if n == old {
 			return old.ID, nil
 		}

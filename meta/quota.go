@@ -159,16 +159,23 @@ type QuotaError struct {
 
 // Error returns a message for users, because clients show it to them.
 func (e *QuotaError) Error() string {
-	amount, unit, remove := func(n int64) string { return humanize.IBytes(uint64(max(0, n))) }, "", "images"
+	amount := func(n int64) string { return humanize.IBytes(uint64(max(0, n))) }
+	unit := ""
+	remove := "images"
 	if e.Limits == "image" {
 		return e.tooLarge(amount)
 	}
 	exceeded, higher := "exceeded quota", "quota"
 	if e.Limits != "bytes" {
-		amount, unit, remove = humanize.Comma, " "+e.Limits, e.Limits
+		amount = humanize.Comma
+		unit = " " + e.Limits
+		remove = e.Limits
 	}
 	if each, is := strings.CutPrefix(e.Limits, "repository "); is {
-		exceeded, higher, unit, remove = "exceeded limit range", "limit", " "+each+" of the repository", each
+		exceeded = "exceeded limit range"
+		higher = "limit"
+		unit = " " + each + " of the repository"
+		remove = each
 	}
 	text := fmt.Sprintf("%s %s: %s of %s%s used", exceeded, e.Quota, amount(e.Used), amount(e.Allowed), unit)
 	if e.Asked > 0 {

@@ -46,7 +46,8 @@ func (c *collection) trashOfRemoved(ctx context.Context) (gone NodeID, ids []uin
 				return err
 			}
 			if len(left) == 0 {
-				gone, ids = rec.holders()[0], append(ids, uint64(i))
+				gone = rec.holders()[0]
+				ids = append(ids, uint64(i))
 			}
 		}
 		return nil

@@ -92,7 +92,8 @@ func resetSome(
 		}
 		last = slices.Clone(k)
 		if changed != nil {
-			keys, values = append(keys, last), append(values, changed)
+			keys = append(keys, last)
+			values = append(values, changed)
 		}
 	}
 	for i, k := range keys {

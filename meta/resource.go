@@ -87,7 +87,8 @@ func (c *change) putResource(cmd *putResource) (any, error) {
 		!within(cmd.Name, 1, resourceNameMax) || len(cmd.Doc) > resourceMax {
 		return nil, ErrName
 	}
-	b, key := bucket(c.tx, bucketResources), keyResource(cmd.Kind, cmd.Namespace, cmd.Name)
+	b := bucket(c.tx, bucketResources)
+	key := keyResource(cmd.Kind, cmd.Namespace, cmd.Name)
 	if cmd.Version != 0 {
 		var old resourceRecord
 		v := b.Get(key)
@@ -123,7 +124,8 @@ func (s *Store) DeleteResource(ctx context.Context, kind, ns, name string) error
 }
 
 func (c *change) deleteResource(cmd *deleteResource) (any, error) {
-	b, key := bucket(c.tx, bucketResources), keyResource(cmd.Kind, cmd.Namespace, cmd.Name)
+	b := bucket(c.tx, bucketResources)
+	key := keyResource(cmd.Kind, cmd.Namespace, cmd.Name)
 	if b.Get(key) == nil {
 		return nil, ErrNotFound
 	}

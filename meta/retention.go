@@ -244,7 +244,8 @@ func (sh *repoView) rest() (all []prunedManifest) {
 	waits := map[string]int{} // how many manifests must be deleted before this one
 	followers := map[string][]*manifestView{}
 	follow := func(first, then []byte) {
-		a, b := sh.manifests[string(first)], sh.manifests[string(then)]
+		a := sh.manifests[string(first)]
+		b := sh.manifests[string(then)]
 		if a.loose() && b.loose() {
 			waits[string(then)]++
 			followers[string(first)] = append(followers[string(first)], b)

@@ -31,7 +31,11 @@ type streamChanges struct {
 func (s *streamChanges) reset(index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.begin, s.applied, s.dropped, s.last, s.recent = index, index, index, map[RepoName]uint64{}, nil
+	s.begin = index
+	s.applied = index
+	s.dropped = index
+	s.last = map[RepoName]uint64{}
+	s.recent = nil
 }
 
 // add notes the changes of a transaction that was committed. applied is the index of its last entry.

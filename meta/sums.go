@@ -230,7 +230,8 @@ func (s *sums) release(u *sum, i id) {
 		s.leave(&all.spaces, u.space, size)
 	}
 	if len(all.repos) == 1 {
-		p.repo[n], p.count[n] = all.repos[0].repo, all.repos[0].count
+		p.repo[n] = all.repos[0].repo
+		p.count[n] = all.repos[0].count
 		delete(s.shared, i)
 	}
 }

@@ -38,7 +38,8 @@ func (c *change) withSums(f func(*sums) error) error {
 	k := c.sums.kept
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.load(true); k.now != nil {
+	k.load(true)
+	if k.now != nil {
 		k.now.apply(c.sums.changes)
 	}
 	if k.now == nil || k.now.broken {
@@ -48,7 +49,9 @@ func (c *change) withSums(f func(*sums) error) error {
 		}
 		k.now = s // with all changes of the commands before
 	}
-	c.sums.on, c.sums.changes, c.sums.ahead = true, nil, true
+	c.sums.on = true
+	c.sums.changes = nil
+	c.sums.ahead = true
 	return f(k.now)
 }
 
@@ -167,7 +170,8 @@ func blobFacts(v []byte, links func(yield func(link []byte) bool)) (size int64, 
 	}
 	kind = kindPushed
 	for link := range links {
-		if kind = kindFetched; len(link) == 0 {
+		kind = kindFetched
+		if len(link) == 0 {
 			return size, kindPushed, nil
 		}
 	}

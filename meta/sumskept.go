@@ -35,7 +35,8 @@ func (db *DB) readSums(all bool, fn func(s *sums) error) error {
 	k := &db.sums
 	for {
 		k.mu.Lock()
-		if k.load(all); k.now != nil {
+		k.load(all)
+		if k.now != nil {
 			defer k.mu.Unlock()
 			k.now.order()
 			return fn(k.now)
@@ -118,7 +119,8 @@ func (db *DB) walkFrom(ended func() error, h *handle, tx *bbolt.Tx) (s *sums, er
 	}
 	err = guarded(h.name, func() error {
 		s, err = walkSums(&txn{Tx: tx}, func() error {
-			if runtime.Gosched(); db.current.Load() != h {
+			runtime.Gosched()
+			if db.current.Load() != h {
 				return ErrClosed
 			}
 			if ended == nil {
@@ -153,10 +155,12 @@ func (db *DB) followSums(b *sumBook, err error) {
 		k.since = nil // the transaction has walked for itself
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		if k.load(true); k.now == nil { // the saved sums cannot be read
+		k.load(true)
+		if k.now == nil { // the saved sums cannot be read
 			return
 		}
-		if k.now.apply(b.changes); k.now.broken {
+		k.now.apply(b.changes)
+		if k.now.broken {
 			db.log.Error("sums of repositories do not match the database, counting again")
 			k.now = nil
 		}

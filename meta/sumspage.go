@@ -102,7 +102,8 @@ func (p *idPage) unpack(v []byte) {
 	var last repoID
 	for n := 0; len(u.b) > 0 && n < idsPerPage; n++ {
 		head := u.uint()
-		p.size[n], p.kind[n] = int64(head>>4), blobKind(head>>2&3)
+		p.size[n] = int64(head >> 4)
+		p.kind[n] = blobKind(head >> 2 & 3)
 		by := head & 3
 		if by == byNone {
 			continue

@@ -97,7 +97,8 @@ func (s *sums) order() {
 		if at, found := slices.BinarySearchFunc(s.bySize, u, (*sum).besideSum); found {
 			s.bySize = slices.Delete(s.bySize, at, at+1)
 		}
-		if u.placed = u.bytes; s.repos[u.repo] == u {
+		u.placed = u.bytes
+		if s.repos[u.repo] == u {
 			at, _ := slices.BinarySearchFunc(s.bySize, u, (*sum).besideSum)
 			s.bySize = slices.Insert(s.bySize, at, u)
 		}

@@ -59,7 +59,8 @@ func (k *keptSums) load(all bool) {
 			k.discard()
 			return
 		}
-		k.now, k.rest = unpackSums(b), int64(partHead+len(b))
+		k.now = unpackSums(b)
+		k.rest = int64(partHead + len(b))
 	}
 	if !all {
 		return
@@ -150,7 +151,8 @@ func (db *DB) packSums(seed uint32) []byte {
 	if db.dirty.Load() > 0 {
 		return nil
 	}
-	if k.load(true); k.now == nil {
+	k.load(true)
+	if k.now == nil {
 		return nil
 	}
 	b := make([]byte, 0, 64*len(k.now.repos)+256*len(k.now.pages.packed)) // about as long as it will be
@@ -213,7 +215,8 @@ func unpackSums(b []byte) *sums {
 	s.bySize = unpackEach(&u)
 	s.repos = make(map[repoID]*sum, len(s.bySize))
 	for _, r := range s.bySize {
-		r.space, r.placed = s.spaces[RepoName(r.name).Namespace()], r.bytes
+		r.space = s.spaces[RepoName(r.name).Namespace()]
+		r.placed = r.bytes
 		s.repos[r.repo] = r
 	}
 	return s
@@ -292,7 +295,9 @@ func unpackEach(u *unpacker) []*sum {
 		if a := u.bytes(u.uint()); string(a) != actor {
 			actor = string(a)
 		}
-		s.last.actor, s.stale, s.repo = actor, u.uint() == 1, repoID(u.uint())
+		s.last.actor = actor
+		s.stale = u.uint() == 1
+		s.repo = repoID(u.uint())
 		for _, n := range s.numbers() {
 			*n = int64(u.uint())
 		}

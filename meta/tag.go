@@ -48,7 +48,9 @@ func unpackTag(v []byte) (r tagRecord, err error) {
 // unpackTagHead decodes only the id of the manifest and the time of the last push.
 func unpackTagHead(v []byte) (i id, pushed time.Time, err error) {
 	u := unpacker{b: v}
-	i, _, pushed = id(u.uint()), u.uint(), time.UnixMilli(u.time())
+	i = id(u.uint())
+	_ = u.uint()
+	pushed = time.UnixMilli(u.time())
 	if u.bad {
 		return 0, pushed, fmt.Errorf("tag record %x: %w", v, ErrCorrupt)
 	}

@@ -54,7 +54,9 @@ func (c *heartbeatTransport) waitForNews(id hraft.ServerID, req *hraft.AppendEnt
 	enough := time.NewTimer(pushEvery)
 	defer enough.Stop()
 	for {
-		applied, appended, wanted := c.applied.rising(), c.tail.rising(), c.wanted.rising()
+		applied := c.applied.rising()
+		appended := c.tail.rising()
+		wanted := c.wanted.rising()
 		c.addNewest(req)
 		commit := (*raft).CommitIndex()
 		if (*raft).CurrentTerm() != req.Term {

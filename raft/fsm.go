@@ -116,9 +116,11 @@ func (m *fsm) applyLocked(entries []*hraft.Log, apply apply) ([][]byte, error) {
 	commands := make([][]byte, 0, len(entries))
 	for _, e := range entries {
 		if e.Type == hraft.LogCommand {
-			indexes, commands = append(indexes, e.Index), append(commands, e.Data)
+			indexes = append(indexes, e.Index)
+			commands = append(commands, e.Data)
 		} else { // a configuration; no other type reaches the fsm
-			pos.conf, pos.confIndex = hraft.DecodeConfiguration(e.Data), e.Index
+			pos.conf = hraft.DecodeConfiguration(e.Data)
+			pos.confIndex = e.Index
 		}
 		pos.index, pos.term = e.Index, e.Term
 	}
@@ -227,7 +229,9 @@ func (m *fsm) checkpoint(index, term uint64) error {
 		return m.err
 	}
 	if index > m.pos.index {
-		m.pos.index, m.pos.term, m.stored = index, term, false
+		m.pos.index = index
+		m.pos.term = term
+		m.stored = false
 	}
 	if m.stored {
 		m.mu.Unlock() // entries can be applied meanwhile

@@ -134,7 +134,8 @@ func (c *heartbeatTransport) SetHeartbeatHandler(handle func(hraft.RPC)) {
 			rpc.Respond(nil, ErrNoLeader)
 			return
 		}
-		term, role := (*raft).CurrentTerm(), (*raft).State()
+		term := (*raft).CurrentTerm()
+		role := (*raft).State()
 		if role == hraft.Shutdown { // connections end a little later
 			rpc.Respond(nil, ErrClosed)
 			return

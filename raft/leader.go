@@ -66,10 +66,12 @@ func (n *Node) watch(changes <-chan hraft.Observation, care func()) {
 	var again, ready, due <-chan time.Time
 	cared := make(chan struct{}, 1)
 	for caring := false; ; {
-		if again = nil; n.needsRecovery() {
+		again = nil
+		if n.needsRecovery() {
 			again = time.After(roomEvery)
 		}
-		if ready = nil; n.leadsUnready() {
+		ready = nil
+		if n.leadsUnready() {
 			ready = time.After(retryEvery)
 		}
 		if due == nil && !caring && n.managesMembers() {
@@ -172,7 +174,8 @@ func (n *Node) campaign() {
 	if n.raft.State() == hraft.Leader || !soleVoter(n.raft.GetConfiguration().Configuration(), n.cfg.NodeID) {
 		return
 	}
-	id, address := hraft.ServerID(n.cfg.NodeID), n.transport.LocalAddr()
+	id := hraft.ServerID(n.cfg.NodeID)
+	address := n.transport.LocalAddr()
 	req := &hraft.TimeoutNowRequest{RPCHeader: hraft.RPCHeader{
 		ProtocolVersion: hraft.ProtocolVersionMax,
 		ID:              []byte(id),

@@ -35,9 +35,13 @@ func (n *Node) Members() []Member {
 			Leader: s.ID == leader,
 		}
 		if m.ID == n.cfg.NodeID {
-			m.Reachable, m.LastIndex = true, n.raft.LastIndex()
-		} else if h, recent := n.heartbeats.contact(m.ID); leading {
-			m.LastContact, m.LastIndex, m.Reachable = h.sent, h.index, recent
+			m.Reachable = true
+			m.LastIndex = n.raft.LastIndex()
+		} else if leading {
+			h, recent := n.heartbeats.contact(m.ID)
+			m.LastContact = h.sent
+			m.LastIndex = h.index
+			m.Reachable = recent
 		}
 		members = append(members, m)
 	}

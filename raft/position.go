@@ -46,7 +46,8 @@ func decodePosition(b []byte) (p position, err error) {
 	// DecodeConfiguration panics on invalid input.
 	defer func() {
 		if r := recover(); r != nil {
-			p, err = position{}, fmt.Errorf("%w: decode configuration: %v", ErrMismatch, r)
+			p = position{}
+			err = fmt.Errorf("%w: decode configuration: %v", ErrMismatch, r)
 		}
 	}()
 	p.conf = hraft.DecodeConfiguration(b)

@@ -73,7 +73,9 @@ func (n *Node) standing(at position) (Standing, error) {
 	if err := n.logs.GetLog(last, &e); err != nil {
 		return s, fmt.Errorf("read entry %d: %w", last, err)
 	}
-	s.LastIndex, s.LastTerm, s.LastTime = e.Index, e.Term, e.AppendedAt
+	s.LastIndex = e.Index
+	s.LastTerm = e.Term
+	s.LastTime = e.AppendedAt
 	return s, nil
 }
 
@@ -102,7 +104,8 @@ func (n *Node) replay(at position) error {
 	if err != nil {
 		return err
 	}
-	conf, batch := at.conf, make([]*hraft.Log, 0, replayBatch)
+	conf := at.conf
+	batch := make([]*hraft.Log, 0, replayBatch)
 	known, going := true, true
 	for i := at.index + 1; i <= last; i++ {
 		e := new(hraft.Log)
@@ -117,7 +120,8 @@ func (n *Node) replay(at position) error {
 			batch = append(batch, e)
 		}
 		if len(batch) == replayBatch || i == last {
-			going, batch = going && n.fsm.replay(batch), batch[:0]
+			going = going && n.fsm.replay(batch)
+			batch = batch[:0]
 		}
 	}
 	n.conf = conf

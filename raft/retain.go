@@ -51,7 +51,9 @@ func (n *Node) BytesAfter(index uint64) (int64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.after != index {
-		c.after, c.upTo, c.bytes = index, index, 0
+		c.after = index
+		c.upTo = index
+		c.bytes = 0
 	}
 	var e hraft.Log
 	for ; c.upTo < applied; c.upTo++ {

@@ -126,7 +126,8 @@ func (r *rewrite) apply(segmentSize int) error {
 			}
 		}
 		s.SizeLimit = uint32(segmentSize)
-		list.Segments, list.NextSegmentID = append(list.Segments, s), s.ID+1
+		list.Segments = append(list.Segments, s)
+		list.NextSegmentID = s.ID + 1
 	}
 	return replaceList(r.dir, list)
 }

@@ -53,7 +53,8 @@ func (c logCheck) chain() (chain []types.SegmentInfo, err error) {
 			if s.ID == next.ID || s.BaseIndex >= next.BaseIndex {
 				continue
 			}
-			s.SealTime, s.MaxIndex = time.Now(), next.BaseIndex-1
+			s.SealTime = time.Now()
+			s.MaxIndex = next.BaseIndex - 1
 		}
 		chain = append(chain, s)
 	}

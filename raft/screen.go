@@ -79,5 +79,6 @@ func (n *Node) skipTruncated(req *hraft.AppendEntriesRequest) {
 	}
 	limitCommit(req)
 	req.Entries = req.Entries[min(first-1-req.PrevLogEntry, uint64(len(req.Entries))):]
-	req.PrevLogEntry, req.PrevLogTerm = prev.index, prev.term
+	req.PrevLogEntry = prev.index
+	req.PrevLogTerm = prev.term
 }

@@ -63,7 +63,8 @@ func Seed(cfg SeedConfig, stored []byte) (_ []byte, err error) {
 		return nil, err
 	}
 	at.index += cfg.Skip
-	at.conf, at.confIndex = n.soleConfiguration(), at.index
+	at.conf = n.soleConfiguration()
+	at.confIndex = at.index
 	cfg.Log.Info("state prepared for a new cluster", "node", cfg.NodeID, "index", at.index, "term", at.term)
 	return at.encode(), nil
 }

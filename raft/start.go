@@ -29,7 +29,8 @@ func Start(cfg Config, sm StateMachine) (_ *Node, err error) {
 		closing: make(chan struct{}), down: make(chan struct{}),
 		changed: make(chan struct{}, 1), changing: make(chan struct{}, 1),
 	}
-	n.leaderReads, n.forwardedReads = &readBatcher{ask: n.confirm}, &readBatcher{ask: n.ask}
+	n.leaderReads = &readBatcher{ask: n.confirm}
+	n.forwardedReads = &readBatcher{ask: n.ask}
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("start raft: %w", err), n.release())
@@ -280,7 +281,8 @@ func (n *Node) newRaft(logs hraft.LogStore, snapshots hraft.SnapshotStore) (err 
 	vote := hraft.StableStore(n.vote)
 	if n.Damage() != nil { // raft must neither write nor campaign before it is shut down
 		vote = hraft.NewInmemStore()
-		cfg.HeartbeatTimeout, cfg.ElectionTimeout = time.Hour, time.Hour
+		cfg.HeartbeatTimeout = time.Hour
+		cfg.ElectionTimeout = time.Hour
 	}
 	transport := n.transport
 	if n.heartbeats != nil {
@@ -306,14 +308,18 @@ func (n *Node) raftConfig() *hraft.Config {
 	//
 	// A leader that reaches no majority for the time Election steps down. Reads are always confirmed, so a leader that
 	// does not know yet that it was replaced does no harm.
-	c.HeartbeatTimeout, c.ElectionTimeout = n.cfg.Election, n.cfg.Election
+	c.HeartbeatTimeout = n.cfg.Election
+	c.ElectionTimeout = n.cfg.Election
 	c.LeaderLeaseTimeout = n.cfg.Election
 	if n.cfg.Witness { // a witness lets other nodes be elected first
-		c.HeartbeatTimeout, c.ElectionTimeout = 2*n.cfg.Election, 2*n.cfg.Election
+		c.HeartbeatTimeout = 2 * n.cfg.Election
+		c.ElectionTimeout = 2 * n.cfg.Election
 	}
 	c.CommitTimeout = time.Millisecond // see commitnotify.go
-	c.MaxAppendEntries, c.BatchApplyCh = maxBatch, true
-	c.SnapshotInterval, c.SnapshotThreshold = n.cfg.SnapshotInterval, n.cfg.SnapshotThreshold
+	c.MaxAppendEntries = maxBatch
+	c.BatchApplyCh = true
+	c.SnapshotInterval = n.cfg.SnapshotInterval
+	c.SnapshotThreshold = n.cfg.SnapshotThreshold
 	c.TrailingLogs = n.cfg.TrailingLogs
 	c.NoSnapshotRestoreOnStart = true // the state machine is at its checkpoint already
 	c.NoLegacyTelemetry = true

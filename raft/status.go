@@ -33,7 +33,8 @@ func (n *Node) Status() Status {
 	s.LastIndex, _ = n.logs.LastIndex()
 	_, leader := n.raft.LeaderWithID()
 	now, _ := n.leader.state()
-	s.Leader, s.Leading = string(leader), now.Leading && string(leader) == n.cfg.NodeID
+	s.Leader = string(leader)
+	s.Leading = now.Leading && string(leader) == n.cfg.NodeID
 	for _, server := range n.raft.GetConfiguration().Configuration().Servers {
 		if server.Suffrage == hraft.Voter {
 			s.Voters++

@@ -76,7 +76,9 @@ func repairTail(dir string, log checkedLog) error {
 		ID: list.NextSegmentID, BaseIndex: good.last + 1, MinIndex: good.last + 1,
 		Codec: tail.Codec, CreateTime: time.Now(), SizeLimit: tail.SizeLimit,
 	}
-	tail.SealTime, tail.MaxIndex, tail.IndexStart = time.Now(), good.last, good.sealed
+	tail.SealTime = time.Now()
+	tail.MaxIndex = good.last
+	tail.IndexStart = good.sealed
 	list.NextSegmentID++
 	list.Segments = append(list.Segments, next)
 	return segmentList{dir}.CommitState(list)

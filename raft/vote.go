@@ -91,7 +91,9 @@ func (v *voteFile) load() error {
 			return fmt.Errorf("read vote: %w", err)
 		}
 		if seq, values, ok := decodeVote(b); ok && (!found || seq > v.seq) {
-			v.seq, v.values, found = seq, values, true
+			v.seq = seq
+			v.values = values
+			found = true
 		}
 	}
 	if !found {
@@ -249,13 +251,15 @@ func encodeVote(seq uint64, values map[string][]byte) ([]byte, error) {
 
 // decodeVote decodes one slot. ok is false if the slot was never written or is torn.
 func decodeVote(b []byte) (seq uint64, values map[string][]byte, ok bool) {
-	body, sum := b[:voteSlot-crc32.Size], binary.BigEndian.Uint32(b[voteSlot-crc32.Size:])
+	body := b[:voteSlot-crc32.Size]
+	sum := binary.BigEndian.Uint32(b[voteSlot-crc32.Size:])
 	if string(b[:len(voteMagic)]) != voteMagic ||
 		crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)) != sum {
 		return 0, nil, false
 	}
 	body = body[len(voteMagic):]
-	seq, body = binary.BigEndian.Uint64(body), body[8:]
+	seq = binary.BigEndian.Uint64(body)
+	body = body[8:]
 	take := func() []byte { // data with a valid checksum is well-formed
 		n, w := binary.Uvarint(body)
 		field := body[w : w+int(n)]

@@ -75,7 +75,10 @@ type step struct{ promote, demote string }
 func plan(all []candidate, most int) step {
 	wanted := wantedVoters(all, most)
 	var s step
-	voters, there, loss := 0, 0, 0 // loss is 1 if the demotion removes a reachable voter
+	// loss is 1 if the demotion removes a reachable voter
+	voters := 0
+	there := 0
+	loss := 0
 	for _, c := range all {
 		if c.Voter {
 			voters++

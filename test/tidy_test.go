@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -55,6 +56,11 @@ func TestTidy(t *testing.T) {
 		for _, d := range f.Decls {
 			tidyDecl(t, fset, d)
 		}
+		for node := range ast.Preorder(f) {
+			if s, ok := node.(*ast.IfStmt); ok && hidesStatement(s) {
+				t.Errorf("%s: the condition does not use the initializer; put it on its own line", fset.Position(s.Pos()))
+			}
+		}
 		return nil
 	})
 	if err != nil {
@@ -69,6 +75,27 @@ func TestTidy(t *testing.T) {
 			t.Errorf("%s: no package comment", dir)
 		}
 	}
+}
+
+// hidesStatement reports whether s has an initializer that sets nothing which its condition uses.
+func hidesStatement(s *ast.IfStmt) bool {
+	var set []string
+	switch init := s.Init.(type) {
+	case nil:
+		return false
+	case *ast.IncDecStmt:
+		set = append(set, types.ExprString(init.X))
+	case *ast.AssignStmt:
+		for _, left := range init.Lhs {
+			set = append(set, types.ExprString(left))
+		}
+	}
+	for node := range ast.Preorder(s.Cond) {
+		if e, ok := node.(ast.Expr); ok && slices.Contains(set, types.ExprString(e)) {
+			return false
+		}
+	}
+	return true
 }
 
 // tidyDecl reports init functions, long functions and package variables.

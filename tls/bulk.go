@@ -71,7 +71,8 @@ func (c *bulkConn) Read(p []byte) (int, error) {
 		}
 		c.full = false // so that no buffer is held while nothing comes
 		n, err := c.Conn.Read(c.in[:])
-		if c.rest = c.in[:n]; err != nil || n == 0 {
+		c.rest = c.in[:n]
+		if err != nil || n == 0 {
 			c.release()
 			return 0, err
 		}
@@ -97,7 +98,8 @@ func (c *bulkConn) Write(p []byte) (int, error) {
 	}
 	if len(c.out)+len(p) > cap(c.out) {
 		_, err := c.Conn.Write(c.out)
-		if c.out = c.out[:0]; err != nil {
+		c.out = c.out[:0]
+		if err != nil {
 			return 0, err
 		}
 	}

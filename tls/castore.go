@@ -97,7 +97,8 @@ func CheckAuthority(dir string) error {
 
 // open reads the authority, or creates it in memory. The caller must hold k.mu.
 func (k *caStore) open(now time.Time) (*authority, error) {
-	keyPath, certPath := filepath.Join(k.dir, caKeyFile), filepath.Join(k.dir, caCertFile)
+	keyPath := filepath.Join(k.dir, caKeyFile)
+	certPath := filepath.Join(k.dir, caCertFile)
 	certPEM, err := os.ReadFile(certPath)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read authority: %w", err)
@@ -169,7 +170,9 @@ func (k *caStore) renew(r reading) error {
 	case !r.sure:
 		return nil
 	case k.previous != nil && !k.previous.ending(r.now.Add(undoMargin)):
-		k.last, k.previous, k.certUnsaved = k.previous, nil, true
+		k.last = k.previous
+		k.previous = nil
+		k.certUnsaved = true
 		k.announce("certificate authority restored, because a wrong clock had renewed it")
 		return nil
 	case r.now.Before(old.cert.NotBefore):
@@ -188,7 +191,9 @@ func (k *caStore) renew(r reading) error {
 	if err != nil {
 		return err
 	}
-	k.last, k.previous, k.certUnsaved = next, previous, true
+	k.last = next
+	k.previous = previous
+	k.certUnsaved = true
 	k.announce("certificate authority renewed; install the new certificate on all clients")
 	return nil
 }

@@ -93,7 +93,9 @@ func (c ACME) issuer(listener string, with credentials) (certmagic.ACMEIssuer, e
 		if err != nil {
 			return template, fmt.Errorf("address of ACME challenges %s: the port must be a number", listener)
 		}
-		template.ListenHost, template.AltHTTPPort, template.AltTLSALPNPort = host, n, n
+		template.ListenHost = host
+		template.AltHTTPPort = n
+		template.AltTLSALPNPort = n
 	}
 	if c.DNS != nil {
 		template.DNS01Solver = &dnsSolver{DNS: c.DNS}

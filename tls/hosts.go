@@ -59,7 +59,8 @@ func (h *hosts) pick(name string) *chain {
 // the old hosts stay. If clients would refuse a certificate, the log and [Public.Status] name the reason. Such a
 // certificate waits while the former one of its host is better.
 func (p *Public) SetHosts(ctx context.Context, all []Host) error {
-	h, now := &hosts{byName: map[string]*host{}}, p.clock.now()
+	h := &hosts{byName: map[string]*host{}}
+	now := p.clock.now()
 	for i, given := range all {
 		next, err := given.parse(now)
 		if err != nil {

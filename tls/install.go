@@ -35,7 +35,8 @@ func InstallAuthority(dir string, cert, key []byte) error {
 	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("install authority: %w", err)
 	}
-	keyPath, certPath := filepath.Join(dir, caKeyFile), filepath.Join(dir, caCertFile)
+	keyPath := filepath.Join(dir, caKeyFile)
+	certPath := filepath.Join(dir, caCertFile)
 	hasKey, err := sameKey(keyPath, k, func(b []byte) (any, error) {
 		old, err := parseKey(b)
 		if err != nil {

@@ -37,7 +37,8 @@ func (e expiry) Describe(to chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (e expiry) Collect(to chan<- prometheus.Metric) {
-	ends, due := map[string]time.Time{}, map[string]time.Time{}
+	ends := map[string]time.Time{}
+	due := map[string]time.Time{}
 	first := func(of map[string]time.Time, kind string, at time.Time) {
 		if known, ok := of[kind]; !ok || at.Before(known) {
 			of[kind] = at

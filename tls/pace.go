@@ -58,7 +58,8 @@ func (p *pace) room(fd, share int) (n int, ready bool) {
 	if err != nil || share == 0 {
 		return bulkBytes, true
 	}
-	unsent, mss := int(info.Notsent_bytes), int(info.Snd_mss)
+	unsent := int(info.Notsent_bytes)
+	mss := int(info.Snd_mss)
 	if unsent >= share {
 		// Besides its answer, poll asks the kernel for the event that the caller then waits for.
 		if n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}, 0); n == 0 && err == nil {

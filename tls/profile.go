@@ -25,7 +25,8 @@ type limits struct {
 // SetProfile applies a profile to new connections of clients. Open connections and connections between nodes do not
 // change. The log shows the result.
 func (p *Public) SetProfile(ctx context.Context, profile Profile) {
-	l, unused := limits{minVersion: cryptotls.VersionTLS12}, slices.Clone(profile.CipherSuites)
+	l := limits{minVersion: cryptotls.VersionTLS12}
+	unused := slices.Clone(profile.CipherSuites)
 	for _, s := range cryptotls.CipherSuites() {
 		if slices.Contains(profile.CipherSuites, s.Name) && slices.Contains(s.SupportedVersions, cryptotls.VersionTLS12) {
 			l.suites = append(l.suites, s.ID)
@@ -55,7 +56,8 @@ func (p *Public) openProfile() {
 			c = base
 		}
 		c = c.Clone() // sessions still resume, because their keys belong to the configuration of the listener
-		c.MinVersion, c.CipherSuites = l.minVersion, l.suites
+		c.MinVersion = l.minVersion
+		c.CipherSuites = l.suites
 		return c, nil
 	}
 }

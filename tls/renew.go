@@ -126,7 +126,8 @@ func (a *acmeSource) renewIfDue(ctx context.Context, n *acmeName) {
 		if g == nil || ctx.Err() != nil || time.Now().Before(n.next) {
 			return
 		}
-		if err = a.obtain(ctx, g, n); ctx.Err() != nil {
+		err = a.obtain(ctx, g, n)
+		if ctx.Err() != nil {
 			return // the process is stopping, so the error says nothing about the server
 		}
 	}

@@ -31,7 +31,8 @@ func (s *serviceCert) choose(hello *cryptotls.ClientHelloInfo) (*cryptotls.Confi
 	if err != nil {
 		return nil, err
 	}
-	names, valid := []string{name}, leafTerm(r, ca, nil)
+	names := []string{name}
+	valid := leafTerm(r, ca, nil)
 	if s.shown != nil && valid.renewalReason(&s.shown.Certificates[0], ca, names) == "" {
 		return s.shown, nil
 	}

@@ -73,7 +73,8 @@ func (p *Public) served(from string, c *chain, names []string, part string) Serv
 		s.RenewBy = earlier(s.RenewBy, renewBy(needed, leafNotice))
 	}
 	if _, err := c.refusal(p.clock.now(), names); err != nil {
-		s.Error, s.RenewBy = cmp.Or(s.Error, err.Error()), earlier(s.RenewBy, p.clock.now().Add(-time.Since(p.opened)))
+		s.Error = cmp.Or(s.Error, err.Error())
+		s.RenewBy = earlier(s.RenewBy, p.clock.now().Add(-time.Since(p.opened)))
 	}
 	return s
 }

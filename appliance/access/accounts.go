@@ -35,7 +35,8 @@ func (o accounts) Users(context.Context) ([]api.User, error) {
 	for i, a := range all {
 		m, _ := auth.MemberOf(a)
 		if m.Directory != "" && !slices.Contains(o.access.Directories.Names(), m.Directory) {
-			m.Stopped, m.Since = "the directory was deleted", time.Time{}
+			m.Stopped = "the directory was deleted"
+			m.Since = time.Time{}
 		}
 		users[i] = api.User{
 			Name: a.Name, Admin: a.Admin, Groups: a.Groups, Created: a.Created,

@@ -110,7 +110,8 @@ func (a *Control) Activities() ([]api.Activity, error) {
 	}
 	l := &a.Audit.recent
 	l.mu.Lock()
-	all, own := slices.Concat(l.saved, l.waiting, l.added), a.slotName(l.slot)
+	all := slices.Concat(l.saved, l.waiting, l.added)
+	own := a.slotName(l.slot)
 	l.mu.Unlock()
 	for _, name := range names {
 		if name == own {
@@ -179,7 +180,8 @@ func (a *Control) saveActivities(ctx context.Context) {
 	l := &a.Audit.recent
 	l.mu.Lock()
 	all := slices.Concat(l.waiting, l.added)
-	l.waiting, l.added = all[max(0, len(all)-activitySlots*activitySlot):], nil
+	l.waiting = all[max(0, len(all)-activitySlots*activitySlot):]
+	l.added = nil
 	l.mu.Unlock()
 	for len(l.waiting) > 0 {
 		text, n := encodeSlot(l.saved, l.waiting)
@@ -198,7 +200,9 @@ func (a *Control) saveActivities(ctx context.Context) {
 func (l *activityLog) set(slot int, saved, waiting []api.Activity) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.slot, l.saved, l.waiting = slot, saved, waiting
+	l.slot = slot
+	l.saved = saved
+	l.waiting = waiting
 }
 
 // encodeSlot returns a slot with saved and the first n of waiting. If it has no room for any, n is 0.

@@ -123,7 +123,8 @@ func (d delegate) AddToken(ctx context.Context, name string, q api.TokenRequest,
 	owner, may := "", d.who.Delegates
 	switch {
 	case d.who.HasAccount() && strings.HasPrefix(name, d.who.Name+"/"):
-		owner, may = d.who.Name, func(string) bool { return true }
+		owner = d.who.Name
+		may = func(string) bool { return true }
 		if q.Role == "" {
 			return "", fmt.Errorf("%w: give a role and at least one repository", api.ErrInvalid)
 		}

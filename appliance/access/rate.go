@@ -85,7 +85,8 @@ func (s *rates) admit(r *http.Request, p *auth.Principal) error {
 		return nil
 	}
 	if !d.made {
-		d.made, d.err = true, s.count(r.Context(), p, auth.ClientAddress(r), limits, registry.Weight(r))
+		d.made = true
+		d.err = s.count(r.Context(), p, auth.ClientAddress(r), limits, registry.Weight(r))
 	}
 	return d.err
 }
@@ -93,10 +94,14 @@ func (s *rates) admit(r *http.Request, p *auth.Principal) error {
 // count takes a request from the budget of its client, which is p, or the address if p is anonymous. parts is the
 // [registry.Weight] of the request.
 func (s *rates) count(ctx context.Context, p *auth.Principal, address string, limits config.Rates, parts int) error {
-	perSecond, refused, who := limits.Account, s.accounts, p.Account()
+	perSecond := limits.Account
+	refused := s.accounts
+	who := p.Account()
 	reason := "too many requests from " + who
 	if p.Anonymous() {
-		perSecond, refused, who = limits.Address, s.addresses, address
+		perSecond = limits.Address
+		refused = s.addresses
+		who = address
 		reason = "too many requests without a login from " + who
 	}
 	if perSecond == 0 {

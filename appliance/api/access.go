@@ -130,7 +130,8 @@ func (h *handler) accountRoutes() []route {
 			answer(func(r *http.Request, _ string, _ none) ([]User, error) { return h.Operator.Users(r.Context()) })),
 		h.forAdmins("POST "+usersPath+"/{name}", "Create a user",
 			answer(func(r *http.Request, actor string, q UserRequest) (Made, error) {
-				q.Admin, q.Groups = r.URL.Query().Get("admin") == "true", r.URL.Query()["group"]
+				q.Admin = r.URL.Query().Get("admin") == "true"
+				q.Groups = r.URL.Query()["group"]
 				return made(h.Operator.AddUser(r.Context(), r.PathValue("name"), q, actor))
 			}),
 			parameter{"admin", "true creates an administrator"}, parameter{"group", "a group of the user (repeatable)"}),

@@ -27,7 +27,8 @@ func (a Activity) Done() bool { return a.Result == "done" }
 // Summaries returns a function that returns the summary of a request to the control API. The argument of the function
 // is the method and the path. For an unknown request, the function returns "".
 func Summaries() func(request string) string {
-	mux, known := http.NewServeMux(), map[string]string{}
+	mux := http.NewServeMux()
+	known := map[string]string{}
 	for _, r := range new(handler).routes() {
 		known[r.pattern] = r.summary
 		mux.Handle(r.pattern, http.NotFoundHandler())

@@ -78,13 +78,17 @@ func (h *handler) failure(err error) *Failure {
 
 // failure maps an error to a status and a reason. No other function of the package chooses the status for an error.
 func failure(err error) *Failure {
-	code, reason, message := http.StatusInternalServerError, "InternalError", err.Error()
+	code := http.StatusInternalServerError
+	reason := "InternalError"
+	message := err.Error()
 	immutable := new(meta.ImmutableError)
 	switch {
 	case errors.Is(err, ErrUnauthorized):
-		code, reason = http.StatusUnauthorized, "Unauthorized"
+		code = http.StatusUnauthorized
+		reason = "Unauthorized"
 	case errors.As(err, new(*LimitError)):
-		code, reason = http.StatusTooManyRequests, "TooManyRequests"
+		code = http.StatusTooManyRequests
+		reason = "TooManyRequests"
 	case errors.Is(err, ErrForbidden), errors.As(err, new(*meta.QuotaError)):
 		code, reason = http.StatusForbidden, "Forbidden"
 	case errors.Is(err, meta.ErrNotFound), errors.Is(err, meta.ErrRepositoryUnknown), errors.Is(err, errNoSuchOperation):
@@ -95,12 +99,16 @@ func failure(err error) *Failure {
 	case errors.Is(err, meta.ErrName), errors.Is(err, ErrInvalid), errors.Is(err, errBadRequest):
 		code, reason = http.StatusBadRequest, "BadRequest"
 	case errors.Is(err, meta.ErrFull):
-		code, reason = http.StatusInsufficientStorage, "InsufficientStorage"
+		code = http.StatusInsufficientStorage
+		reason = "InsufficientStorage"
 	case errors.Is(err, ErrUnsure):
-		code, reason, message = http.StatusServiceUnavailable, "ServiceUnavailable", auth.Sentence(err)
+		code = http.StatusServiceUnavailable
+		reason = "ServiceUnavailable"
+		message = auth.Sentence(err)
 	case errors.Is(err, meta.ErrUnavailable), errors.Is(err, blobstore.ErrUnavailable),
 		errors.Is(err, meta.ErrSuspended), errors.Is(err, meta.ErrDamaged), errors.Is(err, context.DeadlineExceeded):
-		code, reason = http.StatusServiceUnavailable, "ServiceUnavailable"
+		code = http.StatusServiceUnavailable
+		reason = "ServiceUnavailable"
 	}
 	// Remove the kind of the error from the message, because the reason has it already.
 	for _, kind := range []error{ErrInvalid, ErrConflict, meta.ErrConflict, meta.ErrNotFound} {

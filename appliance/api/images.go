@@ -182,7 +182,8 @@ type Platform struct {
 // Name returns the platform with everything that makes a client choose it among the others of an index, as in
 // windows/amd64:10.0.17763.6893 or linux/amd64 (zstd). It returns "" if the platform is unknown.
 func (p Platform) Name() string {
-	name, notes := p.Platform, slices.Clone(p.OSFeatures)
+	name := p.Platform
+	notes := slices.Clone(p.OSFeatures)
 	if name == "" {
 		return ""
 	}

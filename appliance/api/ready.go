@@ -119,15 +119,19 @@ func (r *Readiness) Count(part string, here bool) {
 func (r *Readiness) Add(part string, needed, here int) {
 	at := slices.IndexFunc(r.Parts, func(p ReadyPart) bool { return p.Name == part })
 	if at < 0 {
-		at, r.Parts = len(r.Parts), append(r.Parts, ReadyPart{Name: part})
+		at = len(r.Parts)
+		r.Parts = append(r.Parts, ReadyPart{Name: part})
 	}
 	p := &r.Parts[at]
-	p.Needed, p.Here, p.Missing = p.Needed+needed, p.Here+here, p.Missing+needed-here
+	p.Needed = p.Needed + needed
+	p.Here = p.Here + here
+	p.Missing = p.Missing + needed - here
 }
 
 // join adds the answer for more images.
 func (r *Readiness) join(more Readiness) {
-	r.Ready, r.Missing = r.Ready && more.Ready, append(r.Missing, more.Missing...)
+	r.Ready = r.Ready && more.Ready
+	r.Missing = append(r.Missing, more.Missing...)
 	for _, p := range more.Parts {
 		r.Add(p.Name, p.Needed, p.Here)
 	}

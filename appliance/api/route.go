@@ -155,7 +155,8 @@ func withProgress[Q, R any](
 // last line reports success or the error of f.
 func (h *handler) stream(ctx context.Context, w http.ResponseWriter, f func(send func(event)) error) {
 	w.Header().Set("Content-Type", contentLines)
-	enc, flush := json.NewEncoder(w), http.NewResponseController(w)
+	enc := json.NewEncoder(w)
+	flush := http.NewResponseController(w)
 	send := func(e event) {
 		_ = enc.Encode(e) // if the client has disconnected, ctx ends the operation
 		_ = flush.Flush()

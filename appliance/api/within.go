@@ -30,7 +30,10 @@ func IsWithin(r *http.Request) bool { return r.Context().Value(withinKey{}) != n
 func (t within) RoundTrip(r *http.Request) (*http.Response, error) {
 	in := t.from.Clone(context.WithValue(r.Context(), withinKey{}, true))
 	in.Method, in.URL, in.RequestURI = r.Method, r.URL, r.URL.RequestURI()
-	in.Body, in.ContentLength, in.Form, in.PostForm = r.Body, r.ContentLength, nil, nil
+	in.Body = r.Body
+	in.ContentLength = r.ContentLength
+	in.Form = nil
+	in.PostForm = nil
 	if in.Body == nil {
 		in.Body = http.NoBody
 	}

@@ -159,14 +159,16 @@ func New(cfg Config) (*Authority, error) {
 
 // currentPolicy returns the current policy. If nothing has changed, it takes no lock and reads only memory.
 func (a *Authority) currentPolicy() (*policy, error) {
-	generation, directories := a.cfg.Source.AccessGeneration(), a.directories()
+	generation := a.cfg.Source.AccessGeneration()
+	directories := a.directories()
 	if p := a.policy.Load(); p.is(generation, directories) {
 		return p, nil
 	}
 	a.compiling.Lock()
 	defer a.compiling.Unlock()
 	generation = a.cfg.Source.AccessGeneration() // first, so that the data is at least as new as the generation
-	last, directories := a.policy.Load(), a.directories()
+	last := a.policy.Load()
+	directories = a.directories()
 	if last.is(generation, directories) {
 		return last, nil
 	}
@@ -174,7 +176,8 @@ func (a *Authority) currentPolicy() (*policy, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read access rules: %w", err)
 	}
-	if p.directories = directories; last != nil {
+	p.directories = directories
+	if last != nil {
 		p.serial = last.serial + 1
 	}
 	a.policy.Store(p)

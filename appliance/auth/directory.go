@@ -87,7 +87,8 @@ func (p *policy) routeLogin(c *proof) bool {
 	if account, ok := p.named(c.name); ok && !isMember(account) {
 		c.name = account.Name
 	} else {
-		c.name, c.directory = strings.ToLower(c.name), len(p.directories) > 0
+		c.name = strings.ToLower(c.name)
+		c.directory = len(p.directories) > 0
 	}
 	return true
 }
@@ -117,7 +118,8 @@ func (a *Authority) verifyWithDirectories(ctx context.Context, c proof) (*login,
 	if err != nil {
 		return nil, err
 	}
-	name, bound := c.name, a.signing.fingerprint(accepted.Binding)
+	name := c.name
+	bound := a.signing.fingerprint(accepted.Binding)
 	l, err := a.accept(p, func(p *policy) *Principal {
 		account, ok := p.accounts[accepted.Account]
 		if !ok || p.bindingOf(account) != accepted.Binding || p.isLocal(name) || p.isLocal(account.Name) {

@@ -114,7 +114,8 @@ func (f *Front) client(h http.Header, peer netip.AddrPort) netip.AddrPort {
 		if err != nil {
 			return peer
 		}
-		if peer = a; !f.trusts(a.Addr()) {
+		peer = a
+		if !f.trusts(a.Addr()) {
 			break
 		}
 	}

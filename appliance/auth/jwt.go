@@ -145,7 +145,9 @@ func (a *Authority) bearer(p *policy, c proof) (*login, error) {
 	l, err := a.accept(p, func(p *policy) *Principal {
 		who := a.holder(p, token)
 		if who != nil {
-			who.scope, who.until, who.origin = narrow, token.Expiry.Time(), originOf(token)
+			who.scope = narrow
+			who.until = token.Expiry.Time()
+			who.origin = originOf(token)
 		}
 		return who
 	})

@@ -155,7 +155,9 @@ func (o *OIDC) fetch(ctx context.Context) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	close(o.round)
-	o.round, o.fetched, o.failed = make(chan struct{}), time.Now(), err
+	o.round = make(chan struct{})
+	o.fetched = time.Now()
+	o.failed = err
 	return err
 }
 
@@ -211,7 +213,8 @@ func publicKeys(set []json.RawMessage) (*issuerKeys, error) {
 		k, err := readKey(raw)
 		if err == nil && k.IsPublic() && (k.Use == "" || k.Use == "sig") &&
 			(k.Algorithm == "" || slices.Contains(signingAlgorithms(), k.Algorithm)) {
-			keys.PublicKeys, keys.ids = append(keys.PublicKeys, k.Key), append(keys.ids, k.KeyID)
+			keys.PublicKeys = append(keys.PublicKeys, k.Key)
+			keys.ids = append(keys.ids, k.KeyID)
 		}
 	}
 	if len(keys.PublicKeys) == 0 {
@@ -286,7 +289,9 @@ func (k *issuerKeys) verify(ctx context.Context, raw string) ([]byte, error) {
 // early.
 func (o *OIDC) refetch(ctx context.Context) (newer bool, away error) {
 	o.mu.Lock()
-	round, since, failed := o.round, time.Since(o.fetched), o.failed
+	round := o.round
+	since := time.Since(o.fetched)
+	failed := o.failed
 	o.mu.Unlock()
 	if since < keysRetry {
 		return false, failed

@@ -81,7 +81,8 @@ func (a *Authority) prove(c proof) {
 	if hash == "" {
 		return
 	}
-	here, anywhere := a.markOf(hash, c.count.address, c.secret), a.markOf(hash, anyAddress, c.secret)
+	here := a.markOf(hash, c.count.address, c.secret)
+	anywhere := a.markOf(hash, anyAddress, c.secret)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	_, known := a.proven.get(here)

@@ -24,6 +24,7 @@ func (f *Front) Exposes(r *http.Request, to string) bool {
 
 // below reports whether host is parent or a subdomain of parent.
 func below(host, parent string) bool {
-	host, parent = strings.ToLower(host), strings.ToLower(parent)
+	host = strings.ToLower(host)
+	parent = strings.ToLower(parent)
 	return host == parent || strings.HasSuffix(host, "."+parent)
 }

@@ -184,26 +184,38 @@ func (a *Authority) answer(r *http.Request, q tokenRequest) (tokenAnswer, error)
 // refuse writes the response for err. The body has two formats, because OAuth2 clients read the field error, and other
 // clients read the status and the field errors.
 func (a *Authority) refuse(w http.ResponseWriter, r *http.Request, err error) {
-	status, code, word := http.StatusInternalServerError, "UNKNOWN", "server_error"
+	status := http.StatusInternalServerError
+	code := "UNKNOWN"
+	word := "server_error"
 	message := "internal error; see the registry's log"
 	var limit *LimitError
 	switch {
 	case errors.As(err, &limit):
-		status, code, word, message = http.StatusTooManyRequests, "TOOMANYREQUESTS", "slow_down", limit.Error()
+		status = http.StatusTooManyRequests
+		code = "TOOMANYREQUESTS"
+		word = "slow_down"
+		message = limit.Error()
 		w.Header().Set("Retry-After", strconv.Itoa(limit.Seconds()))
 	case errors.Is(err, ErrBadCredentials):
-		status, code, word = http.StatusUnauthorized, "UNAUTHORIZED", "invalid_grant"
+		status = http.StatusUnauthorized
+		code = "UNAUTHORIZED"
+		word = "invalid_grant"
 		message = cmp.Or(Told(err), Advice(r), "wrong user name or password, or the token has expired")
 		w.Header().Set("WWW-Authenticate", Basic)
 	case errors.Is(err, ErrUnavailable):
-		status, code, word = http.StatusServiceUnavailable, "UNAVAILABLE", "temporarily_unavailable"
+		status = http.StatusServiceUnavailable
+		code = "UNAVAILABLE"
+		word = "temporarily_unavailable"
 		message = Sentence(err)
 		w.Header().Set("Retry-After", retryAfter)
 		a.cfg.Log.WarnContext(r.Context(), "login not checked", "err", err)
 	case r.Context().Err() != nil: // the client has stopped waiting
 		return
 	case errors.Is(err, errGrant):
-		status, code, word, message = http.StatusBadRequest, "UNSUPPORTED", "invalid_request", err.Error()
+		status = http.StatusBadRequest
+		code = "UNSUPPORTED"
+		word = "invalid_request"
+		message = err.Error()
 	default:
 		a.cfg.Log.ErrorContext(r.Context(), "token request failed", "err", err)
 	}

@@ -181,7 +181,9 @@ func (a *Authority) end(ctx context.Context, o *origin) error {
 	}
 	s := signOut{o.user, a.cfg.Now().Unix(), o.sessions[len(o.sessions)-1]}
 	if len(earlier) >= signOutsMax {
-		s.at, s.session = max(s.at, o.began.Unix()), allSessions // the clock of another node may be ahead
+		// the clock of another node may be ahead
+		s.at = max(s.at, o.began.Unix())
+		s.session = allSessions
 	}
 	a.unsaved.add(s)
 	// The sign-out must be saved even if the browser goes away.

@@ -221,7 +221,8 @@ func (a *Authority) robot(p *policy, c proof) (*login, error) {
 		}
 		who := p.robot(t, MethodToken)
 		if who != nil {
-			who.bound, who.until = a.signing.fingerprint(boundTo(t)), t.Expires
+			who.bound = a.signing.fingerprint(boundTo(t))
+			who.until = t.Expires
 		}
 		return who
 	})

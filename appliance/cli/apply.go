@@ -147,7 +147,8 @@ func referredFirst(docs []resource.Part, are []api.Applied) []resource.Part {
 // one flag value and several arguments.
 func objectFiles(c *cli.Context) []string {
 	names := c.StringSlice("filename")
-	if whole := strings.Join(names, ","); len(names) > 1 {
+	whole := strings.Join(names, ",")
+	if len(names) > 1 {
 		if _, err := os.Stat(whole); err == nil { // the flag has split one name at its commas
 			names = []string{whole}
 		}

@@ -63,7 +63,9 @@ func helpOrUnknown(commands []*cli.Command, args []string) []string {
 	if len(args) < 2 {
 		return nil
 	}
-	path, words, asks := args[:1:1], args[1:], false
+	path := args[:1:1]
+	words := args[1:]
+	asks := false
 	if words[0] == "help" || words[0] == "h" {
 		asks, words = true, words[1:]
 	}
@@ -122,7 +124,8 @@ func commandOf(commands []*cli.Command, args []string) string {
 		if cmd == nil {
 			break
 		}
-		name, commands = name+" "+cmd.Name, cmd.Subcommands
+		name = name + " " + cmd.Name
+		commands = cmd.Subcommands
 	}
 	return name
 }
@@ -133,7 +136,8 @@ func unknownCommand(c *cli.Context) error {
 	word, group := c.Args().First(), ""
 	commands := c.App.Commands
 	if c.Command != nil && len(c.Lineage()) > 2 {
-		group, commands = c.Command.FullName()+" ", c.Command.Subcommands
+		group = c.Command.FullName() + " "
+		commands = c.Command.Subcommands
 	}
 	var names []string
 	for _, cmd := range commands {

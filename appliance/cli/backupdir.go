@@ -120,7 +120,8 @@ func addPoint(c *cli.Context, client *api.Client, name string) error {
 	if err != nil {
 		return err
 	}
-	if err = reportMissingBlobs(c, &added.Report); added.NotFreed != "" {
+	err = reportMissingBlobs(c, &added.Report)
+	if added.NotFreed != "" {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, added.NotFreed)
 		return errFound
 	}

@@ -153,7 +153,8 @@ func bundleRequest(c *cli.Context) (q bundle.Request, file *imageset.File, err e
 		if file, q.File, err = imageFile(c, name); err != nil {
 			return q, nil, err
 		}
-		q.Platforms, q.PartSize = file.Platforms, file.PartSize
+		q.Platforms = file.Platforms
+		q.PartSize = file.PartSize
 		if file.Updates, err = updateService(c); err != nil {
 			return q, nil, err
 		}

@@ -69,7 +69,8 @@ func updateService(c *cli.Context) (u imageset.Updates, err error) {
 	}
 	if name := c.String("release-key"); name != "" {
 		text, err := plain.ReadFile(name)
-		if u.Key = string(text); err == nil {
+		u.Key = string(text)
+		if err == nil {
 			_, err = release.ParseKeys(u.Key)
 		}
 		if err == nil && strings.Contains(u.Key, "PRIVATE KEY") { // it would be copied into the bundle
@@ -94,7 +95,8 @@ func (g graphTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	insecure := slices.ContainsFunc(g.insecure, func(named string) bool { return naming.SameHost(named, host) })
 	if r.Response != nil {
 		before := r.Response.Request.URL
-		if by = before.Host; before.Scheme == "https" && r.URL.Scheme != "https" && !insecure {
+		by = before.Host
+		if before.Scheme == "https" && r.URL.Scheme != "https" && !insecure {
 			return nil, fmt.Errorf("it redirects to plain HTTP at %s, which needs --insecure %[1]s", host)
 		}
 	}
@@ -159,7 +161,8 @@ func showKeys(w io.Writer, r imageset.Releases) {
 // brought. It returns "" if there are none, if they are older than those here, or if the service uses them already.
 func graphDataStep(c *cli.Context, from bundle.Source, r bundle.LoadReport) string {
 	repository := strings.TrimPrefix(c.String("to")+"/"+payload.GraphDataRepository, "/")
-	name, d := repository+":"+payload.GraphDataTag, graphDataIn(from)
+	name := repository + ":" + payload.GraphDataTag
+	d := graphDataIn(from)
 	if d == "" || slices.Contains(r.Kept, name) || slices.ContainsFunc(slices.Concat(r.Refused, r.Damaged),
 		func(one bundle.Refusal) bool { return one.Name == name }) {
 		return ""

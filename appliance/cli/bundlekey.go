@@ -117,7 +117,8 @@ func signingFlags() []cli.Flag {
 
 // signingKey returns the signer that --key and --certificate name. It returns nil if neither flag is set.
 func signingKey(c *cli.Context) (crypto.Signer, error) {
-	file, certificate := c.String("key"), c.String("certificate")
+	file := c.String("key")
+	certificate := c.String("certificate")
 	if file == "" && certificate != "" {
 		return nil, usagef("--certificate needs --key")
 	}

@@ -37,7 +37,8 @@ func usagef(format string, args ...any) error { return usageError{fmt.Errorf(for
 
 // Run runs one command line and returns the exit code. args[0] must be the name of the program.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	stdout, stderr = screen.New(stdout), screen.New(stderr)
+	stdout = screen.New(stdout)
+	stderr = screen.New(stderr)
 	app := newApp(stdout, stderr)
 	app.Metadata[metaArgs] = args
 	args = byName(args)
@@ -114,7 +115,8 @@ func applySharedHandling(commands []*cli.Command) {
 	for _, c := range commands {
 		c.OnUsageError = onUsageError
 		c.HideHelpCommand = true
-		if action := c.Action; len(c.Subcommands) > 0 {
+		action := c.Action
+		if len(c.Subcommands) > 0 {
 			c.Action = noCommand
 		} else if strings.TrimSpace(c.ArgsUsage) == "" {
 			c.Action = func(c *cli.Context) error {

@@ -81,7 +81,8 @@ func completeFlags(group string, commands []*cli.Command) {
 		completeFlags(command.Name, command.Subcommands)
 		arguments, one := command.BashComplete, onlyOne(command.ArgsUsage)
 		if arguments == nil {
-			arguments, one = cli.DefaultCompleteWithFlags(command), false
+			arguments = cli.DefaultCompleteWithFlags(command)
+			one = false
 		}
 		command.BashComplete = func(c *cli.Context) {
 			flag := os.Args[len(os.Args)-2]

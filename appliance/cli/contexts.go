@@ -272,7 +272,8 @@ func contextUse(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if all.Current = args[0]; args[0] == localContext {
+	all.Current = args[0]
+	if args[0] == localContext {
 		all.Current = ""
 	} else if _, err := all.find(args[0]); err != nil {
 		return err

@@ -147,7 +147,8 @@ func tagRevertCommand() *cli.Command {
 // taggedRows prints each tag with its new and its previous digest, and how much was copied.
 func taggedRows(w io.Writer, all ...api.CopiedImage) {
 	for _, i := range all {
-		name, was := string(i.Repository), "was "+i.Was.String()
+		name := string(i.Repository)
+		was := "was " + i.Was.String()
 		if i.Tag != "" {
 			name += ":" + string(i.Tag)
 		}

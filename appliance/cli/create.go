@@ -131,7 +131,9 @@ func createNamed(
 		name = other
 		delete(o, "name")
 	}
-	o["apiVersion"], o["kind"], o["metadata"] = k.APIVersion(), k.Name, map[string]string{"name": name}
+	o["apiVersion"] = k.APIVersion()
+	o["kind"] = k.Name
+	o["metadata"] = map[string]string{"name": name}
 	doc, err := json.Marshal(o)
 	if err != nil {
 		return err

@@ -169,7 +169,9 @@ func readValue(file string) ([]byte, error) {
 // fromLogin reads one login from the flags, or several logins from an auth file of podman or docker.
 func fromLogin(c *cli.Context) (map[string][]byte, error) {
 	const key = ".dockerconfigjson"
-	server, name, password := c.String("docker-server"), c.String("docker-username"), c.String("docker-password")
+	server := c.String("docker-server")
+	name := c.String("docker-username")
+	password := c.String("docker-password")
 	if file := c.String("from-file"); file != "" {
 		if server != "" || name != "" {
 			return nil, usagef("--from-file already has the credentials; omit --docker-server and --docker-username")

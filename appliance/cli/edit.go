@@ -90,7 +90,9 @@ func inEditor(c *cli.Context, text []byte) (file string, after []byte, err error
 	}
 	editor := cmp.Or(os.Getenv("KUBE_EDITOR"), os.Getenv("EDITOR"), "vi")
 	cmd := exec.CommandContext(c.Context, "sh", "-c", editor+` "$1"`, "sh", f.Name())
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	if err := cmd.Run(); err != nil {
 		return "", nil, errors.Join(fmt.Errorf("run the editor %s: %w", editor, err), os.Remove(f.Name()))
 	}

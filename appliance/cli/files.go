@@ -93,11 +93,13 @@ func uploadFiles(c *cli.Context) error {
 		return err
 	}
 	defer chosen.Close()
-	read, sent := newMeter(c, "read"), newMeter(c, "upload")
+	read := newMeter(c, "read")
+	sent := newMeter(c, "upload")
 	report, err := files.Uploader{
 		To: target(client), Repository: repo, Tag: tag, Replace: c.Bool("replace"), Reading: read.show, Sending: sent.show,
 	}.Upload(c.Context, chosen)
-	if read.end(); err != nil {
+	read.end()
+	if err != nil {
 		skippedRows(c.App.ErrWriter, report)
 		return sent.broken(err)
 	}
@@ -188,7 +190,8 @@ func downloadFiles(c *cli.Context) error {
 		return usagef("%s needs REPOSITORY:TAG[/PATH] and at most one directory, got %d arguments",
 			c.Command.FullName(), c.NArg())
 	}
-	dir, get := cmp.Or(c.Args().Get(1), "."), downloadTag
+	dir := cmp.Or(c.Args().Get(1), ".")
+	get := downloadTag
 	if c.String("from") != "" {
 		get = downloadFromImage
 	}

@@ -62,7 +62,8 @@ func showFreed(c *cli.Context, r api.CollectReport) error {
 	return show(c, r, func(w io.Writer) {
 		verb, lost := "Freed", "Permanently deleted"
 		if r.DryRun {
-			verb, lost = "Would free", "Would be permanently deleted"
+			verb = "Would free"
+			lost = "Would be permanently deleted"
 		}
 		row(w, verb, human.Size(r.Bytes+r.UploadBytes), count(r.Blobs, "blob")+", "+count(r.Uploads, "interrupted upload"))
 		row(w, lost, count(r.Manifests, "deleted manifest"))

@@ -56,7 +56,9 @@ func importImages(c *cli.Context) error {
 		Source: c.Args().First(), Repository: meta.RepoName(repo), Tag: meta.Tag(tag),
 		Platforms: c.StringSlice("platform"), Mode: c.String("import-mode"),
 	}
-	q.Filter.Tags, q.Filter.TagRegex, q.Filter.Semver = c.StringSlice("tags"), c.String("tag-regex"), c.String("semver")
+	q.Filter.Tags = c.StringSlice("tags")
+	q.Filter.TagRegex = c.String("tag-regex")
+	q.Filter.Semver = c.String("semver")
 	m := newMeter(c, "import")
 	r, err := client.Import(c.Context, q, func(p api.ImportReport) { m.show(p.Bytes, p.TotalBytes) })
 	if err != nil {

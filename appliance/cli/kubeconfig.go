@@ -75,7 +75,8 @@ func kubeconfig(c *cli.Context) error {
 	if len(ca) > 0 {
 		cluster["certificate-authority-data"] = ca // base64 in YAML
 	}
-	user, login := server.Host, map[string]any{"token": client.Password}
+	user := server.Host
+	login := map[string]any{"token": client.Password}
 	if client.User != "" {
 		user = client.User + "@" + server.Host
 		login = map[string]any{"username": client.User, "password": client.Password}

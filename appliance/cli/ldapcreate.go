@@ -85,7 +85,8 @@ func createLDAP(c *cli.Context) error {
 		if err := checkFree(c, client, o); err != nil {
 			return err
 		}
-		docs, q.Document = append(docs, resource.Part{Text: o.doc}), string(o.doc)
+		docs = append(docs, resource.Part{Text: o.doc})
+		q.Document = string(o.doc)
 	}
 	applied, err := applyAll(c, client, docs, true)
 	if err == nil {
@@ -143,7 +144,8 @@ func ldapObjects(c *cli.Context, name string, q api.LDAPTest) (all []newObject, 
 		doc, invalid := json.Marshal(map[string]any{
 			"apiVersion": k.APIVersion(), "kind": k.Name, "metadata": map[string]string{"name": name}, field: content,
 		})
-		all, err = append(all, newObject{object{k, name}, key, doc}), errors.Join(err, unknown, invalid)
+		all = append(all, newObject{object{k, name}, key, doc})
+		err = errors.Join(err, unknown, invalid)
 	}
 	spec := map[string]any{
 		"url": c.String("url"), "bindDN": c.String("bind-dn"), "insecure": c.Bool("insecure"),

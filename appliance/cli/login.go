@@ -99,7 +99,8 @@ func login(c *cli.Context) error {
 	if _, err := client.Repositories(c.Context, api.RepositoriesQuery{Filter: api.Filter{Limit: 1}}); err != nil {
 		return loginFailed(err, server.Host, client.User, stored)
 	}
-	if r.Username = client.User; !stored {
+	r.Username = client.User
+	if !stored {
 		r.Password = client.Password
 	}
 	current := all.Current

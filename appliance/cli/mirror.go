@@ -241,7 +241,9 @@ func formatDuration(seconds *int64) string {
 		return "unknown"
 	}
 	d := time.Duration(*seconds) * time.Second
-	days, hours, minutes := int(d.Hours())/24, int(d.Hours())%24, int(d.Minutes())%60
+	days := int(d.Hours()) / 24
+	hours := int(d.Hours()) % 24
+	minutes := int(d.Minutes()) % 60
 	switch {
 	case days > 365:
 		return "over a year"

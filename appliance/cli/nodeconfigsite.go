@@ -172,7 +172,8 @@ func upstreams(c *cli.Context, client *api.Client) (all []nodeconfig.Upstream, e
 	if err != nil {
 		return nil, err
 	}
-	named, found := c.StringSlice("upstream"), []string{}
+	named := c.StringSlice("upstream")
+	found := []string{}
 	for _, doc := range docs {
 		var u struct {
 			Metadata struct{ Name string }

@@ -33,9 +33,13 @@ func retentionRows(w io.Writer, r api.RetentionReport) {
 		row(w, "No rule of a RetentionPolicy matches a tag, so no tag is deleted.")
 		return
 	}
-	deleted, frees, count := "deleted", "This frees ", "Deleted %d of %d tags that a rule matches."
+	deleted := "deleted"
+	frees := "This frees "
+	count := "Deleted %d of %d tags that a rule matches."
 	if r.DryRun {
-		deleted, frees, count = "would delete", "This would free ", "Would delete %d of %d tags that a rule matches."
+		deleted = "would delete"
+		frees = "This would free "
+		count = "Would delete %d of %d tags that a rule matches."
 	}
 	row(w, "IMAGE", "RESULT", "RULE", "WHY")
 	for _, t := range r.Images {

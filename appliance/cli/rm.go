@@ -118,7 +118,8 @@ func freedRows(w io.Writer, r api.ImagesReport, names []string) {
 	if len(r.Images) == 0 || r.Until.IsZero() {
 		return
 	}
-	frees, until := "This frees ", r.Until.Local().Format(untilFormat)
+	frees := "This frees "
+	until := r.Until.Local().Format(untilFormat)
 	if r.DryRun {
 		frees = "This would free "
 	}

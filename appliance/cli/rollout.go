@@ -76,14 +76,18 @@ func rolloutFields(c *cli.Context, _ string) (map[string]any, error) {
 	}
 	for _, image := range c.Args().Tail() {
 		entry := resource.RolloutImages{Newest: c.Int("newest")}
-		entry.Tags, entry.TagRegex, entry.Semver = c.StringSlice("tags"), c.String("tag-regex"), c.String("semver")
+		entry.Tags = c.StringSlice("tags")
+		entry.TagRegex = c.String("tag-regex")
+		entry.Semver = c.String("semver")
 		repo, tag, tagged := strings.Cut(image, ":")
-		if entry.Repository = repo; tagged {
+		entry.Repository = repo
+		if tagged {
 			entry.Tags = []string{tag}
 		}
 		spec.Images = append(spec.Images, entry)
 	}
-	if n := c.Int("max-concurrency"); c.IsSet("max-concurrency") {
+	n := c.Int("max-concurrency")
+	if c.IsSet("max-concurrency") {
 		spec.MaxConcurrency = &n
 	}
 	if c.IsSet("sites") {

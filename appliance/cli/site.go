@@ -117,7 +117,8 @@ func siteAdd(c *cli.Context) error {
 	labels := map[string]string{}
 	for _, text := range c.StringSlice("label") {
 		key, value, is := strings.Cut(text, "=")
-		if labels[key] = value; !is {
+		labels[key] = value
+		if !is {
 			return usagef("--label %q: expected KEY=VALUE, for example kind=ship", text)
 		}
 	}
@@ -194,13 +195,15 @@ func siteJoin(c *cli.Context) error {
 }
 
 func sitePause(c *cli.Context) error {
-	q, until := api.CentreChange{Action: api.CentrePause}, "until you run skerry site resume"
+	q := api.CentreChange{Action: api.CentrePause}
+	until := "until you run skerry site resume"
 	if c.IsSet("for") {
 		d, err := setting.ParsePeriod(c.String("for"))
 		if err != nil {
 			return usagef("--for %q: expected a time such as 8h or 3d", c.String("for"))
 		}
-		q.Seconds, until = max(int64(d/time.Second), 1), "for "+c.String("for")
+		q.Seconds = max(int64(d/time.Second), 1)
+		until = "for " + c.String("for")
 	}
 	return changeCentre(c, q, func(s api.CentreStatus) string {
 		return "The centre changes nothing at the site " + s.Name + " " + until + "."

@@ -199,7 +199,8 @@ func readAtCentre(c *cli.Context, client *api.Client, d carrier.Disk) error {
 	}
 	var rows []api.SiteStatus
 	for _, r := range all {
-		if rows = append(rows, r.SiteStatus); r.Ignored != "" {
+		rows = append(rows, r.SiteStatus)
+		if r.Ignored != "" {
 			refused = errors.Join(refused, fmt.Errorf("%s: %s", r.Name, ignored(r)))
 		}
 	}
@@ -236,7 +237,8 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 		}
 		loaded, failed = d.Load(c.Context, bundle.Loader{To: target(client), Progress: m.show}, room, got.Missing)
 		m.end()
-		if q = (api.CentreDiskRequest{}); failed != nil {
+		q = (api.CentreDiskRequest{})
+		if failed != nil {
 			q.Failure = failed.Error()
 		}
 		if got, err = client.CentreDisk(c.Context, q); err != nil {

@@ -104,7 +104,8 @@ func (c *Cluster) tryAddress(ctx context.Context, nodes []meta.Node) {
 	ctx, cancel := context.WithTimeout(ctx, trialMax+CallMax)
 	defer cancel()
 	var calls sync.WaitGroup
-	trials, errs := make([]peer.Trial, len(nodes)), make([]error, len(nodes))
+	trials := make([]peer.Trial, len(nodes))
+	errs := make([]error, len(nodes))
 	for i, n := range nodes {
 		calls.Go(func() { trials[i], errs[i] = c.Client.TryMe(ctx, PeerOf(n), addresses) }) // bounded by ctx
 	}

@@ -79,7 +79,8 @@ func refusalOf(err error) (c cause, ok bool) {
 	case errors.Is(err, tls.ErrBusy), errors.Is(err, tls.ErrNoCluster):
 		return c, false
 	case errors.Is(err, errCorrupt):
-		c.text, c.remedy = "the node waits for the repair of its metadata", "If that lasts, run skerry status on NODE"
+		c.text = "the node waits for the repair of its metadata"
+		c.remedy = "If that lasts, run skerry status on NODE"
 		c.corruption = corruptionIn(err)
 	case errors.Is(err, tls.ErrOtherAuthority):
 		c.text = "the node has another CA than this one"
@@ -98,7 +99,8 @@ func refusalOf(err error) (c cause, ok bool) {
 		c.text = "this node was removed from the cluster"
 		c.remedy = "Give this node a new data directory and join again"
 	case errors.Is(err, tls.ErrRefused), errors.As(err, &remote):
-		c.text, c.remedy = "the node refuses this one", "Read the log of NODE"
+		c.text = "the node refuses this one"
+		c.remedy = "Read the log of NODE"
 	default:
 		return c, false
 	}

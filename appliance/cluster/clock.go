@@ -65,7 +65,8 @@ func (s NodeStatus) ahead(c *Clock) time.Duration {
 
 // setClock gives the clock what the last polls have found.
 func (c *Cluster) setClock(ctx context.Context) {
-	others, before := c.Others(), c.Clock.MachineAhead()
+	others := c.Others()
+	before := c.Clock.MachineAhead()
 	leadership, _ := c.Node.Leadership()
 	heard := clock.Others{Exist: len(others) > 0 && time.Since(c.Clock.began) < compareMax}
 	c.mu.Lock()
@@ -92,7 +93,8 @@ func (c *Cluster) setClock(ctx context.Context) {
 func (c *Cluster) keepTime(ctx context.Context) error {
 	var told clock.Status
 	for pause := time.Duration(0); wait.For(ctx, pause); pause = time.Second {
-		if c.setClock(ctx); c.Leading() {
+		c.setClock(ctx)
+		if c.Leading() {
 			_ = c.recordSteps(ctx) // the status says that a step is not recorded
 		}
 		now := c.Clock.Status()

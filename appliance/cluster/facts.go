@@ -28,7 +28,8 @@ func (c *Cluster) Facts() (f resource.Cluster) {
 		}
 	}
 	c.mu.Unlock()
-	f.Copied, f.Clocks = c.duplicates(), c.wrongClocks()
+	f.Copied = c.duplicates()
+	f.Clocks = c.wrongClocks()
 	return f
 }
 

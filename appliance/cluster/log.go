@@ -30,8 +30,11 @@ func (c *Cluster) logConfig() raft.Config {
 		SnapshotInterval:  c.Settings.LogSnapshotEvery,
 		TrailingLogs:      c.Settings.LogTrailingEntries,
 	}
-	cfg.NodeID, cfg.Address, cfg.Witness = c.Server, c.address, c.Settings.Witness
-	cfg.Join, cfg.Voters.Stable = c.Member != nil, c.Settings.VoteAfter
+	cfg.NodeID = c.Server
+	cfg.Address = c.address
+	cfg.Witness = c.Settings.Witness
+	cfg.Join = c.Member != nil
+	cfg.Voters.Stable = c.Settings.VoteAfter
 	if c.spare != nil {
 		cfg.Retain = c.spare.Retain
 	}
@@ -42,7 +45,8 @@ func (c *Cluster) logConfig() raft.Config {
 	cfg.Dial = func(ctx context.Context, to raft.Server) (net.Conn, error) {
 		return c.dialPeer(ctx, tls.ProtocolRaft, to.Address, to.ID)
 	}
-	cfg.Peers, cfg.Roster = raftPeers{c.Client}, roster{c}
+	cfg.Peers = raftPeers{c.Client}
+	cfg.Roster = roster{c}
 	return cfg
 }
 

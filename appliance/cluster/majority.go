@@ -73,7 +73,9 @@ func (c *Cluster) NoMajority() error {
 		return errLeaderElsewhere
 	}
 	now, _ := c.Node.Leadership()
-	voters, answering, refusing := 0, 0, 0
+	voters := 0
+	answering := 0
+	refusing := 0
 	for _, m := range c.Node.Members() {
 		if !m.Voter {
 			continue

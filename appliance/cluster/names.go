@@ -69,7 +69,8 @@ func (c *Cluster) connected(server, address string) {
 	c.names.mu.Lock()
 	defer c.names.mu.Unlock()
 	if c.names.last[server] != address {
-		c.names.last[server], c.names.unsaved = address, true
+		c.names.last[server] = address
+		c.names.unsaved = true
 	}
 }
 
@@ -94,7 +95,8 @@ func (c *Cluster) loadAddresses() {
 // saveAddresses writes the last addresses if they have changed.
 func (c *Cluster) saveAddresses(ctx context.Context) {
 	c.names.mu.Lock()
-	last, unsaved := maps.Clone(c.names.last), c.names.unsaved
+	last := maps.Clone(c.names.last)
+	unsaved := c.names.unsaved
 	c.names.unsaved = false
 	c.names.mu.Unlock()
 	if !unsaved || c.Dir.ReadOnly() {

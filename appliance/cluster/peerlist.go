@@ -62,7 +62,8 @@ func (c *Cluster) hadPeers() bool {
 // findPeers returns the members that are reachable. It needs no metadata. Without a saved list, it returns all nodes at
 // the addresses in the settings.
 func (c *Cluster) findPeers(ctx context.Context) (found []peer.Node) {
-	list, addresses := c.readPeerList(), c.configured(ctx)
+	list := c.readPeerList()
+	addresses := c.configured(ctx)
 	for server, address := range list {
 		addresses = append(addresses, address, c.lastAddress(server))
 		for _, host := range c.Peers.Origins(server) {

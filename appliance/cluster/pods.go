@@ -75,7 +75,8 @@ func (c *Cluster) replicasNeeded(set *kube.Set) int {
 	nodes, span := 0, 0
 	for _, n := range c.db.Nodes() {
 		if number, ours := set.Number(n.Name); ours && !n.Gone() {
-			nodes, span = nodes+1, max(span, number-set.Start+1)
+			nodes = nodes + 1
+			span = max(span, number-set.Start+1)
 		}
 	}
 	if needed := max(nodes, span); needed > set.Replicas {
@@ -133,9 +134,11 @@ func (c *Cluster) causeFor(n meta.Node, err error) cause {
 	pod := slices.IndexFunc(set.Pods, func(p kube.SetPod) bool { return p.Name == n.Name && p.IP != "" })
 	otherVolume := errors.Is(err, tls.ErrOtherServer) || errors.Is(err, tls.ErrNoCluster)
 	if n.Name == set.Own {
-		why.text, otherVolume = "this pod has the volume of "+plain.Line(c.volumeOwner()), true
+		why.text = "this pod has the volume of " + plain.Line(c.volumeOwner())
+		otherVolume = true
 	} else if pod < 0 {
-		why.text, otherVolume = "the pod does not run", false
+		why.text = "the pod does not run"
+		otherVolume = false
 	}
 	switch replicas := c.replicasNeeded(set); {
 	case replicas > 0 && (otherVolume || number >= set.Start+set.Replicas):

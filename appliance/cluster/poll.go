@@ -103,7 +103,8 @@ func (c *Cluster) Refresh(ctx context.Context) {
 func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 	asking, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	begun, here := time.Now(), c.Node.Status().AppliedIndex
+	begun := time.Now()
+	here := c.Node.Status().AppliedIndex
 	s, err := c.Client.Status(asking, PeerOf(n))
 	if err != nil {
 		switch {
@@ -162,7 +163,9 @@ func (c *Cluster) pollFailed(ctx context.Context, n meta.Node, begun time.Time, 
 		seen.NeverAnswered = unproven && !c.routed(n.Server)
 	}
 	news := seen.cause == nil || *seen.cause != why
-	seen.asked, seen.cause, seen.dialed = begun, &why, address
+	seen.asked = begun
+	seen.cause = &why
+	seen.dialed = address
 	seen.Problems = nil
 	seen.failures++
 	c.seen[n.ID] = seen
@@ -205,7 +208,9 @@ func (s NodeStatus) Full() bool { return s.Capacity > 0 && s.Free == 0 }
 // AddStatus adds the state of n, as of the last poll, to m.
 func (c *Cluster) AddStatus(m *api.Member, n meta.Node) {
 	if m.Here {
-		m.Seen, m.Reachable, m.ClockAhead = time.Now(), true, c.Clock.MachineAhead().Seconds()
+		m.Seen = time.Now()
+		m.Reachable = true
+		m.ClockAhead = c.Clock.MachineAhead().Seconds()
 		m.Problem = c.verdict.Load().trouble
 		if usage, err := c.Usage(); err == nil {
 			m.Free, m.Capacity = usage.Free, usage.Total
@@ -215,10 +220,13 @@ func (c *Cluster) AddStatus(m *api.Member, n meta.Node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	seen, known := c.seen[n.ID]
-	if m.Problem = seen.trouble(n); !known || seen.Latency == 0 {
+	m.Problem = seen.trouble(n)
+	if !known || seen.Latency == 0 {
 		return
 	}
-	m.Seen, m.Reachable, m.Free = seen.At, seen.cause == nil, seen.Free
+	m.Seen = seen.At
+	m.Reachable = seen.cause == nil
+	m.Free = seen.Free
 	m.Capacity = max(seen.Capacity, m.Capacity)
 	if !seen.clock.IsZero() {
 		m.ClockAhead = seen.ahead(c.Clock).Seconds()

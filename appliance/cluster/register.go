@@ -27,7 +27,10 @@ func (c *Cluster) Register(ctx context.Context) error {
 	case have.Gone():
 		return fmt.Errorf("node %s was removed from the cluster: give it a new data directory and join again", have.Name)
 	}
-	want.ID, want.State, want.Joined, want.Zone = have.ID, have.State, have.Joined, c.ZoneNow(have.Zone)
+	want.ID = have.ID
+	want.State = have.State
+	want.Joined = have.Joined
+	want.Zone = c.ZoneNow(have.Zone)
 	want.Address = c.addressToRecord(have.Address)
 	// Ignore small changes of the disk size, so that they cause no entries in the log.
 	if d := want.Capacity - have.Capacity; d > -have.Capacity/10 && d < have.Capacity/10 {

@@ -114,7 +114,8 @@ func (c *Cluster) checkSplit(own peer.Origin, foreign map[string]foreignPeer) (r
 	best := own
 	origins := map[string]peer.Origin{c.Settings.Node: own}
 	for name, other := range foreign {
-		if origins[name] = other.origin; other.origin.Precedes(best) {
+		origins[name] = other.origin
+		if other.origin.Precedes(best) {
 			best = other.origin
 		}
 	}

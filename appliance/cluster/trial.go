@@ -22,7 +22,8 @@ const trialMax = 8 * time.Second
 // the host. Otherwise TryApplicant returns [peer.ErrUnreachable].
 func (c *Cluster) TryApplicant(ctx context.Context, m peer.Member, origin string) (string, error) {
 	given := c.atOrigin(ctx, m.Address, origin)
-	addresses, try := []string{given}, answersAs(m.Server, tls.IdentifyApplicant)
+	addresses := []string{given}
+	try := answersAs(m.Server, tls.IdentifyApplicant)
 	if m.Guessed && origin != "" {
 		addresses = append(addresses, withHost(origin, m.Address))
 	}
@@ -48,7 +49,8 @@ func (c *Cluster) TryMember(ctx context.Context, server string, addresses []stri
 	own := addresses[0]
 	addresses = slices.Concat([]string{c.atOrigin(ctx, own, origin)}, addresses[1:], []string{withHost(origin, own)})
 	address, err := firstAnswering(ctx, addresses, answersAs(server, c.Peers.Identify))
-	if t.Address = own; err != nil {
+	t.Address = own
+	if err != nil {
 		t.Address, t.Cause = address, causeOf(err).text
 	}
 	if address != "" {

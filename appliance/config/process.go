@@ -12,9 +12,13 @@ type Process struct {
 
 // In returns c with what is no setting but belongs to the process, as the Config of its start has it.
 func (c Config) In(started Config) Config {
-	c.Verbosity, c.Clock, c.Reread = started.Verbosity, started.Clock, started.Reread
-	c.Process, c.Traces = started.Process, started.Traces
-	c.Waiting, c.Repairing = started.Waiting, started.Repairing
+	c.Verbosity = started.Verbosity
+	c.Clock = started.Clock
+	c.Reread = started.Reread
+	c.Process = started.Process
+	c.Traces = started.Traces
+	c.Waiting = started.Waiting
+	c.Repairing = started.Repairing
 	c.Output = started.Output
 	return c
 }

@@ -95,7 +95,8 @@ func (s Storage) Object(staging blobstore.Config) (object.Config, error) {
 	if reads := object.DriverOf(s.Kind).ReadsKeyFile; reads != nil && reads(c.Settings) {
 		return c, nil
 	}
-	if c.KeyFile = ""; s.Key == "" && s.KeyFile != "" {
+	c.KeyFile = ""
+	if s.Key == "" && s.KeyFile != "" {
 		key, err := plain.ReadFile(s.KeyFile)
 		if err != nil {
 			return c, fmt.Errorf("read storage-key-file: %w", err)

@@ -78,7 +78,8 @@ func (v *visit) activities(f activityFilter, after string, most int) (rows []act
 		return nil, err
 	}
 	until, _ := time.Parse(time.RFC3339Nano, after) // not used if after is empty
-	summary, pushes := api.Summaries(), map[meta.RepoName]bool{}
+	summary := api.Summaries()
+	pushes := map[meta.RepoName]bool{}
 	for _, a := range all {
 		if after != "" && !a.Time.Before(until) || !f.covers(a.Time) || !matchesAct(a, f.Act) {
 			continue
@@ -183,9 +184,11 @@ func describe(a api.Activity, summary func(string) string) activity {
 	row.Object, row.Path = name, imagesRoot+name
 	switch {
 	case strings.Contains(a.Reference, ":"):
-		row.Object, row.Path = name+"@"+human.Digest(digest.Digest(a.Reference)), imagesRoot+name+"@"+a.Reference
+		row.Object = name + "@" + human.Digest(digest.Digest(a.Reference))
+		row.Path = imagesRoot + name + "@" + a.Reference
 	case a.Reference != "":
-		row.Object, row.Path = name+":"+human.Tag(meta.Tag(a.Reference)), imagesRoot+name+":"+a.Reference
+		row.Object = name + ":" + human.Tag(meta.Tag(a.Reference))
+		row.Path = imagesRoot + name + ":" + a.Reference
 	}
 	return row
 }

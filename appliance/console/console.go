@@ -250,7 +250,9 @@ func (v *visit) show(status int, name, title, here string, page any) error {
 		Back: v.currentURL(), CA: v.CA, Page: page, Result: v.result(),
 	}
 	if !v.anonymous() {
-		s.User, s.Person, s.Account = v.who.String(), v.who.IsUser(), v.who.HasAccount()
+		s.User = v.who.String()
+		s.Person = v.who.IsUser()
+		s.Account = v.who.HasAccount()
 	}
 	if err := v.Changeable(); err != nil {
 		s.Stuck = inWords(err)

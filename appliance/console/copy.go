@@ -66,7 +66,8 @@ func (v *visit) pointTag(repo meta.RepoName) error {
 	if sees, err := v.viewer.MayPull(v.r.Context(), repo); err != nil || !sees {
 		return errors.Join(err, meta.ErrNotFound)
 	}
-	source, name := string(repo)+"@"+d.String(), string(repo)+":"+string(tag)
+	source := string(repo) + "@" + d.String()
+	name := string(repo) + ":" + string(tag)
 	made, err := v.control().CopyImage(v.r.Context(), api.CopyRequest{Source: source, Target: name})
 	var refused *api.Failure
 	if errors.As(err, &refused) && refused.Code == http.StatusNotFound {

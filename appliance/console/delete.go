@@ -203,7 +203,8 @@ func (v *visit) undo(repo meta.RepoName) error {
 	if err != nil {
 		return err
 	}
-	from, until := milliseconds(v.r.PostForm.Get("from")), milliseconds(v.r.PostForm.Get("until"))
+	from := milliseconds(v.r.PostForm.Get("from"))
+	until := milliseconds(v.r.PostForm.Get("until"))
 	var names []string
 	for _, d := range all {
 		if d.Actor == v.who.String() && !d.Part && !d.Time.Before(from) && !d.Time.After(until) {

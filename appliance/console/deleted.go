@@ -84,7 +84,8 @@ func (v *visit) deletedList(repo meta.RepoName) (l deletedList, err error) {
 		return l, err
 	}
 	q := v.r.URL.Query()
-	query, mine := strings.Trim(v.searched(q.Get("q")), "*"), repo == "" && q.Get("by") == "me"
+	query := strings.Trim(v.searched(q.Get("q")), "*")
+	mine := repo == "" && q.Get("by") == "me"
 	may := map[meta.RepoName]bool{}
 	var rows []deletedRow
 	for _, d := range all {
@@ -120,7 +121,8 @@ func (l *deletedList) page(rows []deletedRow, after string) {
 			return cmp.Or(r.Time.Compare(at), cmp.Compare(key, r.key())) >= 0
 		})
 	}
-	if l.Rows = rows; len(rows) > rowsMax {
+	l.Rows = rows
+	if len(rows) > rowsMax {
 		l.Rows = rows[:rowsMax]
 		last := l.Rows[rowsMax-1]
 		l.Next = strconv.FormatInt(last.Time.UnixMilli(), 10) + "/" + last.key()

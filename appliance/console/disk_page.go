@@ -89,12 +89,18 @@ func (v *visit) diskSection(rest string) error {
 
 // disksText returns a sentence about the total usage of the disks of all reachable nodes.
 func disksText(u api.DiskUsage, members []api.Member) string {
-	total, free, nodes := u.Total, u.Free, 1
+	total := u.Total
+	free := u.Free
+	nodes := 1
 	if len(members) > 1 {
-		total, free, nodes = 0, 0, 0
+		total = 0
+		free = 0
+		nodes = 0
 		for _, m := range members {
 			if m.Capacity > 0 && (m.Reachable || m.Here) {
-				total, free, nodes = total+m.Capacity, free+m.Free, nodes+1
+				total = total + m.Capacity
+				free = free + m.Free
+				nodes = nodes + 1
 			}
 		}
 	}
@@ -113,7 +119,8 @@ func kindsOf(u api.DiskUsage, p api.PruningStatus, now config.Config) []diskKind
 	}
 	if p.Retention != nil && p.Retention.Rules > 0 {
 		images.Room = "The retention rules delete old tags."
-		images.Link, images.Offer = nil, &offer{diskRoot, "retention", "Preview", false}
+		images.Link = nil
+		images.Offer = &offer{diskRoot, "retention", "Preview", false}
 	}
 	gone := diskKind{
 		diskLine: diskLine{"sk-gone", "Deleted images", u.Images.Deleted}, Frees: u.Images.Deleted,
@@ -191,7 +198,8 @@ func freedReport(r api.CollectReport) (out report) {
 	out.Text = "Freed " + human.Size(bytes) + "."
 	lost := "Permanently deleted"
 	if r.DryRun {
-		out.Text, lost = "This would free "+human.Size(bytes)+".", "Would be permanently deleted"
+		out.Text = "This would free " + human.Size(bytes) + "."
+		lost = "Would be permanently deleted"
 		if bytes > 0 {
 			out.Next = &offer{diskRoot, "free-now", "Free " + human.Size(bytes) + " now", true}
 		}

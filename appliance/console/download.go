@@ -24,7 +24,8 @@ func (v *visit) downloadActivities(f activityFilter, format string) error {
 	}
 	all := make([]api.Activity, len(rows))
 	for i, row := range rows {
-		if all[i] = row.Activity; !v.viewer.Admin {
+		all[i] = row.Activity
+		if !v.viewer.Admin {
 			all[i].From = "" // only administrators see the client's address
 		}
 	}

@@ -36,7 +36,8 @@ type problem struct {
 func (v *visit) fail(err error) {
 	var limit *api.LimitError
 	var refused *api.Failure // an answer of the control API
-	status, p := http.StatusInternalServerError, problem{Icon: "warning", Title: "The request failed"}
+	status := http.StatusInternalServerError
+	p := problem{Icon: "warning", Title: "The request failed"}
 	switch {
 	case errors.Is(err, auth.ErrExpired):
 		v.leadTo(signInPath + "?ended&" + url.Values{"to": {v.currentURL()}}.Encode())
@@ -47,30 +48,41 @@ func (v *visit) fail(err error) {
 	case meta.Absent(err), errors.Is(err, meta.ErrName):
 		status, p = http.StatusNotFound, v.absent()
 	case errors.Is(err, auth.ErrOtherSite):
-		status, p.Text = http.StatusForbidden, "Another site has sent this form. Nothing was changed."
+		status = http.StatusForbidden
+		p.Text = "Another site has sent this form. Nothing was changed."
 	case errors.Is(err, auth.ErrImpersonation):
-		status, p.Text = http.StatusForbidden, inWords(err)
+		status = http.StatusForbidden
+		p.Text = inWords(err)
 	case errors.Is(err, api.ErrForbidden):
 		status, p = http.StatusForbidden, v.forbidden()
 	case errors.Is(err, errLargeForm):
-		status, p.Text = http.StatusRequestEntityTooLarge, inWords(err)
+		status = http.StatusRequestEntityTooLarge
+		p.Text = inWords(err)
 	case errors.Is(err, errMethod):
-		status, p.Text = http.StatusMethodNotAllowed, "This page does not take forms. Nothing was changed."
+		status = http.StatusMethodNotAllowed
+		p.Text = "This page does not take forms. Nothing was changed."
 	case errors.Is(err, api.ErrInvalid), errors.Is(err, errForm):
-		status, p.Text = http.StatusBadRequest, "The address of this page is invalid. Continue from the image list."
+		status = http.StatusBadRequest
+		p.Text = "The address of this page is invalid. Continue from the image list."
 	case errors.Is(err, errJobs):
-		status, p.Title, p.Text = http.StatusTooManyRequests, "Try again later", inWords(err)
+		status = http.StatusTooManyRequests
+		p.Title = "Try again later"
+		p.Text = inWords(err)
 	case errors.As(err, &refused) && (refused.Code != http.StatusInternalServerError || v.viewer.Admin):
 		status, p.Text = refused.Code, inWords(refused)
 	case errors.As(err, &limit):
-		status, p.Text = http.StatusTooManyRequests, limitText(limit)
+		status = http.StatusTooManyRequests
+		p.Text = limitText(limit)
 		v.w.Header().Set("Retry-After", strconv.Itoa(limit.RetryAfter))
 	case errors.Is(err, errBusy), errors.Is(err, context.DeadlineExceeded):
-		status, p.Text = http.StatusServiceUnavailable, "The registry is busy, and pulls have priority. Try again shortly."
+		status = http.StatusServiceUnavailable
+		p.Text = "The registry is busy, and pulls have priority. Try again shortly."
 	case errors.Is(err, api.ErrUnsure), errors.Is(err, auth.ErrUnavailable):
-		status, p.Text = http.StatusServiceUnavailable, "Your permissions cannot be checked: "+auth.Sentence(err)+"."
+		status = http.StatusServiceUnavailable
+		p.Text = "Your permissions cannot be checked: " + auth.Sentence(err) + "."
 	case errors.Is(err, meta.ErrUnavailable):
-		status, p.Text = http.StatusServiceUnavailable, "This node cannot reach the other nodes. Try again in a moment."
+		status = http.StatusServiceUnavailable
+		p.Text = "This node cannot reach the other nodes. Try again in a moment."
 	case errors.Is(err, context.Canceled):
 		return // the browser has disconnected
 	default:
@@ -106,9 +118,11 @@ func isUnauthorized(err error) bool {
 // forbidden returns the error page for a reader who lacks the role for a page or a form.
 func (v *visit) forbidden() problem {
 	p := problem{Icon: "lock", SignIn: true}
-	p.Title, p.Text = "You cannot view this page", "An administrator of the registry can grant you access."
+	p.Title = "You cannot view this page"
+	p.Text = "An administrator of the registry can grant you access."
 	if v.r.Method == http.MethodPost {
-		p.Title, p.Text = "Permission denied", "Nothing was changed. An administrator can grant you access."
+		p.Title = "Permission denied"
+		p.Text = "Nothing was changed. An administrator can grant you access."
 	}
 	return p
 }

@@ -66,7 +66,8 @@ func (v *visit) image(repo meta.RepoName, reference string) error {
 	}
 	name, by := string(repo)+":"+reference, reference
 	if i.Tag == "" {
-		name, by = string(repo)+"@"+reference, human.Digest(i.Digest)
+		name = string(repo) + "@" + reference
+		by = human.Digest(i.Digest)
 	}
 	p := imagePage{
 		Image: i, Name: name, Anonymous: v.who.Anonymous(),
@@ -85,7 +86,8 @@ func (v *visit) image(repo meta.RepoName, reference string) error {
 			return err
 		}
 		p.Layers, p.Config = layers(*p.Chosen, detail), fields(p.Chosen.Config)
-		p.Files, p.Documents = v.fileList(i, name, *p.Chosen), documents(detail)
+		p.Files = v.fileList(i, name, *p.Chosen)
+		p.Documents = documents(detail)
 	}
 	return v.show(200, "image.html", name, "images", p)
 }

@@ -53,7 +53,8 @@ func (v *visit) importImages() error {
 	q := api.ImportRequest{Source: p.Source, Platforms: words(p.Platforms)}
 	q.Filter.Tags = words(p.Tags)
 	repo, tag, _ := strings.Cut(p.Into, ":")
-	q.Repository, q.Tag = meta.RepoName(repo), meta.Tag(tag)
+	q.Repository = meta.RepoName(repo)
+	q.Tag = meta.Tag(tag)
 	at := crumb{"Upstreams", upstreamsRoot}
 	var err error
 	if form.Get("do") == "plan" {

@@ -222,7 +222,8 @@ const jobsRoot = root + "jobs/"
 func (v *visit) start(
 	title string, back crumb, do func(ctx context.Context, control *api.Client, tell func(report)) (report, error),
 ) error {
-	control, kept := api.Within(v.Control, v.r), context.WithoutCancel(v.r.Context())
+	control := api.Within(v.Control, v.r)
+	kept := context.WithoutCancel(v.r.Context())
 	j := &job{
 		id: v.Cluster.Node() + "-" + rand.Text()[:12], title: title, by: v.who.String(), back: back, began: time.Now(),
 		over: make(chan struct{}),

@@ -255,7 +255,9 @@ func (v *visit) follow(p newRepositoryPage) error {
 		return err
 	}
 	o := all[registry] // empty if the upstream does not exist yet
-	o.APIVersion, o.Kind, o.Name = "skerry.dev/v1", resource.UpstreamKind, registry
+	o.APIVersion = "skerry.dev/v1"
+	o.Kind = resource.UpstreamKind
+	o.Name = registry
 	o.Spec.Mirror = append(o.Spec.Mirror, resource.UpstreamMirror{
 		Repository: repo, TagFilter: resource.TagFilter{Tags: words(p.Tags)},
 	})

@@ -182,7 +182,8 @@ func copiesFacts(s api.Status) []fact {
 
 // postNodes handles the forms about nodes.
 func (v *visit) postNodes(rest string) error {
-	name, form := v.r.PostForm.Get("node"), v.r.PostForm
+	name := v.r.PostForm.Get("node")
+	form := v.r.PostForm
 	ctx := v.r.Context()
 	if rest == "remove" {
 		return v.remove(form)
@@ -220,7 +221,10 @@ func (v *visit) askRemoval(members []api.Member, q question) error {
 		return meta.ErrNotFound
 	}
 	q.Crumbs = []crumb{{"Nodes and replicas", nodesRoot}, {"Remove", nodesRoot + "remove"}}
-	q.Title, q.Label, q.Button, q.Danger = "Remove "+name+" permanently?", "Type the name to confirm", "Remove node", true
+	q.Title = "Remove " + name + " permanently?"
+	q.Label = "Type the name to confirm"
+	q.Button = "Remove node"
+	q.Danger = true
 	q.Hidden = append(q.Hidden, hidden{"node", name})
 	q.Back = nodesRoot
 	if q.Warning == "" {
@@ -239,13 +243,15 @@ func (v *visit) remove(form url.Values) error {
 	if err != nil {
 		return err
 	}
-	name, force := form.Get("node"), form.Get("force") == "true"
+	name := form.Get("node")
+	force := form.Get("force") == "true"
 	var q question
 	if force {
 		q = onlyCopies()
 	}
 	if form.Get("typed") != name {
-		q.Typed, q.Error = form.Get("typed"), "This is not the name of the node. Nothing was changed."
+		q.Typed = form.Get("typed")
+		q.Error = "This is not the name of the node. Nothing was changed."
 		return v.askRemoval(members, q)
 	}
 	err = v.control().RemoveMember(v.r.Context(), name, force)

@@ -146,7 +146,8 @@ func lookUp(n *yamlv3.Node, path []string) *yamlv3.Node {
 // put sets the value at a path, and creates the mappings and lists that lead to the value.
 func put(n *yamlv3.Node, path []string, value any) error {
 	for _, step := range path {
-		kind, added := yamlv3.MappingNode, []*yamlv3.Node{{Kind: yamlv3.ScalarNode, Value: step}, {}}
+		kind := yamlv3.MappingNode
+		added := []*yamlv3.Node{{Kind: yamlv3.ScalarNode, Value: step}, {}}
 		if step == firstItem {
 			kind, added = yamlv3.SequenceNode, added[1:]
 		}

@@ -65,7 +65,8 @@ func (k objectKind) page(name string, form url.Values) objectPage {
 			"The command skerry explain " + k.resource().Short + " describes all settings.",
 	}
 	if name != "" {
-		p.Title, p.Delete = "Change "+name, k.root()+"delete?"+url.Values{"name": {name}}.Encode()
+		p.Title = "Change " + name
+		p.Delete = k.root() + "delete?" + url.Values{"name": {name}}.Encode()
 		p.Open = true
 	}
 	p.Crumbs = []crumb{{k.title, k.root()}, {p.Title, k.root() + "change"}}
@@ -194,7 +195,8 @@ func (v *visit) editable(k objectKind, name string) (string, error) {
 			return "", fmt.Errorf("read %s: %w", name, err)
 		}
 	}
-	o.APIVersion, o.Kind = k.resource().APIVersion(), k.kind
+	o.APIVersion = k.resource().APIVersion()
+	o.Kind = k.kind
 	doc, err := json.Marshal(o)
 	if err != nil {
 		return "", err
@@ -206,10 +208,12 @@ func (v *visit) editable(k objectKind, name string) (string, error) {
 // applyObject stores the object of a form, or shows the changes of a dry run. After an error, the form has the input as
 // it was sent.
 func (v *visit) applyObject(k objectKind) error {
-	name, form := v.r.URL.Query().Get("name"), v.r.PostForm
+	name := v.r.URL.Query().Get("name")
+	form := v.r.PostForm
 	again := func(m mistake) error {
 		p := k.page(name, form)
-		p.mistake, p.Open = mistake{k.labelled(m.Error), m.code}, true
+		p.mistake = mistake{k.labelled(m.Error), m.code}
+		p.Open = true
 		return v.showObject(k, p)
 	}
 	doc, err := k.documentOf(form)
@@ -231,7 +235,10 @@ func (v *visit) applyObject(k objectKind) error {
 		form = merged
 	}
 	p := k.page(name, form)
-	p.Checked, p.Changes, p.Warnings, p.Open = true, a.Changes, a.Warnings, true
+	p.Checked = true
+	p.Changes = a.Changes
+	p.Warnings = a.Warnings
+	p.Open = true
 	return v.showObject(k, p)
 }
 

@@ -120,7 +120,8 @@ func (v *visit) listImages(p *repositoryPage) error {
 		return nil
 	}
 	all, more, err := v.Catalog.TagNames(v.r.Context(), v.viewer, p.Name, filter.Match, matchingMax)
-	if p.Matching = "All " + strconv.Itoa(len(all)) + " that match"; more {
+	p.Matching = "All " + strconv.Itoa(len(all)) + " that match"
+	if more {
 		p.Matching = "The first " + strconv.Itoa(len(all)) + " that match"
 	}
 	return err

@@ -142,7 +142,8 @@ func (v *visit) signIn(status int, p signInPage) error {
 	nobody := v.r.Clone(v.r.Context())
 	nobody.Header.Del("Authorization")
 	_, err := v.View(nobody)
-	p.Public, p.Ended = err == nil, v.r.URL.Query().Has("ended")
+	p.Public = err == nil
+	p.Ended = v.r.URL.Query().Has("ended")
 	p.Servers = v.Authority.SignInServers()
 	return v.show(status, "signin.html", "Sign in", "", p)
 }
@@ -171,7 +172,8 @@ func (v *visit) notSignedIn(p signInPage, err error) error {
 	case errors.As(err, &limit):
 		seconds := strconv.Itoa(limit.Seconds())
 		v.w.Header().Set("Retry-After", seconds)
-		status, p.Error = http.StatusTooManyRequests, "Too many logins have failed. Try again in "+seconds+" s."
+		status = http.StatusTooManyRequests
+		p.Error = "Too many logins have failed. Try again in " + seconds + " s."
 	case auth.Told(err) != "":
 		p.Error = "The login was denied: " + auth.Told(err) + "."
 	case errors.Is(err, auth.ErrBadCredentials):
@@ -180,7 +182,8 @@ func (v *visit) notSignedIn(p signInPage, err error) error {
 		p.Error = "This token is too long for a browser. Sign in with another one."
 	case errors.Is(err, auth.ErrUnavailable):
 		v.w.Header().Set("Retry-After", "2")
-		status, p.Error = http.StatusServiceUnavailable, "The login cannot be checked: "+auth.Sentence(err)+"."
+		status = http.StatusServiceUnavailable
+		p.Error = "The login cannot be checked: " + auth.Sentence(err) + "."
 	default:
 		return err
 	}

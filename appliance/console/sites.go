@@ -158,7 +158,8 @@ func siteTableOf(all []api.SiteStatus, at *url.URL) (t siteTable, err error) {
 		query.Set("page", strconv.Itoa(n))
 		return at.EscapedPath() + "?" + query.Encode()
 	}
-	if t.Says = sitesByState(all); page > 1 {
+	t.Says = sitesByState(all)
+	if page > 1 {
 		t.First = link(1)
 	}
 	if page < pages {

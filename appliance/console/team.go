@@ -185,10 +185,13 @@ func (v *visit) team(name string, form memberForm, about *aboutForm) error {
 	if t, is := texts[name]; is {
 		p.Team = t
 	}
-	if p.About.Team = p.Team; about != nil {
+	p.About.Team = p.Team
+	if about != nil {
 		p.About = *about
 	}
-	p.Label, p.May, p.Admin = audienceLabel(p.Audience), v.teamRole(name), v.viewer.Admin
+	p.Label = audienceLabel(p.Audience)
+	p.May = v.teamRole(name)
+	p.Admin = v.viewer.Admin
 	if p.Manages {
 		if p.Members, err = v.members(name); err != nil {
 			return err

@@ -87,7 +87,9 @@ func (v *visit) changeMembers(team string) error {
 		title := old.Subject + " no longer has the role " + roleName(old.Role) + " on " + old.On + "."
 		return v.done(teamsRoot+team, result{Sign: "ok", Title: title})
 	}
-	keys, roles, changed := form["member"], form["role"], []string{}
+	keys := form["member"]
+	roles := form["role"]
+	changed := []string{}
 	if len(keys) != len(roles) {
 		return errForm
 	}

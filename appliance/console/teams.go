@@ -101,7 +101,8 @@ func (v *visit) ownTeams() (all []teamRow, err error) {
 		if repo, err := meta.ParseRepoName(g.On); err != nil || repo.Namespace() != g.On || !v.manages(g.On) {
 			continue // the grant is on a pattern, a repository, or a team that the reader does not manage
 		}
-		if t := add(g.On); !isEverybody(g) {
+		t := add(g.On)
+		if !isEverybody(g) {
 			t.Members = append(t.Members, g.Subject)
 		}
 	}
@@ -115,7 +116,8 @@ func (v *visit) ownTeams() (all []teamRow, err error) {
 		if err != nil {
 			return nil, err
 		}
-		all[i].Label, all[i].May = audienceLabel(audience), v.teamRole(t.Name)
+		all[i].Label = audienceLabel(audience)
+		all[i].May = v.teamRole(t.Name)
 	}
 	slices.SortFunc(all, func(a, b teamRow) int { return cmp.Compare(a.Name, b.Name) })
 	return all, nil

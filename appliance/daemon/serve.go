@@ -131,16 +131,19 @@ func newProcess(ctx context.Context, cfg Config, supervisor *supervisor, hangup 
 	logTo := func(lane *stall.Lane) *slog.Logger {
 		return newCopiedLogger(queued{lane, cfg.Stderr}, &p.recent, conf.Values.LogFormat, &p.level)
 	}
-	lines, records := cfg.Queue.NewLane(), cfg.Queue.NewLane()
+	lines := cfg.Queue.NewLane()
+	records := cfg.Queue.NewLane()
 	p.log = logTo(lines)
 	conf.Values.Output = config.Output{Lines: lines, Records: records, Audit: logTo(records)}
 	appliance.LogKubernetes(p.log)
 	conf.LogWarnings(ctx, p.log)
 	p.sources = cfg.Settings
 	p.sources.File = conf.File // if the file disappears, a reload must fail and not return to the defaults
-	conf.Values.Reread, conf.Values.Verbosity = p.reload, p.level.asked.Store
+	conf.Values.Reread = p.reload
+	conf.Values.Verbosity = p.level.asked.Store
 	conf.Values.Process = p.describe
-	conf.Values.Waiting, conf.Values.Repairing = supervisor.status, supervisor.repairing
+	conf.Values.Waiting = supervisor.status
+	conf.Values.Repairing = supervisor.repairing
 	p.inForce.Store(conf)
 	return p, nil
 }

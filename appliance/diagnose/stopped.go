@@ -47,7 +47,8 @@ func storedObjects(store *meta.Store, kind string) (docs [][]byte, err error) {
 	errs := []error{err}
 	for _, o := range stored {
 		doc, err := resource.Show(o.Doc, o.Version, false)
-		if errs = append(errs, err); err == nil {
+		errs = append(errs, err)
+		if err == nil {
 			docs = append(docs, doc)
 		}
 	}

@@ -45,7 +45,8 @@ func (d Downloader) Download(ctx context.Context, at fileset.Address, dir string
 	}
 	files, top := all.Below(at.Name), at.Name
 	if f, is := all.Find(at.Name); is {
-		files, top = fileset.Set{f}, path.Dir("/" + at.Name)[1:]
+		files = fileset.Set{f}
+		top = path.Dir("/" + at.Name)[1:]
 	}
 	if at.Name == "" {
 		for _, title := range refused {
@@ -90,7 +91,8 @@ func (d Downloader) list(
 		}
 		m := manifest.Stored(payload)
 		more, wrong := fileset.Of(m)
-		files, refused = fileset.Join(files, more), append(refused, wrong...)
+		files = fileset.Join(files, more)
+		refused = append(refused, wrong...)
 		for _, part := range m.Manifests[:min(len(m.Manifests), fileset.PartsMax)] {
 			queue = append(queue, at.Repository+"@"+part.Digest.String())
 		}
@@ -160,7 +162,8 @@ func writeAll(
 			if err := w.write(ctx); err != nil {
 				return fmt.Errorf("download %s: %w", f.Name, err)
 			}
-			report.Files, report.Bytes = report.Files+1, report.Bytes+f.Size
+			report.Files = report.Files + 1
+			report.Bytes = report.Bytes + f.Size
 		}
 		part.reach(f.Size)
 	}

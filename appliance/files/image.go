@@ -44,7 +44,8 @@ func (i Image) Extract(ctx context.Context, paths []string) (s *Selection, err e
 
 // extract reads each layer twice, because a link may name a file that has already passed.
 func (i Image) extract(ctx context.Context, temp string, paths []string) (*Selection, error) {
-	came, view := newTally(i.Progress, 0), newOverlay()
+	came := newTally(i.Progress, 0)
+	view := newOverlay()
 	for _, l := range i.Layers {
 		came.total += l.Size
 	}

@@ -126,7 +126,8 @@ func (n *node) dropBelow(layer int) {
 // may stay a link.
 func (o *overlay) resolve(name string, last bool) (string, *node, error) {
 	var names []string
-	nodes, rest := []*node{o.root}, strings.Split(name, "/")
+	nodes := []*node{o.root}
+	rest := strings.Split(name, "/")
 	for links := 0; len(rest) > 0; {
 		e, dir := rest[0], nodes[len(nodes)-1]
 		rest = rest[1:]
@@ -140,11 +141,13 @@ func (o *overlay) resolve(name string, last bool) (string, *node, error) {
 		case next == nil:
 			return "", nil, syscall.ENOENT
 		case next.mode != fs.ModeSymlink, len(rest) == 0 && !last:
-			names, nodes = append(names, e), append(nodes, next)
+			names = append(names, e)
+			nodes = append(nodes, next)
 		case links == linksMax:
 			return "", nil, syscall.ELOOP
 		default:
-			links, rest = links+1, append(strings.Split(next.link, "/"), rest...)
+			links = links + 1
+			rest = append(strings.Split(next.link, "/"), rest...)
 			if path.IsAbs(next.link) {
 				names, nodes = nil, nodes[:1]
 			}

@@ -212,7 +212,8 @@ type share struct {
 
 // reach records that the first n bytes of the file are done.
 func (s *share) reach(n int64) {
-	if done := s.of.done.Add(n - s.at.Swap(n)); s.of.show != nil && s.of.total > 0 {
+	done := s.of.done.Add(n - s.at.Swap(n))
+	if s.of.show != nil && s.of.total > 0 {
 		s.of.show(done, s.of.total)
 	}
 }

@@ -24,7 +24,8 @@ func (i *Integration) apis() (all []api.KubernetesAPI) {
 		if found.Served {
 			found.Use = g.with
 		} else if g.group == "image.openshift.io" && i.kube.ServiceName() != "" {
-			found.Served, found.Use = true, "this registry has the image streams of the cluster; workloads follow tags"
+			found.Served = true
+			found.Use = "this registry has the image streams of the cluster; workloads follow tags"
 		}
 		all = append(all, found)
 	}

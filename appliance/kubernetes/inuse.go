@@ -177,7 +177,8 @@ func (i *Integration) guard(q peer.InUseQuestion) func(context.Context) (meta.In
 		if err != nil {
 			return nil, fmt.Errorf("%w: nothing is pruned: %w", api.ErrConflict, err)
 		}
-		known, until = u, began.Add(max(inUseFor, inUseShare*time.Since(began)))
+		known = u
+		until = began.Add(max(inUseFor, inUseShare*time.Since(began)))
 		return known, nil
 	}
 }

@@ -45,7 +45,8 @@ func (i *Integration) eachImage(
 			return err
 		}
 		for _, tag := range tags {
-			if last = string(tag); !wanted(tag) {
+			last = string(tag)
+			if !wanted(tag) {
 				continue
 			}
 			if err := i.withImage(repo, tag, f); err != nil {

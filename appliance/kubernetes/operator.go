@@ -101,10 +101,12 @@ func (i *Integration) nameless(ctx context.Context) (n int, first []meta.RepoNam
 			return n, first, err
 		}
 		for _, name := range names {
-			if last = string(name); imagestream.CanBe(name) {
+			last = string(name)
+			if imagestream.CanBe(name) {
 				continue
 			}
-			if n++; len(first) < shownMax {
+			n++
+			if len(first) < shownMax {
 				first = append(first, name)
 			}
 		}

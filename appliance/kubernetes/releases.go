@@ -139,7 +139,8 @@ func (i *Integration) readSignatures(ctx context.Context, r *api.Release) error 
 			others = append(others, signature)
 		}
 	}
-	if r.Signatures = valid; valid == nil {
+	r.Signatures = valid
+	if valid == nil {
 		r.Signatures = others // the cluster may have a key, or know a format, that this registry does not
 	}
 	return ctx.Err()

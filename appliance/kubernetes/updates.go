@@ -21,7 +21,9 @@ func (o operator) UpdateSetup(ctx context.Context) (api.UpdateSetup, error) {
 	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	if s := usage.ReadSetup(ctx, o.kube); s.Version != nil && s.Unread[usage.PartCAs] == nil {
-		u.Known, u.ProxyCA, u.UserCA = true, s.ProxyCA, s.MachineCA
+		u.Known = true
+		u.ProxyCA = s.ProxyCA
+		u.UserCA = s.MachineCA
 	}
 	return u, nil
 }

@@ -72,7 +72,9 @@ func (m Machine) ownMirrors(r Runtime, file string) (notes []string) {
 		return nil
 	}
 	for _, registry := range slices.Sorted(maps.Keys(all.Mirrors)) {
-		mirror, own, images := all.Mirrors[registry], ours.Mirrors[registry], "images of "+registry
+		mirror := all.Mirrors[registry]
+		own := ours.Mirrors[registry]
+		images := "images of " + registry
 		if registry == "*" {
 			images = "images of other registries"
 		}
@@ -109,7 +111,8 @@ func (m Machine) podmanConflicts() (notes []string, lost bool) {
 // only the table that it reads last, and prefers one for a part of the registry. lost is true if such a table is in the
 // other file.
 func (v view) tablesTwice() (notes []string, lost bool) {
-	files, own := v.registries(), v.installed().prefixes()
+	files := v.registries()
+	own := v.installed().prefixes()
 	ours := slices.Index(files, v.ours())
 	for i, file := range files {
 		conf, err := readRegistriesConf(file)
@@ -124,7 +127,8 @@ func (v view) tablesTwice() (notes []string, lost bool) {
 				last := files[max(i, ours)]
 				notes = append(notes, fmt.Sprintf("%s has settings for %s, too: those in %s count", file, prefix, last))
 			case slices.ContainsFunc(own, func(registry string) bool { return below(prefix, registry) }):
-				lost, notes = true, append(notes, passedBy(file, prefix))
+				lost = true
+				notes = append(notes, passedBy(file, prefix))
 			}
 		}
 	}

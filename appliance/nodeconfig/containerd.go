@@ -60,7 +60,8 @@ func (s Site) endpointHosts(in string) (files []File) {
 		}
 		dir, ca := path.Join(in, e.Host), ""
 		if !e.Plain { // skerry trust uses the same name, so that it can renew the file
-			files, ca = append(files, File{Path: path.Join(dir, "ca.crt"), Content: s.CA, Optional: true}), "ca = \"ca.crt\"\n"
+			files = append(files, File{Path: path.Join(dir, "ca.crt"), Content: s.CA, Optional: true})
+			ca = "ca = \"ca.crt\"\n"
 		}
 		hosts := fmt.Sprintf("%s\nserver = %q\n%s%s", Mark, e.URL(), ca, s.mirrors("ca.crt"))
 		files = append(files, File{Path: path.Join(dir, "hosts.toml"), Content: []byte(hosts), Optional: true})

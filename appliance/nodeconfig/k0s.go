@@ -33,12 +33,14 @@ func (s Site) k0s() Plan {
 	note := k0sDropIn + " is for k0s 1.36 and newer. For older versions, run skerry node-config --install on the " +
 		"machine after k0s has started there"
 	if s.K0s.Old {
-		head, plugin = "version = 2\n", "io.containerd.grpc.v1.cri"
+		head = "version = 2\n"
+		plugin = "io.containerd.grpc.v1.cri"
 		note = "k0s 1.36 does not start with this " + k0sDropIn + ": run skerry node-config --remove k0s before that " +
 			"upgrade, and --install after it"
 	}
 	text := fmt.Sprintf("%s%s\n[plugins.%q.registry]\n  config_path = %q\n", Mark, head, plugin, dir)
-	p.Files, p.Notes = append(p.Files, File{Path: k0sDropIn, Content: []byte(text)}), append(p.Notes, note)
+	p.Files = append(p.Files, File{Path: k0sDropIn, Content: []byte(text)})
+	p.Notes = append(p.Notes, note)
 	return p
 }
 

@@ -132,12 +132,14 @@ func (m Machine) jobs(r Runtime, wanted []File) (jobs []job, err error) {
 			continue
 		}
 		j, failed := m.job(r, f)
-		jobs, err = append(jobs, j), errors.Join(err, failed)
+		jobs = append(jobs, j)
+		err = errors.Join(err, failed)
 		known = slices.DeleteFunc(known, func(path string) bool { return path == f.Path })
 	}
 	for _, path := range known {
 		j, failed := m.job(r, File{Path: path})
-		jobs, err = append(jobs, j), errors.Join(err, failed)
+		jobs = append(jobs, j)
+		err = errors.Join(err, failed)
 	}
 	return jobs, err
 }
@@ -236,7 +238,9 @@ func (m Machine) do(w *writer, r Runtime, j job) error {
 	if j.ours == nil && j.left {
 		return nil
 	}
-	target, before, ours := filepath.Join("/", m.Root, j.path), m.record(r, "before", j.path), m.record(r, "ours", j.path)
+	target := filepath.Join("/", m.Root, j.path)
+	before := m.record(r, "before", j.path)
+	ours := m.record(r, "ours", j.path)
 	steps := []struct {
 		path    string
 		content []byte

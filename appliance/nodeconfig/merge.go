@@ -74,7 +74,8 @@ func parse(text []byte) (*yaml.Node, error) {
 		return nil, err
 	}
 	if len(doc.Content) == 0 { // the text is empty or has only comments
-		doc.Kind, doc.Content = yaml.DocumentNode, []*yaml.Node{{Kind: yaml.MappingNode, Tag: "!!map"}}
+		doc.Kind = yaml.DocumentNode
+		doc.Content = []*yaml.Node{{Kind: yaml.MappingNode, Tag: "!!map"}}
 	}
 	if doc.Content[0].Kind != yaml.MappingNode {
 		return nil, errors.New("it has no keys at its top")

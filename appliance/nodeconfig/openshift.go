@@ -25,7 +25,8 @@ type object struct {
 
 func newObject(apiVersion, kind, namespace, name string) object {
 	o := object{APIVersion: apiVersion, Kind: kind}
-	o.Metadata.Namespace, o.Metadata.Name = namespace, name
+	o.Metadata.Namespace = namespace
+	o.Metadata.Name = name
 	return o
 }
 

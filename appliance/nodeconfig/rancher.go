@@ -25,7 +25,8 @@ func (s Site) rancher(r Runtime) Plan {
 	}
 	dir := "/etc/rancher/" + string(r)
 	ca := path.Join(dir, "skerry.crt")
-	doc.Mirrors, doc.Configs = map[string]mirror{}, map[string]config{}
+	doc.Mirrors = map[string]mirror{}
+	doc.Configs = map[string]config{}
 	var all mirror
 	for _, e := range s.Endpoints {
 		all.Endpoint = append(all.Endpoint, e.URL())

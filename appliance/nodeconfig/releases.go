@@ -90,7 +90,8 @@ func (s Site) rule(source string, repositories ...string) mirrored {
 func (s Site) releaseRules() (digests, tags []mirrored) {
 	places := s.releasePlaces()
 	for _, source := range slices.Sorted(maps.Keys(places)) {
-		other, below := s.elsewhere(source, places[source]), s.below(source)
+		other := s.elsewhere(source, places[source])
+		below := s.below(source)
 		if len(other) == 0 {
 			continue
 		}

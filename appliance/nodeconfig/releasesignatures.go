@@ -26,9 +26,11 @@ func (s Site) signatureMaps() (all []object) {
 		for i, text := range slices.Compact(slices.Sorted(slices.Values(signatures[d]))) {
 			key := fmt.Sprintf("%s-%d", strings.Replace(d, ":", "-", 1), i+1)
 			if room < len(key)+len(text) {
-				all, room = append(all, signatureMap(len(all)+1)), signatureMapBytesMax
+				all = append(all, signatureMap(len(all)+1))
+				room = signatureMapBytesMax
 			}
-			all[len(all)-1].BinaryData[key], room = text, room-len(key)-len(text)
+			all[len(all)-1].BinaryData[key] = text
+			room = room - len(key) - len(text)
 		}
 	}
 	return all

@@ -44,7 +44,8 @@ func (v view) unsigned() (notes []string) {
 	if decode(text, &p) != nil { // podman itself reports an invalid policy
 		return nil
 	}
-	hosts, settings := v.hosts(), dropIns(v.dirs("registries", ".d"), ".yaml")
+	hosts := v.hosts()
+	settings := dropIns(v.dirs("registries", ".d"), ".yaml")
 	var lines []string
 	for _, host := range hosts {
 		if !attachments(settings, host) {

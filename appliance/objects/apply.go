@@ -130,7 +130,8 @@ func (o *Objects) Apply(ctx context.Context, doc []byte, dryRun bool) (applied a
 // applyOnce applies d to the object as it is stored now.
 func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun bool) (applied api.Applied, err error) {
 	k := d.Kind
-	applied.Object, applied.Result = k.Short+"/"+d.Name, "configured"
+	applied.Object = k.Short + "/" + d.Name
+	applied.Result = "configured"
 	old, err := o.stored(k, d.Name)
 	if errors.Is(err, meta.ErrNotFound) {
 		applied.Result, err = "created", nil
@@ -146,7 +147,8 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 	if err != nil {
 		return applied, fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
-	if applied.Changes = changes; len(changes) == 0 && old.Doc != nil {
+	applied.Changes = changes
+	if len(changes) == 0 && old.Doc != nil {
 		applied.Result = "unchanged"
 	}
 	stored := meta.Resource{Kind: k.Name, Version: old.Version, Doc: next}

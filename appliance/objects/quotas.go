@@ -43,7 +43,8 @@ func (q *quotas) refresh(db *meta.DB) {
 	changed, count := false, 0
 	for i := range q.kinds {
 		more, _ := q.kinds[i].refresh(db) // problems has the error
-		changed, count = changed || more, count+min(q.kinds[i].valid.Len(), quotasMax)
+		changed = changed || more
+		count = count + min(q.kinds[i].valid.Len(), quotasMax)
 	}
 	if !changed {
 		return
@@ -80,7 +81,8 @@ func (o *Objects) enforceQuotas(ctx context.Context) {
 		return
 	}
 	stored, known := q.wanted, q.enforced
-	if q.refresh(o.Meta.DB); q.enforced {
+	q.refresh(o.Meta.DB)
+	if q.enforced {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, reconcileEvery)

@@ -55,8 +55,11 @@ func (c *caches) loadChanged(ctx context.Context, db *meta.DB, log *slog.Logger,
 	if err := errors.Join(digests, tags); err != nil {
 		log.WarnContext(ctx, "cannot read all mirror sets", "err", err)
 	}
-	next.Upstreams, next.Zones, next.Webhooks = c.upstreams.valid, c.zones.valid, c.webhooks.valid
-	next.digestMirrors, next.tagMirrors = c.digestMirrors.valid, c.tagMirrors.valid
+	next.Upstreams = c.upstreams.valid
+	next.Zones = c.zones.valid
+	next.Webhooks = c.webhooks.valid
+	next.digestMirrors = c.digestMirrors.valid
+	next.tagMirrors = c.tagMirrors.valid
 }
 
 // ZoneLink returns the limits for traffic into a zone, or nil if no object sets any.

@@ -29,7 +29,8 @@ func (u Upstreams) Without(name string) Upstreams {
 	if !is {
 		return u
 	}
-	host, others := naming.Host(old.Registry), u.Of(old.Registry).Without(name)
+	host := naming.Host(old.Registry)
+	others := u.Of(old.Registry).Without(name)
 	if others.Len() == 0 {
 		return Upstreams{u.Set.Without(name), u.hosts.Without(host)}
 	}

@@ -58,7 +58,9 @@ type Tally struct {
 // JSON is [CheckJSON] for one more text.
 func (t *Tally) JSON(text []byte) error {
 	e, fields := measureJSON(text)
-	t.entries, t.items, t.fields = t.entries+e.entries, t.items+e.items, max(t.fields, fields)
+	t.entries = t.entries + e.entries
+	t.items = t.items + e.items
+	t.fields = max(t.fields, fields)
 	return t.check(e.depth)
 }
 
@@ -76,7 +78,8 @@ func measureJSON(text []byte) (e extent, fields int) {
 			continue
 		}
 		if c == ',' || opened && c != ']' && c != '}' {
-			if e.entries++; levels[depth].list {
+			e.entries++
+			if levels[depth].list {
 				e.items++
 			} else {
 				levels[depth].fields++
@@ -87,7 +90,9 @@ func measureJSON(text []byte) (e extent, fields int) {
 		switch c {
 		case '[', '{':
 			depth++
-			levels[depth].list, levels[depth].fields, e.depth = c == '[', 0, max(e.depth, depth)
+			levels[depth].list = c == '['
+			levels[depth].fields = 0
+			e.depth = max(e.depth, depth)
 		case ']', '}':
 			depth--
 		case '"':
@@ -169,7 +174,8 @@ func (t *Tally) beforeParser(text []byte) error {
 }
 
 func (t *Tally) check(depth int) error {
-	entries, repeated := cmp.Or(t.Max.Entries, EntriesMax), cmp.Or(t.Max.AliasBytes, aliasBytesMax)
+	entries := cmp.Or(t.Max.Entries, EntriesMax)
+	repeated := cmp.Or(t.Max.AliasBytes, aliasBytesMax)
 	switch {
 	case depth > DepthMax:
 		return Limitf("lists and fields are nested deeper than the limit of %d levels", DepthMax)
@@ -216,7 +222,9 @@ func (x expansion) measure(n *yaml.Node, depth int) (extent, error) {
 		if !ended {
 			return e, Limitf("the alias *%.64s is inside of its own anchor, so the value has no end", n.Value)
 		}
-		x.entries, x.items, x.aliasBytes = x.entries+e.entries, x.items+e.items, x.aliasBytes+e.bytes
+		x.entries = x.entries + e.entries
+		x.items = x.items + e.items
+		x.aliasBytes = x.aliasBytes + e.bytes
 		return e, x.check(depth + e.depth)
 	}
 	e := extent{entries: len(n.Content), bytes: lenInJSON(n.Value)}

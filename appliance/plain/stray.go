@@ -40,7 +40,8 @@ func typoAt(text []byte, at int, cause string) *Typo {
 // are curly quotes around the value, a space at either end, and characters without a glyph. Inside of a sentence, all
 // kinds of spaces are accepted.
 func Stray(value string) *Typo {
-	sentence, column := strings.Contains(strings.TrimSpace(value), " "), 0
+	sentence := strings.Contains(strings.TrimSpace(value), " ")
+	column := 0
 	for i, r := range value {
 		column++
 		edge := i == 0 || i+utf8.RuneLen(r) == len(value)
@@ -78,7 +79,8 @@ func blank(r rune) bool { return unicode.IsSpace(r) || unicode.In(r, unicode.Cc,
 
 // describe returns the name of a stray character, and the remedy.
 func describe(r rune) string {
-	name, remedy := "an invisible character", "remove it"
+	name := "an invisible character"
+	remedy := "remove it"
 	switch {
 	case quote(r):
 		return fmt.Sprintf("a curly quote %c (%U); replace it with a straight quote, or remove it", r, r)
@@ -87,19 +89,23 @@ func describe(r rune) string {
 	case r == '\t':
 		return "a tab; remove it, or replace it with spaces"
 	case r == '\r':
-		name, remedy = "a carriage return", "save the file with Unix line endings (LF)"
+		name = "a carriage return"
+		remedy = "save the file with Unix line endings (LF)"
 	case r == '\n':
 		name = "a line end"
 	case r == '\u00a0', r == '\u202f', r == '\u2007':
-		name, remedy = "a non-breaking space", "remove it, or replace it with an ordinary space"
+		name = "a non-breaking space"
+		remedy = "remove it, or replace it with an ordinary space"
 	case unicode.IsSpace(r):
-		name, remedy = "a special space", "remove it, or replace it with an ordinary space"
+		name = "a special space"
+		remedy = "remove it, or replace it with an ordinary space"
 	case r == '\u200b', r == '\u2060':
 		name = "a zero-width space"
 	case r == '\ufeff':
 		name = "a byte order mark"
 	case unicode.Is(unicode.Pd, r):
-		name, remedy = "a long dash", "replace it with a hyphen (-)"
+		name = "a long dash"
+		remedy = "replace it with a hyphen (-)"
 	}
 	return fmt.Sprintf("%s (%U); %s", name, r, remedy)
 }

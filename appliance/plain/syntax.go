@@ -125,7 +125,8 @@ func UnmarshalJSON(text []byte, into any) error {
 	if !errors.As(err, &syntax) {
 		return err
 	}
-	at, cause := max(int(syntax.Offset)-1, 0), err.Error()
+	at := max(int(syntax.Offset)-1, 0)
+	cause := err.Error()
 	switch r, _ := utf8.DecodeRune(text[at:]); {
 	case strings.Contains(cause, "unexpected end"):
 		cause = "the text ends too early; copy all of it"

@@ -201,15 +201,19 @@ func unknown(t target) *fault {
 	f := &fault{status: http.StatusNotFound}
 	switch t.kind {
 	case kindManifest:
-		f.code, f.message = codeManifestUnknown, "manifest unknown"
+		f.code = codeManifestUnknown
+		f.message = "manifest unknown"
 		f.detail = map[string]string{"name": string(t.repo), "reference": t.ref}
 	case kindBlob:
-		f.code, f.message = codeBlobUnknown, "blob unknown to this repository"
+		f.code = codeBlobUnknown
+		f.message = "blob unknown to this repository"
 		f.detail = map[string]string{"name": string(t.repo), "digest": t.digest.String()}
 	case kindUpload, kindUploads:
-		f.code, f.message = codeUploadUnknown, "upload unknown to this repository; start it again"
+		f.code = codeUploadUnknown
+		f.message = "upload unknown to this repository; start it again"
 	default:
-		f.code, f.message = codeNameUnknown, "repository name not known to registry"
+		f.code = codeNameUnknown
+		f.message = "repository name not known to registry"
 		f.detail = map[string]string{"name": string(t.repo)}
 	}
 	return f
@@ -222,7 +226,8 @@ func bodyFault(t target, e *errBody) *fault {
 		cause: e,
 	}
 	if errors.Is(e, os.ErrDeadlineExceeded) {
-		f.status, f.message = http.StatusRequestTimeout, "the request body stopped arriving; send it again"
+		f.status = http.StatusRequestTimeout
+		f.message = "the request body stopped arriving; send it again"
 	}
 	if t.kind == kindUpload {
 		f.message += "; the received part is kept: get the status of the upload, then continue from there"

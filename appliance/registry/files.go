@@ -83,7 +83,8 @@ func parseFile(u *url.URL) (q fileRequest, err error) {
 func (h *front) getFile(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
 	seen := &auditWriter{ResponseWriter: w}
 	actor, err := h.allow(seen, r, Access{q.repo, Pull})
-	if q.caller = seen.caller; err != nil {
+	q.caller = seen.caller
+	if err != nil {
 		return err
 	}
 	q.caller.Name = actor

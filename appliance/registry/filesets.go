@@ -53,7 +53,8 @@ func (c *contents) of(store *meta.Store, repo meta.RepoName, d digest.Digest) (*
 	if err != nil {
 		return nil, err
 	}
-	m, in := manifest.Stored(stored.Payload), &content{bytes: len(stored.Payload)}
+	m := manifest.Stored(stored.Payload)
+	in := &content{bytes: len(stored.Payload)}
 	in.files, _ = fileset.Of(m)
 	for _, part := range m.Manifests[:min(len(m.Manifests), fileset.PartsMax)] {
 		in.parts = append(in.parts, part.Digest)

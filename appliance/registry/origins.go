@@ -190,11 +190,13 @@ func (r repository) openFor(req *http.Request, b meta.Blob) (io.ReadSeekCloser, 
 func foreignFault(t target, e *remote.Error) *fault {
 	f := &fault{message: e.Error(), cause: e}
 	if errors.Is(e, remote.ErrBlocked) {
-		f.status, f.code = http.StatusForbidden, codeDenied
+		f.status = http.StatusForbidden
+		f.code = codeDenied
 		return f
 	}
 	if errors.Is(e, remote.ErrSchema1) {
-		f.status, f.code = http.StatusBadRequest, codeManifestInvalid
+		f.status = http.StatusBadRequest
+		f.code = codeManifestInvalid
 		return f
 	}
 	status := e.Status
@@ -203,9 +205,11 @@ func foreignFault(t target, e *remote.Error) *fault {
 	}
 	switch status {
 	case http.StatusTooManyRequests:
-		f.status, f.code = http.StatusTooManyRequests, codeTooMany
+		f.status = http.StatusTooManyRequests
+		f.code = codeTooMany
 	case http.StatusUnauthorized, http.StatusForbidden:
-		f.status, f.code = http.StatusForbidden, codeDenied
+		f.status = http.StatusForbidden
+		f.code = codeDenied
 		f.message += "; the upstream needs credentials: add or correct its pull secret"
 	case http.StatusNotFound:
 		message := f.message
@@ -213,7 +217,8 @@ func foreignFault(t target, e *remote.Error) *fault {
 		f.message += "; this registry does not have it, and " + message
 		f.cause = e
 	default:
-		f.status, f.code = http.StatusServiceUnavailable, codeUnavailable
+		f.status = http.StatusServiceUnavailable
+		f.code = codeUnavailable
 		f.message = "the upstream registry failed: " + f.message
 	}
 	return f

@@ -115,7 +115,9 @@ func parseRoute(u *url.URL) (target, error) {
 		if blobs != "blobs" || outer == "" {
 			return target{}, nil
 		}
-		name, t.kind, t.upload = outer, kindUpload, last
+		name = outer
+		t.kind = kindUpload
+		t.upload = last
 		if last == "" {
 			t.kind = kindUploads
 		}

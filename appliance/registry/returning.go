@@ -94,7 +94,8 @@ func (r repository) openSized(
 
 // sending records how many bytes of b a client has received.
 func (n *namespace) sending(r *http.Request, b meta.Blob, bytes int64) {
-	to, first := sendingTo(r, b.Digest), new(atomic.Int64)
+	to := sendingTo(r, b.Digest)
+	first := new(atomic.Int64)
 	sent, known, _ := n.sent.PeekOrAdd(to, first)
 	if !known {
 		sent = first

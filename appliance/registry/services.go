@@ -290,7 +290,8 @@ func (s blobService) Create(ctx context.Context, opts ...distribution.BlobCreate
 			return nil, fmt.Errorf("create upload: %w", err)
 		}
 	}
-	if from := create.Mount.From; create.Mount.ShouldMount {
+	from := create.Mount.From
+	if create.Mount.ShouldMount {
 		source, err := meta.ParseRepoName(from.Name())
 		mounted := false
 		if err == nil {

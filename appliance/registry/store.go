@@ -17,13 +17,16 @@ func storeFault(store *blobstore.ReasonError, cause error) *fault {
 	f := &fault{cause: cause}
 	switch {
 	case errors.Is(store, blobstore.ErrRefused):
-		f.status, f.code = http.StatusInternalServerError, codeUnknown
+		f.status = http.StatusInternalServerError
+		f.code = codeUnknown
 		f.message = "the object store rejects a request of the registry; show its reason to an administrator: "
 	case errors.Is(store, blobstore.ErrFull):
-		f.status, f.code = http.StatusInsufficientStorage, codeFull
+		f.status = http.StatusInsufficientStorage
+		f.code = codeFull
 		f.message = "the object store is full; show its reason to an administrator: "
 	default:
-		f.status, f.code = http.StatusServiceUnavailable, codeUnavailable
+		f.status = http.StatusServiceUnavailable
+		f.code = codeUnavailable
 		f.message = "the object store is unavailable; try again: "
 	}
 	f.message += store.Reason // not as a detail, which many clients do not print

@@ -125,11 +125,14 @@ func (p *backoff) failed(of questions, e *Error) {
 	if e.Demanded = e.RetryAfter > 0; !e.Demanded && beyond >= 0 {
 		e.RetryAfter = min(pauseFirst<<min(beyond, 6), max(now.Sub(h.since), pauseFirst), pauseMax)
 	}
-	if e.general = q.path == ""; h.failures >= failuresMax {
+	e.general = q.path == ""
+	if h.failures >= failuresMax {
 		e.since = h.since
 	}
 	e.RetryAfter = min(e.RetryAfter, busyMax)
-	h.last, h.until, h.ofDelta = *e, now.Add(e.RetryAfter), of.delta && q == of.object
+	h.last = *e
+	h.until = now.Add(e.RetryAfter)
+	h.ofDelta = of.delta && q == of.object
 	p.hosts.Add(q, h)
 }
 

@@ -277,7 +277,8 @@ func (c *Client) ask(
 		if e != nil && abandoned(ctx) {
 			return nil, ctx.Err()
 		}
-		if c.note(q, login, e); e == nil {
+		c.note(q, login, e)
+		if e == nil {
 			c.admitted.Add(at.Name(), login)
 			c.contacts.letIn(at, login)
 			return answer, nil

@@ -35,7 +35,8 @@ func ReadConfig(file string, text []byte) (k Keyring, err error) {
 	switch {
 	case len(text) == 0:
 	case path.Base(file) == dockerConfig:
-		from.head, err = headOlder, plain.UnmarshalJSON(text, &config.Auths)
+		from.head = headOlder
+		err = plain.UnmarshalJSON(text, &config.Auths)
 	default:
 		err = plain.UnmarshalJSON(text, &config)
 	}
@@ -87,7 +88,8 @@ func askHelper(file, helper string) func(host string) Login {
 		case c.Username == identityUser:
 			login.auth.IdentityToken = c.Secret
 		default:
-			login.auth.Username, login.auth.Password = c.Username, c.Secret
+			login.auth.Username = c.Username
+			login.auth.Password = c.Secret
 		}
 		known[host] = login
 		return login

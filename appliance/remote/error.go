@@ -133,7 +133,8 @@ func asError(from string, err error, secrets ...string) *Error {
 	}
 	if errors.As(err, &known) {
 		e := *known
-		if e.From = from; e.Err != nil && !errors.As(e.Err, new(*withheldError)) {
+		e.From = from
+		if e.Err != nil && !errors.As(e.Err, new(*withheldError)) {
 			e.Err = redactError(e.Err, secrets)
 		}
 		return &e

@@ -86,7 +86,8 @@ func ReadKeyring(secret map[string][]byte) (k Keyring, err error) {
 	if text := secret[dockerConfigJSON]; len(text) > 0 {
 		err = plain.UnmarshalJSON(text, &file)
 	} else if text := secret[dockerConfig]; len(text) > 0 {
-		head, err = headOlder, plain.UnmarshalJSON(text, &file.Auths)
+		head = headOlder
+		err = plain.UnmarshalJSON(text, &file.Auths)
 	}
 	for at, text := range file.Auths {
 		key, wrong := readKey(at, text)
@@ -177,7 +178,8 @@ type withheldError struct {
 
 // Error implements error.
 func (e *withheldError) Error() string {
-	head, line := e.from.head, fmt.Sprintf("%q: {\"sameAs\": %q}", e.realm, e.registry)
+	head := e.from.head
+	line := fmt.Sprintf("%q: {\"sameAs\": %q}", e.realm, e.registry)
 	if head == "" {
 		head, line = headOlder, headAuths+line+"}"
 	}
@@ -232,7 +234,8 @@ func (k key) fits(host, repository string) bool {
 
 // matchLabels reports whether each label of host matches the same label of pattern.
 func matchLabels(pattern, host string) bool {
-	want, have := strings.Split(pattern, "."), strings.Split(host, ".")
+	want := strings.Split(pattern, ".")
+	have := strings.Split(host, ".")
 	if len(want) != len(have) {
 		return false
 	}

@@ -205,7 +205,8 @@ func (l *Link) settleLocked(now time.Time) {
 		l.came += n
 		l.busy += now.Sub(l.since)
 	}
-	if l.since = now; l.busy > speedOver {
+	l.since = now
+	if l.busy > speedOver {
 		l.busy, l.came = l.busy/2, l.came/2
 	}
 }
@@ -329,7 +330,8 @@ func (l *Link) Take(ctx context.Context, n int) error {
 func (l *Link) await(ctx context.Context, n int) error {
 	for n > 0 && l.bound.Load() {
 		some, wait := l.allow(n, ForClient)
-		if n -= some; some > 0 {
+		n -= some
+		if some > 0 {
 			continue
 		}
 		t := time.NewTimer(wait)

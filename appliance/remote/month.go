@@ -24,7 +24,8 @@ func (m Month) end() time.Time { return m.begin().AddDate(0, 1, 0) }
 // forecast extrapolates the usage until t to the whole month. It counts the first day as complete, because a few hours
 // are too short a sample.
 func (m Month) forecast(used int64, t time.Time) int64 {
-	whole, gone := m.end().Sub(m.begin()), max(t.Sub(m.begin()), 24*time.Hour)
+	whole := m.end().Sub(m.begin())
+	gone := max(t.Sub(m.begin()), 24*time.Hour)
 	return int64(float64(used) * float64(whole) / float64(gone))
 }
 

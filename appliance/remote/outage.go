@@ -54,7 +54,10 @@ func (cs *contacts) note(q request, login Login, e *Error) {
 	}
 	cause := *e
 	cause.RetryAfter = 0
-	c.Error, c.request, c.login, c.settled = cause.Error(), q, login, time.Time{}
+	c.Error = cause.Error()
+	c.request = q
+	c.login = login
+	c.settled = time.Time{}
 	if !e.general || e.Status == http.StatusTooManyRequests { // a login would succeed all the same
 		c.settled = time.Now().Add(unconfirmedFor)
 	}
@@ -89,7 +92,8 @@ func (c *Client) Probe(ctx context.Context, host string) {
 	}
 	ctx, cancel := limited(ctx)
 	defer cancel()
-	if _, e := c.open(ctx, last.request, last.login); !abandoned(ctx) {
+	_, e := c.open(ctx, last.request, last.login)
+	if !abandoned(ctx) {
 		c.note(last.request, last.login, e)
 	}
 }

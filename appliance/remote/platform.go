@@ -49,9 +49,11 @@ func (p Platform) normal() Platform {
 	case "aarch64", "armv8", "arm64v8":
 		p.Architecture = "arm64"
 	case "armhf", "armv7", "armv7l", "arm32v7":
-		p.Architecture, p.Variant = "arm", cmp.Or(p.Variant, "v7")
+		p.Architecture = "arm"
+		p.Variant = cmp.Or(p.Variant, "v7")
 	case "armel", "armv6", "armv6l", "arm32v6":
-		p.Architecture, p.Variant = "arm", cmp.Or(p.Variant, "v6")
+		p.Architecture = "arm"
+		p.Variant = cmp.Or(p.Variant, "v6")
 	case "powerpc64le", "ppc64el":
 		p.Architecture = "ppc64le"
 	}

@@ -68,7 +68,8 @@ func (r *Retry) Again(ctx context.Context, err error, most time.Duration) bool {
 	first, pause := r.first, r.pause
 	var e *Error
 	if errors.As(err, &e) {
-		if pause = max(pause, e.RetryAfter); !e.since.IsZero() && e.since.Before(first) {
+		pause = max(pause, e.RetryAfter)
+		if !e.since.IsZero() && e.since.Before(first) {
 			first = e.since
 		}
 	}

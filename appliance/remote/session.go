@@ -86,7 +86,8 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 	req.Header = q.head.Clone()
 	by := ""
 	client := http.Client{Transport: s.logged, CheckRedirect: func(to *http.Request, before []*http.Request) error {
-		if by = redirected(to); len(before) >= redirectsMax {
+		by = redirected(to)
+		if len(before) >= redirectsMax {
 			return fmt.Errorf("stopped after %d redirects", redirectsMax)
 		}
 		return nil
@@ -107,7 +108,9 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 		err = errors.Join(err, answer.Body.Close())
 	}
 	e := asError(q.of.Name, err, s.guard.secrets()...)
-	e.By, e.stranger, e.basic = by, stranger, len(s.guard.tokens.all()) == 0
+	e.By = by
+	e.stranger = stranger
+	e.basic = len(s.guard.tokens.all()) == 0
 	if unconfirmed {
 		e.Err = ErrStale
 	}

@@ -44,7 +44,8 @@ type slowBody struct {
 // Read implements [io.Reader].
 func (s slowBody) Read(p []byte) (int, error) {
 	n, err := s.ReadCloser.Read(p)
-	if late := s.link.Take(s.ctx, n); err == nil {
+	late := s.link.Take(s.ctx, n)
+	if err == nil {
 		err = late
 	}
 	return n, err

@@ -43,7 +43,8 @@ func (l *load) turnLocked() {
 	if now.Before(l.until) {
 		return
 	}
-	if l.before = 0; now.Sub(l.until) < busyFor {
+	l.before = 0
+	if now.Sub(l.until) < busyFor {
 		l.before = l.spent
 	}
 	l.until, l.spent = now.Add(busyFor), 0

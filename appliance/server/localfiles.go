@@ -28,7 +28,8 @@ func WithFiles(next http.Handler) http.Handler {
 			ctx = registry.WithFile(ctx, body.Whole)
 		}
 		r = r.WithContext(ctx)
-		r.Body, r.ContentLength = fileBody{body, ctx}, body.Size
+		r.Body = fileBody{body, ctx}
+		r.ContentLength = body.Size
 		// The handler must not set read deadlines: they would break the connection, from which nothing is read.
 		next.ServeHTTP(struct{ http.ResponseWriter }{w}, r)
 	})

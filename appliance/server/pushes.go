@@ -56,7 +56,8 @@ func (p *pushes) watch(h http.Handler) http.Handler {
 		}
 		began := time.Now()
 		p.begin(repo, began)
-		seen, body := &statusWriter{ResponseWriter: w}, &watchedBody{ReadCloser: r.Body}
+		seen := &statusWriter{ResponseWriter: w}
+		body := &watchedBody{ReadCloser: r.Body}
 		if r.Body != http.NoBody {
 			r.Body = body
 		}

@@ -71,7 +71,9 @@ func (j *Judge) Row(wanted *Wanted, state digest.Digest, r *Report, seen time.Ti
 			got.Waits = cmp.Or(got.Waits, notYet)
 		}
 		one := judgeRollout(want, got, c)
-		row.Ready, row.Images, row.ToComeBytes = row.Ready+c.ready, row.Images+c.images, row.ToComeBytes+c.toCome
+		row.Ready = row.Ready + c.ready
+		row.Images = row.Images + c.images
+		row.ToComeBytes = row.ToComeBytes + c.toCome
 		row.Rollouts = append(row.Rollouts, one)
 		Worsen(&row, one.State, strings.Join(one.Problems[:min(len(one.Problems), 1)], ""))
 		current = current && got.Revision == want.Revision
@@ -92,7 +94,8 @@ func (j *Judge) Row(wanted *Wanted, state digest.Digest, r *Report, seen time.Ti
 		Worsen(&row, api.StateHeld, HeldProblem)
 	}
 	if r.Problem != "" {
-		row.State, row.Problem = api.StateFailed, r.Problem
+		row.State = api.StateFailed
+		row.Problem = r.Problem
 	}
 	if row.Problem == "" && len(row.Notes) > 0 {
 		row.Problem = row.Notes[0]
@@ -120,9 +123,11 @@ func judgeRollout(want Rollout, got RolloutReport, c count) api.SiteRollout {
 	}
 	switch {
 	case c.err != nil:
-		one.State, one.Problems = api.StateFailed, []string{c.err.Error()}
+		one.State = api.StateFailed
+		one.Problems = []string{c.err.Error()}
 	case len(got.Problems) > 0:
-		one.State, one.Problems = api.StateFailed, got.Problems
+		one.State = api.StateFailed
+		one.Problems = got.Problems
 	case want.Revision == "":
 		one.Problems = []string{"the rollout " + want.Name + " has no images yet; run skerry rollout status at the centre"}
 	case got.Waits == "" && got.Missing.Any():

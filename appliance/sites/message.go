@@ -160,13 +160,15 @@ func (r *Report) Trim() {
 		o := &r.Rollouts[i]
 		cut(wordBytesMax, &o.Name, (*string)(&o.Revision), (*string)(&o.Attached))
 		cut(textBytesMax, &o.Waits)
-		o.Missing, o.Problems = first(o.Missing, resource.RolloutImagesMax/8+1), texts(o.Problems)
+		o.Missing = first(o.Missing, resource.RolloutImagesMax/8+1)
+		o.Problems = texts(o.Problems)
 	}
 	r.Withdrawals = first(slices.DeleteFunc(r.Withdrawals, func(w api.Withdrawal) bool {
 		return w.Digest.Validate() != nil || max(len(w.ID), len(w.Repository), len(w.Tag)) > wordBytesMax
 	}), withdrawalsMax)
 	const centurySeconds = 100 * 366 * 24 * 3600
-	r.ReadySeconds, r.ToComeBytes = min(r.ReadySeconds, centurySeconds), max(r.ToComeBytes, 0)
+	r.ReadySeconds = min(r.ReadySeconds, centurySeconds)
+	r.ToComeBytes = max(r.ToComeBytes, 0)
 }
 
 // first returns at most n items, without keeping the memory of the others.

@@ -107,7 +107,8 @@ func (s *Revisions) Images(revision, list digest.Digest) ([]Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	images, none := slices.Clone(r.Images), new(api.Attachments)
+	images := slices.Clone(r.Images)
+	none := new(api.Attachments)
 	for n, i := range images {
 		images[n].Attached = cmp.Or(attached[i.Ref()], none)
 	}

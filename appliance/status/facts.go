@@ -104,8 +104,11 @@ func (f Facts) Image(doc []byte) (i resource.ImageFacts, err error) {
 		return i, err
 	}
 	there, err := p.Objects.ClusterObjects()
-	if i.Kubernetes = there; there.Workload != nil {
-		i.Internal, i.Default, i.Routes = there.Internal, there.Default, there.Hosts
+	i.Kubernetes = there
+	if there.Workload != nil {
+		i.Internal = there.Internal
+		i.Default = there.Default
+		i.Routes = there.Hosts
 		if now.State == resource.Removed {
 			i.Internal = ""
 		}
@@ -180,7 +183,11 @@ func (p *Parts) clusterAndCopies() resource.Cluster {
 	c := p.Cluster.Facts()
 	if p.Storage.Copies != nil {
 		if r := p.Storage.Copies.Report(); c.Nodes > 0 || r.Lost > 0 { // the last node may miss blobs of the others
-			c.Nodes, c.Short, c.Lost, c.Cut, c.Copying = max(c.Nodes, 1), r.Late, r.Lost, r.Cut, r.Fetch
+			c.Nodes = max(c.Nodes, 1)
+			c.Short = r.Late
+			c.Lost = r.Lost
+			c.Cut = r.Cut
+			c.Copying = r.Fetch
 		}
 	}
 	return c

@@ -134,7 +134,8 @@ func (s *Store) followed() (*Location, error) {
 		return nil, err
 	}
 	here := s.Location
-	if here.absent = nil; here == *kept {
+	here.absent = nil
+	if here == *kept {
 		return nil, nil //nolint:nilnil // it is in use
 	}
 	return kept, nil

@@ -122,7 +122,8 @@ var _ replicate.Peers = blobPeers{}
 func (p blobPeers) Blob(
 	ctx context.Context, n meta.Node, d digest.Digest, offset int64, urgency int,
 ) (io.ReadCloser, int64, error) {
-	far, link := p.cluster.OtherZone(n), &p.cluster.Inbound
+	far := p.cluster.OtherZone(n)
+	link := &p.cluster.Inbound
 	if wait := link.Wait(remote.Priority(urgency)); far && wait > 0 {
 		return nil, 0, &replicate.LaterError{After: wait}
 	}

@@ -114,7 +114,8 @@ func keepNeeded(db *meta.DB, repo meta.RepoName, ds map[digest.Digest]bool) erro
 
 // findLacks returns the blobs of ds that m needs. If m is an index, it also searches its images, each once.
 func findLacks(db *meta.DB, repo meta.RepoName, m meta.Manifest, ds map[digest.Digest]bool) map[digest.Digest]bool {
-	lacks, seen := map[digest.Digest]bool{}, map[digest.Digest]bool{}
+	lacks := map[digest.Digest]bool{}
+	seen := map[digest.Digest]bool{}
 	for next := []digest.Digest{m.Digest}; len(next) > 0; next = next[1:] {
 		part, err := db.Manifest(repo, next[0])
 		if err != nil {

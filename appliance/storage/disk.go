@@ -66,7 +66,8 @@ func (s *Store) diskLoop(ctx context.Context) error {
 			purged = now
 		}
 		if now := time.Now(); now.Sub(tried) > roomEvery {
-			if tried = now; s.Dir.RoomAgain() && s.Reopen(ctx, s.Location) == nil {
+			tried = now
+			if s.Dir.RoomAgain() && s.Reopen(ctx, s.Location) == nil {
 				return ErrReopen
 			}
 		}

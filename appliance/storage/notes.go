@@ -64,7 +64,8 @@ type notes struct {
 func (n *notes) update(all map[meta.NodeID]note, self meta.NodeID, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	latest, noDisk := map[meta.NodeID]string{}, map[meta.NodeID]time.Time{}
+	latest := map[meta.NodeID]string{}
+	noDisk := map[meta.NodeID]time.Time{}
 	for id, one := range all {
 		latest[id] = one.Machine
 		if since, known := n.noDisk[id]; one.NoDisk && known {
@@ -113,7 +114,8 @@ func (s *Store) noteLoop(ctx context.Context) error {
 
 // writeNote stores the note of this node if it has changed.
 func (s *Store) writeNote(ctx context.Context) error {
-	self, want := s.Cluster.Self(), note{Machine: s.notes.machine, NoDisk: s.DiskError() != nil}
+	self := s.Cluster.Self()
+	want := note{Machine: s.notes.machine, NoDisk: s.DiskError() != nil}
 	have, err := s.readNote(self)
 	if have == want || err != nil && !errors.Is(err, meta.ErrNotFound) {
 		return err

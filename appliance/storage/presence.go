@@ -146,7 +146,8 @@ func (s *Store) loseDiskLocked(err error) {
 	}
 	reason := reasonMissing
 	if !errors.As(err, new(missingError)) {
-		reason, err = reasonFailed, fmt.Errorf("%w; %s", err, diskRemedy(err))
+		reason = reasonFailed
+		err = fmt.Errorf("%w; %s", err, diskRemedy(err))
 	}
 	if hint := datadir.SandboxHint(s.blobsDir(), err); hint != "" {
 		err = fmt.Errorf("%w%s", err, hint)
@@ -197,7 +198,8 @@ func (s *Store) findDisk() (datadir.Disk, error) {
 	if s.Offline || s.Dir.ReadOnly() {
 		return disk, nil
 	}
-	if err := disk.Accept(); disk.Info == nil { // otherwise a full disk does no harm: the next check marks it
+	err = disk.Accept()
+	if disk.Info == nil { // otherwise a full disk does no harm: the next check marks it
 		if err != nil {
 			return disk, err
 		}

@@ -36,7 +36,8 @@ func (s *Store) sample() (f finding, err error) {
 		page, pageErr := s.Meta.CopiesAfter(max(next, (last-min(last, sampleRun))*run/sampleRuns), sampleRun)
 		err = pageErr
 		for _, c := range page {
-			if next = c.ID; err == nil && slices.Contains(c.Holders, self) {
+			next = c.ID
+			if err == nil && slices.Contains(c.Holders, self) {
 				err = s.lookFor(c.Digest, &f)
 			}
 		}

@@ -31,7 +31,8 @@ func (s *Store) Status() api.StorageStatus {
 	}
 	if status.Redirect {
 		if err := s.Bucket.RedirectErr(); err != nil {
-			status.Redirect, status.RedirectError = false, err.Error()
+			status.Redirect = false
+			status.RedirectError = err.Error()
 		}
 	}
 	return status

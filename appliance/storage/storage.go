@@ -92,7 +92,9 @@ func New(cfg Config) (*Store, error) {
 // Open finds the location of the blobs and opens it. It returns an error that wraps [meta.ErrPlace] if the settings of
 // this node name another location than the other nodes use.
 func (s *Store) Open(ctx context.Context, c *cluster.Cluster, o *objects.Objects) error {
-	s.Cluster, s.Objects, s.Meta = c, o, c.Meta
+	s.Cluster = c
+	s.Objects = o
+	s.Meta = c.Meta
 	s.watchDisk() // with the metadata, a directory without a mark can be recognized
 	s.readNotes()
 	if err := s.openLocation(ctx); err != nil {

@@ -93,7 +93,8 @@ func readBundle(text []byte) (s Signature, err error) {
 			s.chain = append(s.chain, c.DER)
 		}
 	}
-	entries, stamps := b.Material.Entries, b.Material.Times.Stamps
+	entries := b.Material.Entries
+	stamps := b.Material.Times.Stamps
 	for _, e := range entries[:min(len(entries), evidenceMax)] {
 		s.entries = append(s.entries, e.entry())
 	}

@@ -113,7 +113,8 @@ func (a *authority) subject() string {
 // verifyCertificate returns an error unless the authority has issued the certificate, the certificate is valid at the
 // given time, and its subject is the one that the policy names.
 func (a *authority) verifyCertificate(leaf *x509.Certificate, chain [][]byte, at time.Time) error {
-	roots, between := poolOf(a.roots), poolOf(a.between)
+	roots := poolOf(a.roots)
+	between := poolOf(a.between)
 	for _, der := range chain {
 		if c, err := x509.ParseCertificate(der); err == nil { // if it is needed, the verification below fails
 			between.AddCert(c)

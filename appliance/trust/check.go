@@ -119,7 +119,8 @@ func (p *Policy) rulesFor(image reference.Named) rules {
 	}
 	if other, err := parseName(naming.PlainTwin(image.String())); err == nil {
 		if twin, named := p.scopeOf(other); named {
-			twin.all, twin.err = slices.Concat(twin.all, r.all), cmp.Or(twin.err, r.err)
+			twin.all = slices.Concat(twin.all, r.all)
+			twin.err = cmp.Or(twin.err, r.err)
 			return twin
 		}
 	}

@@ -134,7 +134,9 @@ func (e *entry) isOf(s Signature, signer key) error {
 	if err := json.Unmarshal(e.Body, &b); err != nil {
 		return fmt.Errorf("read log entry: %w", err)
 	}
-	hash, value, by := b.Spec.Data.Hash, b.Spec.Signature.Value, b.Spec.Signature.Signer.PEM
+	hash := b.Spec.Data.Hash
+	value := b.Spec.Signature.Value
+	by := b.Spec.Signature.Signer.PEM
 	switch {
 	case b.Version == "0.0.2" && (b.Kind == "hashedrekord" || b.Kind == "dsse"):
 		if !b.Spec.isOf(s, signer) {
@@ -146,7 +148,9 @@ func (e *entry) isOf(s Signature, signer key) error {
 	case b.Kind == "dsse" && len(b.Spec.Signatures) != 1:
 		return errors.New("the log entry does not have exactly one signature")
 	case b.Kind == "dsse":
-		hash, value, by = b.Spec.PayloadHash, b.Spec.Signatures[0].Value, b.Spec.Signatures[0].Signer
+		hash = b.Spec.PayloadHash
+		value = b.Spec.Signatures[0].Value
+		by = b.Spec.Signatures[0].Signer
 	}
 	block, _ := pem.Decode(by)
 	sum := sha256.Sum256(s.payload)

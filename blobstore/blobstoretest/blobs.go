@@ -94,7 +94,8 @@ func (t suite) digestIsRefusedBeforeUse() {
 }
 
 func (t suite) unknownBlobIsNotFound() {
-	s, d := t.open(), digest.FromString("nobody pushed this")
+	s := t.open()
+	d := digest.FromString("nobody pushed this")
 	mustBeGone(t, s, d)
 	_, err := s.Pin(t.Context(), d)
 	mustBe(t, "pin", err, blobstore.ErrNotFound)

@@ -109,7 +109,8 @@ func (t suite) uploadGoesOnAfterRestart() {
 
 func (t suite) stagingGoesOn() {
 	s, data := t.open(), Noise(1<<20)
-	d, size := digest.SHA512.FromBytes(data), int64(1<<20)
+	d := digest.SHA512.FromBytes(data)
+	size := int64(1 << 20)
 	stage := func(scope string, size, want int64) *blobstore.Upload {
 		t.Helper()
 		u, err := s.Stage(scope, d, size)

@@ -59,7 +59,8 @@ func (a *sender) Reached(from io.ReaderAt, size int64) {
 		return
 	}
 	a.mu.Lock() // waits until the previous piece is sent
-	piece, most := a.store.cfg.aheadBytes(), a.store.pieces.ChunksMax
+	piece := a.store.cfg.aheadBytes()
+	most := a.store.pieces.ChunksMax
 	if a.tries == aheadTries || most > 0 && a.sent+piece > (most-1)*piece {
 		a.giveUpLocked(nil)
 		a.due = math.MaxInt64

@@ -69,7 +69,8 @@ type names struct {
 
 func (n *names) init() {
 	n.changed.L = &n.mu
-	n.pinned, n.taken = make(map[digest.Digest]int), make(map[digest.Digest]bool)
+	n.pinned = make(map[digest.Digest]int)
+	n.taken = make(map[digest.Digest]bool)
 	n.otherLocks = make(map[digest.Digest]*otherLock)
 }
 

@@ -96,7 +96,8 @@ func Open(ctx context.Context, cfg Config) (_ *Store, err error) {
 	if s.pieces, err = connect(ctx, small); err != nil {
 		return nil, fmt.Errorf("open object store: %w", err)
 	}
-	cfg.Staging.Publish, cfg.Staging.Send = s.publish, s.send
+	cfg.Staging.Publish = s.publish
+	cfg.Staging.Send = s.send
 	if s.staging, err = blobstore.Open(cfg.Staging); err != nil {
 		return nil, err
 	}

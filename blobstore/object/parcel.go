@@ -74,7 +74,8 @@ func (p *parcel) finish(path string) error {
 	if err := p.writer.Commit(p.ctx); err != nil {
 		return p.store.explain(p.asked, err)
 	}
-	if p.whole = true; p.to != path {
+	p.whole = true
+	if p.to != path {
 		p.progress.step(p.store.cfg.FinishTimeout)
 		if err := p.store.backend.Move(p.ctx, p.to, path); err != nil {
 			return p.store.explain(p.asked, err)

@@ -138,7 +138,9 @@ func (r *reader) connect(asked context.Context) (err error) {
 		return r.store.explain(asked, err)
 	}
 	p.suspend()
-	r.body, r.at, r.watch = body, r.off, p
+	r.body = body
+	r.at = r.off
+	r.watch = p
 	return nil
 }
 

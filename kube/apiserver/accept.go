@@ -44,7 +44,9 @@ func choose(r *http.Request, offers ...offer) (chosen offer, ok bool) {
 	var best rank
 	for _, o := range offers {
 		if is := o.rankIn(ranges); is.quality > 0 && is.before(best) {
-			chosen, ok, best = o, true, is
+			chosen = o
+			ok = true
+			best = is
 		}
 	}
 	return chosen, ok

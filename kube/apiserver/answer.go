@@ -39,7 +39,8 @@ func (a answer) send(code int, obj runtime.Object) error {
 	}
 	encoder, contentType := a.codec.json, contentJSON
 	if a.format.protobuf {
-		encoder, contentType = a.codec.protobuf, contentProtobuf
+		encoder = a.codec.protobuf
+		contentType = contentProtobuf
 	}
 	var body bytes.Buffer
 	if err := encoder.Encode(obj, &body); err != nil {

@@ -119,6 +119,7 @@ func patchOperation(r *Resource) map[string]any {
 		})
 	}
 	patch := operation(r)
-	patch["parameters"], patch["requestBody"] = parameters, map[string]any{"content": content}
+	patch["parameters"] = parameters
+	patch["requestBody"] = map[string]any{"content": content}
 	return patch
 }

@@ -124,7 +124,8 @@ func mergeItems(have, changes []any, key string, schema strategicpatch.LookupPat
 	for _, item := range merged {
 		i, known := places[item[key]]
 		if !known {
-			places[item[key]], have = len(have), append(have, item)
+			places[item[key]] = len(have)
+			have = append(have, item)
 			continue
 		}
 		old, _ := have[i].(map[string]any)

@@ -20,7 +20,8 @@ const (
 // swagger answers clients that read the older version 2 of OpenAPI. Argo CD and old versions of oc are among them. It
 // has all resources in one document.
 func (h *handler) swagger(w http.ResponseWriter, r *http.Request) error {
-	paths, definitions := map[string]any{}, map[string]json.RawMessage{}
+	paths := map[string]any{}
+	definitions := map[string]json.RawMessage{}
 	for _, gv := range h.documented() {
 		maps.Copy(paths, h.paths(gv, swaggerPatch))
 		if schemas := h.Schemas[gv]; schemas != nil {
@@ -59,7 +60,8 @@ func swaggerPatch(r *Resource) map[string]any {
 		parameters = append(parameters, map[string]any{"name": name, "in": "query", "type": "string"})
 	}
 	patch := operation(r)
-	patch["parameters"], patch["consumes"] = parameters, patchTypes()
+	patch["parameters"] = parameters
+	patch["consumes"] = patchTypes()
 	return patch
 }
 

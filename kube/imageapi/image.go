@@ -44,7 +44,8 @@ func (a *API) describe(ctx context.Context, repo meta.RepoName, m meta.Manifest,
 	i.UID = uid(meta.Stream{Repo: meta.RepoName(m.Digest), Created: m.Pushed})
 	i.CreationTimestamp = metav1.NewTime(m.Pushed)
 	i.ResourceVersion = "1" // an image never changes
-	i.DockerImageManifest, i.DockerImageConfig = "", ""
+	i.DockerImageManifest = ""
+	i.DockerImageConfig = ""
 	return &i
 }
 
@@ -63,7 +64,8 @@ func addMetadata(i *imagev1.Image, m manifest.Manifest) error {
 		if err := configure(&about, i.DockerImageConfig); err != nil {
 			return err
 		}
-		about.ID, about.Size = m.Config.Digest.String(), m.Config.Size
+		about.ID = m.Config.Digest.String()
+		about.Size = m.Config.Size
 		counted := map[string]bool{}
 		for _, l := range i.DockerImageLayers {
 			if !counted[l.Name] {

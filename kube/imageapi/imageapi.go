@@ -92,7 +92,8 @@ func (a *API) Resources() []apiserver.Resource {
 		a.streamTags(), a.tags(), a.podImages(),
 	}
 	for i := range all {
-		all[i].Group, all[i].Version = imagev1.GroupName, imagev1.GroupVersion.Version
+		all[i].Group = imagev1.GroupName
+		all[i].Version = imagev1.GroupVersion.Version
 		all[i].Permit = permit(all[i].Name)
 	}
 	return all

@@ -67,7 +67,8 @@ func (a *API) createImport(
 	ctx context.Context, namespace string, obj runtime.Object, o apiserver.WriteOptions,
 ) (runtime.Object, error) {
 	i := obj.(*imagev1.ImageStreamImport)
-	r, k := resource("imagestreamimports"), apiserver.Key{Namespace: namespace, Name: i.Name}
+	r := resource("imagestreamimports")
+	k := apiserver.Key{Namespace: namespace, Name: i.Name}
 	repo := repository(namespace, i.Name)
 	if err := checkImportSize(i); err != nil {
 		return nil, err
@@ -140,7 +141,8 @@ func (a *API) wanted(ctx context.Context, i *imagev1.ImageStreamImport) (all []*
 		w := &imported{
 			from: image.From.Name, policy: image.ImportPolicy, reference: image.ReferencePolicy, status: &i.Status.Images[n],
 		}
-		if w.tag = tagOf(image.From.Name); image.To != nil {
+		w.tag = tagOf(image.From.Name)
+		if image.To != nil {
 			w.tag = image.To.Name
 		}
 		all = append(all, w)
@@ -148,7 +150,8 @@ func (a *API) wanted(ctx context.Context, i *imagev1.ImageStreamImport) (all []*
 	if i.Spec.Repository == nil {
 		return all
 	}
-	spec, status := i.Spec.Repository, new(imagev1.RepositoryImportStatus)
+	spec := i.Spec.Repository
+	status := new(imagev1.RepositoryImportStatus)
 	i.Status.Repository = status
 	tags, err := a.Upstreams.Tags(ctx, spec.From.Name)
 	if err != nil {
@@ -207,14 +210,16 @@ func (a *API) fetch(
 		}
 	}
 	if err != nil {
-		if status.Status = statusOf(err); w.policy.Insecure {
+		status.Status = statusOf(err)
+		if w.policy.Insecure {
 			status.Status.Message += "; importPolicy.insecure has no effect here: insecure registries are those in " +
 				"spec.registrySources.insecureRegistries of image.config"
 		}
 		return status
 	}
 	image.DockerImageReference = nameOf(w.from) + "@" + image.Name
-	status.Status.Status, status.Image = metav1.StatusSuccess, image
+	status.Status.Status = metav1.StatusSuccess
+	status.Image = image
 	return status
 }
 
@@ -270,7 +275,8 @@ func validateImport(i *imagev1.ImageStreamImport) (errs field.ErrorList) {
 	}
 	if r := i.Spec.Repository; r != nil {
 		at := spec.Child("repository", "from")
-		if source(r.From, at); nameOf(r.From.Name) != r.From.Name {
+		source(r.From, at)
+		if nameOf(r.From.Name) != r.From.Name {
 			errs = append(errs, field.Invalid(at.Child("name"), r.From.Name, "must be a repository, without a tag or a digest"))
 		}
 	} else if len(i.Spec.Images) == 0 {

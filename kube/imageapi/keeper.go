@@ -140,7 +140,8 @@ func progress(s *imagev1.ImageStream, tag string) (generation int64, failed bool
 		generation = max(generation, e.Generation)
 	}
 	for _, c := range h.Conditions {
-		generation, failed = max(generation, c.Generation), true
+		generation = max(generation, c.Generation)
+		failed = true
 	}
 	return generation, failed
 }

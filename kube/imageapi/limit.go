@@ -29,7 +29,8 @@ func permit(plural string) func(context.Context, apiserver.Verb, apiserver.Key) 
 		if stream == "" {
 			stream = "*" // only a role for the whole namespace allows this name
 		}
-		r, repo := resource(plural), string(repository(k.Namespace, stream))
+		r := resource(plural)
+		repo := string(repository(k.Namespace, stream))
 		if plural == "imagestreamimports" {
 			if err := apiserver.Authorize(ctx, VerbImport, repo, r, k); !apierrors.IsForbidden(err) {
 				return err
@@ -45,7 +46,10 @@ func permit(plural string) func(context.Context, apiserver.Verb, apiserver.Key) 
 // document returns the part of a stream that is stored, as JSON. It returns an error if that part is too large.
 func document(s *imagev1.ImageStream) ([]byte, error) {
 	kept := *s
-	kept.TypeMeta, kept.Namespace, kept.Name, kept.ResourceVersion = metav1.TypeMeta{}, "", "", ""
+	kept.TypeMeta = metav1.TypeMeta{}
+	kept.Namespace = ""
+	kept.Name = ""
+	kept.ResourceVersion = ""
 	kept.Status = imagev1.ImageStreamStatus{Tags: ownStatus(s)}
 	doc, err := json.Marshal(&kept)
 	if err != nil {

@@ -30,7 +30,8 @@ func (a *API) createMapping(
 	ctx context.Context, namespace string, obj runtime.Object, o apiserver.WriteOptions,
 ) (runtime.Object, error) {
 	m := obj.(*imagev1.ImageStreamMapping)
-	r, k := resource("imagestreammappings"), apiserver.Key{Namespace: namespace, Name: m.Name}
+	r := resource("imagestreammappings")
+	k := apiserver.Key{Namespace: namespace, Name: m.Name}
 	s, err := a.stream(ctx, apiserver.VerbUpdate, r, k, m.Name)
 	if err != nil {
 		return nil, err

@@ -63,7 +63,8 @@ func (w *imported) record(s *imagev1.ImageStream, now metav1.Time, mode imagev1.
 		t = *old.DeepCopy()
 	}
 	before := t.DeepCopy()
-	t.From, t.Reference = &corev1.ObjectReference{Kind: kindDockerImage, Name: w.from}, false
+	t.From = &corev1.ObjectReference{Kind: kindDockerImage, Name: w.from}
+	t.Reference = false
 	if t.ImportPolicy = w.policy; t.ImportPolicy.ImportMode == "" {
 		t.ImportPolicy.ImportMode = mode
 	}
@@ -83,7 +84,8 @@ func (w *imported) record(s *imagev1.ImageStream, now metav1.Time, mode imagev1.
 	} else {
 		h.Conditions = nil
 		if len(h.Items) > 0 && h.Items[0].Image == w.status.Image.Name {
-			h.Items[0].DockerImageReference, h.Items[0].Generation = w.status.Image.DockerImageReference, *t.Generation
+			h.Items[0].DockerImageReference = w.status.Image.DockerImageReference
+			h.Items[0].Generation = *t.Generation
 		}
 	}
 	setStatusTag(s, h)

@@ -114,7 +114,8 @@ const VerbImport apiserver.Verb = "import"
 
 // mayImport returns an error if the user may not import images into a stream.
 func (a *API) mayImport(ctx context.Context, stream apiserver.Key, images []string) error {
-	r, repo := resource("imagestreamimports"), string(repository(stream.Namespace, stream.Name))
+	r := resource("imagestreamimports")
+	repo := string(repository(stream.Namespace, stream.Name))
 	if err := apiserver.Authorize(ctx, VerbImport, repo, r, stream); !apierrors.IsForbidden(err) {
 		return err
 	}

@@ -48,7 +48,8 @@ func (a *API) view(s meta.Stream, version uint64) (*imagev1.ImageStream, error) 
 	out.Namespace, out.Name = split(s.Repo)
 	out.ResourceVersion = strconv.FormatUint(version, 10)
 	own := a.own(s.Repo)
-	out.Status.DockerImageRepository, out.Status.PublicDockerImageRepository = own, own
+	out.Status.DockerImageRepository = own
+	out.Status.PublicDockerImageRepository = own
 	out.Status.Tags = histories(out, s.Tags, own)
 	return out, nil
 }
@@ -99,7 +100,8 @@ func item(known imagev1.NamedTagEventList, e meta.TagEvent, own string, generati
 	}
 	for _, k := range known.Items {
 		if k.Image == i.Image {
-			i.DockerImageReference, i.Generation = k.DockerImageReference, k.Generation
+			i.DockerImageReference = k.DockerImageReference
+			i.Generation = k.Generation
 		}
 	}
 	return i

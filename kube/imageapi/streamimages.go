@@ -42,7 +42,8 @@ func (a *API) getStreamImage(ctx context.Context, k apiserver.Key) (runtime.Obje
 			"give more of the digest"))
 	}
 	if err != nil { // perhaps an image for one platform, which only an index names
-		event.Image, event.DockerImageReference = id, s.Status.DockerImageRepository+"@"+id
+		event.Image = id
+		event.DockerImageReference = s.Status.DockerImageRepository + "@" + id
 	}
 	i, err := a.image(ctx, repository(s.Namespace, s.Name), digest.Digest(event.Image), true)
 	if meta.Absent(err) || errors.Is(err, meta.ErrName) {

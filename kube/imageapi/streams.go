@@ -38,7 +38,8 @@ func (a *API) createStream(
 	ctx context.Context, namespace string, obj runtime.Object, o apiserver.WriteOptions,
 ) (runtime.Object, error) {
 	s := obj.(*imagev1.ImageStream)
-	r, k := resource("imagestreams"), apiserver.Key{Namespace: namespace, Name: s.Name}
+	r := resource("imagestreams")
+	k := apiserver.Key{Namespace: namespace, Name: s.Name}
 	s, _, err := a.write(ctx, r, k, s.Name, o.DryRun, func(old *imagev1.ImageStream) (*imagev1.ImageStream, error) {
 		if old != nil {
 			return nil, apierrors.NewAlreadyExists(r, s.Name)

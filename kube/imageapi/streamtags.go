@@ -116,7 +116,8 @@ func newStreamTag(s *imagev1.ImageStream, tag string) *imagev1.ImageStreamTag {
 	if h := statusTag(s, tag); h != nil {
 		t.Conditions = h.Conditions
 	}
-	t.Image.Name, t.Image.DockerImageReference = event.Image, event.DockerImageReference
+	t.Image.Name = event.Image
+	t.Image.DockerImageReference = event.DockerImageReference
 	if spec := specTag(s, tag); spec != nil {
 		t.Tag = spec.DeepCopy()
 		maps.Copy(t.Annotations, spec.Annotations)

@@ -93,9 +93,11 @@ func tagRow(o runtime.Object) []any {
 	if t.Status != nil {
 		if len(t.Status.Items) > 0 {
 			now := t.Status.Items[0]
-			count, last = len(t.Status.Items), now.Created.Time
+			count = len(t.Status.Items)
+			last = now.Created.Time
 			how = cmp.Or(how, "Push")
-			if status = now.DockerImageReference; now.Image != "" {
+			status = now.DockerImageReference
+			if now.Image != "" {
 				status = "image/" + now.Image
 			}
 		}

@@ -19,7 +19,8 @@ import (
 func (a *API) createStreamTag(
 	ctx context.Context, namespace string, obj runtime.Object, o apiserver.WriteOptions,
 ) (runtime.Object, error) {
-	r, t := resource("imagestreamtags"), obj.(*imagev1.ImageStreamTag)
+	r := resource("imagestreamtags")
+	t := obj.(*imagev1.ImageStreamTag)
 	k := apiserver.Key{Namespace: namespace, Name: t.Name}
 	if t.Tag == nil {
 		t.Tag = new(imagev1.TagReference)
@@ -79,7 +80,8 @@ func (a *API) writeTag(
 			spec = was
 		}
 		spec = spec.DeepCopy()
-		if spec.Name = tag; t.Annotations != nil {
+		spec.Name = tag
+		if t.Annotations != nil {
 			spec.Annotations = t.Annotations
 		}
 		setSpecTag(s, *spec)

@@ -123,8 +123,13 @@ func newStream(repo meta.RepoName) *imagev1.ImageStream {
 // of the spec, and those of the tags. It returns the tags whose source has changed. mode is for tags without an
 // import mode.
 func prepare(old, next *imagev1.ImageStream, mode imagev1.ImportModeType) (moved []*imagev1.TagReference) {
-	next.Namespace, next.Name, next.UID, next.CreationTimestamp = old.Namespace, old.Name, old.UID, old.CreationTimestamp
-	next.GenerateName, next.DeletionTimestamp, next.Finalizers = "", nil, nil
+	next.Namespace = old.Namespace
+	next.Name = old.Name
+	next.UID = old.UID
+	next.CreationTimestamp = old.CreationTimestamp
+	next.GenerateName = ""
+	next.DeletionTimestamp = nil
+	next.Finalizers = nil
 	slices.SortStableFunc(next.Spec.Tags, func(a, b imagev1.TagReference) int { return strings.Compare(a.Name, b.Name) })
 	for i := range next.Spec.Tags {
 		t := &next.Spec.Tags[i]

@@ -251,7 +251,8 @@ func (t *sender) due(of target, messages []meta.Message, revive bool) bool {
 // from the outbox. If problem is not empty, the message after these must be set aside for that reason.
 func (t *sender) sendGroup(ctx context.Context, of target, messages []meta.Message) (done int, problem string) {
 	last := messages[len(messages)-1]
-	if done = t.arrived(of, messages); last.Problem != "" && t.overtaken(last) {
+	done = t.arrived(of, messages)
+	if last.Problem != "" && t.overtaken(last) {
 		done = len(messages)
 	}
 	for ; done < len(messages); done++ {

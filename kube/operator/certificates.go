@@ -20,7 +20,8 @@ const (
 // certificates returns ConfigMaps with the certificates to trust for each registry. A key is a host, with .. instead of
 // the colon before the port.
 func (s observed) certificates() []object {
-	own, all := map[string]string{}, map[string]string{}
+	own := map[string]string{}
+	all := map[string]string{}
 	ca := s.ca
 	if s.storageCA != "" && !s.spec.DisableRedirect && s.state() != resource.Removed {
 		ca += "\n" + s.storageCA // clients are redirected to the object store

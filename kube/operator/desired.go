@@ -99,11 +99,14 @@ func (s observed) state() resource.State { return resource.State(s.spec.Manageme
 // desired decides what must be changed. It uses no client and no clock.
 func (s observed) desired() (w desired) {
 	w.trust = s.certificates()
-	w.came.Mode, w.came.NodeCA, w.follow = s.mode, s.nodeCA, map[string]any{}
+	w.came.Mode = s.mode
+	w.came.NodeCA = s.nodeCA
+	w.follow = map[string]any{}
 	if !s.claimed {
 		w.follow["metadata"] = annotated(map[string]string{registryNote: s.home})
 	}
-	if w.wrong = s.wrong; s.profile != nil {
+	w.wrong = s.wrong
+	if s.profile != nil {
 		w.followSpec("observedConfig", map[string]any{"servingInfo": s.profile})
 	}
 	if s.set == nil {
@@ -147,7 +150,8 @@ func (s observed) managed(w *desired) {
 		if err != nil {
 			w.wrong = append(w.wrong, err.Error())
 		} else {
-			w.apply, w.exactly = append(w.apply, workload), s.replacePatches()
+			w.apply = append(w.apply, workload)
+			w.exactly = s.replacePatches()
 		}
 		if replicas != s.spec.Replicas {
 			w.followSpec("replicas", replicas)

@@ -228,7 +228,8 @@ func (o *Operator) bringFirst(ctx context.Context, r reference, places ...place)
 		}
 		doc := bare(found)
 		about := doc["metadata"].(map[string]any)
-		about["namespace"], about["name"] = k.Namespace, r.name
+		about["namespace"] = k.Namespace
+		about["name"] = r.name
 		wrong, _, err = o.take(ctx, doc)
 		return p.namespace, wrong, err
 	}

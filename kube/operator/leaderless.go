@@ -106,7 +106,9 @@ func (d *deputy) ask(ctx context.Context, config *unstructured.Unstructured) (un
 	case question != "":
 		d.question, d.waited = question, 0
 	case d.question != "":
-		d.question, d.waited, d.quiet = "", 0, quietRounds
+		d.question = ""
+		d.waited = 0
+		d.quiet = quietRounds
 	case d.quiet > 0:
 		d.quiet--
 	default:
@@ -187,7 +189,8 @@ func (o *Operator) tellHealth(
 		own["readyReplicas"] = int64(set.Status.ReadyReplicas)
 	}
 	now := config.DeepCopy()
-	if now.Object["status"] = withHealth(config, own); !reflect.DeepEqual(now.Object, config.Object) {
+	now.Object["status"] = withHealth(config, own)
+	if !reflect.DeepEqual(now.Object, config.Object) {
 		if now, err = o.objects(configs(), "").UpdateStatus(ctx, now, metav1.UpdateOptions{}); err != nil {
 			return nil, fmt.Errorf("write status of %s: %w", config.GetKind(), err)
 		}
@@ -220,7 +223,8 @@ func withHealth(config *unstructured.Unstructured, own map[string]any) map[strin
 			old[at] = c
 		}
 	}
-	status["conditions"], status["readyReplicas"] = old, own["readyReplicas"]
+	status["conditions"] = old
+	status["readyReplicas"] = own["readyReplicas"]
 	return status
 }
 

@@ -104,7 +104,8 @@ func read(o *unstructured.Unstructured, into any) error {
 
 // bare returns an object without its status and without the metadata that the cluster sets.
 func bare(o *unstructured.Unstructured) map[string]any {
-	all, about := maps.Clone(o.Object), map[string]any{"name": o.GetName()}
+	all := maps.Clone(o.Object)
+	about := map[string]any{"name": o.GetName()}
 	delete(all, "status")
 	if l := o.GetLabels(); len(l) > 0 {
 		about["labels"] = l

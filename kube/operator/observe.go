@@ -58,7 +58,8 @@ func (o *Operator) observe(ctx context.Context, set *statefulSet, in imported) (
 		return s, err
 	}
 	config := in.objects[resource.ConfigKind]
-	s.gateway, s.claimed = config.GetAnnotations()[gatewayNote], config.GetAnnotations()[registryNote] == s.home
+	s.gateway = config.GetAnnotations()[gatewayNote]
+	s.claimed = config.GetAnnotations()[registryNote] == s.home
 	s.version = config.GetResourceVersion()
 	var status struct {
 		Status struct{ Conditions []resource.Condition }
@@ -133,7 +134,8 @@ func (o *Operator) observeCertificates(ctx context.Context, s *observed) error {
 	}
 	var service corev1.ConfigMap
 	err = read(found, &service)
-	s.ca, s.serviceCA = service.Data[serviceCAKey], true
+	s.ca = service.Data[serviceCAKey]
+	s.serviceCA = true
 	return err
 }
 
@@ -193,7 +195,8 @@ func (o *Operator) observeCluster(ctx context.Context, s *observed) error {
 		if err := read(version, &v); err != nil {
 			return err
 		}
-		if s.release = v.Status.Desired.Version; v.Status.Desired.Architecture == "Multi" {
+		s.release = v.Status.Desired.Version
+		if v.Status.Desired.Architecture == "Multi" {
 			s.mode = "PreserveOriginal"
 		}
 	}
@@ -264,7 +267,8 @@ func (o *Operator) observeService(ctx context.Context, s *observed) error {
 	if err != nil {
 		return err
 	}
-	labels, best := s.set.Spec.Template.Metadata.Labels, -1
+	labels := s.set.Spec.Template.Metadata.Labels
+	best := -1
 	for i := range found {
 		var v corev1.Service
 		if err := read(&found[i], &v); err != nil {

@@ -153,8 +153,10 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 	o.outdated = o.outdated || asks(config) // the question came during this round
 	w.came.Trouble = lines(in.missing, w.wrong, o.amend(ctx, s, w), o.apply(ctx, w.apply, w.remove))
 	w.came.Trust = lines(o.apply(ctx, w.trust, nil))
-	w.came.Server, w.came.Kinds = o.cfg.Cluster.Status().Server, in.kinds()
-	w.came.Invalid, w.came.Unknown = in.invalid, in.unknown
+	w.came.Server = o.cfg.Cluster.Status().Server
+	w.came.Kinds = in.kinds()
+	w.came.Invalid = in.invalid
+	w.came.Unknown = in.unknown
 	if err := o.cfg.Registry.Note(ctx, w.came); err != nil {
 		return config, err
 	}

@@ -33,7 +33,8 @@ func (o *Operator) writeStatuses(ctx context.Context, in imported, release strin
 		if err != nil {
 			return err
 		}
-		if conditions[k.Name] = own; k.Name == resource.ConfigKind {
+		conditions[k.Name] = own
+		if k.Name == resource.ConfigKind {
 			version, _ = now["version"].(string)
 		}
 		seen := have.GetGeneration()
@@ -221,7 +222,8 @@ func worst(all []resource.Condition, kind string, statuses ...string) resource.C
 	}
 	slices.Sort(reasons)
 	slices.Sort(texts)
-	sum.Reason, sum.Message = cmp.Or(strings.Join(reasons, "::"), "AsExpected"), strings.Join(texts, "\n")
+	sum.Reason = cmp.Or(strings.Join(reasons, "::"), "AsExpected")
+	sum.Message = strings.Join(texts, "\n")
 	return sum
 }
 

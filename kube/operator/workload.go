@@ -154,7 +154,8 @@ type change struct {
 // replacePatches returns changes of fields that must be replaced as a whole, because apply would merge them with those
 // of the manifest. Defaults apply only to fields that nothing else has set.
 func (s observed) replacePatches() (all []change) {
-	c, pod := s.set.container(), s.set.Spec.Template.Spec
+	c := s.set.container()
+	pod := s.set.Spec.Template.Spec
 	add := func(path string, now, want any) {
 		if !equality.Semantic.DeepEqual(now, want) {
 			all = append(all, change{"add", "/spec/template/spec/" + path, want})

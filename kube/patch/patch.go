@@ -57,7 +57,8 @@ func JSON(text []byte) (Func, error) {
 	deeper := 0
 	for _, step := range steps {
 		from, err := step.From()
-		if to, _ := step.Path(); err == nil { // Apply reports a missing path
+		to, _ := step.Path()
+		if err == nil { // Apply reports a missing path
 			deeper += max(0, strings.Count(to, "/")-strings.Count(from, "/"))
 		}
 	}
@@ -80,7 +81,8 @@ func guarded(f Func) Func {
 	return func(doc []byte) (patched []byte, err error) {
 		defer func() {
 			if recover() != nil {
-				patched, err = nil, errors.New("a value in the patch is missing, or has a wrong type")
+				patched = nil
+				err = errors.New("a value in the patch is missing, or has a wrong type")
 			}
 		}()
 		return f(doc)

@@ -17,7 +17,8 @@ const caKey = "tls.cacrt"
 // error if they cannot be read, or are for another name than hostname. The dates do not matter, because the clock may
 // be wrong; now only chooses between several certificates for one key.
 func RouteCertificate(secret map[string][]byte, hostname string, now time.Time) (cert, key []byte, err error) {
-	cert, key = secret[corev1.TLSCertKey], secret[corev1.TLSPrivateKeyKey]
+	cert = secret[corev1.TLSCertKey]
+	key = secret[corev1.TLSPrivateKeyKey]
 	if len(cert) == 0 || len(key) == 0 {
 		return nil, nil, fmt.Errorf("its Secret needs the keys %s and %s", corev1.TLSCertKey, corev1.TLSPrivateKeyKey)
 	}

@@ -15,7 +15,8 @@ func readAzureIdentity(secret map[string][]byte, to *backend.Settings) (found bo
 	id := backend.Identity{Name: value("client_id"), Tenant: value("tenant_id"), TokenFile: value("federated_token_file")}
 	if id.TokenFile == "" {
 		id.Secret = value("client_secret")
-		id.Subscription, id.ResourceGroup = value("subscription_id"), value("resourcegroup")
+		id.Subscription = value("subscription_id")
+		id.ResourceGroup = value("resourcegroup")
 	}
 	if id == (backend.Identity{}) {
 		return false, nil
@@ -43,7 +44,8 @@ func readAWSProfile(secret map[string][]byte, to *backend.Settings) (found bool,
 	}
 	p := defaultProfile(plain.Secret(secret["credentials"]))
 	role := backend.Identity{Name: p["role_arn"], TokenFile: p["web_identity_token_file"]}
-	id, key := p["aws_access_key_id"], p["aws_secret_access_key"]
+	id := p["aws_access_key_id"]
+	key := p["aws_secret_access_key"]
 	switch {
 	case role.Name != "" && role.TokenFile != "":
 		to.Identity = role

@@ -242,7 +242,8 @@ func validateLimits(l registryv1.ImageRegistryConfigRequestsLimits, path string,
 }
 
 func validateRoutes(spec registryv1.ImageRegistrySpec, p *problems) {
-	names, hosts := map[string]bool{"default-route": true}, map[string]bool{}
+	names := map[string]bool{"default-route": true}
+	hosts := map[string]bool{}
 	for i, r := range spec.Routes {
 		path := "spec.routes[" + itoa(i) + "]"
 		switch {

@@ -64,7 +64,8 @@ func ConfigWithStatus(doc []byte, f ConfigFacts) ([]byte, error) {
 		o.Status.ReadyReplicas = int32(f.Cluster.ready()) //nolint:gosec // a number of nodes
 	}
 	if w := f.Kubernetes.Workload; w != nil {
-		if o.Status.Generations = w.generations(); !f.Cluster.Leaderless { // only a leader keeps w up to date
+		o.Status.Generations = w.generations()
+		if !f.Cluster.Leaderless { // only a leader keeps w up to date
 			o.Status.ReadyReplicas = w.Ready
 		}
 	}
@@ -136,7 +137,10 @@ func (c Config) progressing(f ConfigFacts) operatorv1.OperatorCondition {
 
 func (c Config) degraded(f ConfigFacts) operatorv1.OperatorCondition {
 	var reasons, texts []string
-	add := func(reason, text string) { reasons, texts = append(reasons, reason), append(texts, text) }
+	add := func(reason, text string) {
+		reasons = append(reasons, reason)
+		texts = append(texts, text)
+	}
 	for _, p := range f.Problems {
 		add(p.Reason, p.Message)
 	}
@@ -180,7 +184,8 @@ func controllerCondition(kind, trouble string) operatorv1.OperatorCondition {
 
 // unmet returns a line for each value of the object that has no effect in this registry.
 func (c Config) unmet(tree map[string]any, f ConfigFacts) []string {
-	all, pods := configFields(), f.Kubernetes.Workload != nil
+	all := configFields()
+	pods := f.Kubernetes.Workload != nil
 	if pods {
 		all = slices.DeleteFunc(all, func(f Field) bool { return f.Verdict == InPods })
 	}

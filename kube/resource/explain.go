@@ -74,7 +74,9 @@ func (k Kind) field(path string) (t reflect.Type, at, text string, err error) {
 		if !ok {
 			return nil, "", "", fmt.Errorf("%s: unknown field %s%s", k.Short, name, suggestName(name, sortedKeys(known)))
 		}
-		text, t, at = docOf(t, name), next, strings.TrimPrefix(at+list+"."+name, ".")
+		text = docOf(t, name)
+		t = next
+		at = strings.TrimPrefix(at+list+"."+name, ".")
 	}
 	return t, at, text, nil
 }

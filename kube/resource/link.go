@@ -95,7 +95,8 @@ func (l *UpstreamLink) link() *Link {
 		return nil
 	}
 	is := l.limits()
-	is.Strict, is.Closed = l.WhenSpent == onlyNothing, l.OutsideWindows == onlyNothing
+	is.Strict = l.WhenSpent == onlyNothing
+	is.Closed = l.OutsideWindows == onlyNothing
 	return is
 }
 

@@ -49,7 +49,8 @@ func loginProviders(doc []byte) (all [][]byte, err error) {
 			"apiVersion": k.APIVersion(), "kind": k.Name, "metadata": map[string]string{"name": name}, "spec": p.LDAP,
 		}
 		if remedy := p.remedy(); remedy != "" {
-			object["kind"], object["spec"] = otherLoginKind, fmt.Sprintf("the provider %q %s", p.Name, remedy)
+			object["kind"] = otherLoginKind
+			object["spec"] = fmt.Sprintf("the provider %q %s", p.Name, remedy)
 		} else if other, twice := named[name]; twice {
 			return nil, fmt.Errorf("the providers %q and %q would both be ldap/%s; rename one", other, p.Name, name)
 		} else {

@@ -59,7 +59,8 @@ func DefaultPruner() ([]byte, error) {
 }
 
 func defaultPrunerSpec(suspend bool) registryv1.ImagePrunerSpec {
-	keep, history := prunerKeepTagRevisions, int32(prunerJobsHistory)
+	keep := prunerKeepTagRevisions
+	history := int32(prunerJobsHistory)
 	return registryv1.ImagePrunerSpec{
 		Suspend:                      &suspend,
 		KeepTagRevisions:             &keep,

@@ -123,7 +123,8 @@ func ReadRetention(doc []byte) (rules []RetentionRule, err error) {
 		return nil, fmt.Errorf("read stored %s: %w", RetentionKind, err)
 	}
 	var p problems
-	if retentionMistakes(&o, &p); p.err() != nil {
+	retentionMistakes(&o, &p)
+	if p.err() != nil {
 		return nil, fmt.Errorf("retentionpolicy/%s: %w; %s", o.Name, p.found[0], RetentionStopped)
 	}
 	var b naming.Budget

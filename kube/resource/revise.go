@@ -101,7 +101,8 @@ func clean(o metav1.Object, k Kind) {
 // compare returns the differences between two documents, and reports whether more than labels and annotations differ.
 // It hides the values whose paths begin with secretPath, unless secretPath is "".
 func compare(old, next []byte, secretPath string) (changes []Change, generation bool, err error) {
-	before, after := map[string]any{}, map[string]any{}
+	before := map[string]any{}
+	after := map[string]any{}
 	if old != nil {
 		if err := json.Unmarshal(old, &before); err != nil {
 			return nil, false, fmt.Errorf("read stored object: %w", err)
@@ -110,7 +111,8 @@ func compare(old, next []byte, secretPath string) (changes []Change, generation 
 	if err := json.Unmarshal(next, &after); err != nil {
 		return nil, false, fmt.Errorf("read object: %w", err)
 	}
-	from, to := map[string]string{}, map[string]string{}
+	from := map[string]string{}
+	to := map[string]string{}
 	leaves(before, "", from)
 	leaves(after, "", to)
 	for path := range from {
@@ -118,7 +120,8 @@ func compare(old, next []byte, secretPath string) (changes []Change, generation 
 			to[path] = ""
 		}
 	}
-	fromPaths, toPaths := sortedKeys(from), sortedKeys(to)
+	fromPaths := sortedKeys(from)
+	toPaths := sortedKeys(to)
 	for _, path := range toPaths {
 		silent := meansUnset(from[path]) && meansUnset(to[path]) ||
 			opened(path, from[path], toPaths) || opened(path, to[path], fromPaths)

@@ -155,7 +155,8 @@ func ParseSelector(text string) (*metav1.LabelSelector, func(map[string]string) 
 		selection.DoesNotExist: metav1.LabelSelectorOpDoesNotExist,
 	}
 	for _, r := range all {
-		op, values := operators[r.Operator()], r.Values().List()
+		op := operators[r.Operator()]
+		values := r.Values().List()
 		if _, twice := s.MatchLabels[r.Key()]; op == metav1.LabelSelectorOpIn && len(values) == 1 && !twice {
 			s.MatchLabels[r.Key()] = values[0]
 			continue

@@ -105,7 +105,8 @@ func secretMistakes(o *corev1.Secret, p *problems) {
 			p.add(path, `expected JSON such as {"auths": {…}}`)
 		}
 	}
-	cert, key := certfile.File{Name: corev1.TLSCertKey}, certfile.File{Name: corev1.TLSPrivateKeyKey}
+	cert := certfile.File{Name: corev1.TLSCertKey}
+	key := certfile.File{Name: corev1.TLSPrivateKeyKey}
 	cert.Content, _ = value(cert.Name)
 	if _, err := cert.Authorities(); err != nil {
 		return // the certificate may come later; until then, the status of its route names the problem

@@ -88,23 +88,34 @@ type document struct {
 // section 9.1.2). Comments and directives before a marker belong to the document after it.
 // It leaves out documents without content.
 func documents(file []byte) (all []document, err error) {
-	from, to, first, number := 0, 0, 1, 1 // the document so far is file[from:to], and begins in the line first
+	// the document so far is file[from:to], and begins in the line first
+	from := 0
+	to := 0
+	first := 1
+	number := 1
 	begun, filled := false, false
 	end := func(next int) {
 		if filled {
 			all = append(all, document{file[from:to], first})
 		}
-		from, to, first, begun, filled = next, next, number, false, false
+		from = next
+		to = next
+		first = number
+		begun = false
+		filled = false
 	}
 	for line := range bytes.Lines(file) {
 		mark, head := marker(line)
 		if mark == "---" && begun {
 			end(to)
 		}
-		if number++; mark == "..." {
+		number++
+		if mark == "..." {
 			end(to + len(line))
 		} else {
-			to, begun, filled = to+len(line), begun || mark != "" || !head, filled || !head
+			to = to + len(line)
+			begun = begun || mark != "" || !head
+			filled = filled || !head
 		}
 		if len(all) > objectsMax {
 			return nil, errObjects
@@ -193,7 +204,8 @@ func (d document) valuesOfJSON() (all []Part, err error) {
 	in := json.NewDecoder(bytes.NewReader(d.text))
 	for line, from := d.line, 0; ; {
 		to := len(d.text) - len(bytes.TrimLeft(d.text[in.InputOffset():], " \t\r\n"))
-		line, from = line+bytes.Count(d.text[from:to], []byte("\n")), to
+		line = line + bytes.Count(d.text[from:to], []byte("\n"))
+		from = to
 		var value json.RawMessage
 		err := in.Decode(&value)
 		if errors.Is(err, io.EOF) {
@@ -245,7 +257,8 @@ func (l list) item(i int) ([]byte, error) {
 		json.Unmarshal(l.Items[i], &fields) != nil || fields == nil || fields["kind"] != nil {
 		return l.Items[i], nil
 	}
-	fields["kind"], fields["apiVersion"] = kind, l.APIVersion
+	fields["kind"] = kind
+	fields["apiVersion"] = l.APIVersion
 	return json.Marshal(fields)
 }
 

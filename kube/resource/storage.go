@@ -67,7 +67,9 @@ func storageOf(spec storageSpec) Storage {
 
 // StorageInUse describes an object store that is in use, for the status. It leaves out the credentials.
 func StorageInUse(kind, trustedCA string, s backend.Settings) Storage {
-	s.KeyID, s.Key, s.Identity = "", "", backend.Identity{}
+	s.KeyID = ""
+	s.Key = ""
+	s.Identity = backend.Identity{}
 	return Storage{Kind: kind, Settings: s, TrustedCA: trustedCA, Encrypted: storageKindNamed(kind).encrypts || s.Encrypt}
 }
 
@@ -119,7 +121,8 @@ func (s Storage) With(secret map[string][]byte) Storage {
 	}
 	for _, k := range kind.keys {
 		if k.lacking(secret) == nil {
-			s.Settings.KeyID, s.Settings.Key = plain.Secret(secret[k.id]), plain.Secret(secret[k.key])
+			s.Settings.KeyID = plain.Secret(secret[k.id])
+			s.Settings.Key = plain.Secret(secret[k.key])
 			return s
 		}
 	}

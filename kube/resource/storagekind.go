@@ -106,7 +106,8 @@ func validateS3(spec storageSpec, p *problems) {
 
 func readS3(s *Storage, spec storageSpec) {
 	o, to := spec.S3, &s.Settings
-	to.Bucket, s.TrustedCA = s.need("spec.storage.s3.bucket", o.Bucket), o.TrustedCA.Name
+	to.Bucket = s.need("spec.storage.s3.bucket", o.Bucket)
+	s.TrustedCA = o.TrustedCA.Name
 	if to.Endpoint = o.RegionEndpoint; to.Endpoint == "" {
 		to.Region = s.need("spec.storage.s3.region or regionEndpoint", o.Region)
 	} else {
@@ -115,7 +116,8 @@ func readS3(s *Storage, spec storageSpec) {
 	if to.Encrypt = o.Encrypt; to.Encrypt {
 		to.KMSKey = o.KeyID
 	}
-	to.ChunkMiB, to.VirtualHosted = max(int(o.ChunkSizeMiB), 0), o.VirtualHostedStyle
+	to.ChunkMiB = max(int(o.ChunkSizeMiB), 0)
+	to.VirtualHosted = o.VirtualHostedStyle
 }
 
 func writeS3(s Storage) storageSpec {

@@ -48,7 +48,8 @@ func (m Move) progressing() operatorv1.OperatorCondition {
 func (m Move) exists(s Storage) operatorv1.OperatorCondition {
 	c := condition("StorageExists", false, m.Reason, m.Text)
 	if m.UnderWay {
-		c.Status, c.Reason = operatorv1.ConditionUnknown, strings.TrimSpace(s.Kind+" "+m.Reason)
+		c.Status = operatorv1.ConditionUnknown
+		c.Reason = strings.TrimSpace(s.Kind + " " + m.Reason)
 	}
 	return c
 }

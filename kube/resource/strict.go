@@ -138,18 +138,23 @@ func readValue(value any, t reflect.Type, path string) (any, error) {
 
 // checkType returns an error if a value from JSON has another type than t. The decoder checks the range of numbers.
 func checkType(value any, t reflect.Type) error {
-	kind, have, fits := t.Kind(), "", false
+	kind := t.Kind()
+	have := ""
+	fits := false
 	switch value.(type) {
 	case string:
-		have, fits = "a string", kind == reflect.String || t == reflect.TypeFor[[]byte]()
+		have = "a string"
+		fits = kind == reflect.String || t == reflect.TypeFor[[]byte]()
 	case bool:
 		have, fits = "a bool", kind == reflect.Bool
 	case float64, json.Number:
-		have, fits = "a number", kind >= reflect.Int && kind <= reflect.Float64
+		have = "a number"
+		fits = kind >= reflect.Int && kind <= reflect.Float64
 	case []any:
 		have, fits = "a list", kind == reflect.Slice
 	default:
-		have, fits = "fields", kind == reflect.Struct || kind == reflect.Map
+		have = "fields"
+		fits = kind == reflect.Struct || kind == reflect.Map
 	}
 	switch {
 	case fits, kind == reflect.Interface:

@@ -81,7 +81,8 @@ func (r *round) changed(k key, before, now *workload) {
 	if before != nil {
 		for _, c := range before.containers {
 			if f := r.named[c.tag]; f != nil {
-				if delete(f.by, k); len(f.by) == 0 {
+				delete(f.by, k)
+				if len(f.by) == 0 {
 					delete(r.named, c.tag)
 				}
 			}

@@ -123,7 +123,8 @@ func text(o object, path ...string) string {
 func (r setupReader) machines(ctx context.Context) error {
 	return each(ctx, r.cluster, core("nodes"), "", "", func(o *unstructured.Unstructured) {
 		info := in(o.Object, "status", "nodeInfo")
-		system, architecture := text(info, "operatingSystem"), text(info, "architecture")
+		system := text(info, "operatingSystem")
+		architecture := text(info, "architecture")
 		platform := system + "/" + architecture
 		if at, known := slices.BinarySearch(r.Platforms, platform); !known && system != "" && architecture != "" {
 			r.Platforms = slices.Insert(r.Platforms, at, platform)
@@ -219,7 +220,8 @@ func (r setupReader) authorities(ctx context.Context) error {
 		r.RegistryCAs[host] = text(registries, "data", host)
 	}
 	installed, err := r.get(ctx, core("configmaps"), configNamespace, "user-ca-bundle")
-	r.ProxyCA, r.MachineCA = text(proxy, "data", key), text(installed, "data", key)
+	r.ProxyCA = text(proxy, "data", key)
+	r.MachineCA = text(installed, "data", key)
 	return err
 }
 

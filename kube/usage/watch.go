@@ -70,7 +70,8 @@ func (w *Watch) Run(ctx context.Context) error {
 
 func (s source) keep(o *unstructured.Unstructured) uses {
 	u := uses{names: unique.Make(strings.Join(s.named(o), separator))}
-	if u.needed = u.names; s.resource == "imagestreams" {
+	u.needed = u.names
+	if s.resource == "imagestreams" {
 		u.needed = unique.Make(strings.Join(s.collect(o, true), separator))
 	}
 	if phase := in(o.Object, "status")["phase"]; s.resource == "pods" && (phase == "Succeeded" || phase == "Failed") {
@@ -132,7 +133,8 @@ func (w *Watch) Count() (n int, stale, err error) {
 		if err != nil {
 			return 0, nil, err
 		}
-		w.count, w.countNext = len(all), began.Add(min(1000*time.Since(began), time.Minute))
+		w.count = len(all)
+		w.countNext = began.Add(min(1000*time.Since(began), time.Minute))
 	}
 	return w.count, stale, nil
 }

@@ -98,7 +98,8 @@ func (j job) info(format, arch string) (*nfpm.Info, error) {
 	info.Description = description
 	info.RPM.Summary = strings.ToUpper(summary[:1]) + summary[1:]
 	info.RPM.Group = "System Environment/Daemons"
-	info.RPM.BuildHost, info.RPM.Packager = "localhost", maintainer
+	info.RPM.BuildHost = "localhost"
+	info.RPM.Packager = maintainer
 	info.RPM.Requires.Post = []string{"systemd"}
 	info.Scripts = nfpm.Scripts{
 		PostInstall: j.source("packaging/rpm/post"),

@@ -86,7 +86,8 @@ func (b *bundleBench) prepare(ctx context.Context) error {
 	}
 	defer near.kill()
 	noise := Noise{block: noiseBlock()}
-	first, second := []string{"bundle", "create", b.at(wholeDir)}, []string{"bundle", "create", b.at(deltaDir)}
+	first := []string{"bundle", "create", b.at(wholeDir)}
+	second := []string{"bundle", "create", b.at(deltaDir)}
 	for i := range bundleImages {
 		repo := fmt.Sprint("bench/image-", i)
 		m, err := noise.push(ctx, near.client, repo, "v1", b.bytes, nil)
@@ -215,7 +216,8 @@ func (s *Server) takes(ctx context.Context, bytes int64, c *exec.Cmd) (l loaded,
 	if err != nil {
 		return l, err
 	}
-	watched, peak := make(chan struct{}), make(chan int64, 1)
+	watched := make(chan struct{})
+	peak := make(chan int64, 1)
 	go func() { // until watched is closed
 		most := before
 		for {
@@ -240,7 +242,8 @@ func (s *Server) takes(ctx context.Context, bytes int64, c *exec.Cmd) (l loaded,
 		return l, err
 	}
 	is, err := s.spent()
-	l.cpu, l.disk = l.cpu+is.cpu-was.cpu, is.disk-was.disk
+	l.cpu = l.cpu + is.cpu - was.cpu
+	l.disk = is.disk - was.disk
 	l.bytes, l.extra = bytes, max(0, most-before-bytes)
 	return l, err
 }

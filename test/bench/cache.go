@@ -84,11 +84,13 @@ type pulled struct {
 func (b *cacheBench) over(
 	ctx context.Context, w io.Writer, name string, bytes, rate int64, delay time.Duration,
 ) error {
-	cold, warm := make([][]pulled, len(cacheWays)), make([][]pulled, len(cacheWays))
+	cold := make([][]pulled, len(cacheWays))
+	warm := make([][]pulled, len(cacheWays))
 	for round := range b.opts.Rounds {
 		dir := filepath.Join(b.dir, fmt.Sprint(name[:2], round))
 		err := b.round(ctx, dir, bytes, rate, delay, func(way int, first, second pulled) {
-			cold[way], warm[way] = append(cold[way], first), append(warm[way], second)
+			cold[way] = append(cold[way], first)
+			warm[way] = append(warm[way], second)
 		})
 		if err = errors.Join(err, os.RemoveAll(dir)); err != nil {
 			return fmt.Errorf("over %s: %w", name, err)
@@ -300,7 +302,9 @@ func pull(ctx context.Context, s *Server, line *Line, repo string) (p pulled, er
 		return p, err
 	}
 	after, err := s.spent()
-	p.line, p.cpu, p.disk = line.came.Load()-came, after.cpu-before.cpu, after.disk-before.disk
+	p.line = line.came.Load() - came
+	p.cpu = after.cpu - before.cpu
+	p.disk = after.disk - before.disk
 	return p, err
 }
 

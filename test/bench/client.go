@@ -45,7 +45,8 @@ func newClient(addr string, o clientOptions) *Client {
 		ForceAttemptHTTP2: o.HTTP2,
 	}
 	if o.Large {
-		t.WriteBufferSize, t.ReadBufferSize = 256<<10, 256<<10
+		t.WriteBufferSize = 256 << 10
+		t.ReadBufferSize = 256 << 10
 	}
 	scheme := "http://"
 	if o.TLS {
@@ -101,7 +102,8 @@ func (c *Client) do(ctx context.Context, r request) (*http.Response, error) {
 	if r.body != nil {
 		req.ContentLength = r.length
 	}
-	if header := "Content-Type"; r.kind != "" {
+	header := "Content-Type"
+	if r.kind != "" {
 		if r.body == nil {
 			header = "Accept"
 		}

@@ -101,7 +101,9 @@ func cpuOf(servers []*Server) (sum time.Duration, err error) {
 
 // add adds another turn of the same work.
 func (t *turn) add(more turn) {
-	t.ops, t.wall, t.cpu = t.ops+more.ops, t.wall+more.wall, t.cpu+more.cpu
+	t.ops = t.ops + more.ops
+	t.wall = t.wall + more.wall
+	t.cpu = t.cpu + more.cpu
 	t.latencies = append(t.latencies, more.latencies...)
 	slices.Sort(t.latencies)
 }

@@ -26,7 +26,8 @@ func (b *clusterBench) sizing(ctx context.Context) error {
 		err = s.plant(ctx, func(ctx context.Context, m *meta.Store) error {
 			const pushers = 16 // large transactions would leave more free pages than pushes do
 			return together(ctx, pushers, b.opts.Sizes.Images, func(ctx context.Context, i int) error {
-				repo, image := fmt.Sprint("team/app-", i/100), newImage(9, i)
+				repo := fmt.Sprint("team/app-", i/100)
+				image := newImage(9, i)
 				err := errors.Join(plantBlob(ctx, m, repo, image.Config), plantBlob(ctx, m, repo, image.Layer))
 				if err != nil {
 					return err

@@ -124,9 +124,12 @@ func (b *crowdBench) turns(ctx context.Context, group []crowdRow, machines int, 
 	}
 	for i, all := range rounds {
 		slices.SortFunc(all, func(a, b crowded) int { return int(a.cpu - b.cpu) })
-		median, memory, failed := all[len(all)/2], int64(0), 0
+		median := all[len(all)/2]
+		memory := int64(0)
+		failed := 0
 		for _, c := range all {
-			memory, failed = max(memory, c.memory), failed+len(c.failed)
+			memory = max(memory, c.memory)
+			failed = failed + len(c.failed)
 		}
 		fmt.Fprintf(stdout, "| %d | %s/%s | %s (%s, %s) | %d MB | %s | %d |\n", machines, group[i].kind, group[i].server,
 			short(median.cpu), short(all[0].cpu), short(all[len(all)-1].cpu), memory/1e6, short(median.wall), failed)
@@ -143,7 +146,11 @@ func (b *crowdBench) turn(ctx context.Context, row crowdRow, machines int) (c cr
 	}
 	defer func() { err = errors.Join(err, s.close(), os.RemoveAll(dir)) }()
 	all := row.machines
-	all.machines, all.base, all.repo, all.image, all.login = machines, s.base, s.repo, b.image, s.login
+	all.machines = machines
+	all.base = s.base
+	all.repo = s.repo
+	all.image = b.image
+	all.login = s.login
 	before, err := s.spent()
 	if err != nil {
 		return c, err
@@ -154,7 +161,9 @@ func (b *crowdBench) turn(ctx context.Context, row crowdRow, machines int) (c cr
 	if c, err = s.spent(); err != nil {
 		return c, fmt.Errorf("the server has ended, and %d machines have failed: %w", len(failed), err)
 	}
-	c.cpu, c.wall, c.failed = c.cpu-before.cpu, wall, failed
+	c.cpu = c.cpu - before.cpu
+	c.wall = wall
+	c.failed = failed
 	return c, nil
 }
 
@@ -163,7 +172,8 @@ func sealTime() time.Duration {
 	const record, tries = 16 << 10, 50
 	block, _ := aes.NewCipher(make([]byte, 16)) // the size of the key is right
 	gcm, _ := cipher.NewGCM(block)
-	text, nonce := make([]byte, record, record+gcm.Overhead()), make([]byte, gcm.NonceSize())
+	text := make([]byte, record, record+gcm.Overhead())
+	nonce := make([]byte, gcm.NonceSize())
 	best := time.Hour
 	for range tries {
 		began := time.Now()

@@ -134,7 +134,8 @@ func (b *crowdBench) accounts(ctx context.Context, dir string) (*site, error) {
 	if err != nil {
 		return nil, err
 	}
-	accounts, file := min(crowdAccounts, slices.Max(b.opts.Crowd)), filepath.Join(dir, "password")
+	accounts := min(crowdAccounts, slices.Max(b.opts.Crowd))
+	file := filepath.Join(dir, "password")
 	err = os.WriteFile(file, []byte(password), 0o600)
 	for i := 0; i < accounts && err == nil; i++ {
 		_, err = s.command("user", "add", fmt.Sprint("u", i), "--admin", "--password-file", file)
@@ -179,7 +180,8 @@ func (b *crowdBench) lacking(ctx context.Context, dir string) (_ *site, err erro
 		return nil, errors.New("the third node has a blob already")
 	}
 	at := siteOf(t.nodes[2])
-	at.behind, at.close = []int{t.nodes[0].pid, t.nodes[1].pid}, func() error { t.stop(); return nil }
+	at.behind = []int{t.nodes[0].pid, t.nodes[1].pid}
+	at.close = func() error { t.stop(); return nil }
 	return at, nil
 }
 
@@ -213,9 +215,11 @@ func (b *crowdBench) cold(ctx context.Context, dir string) (*site, error) {
 		return nil, err
 	}
 	at := siteOf(s)
-	at.repo, at.close = "far/"+cacheImage, func() error {
+	at.repo = "far/" + cacheImage
+	at.close = func() error {
 		s.kill()
-		if far.Close(); slices.Max(asked) > 1 {
+		far.Close()
+		if slices.Max(asked) > 1 {
 			return fmt.Errorf("the upstream was asked %v times for the manifest and the blobs", asked)
 		}
 		return nil
@@ -231,7 +235,8 @@ func (b *crowdBench) confined(ctx context.Context, dir string) (*site, error) {
 	}
 	kind := skerryKind(b.opts.Skerry)
 	arguments := kind.arguments
-	kind.Program, kind.arguments = "sh", func(dir, addr string, tls bool) ([]string, error) {
+	kind.Program = "sh"
+	kind.arguments = func(dir, addr string, tls bool) ([]string, error) {
 		args, err := arguments(dir, addr, tls)
 		return append([]string{"-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, group, b.opts.Skerry}, args...), err
 	}
@@ -251,7 +256,8 @@ func memoryGroup(limit int) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	parent, limits := "/sys/fs/cgroup", map[string]int{"memory.max": limit}
+	parent := "/sys/fs/cgroup"
+	limits := map[string]int{"memory.max": limit}
 	if _, rest, one := strings.Cut(string(own), ":memory:"); one {
 		path, _, _ := strings.Cut(rest, "\n")
 		parent = filepath.Join(parent, "memory", path)

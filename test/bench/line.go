@@ -84,7 +84,8 @@ func (l *Line) carry(to io.Writer, from io.Reader, answers bool) {
 	if l.rate == 0 && l.delay == 0 {
 		for err := error(nil); err == nil; { // who waits for the rest sees the end
 			var n int64
-			if n, err = io.CopyN(to, from, counted); answers {
+			n, err = io.CopyN(to, from, counted)
+			if answers {
 				l.came.Add(n)
 			}
 		}

@@ -118,7 +118,8 @@ func (b *Bench) lists(ctx context.Context) error {
 		{"tags", "tags?repository=" + largeRepo + "&", s.client},
 	} {
 		for _, l := range lists() {
-			row, path := "ls-"+of.name+"-"+l.name, of.path+"limit=1000&"+l.query
+			row := "ls-" + of.name + "-" + l.name
+			path := of.path + "limit=1000&" + l.query
 			if err := b.list(ctx, s, row, b.opts.Rounds, of.client, path); err != nil {
 				return err
 			}

@@ -78,7 +78,8 @@ func benchLogins(ctx context.Context, opts Options, stdout, progress io.Writer) 
 	}
 	opts.Distribution = opts.Skerry
 	b := &Bench{opts: opts, dir: dir, progress: progress, results: map[string]*Result{}, report: newReport(opts, dir)}
-	b.report.Names, b.report.rows = [2]string{"local", "ldap"}, loginRows()
+	b.report.Names = [2]string{"local", "ldap"}
+	b.report.rows = loginRows()
 	if err := b.logins(ctx, s); err != nil {
 		return err
 	}
@@ -94,12 +95,14 @@ func startSlapd(ctx context.Context, dir string) (addr string, stop func(), err 
 		return "", nil, err
 	}
 	fill := exec.CommandContext(ctx, "/usr/sbin/slapadd", "-f", "slapd.conf")
-	fill.Dir, fill.Stdin = dir, strings.NewReader(slapdEntries)
+	fill.Dir = dir
+	fill.Stdin = strings.NewReader(slapdEntries)
 	if out, err := fill.CombinedOutput(); err != nil {
 		return "", nil, fmt.Errorf("slapadd, of the package slapd: %w: %s", err, out)
 	}
 	cmd := exec.CommandContext(ctx, "/usr/sbin/slapd", "-d", "0", "-f", "slapd.conf", "-h", "ldap://"+addr)
-	cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.Dir = dir
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
 		return "", nil, fmt.Errorf("start slapd: %w", err)
 	}

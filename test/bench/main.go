@@ -140,7 +140,10 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	}
 	o.Sizes = Sizes{Tags: 10_000, Repositories: 5_000, Large: 1 << 30, Manifests: 500_000}
 	if o.Before != "" {
-		o.Distribution, o.Sizes.Listed, o.Sizes.Referrers, o.Sizes.Accounts = o.Before, 2_000_000, 10_000, 5_000
+		o.Distribution = o.Before
+		o.Sizes.Listed = 2_000_000
+		o.Sizes.Referrers = 10_000
+		o.Sizes.Accounts = 5_000
 	}
 	if o.Cluster {
 		o.Sizes.Images = 20_000

@@ -33,7 +33,8 @@ func (b *Bench) many(ctx context.Context) error {
 		return nil
 	}
 	const repo = "many/referrers"
-	kind, dir := b.sides()[ours], b.place(filepath.Join(b.dir, "many"), ours)
+	kind := b.sides()[ours]
+	dir := b.place(filepath.Join(b.dir, "many"), ours)
 	s, err := start(ctx, kind, dir, clientOptions{})
 	if err != nil {
 		return err

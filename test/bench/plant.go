@@ -63,7 +63,8 @@ func (s *Server) plant(ctx context.Context, fill func(context.Context, *meta.Sto
 	if err := s.stop(); err != nil {
 		return err
 	}
-	data, log := filepath.Join(filepath.Dir(s.logPath), "data"), slog.New(slog.DiscardHandler)
+	data := filepath.Join(filepath.Dir(s.logPath), "data")
+	log := slog.New(slog.DiscardHandler)
 	id, err := os.ReadFile(filepath.Join(data, "node-id"))
 	if err != nil {
 		return fmt.Errorf("find out whose metadata these are: %w", err)
@@ -136,7 +137,8 @@ func (p planter) apply(db *meta.DB) error {
 		var commands [][]byte
 		for _, c := range waiting {
 			index++
-			indexes, commands = append(indexes, index), append(commands, c.command)
+			indexes = append(indexes, index)
+			commands = append(commands, c.command)
 		}
 		results, err := db.Apply(indexes, commands, nil)
 		if err != nil {

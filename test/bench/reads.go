@@ -16,7 +16,8 @@ import (
 func (b *Bench) small(ctx context.Context) error {
 	const repo = "bench/small"
 	image := newImage(1, 0)
-	manifests, blobs := "/v2/"+repo+"/manifests/", "/v2/"+repo+"/blobs/"
+	manifests := "/v2/" + repo + "/manifests/"
+	blobs := "/v2/" + repo + "/blobs/"
 	layer := blobs + digest.FromBytes(image.Layer).String() // the 4 KiB blob
 	byDigest := manifests + digest.FromBytes(image.Manifest).String()
 	size := int64(len(image.Manifest))

@@ -102,7 +102,8 @@ func (r *Result) judge() {
 	for side, samples := range r.Samples {
 		r.Median[side] = spreadOf(values(samples)).Median
 	}
-	theirs, ours := values(r.Samples[0]), values(r.Samples[1])
+	theirs := values(r.Samples[0])
+	ours := values(r.Samples[1])
 	var ratios []float64
 	for i := range min(len(theirs), len(ours)) {
 		ratios = append(ratios, theirs[i]/ours[i])

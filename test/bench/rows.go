@@ -64,7 +64,10 @@ func groups() []group {
 
 // rows is the table from top to bottom. The aims are the project's own.
 func rows(s Sizes) []Row {
-	tags, repos, large, manifests := count(s.Tags), count(s.Repositories), size(float64(s.Large)), count(s.Manifests)
+	tags := count(s.Tags)
+	repos := count(s.Repositories)
+	large := size(float64(s.Large))
+	manifests := count(s.Manifests)
 	return slices.Concat([]Row{
 		{Name: "ping", What: "GET /v2/", Unit: perOp, Ratio: 5},
 		{Name: "manifest-tag", What: "GET manifest by tag", Unit: perOp, Ratio: 7.5},

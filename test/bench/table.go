@@ -159,7 +159,8 @@ func (r *Result) aim() string {
 func (r *Result) both(show func(Sample) string) string {
 	var of [2]string
 	for side, samples := range r.Samples {
-		if of[side] = "–"; len(samples) > 0 {
+		of[side] = "–"
+		if len(samples) > 0 {
 			of[side] = show(nearest(samples, r.Median[side]))
 		}
 	}

@@ -71,7 +71,9 @@ func (s *shell) input(text, name string, args ...string) string {
 	var out, diag bytes.Buffer
 	cmd := exec.CommandContext(s.t.Context(), name, args...)
 	cmd.Env, cmd.Dir = s.env, s.home
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(text), &out, &diag
+	cmd.Stdin = strings.NewReader(text)
+	cmd.Stdout = &out
+	cmd.Stderr = &diag
 	if err := cmd.Run(); err != nil {
 		s.t.Fatalf("%s %s: %v\n%s%s", name, strings.Join(args, " "), err, &out, &diag)
 	}

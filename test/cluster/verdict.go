@@ -31,7 +31,8 @@ func (x *chaos) verdict(w *worker) {
 	for _, n := range x.nodes {
 		x.end(n)
 	}
-	images, gone := len(x.books.kept), len(x.books.gone)
+	images := len(x.books.kept)
+	gone := len(x.books.gone)
 	x.t.Logf("%d images are kept, %d were deleted", images, gone)
 	for _, wrong := range x.books.wrong {
 		x.t.Error(wrong)

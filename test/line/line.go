@@ -42,7 +42,8 @@ func New(t testing.TB, near net.Listener, far http.RoundTripper, upstreamURL str
 	}
 	upstream := &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Scheme, r.Out.URL.Host = to.Scheme, to.Host
+			r.Out.URL.Scheme = to.Scheme
+			r.Out.URL.Host = to.Host
 			r.Out.Host = r.In.Host // by which the upstream calls itself
 		},
 		Transport: far, FlushInterval: -1,

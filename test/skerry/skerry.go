@@ -131,7 +131,9 @@ func (s *Server) TryRestart() error {
 	if err != nil {
 		return err
 	}
-	s.Options.Listen, s.Addr, s.URL = addr, addr, "http://"+addr
+	s.Options.Listen = addr
+	s.Addr = addr
+	s.URL = "http://" + addr
 	if !s.Options.Plain {
 		s.URL = "https://" + addr
 		s.CA = filepath.Join(s.Options.Data, "tls", "ca.crt")

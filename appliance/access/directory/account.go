@@ -103,7 +103,8 @@ func (p *provider) wanted() (groups []string, err error) {
 	seen := map[string]bool{}
 	for _, b := range bindings {
 		if !seen[b.Subject] {
-			groups, seen[b.Subject] = append(groups, b.Subject), true
+			groups = append(groups, b.Subject)
+			seen[b.Subject] = true
 		}
 	}
 	return groups, err
@@ -144,8 +145,11 @@ func (p *provider) active(a meta.Account, e ldap.Entry, groups []string) meta.Ac
 	if !is || !p.owns(a, e) {
 		m = auth.Member{Directory: p.spec.Name, ID: e.ID, Nonce: rand.Text()}
 	}
-	m.Changed, m.Stopped, m.Since = cmp.Or(e.Changed, m.Changed), "", time.Time{}
-	a.Secret, a.Groups = m.Secret(), append(a.Groups, groups[:min(len(groups), groupsMax-len(a.Groups))]...)
+	m.Changed = cmp.Or(e.Changed, m.Changed)
+	m.Stopped = ""
+	m.Since = time.Time{}
+	a.Secret = m.Secret()
+	a.Groups = append(a.Groups, groups[:min(len(groups), groupsMax-len(a.Groups))]...)
 	return a
 }
 
@@ -199,7 +203,8 @@ func (p *provider) disableAccount(ctx context.Context, a meta.Account, why ldap.
 func (p *provider) stopped(a meta.Account, why string) meta.Account {
 	m, _ := auth.MemberOf(a)
 	if m.Stopped != why {
-		m.Stopped, m.Since = why, p.d.cfg.Now().UTC().Truncate(time.Second)
+		m.Stopped = why
+		m.Since = p.d.cfg.Now().UTC().Truncate(time.Second)
 		a.Secret = m.Secret()
 	}
 	return a

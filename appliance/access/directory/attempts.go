@@ -39,7 +39,8 @@ type wrong struct {
 // bind checks a password, unless it is known to be wrong. Over the limit it returns an [*auth.LimitError], unless the
 // login is remembered with this very name. A guesser could choose endless other spellings, each with its own limits.
 func (p *provider) bind(ctx context.Context, e ldap.Entry, q request) error {
-	a, hash := p.memory.attemptsOf(e.ID), p.d.sum(e.ID, q.password)
+	a := p.memory.attemptsOf(e.ID)
+	hash := p.d.sum(e.ID, q.password)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if e.Changed != "" && e.Changed != a.changed {
@@ -65,7 +66,8 @@ func (p *provider) bind(ctx context.Context, e ldap.Entry, q request) error {
 	}
 	err := p.client.Bind(ctx, e, q.password)
 	if errors.Is(err, ldap.Wrong) {
-		a.wrong, a.told = append(a.wrong, wrong{hash, p.d.now(), e.Lock}), false
+		a.wrong = append(a.wrong, wrong{hash, p.d.now(), e.Lock})
+		a.told = false
 	}
 	return err
 }

@@ -46,7 +46,8 @@ func (p *provider) count(ctx context.Context) (c census, err error) {
 	var ids []string
 	for _, a := range all {
 		if m, _ := auth.MemberOf(a); m.Directory == p.spec.Name {
-			c.accounts, ids = append(c.accounts, a), append(ids, m.ID)
+			c.accounts = append(c.accounts, a)
+			ids = append(ids, m.ID)
 		}
 	}
 	if err == nil {
@@ -80,7 +81,8 @@ func (p *provider) checkNotFoundTrusted(ctx context.Context) error {
 	defer p.counting.Unlock()
 	if time.Since(p.counted) > fresh {
 		c, err := p.count(ctx)
-		if p.counted, p.brake = time.Now(), c.brake; err != nil {
+		p.counted, p.brake = time.Now(), c.brake
+		if err != nil {
 			p.brake = err
 		}
 	}
@@ -160,7 +162,8 @@ func (p *provider) refresh(
 		for _, a := range accounts {
 			m, _ := auth.MemberOf(a)
 			problem, err := p.refreshOne(ctx, s, a, entries[m.ID], wanted)
-			if unread = cmp.Or(unread, problem); err != nil {
+			unread = cmp.Or(unread, problem)
+			if err != nil {
 				return err
 			}
 		}

@@ -142,7 +142,8 @@ func (d *Directories) read() error {
 	if err != nil {
 		return fmt.Errorf("read the directories: %w", err)
 	}
-	last, next := d.set.Load(), &set{answers: newAnswers()}
+	last := d.set.Load()
+	next := &set{answers: newAnswers()}
 	for _, o := range objects {
 		spec, err := resource.ReadLDAP(o.Doc)
 		spec.Name = o.Name // also if the object is invalid, because its groups must stay reserved
@@ -152,7 +153,8 @@ func (d *Directories) read() error {
 			(p.client == nil) != (err != nil || missing != nil) {
 			p = d.newProvider(spec, cfg, errors.Join(err, missing), p)
 		}
-		next.names, next.all = append(next.names, o.Name), append(next.all, p)
+		next.names = append(next.names, o.Name)
+		next.all = append(next.all, p)
 	}
 	d.set.Store(next)
 	for _, p := range last.all {

@@ -46,7 +46,8 @@ func (d *Directories) newProvider(spec resource.LDAP, settings ldap.Config, brok
 	if last != nil && last.spec.UID == spec.UID {
 		p.memory = last.memory
 	}
-	if settings.Now = d.cfg.Now; broken == nil {
+	settings.Now = d.cfg.Now
+	if broken == nil {
 		p.client, broken = ldap.New(settings)
 	}
 	if broken != nil {

@@ -17,7 +17,10 @@ func (d *Directories) Status() (all []api.LDAPStatus) {
 		f := p.findings()
 		s := api.LDAPStatus{Name: p.spec.Name, Insecure: p.spec.Insecure, Findings: f.Problems}
 		if t := p.trouble.Load(); t != nil {
-			s.Problem, s.Since, s.Away, s.Refused = t.err.Error(), t.since, t.away, errors.Is(t.err, ldap.ErrRefused)
+			s.Problem = t.err.Error()
+			s.Since = t.since
+			s.Away = t.away
+			s.Refused = errors.Is(t.err, ldap.ErrRefused)
 		}
 		if f.Away && !s.Away && !d.cfg.Leading() {
 			s.Findings = append(s.Findings, "the leader cannot use "+s.Name+", so people who leave keep their tokens; "+
@@ -102,7 +105,8 @@ func (d *Directories) Collect(to chan<- prometheus.Metric) {
 	for _, p := range d.current().all {
 		up, refused := 1.0, 0.0
 		if t := p.trouble.Load(); t != nil {
-			if up = 0; errors.Is(t.err, ldap.ErrRefused) {
+			up = 0
+			if errors.Is(t.err, ldap.ErrRefused) {
 				refused = 1
 			}
 		}

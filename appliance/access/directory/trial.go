@@ -74,7 +74,8 @@ func (d *Directories) Test(ctx context.Context, q api.LDAPTest, doc *resource.Do
 		if doc != nil && err == nil {
 			err = t.unclaimed()
 		}
-		if r = t.report; err != nil {
+		r = t.report
+		if err != nil {
 			r.Failed, r.Problem = t.next(), err.Error()
 		}
 		if !errors.Is(err, ldap.ErrNoUser) && !errors.As(err, new(ofAnother)) {
@@ -189,7 +190,8 @@ func (t *trial) groups(s *ldap.Session, e ldap.Entry, account meta.Account) erro
 				"called %s; grant it with --user %[4]s", b.Role, b.On, b.Subject, account.Name))
 		}
 	}
-	t.report.Account, t.report.Admin = account.Name, account.Admin
+	t.report.Account = account.Name
+	t.report.Admin = account.Admin
 	return err
 }
 

@@ -179,7 +179,8 @@ func (c *collector) recordFormatError(t *tree, at spot, err error) {
 func (c *collector) merge(found *contents, at spot) {
 	repository := c.repositoryOf(at.name)
 	for d, f := range found.files {
-		if f.used = true; c.all.files[d] == nil || c.all.files[d].size == 0 {
+		f.used = true
+		if c.all.files[d] == nil || c.all.files[d].size == 0 {
 			c.all.files[d] = f
 		}
 	}

@@ -76,7 +76,8 @@ func (t *tree) docker(c *contents) error {
 
 // has returns a function that reports whether c has an image now, by its configuration or by one of its names.
 func (c *contents) has() func(dockerImage) bool {
-	configs, tags := c.configs(), map[bundle.Named]bool{}
+	configs := c.configs()
+	tags := map[bundle.Named]bool{}
 	for _, n := range c.named {
 		tags[bundle.Named{Repository: n.Repository, Tag: n.Tag}] = true
 	}

@@ -29,7 +29,8 @@ func (t *tree) walk(dir string) error {
 		f := &file{name: filepath.ToSlash(inside), from: from}
 		switch info, err := os.Stat(name); { // follows links
 		case err == nil && info.Mode().IsRegular():
-			f.size, f.mtime = info.Size(), info.ModTime().Unix()
+			f.size = info.Size()
+			f.mtime = info.ModTime().Unix()
 		case err == nil && info.IsDir() && !e.IsDir(), err != nil && archiveName(name):
 			f.linked = true
 		default:

@@ -101,7 +101,8 @@ func (c *contents) configs() map[digest.Digest]bool {
 	for _, u := range c.unnamed {
 		next = append(next, u.Digest)
 	}
-	all, seen := map[digest.Digest]bool{}, map[digest.Digest]bool{}
+	all := map[digest.Digest]bool{}
+	seen := map[digest.Digest]bool{}
 	for ; len(next) > 0; next = next[1:] {
 		f := c.files[next[0]]
 		if f == nil || seen[next[0]] {
@@ -195,7 +196,8 @@ func (t *tree) layoutBlobs() map[digest.Digest]*file {
 
 // nameIn returns the name of an image in the annotations of its entry, or "".
 func nameIn(m ocispec.Descriptor) string {
-	name, original := m.Annotations[ocispec.AnnotationRefName], m.Annotations[annotationOriginal]
+	name := m.Annotations[ocispec.AnnotationRefName]
+	original := m.Annotations[annotationOriginal]
 	if !strings.HasSuffix(original, "/"+name) || strings.ContainsAny(original, "| ") || strings.Contains(original, "://") {
 		original = "" // the image was renamed, or this is a chart or a file
 	}

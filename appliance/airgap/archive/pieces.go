@@ -136,7 +136,8 @@ func (c *cut) find(names []string) (there []int) {
 		if !begins || !ends || mark == "" {
 			continue
 		}
-		if marks = append(marks, mark); padded(mark) && len(mark) == len(c.mark) {
+		marks = append(marks, mark)
+		if padded(mark) && len(mark) == len(c.mark) {
 			c.mark = mark
 		}
 	}

@@ -91,7 +91,9 @@ func readQuay(db string, blobs map[digest.Digest]*file) (*contents, error) {
 		text, _ := row[3].(string)
 		m := quayManifest{repositories[row[1]], digest.Digest(name)}
 		if m.digest.Validate() == nil && text != "" { // a proxy cache has empty manifests that nobody has pulled
-			manifests[row[0]], c.made[m.digest], order = m, []byte(text), append(order, m)
+			manifests[row[0]] = m
+			c.made[m.digest] = []byte(text)
+			order = append(order, m)
 		}
 		return nil
 	})
@@ -161,7 +163,8 @@ const quayDeleted = 3
 
 // repositories returns the names of the repositories in Quay's database, by row ID.
 func (d *database) repositories() (map[any]string, error) {
-	spaces, names := map[any]string{}, map[any]string{}
+	spaces := map[any]string{}
+	names := map[any]string{}
 	err := d.each("user", []string{"id", "username"}, func(row []any) error {
 		spaces[row[0]], _ = row[1].(string)
 		return nil

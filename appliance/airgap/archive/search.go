@@ -26,7 +26,8 @@ type spot struct {
 
 // below returns the spot of a file or a directory in s.
 func (s spot) below(name string) spot {
-	s.name, s.depth = filepath.Join(s.name, name), s.depth+1
+	s.name = filepath.Join(s.name, name)
+	s.depth = s.depth + 1
 	return s
 }
 
@@ -164,7 +165,8 @@ func (t *tree) unpackMirror(turns *turns) error {
 
 // split returns the files at the top of a tree, and the files of each directory.
 func (t *tree) split() (here map[string]*file, dirs map[string]map[string]*file) {
-	here, dirs = map[string]*file{}, map[string]map[string]*file{}
+	here = map[string]*file{}
+	dirs = map[string]map[string]*file{}
 	for name, f := range t.files {
 		dir, rest, deeper := strings.Cut(name, "/")
 		if !deeper {

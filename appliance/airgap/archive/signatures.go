@@ -76,7 +76,8 @@ func (c *contents) addSignature(release bundle.Named, f *file) error {
 		c.files[digest.FromBytes(blob)] = &file{name: f.name, size: int64(len(blob)), from: memory(blob)}
 	}
 	d := digest.FromBytes(a.Manifest)
-	c.made[d], c.named = a.Manifest, append(c.named, bundle.Named{Repository: release.Repository, Digest: d})
+	c.made[d] = a.Manifest
+	c.named = append(c.named, bundle.Named{Repository: release.Repository, Digest: d})
 	return nil
 }
 

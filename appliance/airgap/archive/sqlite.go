@@ -232,7 +232,8 @@ func record(b []byte) (values []any, err error) {
 	if size < 1 || size > int64(len(b)) || size > sqliteHeadMax {
 		return nil, errSQLite
 	}
-	kinds, b = kinds[:max(0, len(kinds)-(len(b)-int(size)))], b[size:]
+	kinds = kinds[:max(0, len(kinds)-(len(b)-int(size)))]
+	b = b[size:]
 	for len(kinds) > 0 {
 		var kind int64
 		kind, kinds = number(kinds)

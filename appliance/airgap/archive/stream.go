@@ -59,7 +59,9 @@ func (s *stream) rewind() error {
 		return errors.Join(err, r.Close())
 	}
 	s.turn.stream = s
-	s.file, s.from, s.plain = r, plain, bufio.NewReaderSize(&metered{of: s, from: plain}, 1<<16)
+	s.file = r
+	s.from = plain
+	s.plain = bufio.NewReaderSize(&metered{of: s, from: plain}, 1<<16)
 	s.tar, s.count = tar.NewReader(s.plain), 0
 	return nil
 }
@@ -76,7 +78,11 @@ func (s *stream) sections(*file) []bundle.Section { return nil }
 // close closes the archive. It can be opened again.
 func (s *stream) close() error {
 	err := errors.Join(s.from.Close(), s.file.Close())
-	s.file, s.from, s.plain, s.tar, s.owner = nil, nil, nil, nil, nil
+	s.file = nil
+	s.from = nil
+	s.plain = nil
+	s.tar = nil
+	s.owner = nil
 	return err
 }
 

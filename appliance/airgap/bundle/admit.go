@@ -73,7 +73,8 @@ func (r Repository) origin() string {
 // admit returns the manifests of a repository that the image policy allows. An image is checked under each of its
 // names. The children of an index are allowed with the index. An attached manifest is refused with its image.
 func (o *loading) admit(ctx context.Context, r Repository, into string, all []arriving) ([]arriving, error) {
-	in, refused := map[digest.Digest]bool{}, map[digest.Digest]bool{}
+	in := map[digest.Digest]bool{}
+	refused := map[digest.Digest]bool{}
 	for i := range slices.Backward(all) { // backwards, so that an index is decided before its children
 		m := &all[i]
 		if m.attached {

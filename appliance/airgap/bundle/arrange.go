@@ -48,7 +48,8 @@ func Arrange(all []Named, read func(digest.Digest) ([]byte, error)) (repositorie
 		}
 		name := m.names(n.Repository)[0]
 		a.damaged = nil
-		if err := a.add(m, 0); from.again > againMax {
+		err := a.add(m, 0)
+		if from.again > againMax {
 			return nil, []Refusal{{Name: name, Why: fmt.Sprintf("indexes list the same manifests over and over, "+
 				"past the limit of %d times; load the repositories one by one", againMax)}}
 		} else if err != nil {
@@ -139,7 +140,8 @@ func (a *arranger) add(m Manifest, depth int) error {
 	have := &a.Manifests[a.at[m.Digest]]
 	for _, tag := range m.Tags {
 		if name := (Named{Digest: m.Digest, Tag: tag}); !a.tagged[name] {
-			a.tagged[name], have.Tags = true, append(have.Tags, tag)
+			a.tagged[name] = true
+			have.Tags = append(have.Tags, tag)
 		}
 	}
 	return nil
@@ -174,14 +176,16 @@ func part(d ocispec.Descriptor) string {
 // registry may allow tags only for signed images. An attached manifest also waits for the blobs of its image, because
 // the registry does not keep it for long without the image.
 func signedFirst(all []arriving) []arriving {
-	at, beside := map[digest.Digest]int{}, map[digest.Digest][]int{}
+	at := map[digest.Digest]int{}
+	beside := map[digest.Digest][]int{}
 	for i, m := range all {
 		at[m.Digest] = i
 		if m.attached {
 			beside[m.about()] = append(beside[m.about()], i)
 		}
 	}
-	ordered, seen := make([]arriving, 0, len(all)), make([]bool, len(all))
+	ordered := make([]arriving, 0, len(all))
+	seen := make([]bool, len(all))
 	var add func(i int)
 	add = func(i int) {
 		if seen[i] {

@@ -64,7 +64,8 @@ func IsBundle(dir string) bool {
 // bundle.
 func DirOf(files ...string) (dir string, is bool) {
 	for i, file := range files {
-		in, name := filepath.Dir(file), filepath.Base(file)
+		in := filepath.Dir(file)
+		name := filepath.Base(file)
 		part, _ := filepath.Match("part-[0-9][0-9][0-9][0-9].tar", name) // the pattern is valid
 		if !part && !strings.HasPrefix(name, IndexName) && name != UpdateGraphName || i > 0 && in != dir {
 			return "", false
@@ -127,7 +128,8 @@ func (b *Bundle) Sections(blob Blob) (all []Section) {
 		return nil
 	}
 	for at, end := blob.Offset, blob.Offset+blob.Size; at < end; {
-		part, in := int(at/b.Index.PartSize), at%b.Index.PartSize
+		part := int(at / b.Index.PartSize)
+		in := at % b.Index.PartSize
 		n := min(end-at, b.Index.PartSize-in)
 		all = append(all, Section{Path: filepath.Join(dir, partName(part)), Offset: in, Size: n})
 		at += n
@@ -159,7 +161,8 @@ func readArchive(dir string, partSize int64, p []byte, at int64) error {
 
 // damage returns the error for a blob with wrong bytes. The error names the parts that hold the blob.
 func (b *Bundle) damage(blob Blob) error {
-	first, last := blob.Offset/b.Index.PartSize, max(blob.Offset, blob.Offset+blob.Size-1)/b.Index.PartSize
+	first := blob.Offset / b.Index.PartSize
+	last := max(blob.Offset, blob.Offset+blob.Size-1) / b.Index.PartSize
 	names := partName(int(first))
 	if first != last {
 		names = fmt.Sprintf("%s to %s", names, partName(int(last)))

@@ -129,7 +129,8 @@ func (r *collection) collectOrLeave(ctx context.Context, one reference, platform
 	if mistake || ctx.Err() != nil {
 		return nil, failed
 	}
-	f.failed, f.lacking = failed, []string{fmt.Sprintf("%s: %v", one.text, err)}
+	f.failed = failed
+	f.lacking = []string{fmt.Sprintf("%s: %v", one.text, err)}
 	return f, nil
 }
 
@@ -341,7 +342,8 @@ func (f *found) addGraph(root Manifest, g graph.Graph) {
 	for _, n := range g.Nodes {
 		m := Manifest{Digest: n.Digest, Tags: n.Tags, Child: n.Entry && len(n.Tags) == 0}
 		if n.Digest == root.Digest {
-			m.Tags, m.Remark = slices.Concat(root.Tags, n.Tags), root.Remark
+			m.Tags = slices.Concat(root.Tags, n.Tags)
+			m.Remark = root.Remark
 		}
 		m.MediaType = referencesOf(manifest.Stored(n.Payload)).typeOf(n.MediaType)
 		for _, b := range n.Optional {

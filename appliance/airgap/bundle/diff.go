@@ -37,7 +37,9 @@ func (l Loader) Diff(ctx context.Context, from Source) (c Comparison, err error)
 	if err := o.compareBase(ctx); err != nil {
 		return c, err
 	}
-	c.Refused, c.Damaged, c.Partial = o.report.Refused, o.report.Damaged, o.partial()
+	c.Refused = o.report.Refused
+	c.Damaged = o.report.Damaged
+	c.Partial = o.partial()
 	if err := o.compareAll(ctx, &c); err != nil {
 		return c, err
 	}

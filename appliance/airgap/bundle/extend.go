@@ -112,7 +112,10 @@ func (x *extender) children(ctx context.Context, old []ocispec.Descriptor, depth
 		}
 		now, err := x.manifest(ctx, x.repository+"@"+child.Digest.String(), depth+1)
 		if err == nil {
-			child.Digest, child.Size, child.Data, child.URLs = now.Digest, now.Size, nil, nil
+			child.Digest = now.Digest
+			child.Size = now.Size
+			child.Data = nil
+			child.URLs = nil
 		} else if !missing(err) {
 			return nil, err
 		}

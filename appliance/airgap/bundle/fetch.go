@@ -87,7 +87,8 @@ func (r Registries) stream(
 		if err == nil {
 			return nil
 		}
-		if at += n; n > 0 {
+		at += n
+		if n > 0 {
 			p = r.newRetryPolicy(from)
 		}
 		ended := n > 0 && errors.Is(err, io.ErrUnexpectedEOF) // perhaps without a length, so that nothing has broken

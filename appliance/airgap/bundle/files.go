@@ -164,7 +164,8 @@ func (v view) layer(t *tar.Reader) error {
 		if head.Typeflag != tar.TypeReg || !strings.HasPrefix(name, v.prefix) || v.hides(name) {
 			continue
 		}
-		hides, names = append(hides, name), names+len(name)
+		hides = append(hides, name)
+		names = names + len(name)
 		if err := v.each(name, t); err != nil {
 			return err
 		}

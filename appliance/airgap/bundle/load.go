@@ -132,7 +132,8 @@ type waiting struct {
 func (o *loading) plan(ctx context.Context) error {
 	if from, is := o.from.(Flawed); is {
 		for i, r := range from.Flaws() {
-			o.report.Damaged, o.flawed[r.Name] = append(o.report.Damaged, r), i
+			o.report.Damaged = append(o.report.Damaged, r)
+			o.flawed[r.Name] = i
 		}
 	}
 	for _, r := range o.from.Repositories() {

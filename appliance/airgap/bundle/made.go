@@ -92,7 +92,11 @@ func (w Wanted) references() (all []reference, m made, err error) {
 		if err != nil {
 			return nil, m, err
 		}
-		r.made, r.listed, r.digest, r.remark, r.or = m, true, top, one.Remark, nil
+		r.made = m
+		r.listed = true
+		r.digest = top
+		r.remark = one.Remark
+		r.or = nil
 		all = append(all, r)
 	}
 	return all, m, nil
@@ -152,7 +156,8 @@ func (r Registries) Manifest(ctx context.Context, image string) (ocispec.Descrip
 	if err != nil {
 		return ocispec.Descriptor{}, nil, err
 	}
-	at, d := r.repository(ref.from, ref.name), ref.digest
+	at := r.repository(ref.from, ref.name)
+	d := ref.digest
 	if d == "" {
 		d, err = withRetries(ctx, r, at, func() (digest.Digest, error) { return r.Client.Resolve(ctx, at, ref.tag) })
 		if err != nil {

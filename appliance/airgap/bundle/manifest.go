@@ -31,7 +31,8 @@ func parseManifest(payload []byte) (references, error) {
 
 // referencesOf returns the references of a manifest.
 func referencesOf(m manifest.Manifest) references {
-	r, parts := m.References(), graph.PartsOf(m, func(ocispec.Descriptor) bool { return false })
+	r := m.References()
+	parts := graph.PartsOf(m, func(ocispec.Descriptor) bool { return false })
 	return references{
 		mediaType: r.MediaType, subject: r.Subject, artifact: r.ArtifactType,
 		blobs: parts.Blobs, optional: parts.Optional, manifests: parts.Entries,

@@ -56,7 +56,8 @@ func (o *loading) findPartial(missing []digest.Digest) {
 		for _, w := range s.queue {
 			p := g.platforms(w, all)
 			for _, name := range w.names(s.name) {
-				if p.Name = name; len(p.Has) > 0 && len(p.Without) > 0 {
+				p.Name = name
+				if len(p.Has) > 0 && len(p.Without) > 0 {
 					o.report.Partial = append(o.report.Partial, p)
 				}
 			}
@@ -100,7 +101,8 @@ func (g gaps) platforms(index *waiting, all map[digest.Digest]*waiting) (p Parti
 	for _, child := range index.lists {
 		w, to := all[child.Digest], &p.Has
 		if !whole(w) {
-			index.unfetched[child.Digest], to = w != nil && g.unfetched(w, shared), &p.Without
+			index.unfetched[child.Digest] = w != nil && g.unfetched(w, shared)
+			to = &p.Without
 		}
 		if child.Platform == nil || child.Platform.OS != "unknown" { // attestations have the OS "unknown"
 			*to = append(*to, fmt.Sprintf("%.200s", part(child)))

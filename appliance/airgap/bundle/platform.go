@@ -30,7 +30,8 @@ func (e *LackingError) Error() string { return strings.Join(e.Images, "\n") }
 
 // lacking returns a message if none of the images runs on one of the platforms, and "" otherwise.
 func lacking(image string, images []ocispec.Descriptor, platforms []Platform) string {
-	wanted, names := remotePlatforms(platforms), make([]string, len(platforms))
+	wanted := remotePlatforms(platforms)
+	names := make([]string, len(platforms))
 	for i, p := range wanted {
 		names[i] = p.String()
 	}

@@ -39,7 +39,9 @@ func parseReference(text string) (r reference, err error) {
 	if err != nil {
 		return r, err
 	}
-	r.text, r.tag, r.digest = text, tag, d
+	r.text = text
+	r.tag = tag
+	r.digest = d
 	if r.tag == "" && r.digest == "" {
 		r.tag = "latest"
 	}
@@ -61,7 +63,8 @@ func parseReference(text string) (r reference, err error) {
 		return r, fmt.Errorf("image %s: %w", text, err)
 	}
 	host, p, _ := strings.Cut(r.from, "/")
-	r.from, r.name = remote.Called(host)+"/"+p, remote.Place(host)+"/"+p
+	r.from = remote.Called(host) + "/" + p
+	r.name = remote.Place(host) + "/" + p
 	return r, nil
 }
 

@@ -55,7 +55,8 @@ func OpenSections(header string) (*Sections, error) {
 		if !info.Mode().IsRegular() || one.Offset < 0 || one.Size < 0 || one.Size > info.Size()-one.Offset {
 			return nil, fmt.Errorf("%s has no %d bytes at %d", one.Path, one.Size, one.Offset)
 		}
-		if s.Size += one.Size; len(s.all) == 1 && one.Size == info.Size() {
+		s.Size += one.Size
+		if len(s.all) == 1 && one.Size == info.Size() {
 			s.Whole = one.Path
 		}
 	}
@@ -72,7 +73,9 @@ func (s *Sections) next() error {
 	if err != nil {
 		return err
 	}
-	s.file, s.left, s.all = f, one.Size, s.all[1:]
+	s.file = f
+	s.left = one.Size
+	s.all = s.all[1:]
 	_, err = f.Seek(one.Offset, io.SeekStart)
 	return err
 }

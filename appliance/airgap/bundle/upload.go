@@ -69,7 +69,8 @@ func (u *upload) add(ctx context.Context, head http.Header, body io.Reader, size
 	if answer.StatusCode != http.StatusAccepted {
 		return refusal("push to "+u.location, answer)
 	}
-	u.location, u.has = answer.Header.Get("Location"), u.has+size
+	u.location = answer.Header.Get("Location")
+	u.has = u.has + size
 	return nil
 }
 

@@ -48,7 +48,8 @@ func (b *Bundle) Verify(
 		if why != "" {
 			damaged = append(damaged, DamagedPart{p, why})
 		}
-		if done = before + p.Size; why != "" {
+		done = before + p.Size
+		if why != "" {
 			progress(done, total)
 		}
 	}

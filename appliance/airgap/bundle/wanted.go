@@ -49,7 +49,8 @@ func (w Wanted) reference(image string) (r reference, err error) {
 	if r, err = parseReference(image); err != nil {
 		return r, err
 	}
-	r.platforms, r.blocked = w.Platforms[image], w.Blocked
+	r.platforms = w.Platforms[image]
+	r.blocked = w.Blocked
 	if via := w.Via[r.name]; via != "" && r.digest != "" {
 		r.origin, r.from = r.from, via
 	}

@@ -113,7 +113,9 @@ func (w *writer) pass(ctx context.Context, n int) (err error) {
 func (w *writer) open(flags int) error {
 	i := len(w.state.Index.Parts)
 	w.start = int64(i) * w.state.Index.PartSize
-	w.at, w.known, w.sum = w.start, w.start, sha256.New()
+	w.at = w.start
+	w.known = w.start
+	w.sum = sha256.New()
 	if w.start >= w.total() {
 		return nil
 	}
@@ -227,7 +229,8 @@ func (w *writer) advance(p []byte) error {
 
 // endPart syncs and closes the current part, and records it in the saved state.
 func (w *writer) endPart() error {
-	name, size := partName(len(w.state.Index.Parts)), w.at-w.start
+	name := partName(len(w.state.Index.Parts))
+	size := w.at - w.start
 	err := w.file.Truncate(size) // an earlier attempt may have left a longer file
 	if err == nil {
 		err = w.file.Sync()

@@ -94,7 +94,8 @@ func (b *blocked) unused(images []string) (entries []string) {
 	if len(b.names) == 0 {
 		return nil
 	}
-	used, patterns := map[name]bool{}, map[string]bool{}
+	used := map[name]bool{}
+	patterns := map[string]bool{}
 	for _, image := range images {
 		n, _ := parseName(image) // the bundle reports an invalid name
 		for _, entry := range n.blockers() {

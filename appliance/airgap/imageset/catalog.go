@@ -111,9 +111,14 @@ func readCatalog(
 func (c catalog) read(r io.Reader, left *int, documents *shelf) error {
 	b := bufio.NewReader(r)
 	first, _ := b.Peek(b.Size()) // the next read returns the same error
-	split, check, decode, asJSON := splitYAML, plain.CheckYAML, yaml.Unmarshal, yamlAsJSON
+	split := splitYAML
+	check := plain.CheckYAML
+	decode := yaml.Unmarshal
+	asJSON := yamlAsJSON
 	if bytes.HasPrefix(bytes.TrimSpace(first), []byte("{")) {
-		split, check, decode = splitJSON, plain.CheckJSON, json.Unmarshal
+		split = splitJSON
+		check = plain.CheckJSON
+		decode = json.Unmarshal
 		asJSON = func(text []byte) ([]byte, error) { return text, nil }
 	}
 	return split(b, func(text []byte) error {
@@ -127,7 +132,8 @@ func (c catalog) read(r io.Reader, left *int, documents *shelf) error {
 		if *left -= d.size(); *left < 0 {
 			return plain.Limitf("the names in the catalog are over the limit of %s", plain.Bytes(catalogBytesMax))
 		}
-		if c.add(d); !documents.wants(d) {
+		c.add(d)
+		if !documents.wants(d) {
 			return nil
 		}
 		text, err := asJSON(text)

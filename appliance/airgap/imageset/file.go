@@ -129,7 +129,8 @@ func (f *File) list(text []byte) error {
 		}
 		f.Platforms = append(f.Platforms, p)
 	}
-	if f.images = l.Images; len(l.Images) > ImagesMax {
+	f.images = l.Images
+	if len(l.Images) > ImagesMax {
 		return errTooMany
 	}
 	for _, b := range l.Blocked {

@@ -43,7 +43,8 @@ func isURL(source string) bool {
 func siblingURL(graph *url.URL, route string) *url.URL {
 	at := *graph
 	dir := strings.TrimSuffix(path.Dir(path.Clean("/"+at.Path)), "/v1")
-	at.Path, at.RawPath = path.Join("/", dir, route), ""
+	at.Path = path.Join("/", dir, route)
+	at.RawPath = ""
 	return &at
 }
 

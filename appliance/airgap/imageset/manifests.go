@@ -166,7 +166,8 @@ func (m *manifests) followPaths(o map[string]any) {
 		}
 		for text := range strings.FieldsSeq(out.String()) {
 			if hasVersion(text) {
-				m.images, m.paths[i].found = append(m.images, qualifiedName(text)), true
+				m.images = append(m.images, qualifiedName(text))
+				m.paths[i].found = true
 			}
 		}
 	}

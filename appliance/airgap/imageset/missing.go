@@ -24,7 +24,8 @@ func ForMissing(f *File, missing []api.Missing) (text []byte, left []api.Missing
 		switch r := m.Releases; {
 		case len(entries) > 0:
 			if !seen[m.Name] {
-				c.Mirror.Operators, seen[m.Name] = append(c.Mirror.Operators, entries...), true
+				c.Mirror.Operators = append(c.Mirror.Operators, entries...)
+				seen[m.Name] = true
 			}
 		case m.Image != nil:
 			if !seen[m.Image.Name] {
@@ -43,7 +44,8 @@ func ForMissing(f *File, missing []api.Missing) (text []byte, left []api.Missing
 	}
 	p := platformFor(releases)
 	if p.Release != "" && len(p.Channels) > 0 { // it would replace them; once it is here, a check tells its components
-		c.Mirror.AdditionalImages, p.Release = append(c.Mirror.AdditionalImages, image{Name: p.Release}), ""
+		c.Mirror.AdditionalImages = append(c.Mirror.AdditionalImages, image{Name: p.Release})
+		p.Release = ""
 	}
 	c.Mirror.Platform = p
 	text, err = withoutZeros(c)
@@ -72,8 +74,10 @@ func targets(platforms []string) (all []target) {
 func platformFor(releases []api.NeededReleases) (p platform) {
 	var platforms []string
 	for _, r := range releases {
-		p.Graph, p.KubeVirtContainer = p.Graph || r.Graph, p.KubeVirtContainer || r.KubeVirt
-		p.Architectures, platforms = append(p.Architectures, r.Architectures...), append(platforms, r.Platforms...)
+		p.Graph = p.Graph || r.Graph
+		p.KubeVirtContainer = p.KubeVirtContainer || r.KubeVirt
+		p.Architectures = append(p.Architectures, r.Architectures...)
+		platforms = append(platforms, r.Platforms...)
 		p.Release = cmp.Or(p.Release, r.Release)
 		for _, c := range r.Channels {
 			p.addChannel(releaseChannel{
@@ -104,7 +108,8 @@ func (p *platform) addChannel(c releaseChannel) {
 	ends := distinct([]string{known.MinVersion, known.MaxVersion, c.MinVersion, c.MaxVersion})
 	slices.SortFunc(ends, compareVersions)
 	wide := releaseChannel{Name: c.Name, MinVersion: ends[0], MaxVersion: ends[len(ends)-1]}
-	if wide.ShortestPath = known.ShortestPath && c.ShortestPath && len(ends) <= 2; ends[0] == "" {
+	wide.ShortestPath = known.ShortestPath && c.ShortestPath && len(ends) <= 2
+	if ends[0] == "" {
 		wide.MinVersion = ends[min(1, len(ends)-1)]
 		if known.MinVersion == "" && (known.Full || known.MaxVersion != "") ||
 			c.MinVersion == "" && (c.Full || c.MaxVersion != "") {
@@ -136,7 +141,8 @@ func withoutZeros(c configuration) ([]byte, error) {
 	if err := json.Unmarshal(text, &fields); err != nil {
 		return nil, err
 	}
-	if isZero(fields); fields["mirror"] == nil {
+	isZero(fields)
+	if fields["mirror"] == nil {
 		fields["mirror"] = map[string]any{}
 	}
 	return yaml.Marshal(fields)

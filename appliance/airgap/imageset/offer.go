@@ -48,7 +48,8 @@ func (p *operatorPackage) offer(s selection, note func(string)) offer {
 	for _, channel := range slices.Sorted(maps.Keys(p.channels)) {
 		entries := p.entries(channel, slices.Concat(s.channels[channel], s.channels[anyChannel]))
 		kept := p.reached(entries)
-		if maps.DeleteFunc(entries, func(name string, _ entry) bool { return kept[name] }); len(entries) > 0 {
+		maps.DeleteFunc(entries, func(name string, _ entry) bool { return kept[name] })
+		if len(entries) > 0 {
 			note(fmt.Sprintf("channel %s does not offer %s, because no update leads from there to the newest selected "+
 				"version: select a range with minVersion and maxVersion", channel, keys(entries)))
 		}
@@ -91,11 +92,13 @@ func (p *operatorPackage) reached(entries map[string]entry) map[string]bool {
 	}
 	var skipped []string
 	for e, is := entries[slices.MaxFunc(heads, p.compare)]; is && !kept[e.Name]; e, is = entries[e.Replaces] {
-		kept[e.Name], skipped = true, append(skipped, e.Skips...)
+		kept[e.Name] = true
+		skipped = append(skipped, e.Skips...)
 	}
 	for i := 0; i < len(skipped); i++ {
 		if e, is := entries[skipped[i]]; is && !kept[e.Name] {
-			kept[e.Name], skipped = true, append(skipped, e.Skips...)
+			kept[e.Name] = true
+			skipped = append(skipped, e.Skips...)
 		}
 	}
 	return kept

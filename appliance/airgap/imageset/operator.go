@@ -78,7 +78,8 @@ func (o operator) add(s *Set, all catalog, union map[string]selection) error {
 
 // selections returns the operator bundles that oc-mirror v2 selects, by package.
 func (o operator) selections(all catalog, s *Set) (map[string]selection, error) {
-	selected, wanted := map[string]selection{}, o.Packages
+	selected := map[string]selection{}
+	wanted := o.Packages
 	if len(wanted) == 0 {
 		for _, name := range slices.Sorted(maps.Keys(all)) {
 			if o.Full {
@@ -185,14 +186,16 @@ func (w operatorWanted) channels(p *operatorPackage) ([]channelWanted, error) {
 			return nil, fmt.Errorf("the package and its channel %s both have a range: give minVersion and maxVersion "+
 				"either to the package or to its channels", c.Name)
 		}
-		all[i].MinVersion, all[i].MaxVersion = w.MinVersion, w.MaxVersion
+		all[i].MinVersion = w.MinVersion
+		all[i].MaxVersion = w.MaxVersion
 	}
 	return all, nil
 }
 
 // checkDefault returns an error if the default channel is not among the selected channels.
 func (w operatorWanted) checkDefault(p *operatorPackage) error {
-	name, selected := cmp.Or(w.DefaultChannel, p.defaultChannel), slices.Sorted(maps.Keys(p.channels))
+	name := cmp.Or(w.DefaultChannel, p.defaultChannel)
+	selected := slices.Sorted(maps.Keys(p.channels))
 	if len(w.Channels) > 0 {
 		selected = nil
 		for _, c := range w.Channels {

@@ -54,7 +54,8 @@ func (c catalogWanted) resolve(ctx context.Context, s *Set, files Files, from Ex
 		if err != nil {
 			return err
 		}
-		source, documents = repository+"@"+top.Digest.String(), newShelf(c.packages())
+		source = repository + "@" + top.Digest.String()
+		documents = newShelf(c.packages())
 	}
 	platforms, err := platformsOf(c[0].Platforms)
 	if err != nil {
@@ -125,7 +126,8 @@ func (c catalogWanted) filter(
 	if err != nil {
 		return fmt.Errorf("filter the catalog: %w", err)
 	}
-	made.Image, made.Remark = image, fmt.Sprintf("filtered: %d of %d packages", len(offers), packages)
+	made.Image = image
+	made.Remark = fmt.Sprintf("filtered: %d of %d packages", len(offers), packages)
 	s.Images = slices.DeleteFunc(s.Images, func(other string) bool { return sameImage(image, other) })
 	if repository, tag, d, _ := remote.Cut(image); d != "" { // resolve has checked the name
 		if tag == "" {

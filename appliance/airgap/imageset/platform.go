@@ -159,7 +159,8 @@ func (p platform) releases(ctx context.Context, architectures []string, u *suppl
 		if c.Type == "okd" {
 			return nil, fmt.Errorf("%s: name the release image of OKD in mirror.platform.release", c.Name)
 		}
-		exact, byGraph = exact && c.MinVersion != "" && c.MinVersion == c.MaxVersion, byGraph || c.ShortestPath
+		exact = exact && c.MinVersion != "" && c.MinVersion == c.MaxVersion
+		byGraph = byGraph || c.ShortestPath
 		channels = append(channels, release.Channel{
 			Name: c.Name, MinVersion: c.MinVersion, MaxVersion: c.MaxVersion, ShortestPath: c.ShortestPath, Full: c.Full,
 		})

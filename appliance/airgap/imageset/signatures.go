@@ -48,7 +48,8 @@ func (u *supplier) store(image string) string {
 // addSignatures adds the valid GPG signatures of a release to the set. If there is none, the set lacks it. A store that
 // the user has not named is asked only for a release with a key, because no cluster verifies other releases.
 func (u *supplier) addSignatures(ctx context.Context, files Files, image string) {
-	what, store := "the GPG signature of "+image, u.store(image)
+	what := "the GPG signature of " + image
+	store := u.store(image)
 	keys, err := u.keysOf(ctx, files, image)
 	switch {
 	case len(keys) == 0 && err == nil && u.Signatures == "":
@@ -99,7 +100,8 @@ func (u *supplier) fetchSignatures(ctx context.Context, store, image string, key
 			a := payload.Signature(subject, signature)
 			u.set.Made = append(u.set.Made, bundle.Made{Manifests: [][]byte{a.Manifest}, Blobs: a.Blobs})
 		}
-		if valid = valid || err == nil; failed == nil || old {
+		valid = valid || err == nil
+		if failed == nil || old {
 			failed = err
 		}
 	}
@@ -202,7 +204,8 @@ func keysIn(text []byte) (keys []string) {
 // addUpdateGraph adds the keys to the summary. If the set has keys and graph data, it also adds the file with the
 // object that turns on the update service. A key that has signed no release counts only if no key has.
 func (u *supplier) addUpdateGraph(releases []string) error {
-	summary, spec := &u.summary, resource.UpdateGraphSpec{GraphData: u.summary.GraphData}
+	summary := &u.summary
+	spec := resource.UpdateGraphSpec{GraphData: u.summary.GraphData}
 	if len(u.good) == 0 {
 		u.good = u.seen
 	}
@@ -211,7 +214,8 @@ func (u *supplier) addUpdateGraph(releases []string) error {
 		for _, f := range fingerprints(key) {
 			spec.Keys = withOnce(spec.Keys, key)
 			if k := (Key{Fingerprint: f, FromRelease: u.Key == ""}); !slices.Contains(summary.Keys, k) {
-				summary.Keys, head = append(summary.Keys, k), head+"#   "+f+"\n"
+				summary.Keys = append(summary.Keys, k)
+				head = head + "#   " + f + "\n"
 			}
 		}
 	}
@@ -221,7 +225,8 @@ func (u *supplier) addUpdateGraph(releases []string) error {
 	var wrong error
 	for _, image := range releases {
 		name, err := bundle.RepositoryOf(image)
-		spec.Repositories, wrong = withOnce(spec.Repositories, name), cmp.Or(wrong, err)
+		spec.Repositories = withOnce(spec.Repositories, name)
+		wrong = cmp.Or(wrong, err)
 	}
 	text, err := yaml.Marshal(map[string]any{
 		"apiVersion": "skerry.dev/v1", "kind": resource.UpdateGraphKind,

@@ -53,7 +53,8 @@ func (u *supplier) show(one release.Selection, architecture string) {
 	for _, r := range one.Risks {
 		s.Risks = append(s.Risks, Risk{From: r.From, To: r.To, Name: r.Name, URL: r.URL})
 	}
-	if u.summary.Selected = append(u.summary.Selected, s); u.Selected != nil {
+	u.summary.Selected = append(u.summary.Selected, s)
+	if u.Selected != nil {
 		u.Selected(s)
 	}
 }

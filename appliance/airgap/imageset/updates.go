@@ -72,7 +72,8 @@ func (u *supplier) graph(
 	ctx context.Context, channel, architecture string, wanted []release.Channel,
 ) (*release.Graph, error) {
 	const remedy = "name an update service with --graph URL, or give minVersion and maxVersion the same value"
-	if u.asked = true; u.URL != "" && !isURL(u.URL) {
+	u.asked = true
+	if u.URL != "" && !isURL(u.URL) {
 		return u.computedGraph(ctx, release.Query{Channel: channel, Architecture: architecture}, wanted)
 	}
 	at, err := parseService(u.URL)
@@ -128,11 +129,13 @@ func (u *supplier) get(ctx context.Context, at *url.URL, accept string, limit in
 	for {
 		text, header, err := u.getOnce(ctx, at, accept, limit)
 		seconds, _ := strconv.ParseUint(header.Get("Retry-After"), 10, 16) // 0 if there is no number
-		why, most := &remote.Error{RetryAfter: time.Duration(seconds) * time.Second}, u.Patience
+		why := &remote.Error{RetryAfter: time.Duration(seconds) * time.Second}
+		most := u.Patience
 		if answer := new(statusError); errors.As(err, &answer) {
 			why.Status = answer.status
 		} else if broken(err) { // the host may be wrong, so the user soon gets the error
-			why.Status, most = http.StatusBadGateway, min(most, remote.ShortFailure)
+			why.Status = http.StatusBadGateway
+			most = min(most, remote.ShortFailure)
 		}
 		if u.From.Waits != nil {
 			retry.Waits = func(_ error, pause time.Duration) { u.From.Waits(fmt.Errorf("%s: %w", redactURL(at), err), pause) }

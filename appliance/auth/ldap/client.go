@@ -122,7 +122,8 @@ func (c *Client) Trace(ctx context.Context, done func(step, text string), f func
 // run calls f, and keeps the session if it is still usable.
 func (c *Client) run(ctx context.Context, s *Session, f func(*Session) error) error {
 	stop := context.AfterFunc(ctx, s.conn.cut)
-	s.bySID, s.byName = map[string]*group{}, map[string][]string{}
+	s.bySID = map[string]*group{}
+	s.byName = map[string][]string{}
 	err := f(s)
 	s.used = time.Now()
 	if !stop() || errors.Is(err, ErrAway) || !c.idle.CompareAndSwap(nil, s) {

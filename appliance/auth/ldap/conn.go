@@ -45,7 +45,8 @@ type wire struct {
 func (w *wire) Read(b []byte) (int, error) {
 	n, err := w.Conn.Read(b)
 	if w.left.Add(-int64(n)) < 0 {
-		n, err = 0, fmt.Errorf("a response has more than %d MiB", answerMax>>20)
+		n = 0
+		err = fmt.Errorf("a response has more than %d MiB", answerMax>>20)
 	}
 	if err != nil {
 		w.broken.CompareAndSwap(nil, &err)
@@ -97,7 +98,8 @@ func (c *Client) secure(ctx context.Context, w *wire, scheme, address string) (n
 	case errors.Is(err, tls.ErrCertificate):
 		return nil, "", awayError{err}
 	case err != nil:
-		if err = w.cause(err); ctx.Err() != nil { // the handshake has closed the connection itself
+		err = w.cause(err)
+		if ctx.Err() != nil { // the handshake has closed the connection itself
 			err = os.ErrDeadlineExceeded
 		}
 		return nil, "", c.cfg.silent(fmt.Errorf("TLS with %s: %w; for a port without TLS, use ldap://", address, err))

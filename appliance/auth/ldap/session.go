@@ -74,7 +74,8 @@ func (s *Session) login() error {
 	remedy := "change it, and update secret/" + c.Secret
 	switch denial {
 	case Wrong:
-		denial, remedy = "wrong name or password", "correct spec.bindDN, or the password in secret/"+c.Secret
+		denial = "wrong name or password"
+		remedy = "correct spec.bindDN, or the password in secret/" + c.Secret
 	case Locked, Disabled, Expired, NotAllowed:
 		remedy = "allow the account again in the directory, or set another spec.bindDN"
 	case PasswordExpired, MustChange:
@@ -107,10 +108,16 @@ func (s *Session) complete(root *goldap.Entry) (about string) {
 	if i := slices.IndexFunc(contexts, func(dn string) bool { return c.Base == "" || isBelow(c.Base, dn) }); i >= 0 {
 		top = contexts[i]
 	}
-	c.Base, c.GroupsBase, s.domain = cmp.Or(c.Base, top), cmp.Or(c.GroupsBase, top), domainOf(top)
-	about, name, ids := "LDAP", "uid", []string{"entryUUID", "nsUniqueId"}
+	c.Base = cmp.Or(c.Base, top)
+	c.GroupsBase = cmp.Or(c.GroupsBase, top)
+	s.domain = domainOf(top)
+	about = "LDAP"
+	name := "uid"
+	ids := []string{"entryUUID", "nsUniqueId"}
 	if s.windows = slices.Contains(values(root, "supportedCapabilities"), activeDirectory); s.windows {
-		about, name, ids = "Active Directory", "sAMAccountName", []string{"objectGUID"}
+		about = "Active Directory"
+		name = "sAMAccountName"
+		ids = []string{"objectGUID"}
 		c.Filter = "(objectClass=user)(!(objectClass=computer))" + c.Filter
 		c.GroupsFilter = "(objectClass=group)" + c.GroupsFilter
 	}

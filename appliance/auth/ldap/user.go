@@ -79,7 +79,8 @@ func (s *Session) Find(name string) (Entry, error) {
 
 // FindAll returns the users with these values of [Entry.ID]. It leaves out an ID that several entries have.
 func (s *Session) FindAll(ids []string) (map[string]Entry, error) {
-	all, seen := map[string]Entry{}, map[string]string{}
+	all := map[string]Entry{}
+	seen := map[string]string{}
 	for batch := range slices.Chunk(ids, batchMax) {
 		raw := make([]string, len(batch))
 		for i, id := range batch {

@@ -16,7 +16,8 @@ func missing(sights []ProbeResult) string {
 		peer string
 		six  bool
 	}
-	answers, fails := map[family]int{}, map[family]int{}
+	answers := map[family]int{}
+	fails := map[family]int{}
 	of := func(s ProbeResult) family {
 		at, _ := netip.ParseAddrPort(s.Address) // a name without an address belongs to no family
 		return family{s.Peer, at.Addr().Is6()}

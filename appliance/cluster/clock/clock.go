@@ -177,7 +177,11 @@ func (v view) after(d time.Duration) view {
 	if lead := v.time.Sub(v.shown); lead > 0 && lead <= slewMax {
 		lived = max(d/2, d-lead)
 	}
-	v.at, v.wall, v.shown, v.time, v.floor = v.at+d, v.wall.Add(d), v.shown.Add(d), v.time.Add(lived), v.floor.Add(lived)
+	v.at = v.at + d
+	v.wall = v.wall.Add(d)
+	v.shown = v.shown.Add(d)
+	v.time = v.time.Add(lived)
+	v.floor = v.floor.Add(lived)
 	return v
 }
 
@@ -189,13 +193,17 @@ func (c *Clock) compareLocked() view {
 	if by := wall.Sub(v.wall); by >= stepLeast {
 		c.forwards = append(c.forwards[max(0, len(c.forwards)-forwardsMax):], forward{at, by})
 	}
-	v.wall, v.unheard = wall, c.others.Exist && len(c.others.Clocks) == 0
+	v.wall = wall
+	v.unheard = c.others.Exist && len(c.others.Clocks) == 0
 	v.unsure = v.unheard && v.starts
 	if v.db == nil {
 		v.shown, v.time = wall, wall
 	} else {
 		if v.state = v.db.Clock(); v.state.Count != old.state.Count {
-			v.starts, v.floor, c.stepped, c.booted = true, time.Time{}, at, nil
+			v.starts = true
+			v.floor = time.Time{}
+			c.stepped = at
+			c.booted = nil
 		}
 		v.shown = c.shownLocked(v)
 		c.placeLocked(&v)
@@ -233,14 +241,17 @@ func (c *Clock) placeLocked(v *view) {
 // startLocked finds the time of the registry if there is no earlier one to go on from. The shown time counts, unless it
 // is before the last change, or must be recorded as a step.
 func (c *Clock) startLocked(v *view, sets bool) {
-	lag, last := v.shown.Sub(later(v.state.Last, c.built)), v.state.LastStep()
+	lag := v.shown.Sub(later(v.state.Last, c.built))
+	last := v.state.LastStep()
 	waits := lag >= stepLeast && sets && !v.state.Last.IsZero() &&
 		(lag > offMax || last.Cause == meta.CauseBehind || undoes(v.state, lag))
-	if v.time = v.shown; lag <= -stepLeast || waits {
+	v.time = v.shown
+	if lag <= -stepLeast || waits {
 		v.time = v.floor
 		return
 	}
-	if v.floor = (time.Time{}); sets && !v.unsure {
+	v.floor = (time.Time{})
+	if sets && !v.unsure {
 		v.starts, c.booted = false, &boot{later(v.state.Last, c.built), v.shown}
 	}
 }

@@ -24,7 +24,8 @@ type Status struct {
 // Status returns what has happened to the time.
 func (c *Clock) Status() Status {
 	v := c.currentView()
-	lead, last := v.time.Sub(v.shown), v.state.LastStep()
+	lead := v.time.Sub(v.shown)
+	last := v.state.LastStep()
 	const remedy = "If the clock is right, run skerry clock accept"
 	switch {
 	case v.db == nil:

@@ -20,14 +20,18 @@ const (
 // [meta.Store.SetClock].
 func (c *Clock) Due() (step meta.Step, count uint64, due bool) {
 	v := c.currentView()
-	lag, last := v.shown.Sub(v.time), v.state.LastStep()
+	lag := v.shown.Sub(v.time)
+	last := v.state.LastStep()
 	step = meta.Step{From: v.time, To: v.shown}
 	switch {
 	case lag.Abs() < stepLeast && last.Cause != meta.CauseBehind, v.db == nil, v.unheard, !v.db.CanSetClock():
 	case lag > -stepLeast && last.Cause == meta.CauseBehind:
-		step.Since, step.To, step.Cause = last.Since, later(v.shown, v.time), meta.CauseSet
+		step.Since = last.Since
+		step.To = later(v.shown, v.time)
+		step.Cause = meta.CauseSet
 	case lag > 0 && undoes(v.state, lag):
-		step.Since, step.Cause = later(last.Since.Add(last.By()), last.Floor), meta.CauseReturn
+		step.Since = later(last.Since.Add(last.By()), last.Floor)
+		step.Cause = meta.CauseReturn
 	case lag > 0:
 		step.Cause = meta.CauseJump
 	default:

@@ -205,7 +205,8 @@ func (m *Manager) eachHeld(n meta.NodeID, f func(meta.BlobCopies) error) error {
 			return err
 		}
 		for _, c := range page {
-			if after = c.ID; !slices.Contains(c.Holders, n) {
+			after = c.ID
+			if !slices.Contains(c.Holders, n) {
 				continue
 			}
 			if err := f(c); err != nil {

@@ -39,7 +39,8 @@ func (m *Manager) Stuck() string {
 func (m *Manager) Problems() (all []resource.Problem) {
 	texts := []string{m.Stuck()}
 	for _, n := range m.Nodes.Others() {
-		if seen, _ := m.Nodes.LastStatus(n.ID); !m.Nodes.PollFailed(n.ID) {
+		seen, _ := m.Nodes.LastStatus(n.ID)
+		if !m.Nodes.PollFailed(n.ID) {
 			texts = append(texts, seen.Stuck)
 		}
 	}
@@ -67,9 +68,11 @@ func (m *Manager) report(ctx context.Context, self meta.Node, p *progress, failu
 		p.advanced = time.Now()
 	}
 	p.blobs = rest.blobs
-	obstacles, patience := m.obstacles(rest, errors.Join(err, failure)), blockedAfter
+	obstacles := m.obstacles(rest, errors.Join(err, failure))
+	patience := blockedAfter
 	if len(obstacles) == 0 {
-		obstacles, patience = []string{"the other nodes copy slowly or not at all, and their logs have the reason"}, slowAfter
+		obstacles = []string{"the other nodes copy slowly or not at all, and their logs have the reason"}
+		patience = slowAfter
 	}
 	if time.Since(p.advanced) < patience {
 		m.stuck.Store("")
@@ -128,7 +131,8 @@ type remainder struct {
 
 // remaining returns the blobs that the metadata of this node lists for node n.
 func (m *Manager) remaining(n meta.NodeID) (remainder, error) {
-	r, others := remainder{largest: map[meta.NodeID]int64{}}, m.Nodes.Others()
+	r := remainder{largest: map[meta.NodeID]int64{}}
+	others := m.Nodes.Others()
 	err := m.eachHeld(n, func(c meta.BlobCopies) error {
 		if r.blobs, r.bytes = r.blobs+1, r.bytes+c.Size; r.blobs <= namedMax {
 			r.first = append(r.first, c.Digest.String())

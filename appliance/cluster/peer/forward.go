@@ -40,7 +40,8 @@ func (c *Client) Forward(
 func address(p *httputil.ProxyRequest, to Node, identity []byte) {
 	out, in := p.Out, p.In
 	out.URL.Scheme, out.URL.Host = "http", host(to)
-	out.URL.Path, out.URL.RawPath = pathPublic+in.URL.Path, ""
+	out.URL.Path = pathPublic + in.URL.Path
+	out.URL.RawPath = ""
 	if in.URL.RawPath != "" {
 		out.URL.RawPath = pathPublic + in.URL.RawPath
 	}

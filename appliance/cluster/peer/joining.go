@@ -35,7 +35,8 @@ func join(ctx context.Context, c call, what joinRequest) (a Admission, err error
 		return a, fmt.Errorf("join: encode request: %w", err)
 	}
 	dial := c.dial
-	c.path, c.dial = pathJoin, func(ctx context.Context) (net.Conn, error) {
+	c.path = pathJoin
+	c.dial = func(ctx context.Context) (net.Conn, error) {
 		conn, err := dial(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrNotSent, err)

@@ -51,7 +51,8 @@ const bareMin = 32
 
 // forms returns the secret as older versions read it, and then without the marks of an editor if it has any.
 func (s Secret) forms() []Secret {
-	marked, bare := strings.TrimSpace(string(s)), plain.Secret([]byte(s))
+	marked := strings.TrimSpace(string(s))
+	bare := plain.Secret([]byte(s))
 	if bare == marked || len(bare) < bareMin {
 		return []Secret{Secret(marked)}
 	}

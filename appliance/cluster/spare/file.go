@@ -108,6 +108,7 @@ func Room(dir string, percent int) (int64, error) {
 	if st.Blocks == 0 { // the file system has no limit, or reports none
 		return math.MaxInt64, nil
 	}
-	used, free := int64(st.Blocks-st.Bfree)*st.Frsize, int64(st.Bavail)*st.Frsize
+	used := int64(st.Blocks-st.Bfree) * st.Frsize
+	free := int64(st.Bavail) * st.Frsize
 	return (used+free)/100*int64(percent) - used, nil
 }

@@ -85,7 +85,8 @@ func (d *Dir) RoomAgain() bool {
 	}
 	dir := filepath.Join(d.origin.path, "room.tmp")
 	defer func() { _ = os.RemoveAll(dir) }() // the next call removes what is left
-	err, noise := os.MkdirAll(dir, 0o700), make([]byte, roomBytes/roomFiles)
+	err := os.MkdirAll(dir, 0o700)
+	noise := make([]byte, roomBytes/roomFiles)
 	for i := 0; i < roomFiles && err == nil; i++ {
 		_, _ = rand.Read(noise) // never fails; zeros might be compressed to nothing
 		err = writeFile(dir, strconv.Itoa(i), string(noise))
@@ -154,7 +155,8 @@ func copyTree(to, from string, wanted func(fs.FileInfo) bool) error {
 		return err
 	}
 	for _, e := range all {
-		source, target := filepath.Join(from, e.Name()), filepath.Join(to, e.Name())
+		source := filepath.Join(from, e.Name())
+		target := filepath.Join(to, e.Name())
 		if e.Name() == LostAndFound || e.Name() == Storage {
 			continue
 		}

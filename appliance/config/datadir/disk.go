@@ -36,7 +36,8 @@ type Disk struct {
 
 // LookAtDisk returns what is at [Storage] in the data directory now. It changes nothing.
 func LookAtDisk(data string) (Disk, error) {
-	d, dir := Disk{data: data}, filepath.Join(data, Storage)
+	d := Disk{data: data}
+	dir := filepath.Join(data, Storage)
 	d.dataInfo, _ = os.Stat(data) // if this fails, so does Accept
 	var record diskRecord
 	if b, err := os.ReadFile(filepath.Join(data, storageDisk)); err == nil { // without it, the blobs are compared

@@ -153,7 +153,8 @@ func (u Unit) closedDir(path string) (closed string) {
 
 // names returns the user and the group of this process, as names or else as numbers.
 func names() (name, group string) {
-	name, group = strconv.Itoa(os.Geteuid()), strconv.Itoa(os.Getegid())
+	name = strconv.Itoa(os.Geteuid())
+	group = strconv.Itoa(os.Getegid())
 	if u, err := user.LookupId(name); err == nil {
 		name = u.Username
 	}

@@ -130,7 +130,8 @@ func (f file) entry(key, value *yaml.Node) {
 	}
 	switch {
 	case err == nil:
-		f.origins[s.Key], f.doubts[s.Key] = f.at(key), doubt
+		f.origins[s.Key] = f.at(key)
+		f.doubts[s.Key] = doubt
 	case doubt != nil:
 		f.mistakes = append(f.mistakes, *doubt)
 	default:

@@ -94,7 +94,9 @@ func bare(s string) string { return strings.ToLower(strings.NewReplacer("-", "",
 // distance returns the edit distance of a and b. An edit replaces, deletes or inserts a letter, or swaps two
 // neighbours.
 func distance(a, b string) int {
-	before, last, next := []int(nil), make([]int, len(b)+1), make([]int, len(b)+1)
+	before := []int(nil)
+	last := make([]int, len(b)+1)
+	next := make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j
 	}
@@ -110,7 +112,9 @@ func distance(a, b string) int {
 				next[j+1] = min(next[j+1], before[j-1]+1)
 			}
 		}
-		before, last, next = last, next, make([]int, len(b)+1)
+		before = last
+		last = next
+		next = make([]int, len(b)+1)
 	}
 	return last[len(b)]
 }

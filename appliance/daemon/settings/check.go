@@ -34,7 +34,8 @@ func (conf *Configuration) CheckMachine(ctx context.Context, warnings io.Writer,
 // startConflicts returns the problems that would prevent a start on this machine, apart from the mistakes that Load
 // finds.
 func (conf *Configuration) startConflicts(ctx context.Context) []config.Conflict {
-	data, mounts := conf.Values.Data, datadir.Mounts{Notes: MountNotes()}
+	data := conf.Values.Data
+	mounts := datadir.Mounts{Notes: MountNotes()}
 	if err := cmp.Or(mounts.CheckStart(data), datadir.CheckRestored(data)); err != nil {
 		return []config.Conflict{{Keys: []string{"data"}, Text: err.Error()}}
 	}

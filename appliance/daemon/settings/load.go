@@ -120,7 +120,8 @@ func (conf *Configuration) doubts(err error) error {
 		return err
 	}
 	for _, doubt := range conf.Resolved.Doubts {
-		proof, advice := filepath.Join(conf.Values.Data, datadir.Meta), "; the value is used as it is written"
+		proof := filepath.Join(conf.Values.Data, datadir.Meta)
+		advice := "; the value is used as it is written"
 		if s, _ := conf.Table.Find(doubt.Key); s.IsPath() {
 			proof = s.Value.Texts()[0]
 			whole, _ := filepath.Abs(proof) // without a working directory, the path does not exist

@@ -44,7 +44,8 @@ func (c *Catalog) Lacking(_ context.Context, v api.Viewer) ([]Lacking, error) {
 		for _, repo := range repos {
 			i := slices.IndexFunc(all, func(l Lacking) bool { return l.Repository == repo })
 			if i < 0 {
-				i, all = len(all), append(all, Lacking{Repository: repo})
+				i = len(all)
+				all = append(all, Lacking{Repository: repo})
 			}
 			l := &all[i]
 			l.Layers, l.Bytes = l.Layers+1, l.Bytes+b.Size

@@ -50,7 +50,8 @@ func (c *Catalog) Detail(
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	image, text, err := c.readConfig(ctx, repo, in.Config.Digest)
-	if detail.Config = text; err != nil {
+	detail.Config = text
+	if err != nil {
 		c.Log.WarnContext(ctx, "cannot read image configuration", "digest", in.Config.Digest, "err", err)
 		return detail, nil // the rest is still useful
 	}

@@ -54,14 +54,19 @@ func (c *Catalog) Image(ctx context.Context, v api.Viewer, repo meta.RepoName, r
 	if err != nil {
 		return i, fmt.Errorf("read image %s in %s: %w", m.Digest, repo, err)
 	}
-	i.Digest, i.MediaType, i.Pushed, i.PushedBy = m.Digest, m.MediaType, m.Pushed, actor(v, m.Actor)
+	i.Digest = m.Digest
+	i.MediaType = m.MediaType
+	i.Pushed = m.Pushed
+	i.PushedBy = actor(v, m.Actor)
 	i.Type, i.Bytes, i.Platforms = o.kind, o.bytes(), o.platforms
 	i.Kind = cmp.Or(o.label, api.ArtifactKind(i.Tag, "", nil))
 	p, err := c.Meta.ImagePulls(repo, i.Tag, i.Digest)
 	if err != nil {
 		return i, err
 	}
-	i.LastPulled, i.Pulls, i.Uncounted = p.Last, p.Count, c.uncounted()
+	i.LastPulled = p.Last
+	i.Pulls = p.Count
+	i.Uncounted = c.uncounted()
 	c.configure(ctx, repo, i.Platforms, o.configs)
 	if err := c.addTagged(v, &i); err != nil {
 		return i, err
@@ -107,7 +112,8 @@ func (c *Catalog) configure(
 			continue
 		}
 		image, text, err := c.readConfig(ctx, repo, configs[i])
-		if left -= len(text); err != nil {
+		left -= len(text)
+		if err != nil {
 			c.Log.WarnContext(ctx, "cannot read image configuration", "digest", configs[i], "err", err)
 			continue
 		}

@@ -112,14 +112,16 @@ func (c *Catalog) add(
 		return nil // an attestation takes space, but is no platform
 	}
 	if !manifest.IsImageConfig(config.MediaType) {
-		o.kind, config.Digest = cmp.Or(o.kind, cut(cmp.Or(m.ArtifactType, in.ArtifactType, config.MediaType))), ""
+		o.kind = cmp.Or(o.kind, cut(cmp.Or(m.ArtifactType, in.ArtifactType, config.MediaType)))
+		config.Digest = ""
 		if o.label == "" {
 			o.label = c.kindOf(ctx, repo, ocispec.Descriptor{
 				Digest: m.Digest, ArtifactType: o.kind, Annotations: in.Annotations,
 			})
 		}
 	}
-	o.platforms, o.configs = append(o.platforms, p), append(o.configs, config.Digest)
+	o.platforms = append(o.platforms, p)
+	o.configs = append(o.configs, config.Digest)
 	return nil
 }
 
@@ -136,7 +138,8 @@ func (c *Catalog) addIndex(
 			if d.Platform == nil || d.Platform.OS != osUnknown {
 				missing := api.Platform{Digest: d.Digest, Missing: true}
 				describe(&missing, d.Platform)
-				o.platforms, o.configs = append(o.platforms, missing), append(o.configs, "")
+				o.platforms = append(o.platforms, missing)
+				o.configs = append(o.configs, "")
 			}
 		case err != nil:
 			return err
@@ -162,7 +165,8 @@ func describe(p *api.Platform, said *ocispec.Platform) {
 	if said == nil {
 		return
 	}
-	p.Platform, p.OSVersion = cmp.Or(p.Platform, platformText(said)), cmp.Or(p.OSVersion, cut(said.OSVersion))
+	p.Platform = cmp.Or(p.Platform, platformText(said))
+	p.OSVersion = cmp.Or(p.OSVersion, cut(said.OSVersion))
 	if p.OSFeatures == nil {
 		for _, feature := range said.OSFeatures[:min(len(said.OSFeatures), featuresMax)] {
 			p.OSFeatures = append(p.OSFeatures, cut(feature))

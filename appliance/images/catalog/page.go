@@ -109,7 +109,8 @@ func (p *page[T]) cut() {
 
 // result returns the items, and the token for the next page if there is one.
 func (p *page[T]) result() (items []T, next string) {
-	if p.cut(); p.full() {
+	p.cut()
+	if p.full() {
 		p.items = p.items[:p.n]
 		next = p.items[p.n-1].token()
 	}

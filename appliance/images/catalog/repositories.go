@@ -90,7 +90,8 @@ func (c *Catalog) eachUsage(
 	if indexSuffices(q.Filter) && !q.Untagged {
 		n = min(n, limit(q.Filter)+1)
 	}
-	last, bySize := meta.Usage{Name: from.name, Bytes: from.value}, q.Sort == api.BySize
+	last := meta.Usage{Name: from.name, Bytes: from.value}
+	bySize := q.Sort == api.BySize
 	next := func() ([]meta.Usage, bool, error) { return c.Meta.RepositoriesBySize(last, n) }
 	if !bySize {
 		last.Name = startAfter(q.Filter, from, q.Within)
@@ -103,7 +104,8 @@ func (c *Catalog) eachUsage(
 			return err
 		}
 		for _, u := range all {
-			if last = u; !bySize && beyondPrefix(u.Name, q.Within) {
+			last = u
+			if !bySize && beyondPrefix(u.Name, q.Within) {
 				return ctx.Err()
 			}
 			if goOn, err := f(u); err != nil || !goOn {

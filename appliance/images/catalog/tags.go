@@ -64,8 +64,10 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 		if err != nil {
 			return api.TagPage{}, err
 		}
-		i.PushedBy, i.Uncounted = actor(v, i.PushedBy), uncounted
-		answer.Items, platforms = append(answer.Items, i), append(platforms, of)
+		i.PushedBy = actor(v, i.PushedBy)
+		i.Uncounted = uncounted
+		answer.Items = append(answer.Items, i)
+		platforms = append(platforms, of)
 	}
 	c.addPlatforms(ctx, answer.Items, platforms)
 	return answer, nil
@@ -93,7 +95,9 @@ func (d *describer) describe(ctx context.Context, i *api.TaggedImage) ([]platfor
 		if err != nil {
 			return nil, err
 		}
-		i.Digest, i.Pushed, i.PushedBy = info.Digest, info.Time, info.Actor
+		i.Digest = info.Digest
+		i.Pushed = info.Time
+		i.PushedBy = info.Actor
 	}
 	s, known := d.known[i.Digest]
 	if !known && d.read < pageBytesMax {
@@ -109,7 +113,10 @@ func (d *describer) describe(ctx context.Context, i *api.TaggedImage) ([]platfor
 		d.known[i.Digest], d.read = s, d.read+o.partsBytes
 	}
 	p, err := d.pulls(i.Tag, i.Digest)
-	i.Type, i.Bytes, i.LastPulled, i.Pulls = s.kind, s.bytes, p.Last, p.Count
+	i.Type = s.kind
+	i.Bytes = s.bytes
+	i.LastPulled = p.Last
+	i.Pulls = p.Count
 	i.Kind = cmp.Or(s.label, api.ArtifactKind(i.Tag, "", nil))
 	i.PushedBy = cmp.Or(i.PushedBy, s.actor)
 	return s.platforms, err

@@ -34,7 +34,8 @@ func (e *Editor) CopyImage(r *http.Request, q api.CopyRequest) (i api.CopiedImag
 	case target.tag == "":
 		target.tag = source.tag
 	}
-	from, to := meta.RepoName(source.repo), meta.RepoName(target.repo)
+	from := meta.RepoName(source.repo)
+	to := meta.RepoName(target.repo)
 	reference := source.tag
 	if source.digest != "" {
 		reference = source.digest.String()
@@ -104,7 +105,8 @@ func (c *copying) all(name string) error {
 			return err
 		}
 	}
-	c.image.Lacking, c.image.Notes = g.Lacking(name), g.Notes(name)
+	c.image.Lacking = g.Lacking(name)
+	c.image.Notes = g.Notes(name)
 	if gaps := c.image.Lacking; len(gaps) > 0 {
 		c.Log.WarnContext(ctx, "copy incomplete", "repo", c.to, "count", len(gaps), "first", gaps[0])
 	}

@@ -164,9 +164,11 @@ type question struct {
 // ask sends a request to the registry as the caller of r. It returns an error for every status that is not 2xx.
 func (e *Editor) ask(r *http.Request, q question) (*answer, error) {
 	own := r.Clone(r.Context())
-	own.Method, own.URL = q.method, &url.URL{Path: "/v2/" + q.path, RawQuery: q.query.Encode()}
+	own.Method = q.method
+	own.URL = &url.URL{Path: "/v2/" + q.path, RawQuery: q.query.Encode()}
 	own.RequestURI = own.URL.RequestURI()
-	own.Body, own.ContentLength = io.NopCloser(bytes.NewReader(q.body)), int64(len(q.body))
+	own.Body = io.NopCloser(bytes.NewReader(q.body))
+	own.ContentLength = int64(len(q.body))
 	own.TransferEncoding = nil
 	for _, name := range []string{
 		"Accept", "Accept-Encoding", "Content-Type", "Content-Length", "Range", "If-None-Match",

@@ -166,7 +166,8 @@ func (n *retention) keepGraphData(all []api.RetainedTag) error {
 	repo, d, err := n.Keep.GraphData()
 	for at, t := range all {
 		if t.Delete && t.Repository == repo && t.Digest == d {
-			all[at].Delete, all[at].Reason = false, "the UpdateGraph names the image"
+			all[at].Delete = false
+			all[at].Reason = "the UpdateGraph names the image"
 		}
 	}
 	return err
@@ -182,7 +183,8 @@ type candidate struct {
 
 // applyRules applies the rules to the tags of a repository.
 func (n *retention) applyRules(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) (all []api.RetainedTag, err error) {
-	by, pullsOf := make([][]candidate, len(n.rules)), n.Meta.PullsIn(p.Repo)
+	by := make([][]candidate, len(n.rules))
+	pullsOf := n.Meta.PullsIn(p.Repo)
 	for _, i := range p.Items {
 		for _, t := range i.Tags {
 			at := slices.IndexFunc(n.rules, func(r resource.RetentionRule) bool { return r.Repo(p.Repo) && r.Tag(string(t)) })
@@ -190,7 +192,10 @@ func (n *retention) applyRules(p *deletion.Plan, pushes map[meta.Tag]meta.LastPu
 				continue // a signature stays with its image, and a tag that changes now is new
 			}
 			c := candidate{push: pushes[t], image: i.Put}
-			c.Repository, c.Tag, c.Digest, c.Rule = p.Repo, t, i.Digest, n.rules[at].Name
+			c.Repository = p.Repo
+			c.Tag = t
+			c.Digest = i.Digest
+			c.Rule = n.rules[at].Name
 			if n.rules[at].Pulled > 0 {
 				pulls, err := pullsOf(t, i.Digest)
 				if err != nil {
@@ -219,7 +224,8 @@ func newest(tags []candidate, n int, by func(meta.LastPush) time.Time) map[meta.
 		return cmp.Or(by(b.push).Compare(by(a.push)), b.push.Moved.Compare(a.push.Moved),
 			cmp.Compare(b.push.Image, a.push.Image), len(b.Tag)-len(a.Tag), cmp.Compare(b.Tag, a.Tag))
 	})
-	first, taken := map[meta.Tag]bool{}, map[bool]int{}
+	first := map[meta.Tag]bool{}
+	taken := map[bool]int{}
 	for _, c := range tags {
 		if signature := c.Tag.About(c.Digest) != ""; !c.push.Restored && taken[signature] < n {
 			first[c.Tag] = true
@@ -233,7 +239,8 @@ func newest(tags []candidate, n int, by func(meta.LastPush) time.Time) map[meta.
 func (n *retention) apply(rule resource.RetentionRule, tags []candidate) []api.RetainedTag {
 	perhaps := newest(tags, rule.Newest, func(p meta.LastPush) time.Time { return p.Perhaps })
 	surely := newest(tags, rule.Newest, func(p meta.LastPush) time.Time { return p.Time })
-	within, all := max(rule.Within, rule.Pulled), make([]api.RetainedTag, len(tags))
+	within := max(rule.Within, rule.Pulled)
+	all := make([]api.RetainedTag, len(tags))
 	young := func(t time.Time, age time.Duration) bool { return age > 0 && t.After(n.clock.Before(n.now, age)) }
 	for i, c := range tags {
 		switch {
@@ -327,7 +334,8 @@ func (n *retention) change(ctx context.Context, name meta.RepoName, report *api.
 	err = run.Do(ctx, p)
 	for _, t := range waiting {
 		if t.Delete {
-			t.Delete, t.Reason = false, "retention stopped before the tag was deleted"
+			t.Delete = false
+			t.Reason = "retention stopped before the tag was deleted"
 		}
 	}
 	report.Images = append(report.Images, all...)
@@ -352,7 +360,8 @@ func (n *retention) done(repo meta.RepoName, did deletion.Result, waiting map[me
 	}
 	for _, t := range did.Remove {
 		if decision := waiting[t]; decision != nil && did.Err != nil {
-			decision.Delete, decision.Reason = false, reason(did.Err)
+			decision.Delete = false
+			decision.Reason = reason(did.Err)
 		}
 	}
 }

@@ -193,7 +193,9 @@ func (c *client) prepare(s *Sender, hook resource.Webhook) error {
 	reach := map[string]remote.Reach{
 		resource.PrivateAddresses: remote.ReachPrivate, resource.LoopbackAddresses: remote.ReachOwn,
 	}[hook.Addresses]
-	c.over, c.ca, c.reach = s.network.Within(t, reach), string(ca), hook.Addresses
+	c.over = s.network.Within(t, reach)
+	c.ca = string(ca)
+	c.reach = hook.Addresses
 	return nil
 }
 

@@ -164,16 +164,23 @@ func (e event) encode(format, scheme, host string) ([]byte, error) {
 // an import are pushes there. The deletion of a tag has no digest, because the manifest stays.
 func (e event) notification(scheme, host string) notifications.Envelope {
 	n := notifications.Event{ID: e.ID, Timestamp: e.Time, Action: notifications.EventActionPush}
-	n.Target.Repository, n.Target.Tag = string(e.Repo), string(e.Tag)
-	n.Actor.Name, n.Request.Host, n.Source.Addr = e.Actor, host, host
+	n.Target.Repository = string(e.Repo)
+	n.Target.Tag = string(e.Tag)
+	n.Actor.Name = e.Actor
+	n.Request.Host = host
+	n.Source.Addr = host
 	if e.Kind == resource.DeleteEvent {
 		n.Action = notifications.EventActionDelete
 	} else {
-		n.Target.MediaType, n.Target.Digest, n.Target.Size, n.Target.Length = e.MediaType, e.Digest, e.Size, e.Size
+		n.Target.MediaType = e.MediaType
+		n.Target.Digest = e.Digest
+		n.Target.Size = e.Size
+		n.Target.Length = e.Size
 		n.Target.URL = fmt.Sprintf("%s://%s/v2/%s/manifests/%s", scheme, host, e.Repo, e.Digest)
 	}
 	if p := e.Request; p != nil {
-		n.Action, n.Source.InstanceID = notifications.EventActionPull, p.Instance
+		n.Action = notifications.EventActionPull
+		n.Source.InstanceID = p.Instance
 		n.Request = notifications.RequestRecord{
 			ID: e.ID, Addr: p.Address, Host: host, Method: http.MethodGet, UserAgent: p.UserAgent,
 		}

@@ -121,7 +121,8 @@ func (q *queue) add(e event) {
 		last = &page{name: pageName(n + 1)}
 		q.pages = append(q.pages, last)
 	}
-	last.Events, last.dirty = append(last.Events, e), true
+	last.Events = append(last.Events, e)
+	last.dirty = true
 	q.size++
 }
 
@@ -133,7 +134,8 @@ func (q *queue) position() position {
 
 // changes returns the changes from the position on. If a step has moved their times, it moves the position with them.
 func (q *queue) changes() ([]meta.TagChange, error) {
-	clock, was := q.meta.Clock(), time.UnixMilli(q.time)
+	clock := q.meta.Clock()
+	was := time.UnixMilli(q.time)
 	from := was
 	if clock.Count != q.steps {
 		from = clock.Convert(was, q.steps)
@@ -194,7 +196,8 @@ func (q *queue) drop() {
 	first.Events, first.dirty = first.Events[1:], true
 	q.size--
 	if len(first.Events) == 0 && len(q.pages) > 1 {
-		q.pages, q.gone = q.pages[1:], append(q.gone, meta.Resource{Kind: string(pageKind), Name: first.name})
+		q.pages = q.pages[1:]
+		q.gone = append(q.gone, meta.Resource{Kind: string(pageKind), Name: first.name})
 	}
 }
 
@@ -260,7 +263,9 @@ func (q *queue) requeueDeadLetters(ctx context.Context, sendAgain string) error 
 		return err
 	}
 	s := q.state
-	s.Dead, s.SendAgain, s.Hold = nil, sendAgain, hold{}
+	s.Dead = nil
+	s.SendAgain = sendAgain
+	s.Hold = hold{}
 	return q.setState(ctx, s)
 }
 

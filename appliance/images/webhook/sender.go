@@ -288,7 +288,9 @@ func (w *worker) deliver(ctx context.Context, hook resource.Webhook) (pause time
 func (w *worker) healthy(hook resource.Webhook) state {
 	s := w.queue.state
 	if s.Hold.left(hook.URL, w.Cluster.Clock.Now()) == 0 {
-		s.Problem, s.FailingSince, s.Hold = "", time.Time{}, hold{}
+		s.Problem = ""
+		s.FailingSince = time.Time{}
+		s.Hold = hold{}
 	}
 	return s
 }
@@ -326,7 +328,8 @@ func (w *worker) failed(ctx context.Context, hook resource.Webhook, e event, fai
 	w.attempts++
 	s, now := w.queue.state, w.Cluster.Clock.Now().UTC()
 	s.Hold = holdOf(failure, hook.URL, now)
-	if s.Problem = failure.Error() + s.Hold.advice(); s.FailingSince.IsZero() || s.FailingSince.After(now) {
+	s.Problem = failure.Error() + s.Hold.advice()
+	if s.FailingSince.IsZero() || s.FailingSince.After(now) {
 		s.FailingSince = now
 		w.Log.WarnContext(ctx, "webhook does not accept events", "webhook", hook.Name, "err", s.Problem)
 	}

@@ -35,7 +35,9 @@ func Status(db *meta.DB, uid string) (resource.WebhookStatus, error) {
 	if err != nil {
 		return s, err
 	}
-	s.Problem, s.FailingSince, s.DeadLetters = is.Problem, is.FailingSince, len(is.Dead)
+	s.Problem = is.Problem
+	s.FailingSince = is.FailingSince
+	s.DeadLetters = len(is.Dead)
 	for _, d := range slices.Backward(is.Dead[max(0, len(is.Dead)-shownMax):]) {
 		s.LastDeadLetters = append(s.LastDeadLetters, resource.DeadLetter{
 			ID: d.ID, Event: d.Kind, Image: d.image(), Time: d.Time, Problem: d.Problem,

@@ -141,7 +141,8 @@ func answerOf(err error) error {
 	case errors.Is(err, remote.ErrBlocked), trust.Refused(err):
 		code = http.StatusForbidden
 	case errors.As(err, &said):
-		if code = http.StatusServiceUnavailable; remote.Rejected(err) {
+		code = http.StatusServiceUnavailable
+		if remote.Rejected(err) {
 			code = said.Status
 		}
 	default:

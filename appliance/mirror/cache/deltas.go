@@ -66,7 +66,8 @@ func (c *Cache) near(_ context.Context, d digest.Digest) bool {
 // bandwidthScarce reports whether bytes from a registry are scarce. They are, unless the link is known to be fast and
 // has no budget. A delta on a fast link costs seconds, but a whole layer on a slow link costs a quarter of an hour.
 func (l *Links) bandwidthScarce(host string) bool {
-	link, zone := l.measure(host).State(), l.cfg.Inbound.State()
+	link := l.measure(host).State()
+	zone := l.cfg.Inbound.State()
 	limited := func(s remote.State) bool { return s.Monthly > 0 || s.Rate > 0 && s.Rate <= thinMax }
 	return limited(link) || limited(zone) || link.Speed <= thinMax
 }

@@ -114,8 +114,10 @@ func makeRoom(rooms map[meta.NodeID]peer.Excess, b meta.Evictable) (needed bool)
 			continue
 		}
 		needed = true
-		r.Bytes, r.Files = max(0, r.Bytes-b.Size), max(0, r.Files-1)
-		if rooms[n] = r; r == (peer.Excess{}) {
+		r.Bytes = max(0, r.Bytes-b.Size)
+		r.Files = max(0, r.Files-1)
+		rooms[n] = r
+		if r == (peer.Excess{}) {
 			delete(rooms, n)
 		}
 	}

@@ -105,7 +105,8 @@ func (v *Evictor) Excess() (r peer.Excess) {
 func (v *Evictor) overfullNodes() map[meta.NodeID]peer.Excess {
 	all := map[meta.NodeID]peer.Excess{v.cfg.Nodes.Self(): v.Excess()}
 	for _, n := range v.cfg.Nodes.Others() {
-		if seen, _ := v.cfg.Nodes.LastStatus(n.ID); v.cfg.Nodes.Reachable(n.ID) {
+		seen, _ := v.cfg.Nodes.LastStatus(n.ID)
+		if v.cfg.Nodes.Reachable(n.ID) {
 			all[n.ID] = seen.Excess
 		}
 	}
@@ -117,7 +118,8 @@ func (v *Evictor) overfullNodes() map[meta.NodeID]peer.Excess {
 func (v *Evictor) recordShortage(err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.done.Error = ""; err != nil {
+	v.done.Error = ""
+	if err != nil {
 		v.done.Error = err.Error()
 	}
 }

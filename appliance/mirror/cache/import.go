@@ -68,7 +68,8 @@ func (c *Cache) Manifest(r *http.Request, repo meta.RepoName, tag meta.Tag, d di
 		_, err := c.Refresh(r, repo, tag)
 		return err
 	}
-	ctx, key := r.Context(), fmt.Sprintf("%s:%s@%s", repo, tag, d)
+	ctx := r.Context()
+	key := fmt.Sprintf("%s:%s@%s", repo, tag, d)
 	done := c.imports.DoChan(key, func() (any, error) {
 		if at, known := c.absent.Get(key); known && time.Since(at) < absentFor {
 			return nil, meta.ErrNotFound
@@ -233,9 +234,12 @@ func (c *Cache) addReferences(ctx context.Context, i *meta.Import, m manifest.Ma
 		}
 		return err != nil
 	}
-	r, parts := m.References(), graph.PartsOf(m, noBlob)
-	i.MediaType, i.ArtifactType = r.MediaType, r.ArtifactType
-	i.Subject, i.Annotations = r.Subject, r.Annotations
+	r := m.References()
+	parts := graph.PartsOf(m, noBlob)
+	i.MediaType = r.MediaType
+	i.ArtifactType = r.ArtifactType
+	i.Subject = r.Subject
+	i.Annotations = r.Annotations
 	for _, e := range parts.Entries {
 		i.Manifests = append(i.Manifests, e.Digest)
 	}

@@ -105,7 +105,8 @@ func (l *Links) To(host string) *remote.Link {
 // Into returns the link into a zone. For the zone of this node, this is the link that all its downloads use. For
 // another zone, the link only knows the usage that the nodes of that zone saved.
 func (l *Links) Into(zone string) *remote.Link {
-	own, spec := strings.EqualFold(zone, l.cfg.Zones.OwnZone()), l.cfg.Objects.ZoneLink(zone)
+	own := strings.EqualFold(zone, l.cfg.Zones.OwnZone())
+	spec := l.cfg.Objects.ZoneLink(zone)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	link := l.all[zonePrefix+zone]
@@ -127,7 +128,8 @@ func (l *Links) Into(zone string) *remote.Link {
 // called when the object of the zone or the reachable nodes have changed.
 func (l *Links) LimitZone() {
 	own := l.cfg.Zones.OwnZone()
-	limits, elsewhere := LimitsOf(l.cfg.Objects.ZoneLink(own)), 0
+	limits := LimitsOf(l.cfg.Objects.ZoneLink(own))
+	elsewhere := 0
 	limits.Sharing = l.cfg.Zones.Sharing(own)
 	for _, n := range l.cfg.Nodes.Others() {
 		if n.Role == meta.RoleFull && n.State == meta.NodeActive && l.cfg.Zones.OtherZone(n) && l.cfg.Nodes.Reachable(n.ID) {

@@ -56,7 +56,8 @@ func (c *Cache) listTags(ctx context.Context, of cachedRepo, here bool) (list ta
 		}
 		return err
 	})
-	if list.next = time.Now().Add(of.FreshFor); list.err != nil {
+	list.next = time.Now().Add(of.FreshFor)
+	if list.err != nil {
 		list.next = time.Now().Add(min(of.FreshFor, absentFor))
 	}
 	for _, name := range names {

@@ -51,8 +51,11 @@ func (c *Cache) UpstreamStatus() (all []api.UpstreamStatus) {
 			s.State, s.Reason = api.LineUnasked, err.Error()
 		} else if o, failing := outages[name]; failing {
 			since := o.Since.UTC().Truncate(time.Second)
-			if s.State = api.LineRefused; !o.Refused {
-				s.State, s.FailingSince, s.LastError = api.LineFailing, &since, o.Error
+			s.State = api.LineRefused
+			if !o.Refused {
+				s.State = api.LineFailing
+				s.FailingSince = &since
+				s.LastError = o.Error
 			}
 			s.Reason = "since " + since.Format("2006-01-02 15:04 MST") + ": " + o.Error
 		}

@@ -71,7 +71,8 @@ func (u usages) record(current remote.Month) linkRecord {
 func (l *Links) usageLoop(ctx context.Context) error {
 	pause := time.Duration(0)
 	for wait.For(ctx, pause) {
-		if pause = usageEvery; !l.record(ctx) {
+		pause = usageEvery
+		if !l.record(ctx) {
 			pause = usageRetry
 		}
 	}

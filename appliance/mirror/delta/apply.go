@@ -76,7 +76,8 @@ func (r *reader) run() (err error) {
 			return err
 		}
 	}
-	if r.out.align(); r.left != int64(len(r.out.out)) {
+	r.out.align()
+	if r.left != int64(len(r.out.out)) {
 		return ErrDamaged
 	}
 	return r.flush()
@@ -106,7 +107,9 @@ func (r *reader) head() (h head, err error) {
 		return h, err
 	}
 	f, room := fields{b: b}, sectionsMax
-	h.last, h.size, h.blocks = f.uint(1) == 1, f.uint(frameMax), f.uint(blocksMax)
+	h.last = f.uint(1) == 1
+	h.size = f.uint(frameMax)
+	h.blocks = f.uint(blocksMax)
 	for i := range h.plain {
 		h.plain[i] = f.uint(room)
 		h.packed[i] = f.uint(h.plain[i])
@@ -181,16 +184,19 @@ func (r *reader) end() int64 { return r.base + int64(len(r.content)) }
 
 // readParts reads the parts of the next size bytes of content.
 func (r *reader) readParts(size int) error {
-	text, at := fields{b: r.texts[sectionParts]}, r.end()
+	text := fields{b: r.texts[sectionParts]}
+	at := r.end()
 	end := at + int64(size)
 	r.parts = r.parts[:0]
 	for len(text.b) > 0 {
 		fresh := text.uint(int(end - at))
-		if at += int64(fresh); fresh > 0 {
+		at += int64(fresh)
+		if fresh > 0 {
 			r.parts = append(r.parts, part{at, none})
 		}
 		n := text.uint(int(end - at))
-		if r.shift += text.int(); text.short || n == 0 {
+		r.shift += text.int()
+		if text.short || n == 0 {
 			return ErrDamaged
 		}
 		r.refs.part(at+r.shift, n, -r.shift)
@@ -209,10 +215,14 @@ func (r *reader) rebuild(size int) error {
 		r.content = append(make([]byte, 0, len(r.content)+size+size/8), r.content...)
 	}
 	fresh := fields{b: r.texts[sectionNew]}
-	r.runs, r.diff, r.same, r.changed = fields{b: r.texts[sectionRuns]}, fields{b: r.texts[sectionDiff]}, 0, 0
+	r.runs = fields{b: r.texts[sectionRuns]}
+	r.diff = fields{b: r.texts[sectionDiff]}
+	r.same = 0
+	r.changed = 0
 	for _, p := range r.parts {
 		var err error
-		if n := int(p.end - r.end()); p.shift == none {
+		n := int(p.end - r.end())
+		if p.shift == none {
 			r.content = append(r.content, fresh.take(n)...)
 		} else {
 			err = r.copy(n, p.shift)
@@ -241,7 +251,8 @@ func (r *reader) copy(n int, shift int64) error {
 		return ErrDamaged
 	}
 	r.content = r.content[:len(r.content)+n]
-	b, at := r.content[len(r.content)-n:], int(from-old.start)
+	b := r.content[len(r.content)-n:]
+	at := int(from - old.start)
 	r.change(b, old.content[at:])
 	r.refs.follow(old, at, b, -shift, func(i int, was, guess uint32) {
 		if load32(b, i) == was {
@@ -294,7 +305,9 @@ func (r *reader) block(text *fields) (err error) {
 		r.summed(raw)
 	case b.kind == verbatim && r.out.n == 0:
 		r.out.out = append(r.out.out, r.take(text, blockMax)...)
-		r.sum, r.size, r.model.floor = 0, 0, r.model.at
+		r.sum = 0
+		r.size = 0
+		r.model.floor = r.model.at
 	case b.kind == trailer && r.out.n == 0:
 		r.out.out = binary.LittleEndian.AppendUint64(r.out.out, uint64(r.size)<<32|uint64(r.sum))
 	default:

@@ -13,7 +13,11 @@ type bitWriter struct {
 	n   uint // less than 8 between calls
 }
 
-func (w *bitWriter) reset() { w.out, w.acc, w.n = w.out[:0], 0, 0 }
+func (w *bitWriter) reset() {
+	w.out = w.out[:0]
+	w.acc = 0
+	w.n = 0
+}
 
 // write writes the low n bits of v, which has no others. n is at most 56.
 func (w *bitWriter) write(v uint64, n uint) {
@@ -85,9 +89,13 @@ func (w *bitWriter) tokens(tokens []token, e *encoding) {
 
 // encode writes tokens. The output must have room for them, and for 8 more bytes.
 func (w *bitWriter) encode(tokens []token, e *encoding) {
-	out, at, acc, n := w.out[:cap(w.out)], uint(len(w.out)), w.acc, w.n
+	out := w.out[:cap(w.out)]
+	at := uint(len(w.out))
+	acc := w.acc
+	n := w.n
 	for _, t := range tokens {
-		l, d := &e.lits[t.litIndex()], &e.dists[t.distIndex()]
+		l := &e.lits[t.litIndex()]
+		d := &e.dists[t.distIndex()]
 		extra := uint64(uint16(t>>distanceShift) & d.extraMask)
 		acc |= ((extra<<(d.n&63)|uint64(d.bits))<<(l.n&63) | uint64(l.bits)) << (n & 63)
 		n += uint(l.n + d.total)
@@ -96,7 +104,9 @@ func (w *bitWriter) encode(tokens []token, e *encoding) {
 		acc >>= n & 56
 		n &= 7
 	}
-	w.out, w.acc, w.n = out[:at], acc, n
+	w.out = out[:at]
+	w.acc = acc
+	w.n = n
 }
 
 // append writes what another writer has.
@@ -168,7 +178,9 @@ func (r *bitReader) take(n uint) int {
 	if r.n < n {
 		r.fill()
 		if r.n < n {
-			r.n, r.acc, r.short = n, 0, true
+			r.n = n
+			r.acc = 0
+			r.short = true
 		}
 	}
 	v := int(r.acc & (1<<n - 1))

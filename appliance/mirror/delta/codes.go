@@ -51,7 +51,8 @@ func (c *codes) read(r *bitReader) error {
 		r.fill()
 		e := t.find(r.acc)
 		s := e.value()
-		if c.take(r, e.total()); e >= endEntry || s == 16 && n == 0 {
+		c.take(r, e.total())
+		if e >= endEntry || s == 16 && n == 0 {
 			return errDeflate
 		}
 		value, times := uint8(s), 1
@@ -127,7 +128,8 @@ func (c *codes) guess(tokens []token, a author) {
 	var h histogram
 	h.count(tokens)
 	var few [2]int32
-	lit, dist := used(h.lit[:], 257), used(h.dist[:], 1)
+	lit := used(h.lit[:], 257)
+	dist := used(h.dist[:], 1)
 	if a == byGo {
 		if !slices.ContainsFunc(dist, func(n int32) bool { return n > 0 }) {
 			few[0] = 1

@@ -79,7 +79,8 @@ func mergeLevel(row []int32, isLeaf []bool, leaves []int64, below []int32) []int
 		}
 		if len(leaves) > 0 && int32(leaves[0]>>16) < pair {
 			isLeaf[len(row)] = true
-			row, leaves = append(row, int32(leaves[0]>>16)), leaves[1:]
+			row = append(row, int32(leaves[0]>>16))
+			leaves = leaves[1:]
 		} else {
 			row, below = append(row, pair), below[2:]
 		}
@@ -102,7 +103,8 @@ func zlibLengths(counts []int32, longest int, lengths []uint8) int {
 	t := tree{heap: make([]int16, 1, symbolsMax+1), order: make([]int16, 0, 2*symbolsMax)}
 	last := -1
 	for s, n := range counts {
-		if t.weight[s] = n; n > 0 {
+		t.weight[s] = n
+		if n > 0 {
 			t.heap, last = append(t.heap, int16(s)), s
 		}
 	}
@@ -151,8 +153,11 @@ func (t *tree) join() {
 		t.sink(1)
 		b := t.heap[1]
 		t.order = append(t.order, a, b)
-		t.weight[node], t.depth[node] = t.weight[a]+t.weight[b], max(t.depth[a], t.depth[b])+1
-		t.parent[a], t.parent[b], t.heap[1] = node, node, node
+		t.weight[node] = t.weight[a] + t.weight[b]
+		t.depth[node] = max(t.depth[a], t.depth[b]) + 1
+		t.parent[a] = node
+		t.parent[b] = node
+		t.heap[1] = node
 		t.sink(1)
 	}
 }

@@ -77,7 +77,9 @@ func (m *model) shift() (int64, int64) {
 // extend adds the parts of a frame, and sets the content.
 func (m *model) extend(parts []part, content []byte, base int64) {
 	m.shift() // drops the parts that have ended
-	m.parts, m.content, m.base = slices.Concat(m.parts, parts), content, base
+	m.parts = slices.Concat(m.parts, parts)
+	m.content = content
+	m.base = base
 }
 
 // tokens codes the tokens of a block. The writer reads them from t, and the reader stores them there.
@@ -145,7 +147,8 @@ func (m *model) readRun(t, old []token) (int, error) {
 	if n > len(old) {
 		return 0, ErrDamaged
 	}
-	content, size := m.content[min(int(m.at-m.base), len(m.content)):], 0
+	content := m.content[min(int(m.at-m.base), len(m.content)):]
+	size := 0
 	t = t[:n]
 	for i, o := range old[:n] {
 		if o.gap() || uint(size) >= uint(len(content)) {
@@ -197,7 +200,8 @@ func (m *model) token(is token, olds []token) (_ token, err error) {
 // whether the content is still the same, and on the last tokens.
 func (m *model) oldIsRight(old token) *probability {
 	i, n := int(m.at-m.base), old.length()
-	here, was := m.content[i:min(len(m.content), i+n+4)], m.cursor.content[m.cursor.at:]
+	here := m.content[i:min(len(m.content), i+n+4)]
+	was := m.cursor.content[m.cursor.at:]
 	if !old.literal() && (old.distance() > i || common(m.content[i-old.distance():], here) != min(n, len(here))) {
 		return &m.stale
 	}
@@ -208,13 +212,18 @@ func (m *model) oldIsRight(old token) *probability {
 // predicted codes a token with the help of the search, and of the old token if there is one.
 func (m *model) predicted(is, old token) (_ token, err error) {
 	guess := m.search.next(m.content, m.base, m.at)
-	first, second, state, order := guess, guess, 0, 0
+	first := guess
+	second := guess
+	state := 0
+	order := 0
 	switch {
 	case old == noToken:
 	case old == guess:
 		state = 1
 	case m.trust[0] > m.trust[1]:
-		first, state, order = old, 2, 1
+		first = old
+		state = 2
+		order = 1
 	default:
 		second, state = old, 3
 	}

@@ -71,9 +71,13 @@ func (t *table) build(lengths []uint8, meaning func(symbol int) entry) bool {
 		if w.n == 0 {
 			continue
 		}
-		row, code, n := t.first[:], uint(w.bits), w.n
+		row := t.first[:]
+		code := uint(w.bits)
+		n := w.n
 		if n > tableBits {
-			row, code, n = t.row(code&(1<<tableBits-1)), code>>tableBits, n-tableBits
+			row = t.row(code & (1<<tableBits - 1))
+			code = code >> tableBits
+			n = n - tableBits
 		}
 		e := meaning(s) + entry(w.n)<<5 + entry(w.n)
 		for step := uint(1) << n; code < uint(len(row)); code += step {

@@ -166,7 +166,8 @@ func (im *Importer) newTransfer(q api.ImportRequest) (i *transfer, from selectio
 // image imports one image, and sets the tag to it if as is given. If the image has none of the requested platforms,
 // image imports nothing and adds that to the report.
 func (i *transfer) image(ctx context.Context, as meta.Tag, d digest.Digest) error {
-	if i.name = i.at.Name + "@" + d.String(); as != "" {
+	i.name = i.at.Name + "@" + d.String()
+	if as != "" {
 		i.name = i.at.Name + ":" + string(as)
 	}
 	if lacks, err := i.lacks(ctx, d); lacks || err != nil {

@@ -53,7 +53,8 @@ func (im *Importer) resolve(ctx context.Context, image string) (at meta.Origin, 
 	if err != nil {
 		return at, "", fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
-	if at.Name = repository; d == "" {
+	at.Name = repository
+	if d == "" {
 		d, err = im.Upstreams.Resolve(ctx, at, tag)
 	}
 	return at, d, err

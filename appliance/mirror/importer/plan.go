@@ -127,7 +127,9 @@ func (im *Importer) PlanMirror(
 	if err != nil {
 		return all, err
 	}
-	p, total, known := &plan{seen: map[string]struct{}{}}, remote.Estimate{}, true
+	p := &plan{seen: map[string]struct{}{}}
+	total := remote.Estimate{}
+	known := true
 	zone := im.mirroring()
 	for _, u := range ups {
 		tell := func(r api.ImportReport) {
@@ -140,9 +142,12 @@ func (im *Importer) PlanMirror(
 		}
 		takes, ok := im.estimateDuration(u, zone)
 		// The upstreams are mirrored one after another, but while one is closed or spent, the others go on.
-		total.Whole, total.Busy, known = max(total.Whole, takes.Whole), total.Busy+takes.Busy, known && ok
+		total.Whole = max(total.Whole, takes.Whole)
+		total.Busy = total.Busy + takes.Busy
+		known = known && ok
 		all.Upstreams = append(all.Upstreams, u.UpstreamPlan)
-		all.Images, all.Bytes = all.Images+u.Images, all.Bytes+u.Bytes
+		all.Images = all.Images + u.Images
+		all.Bytes = all.Bytes + u.Bytes
 	}
 	if known {
 		all.Seconds = seconds(max(total.Whole, total.Busy, zone.transferTime(all.Bytes)))
@@ -169,7 +174,8 @@ func (u *planned) countDownloads(ctx context.Context, p *plan, tell func(api.Imp
 		if j.from.tags == nil || len(j.i.report.Images) == 0 {
 			u.Errors = append(u.Errors, j.i.report.Lacking...)
 		}
-		u.Images, u.Bytes = u.Images+len(j.i.report.Images), u.Bytes+j.i.report.TotalBytes
+		u.Images = u.Images + len(j.i.report.Images)
+		u.Bytes = u.Bytes + j.i.report.TotalBytes
 	}
 	u.NewBytes = p.disk - before
 	return nil
@@ -204,7 +210,8 @@ func (im *Importer) planned(ctx context.Context, q api.MirrorPlanRequest) (all [
 		at := slices.IndexFunc(all, func(p *planned) bool { return naming.SameHost(p.Registry, registry) })
 		if at < 0 {
 			u, _ := im.Links.OfHost(registry)
-			at, all = len(all), append(all, &planned{
+			at = len(all)
+			all = append(all, &planned{
 				UpstreamPlan: api.UpstreamPlan{Name: u.Name, Registry: cmp.Or(u.Registry, registry)}, link: u.Link,
 			})
 		}

@@ -63,7 +63,8 @@ func (i *transfer) reportUnmatchedPatterns(names []string) {
 		globs = []string{""}
 	}
 	for _, glob := range globs {
-		if one.Tags = nil; glob != "" {
+		one.Tags = nil
+		if glob != "" {
 			one.Tags = []string{glob}
 		}
 		if fits, err := one.Compile(); err == nil && !slices.ContainsFunc(names, fits) {

@@ -39,7 +39,8 @@ func Parse(text string) (a Address, err error) {
 	}
 	image, d, byDigest := strings.Cut(strings.Join(all[:at+1], "/"), "@")
 	a.Repository, a.Reference, _ = strings.Cut(image, ":")
-	if a.ByDigest = byDigest; byDigest { // as in clients, a digest overrides the tag
+	a.ByDigest = byDigest
+	if byDigest { // as in clients, a digest overrides the tag
 		a.Reference = d
 	}
 	if a.Reference == "" {

@@ -150,7 +150,8 @@ func (p *payload) one(field string, value []byte) *ocispec.Descriptor {
 		return nil
 	}
 	d := new(ocispec.Descriptor)
-	if p.descriptor(field, value, d); !p.valid(field, *d) {
+	p.descriptor(field, value, d)
+	if !p.valid(field, *d) {
 		return nil
 	}
 	return d

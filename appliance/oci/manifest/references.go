@@ -48,12 +48,14 @@ func (m Manifest) References() References {
 		}
 	}
 	if m.Config != nil {
-		if r.addBlob(*m.Config); r.ArtifactType == "" {
+		r.addBlob(*m.Config)
+		if r.ArtifactType == "" {
 			r.ArtifactType = m.Config.MediaType
 		}
 	}
 	if m.Subject != nil {
-		r.Subject, r.Annotations = m.Subject.Digest, m.Annotations
+		r.Subject = m.Subject.Digest
+		r.Annotations = m.Annotations
 	}
 	return r
 }

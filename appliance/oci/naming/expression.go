@@ -81,7 +81,8 @@ func (b *Budget) parse(text string) (*syntax.Regexp, error) {
 
 // charge adds more to the budget, for an expression whose size so far is size.
 func (b *Budget) charge(text string, size, more int) error {
-	if b.spent += min(more, ExpressionSizeMax); size > ExpressionSizeMax {
+	b.spent += min(more, ExpressionSizeMax)
+	if size > ExpressionSizeMax {
 		return plain.Limitf("%.40q… is over the limit of %d characters and instructions; use + or * instead of "+
 			"counts such as {1000}", text, ExpressionSizeMax)
 	}
@@ -131,9 +132,11 @@ func canMatch(tree *syntax.Regexp, first, rest string, length int) bool {
 		return false
 	}
 	s := search{program: program, seen: map[state]bool{}}
-	now, characters := []state{{pc: uint32(program.Start)}}, first
+	now := []state{{pc: uint32(program.Start)}}
+	characters := first
 	for range length + 1 {
-		if now = s.step(now, characters); s.found {
+		now = s.step(now, characters)
+		if s.found {
 			return true
 		}
 		characters = rest
@@ -158,7 +161,8 @@ type state struct {
 func (s *search) step(todo []state, characters string) (next []state) {
 	for len(todo) > 0 {
 		at := todo[len(todo)-1]
-		if todo = todo[:len(todo)-1]; s.seen[at] {
+		todo = todo[:len(todo)-1]
+		if s.seen[at] {
 			continue
 		}
 		s.seen[at] = true

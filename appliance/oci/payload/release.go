@@ -90,7 +90,8 @@ func Read(layer []byte) (Release, error) {
 		return Release{}, errors.New("it has no /" + MetadataFile)
 	}
 	facts, err := ParseMetadata(metadata)
-	facts.Components, facts.Policies = r.Components, r.Policies
+	facts.Components = r.Components
+	facts.Policies = r.Policies
 	return facts, err
 }
 

@@ -67,7 +67,8 @@ func (k *check) checkCluster(ctx context.Context) error {
 	if c.mirrors, err = resource.ReadMirrors(setup.MirrorSets...); err != nil {
 		return err
 	}
-	k.cluster, k.answer.Cluster = c, &api.ReadyCluster{Platforms: setup.Platforms}
+	k.cluster = c
+	k.answer.Cluster = &api.ReadyCluster{Platforms: setup.Platforms}
 	own, err := k.ownRelease(ctx)
 	if err != nil {
 		return err
@@ -152,7 +153,8 @@ func (k *check) follow(ctx context.Context, i image) (host string, f finding, er
 		if err != nil || found.why == "" {
 			return at, found, err
 		}
-		if host = at; f.why == whole.Absent {
+		host = at
+		if f.why == whole.Absent {
 			f = found
 		}
 	}
@@ -190,7 +192,8 @@ func (k *check) record(u usage.Use, p pull) {
 	}
 	k.route(p.image, p.host, p.finding)
 	m := api.Missing{Name: u.Image, NeededBy: u.By, Image: k.source(p.image, nil)}
-	if k.answer.Count(partCluster, p.why == ""); p.why != "" {
+	k.answer.Count(partCluster, p.why == "")
+	if p.why != "" {
 		m.Kind, m.Reason = api.MissingImage, p.why
 		if v := k.cluster.Version; v != nil && u.Image == v.Image && release.CheckVersion(v.Version) == nil {
 			m.Image, m.Releases = nil, k.wantOwn().fetch // with its components
@@ -201,7 +204,8 @@ func (k *check) record(u usage.Use, p pull) {
 		k.answer.Count(partSignatures, p.unsigned == "")
 	}
 	if p.unsigned != "" {
-		m.Kind, m.Reason = api.MissingSignature, p.unsigned
+		m.Kind = api.MissingSignature
+		m.Reason = p.unsigned
 		k.miss(m)
 	}
 }
@@ -213,7 +217,8 @@ func (k *check) route(i image, host string, f finding) {
 		c.unmirrored = appendUnique(c.unmirrored, i.repository())
 		return
 	}
-	if c.hosts = appendUnique(c.hosts, host); f.why == "" && !naming.SameHost(i.host, host) {
+	c.hosts = appendUnique(c.hosts, host)
+	if f.why == "" && !naming.SameHost(i.host, host) {
 		c.mirrored[host] = appendUnique(c.mirrored[host], f.repo)
 	}
 }

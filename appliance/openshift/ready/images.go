@@ -131,7 +131,8 @@ func (k *check) findIn(ctx context.Context, i image, repo meta.RepoName) (f find
 		if meta.Absent(err) {
 			return f, nil
 		}
-		if f.digest = m.Digest; err != nil {
+		f.digest = m.Digest
+		if err != nil {
 			return f, err
 		}
 	}
@@ -146,7 +147,8 @@ func (k *check) findAll(ctx context.Context, pattern image, repo meta.RepoName) 
 	found := finding{why: whole.Absent}
 	for last, more := "", true; more && ctx.Err() == nil; {
 		tags, again, err := k.Whole.Meta.Tags(repo, last, tagsPage)
-		if more = again; err != nil && !meta.Absent(err) {
+		more = again
+		if err != nil && !meta.Absent(err) {
 			return found, err
 		}
 		if k.tags.Add(int64(len(tags))) > tagsMax {
@@ -201,12 +203,14 @@ func (k *check) checkList(ctx context.Context, list []api.NeededImage) (err erro
 		if images[n].isPattern() {
 			k.note("a pattern for tags is compared only with the tags that are here; the other side may have more")
 		}
-		if k.answer.Count(partImages, f.why == ""); f.why == "" {
+		k.answer.Count(partImages, f.why == "")
+		if f.why == "" {
 			k.locate(needed.Name, f.repo, f.digest)
 			continue
 		}
 		m := api.Missing{Kind: api.MissingImage, Name: needed.Name, Reason: f.why}
-		if m.Image = k.source(images[n], needed.Platforms); needed.NeededBy != "" {
+		m.Image = k.source(images[n], needed.Platforms)
+		if needed.NeededBy != "" {
 			m.NeededBy = []string{needed.NeededBy}
 		}
 		k.miss(m)

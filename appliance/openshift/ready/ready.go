@@ -134,7 +134,8 @@ func (k *check) miss(m api.Missing) {
 	key := [2]string{m.Kind, m.Name}
 	at, known := k.listed[key]
 	if !known {
-		k.listed[key], k.answer.Missing = len(k.answer.Missing), append(k.answer.Missing, m)
+		k.listed[key] = len(k.answer.Missing)
+		k.answer.Missing = append(k.answer.Missing, m)
 		return
 	}
 	for _, by := range m.NeededBy {

@@ -129,7 +129,8 @@ func (k *check) ownRelease(ctx context.Context) (uses []usage.Use, err error) {
 	if c.Version == nil {
 		return nil, nil
 	}
-	if c.architecture = defaultArchitecture; c.Version.Multi {
+	c.architecture = defaultArchitecture
+	if c.Version.Multi {
 		c.architecture = release.Multi
 	} else if len(c.Platforms) > 0 {
 		c.architecture = strings.TrimPrefix(c.Platforms[0], "linux/")
@@ -156,7 +157,8 @@ func (k *check) ownRelease(ctx context.Context) (uses []usage.Use, err error) {
 
 // wantOwn returns the want for the release that the cluster runs.
 func (k *check) wantOwn() want {
-	v, architecture := k.cluster.Version, k.cluster.architecture
+	v := k.cluster.Version
+	architecture := k.cluster.architecture
 	return wantVersions(k.channelOf(v.Channel, v.Version, architecture), v.Version, v.Version, architecture)
 }
 

@@ -67,7 +67,8 @@ func listFirstNames[S ~string](names []S) string {
 // checkUpstream checks that the cluster asks this registry for updates, and that it gets an answer.
 func (k *check) checkUpstream() {
 	v, shown := k.cluster.Version, k.answer.Cluster
-	shown.Version, shown.Channel = v.Version, v.Channel
+	shown.Version = v.Version
+	shown.Channel = v.Channel
 	at, err := url.Parse(v.Upstream)
 	if err == nil && v.Upstream != "" {
 		shown.Upstream = (&url.URL{Scheme: at.Scheme, Host: at.Host, Path: at.Path}).String()

@@ -70,7 +70,8 @@ func (k *check) checkUpdate(ctx context.Context, version string) error {
 	if k.cluster == nil || k.cluster.Version == nil || k.cluster.Version.Version == "" {
 		return k.checkAlone(ctx, version)
 	}
-	now, architecture := k.cluster.Version, k.cluster.architecture
+	now := k.cluster.Version
+	architecture := k.cluster.architecture
 	if compare(version, now.Version) < 0 {
 		k.problem("the cluster runs %s already, and no update leads back to %s: name a later version", now.Version, version)
 		return nil
@@ -167,7 +168,8 @@ func (k *check) wayThrough(ctx context.Context, q release.Query, stop, to string
 	kind, _, _ := strings.Cut(q.Channel, "-")
 	q.Channel = k.channelOf(kind+"-"+minorOf(stop), stop, q.Architecture)
 	w, err := k.updatePath(ctx, q, stop)
-	w.Releases, w.Risks = append(w.Releases, last.Releases...), append(w.Risks, last.Risks...)
+	w.Releases = append(w.Releases, last.Releases...)
+	w.Risks = append(w.Risks, last.Risks...)
 	return w, err
 }
 

@@ -93,7 +93,8 @@ func (d *Data) nodes(q Query, releases []Node) []Node {
 		if n.Version == asks && q.Architecture == Multi && !n.Ready {
 			continue
 		}
-		n.Metadata, n.Ready = d.metadata(q, n), n.Ready && member
+		n.Metadata = d.metadata(q, n)
+		n.Ready = n.Ready && member
 		chosen[n.Version] = n
 	}
 	if _, is := chosen[asks]; !is && checkVersion(asks) == nil {
@@ -160,7 +161,8 @@ func (e *edges) add(from, to int, blocks []*block) {
 		if b.risk == nil {
 			return
 		}
-		risky, key = append(risky, b), append(append(key, b.file...), 0)
+		risky = append(risky, b)
+		key = append(append(key, b.file...), 0)
 	}
 	if len(risky) == 0 {
 		e.Edges = append(e.Edges, [2]int{from, to})
@@ -172,7 +174,8 @@ func (e *edges) add(from, to int, blocks []*block) {
 		for _, b := range risky {
 			c.Risks = append(c.Risks, *b.risk)
 		}
-		at, e.Conditional = len(e.Conditional), append(e.Conditional, c)
+		at = len(e.Conditional)
+		e.Conditional = append(e.Conditional, c)
 		e.groups[string(key)] = at
 	}
 	e.Conditional[at].Edges = append(e.Conditional[at].Edges, Edge{e.Nodes[from].Version, e.Nodes[to].Version})
@@ -194,7 +197,8 @@ func (e *edges) match(from *regexp.Regexp) []bool {
 func (a Answer) Graph() *Graph {
 	g := &Graph{releases: map[string]Release{}, updates: map[string][]update{}}
 	for _, n := range a.Nodes {
-		g.versions, g.releases[n.Version] = append(g.versions, n.Version), Release{n.Version, n.Payload}
+		g.versions = append(g.versions, n.Version)
+		g.releases[n.Version] = Release{n.Version, n.Payload}
 	}
 	for _, e := range a.Edges {
 		from := a.Nodes[e[0]].Version

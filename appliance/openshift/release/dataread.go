@@ -135,7 +135,8 @@ func (f *dataFiles) addFile(dir fs.FS, name string) error {
 // splitData returns the folder that has the graph data to which a file belongs, and the name of the file in them. The
 // name is empty for other files.
 func splitData(name string) (root, inner string) {
-	base, folder := path.Base(name), path.Base(path.Dir(name))
+	base := path.Base(name)
+	folder := path.Base(path.Dir(name))
 	switch ext := path.Ext(base); {
 	case strings.HasPrefix(base, "."): // macOS adds such files
 	case (folder == channelsDir || folder == blockedDir) && (ext == ".yaml" || ext == ".yml"), folder+"/"+base == rawFile:
@@ -177,7 +178,8 @@ func (f *dataFiles) parse() (*Data, error) {
 	var newest time.Time
 	for name, text := range f.texts {
 		if root, inner := splitData(name); root == folders[0] {
-			if files[inner] = text; f.times[name].After(newest) {
+			files[inner] = text
+			if f.times[name].After(newest) {
 				newest = f.times[name]
 			}
 		}

@@ -64,7 +64,8 @@ func ParseGraph(text []byte) (*Graph, error) {
 		if g.has(r.Version) {
 			return nil, fmt.Errorf("it has the version %s twice", r.Version)
 		}
-		g.versions, g.releases[r.Version] = append(g.versions, r.Version), r
+		g.versions = append(g.versions, r.Version)
+		g.releases[r.Version] = r
 	}
 	slices.SortFunc(g.versions, compare)
 	return g, g.connect(a)
@@ -154,7 +155,8 @@ func (g *Graph) search(start string, conditional bool) map[string]step {
 	for queue := []string{start}; len(queue) > 0; queue = queue[1:] {
 		for _, u := range g.updates[queue[0]] {
 			if _, seen := steps[u.to]; !seen && (conditional || !u.conditional) {
-				steps[u.to], queue = step{queue[0], u.risks}, append(queue, u.to)
+				steps[u.to] = step{queue[0], u.risks}
+				queue = append(queue, u.to)
 			}
 		}
 	}

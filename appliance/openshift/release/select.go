@@ -90,7 +90,8 @@ func (c Channel) withEnds(g *Graph) Channel {
 	if c.MinVersion == "" && c.MaxVersion == "" && !c.Full {
 		c.MinVersion = g.newest()
 	}
-	c.MinVersion, c.MaxVersion = cmp.Or(c.MinVersion, g.versions[0]), cmp.Or(c.MaxVersion, g.newest())
+	c.MinVersion = cmp.Or(c.MinVersion, g.versions[0])
+	c.MaxVersion = cmp.Or(c.MaxVersion, g.newest())
 	return c
 }
 
@@ -135,7 +136,8 @@ func (s *Selection) extend(g *Graph, channel, to string) bool {
 	if !found {
 		s.Hole = fmt.Sprintf("%s has no updates that lead from %s to %s", channel, from, to)
 	}
-	s.Releases, s.Risks = append(s.Releases, way...), append(s.Risks, risks...)
+	s.Releases = append(s.Releases, way...)
+	s.Risks = append(s.Risks, risks...)
 	return found
 }
 
@@ -157,7 +159,8 @@ func (s selector) graph(channel string) (g *Graph, err error) {
 // across returns the path from the lowest version of first to the highest version of last. The upper end is in the
 // selection of last, so a path that ends early does not add it.
 func (s selector) across(first, last Channel) (Selection, error) {
-	low, high := s.known[first.Name], s.known[last.Name]
+	low := s.known[first.Name]
+	high := s.known[last.Name]
 	path := Selection{Name: first.Name + " to " + last.Name, Path: true}
 	if err := cmp.Or(low.need(first.Name, first.MinVersion), high.need(last.Name, last.MaxVersion)); err != nil {
 		return path, err

@@ -26,7 +26,8 @@ type Report struct {
 
 // add counts a needed thing, which is here if l.Why is empty.
 func (r *Report) add(c *Count, l Lack) {
-	if c.Needed++; l.Why == "" {
+	c.Needed++
+	if l.Why == "" {
 		c.Here++
 	} else {
 		r.Lacks = append(r.Lacks, l)
@@ -104,7 +105,8 @@ func (v *View) checkImage(ctx context.Context, r *Release, n need, report *Repor
 		if why == whole.Absent || why != "" && image == "" {
 			continue
 		}
-		if image, signature = why, ""; needsSignature {
+		image, signature = why, ""
+		if needsSignature {
 			if signature, err = v.sigstore(ctx, r, n, repo); err != nil {
 				return err
 			}

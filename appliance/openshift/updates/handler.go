@@ -97,7 +97,8 @@ func (s *Service) route(h http.Header, r *http.Request) (mediaType string, body 
 		h.Set("Retry-After", strconv.Itoa(wait))
 		return "", nil, &failure{http.StatusTooManyRequests, "too_many_requests", "too many requests without a login"}
 	}
-	ctx, path := r.Context(), strings.TrimPrefix(r.URL.Path, Prefix)
+	ctx := r.Context()
+	path := strings.TrimPrefix(r.URL.Path, Prefix)
 	err = s.withSnapshot(ctx, func(now *snapshot) (err error) {
 		switch words := signaturePath.FindStringSubmatch(path); {
 		case r.Method != http.MethodGet && r.Method != http.MethodHead:
@@ -106,7 +107,8 @@ func (s *Service) route(h http.Header, r *http.Request) (mediaType string, body 
 		case path == "graph", path == "v1/graph":
 			mediaType, body, err = now.graph(ctx, r)
 		case path == "graph-data":
-			mediaType, body = "application/gzip", now.data.archive
+			mediaType = "application/gzip"
+			body = now.data.archive
 		case words != nil:
 			mediaType = "application/octet-stream"
 			body, err = now.signature(ctx, digest.NewDigestFromEncoded(digest.SHA256, words[1]), int(words[2][0]-'0'))

@@ -102,12 +102,15 @@ func readPolicy(text []byte) (c clusterImagePolicy, err error) {
 // requirement returns the policy in the form of a policy.json.
 func (c clusterImagePolicy) requirement() object {
 	r := object{"type": "sigstoreSigned"}
-	root, identity := c.Spec.Policy.RootOfTrust, c.Spec.Policy.SignedIdentity
+	root := c.Spec.Policy.RootOfTrust
+	identity := c.Spec.Policy.SignedIdentity
 	if k := root.PublicKey; k != nil {
-		r["keyData"], r["rekorPublicKeyData"] = k.KeyData, k.RekorKeyData
+		r["keyData"] = k.KeyData
+		r["rekorPublicKeyData"] = k.RekorKeyData
 	}
 	if f := root.FulcioCAWithRekor; f != nil {
-		r["rekorPublicKeyData"], r["fulcio"] = f.RekorKeyData, object{
+		r["rekorPublicKeyData"] = f.RekorKeyData
+		r["fulcio"] = object{
 			"caData": f.FulcioCAData, "oidcIssuer": f.FulcioSubject.OIDCIssuer, "subjectEmail": f.FulcioSubject.SignedEmail,
 		}
 	}

@@ -113,7 +113,8 @@ func (v *View) tagged(ctx context.Context, repo meta.RepoName, wanted func(tag s
 				return nil, err
 			}
 			if err == nil && !seen[info.Digest] {
-				seen[info.Digest], all = true, append(all, tagged{last, info.Digest})
+				seen[info.Digest] = true
+				all = append(all, tagged{last, info.Digest})
 			}
 		}
 	}
@@ -185,7 +186,10 @@ func (v *View) describe(ctx context.Context, r *Release) error {
 			v.s.facts.Add(r.Digest, f)
 		}
 	}
-	r.facts, r.Version, r.Architecture, r.Components = f, f.Version, f.architecture, f.Components
+	r.facts = f
+	r.Version = f.Version
+	r.Architecture = f.architecture
+	r.Components = f.Components
 	for _, i := range images {
 		r.architectures = append(r.architectures, cmp.Or(i.architecture, f.architecture))
 	}
@@ -213,7 +217,8 @@ func (v *View) readFacts(ctx context.Context, repo meta.RepoName, i image, index
 	} else if r.Metadata["release.openshift.io/architecture"] == release.Multi {
 		return nil, "it is only one image of a release for several architectures", nil
 	}
-	f.Components, f.Policies = slices.Compact(slices.Sorted(slices.Values(r.Components))), nil
+	f.Components = slices.Compact(slices.Sorted(slices.Values(r.Components)))
+	f.Policies = nil
 	return f, "", nil
 }
 
@@ -272,7 +277,8 @@ func (v *View) other(ctx context.Context, repo meta.RepoName, t tagged) (*Releas
 		return nil, err
 	}
 	words := releaseTag.FindStringSubmatch(t.tag)
-	r.Version, r.Architecture = words[1], strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(words[2])
+	r.Version = words[1]
+	r.Architecture = strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(words[2])
 	if err := v.describe(ctx, r); err != nil {
 		return nil, err
 	}

@@ -124,7 +124,8 @@ func (p *Plan) choose(i *Item, c Choice) {
 		}
 		switch {
 		case !exactly && !i.named && p.Attached(i, t):
-			i.attached, i.about = append(i.attached, t), append(i.about, p.by[t.About(i.Digest)])
+			i.attached = append(i.attached, t)
+			i.about = append(i.about, p.by[t.About(i.Digest)])
 		case (chosen || i.named) && p.mayGo(i, t):
 			i.Remove = append(i.Remove, t)
 		default:
@@ -132,7 +133,8 @@ func (p *Plan) choose(i *Item, c Choice) {
 		}
 	}
 	if i.named && len(p.Refused) > before { // all of its tags go, or none
-		i.stay, i.Remove = append(i.stay, i.Remove...), nil
+		i.stay = append(i.stay, i.Remove...)
+		i.Remove = nil
 	}
 }
 
@@ -178,7 +180,10 @@ func (p *Plan) keepUsed(i *Item) {
 	if len(i.Remove) == 0 {
 		p.refuse("", i.Digest, p.keepers[at].Why)
 	}
-	i.Gone, i.kept, i.stay, i.Remove = false, true, append(i.stay, i.Remove...), nil
+	i.Gone = false
+	i.kept = true
+	i.stay = append(i.stay, i.Remove...)
+	i.Remove = nil
 }
 
 // spareNeededParts spares what belongs to an image that stays. It reports whether there was anything.

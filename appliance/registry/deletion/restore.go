@@ -30,9 +30,11 @@ func restore(
 	if err != nil {
 		return nil, err
 	}
-	by, about := map[digest.Digest]meta.HeldManifest{}, map[digest.Digest][]digest.Digest{}
+	by := map[digest.Digest]meta.HeldManifest{}
+	about := map[digest.Digest][]digest.Digest{}
 	for _, m := range held {
-		by[m.Digest], about[m.Subject] = m, append(about[m.Subject], m.Digest)
+		by[m.Digest] = m
+		about[m.Subject] = append(about[m.Subject], m.Digest)
 		for _, t := range m.Tags {
 			about[t.About(m.Digest)] = append(about[t.About(m.Digest)], m.Digest)
 		}
@@ -72,7 +74,8 @@ func Recall(ctx context.Context, store *meta.Store, repo meta.RepoName, parts []
 		if !m.Loose {
 			continue
 		}
-		if lost = append(lost, d); since.IsZero() || m.DeletedAt.Before(since) {
+		lost = append(lost, d)
+		if since.IsZero() || m.DeletedAt.Before(since) {
 			since = m.DeletedAt
 		}
 	}

@@ -160,7 +160,8 @@ type schedule struct {
 // set plans the next regular sync after one has ended. Sites that start together drift apart by a tenth.
 func (s *schedule) set(every time.Duration, failed bool) {
 	pause := every
-	if s.backoff = min(max(againFirst, 2*s.backoff), every); failed {
+	s.backoff = min(max(againFirst, 2*s.backoff), every)
+	if failed {
 		pause = s.backoff
 	} else {
 		s.backoff = 0
@@ -195,7 +196,8 @@ func (a *Agent) round(ctx context.Context, next *schedule) (pause time.Duration,
 	if asks {
 		began := time.Now()
 		every, failed := a.sync(ctx, p)
-		if next.took = time.Since(began); regular || failed || time.Until(next.due) > every {
+		next.took = time.Since(began)
+		if regular || failed || time.Until(next.due) > every {
 			next.set(every, failed)
 		}
 		a.requestPass() // the next pass applies the answer

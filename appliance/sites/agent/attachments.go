@@ -30,7 +30,8 @@ func (p *pass) claimTags(j *job, i sites.Image) {
 	}
 	for _, a := range i.TaggedAttachments() {
 		if p.deciders[a.Name()] == nil {
-			p.deciders[a.Name()], p.attached[a.Name()] = j, a.Digest
+			p.deciders[a.Name()] = j
+			p.attached[a.Name()] = a.Digest
 		}
 	}
 }

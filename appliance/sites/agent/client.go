@@ -93,7 +93,8 @@ func (c *client) ask(ctx context.Context, path string, body any, limit time.Dura
 	}
 	f := new(api.Failure)
 	_ = json.Unmarshal(answer, f) // a proxy may answer in another format
-	f.Code, f.Message = resp.StatusCode, fmt.Sprintf("%.500s", cmp.Or(f.Message, resp.Status))
+	f.Code = resp.StatusCode
+	f.Message = fmt.Sprintf("%.500s", cmp.Or(f.Message, resp.Status))
 	return nil, fmt.Errorf("the centre %s refuses: %w", c.login.URL, f)
 }
 
@@ -112,7 +113,9 @@ func (a *Agent) sync(ctx context.Context, p *pass) (every time.Duration, failed 
 	}
 	if state.State != "" {
 		taken := a.storeState(ctx, p.login.Site, state, docs)
-		a.term.reported, a.term.turns, a.term.refusal = p.report, state.Turns, ""
+		a.term.reported = p.report
+		a.term.turns = state.Turns
+		a.term.refusal = ""
 		if taken != nil {
 			a.term.turns = nil
 		}
@@ -122,7 +125,8 @@ func (a *Agent) sync(ctx context.Context, p *pass) (every time.Duration, failed 
 		err = cmp.Or(err, taken)
 	}
 	before := a.term.failure
-	if a.term.failure = ""; err != nil {
+	a.term.failure = ""
+	if err != nil {
 		a.term.failure = err.Error()
 	}
 	if err != nil && !a.downloads.running() { // a download that still runs is the best sign that the turn holds

@@ -32,7 +32,9 @@ func (a *Agent) joinByDisk(ctx context.Context, address, text string) error {
 	if err != nil {
 		return err
 	}
-	l.URL, l.CA, l.Called = "", "", address
+	l.URL = ""
+	l.CA = ""
+	l.Called = address
 	return a.begin(ctx, l)
 }
 
@@ -68,7 +70,8 @@ func (a *Agent) ReadDisk(ctx context.Context, q api.CentreDiskRequest) (d api.Ce
 	}
 	for _, j := range p.jobs {
 		for _, i := range j.missing {
-			if on := i.OnDisk(p.l.Wanted.Spec.Platforms); !p.stopped(j) {
+			on := i.OnDisk(p.l.Wanted.Spec.Platforms)
+			if !p.stopped(j) {
 				on.Rollout, on.Attached = j.Name, i.Attached
 				d.Missing = append(d.Missing, on)
 			}

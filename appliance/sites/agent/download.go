@@ -44,7 +44,9 @@ type shortage struct {
 func (d *downloads) stop() {
 	d.mu.Lock()
 	cancel, done := d.cancel, d.done
-	d.cancel, d.done, d.names = nil, nil, nil
+	d.cancel = nil
+	d.done = nil
+	d.names = nil
 	d.mu.Unlock()
 	if done != nil {
 		cancel()
@@ -57,7 +59,9 @@ func (d *downloads) reset() {
 	d.stop()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.failed, d.failures, d.full = false, nil, nil
+	d.failed = false
+	d.failures = nil
+	d.full = nil
 }
 
 func (d *downloads) running() bool {
@@ -97,7 +101,8 @@ func (a *Agent) scheduleDownload(ctx context.Context, p *pass) {
 	var names []string
 	for _, j := range p.jobs {
 		if p.report.CanFetch && !p.stopped(j) && slices.Contains(a.term.turns, j.Name) && len(j.missing) > 0 {
-			jobs, names = append(jobs, j), append(names, j.Name)
+			jobs = append(jobs, j)
+			names = append(names, j.Name)
 		}
 	}
 	d := &a.downloads
@@ -107,7 +112,8 @@ func (a *Agent) scheduleDownload(ctx context.Context, p *pass) {
 	if busy {
 		return
 	}
-	if d.stop(); len(jobs) == 0 {
+	d.stop()
+	if len(jobs) == 0 {
 		return
 	}
 	j := jobs[0] // one rollout after the other, so that each gets complete as early as possible
@@ -119,7 +125,8 @@ func (a *Agent) scheduleDownload(ctx context.Context, p *pass) {
 		}
 	}
 	if d.failures == nil {
-		d.failures, d.full = map[sites.Ref]failure{}, map[string]shortage{}
+		d.failures = map[sites.Ref]failure{}
+		d.full = map[string]shortage{}
 	}
 	images := slices.Clone(j.missing)
 	slices.SortStableFunc(images, func(a, b sites.Image) int {
@@ -128,7 +135,9 @@ func (a *Agent) scheduleDownload(ctx context.Context, p *pass) {
 	a.term.begun[keyOf(j.Rollout)] = true
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
-	d.cancel, d.done, d.names = cancel, done, []string{j.Name}
+	d.cancel = cancel
+	d.done = done
+	d.names = []string{j.Name}
 	go func() { // stop waits for it
 		defer close(done)
 		ok := a.download(ctx, j, images, p.l.Wanted.Spec.Platforms)
@@ -165,7 +174,8 @@ func (a *Agent) download(ctx context.Context, j *job, images []sites.Image, plat
 		}
 		a.downloads.record(i.Ref(), err)
 		a.requestPass()
-		if inRow++; !remote.Temporary(err) {
+		inRow++
+		if !remote.Temporary(err) {
 			inRow = 0
 		}
 		if err != nil {
@@ -209,7 +219,8 @@ func (a *Agent) room(ctx context.Context, j *job, images []sites.Image, platform
 	d.mu.Lock()
 	s := d.full[key]
 	d.mu.Unlock()
-	if s.text = ""; a.spaceShortage(j.toCome) != "" { // the estimate counts shared layers for each image
+	s.text = ""
+	if a.spaceShortage(j.toCome) != "" { // the estimate counts shared layers for each image
 		if s.estimate != j.toCome {
 			s.estimate, s.need = 0, j.toCome
 			if need, err := a.Line.Need(ctx, images, platforms); err == nil {

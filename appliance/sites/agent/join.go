@@ -154,7 +154,9 @@ func (a *Agent) newLogin(ctx context.Context, token sites.Token) (*Login, error)
 	if err != nil {
 		return nil, err
 	}
-	l.Secret, l.PrivateKey, l.PublicKey = sites.NewSecret(l.Site), string(private), string(public)
+	l.Secret = sites.NewSecret(l.Site)
+	l.PrivateKey = string(private)
+	l.PublicKey = string(public)
 	l.Proof = hex.EncodeToString(token.Join(l.Secret, public).Signature)
 	return l, a.putLogin(ctx, joinSecret, l)
 }

@@ -112,11 +112,13 @@ func (l *ledger) paused(now time.Time) bool {
 func (l *ledger) merge(told []api.Withdrawal) {
 	at := make(map[string]int, len(l.Withdrawals))
 	for n := range l.Withdrawals {
-		l.Withdrawals[n].Lacked, at[l.Withdrawals[n].ID] = true, n
+		l.Withdrawals[n].Lacked = true
+		at[l.Withdrawals[n].ID] = n
 	}
 	for _, w := range told {
 		if n, known := at[w.ID]; known {
-			l.Withdrawals[n].Lacked, l.Withdrawals[n].Lifted = false, w.Lifted
+			l.Withdrawals[n].Lacked = false
+			l.Withdrawals[n].Lifted = w.Lifted
 		} else {
 			l.Withdrawals = append(l.Withdrawals, withdrawal{Withdrawal: w})
 		}
@@ -163,7 +165,8 @@ func (a *Agent) storeState(ctx context.Context, name string, s sites.State, docs
 			a.downloads.stop() // it may fetch an image that is not wanted any more
 		}
 	}
-	if l.Contact = a.term.contact; changed {
+	l.Contact = a.term.contact
+	if changed {
 		err = a.save(ctx, l)
 	}
 	return errors.Join(refused, err)
@@ -172,7 +175,9 @@ func (a *Agent) storeState(ctx context.Context, name string, s sites.State, docs
 // adopt makes a state the wanted one in l. Its revisions are stored first, because the ledger needs them.
 func (a *Agent) adopt(ctx context.Context, l *ledger, s sites.State, docs map[digest.Digest][]byte) error {
 	if s.Hold {
-		l.State, l.Wanted.Site, l.Wanted.Hold = s.State, s.Site, true
+		l.State = s.State
+		l.Wanted.Site = s.Site
+		l.Wanted.Hold = true
 		return nil
 	}
 	if _, err := s.Spec.LinkAt(a.Now()); err != nil {

@@ -105,7 +105,9 @@ func (p *pass) apply(ctx context.Context) error {
 
 // plan decides which revision each rollout applies, and which rollout decides each tag.
 func (p *pass) plan() error {
-	p.withdrawn, p.deciders, p.spared = map[sites.Ref]bool{}, map[sites.Name]*job{}, map[sites.Name]bool{}
+	p.withdrawn = map[sites.Ref]bool{}
+	p.deciders = map[sites.Name]*job{}
+	p.spared = map[sites.Name]bool{}
 	p.attached = map[sites.Name]digest.Digest{}
 	for _, w := range p.l.Withdrawals {
 		p.withdrawn[sites.Ref{Repository: w.Repository, Digest: w.Digest}] = true
@@ -152,7 +154,8 @@ func (p *pass) newJob(r sites.Rollout) (*job, error) {
 			return nil, err
 		}
 		j.Leftovers = p.leftovers(slices.Concat(j.Leftovers, j.images, j.superseded(newest)), newest)
-		j.progress.Revision, j.progress.Attached = r.Revision, r.Attached
+		j.progress.Revision = r.Revision
+		j.progress.Attached = r.Attached
 		j.images, p.dirty = newest, true
 	}
 	j.report = sites.RolloutReport{Name: r.Name, Revision: j.progress.Revision, Attached: j.progress.Attached}
@@ -177,7 +180,8 @@ func (p *pass) leftovers(earlier, next []sites.Image) (all []sites.Image) {
 	for _, i := range earlier {
 		_, _, err := p.Meta.StatManifest(i.Repository, i.Digest)
 		if e := (entry{i.Ref(), i.Tag}); !known[e] && !meta.Absent(err) && !p.withdrawn[i.Ref()] {
-			known[e], all = true, append(all, sites.Image{Repository: i.Repository, Tag: i.Tag, Digest: i.Digest})
+			known[e] = true
+			all = append(all, sites.Image{Repository: i.Repository, Tag: i.Tag, Digest: i.Digest})
 		}
 	}
 	return all
@@ -237,14 +241,17 @@ func (p *pass) survey(ctx context.Context, j *job) (moves []meta.TagMove, pendin
 		if s.Lacks == "" {
 			p.reportGaps(j, i, s)
 			move, ok := p.tag(ctx, j, i, s.Nodes)
-			moves, pending = append(moves, move...), pending || !ok
+			moves = append(moves, move...)
+			pending = pending || !ok
 			continue
 		}
 		j.report.Missing.Add(n)
 		if counted[i.Ref()] {
 			continue
 		}
-		counted[i.Ref()], j.missing, j.toCome = true, append(j.missing, i), j.toCome+s.ToCome
+		counted[i.Ref()] = true
+		j.missing = append(j.missing, i)
+		j.toCome = j.toCome + s.ToCome
 		if why := p.downloads.failure(i.Ref()); why != "" {
 			j.fail("%s: %s", i, why)
 		}
@@ -350,14 +357,19 @@ func (p *pass) whyNoDownload(j *job) string {
 // finish completes the report.
 func (p *pass) finish(unwritable, failed error) {
 	r := &p.report
-	r.Run, r.State, r.Version, r.Problem = p.term.run, p.l.State, p.Version, p.term.refusal
-	r.Paused, r.Held = p.l.paused(p.now), p.l.Wanted.Hold
+	r.Run = p.term.run
+	r.State = p.l.State
+	r.Version = p.Version
+	r.Problem = p.term.refusal
+	r.Paused = p.l.paused(p.now)
+	r.Held = p.l.Wanted.Hold
 	r.DiskFree, r.DiskTotal = p.Disk.Usage()
 	r.CanFetch = !r.Paused && unwritable == nil && !p.term.resting && p.link != nil && p.link.Wait(remote.ForMirror) == 0
 	var opens time.Duration
 	behind := slices.ContainsFunc(p.l.Withdrawals, func(w withdrawal) bool { return !w.Done })
 	for _, j := range p.jobs {
-		r.Rollouts, r.ToComeBytes = append(r.Rollouts, j.report), r.ToComeBytes+j.toCome
+		r.Rollouts = append(r.Rollouts, j.report)
+		r.ToComeBytes = r.ToComeBytes + j.toCome
 		if len(j.missing) > 0 || j.report.Waits != "" {
 			behind, opens = true, max(opens, j.opens)
 		}
@@ -410,7 +422,8 @@ func (p *pass) status() api.CentreStatus {
 	}
 	s := api.CentreStatus{Centre: p.login.URL, Error: p.term.failure}
 	s.SiteStatus = sites.NewJudge(p.revisions, withdrawals).Row(&p.l.Wanted, p.l.State, &p.report, p.now)
-	s.Name, s.Seen = p.login.Site, cmp.Or(p.term.contact, p.l.Contact)
+	s.Name = p.login.Site
+	s.Seen = cmp.Or(p.term.contact, p.l.Contact)
 	if p.l.State == "" {
 		sites.Worsen(&s.SiteStatus, api.StateWaiting, "no state has come from the centre yet")
 	}

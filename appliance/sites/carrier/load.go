@@ -96,7 +96,8 @@ func fitting(
 	}
 	for _, name := range slices.Sorted(maps.Keys(rollouts)) {
 		more := *s
-		more.needed, more.blobs = maps.Clone(s.needed), maps.Clone(s.blobs)
+		more.needed = maps.Clone(s.needed)
+		more.blobs = maps.Clone(s.blobs)
 		for _, i := range rollouts[name] {
 			if err := more.need(ctx, i); err != nil {
 				return nil, "", err
@@ -108,7 +109,8 @@ func fitting(
 				return nil, "", err
 			}
 		}
-		if full = cmp.Or(full, why); why == "" {
+		full = cmp.Or(full, why)
+		if why == "" {
 			s = &more
 		}
 	}

@@ -57,7 +57,8 @@ func (d Disk) Write(ctx context.Context, c bundle.Creator, content api.SiteDisk)
 	if len(wanted.Images) > 0 {
 		c.Named = func(context.Context) (bundle.Wanted, error) { return wanted, nil }
 		q := bundle.Request{File: list.String(), PartSize: bundle.PartSizeDefault}
-		if c.Have.Blobs = content.Without; len(content.Without) > 0 {
+		c.Have.Blobs = content.Without
+		if len(content.Without) > 0 {
 			q.Base = &bundle.Base{Digest: list}
 		}
 		x, err := c.Create(ctx, string(d), q)
@@ -76,7 +77,8 @@ func nameOf(i api.DiskImage, d digest.Digest) string { return string(i.Repositor
 
 // written counts the images that a bundle has.
 func written(x bundle.Index, images []api.DiskImage) Written {
-	has, counted := map[string]bool{}, map[string]bool{}
+	has := map[string]bool{}
+	counted := map[string]bool{}
 	for _, r := range x.Repositories {
 		for _, m := range r.Manifests {
 			has[r.Name+"@"+m.Digest.String()] = true

@@ -33,7 +33,8 @@ func (c *Centre) Disk(ctx context.Context, q api.SiteDiskRequest) (d api.SiteDis
 			return d, err
 		}
 	}
-	d.Without, d.Notes = layers.sorted(), slices.Compact(slices.Sorted(slices.Values(d.Notes)))
+	d.Without = layers.sorted()
+	d.Notes = slices.Compact(slices.Sorted(slices.Values(d.Notes)))
 	d.Lacking = slices.Compact(slices.Sorted(slices.Values(d.Lacking)))
 	id, _, err := c.identityAndEpoch()
 	d.CentreKey = id.PublicKey
@@ -238,7 +239,9 @@ func byDisk(row *api.SiteStatus) {
 	if row.State != api.StateWaiting && row.State != api.StateLoading {
 		return
 	}
-	if row.State, row.ReadyBy = api.StateByDisk, (time.Time{}); row.Ready < row.Images {
+	row.State = api.StateByDisk
+	row.ReadyBy = (time.Time{})
+	if row.Ready < row.Images {
 		row.Problem = ""
 	}
 }

@@ -115,7 +115,8 @@ func (c *Centre) Join(ctx context.Context, j sites.Join) (joined sites.Joined, e
 	case l.SecretHash != "" || l.Epoch != epoch || !l.Expires.IsZero() && c.Latest().After(l.Expires):
 		return joined, errToken
 	}
-	l.SecretHash, l.PublicKey = j.SecretHash, j.PublicKey
+	l.SecretHash = j.SecretHash
+	l.PublicKey = j.PublicKey
 	if err := loginKind.PutCompressed(ctx, c.Meta, "", s.name, l); err != nil {
 		return joined, err
 	}

@@ -31,7 +31,9 @@ func measure(db *meta.DB, i *sites.Image) (usable bool, err error) {
 			return false, err
 		}
 	}
-	i.Size, i.Platforms, i.Without = s.size, s.platforms, s.absent
+	i.Size = s.size
+	i.Platforms = s.platforms
+	i.Without = s.absent
 	return !s.lacksBlob && (len(s.absent) == 0 || len(s.platforms) > 0), nil
 }
 

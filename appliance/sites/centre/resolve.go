@@ -110,7 +110,8 @@ func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest
 		}
 		why = cmp.Or(c.deleted(v, r), why)
 	}
-	if h.State, h.Problem = why.state, why.problem; reflect.DeepEqual(h, r.history) {
+	h.State, h.Problem = why.state, why.problem
+	if reflect.DeepEqual(h, r.history) {
 		return nil
 	}
 	if err := historyKind.PutCompressed(ctx, c.Meta, "", r.Name, h); err != nil {

@@ -96,7 +96,8 @@ func (a authorizer) Authorize(
 // allows reports whether a site of the rollout may read a path of a repository. It may read by digest, and by the tags
 // of the revision and of signatures. So it cannot find the other images of the repository.
 func (r *rollout) allows(repo meta.RepoName, urlPath string) bool {
-	kind, last := path.Base(path.Dir(urlPath)), path.Base(urlPath)
+	kind := path.Base(path.Dir(urlPath))
+	last := path.Base(urlPath)
 	if !r.repos[repo] || !slices.Contains([]string{"manifests", "blobs", "referrers"}, kind) {
 		return false
 	}

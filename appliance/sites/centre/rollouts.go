@@ -55,29 +55,35 @@ func (t *table) status(r *rollout, all listed, details bool) api.RolloutStatus {
 		Name: r.Name, Revision: r.history.present(), Images: len(r.images), Sites: len(rows), States: map[string]int{},
 	}
 	for _, i := range r.images {
-		if s.Bytes += i.Size; details {
+		s.Bytes += i.Size
+		if details {
 			s.Names = append(s.Names, i.String()+"@"+i.Digest.String())
 		}
 	}
 	for _, row := range rows {
 		s.States[row.State]++
 	}
-	if s.Ready = s.States[api.StateReady]; details {
+	s.Ready = s.States[api.StateReady]
+	if details {
 		s.Table = rows
 	}
 	switch overlap := t.overlap(r, all); {
 	case t.held:
-		s.State, s.Problem = api.StateHeld, sites.HeldProblem
+		s.State = api.StateHeld
+		s.Problem = sites.HeldProblem
 	case t.stalled != nil:
-		s.State, s.Problem = api.StateDegraded, "the rollouts cannot be updated: "+t.stalled.Error()
+		s.State = api.StateDegraded
+		s.Problem = "the rollouts cannot be updated: " + t.stalled.Error()
 	case r.history.State != "":
-		s.State, s.Problem = r.history.State, r.history.Problem
+		s.State = r.history.State
+		s.Problem = r.history.Problem
 	case overlap != "":
 		s.State, s.Problem = api.StateOverlap, overlap
 	case r.Spec.Paused:
 		s.State = api.StatePaused
 	case s.Sites == 0:
-		s.State, s.Problem = api.StateWaiting, "the rollout selects no site; run skerry site list -o wide to see the labels"
+		s.State = api.StateWaiting
+		s.Problem = "the rollout selects no site; run skerry site list -o wide to see the labels"
 	case s.Ready < s.Sites:
 		s.State, s.Problem = api.StateProgressing, summary(s.States)
 	default:
@@ -142,7 +148,8 @@ func (t *table) hold(all listed) *api.Hold {
 		}
 		for _, w := range k.Report.Withdrawals {
 			if ref := (sites.Ref{Repository: w.Repository, Digest: w.Digest}); !known[ref] {
-				known[ref], h.Withdrawals = true, append(h.Withdrawals, w)
+				known[ref] = true
+				h.Withdrawals = append(h.Withdrawals, w)
 			}
 		}
 		for _, got := range k.Report.Rollouts {
@@ -152,7 +159,8 @@ func (t *table) hold(all listed) *api.Hold {
 			}
 		}
 	}
-	h.Revisions, h.Refused = slices.Sorted(maps.Keys(revisions)), slices.Sorted(maps.Keys(m.refused))
+	h.Revisions = slices.Sorted(maps.Keys(revisions))
+	h.Refused = slices.Sorted(maps.Keys(m.refused))
 	return h
 }
 
@@ -174,7 +182,8 @@ func (c *Centre) ChangeRollout(ctx context.Context, q api.RolloutChange) (result
 	}
 	if r.Spec.Paused != q.Pause {
 		o := r.RolloutObject
-		o.Spec.Paused, o.ResourceVersion = q.Pause, strconv.FormatUint(r.version, 10)
+		o.Spec.Paused = q.Pause
+		o.ResourceVersion = strconv.FormatUint(r.version, 10)
 		doc, err := json.Marshal(o)
 		if err == nil {
 			err = c.Apply(ctx, doc)

@@ -86,7 +86,8 @@ func (c *Centre) state(ctx context.Context, s *site) (state sites.State, rollout
 	if err != nil {
 		return state, nil, err
 	}
-	if state.Wanted, state.State = v.wanted(s, id.Epoch != epoch); !state.Hold {
+	state.Wanted, state.State = v.wanted(s, id.Epoch != epoch)
+	if !state.Hold {
 		rollouts = v.of(s)
 	}
 	return state, rollouts, nil
@@ -109,7 +110,9 @@ func (m *memory) note(s *site, next *contact) (urgent bool) {
 	next.heard = time.Now()
 	delete(m.refused, s.name)
 	if before != nil && before.Login == next.Login {
-		next.Runs, next.twice, next.saved = before.Runs, before.twice, before.saved
+		next.Runs = before.Runs
+		next.twice = before.twice
+		next.saved = before.saved
 		if run := next.Report.Run; run != before.Report.Run {
 			if run != "" && slices.Contains(before.Runs, run) {
 				next.twice = next.heard
@@ -127,7 +130,9 @@ func (m *memory) note(s *site, next *contact) (urgent bool) {
 
 // same reports whether two reports differ only in numbers that change all the time.
 func same(a, b sites.Report) bool {
-	a.Counter, a.DiskFree, a.ReadySeconds = b.Counter, b.DiskFree, b.ReadySeconds
+	a.Counter = b.Counter
+	a.DiskFree = b.DiskFree
+	a.ReadySeconds = b.ReadySeconds
 	return reflect.DeepEqual(a, b)
 }
 

@@ -56,7 +56,8 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 	if t.stalled != nil && len(wanted.Rollouts) > 0 {
 		sites.Worsen(&row, api.StateWaiting, "the rollouts cannot be updated: "+t.stalled.Error())
 	}
-	if row.Labels = s.labels; last.Disk {
+	row.Labels = s.labels
+	if last.Disk {
 		byDisk(&row)
 	}
 	joined := l.UID == s.uid && l.SecretHash != ""
@@ -64,21 +65,26 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 	case k == nil && l.UID == s.uid && l.Disk:
 		row.State, row.Problem = api.StateByDisk, ""
 	case k == nil && joined:
-		row.State, row.Problem = api.StateNeverSeen, "the site has joined, but has not reported yet"
+		row.State = api.StateNeverSeen
+		row.Problem = "the site has joined, but has not reported yet"
 	case k == nil:
-		row.State, row.Problem = api.StateNeverSeen, "the site has not joined; run skerry site join there"
+		row.State = api.StateNeverSeen
+		row.Problem = "the site has not joined; run skerry site join there"
 	case !joined:
-		row.State, row.Problem = api.StateAway, "the login was replaced; run skerry site join at the site"
+		row.State = api.StateAway
+		row.Problem = "the login was replaced; run skerry site join at the site"
 	case away: // the problem stays if the last report had a failure
 		if row.State != api.StateFailed {
 			row.Problem = ""
 		}
-		row.State, row.ReadyBy = api.StateAway, time.Time{}
+		row.State = api.StateAway
+		row.ReadyBy = time.Time{}
 	case !k.twice.IsZero() && time.Since(k.twice) < s.awayTimeout():
 		row.State = api.StateDuplicateLogin
 		row.Problem = "two registries use this login; run skerry site token --replace " + s.name + ", and join one again"
 	case t.held:
-		row.State, row.Problem = api.StateHeld, sites.HeldProblem
+		row.State = api.StateHeld
+		row.Problem = sites.HeldProblem
 	}
 	return row
 }

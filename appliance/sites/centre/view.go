@@ -66,7 +66,8 @@ func (h history) awaitsImage() bool { return h.State == api.StateWaiting && h.Pe
 
 // view returns the present view. Any node may call it.
 func (c *Centre) view() (*view, error) {
-	v, before := &view{generation: c.Meta.ResourceGeneration()}, c.viewed.Load()
+	v := &view{generation: c.Meta.ResourceGeneration()}
+	before := c.viewed.Load()
 	if before != nil && before.generation == v.generation {
 		return before, nil
 	}
@@ -159,9 +160,11 @@ func (v *view) wanted(s *site, held bool) (*sites.Wanted, digest.Digest) {
 	w := &sites.Wanted{Site: s.name, Hold: held, Withdrawals: v.withdrawals}
 	parts := fmt.Appendf(nil, "%s %t %s", s.name, held, v.withdrawn)
 	if !held {
-		w.Spec, parts = s.spec, append(parts, s.specJSON...)
+		w.Spec = s.spec
+		parts = append(parts, s.specJSON...)
 		for _, r := range v.of(s) {
-			w.Rollouts, parts = append(w.Rollouts, r.told), append(parts, r.hash...)
+			w.Rollouts = append(w.Rollouts, r.told)
+			parts = append(parts, r.hash...)
 		}
 	}
 	return w, digest.FromBytes(parts)

@@ -52,7 +52,8 @@ func parseImage(text string) (w api.Withdrawal, err error) {
 	if err == nil && tag != "" {
 		w.Tag, err = meta.ParseTag(tag)
 	}
-	if w.Digest = d; err != nil || tag == "" && d == "" {
+	w.Digest = d
+	if err != nil || tag == "" && d == "" {
 		return w, fmt.Errorf("%w: image %.300q: expected REPOSITORY:TAG or REPOSITORY@DIGEST", api.ErrInvalid, text)
 	}
 	return w, nil

@@ -96,7 +96,8 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.NewInvalidMetric(d, err)
 		}
 	}
-	isCentre, leads := m.of.IsCentre(), m.of.Cluster.Leading()
+	isCentre := m.of.IsCentre()
+	leads := m.of.Cluster.Leading()
 	if isCentre {
 		m.syncs.Collect(ch)
 	}
@@ -117,7 +118,8 @@ func (m *metrics) collectCentre(ctx context.Context, ch chan<- prometheus.Metric
 	if err != nil {
 		return err
 	}
-	sites, rollouts := map[string]float64{}, map[string]float64{}
+	sites := map[string]float64{}
+	rollouts := map[string]float64{}
 	for _, row := range rows {
 		sites[row.State]++
 	}

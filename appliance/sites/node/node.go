@@ -125,7 +125,8 @@ type protected struct {
 
 // OfRollouts returns the images and tags of the revisions, or nil if there are none.
 func (s *Sites) OfRollouts() (meta.InUse, error) {
-	p, generation := s.protected.Load(), s.Meta.ResourceGeneration()
+	p := s.protected.Load()
+	generation := s.Meta.ResourceGeneration()
 	if p == nil || p.generation != generation {
 		p = &protected{generation: generation}
 		if err := errors.Join(s.AsCentre.Protect(&p.images), s.AsSite.Protect(&p.images)); err != nil {

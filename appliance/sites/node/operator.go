@@ -152,7 +152,8 @@ func (s *Sites) Brief(kind, name string) resource.Brief {
 	defer b.mu.Unlock()
 	if time.Now().After(b.until) {
 		rows, _ := s.Sites(ctx, api.SitesQuery{})
-		b.all, b.until = make(map[string]resource.Brief, len(rows)), time.Now().Add(briefsFor)
+		b.all = make(map[string]resource.Brief, len(rows))
+		b.until = time.Now().Add(briefsFor)
 		for _, row := range rows {
 			b.all[row.Name] = resource.Brief{State: row.State, Problem: row.Problem}
 		}

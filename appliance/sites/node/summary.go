@@ -10,7 +10,8 @@ import (
 // Summary returns what the status of the registry says about sites. It returns nil if the registry is neither a site
 // nor a centre. A failed query is named in the result, unless no node leads; the status reports that itself.
 func (s *Sites) Summary(ctx context.Context) *api.SitesSummary {
-	site, centre := s.AsSite.Joined(), s.AsCentre.Begun()
+	site := s.AsSite.Joined()
+	centre := s.AsCentre.Begun()
 	if !site && !centre {
 		return nil
 	}

@@ -68,8 +68,10 @@ func (a *addition) plan(ctx context.Context) (old []int, needed blobList, err er
 			return nil, nil, fmt.Errorf("snapshot %d is corrupt: check the disk, and run %s: %w", p.Number,
 				plain.Command("rm", "-r", filepath.Join(a.path, pointPath(p.Number))), err)
 		}
-		complete, whole := !hasComplete && len(p.info.Damaged) == 0, !hasWhole && len(a.good.lacks(blobs)) == 0
-		hasComplete, hasWhole = hasComplete || complete, hasWhole || whole
+		complete := !hasComplete && len(p.info.Damaged) == 0
+		whole := !hasWhole && len(a.good.lacks(blobs)) == 0
+		hasComplete = hasComplete || complete
+		hasWhole = hasWhole || whole
 		if i < a.keep || complete || whole {
 			maps.Copy(needed, blobs)
 		} else {

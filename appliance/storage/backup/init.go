@@ -72,7 +72,8 @@ func (d *Dir) prepare(ctx context.Context) error {
 	if err := d.tidy(); err != nil {
 		return err
 	}
-	temp, mark := dirIncoming+"/"+dirMark, fmt.Sprintf("{\"format\": %d}\n", dirFormat)
+	temp := dirIncoming + "/" + dirMark
+	mark := fmt.Sprintf("{\"format\": %d}\n", dirFormat)
 	if _, err := d.create(temp, digest.SHA256, strings.NewReader(mark)); err != nil {
 		return err
 	}

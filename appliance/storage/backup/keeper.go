@@ -155,7 +155,8 @@ func (k *Keeper) note(ctx context.Context, n api.BackupNote, scheduled bool) {
 		if o.Dir != n.Target {
 			*o = outcome{Dir: n.Target}
 		}
-		o.Failure, o.Warning = fmt.Sprintf("%.*s", noteBytesMax, n.Error), fmt.Sprintf("%.*s", noteBytesMax, n.Warning)
+		o.Failure = fmt.Sprintf("%.*s", noteBytesMax, n.Error)
+		o.Warning = fmt.Sprintf("%.*s", noteBytesMax, n.Warning)
 		if n.Error != "" {
 			return
 		}

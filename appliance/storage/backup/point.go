@@ -126,7 +126,10 @@ func (d *Dir) describe(p *Point) error {
 		return err
 	}
 	i := p.info
-	p.Created, p.ClockInDoubt, p.Node, p.Version = i.Created, i.ClockInDoubt, i.Node, i.Version
+	p.Created = i.Created
+	p.ClockInDoubt = i.ClockInDoubt
+	p.Node = i.Node
+	p.Version = i.Version
 	p.Blobs, p.Bytes = i.Blobs, i.Bytes
 	return i.readable()
 }
@@ -253,7 +256,8 @@ func (d *Dir) copyBlobs(
 		_, spoilt := r.spoilt[blob]
 		seen[blob] = !spoilt
 	}
-	r.report.Point, r.report.Damaged = p.Number, slices.Sorted(maps.Keys(r.spoilt))
+	r.report.Point = p.Number
+	r.report.Damaged = slices.Sorted(maps.Keys(r.spoilt))
 	return nil
 }
 

@@ -151,7 +151,8 @@ func (k *Keeper) adopt(ctx context.Context, d *Dir, b config.Backup) bool {
 		if o.Failure = report.lack(d.path); o.Failure != "" || o.Last.Index == made.Index {
 			return
 		}
-		if o.Last = made; made.Index > h.Last.Index {
+		o.Last = made
+		if made.Index > h.Last.Index {
 			h.Last = made
 		}
 	})

@@ -29,7 +29,9 @@ func (k *Keeper) Status() *api.BackupStatus {
 	h, r := k.state()
 	s := &api.BackupStatus{Last: k.last(), Directories: h.Directories}
 	if b := r.settings; b.Dir != "" {
-		s.Directory, s.Schedule, s.Running = filepath.Clean(b.Dir), cmp.Or(b.Schedule, config.BackupSchedule), r.running
+		s.Directory = filepath.Clean(b.Dir)
+		s.Schedule = cmp.Or(b.Schedule, config.BackupSchedule)
+		s.Running = r.running
 		if !r.running && !r.waitsForTime {
 			s.Next = k.now().Add(time.Until(r.next)).Round(time.Second)
 		}
@@ -63,7 +65,8 @@ func (k *Keeper) last() *api.LastBackup {
 	}
 	last := &api.LastBackup{Time: r.Time.Round(time.Second), Node: r.Node, Target: r.Target}
 	if age, known := k.age(r); known {
-		last.Time, last.AgeSeconds = k.now().Add(-age).Round(time.Second), new(int64(age/time.Second))
+		last.Time = k.now().Add(-age).Round(time.Second)
+		last.AgeSeconds = new(int64(age / time.Second))
 	}
 	return last
 }

@@ -18,7 +18,8 @@ func (g *Collector) collectLoop(ctx context.Context) error {
 	pause := first
 	urgent := func() bool { return !g.Cluster.Leading() || g.anyFull() }
 	for g.Live.Wait(ctx, pause) && g.awaitWindow(ctx, "garbage collection", urgent) {
-		if pause = first; !g.Cluster.Leading() {
+		pause = first
+		if !g.Cluster.Leading() {
 			continue // and checks again soon, because it may lead by then
 		}
 		if g.Cluster.Clock.Doubt() != nil && !g.anyFull() {

@@ -82,7 +82,8 @@ func (g *Collector) forgetImported(ctx context.Context) error {
 		return err
 	}
 	for _, r := range stored {
-		repo, d := meta.RepoName(r.Namespace), digest.Digest(r.Name)
+		repo := meta.RepoName(r.Namespace)
+		d := digest.Digest(r.Name)
 		if _, _, err := g.Meta.StatManifest(repo, d); !meta.Absent(err) {
 			continue
 		}

@@ -157,7 +157,8 @@ func (g *Collector) addForecast(ctx context.Context, s api.PruningStatus) api.Pr
 	if err != nil {
 		s.Error = err.Error()
 	}
-	s.Revisions, s.Manifests = len(report.Revisions), len(report.Manifests)
+	s.Revisions = len(report.Revisions)
+	s.Manifests = len(report.Manifests)
 	for _, m := range report.Manifests[:min(forecastMax, len(report.Manifests))] {
 		s.Images = append(s.Images, string(m.Repo)+"@"+m.Digest.String())
 	}

@@ -53,7 +53,9 @@ func (g *Collector) MakeRoom(ctx context.Context) string {
 		if err != nil {
 			g.Log.DebugContext(ctx, "size of the garbage not determined", "err", err)
 		}
-		l.bytes, l.known, l.until = bytes, err == nil, now.Add(reliefFor)
+		l.bytes = bytes
+		l.known = err == nil
+		l.until = now.Add(reliefFor)
 	}
 	const then = `delete images and then run "skerry gc --now", or make the disk larger`
 	switch {

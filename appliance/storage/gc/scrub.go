@@ -178,7 +178,9 @@ func (g *Collector) Expected(ctx context.Context, f func(b meta.Blob, present bo
 		}
 		present, known, err := g.present(ctx, b)
 		if errors.Is(err, blobstore.ErrDisk) && g.goesOn(ctx, err) { // the disk works, but not for this file
-			present, known, err = false, true, nil
+			present = false
+			known = true
+			err = nil
 		}
 		if err != nil {
 			return err

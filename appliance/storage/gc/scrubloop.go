@@ -60,7 +60,9 @@ func (s scrubState) beyond(t scrubState) bool {
 // the period. It works only in the maintenance windows, and is faster if they are short.
 func (g *Collector) scrubLoop(ctx context.Context) error {
 	pause := func(c config.Config) time.Duration { return c.ScrubPeriod / 2 }
-	state, now, least := g.readScrubState(ctx), time.Now(), time.Duration(0)
+	state := g.readScrubState(ctx)
+	now := time.Now()
+	least := time.Duration(0)
 	elsewhere := func() bool { return !g.Storage.MaintainsBlobs() }
 	for {
 		g.metrics.scrub.success.Set(float64(state.Done.Unix()))
@@ -74,7 +76,8 @@ func (g *Collector) scrubLoop(ctx context.Context) error {
 			continue
 		}
 		if !g.Storage.MaintainsBlobs() { // another node scrubs the bucket
-			least, now = min(scrubRetry, pause(g.Live.Now())), time.Now()
+			least = min(scrubRetry, pause(g.Live.Now()))
+			now = time.Now()
 			continue
 		}
 		if err := g.scrubSlowly(ctx, &state); err != nil && !errors.Is(err, errClosed) && ctx.Err() == nil {
@@ -104,7 +107,8 @@ func (g *Collector) scrubSlowly(asked context.Context, state *scrubState) error 
 					stop(errClosed)
 				}
 			}
-			if state.After = last; time.Since(noted) > scrubRetry {
+			state.After = last
+			if time.Since(noted) > scrubRetry {
 				noted = time.Now()
 				g.writeScrubState(asked, *state)
 				if !g.Storage.MaintainsBlobs() {

@@ -112,7 +112,8 @@ func (g *Collector) sweep(ctx context.Context) (left bool, err error) {
 		gone, err := g.unlink(ctx, items, approved)
 		left = left || len(gone) < len(items)
 		if err != nil && g.goesOn(ctx, err) {
-			failed, err = cmp.Or(failed, fmt.Errorf("sweep: %w", err)), nil
+			failed = cmp.Or(failed, fmt.Errorf("sweep: %w", err))
+			err = nil
 		}
 		if len(gone) > 0 {
 			err = errors.Join(err, g.Meta.Swept(ctx, g.Meta.Self(), gone))

@@ -83,7 +83,8 @@ func (r *Replicator) waitSince(ctx context.Context, begun time.Time, ds []digest
 	defer func() { r.metrics.waited(begun, degraded, err) }()
 	for {
 		// Before the look, so that no change is missed in between.
-		changed, arrived := r.cfg.Meta.Changed(), r.arrived.rising()
+		changed := r.cfg.Meta.Changed()
+		arrived := r.arrived.rising()
 		verdict, err := b.checkCopies(ctx)
 		if err != nil || verdict.complete {
 			return false, err

@@ -255,8 +255,12 @@ func (r *Replicator) pull(ctx context.Context, tr *transfer, u *blobstore.Upload
 				return from, err
 			}
 			errs = append(errs, err)
-			if nodes = nodes[sent.asked:]; r.goesOn(ctx, tr, sent, err) {
-				round, nodes, errs = -1, nil, errs[:1] // there was progress, so start counting again
+			nodes = nodes[sent.asked:]
+			if r.goesOn(ctx, tr, sent, err) {
+				// there was progress, so start counting again
+				round = -1
+				nodes = nil
+				errs = errs[:1]
 			}
 		}
 	}
@@ -310,7 +314,8 @@ func (r *Replicator) pullOne(
 	ctx context.Context, tr *transfer, u *blobstore.Upload, nodes []meta.Node,
 ) (s sent, err error) {
 	b, asked, err := r.ask(ctx, nodes, tr.copies, u.Size(), tr.urgency)
-	if s.asked = asked; err != nil {
+	s.asked = asked
+	if err != nil {
 		return s, err
 	}
 	defer func() { _ = b.Close() }() // everything of interest was read

@@ -51,7 +51,8 @@ type Rule struct {
 // Rule returns what p demands if copies can be on the given places. It also counts places that are full or away,
 // because a node that is down for a while must not weaken the demand. Without places it returns the zero Rule.
 func (p Policy) Rule(places []Place) Rule {
-	hosts, zones := make(map[string]bool), make(map[string]bool)
+	hosts := make(map[string]bool)
+	zones := make(map[string]bool)
 	for _, pl := range places {
 		hosts[pl.Host] = true
 		zones[pl.Zone] = true

@@ -127,7 +127,8 @@ func (t *transfers) wantLocked(c meta.BlobCopies, from *Upstream, cl class) *tra
 	if t.closed {
 		return nil
 	}
-	at, tr := bucket(cl, len(c.Holders)), t.all[keyOf(c.Digest, from)]
+	at := bucket(cl, len(c.Holders))
+	tr := t.all[keyOf(c.Digest, from)]
 	if tr == nil {
 		if t.queued >= queueMax && !t.evictLocked(at) {
 			t.left = true
@@ -246,7 +247,8 @@ func (t *transfers) giveWay(tr *transfer, after time.Duration) (back func()) {
 		timer.Stop()
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if over = true; resting {
+		over = true
+		if resting {
 			t.resting--
 			t.free[tr.lane]--
 		}

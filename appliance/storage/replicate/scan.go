@@ -295,7 +295,9 @@ func (r *Replicator) scan(ctx context.Context, steady bool) (report Report, err 
 	r.metrics.scanned(report)
 	r.scans.mu.Lock()
 	defer r.scans.mu.Unlock()
-	r.scans.last, r.scans.few, r.scans.lost = report, few, lost
+	r.scans.last = report
+	r.scans.few = few
+	r.scans.lost = lost
 	return report, nil
 }
 

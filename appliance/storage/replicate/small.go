@@ -123,7 +123,9 @@ func (a *arrivals) add(n meta.NodeID, ds []digest.Digest) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if time.Since(a.begun) >= arrivedFor {
-		a.now, a.before, a.begun = make(map[digest.Digest][]meta.NodeID), a.now, time.Now()
+		a.before = a.now
+		a.now = make(map[digest.Digest][]meta.NodeID)
+		a.begun = time.Now()
 	}
 	for _, d := range ds {
 		a.now[d] = append(a.now[d], n)

@@ -173,7 +173,11 @@ func (t *transfer) readers() int {
 // changed.
 func (t *transfer) readAt(p []byte, off int64) (n int, wait <-chan struct{}, err error) {
 	t.mu.Lock()
-	file, ready, ended, changed, cause := t.file, t.ready, t.ended, t.changed, t.err
+	file := t.file
+	ready := t.ready
+	ended := t.ended
+	changed := t.changed
+	cause := t.err
 	t.mu.Unlock()
 	switch {
 	case off >= t.copies.Size:

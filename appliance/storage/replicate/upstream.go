@@ -213,7 +213,8 @@ func (r *Replicator) pullPart(
 	ctx context.Context, tr *transfer, u *blobstore.Upload, p *part,
 ) (answered bool, err error) {
 	b := p.first
-	if p.first = nil; b == nil {
+	p.first = nil
+	if b == nil {
 		back := r.transfers.giveWay(tr, upstreamSoon)
 		b, err = r.askUpstream(ctx, p.from, p.copies, u.Size(), tr.urgency)
 		back()

@@ -77,7 +77,9 @@ func (s *signer) signature(ctx context.Context, values sas.BlobSignatureValues) 
 	if d == nil || d.end.Before(values.ExpiryTime) { // callers may ask at the same time, and each key is valid
 		now := time.Now().UTC()
 		d = &delegation{end: now.Add(delegatedFor)}
-		start, end := now.Add(-clockOff).Format(sas.TimeFormat), d.end.Format(sas.TimeFormat) // a key needs a start
+		// a key needs a start
+		start := now.Add(-clockOff).Format(sas.TimeFormat)
+		end := d.end.Format(sas.TimeFormat)
 		key, err := s.client.GetUserDelegationCredential(ctx, service.KeyInfo{Start: &start, Expiry: &end}, nil)
 		if err != nil {
 			return sas.QueryParameters{}, err

@@ -121,7 +121,8 @@ func (w *writer) send(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.parts, w.buf = append(w.parts, types.CompletedPart{PartNumber: number, ETag: o.ETag}), w.buf[:0]
+	w.parts = append(w.parts, types.CompletedPart{PartNumber: number, ETag: o.ETag})
+	w.buf = w.buf[:0]
 	return nil
 }
 

@@ -41,7 +41,9 @@ func credentialsOf(ctx context.Context, cfg backend.Settings) (aws.CredentialsPr
 		return nil, fmt.Errorf("region %q: a role needs a region of AWS, such as eu-west-1", cfg.Region)
 	}
 	found, err := config.LoadDefaultConfig(ctx, func(o *config.LoadOptions) error {
-		o.Region, o.DefaultRegion, o.Logger = cfg.Region, "aws-global", logging.Nop{}
+		o.Region = cfg.Region
+		o.DefaultRegion = "aws-global"
+		o.Logger = logging.Nop{}
 		o.HTTPClient = awshttp.NewBuildableClient().WithTimeout(loginTimeout)
 		o.CredentialsCacheOptions = renew(renewOthers)
 		if role.Name != "" {
@@ -51,7 +53,8 @@ func credentialsOf(ctx context.Context, cfg backend.Settings) (aws.CredentialsPr
 			return nil
 		}
 		// The file may have either format of the tools of AWS. Its profile takes precedence over the environment.
-		o.SharedConfigFiles, o.SharedCredentialsFiles = []string{cfg.KeyFile}, []string{cfg.KeyFile}
+		o.SharedConfigFiles = []string{cfg.KeyFile}
+		o.SharedCredentialsFiles = []string{cfg.KeyFile}
 		o.SharedConfigProfile = config.DefaultSharedConfigProfile
 		_, err := os.ReadFile(cfg.KeyFile) // the SDK takes a file that it cannot read for an empty one
 		return err

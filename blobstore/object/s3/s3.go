@@ -53,7 +53,8 @@ func open(ctx context.Context, cfg backend.Settings) (backend.Client, error) {
 	}
 	switch {
 	case cfg.Encrypt && cfg.KMSKey != "":
-		b.encryption, b.kmsKey = types.ServerSideEncryptionAwsKms, &cfg.KMSKey
+		b.encryption = types.ServerSideEncryptionAwsKms
+		b.kmsKey = &cfg.KMSKey
 	case cfg.Encrypt:
 		b.encryption = types.ServerSideEncryptionAes256
 	}
@@ -66,11 +67,13 @@ func open(ctx context.Context, cfg backend.Settings) (backend.Client, error) {
 // placeOf returns the option that says where the bucket is.
 func placeOf(cfg backend.Settings) func(*s3.Options) {
 	return func(o *s3.Options) {
-		o.Region, o.UsePathStyle = cfg.Region, !cfg.VirtualHosted && !onAliyun(cfg.Endpoint)
+		o.Region = cfg.Region
+		o.UsePathStyle = !cfg.VirtualHosted && !onAliyun(cfg.Endpoint)
 		switch {
 		case cfg.Endpoint != "":
 			// Other services have regions with names that the SDK refuses, such as my_site. Only signatures need the name.
-			o.BaseEndpoint, o.Region = &cfg.Endpoint, regionDefault
+			o.BaseEndpoint = &cfg.Endpoint
+			o.Region = regionDefault
 			s3.WithSigV4SigningRegion(cmp.Or(cfg.Region, regionDefault))(o)
 		case cfg.Region == regionDefault:
 			o.BaseEndpoint = aws.String("https://s3.amazonaws.com") // the name that firewalls know from version 1.0.0
@@ -149,6 +152,7 @@ func httpClient(cfg backend.Settings) (*awshttp.BuildableClient, error) {
 		}
 	}
 	return awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
-		t.TLSClientConfig.RootCAs, t.DisableCompression = pool, true
+		t.TLSClientConfig.RootCAs = pool
+		t.DisableCompression = true
 	}), nil
 }

@@ -86,7 +86,10 @@ type entry struct {
 }
 
 // begin notes that a change is sent, acknowledge that it was answered with success.
-func (e *entry) begin(d digest.Digest) { e.pending, e.verified = append(e.pending, d), false }
+func (e *entry) begin(d digest.Digest) {
+	e.pending = append(e.pending, d)
+	e.verified = false
+}
 
 func (e *entry) acknowledge(d digest.Digest) { e.acked, e.pending = d, nil }
 

@@ -113,7 +113,8 @@ func (d *Disk) Resume() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.off, d.last = false, -1
-	d.frozen, d.thawed = make(chan struct{}), make(chan struct{})
+	d.frozen = make(chan struct{})
+	d.thawed = make(chan struct{})
 }
 
 // Steps counts the operations that changed or synced something.

@@ -49,7 +49,8 @@ func (f *folder) sync() {
 // than last survives; before, a change survives if fate wants it and no change
 // of the same names was lost.
 func (f *folder) survivors(fate Fate, last uint64) map[string]*node {
-	names, lost := maps.Clone(f.synced), map[string]bool{}
+	names := maps.Clone(f.synced)
+	lost := map[string]bool{}
 	for _, c := range f.unsynced {
 		survives := c.seq <= last
 		if !fate.Journal {

@@ -67,7 +67,8 @@ func (k *kernel) Fallocate(_ <-chan struct{}, in *fuse.FallocateIn) fuse.Status 
 	if in.Mode&^unix.FALLOC_FL_KEEP_SIZE != 0 {
 		return fuse.Status(syscall.EOPNOTSUPP)
 	}
-	n, end := k.known[in.NodeId], int64(in.Offset+in.Length)
+	n := k.known[in.NodeId]
+	end := int64(in.Offset + in.Length)
 	if status := k.charge(Quota{Bytes: n.content.holes(0, end)}); !status.Ok() {
 		return status
 	}

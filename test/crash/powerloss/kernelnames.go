@@ -66,7 +66,8 @@ func (k *kernel) Link(_ <-chan struct{}, in *fuse.LinkIn, name string, out *fuse
 		return fuse.EIO
 	}
 	defer k.stepped()
-	dir, n := k.known[in.NodeId], k.known[in.Oldnodeid]
+	dir := k.known[in.NodeId]
+	n := k.known[in.Oldnodeid]
 	if dir.folder.names[name] != nil {
 		return fuse.Status(syscall.EEXIST)
 	}
@@ -116,8 +117,10 @@ func (k *kernel) Rename(_ <-chan struct{}, in *fuse.RenameIn, from, to string) f
 		return fuse.EIO
 	}
 	defer k.stepped()
-	source, target := k.known[in.NodeId], k.known[in.Newdir]
-	n, old := source.folder.names[from], target.folder.names[to]
+	source := k.known[in.NodeId]
+	target := k.known[in.Newdir]
+	n := source.folder.names[from]
+	old := target.folder.names[to]
 	switch {
 	case in.Flags&^unix.RENAME_NOREPLACE != 0:
 		return fuse.EINVAL

@@ -42,7 +42,8 @@ func (n *node) usage() Quota {
 	if n.folder != nil {
 		for _, child := range n.folder.names {
 			below := child.usage()
-			used.Bytes, used.Files = used.Bytes+below.Bytes, used.Files+below.Files
+			used.Bytes = used.Bytes + below.Bytes
+			used.Files = used.Files + below.Files
 		}
 	}
 	return used

@@ -55,7 +55,8 @@ func (a authority) sign(t testing.TB, file string, c *x509.Certificate) *ecdsa.P
 		by = key
 	}
 	c.SerialNumber = big.NewInt(time.Now().UnixNano())
-	c.NotBefore, c.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour)
+	c.NotBefore = time.Now().Add(-time.Hour)
+	c.NotAfter = time.Now().Add(24 * time.Hour)
 	cert, err := x509.CreateCertificate(rand.Reader, c, a.cert, &key.PublicKey, by)
 	if err != nil {
 		t.Fatal(err)

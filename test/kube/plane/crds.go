@@ -47,7 +47,8 @@ func Definitions(t testing.TB, wanted ...string) (apply, wait []string) {
 		for _, w := range wanted {
 			if w == name || w == group {
 				delete(missing, w)
-				apply, wait = append(apply, "--filename", file), append(wait, "crd/"+name)
+				apply = append(apply, "--filename", file)
+				wait = append(wait, "crd/"+name)
 				break
 			}
 		}

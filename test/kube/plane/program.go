@@ -31,7 +31,9 @@ func launch(t testing.TB, name string, args ...string) *program {
 		t.Fatal(err)
 	}
 	p := &program{cmd: exec.Command(path, args...), done: make(chan struct{})}
-	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Env = log, log, append(os.Environ(), thrifty)
+	p.cmd.Stdout = log
+	p.cmd.Stderr = log
+	p.cmd.Env = append(os.Environ(), thrifty)
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // a test that panics cannot clean up
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -101,7 +101,8 @@ func (m *Machine) boot(t testing.TB) {
 	t.Helper()
 	var problems bytes.Buffer
 	keeper := exec.Command("bash", m.file("keep.sh"), m.state)
-	keeper.Env, keeper.Stderr = m.environment(), &problems
+	keeper.Env = m.environment()
+	keeper.Stderr = &problems
 	keeper.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // an interrupt of the test must not end the cleanup
 	lifeline, err := keeper.StdinPipe()
 	check(t, err)

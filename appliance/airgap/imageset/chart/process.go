@@ -71,7 +71,9 @@ func (q Request) within(ctx context.Context, duration time.Duration, memoryBytes
 	var log tail
 	cmd := exec.CommandContext(ctx, program, Command)
 	cmd.Env = []string{"GOMEMLIMIT=" + strconv.Itoa(memoryBytes/2), "GOTRACEBACK=none"}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(in), &out, &log
+	cmd.Stdin = bytes.NewReader(in)
+	cmd.Stdout = &out
+	cmd.Stderr = &log
 	if err := cmd.Start(); err != nil {
 		return Result{}, fmt.Errorf("start a process for rendering: %w", err)
 	}
@@ -80,7 +82,8 @@ func (q Request) within(ctx context.Context, duration time.Duration, memoryBytes
 			stop(plain.Limitf("rendering is over the limit of %s of memory", plain.Bytes(memoryBytes)))
 		}
 	}()
-	if err := cmd.Wait(); ctx.Err() != nil {
+	err = cmd.Wait()
+	if ctx.Err() != nil {
 		return Result{}, context.Cause(ctx)
 	} else if err != nil {
 		return Result{}, fmt.Errorf("rendering has crashed (%w): %s", err, log.cause())

@@ -80,7 +80,9 @@ func (l limits) run(ctx context.Context, out io.Writer, files []*os.File, args .
 	cmd.Args[0] = os.Args[0]
 	cmd.Env = []string{"GOMEMLIMIT=" + memorySoft, "GOMAXPROCS=1", "GOTRACEBACK=none"}
 	var said firstLine
-	cmd.ExtraFiles, cmd.Stdout, cmd.Stderr = files, &limitedWriter{out, l.output, stop}, &said
+	cmd.ExtraFiles = files
+	cmd.Stdout = &limitedWriter{out, l.output, stop}
+	cmd.Stderr = &said
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	runtime.LockOSThread() // the kernel sends Pdeathsig when the starting thread ends
 	defer runtime.UnlockOSThread()

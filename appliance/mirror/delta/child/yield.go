@@ -43,7 +43,8 @@ func ownLoad() func() float64 {
 		var u syscall.Rusage
 		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // fails only for wrong arguments
 		before, since := used, at
-		used, at = time.Duration(u.Utime.Nano()+u.Stime.Nano()), time.Now()
+		used = time.Duration(u.Utime.Nano() + u.Stime.Nano())
+		at = time.Now()
 		return float64(used-before) / float64(at.Sub(since)) / float64(runtime.GOMAXPROCS(0))
 	}
 	load()

@@ -117,7 +117,9 @@ func (d *download) Open(ctx context.Context, offset int64, urgency int) (io.Read
 	case a.Size <= 0 || a.Size > d.w.Layer.Size/2:
 		err = fmt.Errorf("a delta of %d bytes is not worth it", a.Size)
 	case d.old.Digest == "":
-		d.old, d.request.Digest, d.resumed = d.olds[named], a.Digest, offset > 0
+		d.old = d.olds[named]
+		d.request.Digest = a.Digest
+		d.resumed = offset > 0
 	case a.Old != d.old.Digest || a.Digest != d.request.Digest:
 		err = errors.New("the sender has another delta now")
 	}
@@ -150,7 +152,8 @@ func (d *download) Rebuild(ctx context.Context, layer, received *blobstore.Uploa
 		}
 		return err
 	}
-	turn, awaited := d.r.forOthers, urgency == int(remote.ForClient)
+	turn := d.r.forOthers
+	awaited := urgency == int(remote.ForClient)
 	if awaited {
 		turn = d.r.forClients
 	}

@@ -75,7 +75,8 @@ func NewSender(cfg Config) *Sender {
 	for _, result := range []string{"made", "kept", "unlike", "busy"} {
 		s.results.WithLabelValues(result)
 	}
-	s.shelf, s.refused = newShelf(&s.cfg), lru.New[pair, time.Time](refusedMax)
+	s.shelf = newShelf(&s.cfg)
+	s.refused = lru.New[pair, time.Time](refusedMax)
 	return s
 }
 
@@ -125,7 +126,8 @@ func (s *Sender) send(w http.ResponseWriter, r *http.Request, p pair) bool {
 	defer func() { _ = f.Close() }() // it was only read
 	k.asked.Store(true)
 	if r.Header.Get("Range") == "" {
-		if s.sent.Add(1); k.sent.Swap(true) {
+		s.sent.Add(1)
+		if k.sent.Swap(true) {
 			s.results.WithLabelValues("kept").Inc()
 		}
 	}
@@ -184,7 +186,8 @@ func (s *Sender) Run(ctx context.Context) error {
 		case <-sweep.C:
 			s.shelf.sweep()
 		case j := <-s.queue:
-			if err := s.make(ctx, j); ctx.Err() == nil { // otherwise the receivers get 202, and ask again after the restart
+			err := s.make(ctx, j)
+			if ctx.Err() == nil { // otherwise the receivers get 202, and ask again after the restart
 				s.finish(ctx, j, err)
 			}
 		}

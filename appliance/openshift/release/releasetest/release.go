@@ -54,7 +54,8 @@ type Release struct {
 // New makes a release.
 func New(t testing.TB, s Spec) Release {
 	t.Helper()
-	s.Architecture, s.Components = cmp.Or(s.Architecture, "amd64"), cmp.Or(s.Components, ComponentRepository)
+	s.Architecture = cmp.Or(s.Architecture, "amd64")
+	s.Components = cmp.Or(s.Components, ComponentRepository)
 	r := Release{Spec: s}
 	var tags []string
 	for _, name := range []string{"cli", "installer", "pod"} {
@@ -134,7 +135,8 @@ func Archive(t testing.TB, files map[string]string) []byte {
 func tarOf(t testing.TB, files map[string]string) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	w, written := tar.NewWriter(&b), time.Date(2026, time.August, 21, 12, 0, 0, 0, time.UTC)
+	w := tar.NewWriter(&b)
+	written := time.Date(2026, time.August, 21, 12, 0, 0, 0, time.UTC)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		must(t, w.WriteHeader(&tar.Header{Name: name, Size: int64(len(files[name])), Mode: 0o644, ModTime: written}))
 		_, err := io.WriteString(w, files[name])

@@ -46,7 +46,8 @@ func StartVendor(t testing.TB) *Vendor {
 // a tag such as 4.20.3-x86_64, and its components lie in ocp-v4.0-art-dev.
 func (v *Vendor) Publish(t testing.TB, s Spec) Release {
 	t.Helper()
-	s.Components, s.Key = v.Host+"/ocp-v4.0-art-dev", cmp.Or(s.Key, v.Key)
+	s.Components = v.Host + "/ocp-v4.0-art-dev"
+	s.Key = cmp.Or(s.Key, v.Key)
 	r := New(t, s)
 	for _, c := range r.Components {
 		v.Add("", c)
@@ -123,7 +124,9 @@ func (v *Vendor) versionsLocked(architecture string) (all []string) {
 }
 
 func (v *Vendor) graphLocked(architecture string) []byte {
-	versions, nodes, edges := v.versionsLocked(architecture), []map[string]string{}, [][2]int{}
+	versions := v.versionsLocked(architecture)
+	nodes := []map[string]string{}
+	edges := [][2]int{}
 	for _, r := range v.releases {
 		if r.Spec.Architecture != architecture {
 			continue
@@ -161,7 +164,8 @@ func Push(t testing.TB, to Target, repository, tag string, i Image) {
 		answer, err := cmp.Or(to.Client, http.DefaultClient).Do(r)
 		must(t, err)
 		defer answer.Body.Close()
-		if text, _ := io.ReadAll(answer.Body); answer.StatusCode != http.StatusCreated {
+		text, _ := io.ReadAll(answer.Body)
+		if answer.StatusCode != http.StatusCreated {
 			t.Fatalf("%s %s%s: %s: %s", method, repository, what, answer.Status, text)
 		}
 	}

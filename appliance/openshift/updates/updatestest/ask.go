@@ -91,7 +91,8 @@ func (a answer) addConditional(o Offer, version string) error {
 	for _, c := range a.ConditionalEdges {
 		var risks []string
 		for _, r := range c.Risks {
-			if risks = append(risks, r.Name); len(r.MatchingRules) == 0 {
+			risks = append(risks, r.Name)
+			if len(r.MatchingRules) == 0 {
 				return fmt.Errorf("the risk %s has no rules", r.Name)
 			}
 		}

@@ -72,7 +72,8 @@ func (imageStrategy) ValidateUpdate(context.Context, runtime.Object, runtime.Obj
 
 func blankStored(image *imagev1.Image) {
 	if image.Annotations[imagev1.ImageManifestBlobStoredAnnotation] == "true" {
-		image.DockerImageManifest, image.DockerImageConfig = "", ""
+		image.DockerImageManifest = ""
+		image.DockerImageConfig = ""
 	}
 }
 
@@ -116,7 +117,8 @@ func describeBy(image *imagev1.Image, metadata *docker10.DockerImage) error {
 		return fmt.Errorf("read manifest: %w", err)
 	}
 	if isList(m.MediaType) {
-		metadata.ID, metadata.Created = image.Name, metav1.Now()
+		metadata.ID = image.Name
+		metadata.Created = metav1.Now()
 		return nil
 	}
 	if m.SchemaVersion != 2 {
@@ -141,7 +143,8 @@ func describeBy(image *imagev1.Image, metadata *docker10.DockerImage) error {
 	if err := configured(metadata, image.DockerImageConfig); err != nil {
 		return err
 	}
-	metadata.ID, metadata.Size = m.Config.Digest, int64(len(image.DockerImageConfig))
+	metadata.ID = m.Config.Digest
+	metadata.Size = int64(len(image.DockerImageConfig))
 	counted := map[string]bool{m.Config.Digest: true}
 	for _, l := range image.DockerImageLayers {
 		if !counted[l.Name] {

@@ -110,11 +110,14 @@ func (a *api) configure() (*server.RecommendedConfig, error) {
 	}
 	serving.ServerCert.CertKey = genericoptions.CertKey{CertFile: a.cert, KeyFile: a.key}
 	authentication := genericoptions.NewDelegatingAuthenticationOptions()
-	authentication.RemoteKubeConfigFile, authentication.SkipInClusterLookup = a.kubeconfig, true
-	authentication.RequestHeader.ClientCAFile, authentication.RequestHeader.AllowedNames = a.proxyCA, []string{a.proxyName}
+	authentication.RemoteKubeConfigFile = a.kubeconfig
+	authentication.SkipInClusterLookup = true
+	authentication.RequestHeader.ClientCAFile = a.proxyCA
+	authentication.RequestHeader.AllowedNames = []string{a.proxyName}
 	authorization := genericoptions.NewDelegatingAuthorizationOptions()
 	authorization.RemoteKubeConfigFile = a.kubeconfig
-	authorization.AllowCacheTTL, authorization.DenyCacheTTL = reviewed, reviewed
+	authorization.AllowCacheTTL = reviewed
+	authorization.DenyCacheTTL = reviewed
 	err = errors.Join(
 		serving.WithLoopback().ApplyTo(&config.SecureServing, &config.LoopbackClientConfig),
 		authorization.ApplyTo(&config.Authorization),

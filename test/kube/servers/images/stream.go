@@ -43,7 +43,8 @@ func (s streamStrategy) Validate(ctx context.Context, obj runtime.Object) field.
 }
 
 func (s streamStrategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
-	stream, before := obj.(*imagev1.ImageStream), old.(*imagev1.ImageStream)
+	stream := obj.(*imagev1.ImageStream)
+	before := old.(*imagev1.ImageStream)
 	if !s.wholly {
 		before.Status.DeepCopyInto(&stream.Status)
 	}
@@ -51,7 +52,8 @@ func (s streamStrategy) PrepareForUpdate(_ context.Context, obj, old runtime.Obj
 }
 
 func (s streamStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.Object) field.ErrorList {
-	stream, before := obj.(*imagev1.ImageStream), old.(*imagev1.ImageStream)
+	stream := obj.(*imagev1.ImageStream)
+	before := old.(*imagev1.ImageStream)
 	return append(s.resolve(ctx, before, stream), validateStream(stream)...)
 }
 

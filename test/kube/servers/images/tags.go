@@ -45,7 +45,8 @@ func addEvent(s *imagev1.ImageStream, tag string, next imagev1.TagEvent) bool {
 	case last.DockerImageReference == next.DockerImageReference && last.Image == next.Image:
 		return false
 	case last.DockerImageReference == next.DockerImageReference || last.Image == next.Image:
-		last.DockerImageReference, last.Image = next.DockerImageReference, next.Image
+		last.DockerImageReference = next.DockerImageReference
+		last.Image = next.Image
 	default:
 		h := history(s, tag)
 		h.Items = slices.Insert(h.Items, 0, next)
