@@ -30,8 +30,8 @@ JSON    ?=
 # The stages of make test, and the rest of make test-all. Of those joined by +, two run at once: some compute, and
 # others mostly wait. Tests of the cluster measure how long clients wait, so only lint runs beside them, with a low
 # priority.
-OWN      = unit+crash+conformance
-REST     = packages tools race+storage+kube+clients+packaging+console+system+powerloss+corruption-slice+directories+sites+alerts+acme+boot kubelet cluster+lint
+OWN      = unit+sites+crash+conformance
+REST     = packages tools race+storage+kube+clients+packaging+console+system+powerloss+corruption-slice+directories+alerts+acme+boot kubelet cluster+lint
 
 DEV      = $$(packaging/tools/install packaging/tools)
 LINTER   = $$(packaging/tools/conda golangci-lint=2.12.2)
@@ -161,7 +161,7 @@ run: build ## build, and serve https://localhost:5000 with its data under ./data
 cluster-demo: build ## build, and serve one registry by three nodes on 127.0.0.1:5001 to 5003, with data under ./data/demo
 	@packaging/demo/cluster bin/skerry $(DATA)/demo $(PORT)
 
-test: build tally ## unit tests, the real binary, conformance, crashes and old data; ends with "N passed, N failed"
+test: build tally ## unit tests, the real binary, conformance, crashes, sites and old data; ends with "N passed, N failed"
 	@$(TALLY) $(OWN)
 
 test-all: machine build tally ## make test, the race detector, lint, and all that needs root or other people's programs
@@ -191,7 +191,7 @@ unit: build ## the tests without a tag: units, commands, old data, ladder and ti
 
 system: build ## unit tests that need root, git or openssl: full and failing disks, other users, the last release
 	@packaging/tools/packages $(EXT4) openssl=openssl
-	$(TAGGED),system $(AMONGROOT) -shuffle=on -timeout 15m -run "^($$($(SYSTEMS)))\$$" $$(ls $(SYSTEM) | $(FOLDERS))
+	$(TAGGED),system,sites $(AMONGROOT) -shuffle=on -timeout 15m -run "^($$($(SYSTEMS)))\$$" $$(ls $(SYSTEM) | $(FOLDERS))
 
 race: ## unit tests with goroutines under the race detector (COUNT times)
 	@packaging/tools/packages $(RACE)
@@ -307,7 +307,7 @@ directories: build ## logins by OpenLDAP and by Samba as a domain controller, on
 	$(TAGGED),directories $(AMONGROOT) -timeout 20m -parallel 4 ./test/directories
 
 sites: build ## a centre and its sites: rollouts, crashes, withdrawals, restores and logins
-	$(TAGGED),sites -timeout 10m -parallel 4 ./test/sites
+	$(HEAP) $(TAGGED),sites -timeout 10m -parallel 4 ./test/sites
 
 sites-older: build upgrades ## centres and sites of release 1.1.0 with this version, in both directions
 	$(TAGGED),sites,older -run Older -timeout 10m ./test/sites
