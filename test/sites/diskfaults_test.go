@@ -54,6 +54,9 @@ func (r *registry) interrupt(request string, nth int64, fault func(*os.Process),
 	return out.String()
 }
 
+// large returns the content of a layer of at least so many MiB.
+func large(word string, mebibytes int) string { return strings.Repeat(word, mebibytes<<20/len(word)+1) }
+
 // release returns three images whose tags all releases have.
 func release(n int) (all []string) {
 	for _, tag := range []string{"a", "b", "c"} {

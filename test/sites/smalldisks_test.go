@@ -39,9 +39,6 @@ func smallDisk(t *testing.T, mebibytes int) (dir string, protect func()) {
 	}
 }
 
-// large returns the content of a layer of at least so many MiB.
-func large(word string, mebibytes int) string { return strings.Repeat(word, mebibytes<<20/len(word)+1) }
-
 func TestFullAndReadOnlyDisks(t *testing.T) {
 	t.Parallel()
 	c, report := start(t, skerry.Options{}), filepath.Join(t.TempDir(), "report.json")
