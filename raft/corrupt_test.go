@@ -212,6 +212,31 @@ func TestLostVoteHaltsPermanently(t *testing.T) {
 	})
 }
 
+func TestARunningNodeRecreatesItsVoteFile(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		h, _ := written(t)
+		n, _ := h.start(t)
+		<-time.After(10 * time.Second) // for the election
+		want := h.files(t)["vote"]
+		if err := os.Remove(filepath.Join(h.cfg.Dir, "vote")); err != nil {
+			t.Fatal(err)
+		}
+		if err := n.VerifyLog(); !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("verification without a vote file: %v", err)
+		}
+		<-time.After(10 * time.Second)
+		closeNode(t, n)
+		if !bytes.Equal(h.files(t)["vote"], want) {
+			t.Error("the vote file was not restored")
+		}
+		n, _ = h.start(t)
+		if err := n.VerifyLog(); err != nil {
+			t.Errorf("after a restart: %v", err)
+		}
+		closeNode(t, n)
+	})
+}
+
 // A badBlock fails the reads of the second block of one file.
 type badBlock struct {
 	*os.File

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime"
 	"time"
 
@@ -138,12 +139,15 @@ func (n *Node) LogWarning() error {
 	return nil
 }
 
-// VerifyLog reads the entire log from the disk. If that fails, the node starts a repair.
+// VerifyLog reads the entire log from the disk, and looks for the vote. If that fails, the node starts a repair.
 func (n *Node) VerifyLog() error {
 	if err := n.Damage(); err != nil {
 		return err
 	}
 	err := n.logs.verify(n.closing)
+	if err == nil {
+		_, err = os.Stat(filepath.Join(n.cfg.Dir, voteName))
+	}
 	if err != nil {
 		n.logs.requestVerify()
 	}

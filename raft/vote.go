@@ -37,7 +37,7 @@ var errVoteTooLarge = errors.New("vote file: values exceed one slot")
 // checksum of all that. The valid slot with the higher number counts. A crash during a write leaves the other slot
 // intact. After the sync, the slot is copied over the other one, so that corruption cannot revive an older vote.
 type voteFile struct {
-	f *os.File
+	f *os.File // replaced with mu locked
 	// failed, if not nil, is called with the error of each failed write, and with nil after the next success. If it
 	// returns false, the write is not repeated. It is set before raft runs.
 	failed func(error) bool
@@ -119,6 +119,9 @@ func (v *voteFile) repair() error {
 	if err != nil {
 		return err
 	}
+	if err := v.recreateLocked(); err != nil {
+		return fmt.Errorf("recreate vote: %w", err)
+	}
 	dropCache(v.f)
 	for _, seq := range []uint64{v.seq, v.seq + 1} {
 		if have, err := v.readSlot(seq); err == nil && bytes.Equal(have, want) {
@@ -132,6 +135,22 @@ func (v *voteFile) repair() error {
 		}
 	}
 	return nil
+}
+
+// recreateLocked continues with an empty file if the open one has lost its name. A complete file is not renamed into
+// place: if it then failed to open, later votes would miss it, and the next start would trust an old vote.
+func (v *voteFile) recreateLocked() error {
+	path := v.f.Name()
+	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_ = v.f.Close() // its content is lost anyway
+	v.f = f
+	return durable.SyncDir(filepath.Dir(path))
 }
 
 // writeSlot writes a slot durably.
