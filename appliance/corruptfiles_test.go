@@ -152,3 +152,41 @@ func TestHaltedNodeDoesNotReportALostQuorum(t *testing.T) {
 		t.Errorf("status %s", body)
 	}
 }
+
+func TestANodeThatHasLostDatabaseAndLogDoesNotStartEmpty(t *testing.T) {
+	t.Parallel()
+	f := startFragile(t, 1)[0]
+	f.stop()
+	for _, name := range []string{"meta", "raft", "spare"} {
+		f.remove(name)
+	}
+	for range 2 { // the first attempt must leave nothing that admits the second
+		a, err := appliance.Open(t.Context(), f.cfg, quiet())
+		if err == nil {
+			f.must(a.Close())
+		}
+		if err == nil || !strings.Contains(err.Error(), "neither meta/ nor raft/") {
+			t.Fatalf("start: %v", err)
+		}
+	}
+}
+
+func TestTheCheckReportsTheLostDatabaseFileOfARunningNode(t *testing.T) {
+	t.Parallel()
+	f := startFragile(t, 1)[0]
+	check := func() (found string) {
+		f.must(socket(f.cfg.Data).Check(t.Context(), func(p meta.Problem) { found += p.What }))
+		return found
+	}
+	f.remove("meta/db-00000001.db")
+	if found := check(); !strings.Contains(found, "the database file is missing") {
+		t.Errorf("the check found %q", found)
+	}
+	f.push("later")
+	f.stop()
+	f.start()
+	f.pull("later")
+	if found := check(); found != "" {
+		t.Errorf("after the restart, the check found %q", found)
+	}
+}

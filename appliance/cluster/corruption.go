@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"skerry.dev/skerry/appliance/cluster/peer"
@@ -113,14 +114,45 @@ func (c *Cluster) CorruptPeers() (messages []string) {
 	return messages
 }
 
+// checkMetadataLost keeps a node that has lost both its database and its log from starting as an empty registry, which
+// would take all blobs for orphans.
+func (c *Cluster) checkMetadataLost() error {
+	has := func(name string) bool {
+		_, err := os.Stat(c.Dir.Join(name))
+		return err == nil
+	}
+	var evidence string
+	switch {
+	case founded(c.Dir):
+		return nil
+	case has(datadir.Spare):
+		evidence = "a spare copy"
+	case c.Member == nil && (has(datadir.Scrub) || has(datadir.Conditions)): // only an open node writes them
+		evidence = "the files of a registry"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%s has %s, but neither %s/ nor %s/; put them back, or restore a backup into a new "+
+		"data directory with skerry restore", c.Dir.Origin, evidence, datadir.Meta, datadir.Raft)
+}
+
+// databaseUnlinked reports whether the open database has lost its file. A scan cannot see that, because it reads
+// through the descriptor.
+func (c *Cluster) databaseUnlinked() bool {
+	files, err := os.ReadDir(c.metaDir)
+	if err != nil {
+		return errors.Is(err, os.ErrNotExist)
+	}
+	return !slices.ContainsFunc(files, func(f os.DirEntry) bool { return strings.HasSuffix(f.Name(), ".db") })
+}
+
 // openDB opens the metadata, unless it needs a repair.
 func (c *Cluster) openDB() (err error) {
 	if err := c.checkMarker(); err != nil {
 		return err
 	}
-	if _, err := os.Stat(c.Dir.Join(datadir.Spare)); err == nil && !founded(c.Dir) {
-		return fmt.Errorf("%s has a spare copy, but neither %s/ nor %s/; put them back, or restore a backup into a new "+
-			"data directory with skerry restore", c.Dir.Origin, datadir.Meta, datadir.Raft)
+	if err := c.checkMetadataLost(); err != nil {
+		return err
 	}
 	if c.metaDir, err = c.Dir.Sub(datadir.Meta); err != nil {
 		return err
