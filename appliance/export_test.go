@@ -153,3 +153,6 @@ func (a *Appliance) StoredObject(kind string) (string, error) {
 
 // Writes is how many writes of the registry run and wait under a limit.
 func (a *Appliance) Writes() (running, waiting int) { return a.server.Writes() }
+
+// WatchDisk checks the disk now.
+func (a *Appliance) WatchDisk() error { return a.storage.WatchDisk() }

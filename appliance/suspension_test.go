@@ -86,6 +86,35 @@ func TestNodesThatDifferSuspendDeletionEverywhere(t *testing.T) {
 	awaitAll("all nodes resume deletion", false)
 }
 
+// The checksums of all nodes agree, so the divergence is the only reason.
+func TestADivergedNodeSuspendsDeletionEverywhere(t *testing.T) {
+	t.Parallel()
+	all := startFragile(t, 3)
+	awaitAll := func(what string, want error) {
+		for _, f := range all {
+			f.await(what, func() bool {
+				a := f.current.Load()
+				if a == nil {
+					return false
+				}
+				a.PollSoon()
+				return errors.Is(a.Metadata().ApproveDeletion(t.Context()), want)
+			})
+		}
+	}
+	diverged := all[2]
+	diverged.stop()
+	diverged.writeFile("raft/diverged", nil)
+	diverged.start()
+	awaitAll("deletion is suspended", meta.ErrSuspended)
+	all[0].reports(api.NodeDiverged)
+
+	diverged.stop()
+	diverged.remove("raft/diverged")
+	diverged.start()
+	awaitAll("deletion resumes", nil)
+}
+
 func TestASuspensionKeepsTagsTrashAndOrphans(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: t.TempDir(), OrphanAge: time.Nanosecond})
