@@ -87,7 +87,12 @@ func (s *snapshotStore) copy() (*hraft.SnapshotMeta, io.ReadCloser, error) {
 	r, w := io.Pipe()
 	// The goroutine ends when everything is read or the reader is closed.
 	go func() {
-		_, err := snap.WriteTo(w)
+		// The empty write waits for the first read. WriteTo scans the entire state, and raft opens a copy for each attempt
+		// to reach a follower that is down.
+		_, err := w.Write(nil)
+		if err == nil {
+			_, err = snap.WriteTo(w)
+		}
 		_ = w.CloseWithError(errors.Join(err, snap.Close()))
 	}()
 	return pos.snapshotMeta(checkpointID, snap.Size), r, nil
