@@ -37,10 +37,18 @@ func (c comparison) next(theirs peer.Total, applied uint64, totalAt func(uint64)
 // Total returns the checksum of the metadata of this node, or zero if it has none yet. It reads only memory.
 func (c *Cluster) Total() peer.Total {
 	index := c.Node.Status().AppliedIndex
-	if sum, known := c.db.TotalAt(index); known {
+	if sum, known := c.totalAt(index); known {
 		return peer.Total{Index: index, Sum: sum}
 	}
 	return peer.Total{}
+}
+
+// totalAt is [meta.DB.TotalAt]. A read-only node has nothing to compare, because it continues the log on its own.
+func (c *Cluster) totalAt(index uint64) (total uint64, known bool) {
+	if c.Dir.ReadOnly() {
+		return 0, false
+	}
+	return c.db.TotalAt(index)
 }
 
 // Differing returns the names of the nodes that have other metadata than this one at the same log index. A diverged

@@ -1,9 +1,14 @@
 package cluster
 
 import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"syscall"
 	"testing"
 
 	"skerry.dev/skerry/appliance/cluster/peer"
+	"skerry.dev/skerry/appliance/config/datadir"
 )
 
 func TestOnlyACommonIndexDecidesAComparison(t *testing.T) {
@@ -27,5 +32,29 @@ func TestOnlyACommonIndexDecidesAComparison(t *testing.T) {
 		if c.differs != poll.differs {
 			t.Errorf("%s: differs is %v", poll.name, c.differs)
 		}
+	}
+}
+
+func TestAReadOnlyNodeDoesNotDifferFromPeersThatHaveGoneOn(t *testing.T) {
+	log := slog.New(slog.DiscardHandler)
+	data := t.TempDir()
+	if err := os.Mkdir(filepath.Join(data, datadir.Raft), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	dir, err := datadir.Copy(data, syscall.ENOSPC, log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = dir.Close() }()
+	c := &Cluster{Config: Config{Dir: dir, Log: log}}
+	if err := c.openDB(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = c.db.Close() }()
+
+	// Entry 1 is a command on the peer. Here it is the entry that has made this node standalone.
+	own, _ := c.db.TotalAt(1)
+	if new(comparison).next(peer.Total{Index: 1, Sum: own + 1}, 1, c.totalAt).differs {
+		t.Error("the node reports a difference")
 	}
 }

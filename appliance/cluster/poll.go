@@ -133,7 +133,7 @@ func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 	applied := c.Node.Status().AppliedIndex
 	c.mu.Lock()
 	before := c.seen[n.ID]
-	seen.metadata = before.metadata.next(s.Total, applied, c.db.TotalAt)
+	seen.metadata = before.metadata.next(s.Total, applied, c.totalAt)
 	c.seen[n.ID] = seen
 	c.mu.Unlock()
 	if before.cause != nil {
