@@ -378,7 +378,12 @@ func TestAMirrorIsKeptUpToDate(t *testing.T) {
 	}
 	// Package importer tests schedules and changed settings, in fake time.
 	near.upstream(l, "mirror: [{repository: org/app, semver: '>=1'}]")
-	soon(t, "what they name is here", func() bool { return l.gets("/blobs/") >= 4 })
+	soon(t, "what they name is here", func() bool {
+		return !slices.ContainsFunc([]string{"1.0", "2.0"}, func(tag string) bool {
+			history, err := near.client().History(t.Context(), "plant/org/app", tag)
+			return err != nil || len(history) == 0
+		})
+	})
 	near.want(http.StatusOK, http.MethodGet, blobPath("plant/org/app", layer('2', 100_000)), "", nil)
 	away := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Retry-After", "60") // so that nobody waits
