@@ -390,6 +390,10 @@ func TestAMirrorIsKeptUpToDate(t *testing.T) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	})
 	l.answer.Store(&away)
+	soon(t, "the tag follows the blobs", func() bool {
+		status, _, _ := near.head("/v2/plant/org/app/manifests/2.0")
+		return status == http.StatusOK
+	})
 	for tag, status := range map[string]int{"1.0": 200, "2.0": 200, "0.9": 503, "latest": 503} {
 		near.want(status, http.MethodGet, "/v2/plant/org/app/manifests/"+tag, "", nil)
 	}
