@@ -102,10 +102,11 @@ func (e *Error) orBetter(other *Error) *Error {
 
 // Absent reports whether err means that an optional tag or path of an image, such as its signature, does not exist. Any
 // 4xx status that is not [Temporary] counts, because virtual repositories of Artifactory answer 403 for missing tags.
-// Rejected credentials and a stale response do not count.
+// Rejected credentials, a stale response and [ErrUnlisted] do not count.
 func Absent(err error) bool {
 	var e *Error
-	return errors.As(err, &e) && Rejected(e) && e.Status != http.StatusUnauthorized && !errors.Is(e, ErrStale)
+	return errors.As(err, &e) && Rejected(e) && e.Status != http.StatusUnauthorized && !errors.Is(e, ErrStale) &&
+		!errors.Is(err, ErrUnlisted)
 }
 
 // Rejected reports whether a registry has responded with a 4xx status that is not [Temporary].

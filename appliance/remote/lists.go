@@ -35,6 +35,10 @@ const (
 // ErrNoReferrers is returned if a registry has no referrers API.
 var ErrNoReferrers = errors.New("the registry has no referrers API")
 
+// ErrUnlisted is returned if a registry may have referrers that it does not list, and may never list them. Some
+// registries without the API always respond with 500, which looks like a failure of the API.
+var ErrUnlisted = errors.New("cannot list referrers")
+
 // errNoList is returned for a list that is some other document.
 var errNoList = errors.New("the response is not a list")
 
@@ -113,8 +117,18 @@ func (c *Client) ListReferrers(ctx context.Context, r Repository, d digest.Diges
 		c.referring.Add(r.Name, true)
 		return nil
 	})
-	if !begun && (Absent(err) || !c.referring.Contains(r.Name) && unknownRoute(err)) {
+	var e *Error
+	if begun || !errors.As(err, &e) {
+		return all, err
+	}
+	hasAPI := c.referring.Contains(r.Name)
+	switch {
+	case hasAPI && Absent(e) && e.Status != http.StatusNotFound:
+		return nil, fmt.Errorf("%w: %w", ErrUnlisted, err)
+	case Absent(e), !hasAPI && unknownRoute(e):
 		return nil, ErrNoReferrers
+	case !hasAPI && !e.general && e.Status == http.StatusInternalServerError:
+		return nil, fmt.Errorf("%w: %w", ErrUnlisted, err)
 	}
 	return all, err
 }
@@ -140,16 +154,15 @@ func (l *referrerList) add(text []byte) error {
 	return nil
 }
 
-// unknownRoute reports whether err may mean that the registry has no API for referrers. Some registries then send a web
-// page, or fail, or redirect to another host. The failure of that host says nothing about the registry. A registry that
+// unknownRoute reports whether e may mean that the registry has no API for referrers. Some registries then send a web
+// page, or redirect to another host. The failure of that host says nothing about the registry. A registry that
 // is busy or unreachable itself may have the API.
-func unknownRoute(err error) bool {
-	var e *Error
-	if !errors.As(err, &e) || errors.Is(e, plain.ErrLimit) {
+func unknownRoute(e *Error) bool {
+	if errors.Is(e, plain.ErrLimit) {
 		return false
 	}
 	return errors.Is(e, errNoList) || e.By != "" || e.Status == http.StatusNotImplemented ||
-		!e.general && (e.Status == http.StatusInternalServerError || e.Status == http.StatusUnauthorized)
+		!e.general && e.Status == http.StatusUnauthorized
 }
 
 // list reads a list whose pages are JSON documents. It calls take with each page, and follows the links to the next

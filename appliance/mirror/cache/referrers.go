@@ -36,7 +36,8 @@ func (c *Cache) Refer(r *http.Request, repo meta.RepoName, subject digest.Digest
 	}
 	servable := func() bool { return fromRuntime(r) || c.hasList(repo, subject) }
 	err := c.refreshReferrers(r.Context(), of, subject, servable())
-	if err == nil || of.Offline || errors.Is(err, remote.ErrBlocked) || graph.Incomplete(err) || servable() {
+	partial := graph.Incomplete(err) && !errors.Is(err, remote.ErrUnlisted)
+	if err == nil || of.Offline || errors.Is(err, remote.ErrBlocked) || partial || servable() {
 		return err
 	}
 	return fmt.Errorf("%w: %w", registry.ErrUnlisted, err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -123,5 +124,15 @@ func TestAFailedSearchIsNoMissingSignature(t *testing.T) {
 		if _, err := w.refresh("a"); err == nil || trust.Refused(err) {
 			w.t.Errorf("got %v", err)
 		}
+	})
+}
+
+func TestA500IsNoEmptyListOfReferrers(t *testing.T) {
+	inWorld(t, resource.Upstream{}, func(w *world) {
+		d := w.far.put("a", "a")
+		w.pull("a")
+		// Each attempt requests the fallback tag, and then the list.
+		w.far.answer(0, slices.Repeat([]int{http.StatusNotFound, http.StatusInternalServerError}, 20)...)
+		w.wantReferrers("cosign", d, "failure")
 	})
 }

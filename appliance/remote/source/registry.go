@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"sync"
+	"sync/atomic"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -38,6 +39,8 @@ type Registry struct {
 	lists   sync.Map // from the name of a repository to its *tagList
 	hasAPI  sync.Map // from the name of a repository to whether it has the referrers API
 	doubted sync.Map // the tags that are requested even if they are not listed
+
+	unlisted atomic.Bool // a list of referrers has failed despite retries, so later ones get one attempt
 }
 
 // Manifest implements [graph.Source].
@@ -65,7 +68,7 @@ func (s *Registry) Resolve(ctx context.Context, tag string) (d digest.Digest, er
 		return err
 	})
 	switch err = cmp.Or(err, stale); {
-	case errors.Is(err, remote.ErrStale):
+	case errors.Is(err, remote.ErrStale), errors.Is(err, errListed):
 		return d, graph.Stale(err)
 	case remote.Absent(err):
 		return "", graph.Absent(err)
@@ -78,11 +81,14 @@ func (s *Registry) Referrers(ctx context.Context, d digest.Digest) (all []ocispe
 	var incomplete error
 	err = s.Ask(ctx, func(r remote.Repository) (err error) {
 		if has, known := s.hasAPI.Load(r.Name); known && has != any(true) {
-			return nil
+			return noReferrers(r)
 		}
 		switch all, err = s.Client.ListReferrers(ctx, r, d); {
 		case errors.Is(err, remote.ErrNoReferrers):
 			s.hasAPI.LoadOrStore(r.Name, false)
+			return noReferrers(r)
+		case errors.Is(err, remote.ErrUnlisted) && s.unlisted.Load():
+			incomplete = graph.Stale(err)
 			return nil
 		case errors.Is(err, remote.ErrStale):
 			incomplete = graph.Stale(err)
@@ -94,7 +100,20 @@ func (s *Registry) Referrers(ctx context.Context, d digest.Digest) (all []ocispe
 		s.hasAPI.Store(r.Name, true)
 		return nil
 	})
+	switch {
+	case errors.Is(err, remote.ErrNoReferrers):
+		return nil, nil
+	case errors.Is(err, remote.ErrUnlisted):
+		s.unlisted.Store(true)
+		return nil, graph.Stale(err)
+	}
 	return all, cmp.Or(err, incomplete)
+}
+
+// noReferrers returns an error that makes Ask try the next repository. A mirror that lacks the image also seems to lack
+// the API.
+func noReferrers(r remote.Repository) error {
+	return &remote.Error{From: r.Name, Status: http.StatusNotFound, Err: remote.ErrNoReferrers}
 }
 
 // StatBlob returns nil if the repository has a blob, and [graph.ErrAbsent] if it does not.

@@ -2,12 +2,15 @@ package source
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"sync"
 	"time"
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
@@ -19,6 +22,9 @@ const (
 	listFor  = time.Minute
 	pageTags = 1000
 )
+
+// errListed is returned for an attachment tag that a registry lists, but does not deliver.
+var errListed = errors.New("is listed, but cannot be read")
 
 // A tagList has the attachment tags of one repository. It saves four requests for each manifest.
 type tagList struct {
@@ -48,7 +54,12 @@ func (s *Registry) Doubt(image digest.Digest) { s.doubted.Store(trust.Tag(image)
 func (s *Registry) resolveAt(ctx context.Context, r remote.Repository, tag string) (digest.Digest, error) {
 	l := s.listOf(r)
 	if s.NoTagList || meta.Tag(tag).AttachedTo() == "" || l.mayHave(ctx, s.Client, r, tag) {
-		return s.Client.Current(ctx, r, tag)
+		d, err := s.Client.Current(ctx, r, tag)
+		// A cache with an image policy lists the fallback tags of its upstream, but serves their entries only as referrers.
+		if remote.Absent(err) && l.has(tag) && meta.Tag(tag) != graph.FallbackTag(meta.Tag(tag).AttachedTo()) {
+			return "", fmt.Errorf("tag %s %w: %w", tag, errListed, err)
+		}
+		return d, err
 	}
 	if _, doubted := s.doubted.Load(tag); !doubted {
 		return "", &remote.Error{From: r.Name, Status: http.StatusNotFound}
@@ -82,6 +93,13 @@ func (l *tagList) mayHave(ctx context.Context, c Client, r remote.Repository, ta
 		l.set(tags, err == nil && !more)
 	}
 	return l.unusable || l.attached[tag]
+}
+
+// has reports whether the last list had the tag.
+func (l *tagList) has(tag string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.attached[tag]
 }
 
 // set replaces the list. The caller must hold mu.
