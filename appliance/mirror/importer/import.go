@@ -61,7 +61,7 @@ type transfer struct {
 
 	mu     sync.Mutex // guards the rest
 	report api.ImportReport
-	gaps   []string  // the messages in report.Lacking about parts of images, and about stale responses
+	gaps   []string  // the messages in report.Lacking about lost images and parts, and about stale responses
 	told   time.Time // when progress was last called
 }
 

@@ -3,7 +3,6 @@ package importer
 import (
 	"context"
 	"sync"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -14,8 +13,8 @@ import (
 // An Importer copies images of other registries into this one: on request, and as the Upstream objects demand.
 type Importer struct {
 	Config
-	slots    sync.Map                     // from slot to chan struct{}, whose capacity limits the downloads
-	listed   lru.Cache[string, time.Time] // when a mirror last listed all referrers of an image
+	slots    sync.Map                   // from slot to chan struct{}, whose capacity limits the downloads
+	listed   lru.Cache[string, listing] // by [origin.key]
 	failures prometheus.Counter
 }
 
@@ -30,7 +29,7 @@ func New(cfg Config) *Importer {
 		Name: "skerry_mirror_failures_total",
 		Help: "Looks at mirrored repositories that did not bring them up to date.",
 	})
-	return &Importer{Config: cfg, listed: lru.New[string, time.Time](listedMax), failures: failures}
+	return &Importer{Config: cfg, listed: lru.New[string, listing](listedMax), failures: failures}
 }
 
 // Run keeps the mirrored repositories of the Upstream objects up to date, until ctx ends. Only the leader does this.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -12,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/remote/source"
+	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
 )
 
@@ -23,20 +25,29 @@ const (
 	listedMax = 50_000
 )
 
+// A listing is what a mirror remembers about the referrers of an image.
+type listing struct {
+	at            time.Time // of the last thorough run
+	signaturesDue bool      // the next run lists the referrers of the manifests under signature tags
+}
+
 // An origin is the [graph.Source] for one image. It reads manifests from the local repository first.
 //
 // An import lists the referrers of every manifest. A mirror does that daily, after a restart, and whenever a new part
 // arrives. During the first day of an image, its other runs list those of the index, the platforms and the referrers.
+// To spread the requests, a thorough run leaves the referrers of known signature tags to the next run.
 type origin struct {
 	*source.Registry
 	i     *transfer
 	local graph.Stored
 	root  digest.Digest
+	last  listing
 
 	thorough bool                   // all referrers are listed
 	changed  bool                   // a new manifest has arrived, so they are listed from now on
 	young    bool                   // the image is in its first day
 	watched  map[digest.Digest]bool // the manifests whose referrers are listed in any case
+	deferred map[digest.Digest]bool // the signatures whose referrers are left to the next run
 }
 
 // registry returns the repository from which the transfer reads.
@@ -52,11 +63,11 @@ func (i *transfer) registry() *source.Registry {
 func (i *transfer) originOf(root digest.Digest) *origin {
 	o := &origin{
 		Registry: i.registry(), i: i, local: graph.Stored{DB: i.Meta.DB, Repo: i.repo}, root: root,
-		watched: map[digest.Digest]bool{},
+		watched: map[digest.Digest]bool{}, deferred: map[digest.Digest]bool{},
 	}
 	o.Doubt(root)
-	listed, known := i.listed.Get(o.key())
-	o.thorough = !i.scheduled || !known || time.Since(listed) >= relistEvery
+	o.last, _ = i.listed.Get(o.key())
+	o.thorough = !i.scheduled || time.Since(o.last.at) >= relistEvery
 	m, _, err := i.Meta.StatManifest(i.repo, root)
 	o.young = err != nil || time.Since(m.Pushed) < relistEvery
 	return o
@@ -77,7 +88,7 @@ func (o *origin) Manifest(ctx context.Context, d digest.Digest) (mediaType strin
 
 // Referrers implements [graph.Source].
 func (o *origin) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
-	if o.thorough || o.changed || o.watched[d] {
+	if o.thorough && !o.deferred[d] || o.changed || o.watched[d] {
 		return o.Registry.Referrers(ctx, d)
 	}
 	return o.local.Referrers(ctx, d)
@@ -87,20 +98,35 @@ func (o *origin) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Desc
 func (o *origin) arrived(n graph.Node) {
 	if _, _, err := o.i.Meta.StatManifest(o.i.repo, n.Digest); meta.Absent(err) {
 		o.changed = true
-		o.i.listed.Remove(o.key()) // this run may fail, and has skipped the manifests before n
+		o.listAllNext() // this run may fail, and has skipped the manifests before n
 	}
 	o.watched[n.Digest] = o.young && (!n.Attached || !n.Entry && len(n.Tags) == 0)
+	if n.Parent == "" || !slices.Contains(n.Tags, trust.Tag(n.Parent)) {
+		return
+	}
+	if o.last.signaturesDue {
+		o.watched[n.Digest] = true
+	} else if o.i.scheduled && !o.changed {
+		o.deferred[n.Digest] = true
+	}
 }
+
+// listAllNext makes the next run list all referrers.
+func (o *origin) listAllNext() { o.i.listed.Add(o.key(), listing{signaturesDue: true}) }
 
 // finished records the result of the walk. After a gap in the attachments, the next run must find the gap again.
 func (o *origin) finished(g graph.Graph) {
 	for _, gap := range g.Gaps {
 		if gap.Attached {
-			o.i.listed.Remove(o.key())
+			o.listAllNext()
 			return
 		}
 	}
-	if o.thorough && o.i.scheduled {
-		o.i.listed.Add(o.key(), time.Now())
+	switch {
+	case !o.i.scheduled:
+	case o.thorough:
+		o.i.listed.Add(o.key(), listing{at: time.Now(), signaturesDue: len(o.deferred) > 0})
+	case o.last.signaturesDue && !o.changed:
+		o.i.listed.Add(o.key(), listing{at: o.last.at})
 	}
 }

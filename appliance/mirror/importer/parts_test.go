@@ -62,9 +62,9 @@ func TestOnePlatformCostsThreeManifests(t *testing.T) {
 
 func TestRequestsOfAMirror(t *testing.T) {
 	for _, c := range []struct {
-		signed                       bool
-		gets, daily, firstDay, later int64
-	}{{false, 17, 20, 12, 3}, {true, 26, 37, 20, 11}} {
+		signed                                    bool
+		gets, first, firstDay, daily, next, later int64
+	}{{false, 17, 20, 12, 20, 3, 3}, {true, 26, 37, 20, 28, 20, 11}} {
 		inWorld(t, func(w *world) {
 			for _, d := range w.eightPlatforms() {
 				if c.signed {
@@ -73,11 +73,13 @@ func TestRequestsOfAMirror(t *testing.T) {
 			}
 			w.node.set(hourly(""))
 			w.pass(look)
-			w.wantRequests(c.gets, c.daily)
+			w.wantRequests(c.gets, c.first)
 			w.pass(23 * (time.Hour + look))
 			w.wantRequests(0, 23*c.firstDay)
 			w.pass(time.Hour + look)
 			w.wantRequests(0, c.daily)
+			w.pass(time.Hour + look)
+			w.wantRequests(0, c.next)
 			w.pass(time.Hour + look)
 			w.wantRequests(0, c.later)
 		})
@@ -105,6 +107,10 @@ func TestAMirrorFetchesLateAttachments(t *testing.T) {
 		w.far.image("", "f", platform)
 		w.pass(25 * time.Hour)
 		w.wantStored("abcdef")
+		w.pass(2 * time.Hour)
+		w.far.image("", "g", moved)
+		w.pass(26 * time.Hour)
+		w.wantStored("abcdefg")
 	})
 }
 
@@ -192,5 +198,21 @@ func TestPartsThatArePrunedDuringTheDownloadComeBack(t *testing.T) {
 		w.wantTags("1")
 		_, _, err := w.meta.StatManifest(app, referrer)
 		w.must(err)
+	})
+}
+
+func TestALostImageIsInTheStatusOfAMirror(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.far.lose(w.far.image("1", "a", ""))
+		w.far.image("2", "b", "")
+		w.node.set(hourly(""))
+		if w.pass(look); !w.store.failure.Load() {
+			w.t.Error("the status does not have the lost image")
+		}
+		w.far.image("1", "a", "")
+		if w.pass(time.Hour + look); w.store.failure.Load() {
+			w.t.Error("the status still has the lost image")
+		}
+		w.wantTags("1", "2")
 	})
 }

@@ -97,7 +97,12 @@ func (i *transfer) oneOf(ctx context.Context, name string) error {
 	if ctx.Err() != nil || !gone && !ofOneImage(err) {
 		return err
 	}
-	i.report.Lacking = append(i.report.Lacking, fmt.Sprintf("%s:%s: %v", i.at.Name, name, err))
+	message := fmt.Sprintf("%s:%s: %v", i.at.Name, name, err)
+	if lost(err) || errors.Is(err, graph.ErrAbsent) {
+		i.reportGap(message, err)
+	} else {
+		i.report.Lacking = append(i.report.Lacking, message)
+	}
 	if i.unfinished == nil && remote.Temporary(err) {
 		i.unfinished = fmt.Errorf("tag %s: %w", name, err)
 	}
