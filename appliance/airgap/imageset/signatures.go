@@ -105,10 +105,13 @@ func (u *supplier) fetchSignatures(ctx context.Context, store, image string, key
 			failed = err
 		}
 	}
-	if valid {
-		return nil
+	if !valid {
+		return failed
 	}
-	return failed
+	if u.storeErr != nil { // a cluster may trust only the key of a later signature
+		u.set.Lacking = append(u.set.Lacking, fmt.Sprintf("any further GPG signatures of %s: %v", image, u.storeErr))
+	}
+	return nil
 }
 
 // download returns the signatures that a store has for a release. It returns an error if there is none, or if the store
@@ -122,7 +125,8 @@ func (u *supplier) download(ctx context.Context, store string, d digest.Digest) 
 		file := at.JoinPath(d.Algorithm().String()+"="+d.Encoded(), fmt.Sprint("signature-", n))
 		signature, _, err := u.get(ctx, file, "*/*", payload.SignatureBytesMax)
 		answer := new(statusError)
-		if errors.As(err, &answer) && (answer.status == http.StatusNotFound || len(all) > 0) { // buckets answer 403
+		if errors.As(err, &answer) && (answer.status == http.StatusNotFound ||
+			len(all) > 0 && remote.Rejected(&remote.Error{Status: answer.status})) { // buckets respond with 403
 			break
 		}
 		if errors.Is(err, plain.ErrLimit) {

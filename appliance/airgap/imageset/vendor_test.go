@@ -187,6 +187,7 @@ func TestSignaturesOfARelease(t *testing.T) {
 		platform, key string
 		unnamed, away bool // the store
 		store         [][]byte
+		second        int // if not 0, the status of the second signature
 		made          int
 		lack, note    string
 	}{
@@ -199,6 +200,8 @@ func TestSignaturesOfARelease(t *testing.T) {
 		"named key":      {platform: ranged, store: [][]byte{good}, key: stranger.Public, lack: "another key"},
 		"old format":     {platform: ranged, store: [][]byte{old}, made: 1, note: "version 3"},
 		"away":           {platform: exact, away: true, lack: "503"},
+		"fails later":    {platform: exact, store: [][]byte{good}, second: 503, made: 1, lack: "further GPG signatures"},
+		"a bucket":       {platform: exact, store: [][]byte{good}, second: 403, made: 1},
 		"default store":  {platform: exact, unnamed: true, store: [][]byte{good}, made: 1},
 		"default lacks":  {platform: exact, unnamed: true, lack: "default.test"},
 		"default away":   {platform: exact, unnamed: true, away: true, note: "503"},
@@ -210,6 +213,10 @@ func TestSignaturesOfARelease(t *testing.T) {
 			o.Set(releasetest.SignaturePath(d, i+1), signature)
 		}
 		o.Before(func(w http.ResponseWriter, r *http.Request) bool {
+			if c.second != 0 && r.URL.Path == releasetest.SignaturePath(d, 2) {
+				w.WriteHeader(c.second)
+				return true
+			}
 			away := c.away && strings.HasPrefix(r.URL.Path, "/signatures")
 			if away {
 				w.WriteHeader(http.StatusServiceUnavailable)
