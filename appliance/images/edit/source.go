@@ -59,9 +59,18 @@ func (s served) refresh(ctx context.Context, path string) error {
 	switch {
 	case errors.Is(err, meta.ErrNotFound):
 	case err != nil:
-		return graph.Stale(err)
+		return upstreamFailure(err)
 	case strings.HasPrefix(a.head.Get("Warning"), "110 "):
 		return fmt.Errorf("%w; copy the image again when the upstream responds", graph.ErrStale)
 	}
 	return nil
+}
+
+// upstreamFailure returns a failed response of a cache as [graph.ErrStale]. It drops the kind that [answer.err] gives
+// to each 429 and 503, because that blames the metadata.
+func upstreamFailure(err error) error {
+	if text, is := strings.CutPrefix(err.Error(), meta.ErrUnavailable.Error()+": "); is {
+		err = errors.New(text)
+	}
+	return graph.Stale(err)
 }
