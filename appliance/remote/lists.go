@@ -35,8 +35,7 @@ const (
 // ErrNoReferrers is returned if a registry has no referrers API.
 var ErrNoReferrers = errors.New("the registry has no referrers API")
 
-// ErrUnlisted is returned if a registry may have referrers that it does not list, and may never list them. Some
-// registries without the API always respond with 500, which looks like a failure of the API.
+// ErrUnlisted is returned if a registry has listed referrers before, and now denies the request.
 var ErrUnlisted = errors.New("cannot list referrers")
 
 // errNoList is returned for a list that is some other document.
@@ -109,14 +108,19 @@ func (c *Client) Referrers(ctx context.Context, r Repository, d digest.Digest) (
 func (c *Client) ListReferrers(ctx context.Context, r Repository, d digest.Digest) ([]ocispec.Descriptor, error) {
 	var all referrerList
 	begun := false
-	err := c.list(ctx, r, "referrers/"+d.String(), func(text []byte) error {
+	take := func(text []byte) error {
 		if err := all.add(text); err != nil {
 			return err
 		}
 		begun = true
 		c.referring.Add(r.Name, true)
 		return nil
-	})
+	}
+	path := "referrers/" + d.String()
+	err := c.list(ctx, r, path, take)
+	if !c.referring.Contains(r.Name) && internalError(err) { // one failure of the API must not hide it
+		err = c.list(ctx, r, path, take)
+	}
 	var e *Error
 	if begun || !errors.As(err, &e) {
 		return all, err
@@ -125,12 +129,16 @@ func (c *Client) ListReferrers(ctx context.Context, r Repository, d digest.Diges
 	switch {
 	case hasAPI && Absent(e) && e.Status != http.StatusNotFound:
 		return nil, fmt.Errorf("%w: %w", ErrUnlisted, err)
-	case Absent(e), !hasAPI && unknownRoute(e):
+	case Absent(e), !hasAPI && (unknownRoute(e) || internalError(e)):
 		return nil, ErrNoReferrers
-	case !hasAPI && !e.general && e.Status == http.StatusInternalServerError:
-		return nil, fmt.Errorf("%w: %w", ErrUnlisted, err)
 	}
 	return all, err
+}
+
+// internalError reports whether err is a 500, which some registries without the referrers API always return.
+func internalError(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && !e.general && e.Status == http.StatusInternalServerError
 }
 
 // A referrerList collects the pages of a list of referrers.

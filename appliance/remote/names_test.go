@@ -124,6 +124,7 @@ func TestReferrersAreFoundUnderTheirTag(t *testing.T) {
 	for name, answer := range map[string]func(w http.ResponseWriter){
 		"not found": func(w http.ResponseWriter) { w.WriteHeader(http.StatusNotFound) },
 		"no method": func(w http.ResponseWriter) { w.WriteHeader(http.StatusMethodNotAllowed) },
+		"an error":  func(w http.ResponseWriter) { w.WriteHeader(http.StatusInternalServerError) },
 		"no route":  func(w http.ResponseWriter) { w.WriteHeader(http.StatusNotImplemented) },
 		"forbidden": func(w http.ResponseWriter) { w.WriteHeader(http.StatusForbidden) },
 		"a page":    func(w http.ResponseWriter) { _, _ = w.Write([]byte("<!DOCTYPE html>")) },

@@ -42,7 +42,7 @@ func TestUnlistedReferrersAreAGap(t *testing.T) {
 		found     int
 		gaps      [2]bool
 	}{
-		"always 500":       {[]answer{failure}, 0, [2]bool{true, true}},
+		"always 500":       {[]answer{failure}, 0, [2]bool{}},
 		"one 500":          {[]answer{failure, list}, 2, [2]bool{}},
 		"always 403":       {[]answer{forbidden}, 0, [2]bool{}},
 		"403 after a list": {[]answer{list, forbidden}, 1, [2]bool{false, true}},

@@ -127,12 +127,12 @@ func TestAFailedSearchIsNoMissingSignature(t *testing.T) {
 	})
 }
 
-func TestA500IsNoEmptyListOfReferrers(t *testing.T) {
+func TestA502IsNoEmptyListOfReferrers(t *testing.T) {
 	inWorld(t, resource.Upstream{}, func(w *world) {
 		d := w.far.put("a", "a")
 		w.pull("a")
 		// Each attempt requests the fallback tag, and then the list.
-		w.far.answer(0, slices.Repeat([]int{http.StatusNotFound, http.StatusInternalServerError}, 20)...)
+		w.far.answer(0, slices.Repeat([]int{http.StatusNotFound, http.StatusBadGateway}, 20)...)
 		w.wantReferrers("cosign", d, "failure")
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net/http"
 	"sync"
-	"sync/atomic"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -39,8 +38,6 @@ type Registry struct {
 	lists   sync.Map // from the name of a repository to its *tagList
 	hasAPI  sync.Map // from the name of a repository to whether it has the referrers API
 	doubted sync.Map // the tags that are requested even if they are not listed
-
-	unlisted atomic.Bool // a list of referrers has failed despite retries, so later ones get one attempt
 }
 
 // Manifest implements [graph.Source].
@@ -87,9 +84,6 @@ func (s *Registry) Referrers(ctx context.Context, d digest.Digest) (all []ocispe
 		case errors.Is(err, remote.ErrNoReferrers):
 			s.hasAPI.LoadOrStore(r.Name, false)
 			return noReferrers(r)
-		case errors.Is(err, remote.ErrUnlisted) && s.unlisted.Load():
-			incomplete = graph.Stale(err)
-			return nil
 		case errors.Is(err, remote.ErrStale):
 			incomplete = graph.Stale(err)
 		case errors.Is(err, plain.ErrLimit):
@@ -104,7 +98,6 @@ func (s *Registry) Referrers(ctx context.Context, d digest.Digest) (all []ocispe
 	case errors.Is(err, remote.ErrNoReferrers):
 		return nil, nil
 	case errors.Is(err, remote.ErrUnlisted):
-		s.unlisted.Store(true)
 		return nil, graph.Stale(err)
 	}
 	return all, cmp.Or(err, incomplete)
