@@ -35,6 +35,7 @@ type Watch struct {
 	mark    time.Time
 	slow    time.Duration // the longest recent wait; each faster operation halves it
 	timer   *time.Timer   // calls count while operations wait
+	armed   bool          // timer runs; End leaves it running, because each start can wake a thread
 }
 
 // Time runs one operation, and returns its error.
@@ -53,6 +54,10 @@ func (w *Watch) Begin() {
 		return
 	}
 	w.mark = time.Now()
+	if w.armed {
+		return
+	}
+	w.armed = true
 	if w.timer == nil {
 		w.timer = time.AfterFunc(step, w.count)
 		return
@@ -78,9 +83,7 @@ func (w *Watch) EndUntimed() {
 func (w *Watch) endLocked() {
 	w.waiting--
 	w.counted = 0
-	if w.waiting == 0 {
-		w.timer.Stop()
-	} else {
+	if w.waiting > 0 {
 		w.mark = time.Now()
 	}
 	w.setLocked(false)
@@ -127,6 +130,7 @@ func (w *Watch) count() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.waiting == 0 {
+		w.armed = false
 		return
 	}
 	w.counted = w.waitedLocked()
