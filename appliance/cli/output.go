@@ -18,8 +18,6 @@ import (
 	"skerry.dev/skerry/kube/resource"
 )
 
-const day = 24 * time.Hour
-
 // outputFlag returns the flag --output. It accepts the formats that [show] knows, and more. The flag refuses another
 // format before the command runs, so that the command changes nothing.
 func outputFlag(more ...string) cli.Flag {

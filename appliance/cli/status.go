@@ -86,11 +86,7 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 	zoneRows(w, s.Zones)
 	ldapRows(w, s.LDAP)
 	deltaRow(w, s.Deltas)
-	row(w, "Repositories", s.Contents.Repositories)
-	row(w, "Tags", s.Contents.Tags)
-	row(w, "Manifests", s.Contents.Manifests)
-	row(w, "Blobs", s.Contents.Blobs, human.Size(s.Contents.BlobBytes))
-	row(w, "Metadata", human.Size(s.Contents.DatabaseBytes))
+	contentRows(w, s)
 	pruningRows(w, s.Pruning)
 	backupRows(w, s.Backup)
 	clockRows(w, s.Clock)
@@ -104,6 +100,14 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 		conditionRows(w, s.Conditions)
 	}
 	findingRows(w, verdict.Findings)
+}
+
+func contentRows(w io.Writer, s api.Status) {
+	row(w, "Repositories", s.Contents.Repositories)
+	row(w, "Tags", s.Contents.Tags)
+	row(w, "Manifests", s.Contents.Manifests)
+	row(w, "Blobs", s.Contents.Blobs, human.Size(s.Contents.BlobBytes))
+	row(w, "Metadata", human.Size(s.Contents.DatabaseBytes))
 }
 
 // findingRows lists the problems of the registry, each with its cause or remedy.

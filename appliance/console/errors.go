@@ -31,66 +31,60 @@ type problem struct {
 	SignIn            bool   // whether signing in as another user may help
 }
 
-// fail answers with an error page for err, or redirects to the sign-in page. It is the one place that maps errors to
-// statuses.
+// fail responds with an error page for err, or redirects to the sign-in page.
 func (v *visit) fail(err error) {
-	var limit *api.LimitError
-	var refused *api.Failure // an answer of the control API
-	status := http.StatusInternalServerError
-	p := problem{Icon: "warning", Title: "The request failed"}
 	switch {
 	case errors.Is(err, auth.ErrExpired):
 		v.leadTo(signInPath + "?ended&" + url.Values{"to": {v.currentURL()}}.Encode())
-		return
 	case errors.Is(err, api.ErrUnauthorized), isUnauthorized(err):
 		v.leadTo(signInPath + "?" + url.Values{"to": {v.currentURL()}}.Encode())
-		return
-	case meta.Absent(err), errors.Is(err, meta.ErrName):
-		status, p = http.StatusNotFound, v.absent()
-	case errors.Is(err, auth.ErrOtherSite):
-		status = http.StatusForbidden
-		p.Text = "Another site has sent this form. Nothing was changed."
-	case errors.Is(err, auth.ErrImpersonation):
-		status = http.StatusForbidden
-		p.Text = inWords(err)
-	case errors.Is(err, api.ErrForbidden):
-		status, p = http.StatusForbidden, v.forbidden()
-	case errors.Is(err, errLargeForm):
-		status = http.StatusRequestEntityTooLarge
-		p.Text = inWords(err)
-	case errors.Is(err, errMethod):
-		status = http.StatusMethodNotAllowed
-		p.Text = "This page does not take forms. Nothing was changed."
-	case errors.Is(err, api.ErrInvalid), errors.Is(err, errForm):
-		status = http.StatusBadRequest
-		p.Text = "The address of this page is invalid. Continue from the image list."
-	case errors.Is(err, errJobs):
-		status = http.StatusTooManyRequests
-		p.Title = "Try again later"
-		p.Text = inWords(err)
-	case errors.As(err, &refused) && (refused.Code != http.StatusInternalServerError || v.viewer.Admin):
-		status, p.Text = refused.Code, inWords(refused)
-	case errors.As(err, &limit):
-		status = http.StatusTooManyRequests
-		p.Text = limitText(limit)
-		v.w.Header().Set("Retry-After", strconv.Itoa(limit.RetryAfter))
-	case errors.Is(err, errBusy), errors.Is(err, context.DeadlineExceeded):
-		status = http.StatusServiceUnavailable
-		p.Text = "The registry is busy, and pulls have priority. Try again shortly."
-	case errors.Is(err, api.ErrUnsure), errors.Is(err, auth.ErrUnavailable):
-		status = http.StatusServiceUnavailable
-		p.Text = "Your permissions cannot be checked: " + auth.Sentence(err) + "."
-	case errors.Is(err, meta.ErrUnavailable):
-		status = http.StatusServiceUnavailable
-		p.Text = "This node cannot reach the other nodes. Try again in a moment."
-	case errors.Is(err, context.Canceled):
-		return // the browser has disconnected
 	default:
-		p.Request = rand.Text()[:8]
-		p.Text = "See the registry log for the reason. Nothing was changed."
-		v.Log.ErrorContext(v.r.Context(), "page failed", "path", v.r.URL.Path, "request", p.Request, "err", err)
+		if status, p := v.problemOf(err); status != 0 {
+			v.showProblem(status, p)
+		}
 	}
-	v.showProblem(status, p)
+}
+
+// problemOf is the one place that maps errors to statuses. The status is 0 if the browser has disconnected.
+func (v *visit) problemOf(err error) (int, problem) {
+	var limit *api.LimitError
+	var refused *api.Failure // a response of the control API
+	failed := func(text string) problem { return problem{Icon: "warning", Title: "The request failed", Text: text} }
+	switch {
+	case meta.Absent(err), errors.Is(err, meta.ErrName):
+		return http.StatusNotFound, v.absent()
+	case errors.Is(err, auth.ErrOtherSite):
+		return http.StatusForbidden, failed("Another site has sent this form. Nothing was changed.")
+	case errors.Is(err, auth.ErrImpersonation):
+		return http.StatusForbidden, failed(inWords(err))
+	case errors.Is(err, api.ErrForbidden):
+		return http.StatusForbidden, v.forbidden()
+	case errors.Is(err, errLargeForm):
+		return http.StatusRequestEntityTooLarge, failed(inWords(err))
+	case errors.Is(err, errMethod):
+		return http.StatusMethodNotAllowed, failed("This page does not take forms. Nothing was changed.")
+	case errors.Is(err, api.ErrInvalid), errors.Is(err, errForm):
+		return http.StatusBadRequest, failed("The address of this page is invalid. Continue from the image list.")
+	case errors.Is(err, errJobs):
+		return http.StatusTooManyRequests, problem{Icon: "warning", Title: "Try again later", Text: inWords(err)}
+	case errors.As(err, &refused) && (refused.Code != http.StatusInternalServerError || v.viewer.Admin):
+		return refused.Code, failed(inWords(refused))
+	case errors.As(err, &limit):
+		v.w.Header().Set("Retry-After", strconv.Itoa(limit.RetryAfter))
+		return http.StatusTooManyRequests, failed(limitText(limit))
+	case errors.Is(err, errBusy), errors.Is(err, context.DeadlineExceeded):
+		return http.StatusServiceUnavailable, failed("The registry is busy, and pulls have priority. Try again shortly.")
+	case errors.Is(err, api.ErrUnsure), errors.Is(err, auth.ErrUnavailable):
+		return http.StatusServiceUnavailable, failed("Your permissions cannot be checked: " + auth.Sentence(err) + ".")
+	case errors.Is(err, meta.ErrUnavailable):
+		return http.StatusServiceUnavailable, failed("This node cannot reach the other nodes. Try again in a moment.")
+	case errors.Is(err, context.Canceled):
+		return 0, problem{}
+	}
+	p := failed("See the registry log for the reason. Nothing was changed.")
+	p.Request = rand.Text()[:8]
+	v.Log.ErrorContext(v.r.Context(), "page failed", "path", v.r.URL.Path, "request", p.Request, "err", err)
+	return http.StatusInternalServerError, p
 }
 
 // limitText says why the reader must wait, and for how long.

@@ -70,7 +70,7 @@ func serveUnder(ctx context.Context, cfg Config, supervisor *supervisor) (err er
 	}
 	limitHeap(ctx, p.log, memlimit.FromCgroup)
 	traces := trace.Open(ctx, os.Getenv, appliance.Version(), p.log)
-	defer func() { err = errors.Join(err, traces.Close()) }()
+	defer func() { err = errors.Join(err, traces.Close()) }() //nolint:contextcheck // ctx has ended by then
 	p.conf.Values.Traces = traces
 	p.appliance, err = appliance.Open(ctx, p.conf.Values.Config, p.log)
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {

@@ -119,7 +119,7 @@ func (t *Transport) attempt(r *http.Request) *attempt {
 	a := &attempt{cancel: cancel, done: make(chan struct{})}
 	go func() { // take and abandon wait for it
 		defer close(a.done)
-		a.answer, a.err = t.send(t.pool.Load(), r.WithContext(ctx))
+		a.answer, a.err = t.send(t.pool.Load(), r.WithContext(ctx)) //nolint:bodyclose // see take and abandon
 		if a.err != nil {
 			cancel(nil)
 			return

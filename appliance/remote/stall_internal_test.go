@@ -30,6 +30,7 @@ func (f *forgetful) Accept() (net.Conn, error) {
 func (f *forgetful) Close() error   { close(f.conns); return nil }
 func (f *forgetful) Addr() net.Addr { return &net.TCPAddr{} }
 
+//nolint:revive // the parameters are in the order of (*net.Dialer).DialContext as a function
 func (f *forgetful) dial(*net.Dialer, context.Context, string, string) (net.Conn, error) {
 	here, there := net.Pipe()
 	f.conns <- forgettable{there, f, f.epoch.Load()}

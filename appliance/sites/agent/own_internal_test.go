@@ -21,10 +21,10 @@ func (w *world) push(text, content string) {
 	}))
 }
 
-func (w *world) keeps(content string) {
+func (w *world) keepsFirstImage() {
 	w.t.Helper()
-	if _, _, err := w.Meta.StatManifest("app", image("="+content).Digest); err != nil {
-		w.t.Fatalf("the image %s: %v", content, err)
+	if _, _, err := w.Meta.StatManifest("app", image("=1").Digest); err != nil {
+		w.t.Fatalf("the first image: %v", err)
 	}
 }
 
@@ -40,11 +40,11 @@ func TestWhatPeopleAtTheSiteHaveSetIsTheirs(t *testing.T) {
 	w.is(w.want("a=1 b=2 c=3 d=4"), "Failed", "app:c is a local tag", "a=1 b=2 c=2 d=4 pin=2")
 	w.want("a=1 b=2 c=2 d=4")
 	w.is(w.want("d=4"), "Ready", "names it", "c=2 d=4 pin=2")
-	w.keeps("1")
+	w.keepsFirstImage()
 	one := api.Withdrawal{ID: "x", Repository: "app", Digest: image("=1").Digest}
 	two := api.Withdrawal{ID: "y", Repository: "app", Digest: image("=2").Digest}
 	w.is(w.want("d=4", one, two), "Ready", "no rollout has brought it", "c=2 d=4 pin=2")
-	w.keeps("1")
+	w.keepsFirstImage()
 }
 
 func TestAnImageStaysThatAPodNamesByItsDigest(t *testing.T) {
@@ -52,7 +52,7 @@ func TestAnImageStaysThatAPodNamesByItsDigest(t *testing.T) {
 	w.want("a=1")
 	w.pods.Add([]sites.Image{image("other=1")})
 	w.is(w.want("a=2"), "Ready", "pods use it", "a=2")
-	w.keeps("1")
+	w.keepsFirstImage()
 }
 
 func TestATagStaysThatAPodNames(t *testing.T) {
@@ -81,7 +81,7 @@ func TestNoImageIsRemovedWhileDeletionIsSuspended(t *testing.T) {
 	w.want("a=1")
 	w.Meta.SuspendDeletion(errors.New("the nodes differ"))
 	w.is(w.want("a=2"), "Ready", "deletion is suspended", "a=2")
-	w.keeps("1")
+	w.keepsFirstImage()
 	w.Meta.SuspendDeletion(nil)
 	w.want("a=2")
 	if _, _, err := w.Meta.StatManifest("app", image("=1").Digest); !meta.Absent(err) {

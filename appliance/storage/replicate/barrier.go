@@ -184,7 +184,7 @@ func (b *barrier) checkCopies(ctx context.Context) (verdict, error) {
 		return verdict{}, fmt.Errorf("read copies: %w", err)
 	}
 	b.arrived.join(copies)
-	v := b.Replicator.currentView()
+	v := b.currentView()
 	short := slices.DeleteFunc(copies, func(c meta.BlobCopies) bool { return !v.underReplicated(c) && len(c.Holders) > 0 })
 	b.missing = b.missing[:0]
 	out := verdict{complete: len(short) == 0, hopeless: true}
