@@ -32,12 +32,14 @@ type heartbeatTransport struct {
 	silence  time.Duration // after this time without an answer, a node counts as unreachable
 	stallMax time.Duration // see stallElections
 
-	pinged atomic.Pointer[time.Time] // see pingMainLoop; nil before the first ping
+	pinged       atomic.Pointer[time.Time] // see pingMainLoop; nil before the first ping
+	transferTerm atomic.Uint64             // the last term in which this node tried to transfer the leadership
 
 	mu      sync.Mutex // guards the fields below
 	last    map[hraft.ServerID]heartbeat
-	told    map[hraft.ServerID]notice // the last notice that each follower received
-	awaited map[hraft.ServerID]uint64 // the commit index that each follower waits for
+	told    map[hraft.ServerID]notice    // the last notice that each follower received
+	awaited map[hraft.ServerID]uint64    // the commit index that each follower waits for
+	failing map[hraft.ServerID]time.Time // since when all requests to a follower have failed
 }
 
 // running is the part of *hraft.Raft that a heartbeatTransport needs.
@@ -77,6 +79,10 @@ func (c *heartbeatTransport) AppendEntries(id hraft.ServerID, target hraft.Serve
 	}
 	sent := time.Now()
 	err := c.idTransport.AppendEntries(id, target, req, resp)
+	c.noteOutage(id, err)
+	if err != nil && !isHeartbeat(req) {
+		c.waitForReturn(id, req.Term)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !isHeartbeat(req) {

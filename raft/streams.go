@@ -40,7 +40,7 @@ func (n *Node) newTransport() hraft.Transport {
 		applied: n.fsm.applied, tail: n.logs.tail, newest: &n.logs.newest, stall: &n.logs.stall, closing: n.closing,
 		wanted: newWatermark(0), lost: newWatermark(0), asked: newWatermark(0),
 		silence: 2 * n.cfg.Election, stallMax: stallElections * n.cfg.Election, screened: make(chan hraft.RPC),
-		last: map[hraft.ServerID]heartbeat{},
+		last: map[hraft.ServerID]heartbeat{}, failing: map[hraft.ServerID]time.Time{},
 		told: map[hraft.ServerID]notice{}, awaited: map[hraft.ServerID]uint64{},
 	}
 	return n.heartbeats

@@ -64,6 +64,9 @@ func (n *Node) transferOnce(ctx context.Context, to Member) error {
 }
 
 func (n *Node) transferTo(m Member) hraft.Future {
+	if n.heartbeats != nil {
+		n.heartbeats.transferTerm.Store(n.raft.CurrentTerm())
+	}
 	return n.raft.LeadershipTransferToServer(hraft.ServerID(m.ID), hraft.ServerAddress(m.Address))
 }
 
