@@ -88,3 +88,12 @@ func TestNoImageIsRemovedWhileDeletionIsSuspended(t *testing.T) {
 		t.Errorf("the image is still here: %v", err)
 	}
 }
+
+func TestNoTagIsDroppedWhileDeletionIsSuspended(t *testing.T) {
+	w := newWorld(t)
+	w.want("a=1")
+	w.Meta.SuspendDeletion(errors.New("the nodes differ"))
+	w.is(w.want("b=2"), "Ready", "deletion is suspended", "a=1 b=2")
+	w.Meta.SuspendDeletion(nil)
+	w.is(w.want("b=2"), "Ready", "", "b=2")
+}

@@ -205,7 +205,7 @@ func (p *pass) work(ctx context.Context, j *job) (err error) {
 	case p.stopped(j) && (due || !complete):
 		j.report.Waits = "the tags of " + j.Name + " have not moved yet"
 	case !complete:
-	case !due || p.move(ctx, j, append(moves, drops...)):
+	case p.moveAndDrop(ctx, j, moves, drops):
 		err = p.removeLeftovers(ctx, j)
 	}
 	if key := keyOf(j.Rollout); p.term.begun[key] && p.abandons(j) {

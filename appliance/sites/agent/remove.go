@@ -154,9 +154,8 @@ func (p *pass) remove(ctx context.Context, ref sites.Ref) (stays string, err err
 		return "another image needs it", nil
 	case p.frozen:
 		return notRemoved, nil
-	case !p.scanned: // decide again afterwards, because the scan may take minutes (I14)
-		p.scanned, p.used = true, nil
-		p.suspended = p.Meta.ApproveDeletion(ctx)
+	case !p.scanned:
+		p.askApproval(ctx)
 		return p.remove(ctx, ref)
 	case p.suspended != nil:
 		return p.suspended.Error(), nil
@@ -171,6 +170,15 @@ func (p *pass) remove(ctx context.Context, ref sites.Ref) (stays string, err err
 	}
 	p.Log.InfoContext(ctx, "image of a rollout removed", "repo", ref.Repository, "digest", ref.Digest)
 	return stays, nil
+}
+
+// askApproval sets p.suspended, once for each pass (I14). The caller must then decide again, because the scan may take
+// minutes.
+func (p *pass) askApproval(ctx context.Context) {
+	if !p.scanned {
+		p.scanned, p.used = true, nil
+		p.suspended = p.Meta.ApproveDeletion(ctx)
+	}
 }
 
 // lingers reports whether a leftover still has a tag that no revision names.
@@ -191,6 +199,17 @@ func (p *pass) drops(ctx context.Context, j *job) (all []meta.TagMove) {
 		}
 	}
 	return all
+}
+
+// moveAndDrop moves tags, and deletes those of drops if that is approved. It reports whether it has succeeded.
+func (p *pass) moveAndDrop(ctx context.Context, j *job, moves, drops []meta.TagMove) bool {
+	if len(drops) > 0 {
+		p.askApproval(ctx)
+		if p.suspended == nil {
+			moves = append(moves, p.drops(ctx, j)...)
+		}
+	}
+	return len(moves) == 0 || p.move(ctx, j, moves)
 }
 
 // removeLeftovers removes the images that only earlier revisions of a rollout named. Their tags must have moved or
@@ -214,6 +233,9 @@ func (p *pass) tidyOne(ctx context.Context, i sites.Image) (done bool, err error
 	switch {
 	case p.withdrawn[i.Ref()]:
 		return true, nil
+	case p.lingers(i) && p.suspended != nil:
+		p.note(i, p.suspended.Error())
+		return false, nil
 	case p.lingers(i):
 		p.note(i, p.tagInUse(ctx, i))
 		return false, nil
