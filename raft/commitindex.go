@@ -147,6 +147,17 @@ func (n *Node) saveLogEnd() error {
 	return n.vote.set(keyLogEnd, encodeIDs(entryID{e.Index, e.Term}))
 }
 
+// forgetLogEnd must be called before raft deletes the end of the log. A snapshot can end before the entry of
+// saveLogEnd, which the next start would then take for lost.
+func (n *Node) forgetLogEnd() {
+	if len(n.vote.get(keyLogEnd)) == 0 {
+		return
+	}
+	if err := n.vote.set(keyLogEnd, nil); err != nil {
+		n.cfg.Log.Warn("cannot clear the saved last entry", "err", err)
+	}
+}
+
 // knownEnd returns an index that log or checkpoint must reach. The entry of saveLogEnd counts only during its own
 // term, because a later leader may replace it.
 func (n *Node) knownEnd() uint64 {

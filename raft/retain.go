@@ -22,6 +22,8 @@ func (g guardedLog) DeleteRange(first, last uint64) error {
 			return nil
 		}
 		g.node.saveTermStarts()
+	} else {
+		g.node.forgetLogEnd()
 	}
 	return g.logStore.DeleteRange(first, last)
 }
