@@ -182,6 +182,7 @@ func TestTheCheckReportsTheLostDatabaseFileOfARunningNode(t *testing.T) {
 	if found := check(); !strings.Contains(found, "the database file is missing") {
 		t.Errorf("the check found %q", found)
 	}
+	f.reports(api.MetadataUnverified)
 	f.push("later")
 	f.stop()
 	f.start()

@@ -136,9 +136,12 @@ func (c *Cluster) checkMetadataLost() error {
 		"data directory with skerry restore", c.Dir.Origin, evidence, datadir.Meta, datadir.Raft)
 }
 
-// databaseUnlinked reports whether the open database has lost its file. A scan cannot see that, because it reads
+// DatabaseLost describes the problem that [Cluster.DatabaseUnlinked] finds, with its remedy.
+const DatabaseLost = "the database file is missing; run skerry backup now, then restart the node to repair it"
+
+// DatabaseUnlinked reports whether the open database has lost its file. A scan cannot see that, because it reads
 // through the descriptor.
-func (c *Cluster) databaseUnlinked() bool {
+func (c *Cluster) DatabaseUnlinked() bool {
 	files, err := os.ReadDir(c.metaDir)
 	if err != nil {
 		return errors.Is(err, os.ErrNotExist)

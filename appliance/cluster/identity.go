@@ -117,9 +117,8 @@ func (c *Cluster) CheckFiles(found func(meta.Problem)) {
 	if c.Node == nil { // an offline node has verified its log when it opened
 		return
 	}
-	if c.databaseUnlinked() {
-		report(c.Dir.Join(datadir.Meta), "the database file is missing; run skerry backup now, then restart the node "+
-			"to repair it")
+	if c.DatabaseUnlinked() {
+		report(c.Dir.Join(datadir.Meta), DatabaseLost)
 	}
 	if err := c.Node.VerifyLog(); err != nil {
 		report(c.Dir.Join(datadir.Raft), err.Error()+"; the node tries to repair it, and skerry status shows if it cannot")

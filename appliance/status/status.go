@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/build"
+	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/stall"
@@ -74,6 +75,10 @@ func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 	}
 	damaged, err := p.damagedBlobs(ctx) // first, because it may find that the storage fails
 	s := p.fromMemory()
+	if p.Cluster.DatabaseUnlinked() {
+		message := "Node " + p.Settings.Node + ": " + cluster.DatabaseLost + "."
+		s.Integrity = append(s.Integrity, api.IntegrityProblem{Reason: api.MetadataUnverified, Message: message})
+	}
 	if err != nil {
 		s.Unknown = append(s.Unknown, "cannot list the corrupt layers: "+text(err))
 	}
