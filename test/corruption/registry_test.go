@@ -179,6 +179,7 @@ func (r *registry) addNode(t *testing.T) {
 		Args:   []string{"--log-snapshot-entries", "20", "--log-trailing-entries", "5", "--log-snapshot-every", "100ms"},
 		Env: []string{
 			"XDG_STATE_HOME=" + data + notesSuffix,
+			"GOGC=400", // a start needs less CPU
 			"SKERRY_DATA=" + data, "SKERRY_NODE=" + name, "SKERRY_VOTE_AFTER=100ms", "SKERRY_LOG_SEGMENT_BYTES=1MiB",
 		},
 	})}
