@@ -19,6 +19,9 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
+// firstReleaseLevel is the level of 1.0.0. Its logs have the commands that later releases have revised.
+const firstReleaseLevel = 8
+
 // TestReleasedCommandsDoWhatTheyDid gives the same logs to the last release and to the present code. After each
 // command, both must have the same result and the same digest of their metadata (I10).
 func TestReleasedCommandsDoWhatTheyDid(t *testing.T) {
@@ -28,8 +31,12 @@ func TestReleasedCommandsDoWhatTheyDid(t *testing.T) {
 		t.Fatal(err)
 	}
 	done, refusals := map[string]bool{}, map[int]bool{}
-	for n, log := range [][][]byte{everyCommand(t), everyRefusal(t)} {
-		log = withRepetitions(meta.AsOfLevel(log, level), uint64(n))
+	var logs [][][]byte
+	for _, log := range [][][]byte{everyCommand(t), everyRefusal(t)} {
+		logs = append(logs, meta.AsOfLevel(log, level), meta.AsOfLevel(log, firstReleaseLevel))
+	}
+	for n, log := range logs {
+		log = withRepetitions(log, uint64(n))
 		want, got := then(log)[1:], now(log)[1:]
 		for i, command := range log {
 			kind := meta.CommandName(command)

@@ -68,9 +68,9 @@ site show ship
 site write WORK/for-ship ship
 1 site read WORK/for-ship => has no report
 1 site join https://127.0.0.1:1 sks1.cut => copy the whole token
-1 site pause => no site
-1 site resume => no site
-1 site leave => no site
+1 site pause => not a site
+1 site resume => not a site
+1 site leave => not a site
 create rollout base app
 rollout status
 rollout pause base
