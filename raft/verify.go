@@ -188,8 +188,12 @@ func (s *logStore) repair() error {
 	return s.findCommand(1)
 }
 
-// dropCache makes the next reads of a file reach the disk, if the file system allows it.
-func dropCache(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }
+// dropCache makes the next reads of a file reach the disk, if the file system allows it. It turns readahead
+// off, because that fills the cache with large pages, and each later append would make an entire one dirty.
+func dropCache(f *os.File) {
+	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
+	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_RANDOM)
+}
 
 // untilClosing keeps a verification from delaying Close.
 type untilClosing struct {
