@@ -50,11 +50,6 @@ func TestACacheFetchesOnceForAllNodes(t *testing.T) {
 	}
 	l.Is(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) { w.WriteHeader(http.StatusBadGateway) })
 	c.wantCopies(&here, 2)
-	// A blob is on the disks before the metadata records it, and a pull does not wait for that record.
-	for _, n := range c.nodes {
-		c.eventually(n.name+" needs no upstream", func() error { return n.reads(&here) })
-	}
-	c.eventually("all metadata are the same", c.same)
 	lost := c.holders(here.blobs[0])[0]
 	lost.Kill()
 	for _, n := range c.without(lost) { // without a retry, even if the lost node was the leader

@@ -59,7 +59,17 @@ func (c *Cache) OpenClaimed(ctx context.Context, repo meta.RepoName, d digest.Di
 		return c.Blobs.Open(ctx, d)
 	}
 	f, err := c.Blobs.OpenFrom(ctx, rb.Blob, c.source(rb, remote.ForClient))
+	// During an election, this node learns late that another one has stored the blob.
+	if err != nil && c.isStored(repo, d) {
+		return c.Blobs.Open(ctx, d)
+	}
 	return f, blame(rb.Origin, err)
+}
+
+// isStored reports whether the metadata records a blob of repo as stored in this registry.
+func (c *Cache) isStored(repo meta.RepoName, d digest.Digest) bool {
+	b, err := c.Meta.Blob(repo, d)
+	return err == nil && !b.Remote
 }
 
 // Download stores a blob of an imported image, unless it is here already. It writes the bytes to progress while they
@@ -120,7 +130,7 @@ func (c *Cache) claim(
 ) (rb meta.RemoteBlob, here bool, err error) {
 	rb, others, err := c.Meta.RemoteBlob(repo, d)
 	if errors.Is(err, meta.ErrNotFound) { // pushed or mounted in the meantime, or else repo may not read it
-		if b, err := c.Meta.Blob(repo, d); err == nil && !b.Remote {
+		if c.isStored(repo, d) {
 			return rb, true, nil
 		}
 	}
@@ -175,11 +185,8 @@ func (c *Cache) source(rb meta.RemoteBlob, use remote.Priority) *replicate.Upstr
 			var retry remote.Retry
 			return func(ctx context.Context, err error) bool { return retry.Again(ctx, err, remote.ShortFailure) }
 		},
-		Kept: func(ctx context.Context) error { return c.Meta.FetchedBlob(ctx, rb.Repo, rb.Digest, rb.Size) },
-		Recorded: func() bool {
-			b, err := c.Meta.Blob(rb.Repo, rb.Digest)
-			return err == nil && !b.Remote
-		},
+		Kept:     func(ctx context.Context) error { return c.Meta.FetchedBlob(ctx, rb.Repo, rb.Digest, rb.Size) },
+		Recorded: func() bool { return c.isStored(rb.Repo, rb.Digest) },
 	}
 	if c.Deltas != nil && rb.Size >= exchange.LayerMin {
 		from.Delta = func(ctx context.Context, urgency int) (replicate.Delta, error) { return c.delta(ctx, rb, urgency) }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -137,5 +138,22 @@ func TestNodesShareTheFetchingUnlessALinkHasLimits(t *testing.T) {
 		if got := fetchers(); !slices.Equal(got, first) {
 			w.t.Errorf("over a limited link, the nodes %q fetch, want the leader", got)
 		}
+	})
+}
+
+func TestABlobThatIsRecordedDuringAFailedDownloadIsServed(t *testing.T) {
+	inWorld(t, resource.Upstream{}, func(w *world) {
+		w.far.put("a", "a")
+		w.must(w.cache.Manifest(w.request(), app, "a", ""))
+		w.far.answer(time.Second, http.StatusNotFound)
+		opened := make(chan error, 1)
+		go func() {
+			_, err := w.cache.OpenClaimed(w.t.Context(), app, digestOf("a"))
+			opened <- err
+		}()
+		w.pass(time.Second / 2)
+		w.disk.blobs.Store(digestOf("a"), layer("a"))
+		w.must(w.meta.FetchedBlob(w.t.Context(), app, digestOf("a"), layerSize))
+		w.must(<-opened)
 	})
 }
