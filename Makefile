@@ -142,10 +142,9 @@ UNRACED  = TestScripts TestWhatIsPrintedHasNamesInLowerCamelCase TestHiddenIsLik
 UNRACED += TestNodesFindEachOtherAtNewAddresses TestAddressesChange
 # By default a program under the race detector sleeps for a second at its end, and tests run hundreds. It makes a
 # password cost a second of CPU, and finds nothing in its hash.
-# One thread runs the tests: in Go 1.26, all timers of a synctest bubble share one context of the race detector, which
-# crashes if two threads fire them at once. The detector finds races by the order of events, so it needs no second thread.
 RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON) -buildvcs=false -tags $(SMALLER) \
-           -vet=off -cpu=1 -race -gcflags=golang.org/x/crypto/blowfish=-race=false
+           -vet=off -race -gcflags=golang.org/x/crypto/blowfish=-race=false \
+           -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
 .DEFAULT_GOAL := check
 .PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-older directories storage kube kubelet alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
@@ -193,9 +192,12 @@ system: build ## unit tests that need root, git or openssl: full and failing dis
 	@packaging/tools/packages $(EXT4) openssl=openssl
 	$(TAGGED),system,sites $(AMONGROOT) -shuffle=on -timeout 15m -run "^($$($(SYSTEMS)))\$$" $$(ls $(SYSTEM) | $(FOLDERS))
 
+# In Go 1.26, all timers of a synctest bubble share one context of the race detector, which crashes if two threads fire
+# them at once. So one thread runs the tests, except in appliance: it has no bubbles, and its nodes have real deadlines.
 race: ## unit tests with goroutines under the race detector (COUNT times)
 	@packaging/tools/packages $(RACE)
-	$(RACED) -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$" $(RACY)
+	$(RACED) -cpu=1 $$(echo "$(RACY)" | grep -Fvx ./appliance)
+	$(RACED) ./appliance
 
 lint: ## vet, gofumpt and the linters of .golangci.yml; no fixes, only findings
 	bin=$(LINTER) && export $(SAME) $(LINTED) && nice $$bin/golangci-lint run --allow-parallel-runners --timeout 20m && \
