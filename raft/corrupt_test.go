@@ -193,6 +193,31 @@ func TestStoppedNodeNeedsNoEntryOfItsLastElection(t *testing.T) {
 	})
 }
 
+// After a repair from a peer, the state machine is ahead of the log. The large command seals its segment.
+func TestCorruptEndOfALogBeforeTheCheckpointIsNoLoss(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		h := newHome(t)
+		h.cfg.SegmentSize = 4096
+		n, _ := h.ready(t)
+		last := string(sized(1, 5000))
+		propose(t, n, last)
+		<-time.After(time.Millisecond) // raft-wal begins the next segment
+		older := h.image(t)
+		propose(t, n, "only in the checkpoint")
+		if _, err := n.Barrier(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		closeNode(t, n)
+		h.cfg.Dir = older.cfg.Dir
+		h.flip(t, last)
+		n, l := h.start(t)
+		if err := n.Damage(); err != nil || !l.has("only in the checkpoint") {
+			t.Fatalf("the node has halted, or lost a command: %v", err)
+		}
+		propose(t, n, "later")
+	})
+}
+
 func TestLostVoteHaltsPermanently(t *testing.T) {
 	inFakeTime(t, func(t *testing.T) {
 		h, commands := written(t)

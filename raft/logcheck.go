@@ -67,6 +67,9 @@ func (c logCheck) run() (log checkedLog, err error) {
 			first, last = log.list.Segments[0].MinIndex, end
 		}
 	}
+	if err := c.lastEntry(log.list, last); err != nil {
+		return log, err
+	}
 	if last == 0 { // a rewrite leaves no entry if the last one is corrupt and in the checkpoint
 		last = min(log.tail.last, c.checkpoint)
 	}
@@ -102,7 +105,7 @@ func (c logCheck) list() (list types.PersistentState, err error) {
 
 // sealed verifies a listed segment other than the last one.
 func (c logCheck) sealed(s types.SegmentInfo) error {
-	if c.quick && s.MaxIndex < c.checkpoint {
+	if c.skips(s) {
 		return c.header(s)
 	}
 	indexStart, err := c.findIndex(s)
@@ -111,6 +114,21 @@ func (c logCheck) sealed(s types.SegmentInfo) error {
 	}
 	return err
 }
+
+// lastEntry verifies the segment that ends with the last entry, if a quick check has left it out. A start reads that
+// entry, also if the checkpoint is later.
+func (c logCheck) lastEntry(list types.PersistentState, last uint64) error {
+	for _, s := range list.Segments {
+		if isSealed(s) && s.MaxIndex == last && c.skips(s) {
+			c.quick = false
+			return c.sealed(s)
+		}
+	}
+	return nil
+}
+
+// skips reports whether only the header of a sealed segment is read.
+func (c logCheck) skips(s types.SegmentInfo) bool { return c.quick && s.MaxIndex < c.checkpoint }
 
 func (c logCheck) header(s types.SegmentInfo) error {
 	return c.read(s, func(f *io.SectionReader) error {
