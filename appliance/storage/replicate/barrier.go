@@ -175,10 +175,11 @@ func (b *barrier) checkCopies(ctx context.Context) (verdict, error) {
 	copies, err := b.cfg.Meta.Copies(b.missing...)
 	if err == nil && len(copies) < len(b.missing) && !b.confirmed {
 		// Another node may have received the blob, and this one may not know that yet.
-		if err = b.cfg.Confirm(ctx); err == nil {
-			b.confirmed = true
-			copies, err = b.cfg.Meta.Copies(b.missing...)
+		if err := b.cfg.Confirm(ctx); err != nil {
+			return verdict{}, fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
 		}
+		b.confirmed = true
+		copies, err = b.cfg.Meta.Copies(b.missing...)
 	}
 	if err != nil {
 		return verdict{}, fmt.Errorf("read copies: %w", err)
