@@ -429,6 +429,8 @@ func (w *world) outages() {
 	}
 	searcher := "cn=skerry,ou=Services," + w.top
 	w.outdate(searcher, searchPassword)
+	// Each node shows the remedy as soon as the leader knows it, but this line only when it was rejected itself.
+	w.shows("rejects the registry's bind credentials", "status")
 	w.shows("change it, and update secret/corp", "status")
 	w.shows("LDAPRefused", "get", "config.imageregistry", "-o", "yaml")
 	away()
