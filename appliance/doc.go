@@ -26,7 +26,7 @@
 //	remote/      the client for registries      source
 //	auth/        credentials and roles          ldap
 //	trust/       signatures
-//	oci/         the parsers of all ways in     manifest · naming · payload · fileset · graph
+//	oci/         the parsers of all ways in     manifest · naming · payload · fileset · graph · olm
 //	trace/ · plain/ · wait/ · lru/ · build/     spans, text as people write it, pauses, small caches, the version
 //	                                            in plain: human · screen
 //

@@ -50,9 +50,10 @@ var ladder = map[string][]string{
 		"appliance/api", "appliance/api/health", "appliance/auth", "appliance/config", "appliance/images/catalog",
 		"kube/resource", "meta",
 	},
-	"appliance/airgap/archive": {"appliance/airgap/bundle", "appliance/oci/payload"},
+	"appliance/airgap/archive": {"appliance/airgap/bundle", "appliance/oci/olm", "appliance/oci/payload"},
 	"appliance/airgap/bundle": {
 		"appliance/auth", "appliance/oci/graph", "appliance/remote", "appliance/remote/source", "appliance/trust", "meta",
+		"appliance/oci/olm",
 	},
 	"appliance/airgap/imageset/chart": {},
 	"appliance/nodeconfig":            {},
@@ -164,7 +165,7 @@ var doors = map[string][]string{
 	"golang.org/x/oauth2":            {"appliance/auth"},
 	"go.yaml.in/yaml/v3": {
 		"appliance/config/setting", "appliance/airgap/imageset", "appliance/nodeconfig", "appliance/plain",
-		"appliance/console", "kube/resource",
+		"appliance/console", "appliance/oci/olm", "kube/resource",
 	},
 	"gopkg.in/evanphx/json-patch.v4": {"kube/patch"},
 	"helm.sh/":                       {"appliance/airgap/imageset/chart"},

@@ -25,6 +25,8 @@ type Comparison struct {
 	Damaged []Refusal `json:"damaged,omitempty"`
 	// Partial lists the indexes of which the source has only some platforms.
 	Partial []Partial `json:"partial,omitempty"`
+	// Dropped lists the operator catalogs that would lose packages.
+	Dropped []Dropped `json:"dropped,omitempty"`
 }
 
 // Diff compares a source with the registry, and changes nothing. If [Loader.Load] would return a [*BaseError], so does
@@ -43,6 +45,7 @@ func (l Loader) Diff(ctx context.Context, from Source) (c Comparison, err error)
 	if err := o.compareAll(ctx, &c); err != nil {
 		return c, err
 	}
+	c.Dropped = o.dropped(ctx, c.Names)
 	for _, b := range from.Blobs() {
 		there := o.wanted[b.Digest] == nil
 		for _, s := range o.wanted[b.Digest] {

@@ -42,14 +42,30 @@ func (r Registries) Files(
 	if err != nil {
 		return fmt.Errorf("image %s: %w", image, err)
 	}
+	open := func(layer ocispec.Descriptor) (io.ReadCloser, error) { return r.download(ctx, from, layer), nil }
+	if err := LayerFiles(layers, open, dir, each); err != nil {
+		return fmt.Errorf("image %s: %w", image, err)
+	}
+	return nil
+}
+
+// LayerFiles is like [Registries.Files] for the layers of one image. It opens no layer below one that replaces dir.
+func LayerFiles(
+	layers []ocispec.Descriptor, open func(ocispec.Descriptor) (io.ReadCloser, error), dir string,
+	each func(name string, content io.Reader) error,
+) error {
 	v := view{prefix: strings.TrimLeft(strings.Trim(dir, "/")+"/", "/"), hidden: map[string]bool{}, each: each}
 	for _, layer := range slices.Backward(layers) { // upper layers hide the files of lower layers
-		err := r.unpack(ctx, from, layer, v.layer)
-		if errors.Is(err, fs.SkipAll) {
+		packed, err := open(layer)
+		if err == nil {
+			err = unpack(packed, layer.Digest, v.layer)
+			_ = packed.Close() // it was only read
+		}
+		if errors.Is(err, fs.SkipAll) || err == nil && v.hides(path.Clean(v.prefix)) {
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("image %s: layer %s: %w", image, layer.Digest, err)
+			return fmt.Errorf("layer %s: %w", layer.Digest, err)
 		}
 	}
 	return nil
@@ -85,31 +101,55 @@ func (r Registries) layers(
 	return nil, errors.New("its indexes are nested too deep")
 }
 
-// unpack downloads and decompresses a layer, and passes its tar archive to read.
-func (r Registries) unpack(
-	ctx context.Context, from remote.Repository, layer ocispec.Descriptor, read func(*tar.Reader) error,
-) error {
+// download returns the bytes of a layer. The caller must close the result.
+func (r Registries) download(ctx context.Context, from remote.Repository, layer ocispec.Descriptor) io.ReadCloser {
 	ctx, cancel := context.WithCancel(ctx)
 	in, out := io.Pipe()
-	done := make(chan struct{})
-	go func() { // ends with cancel, or when in is closed
-		defer close(done)
-		sum := layer.Digest.Verifier()
-		both := io.MultiWriter(sum, out)
-		err := r.stream(ctx, from, layer.Digest, layer.Size, 0, func(p []byte) error {
-			_, err := both.Write(p)
+	d := download{in, cancel, make(chan struct{})}
+	go func() { // ends with Close
+		defer close(d.done)
+		out.CloseWithError(r.stream(ctx, from, layer.Digest, layer.Size, 0, func(p []byte) error {
+			_, err := out.Write(p)
 			return err
-		})
-		if err == nil && !sum.Verified() {
-			err = errors.New("the bytes from the registry do not match the digest; check the registry and the proxies")
-		}
-		out.CloseWithError(err)
+		}))
 	}()
-	defer func() {
-		cancel()
-		_ = in.Close() // never fails
-		<-done
-	}()
+	return d
+}
+
+// A download is a layer that a goroutine fetches.
+type download struct {
+	*io.PipeReader
+	cancel context.CancelFunc
+	done   chan struct{}
+}
+
+// Close stops the goroutine, and waits for it.
+func (d download) Close() error {
+	d.cancel()
+	err := d.PipeReader.Close()
+	<-d.done
+	return err
+}
+
+// A verified fails at the end of its content if the digest does not match.
+type verified struct {
+	content io.Reader
+	sum     digest.Verifier
+}
+
+// Read implements [io.Reader].
+func (v verified) Read(p []byte) (int, error) {
+	n, err := v.content.Read(p)
+	_, _ = v.sum.Write(p[:n]) // never fails
+	if errors.Is(err, io.EOF) && !v.sum.Verified() {
+		err = errors.New("the bytes from the registry do not match the digest; check the registry and the proxies")
+	}
+	return n, err
+}
+
+// unpack decompresses the layer d, and passes its tar archive to read.
+func unpack(packed io.Reader, d digest.Digest, read func(*tar.Reader) error) error {
+	in := verified{packed, d.Verifier()}
 	content, err := Decompress(in)
 	if err != nil {
 		return err

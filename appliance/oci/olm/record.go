@@ -1,0 +1,60 @@
+package olm
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/opencontainers/image-spec/specs-go"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+)
+
+// RecordType is the artifactType of a [Record]. The subject of the artifact is the image that it describes.
+const RecordType = "application/vnd.skerry.openshift.record.v1"
+
+const (
+	catalogKey    = "dev.skerry.catalog"
+	pinnedKey     = "dev.skerry.catalog.pinned"
+	filteredKey   = "dev.skerry.catalog.filtered"
+	registriesKey = "dev.skerry.registries"
+)
+
+// A Record tells the registry behind an air gap what a cluster needs to use an image (ADR 112).
+type Record struct {
+	Catalog  bool // the image is a file-based catalog
+	Pinned   bool // the catalog was selected by its digest, so it needs no tag
+	Filtered bool // the catalog no longer matches the vendor's cache in its image
+	// Registries lists the hosts that oc-mirror has removed from the name of the image, or from those of its operators.
+	Registries []string
+}
+
+// Manifest returns the artifact for the record. Its only blob is [ocispec.DescriptorEmptyJSON]. Equal records for one
+// image give the same manifest.
+func (r Record) Manifest(image ocispec.Descriptor) []byte {
+	empty := ocispec.DescriptorEmptyJSON
+	empty.Data = nil
+	text, err := json.Marshal(ocispec.Manifest{
+		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest, ArtifactType: RecordType,
+		Config: empty, Layers: []ocispec.Descriptor{empty},
+		Subject: &ocispec.Descriptor{MediaType: image.MediaType, Digest: image.Digest, Size: image.Size},
+		Annotations: map[string]string{
+			catalogKey:    strconv.FormatBool(r.Catalog),
+			pinnedKey:     strconv.FormatBool(r.Pinned),
+			filteredKey:   strconv.FormatBool(r.Filtered),
+			registriesKey: strings.Join(slices.Compact(slices.Sorted(slices.Values(r.Registries))), " "),
+		},
+	})
+	if err != nil {
+		panic("a manifest can always be encoded: " + err.Error())
+	}
+	return text
+}
+
+// Add merges the annotations of a record's manifest into r. An image can get a record from each bundle that has it.
+func (r *Record) Add(annotations map[string]string) {
+	r.Catalog = r.Catalog || annotations[catalogKey] == "true"
+	r.Pinned = r.Pinned || annotations[pinnedKey] == "true"
+	r.Filtered = r.Filtered || annotations[filteredKey] == "true"
+	r.Registries = append(r.Registries, strings.Fields(annotations[registriesKey])...)
+}
