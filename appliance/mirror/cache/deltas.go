@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -17,6 +18,9 @@ import (
 // thinMax is the speed up to which a link is worth deltas, in bytes per second. At this speed, making and applying the
 // slowest deltas takes as long as the whole layer does.
 const thinMax = 2_000_000
+
+// unmeasuredPatience is the least wait for a delta on a link of unknown speed, which may be very slow.
+const unmeasuredPatience = 30 * time.Second
 
 // delta returns the download of a blob as a delta, or nil if the whole blob must come. See [replicate.Upstream].
 func (c *Cache) delta(ctx context.Context, rb meta.RemoteBlob, urgency int) (replicate.Delta, error) {
@@ -43,7 +47,8 @@ func (c *Cache) delta(ctx context.Context, rb meta.RemoteBlob, urgency int) (rep
 			})
 			return a, err
 		},
-		Saved: func(bytes int64) { c.Links.saved(from, bytes) },
+		Patience: func() time.Duration { return c.Links.patience(from, rb.Size) },
+		Saved:    func(bytes int64) { c.Links.saved(from, bytes) },
 	}), nil
 }
 
@@ -70,6 +75,24 @@ func (l *Links) bandwidthScarce(host string) bool {
 	zone := l.cfg.Inbound.State()
 	limited := func(s remote.State) bool { return s.Monthly > 0 || s.Rate > 0 && s.Rate <= thinMax }
 	return limited(link) || limited(zone) || link.Speed <= thinMax
+}
+
+// patience returns how long the delta of a layer is worth waiting for: as long as the whole layer would take. With a
+// monthly budget, bytes count more than time.
+func (l *Links) patience(host string, size int64) time.Duration {
+	link := l.measure(host).State()
+	zone := l.cfg.Inbound.State()
+	if link.Monthly > 0 || zone.Monthly > 0 {
+		return exchange.PatienceMax
+	}
+	takes := func(rate int64) time.Duration {
+		return time.Duration(min(float64(size)/float64(rate)*float64(time.Second), float64(exchange.PatienceMax)))
+	}
+	rates := slices.DeleteFunc([]int64{link.Speed, link.Rate, zone.Rate}, func(rate int64) bool { return rate <= 0 })
+	if len(rates) == 0 {
+		return max(takes(thinMax), unmeasuredPatience)
+	}
+	return takes(slices.Min(rates))
 }
 
 // measure returns the link that counts the bytes of a registry. Without an Upstream object, it only measures the speed.

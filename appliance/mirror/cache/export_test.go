@@ -2,6 +2,7 @@ package cache
 
 import (
 	"net/http"
+	"time"
 
 	"skerry.dev/skerry/appliance/remote"
 )
@@ -17,3 +18,6 @@ func (l *Links) Thin(host string) bool { return l.bandwidthScarce(host) }
 
 // Measure returns the link that measures the speed of a registry.
 func (l *Links) Measure(host string) *remote.Link { return l.measure(host) }
+
+// Patience returns how long the delta of a layer is worth waiting for.
+func (l *Links) Patience(host string, size int64) time.Duration { return l.patience(host, size) }

@@ -20,15 +20,15 @@ type Delta interface {
 	// blob instead.
 	Open(ctx context.Context, offset int64, urgency int) (body io.ReadCloser, size int64, whole bool, err error)
 	// Rebuild writes the blob from the complete delta. It fails unless the blob matches its digest. It may be
-	// called again after its context has ended.
+	// called again after its context has ended. It may return [ErrUrgent] once, to be called again.
 	Rebuild(ctx context.Context, blob, delta *blobstore.Upload, urgency int) error
 }
 
 var (
 	// errWhole ends the download of a delta, because the upstream sends the blob instead.
 	errWhole = errors.New("the upstream has no delta")
-	// errAwaited ends a rebuild, so that it can begin again with a higher priority.
-	errAwaited = errors.New("a client waits for the blob")
+	// ErrUrgent ends a rebuild, so that it can begin again with a higher priority.
+	ErrUrgent = errors.New("the blob has become urgent")
 )
 
 // begin returns the upload of a transfer. If the blob was rebuilt from a delta, the upload is complete. If the upstream
@@ -103,7 +103,7 @@ func (r *Replicator) viaDelta(ctx context.Context, tr *transfer, d Delta) (*blob
 	}
 	defer r.transfers.giveWay(tr, upstreamSoon)()
 	u, err := r.rebuild(ctx, tr, d, received)
-	if errors.Is(err, errAwaited) {
+	for again := 0; again < 2 && errors.Is(err, ErrUrgent); again++ { // once for a client, and once for d
 		u, err = r.rebuild(ctx, tr, d, received)
 	}
 	if err != nil && ctx.Err() != nil {
@@ -113,7 +113,7 @@ func (r *Replicator) viaDelta(ctx context.Context, tr *transfer, d Delta) (*blob
 }
 
 // rebuild returns the verified blob of a complete delta. If no client waits, the work has a low priority, which cannot
-// be raised. So rebuild ends with errAwaited when the first client comes.
+// be raised. So rebuild ends with ErrUrgent when the first client comes.
 func (r *Replicator) rebuild(ctx context.Context, tr *transfer, d Delta, of *blobstore.Upload) (
 	*blobstore.Upload, error,
 ) {
@@ -129,7 +129,7 @@ func (r *Replicator) rebuild(ctx context.Context, tr *transfer, d Delta, of *blo
 		go func() { // ends when rebuild returns
 			select {
 			case <-tr.awaited:
-				stop(errAwaited)
+				stop(ErrUrgent)
 			case <-ctx.Done():
 			}
 		}()

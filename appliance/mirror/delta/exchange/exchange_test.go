@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -25,6 +26,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/delta/deltatest"
 	"skerry.dev/skerry/appliance/mirror/delta/exchange"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/storage/replicate"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
@@ -77,15 +79,18 @@ func (r *repository) put(content []byte) meta.Blob {
 	return b
 }
 
-// named adds a large layer without content. If its name begins with "claimed", the repository does not hold it.
+// named adds a large layer without content. If its name begins with "claimed", the repository does not hold it. Each
+// plus in the name adds a tenth to its size.
 func (r *repository) named(name string) meta.Blob {
 	b := meta.Blob{Digest: digest.FromString(name), Size: 2 << 20, Remote: strings.HasPrefix(name, "claimed")}
+	b.Size += b.Size / 10 * int64(strings.Count(name, "+"))
 	r.blobs[b.Digest] = b
 	return b
 }
 
-// image adds an image whose layers are given as "command=name".
+// image adds an image whose layers are given as "command=name". A colon and a tag may follow the architecture.
 func (r *repository) image(arch string, layers ...string) {
+	arch, tag, _ := strings.Cut(arch, ":")
 	config, m := ocispec.Image{Platform: ocispec.Platform{OS: "linux", Architecture: arch}}, ocispec.Manifest{}
 	for _, l := range layers {
 		command, name, _ := strings.Cut(l, "=")
@@ -101,6 +106,7 @@ func (r *repository) image(arch string, layers ...string) {
 	m.Config = ocispec.Descriptor{MediaType: ocispec.MediaTypeImageConfig, Digest: b.Digest, Size: b.Size}
 	text, _ = json.Marshal(m)
 	held := meta.HeldManifest{Digest: r.put(text).Digest, Put: time.Unix(int64(len(r.manifests)), 0)}
+	held.Tags = []meta.Tag{meta.Tag(tag)}
 	r.manifests = append(r.manifests, held)
 }
 
@@ -125,7 +131,7 @@ func (r *repository) config(uploads exchange.Uploads, diskBytes int64) exchange.
 }
 
 // ask opens the delta of the layer "claimed" at a sender that never finishes it. It returns the requests.
-func (r *repository) ask(t *testing.T) (all []remote.DeltaRequest) {
+func (r *repository) ask(t *testing.T, patience time.Duration) (all []remote.DeltaRequest) {
 	t.Helper()
 	receiver := exchange.NewReceiver(r.config(nil, 0))
 	d := receiver.Plan(t.Context(), exchange.Wanted{
@@ -133,8 +139,10 @@ func (r *repository) ask(t *testing.T) (all []remote.DeltaRequest) {
 		Near:  func(_ context.Context, d digest.Digest) bool { return d != digest.FromString("far") },
 		Ask: func(_ context.Context, q remote.DeltaRequest, _ int) (remote.DeltaAnswer, error) {
 			all = append(all, q)
-			return remote.DeltaAnswer{RetryAfter: time.Hour}, nil
+			<-time.After(4 * time.Second)
+			return remote.DeltaAnswer{RetryAfter: time.Second}, nil
 		},
+		Patience: func() time.Duration { return patience },
 	})
 	if d != nil {
 		if _, _, _, err := d.Open(t.Context(), 0, 0); err == nil {
@@ -158,6 +166,18 @@ func TestWhichOldLayersAreNamed(t *testing.T) {
 		"the same platform":  {[]string{"amd64,a=1", "arm64,a=2", "amd64,a=claimed"}, "1"},
 		"only what is here":  {[]string{"amd64,a=1", "amd64,a=claimed2,b=2", "amd64,a=far", "amd64,a=claimed"}, "1"},
 		"four, newest first": {[]string{"x,a=1", "x,a=2", "x,a=3", "x,a=claimed", "x,a=4", "x,a=5,b=6", "x,a=5"}, "5 4 3 2"},
+
+		"one more below":     {[]string{"x,=1,=2", "x,=1,=3,=claimed"}, "2"},
+		"one less below":     {[]string{"x,=1,=2,=3", "x,=1,=claimed"}, "3 2"},
+		"one more above":     {[]string{"x,=1,=2", "x,=1,=claimed,=3"}, "2"},
+		"more on both sides": {[]string{"x,=1,=2", "x,=1,=3,=claimed,=4"}, "2"},
+		"the nearest size":   {[]string{"x,a=1", "x,a=2+", "x,a=claimed"}, "1 2+"},
+
+		"the nearest version": {[]string{"x:3.12.7,a=1+", "x:3.11.2,a=2", "x:3.12.8,a=claimed"}, "1+ 2"},
+		"the last patch":      {[]string{"x:v1.9.10,a=1", "x:v1.9.9,a=2", "x:v2.0,a=claimed"}, "1 2"},
+		"the same variant":    {[]string{"x:1.1-slim,a=1", "x:1.2,a=2", "x:1.2-slim,a=claimed"}, "1 2"},
+		"a candidate":         {[]string{"x:2.0.0-rc.1,a=1", "x:1.9.0,a=2", "x:2.0.0,a=claimed"}, "1 2"},
+		"a moved tag":         {[]string{"x,a=1", "x:3.11,a=2+", "x:3.12,a=claimed"}, "1 2+"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -167,7 +187,7 @@ func TestWhichOldLayersAreNamed(t *testing.T) {
 					r.image(fields[0], fields[1:]...)
 				}
 				var got, want []digest.Digest
-				if asked := r.ask(t); len(asked) > 0 {
+				if asked := r.ask(t, 0); len(asked) > 0 {
 					got = asked[0].Old
 				}
 				for name := range strings.FieldsSeq(c.want) {
@@ -181,21 +201,27 @@ func TestWhichOldLayersAreNamed(t *testing.T) {
 	}
 }
 
-func TestAReceiverNeedsMemoryAndWaitsTenMinutes(t *testing.T) {
+func TestAReceiverNeedsMemoryAndWaitsOnlyWhileThatPays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, began := newRepository(), time.Now()
+		r := newRepository()
 		r.image("amd64", "a=1")
 		r.image("amd64", "a=claimed")
-		if asked := r.ask(t); len(asked) != 20 || time.Since(began) != 10*time.Minute {
-			t.Errorf("%d requests in %v", len(asked), time.Since(began))
+		for patience, limit := range map[time.Duration]time.Duration{
+			15 * time.Second: 15 * time.Second, time.Hour: 10 * time.Minute,
+		} {
+			began := time.Now()
+			r.ask(t, patience)
+			if waited := time.Since(began); waited > limit || waited < limit-5*time.Second {
+				t.Errorf("waited %v for a layer that takes %v", waited, patience)
+			}
 		}
-		if r.cramped.Store(true); len(r.ask(t)) > 0 {
+		if r.cramped.Store(true); len(r.ask(t, 0)) > 0 {
 			t.Error("asked without memory")
 		}
 	})
 }
 
-func TestOnlyARebuildForAClientHasTheUsualPriority(t *testing.T) {
+func TestOnlyAnUrgentRebuildHasTheUsualPriority(t *testing.T) {
 	store, err := blobstore.Open(blobstore.Config{Dir: t.TempDir(), Reserve: -1, Soft: 100, High: 100, Critical: 100})
 	if err != nil {
 		t.Fatal(err)
@@ -214,21 +240,34 @@ func TestOnlyARebuildForAClientHasTheUsualPriority(t *testing.T) {
 	r.image("amd64", "a=claimed")
 	old := r.put([]byte(namesTask))
 	r.named(namesTask) // makes it large enough for a delta
-	for urgency, task := range map[remote.Priority]string{remote.ForClient: "apply-awaited", remote.ForImage: "apply"} {
+	for _, c := range []struct {
+		urgency  remote.Priority
+		patience time.Duration
+		task     string
+	}{
+		{remote.ForClient, time.Hour, "apply-awaited"},
+		{remote.ForImage, time.Hour, "apply"},
+		{remote.ForImage, 0, "apply-awaited"},
+	} {
 		d := exchange.NewReceiver(r.config(store, 1<<40)).Plan(t.Context(), exchange.Wanted{
 			Layer: r.named("claimed"),
 			Near:  func(context.Context, digest.Digest) bool { return true },
 			Ask: func(context.Context, remote.DeltaRequest, int) (remote.DeltaAnswer, error) {
 				return remote.DeltaAnswer{Body: http.NoBody, Old: old.Digest, Size: 1}, nil
 			},
+			Patience: func() time.Duration { return c.patience },
 		})
-		if _, _, _, err := d.Open(t.Context(), 0, int(urgency)); err != nil {
+		if _, _, _, err := d.Open(t.Context(), 0, int(c.urgency)); err != nil {
 			t.Fatal(err)
 		}
 		layer := upload()
-		err := d.Rebuild(t.Context(), layer, upload(), int(urgency))
-		if layer.Check(digest.FromString(task)) != nil {
-			t.Errorf("urgency %d: the task is not %s (%v)", urgency, task, err)
+		err := d.Rebuild(t.Context(), layer, upload(), int(c.urgency))
+		if errors.Is(err, replicate.ErrUrgent) {
+			layer = upload()
+			err = d.Rebuild(t.Context(), layer, upload(), int(c.urgency))
+		}
+		if layer.Check(digest.FromString(c.task)) != nil {
+			t.Errorf("%+v: another task has run (%v)", c, err)
 		}
 	}
 }
@@ -240,6 +279,31 @@ func get(s *exchange.Sender, old, layer meta.Blob) int {
 		return 0
 	}
 	return w.Code
+}
+
+func TestASenderTriesTheNearestVersionFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRepository()
+		r.image("amd64", "a=near")
+		r.manifests = append(r.manifests, meta.HeldManifest{
+			Tags: []meta.Tag{"3.12", "3.12.7"}, Children: []digest.Digest{r.manifests[0].Digest},
+		})
+		r.image("amd64:3.12.2", "a=far")
+		r.image("amd64:3.12.8", "a=new")
+		var tried []digest.Digest
+		cfg := r.config(nil, 0)
+		cfg.Open = func(_ context.Context, d digest.Digest) (io.ReadSeekCloser, error) {
+			tried = append(tried, d)
+			return nil, os.ErrNotExist
+		}
+		s := exchange.NewSender(cfg)
+		go func() { _ = s.Run(t.Context()) }()
+		near, far := digest.FromString("near"), digest.FromString("far")
+		get(s, meta.Blob{Digest: far + "," + near}, r.named("new"))
+		if want := []digest.Digest{near, far}; !slices.Equal(tried, want) {
+			t.Errorf("tried %.14s, want %.14s", tried, want)
+		}
+	})
 }
 
 func TestAtMostTwentyDeltasWait(t *testing.T) {

@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
@@ -15,7 +16,7 @@ import (
 
 const (
 	// imagesMax is how many earlier images are considered, among the manifestsMax newest manifests of a repository.
-	imagesMax    = 8
+	imagesMax    = 32
 	manifestsMax = 500
 	// oldMin is the size of the smallest old layer that may help.
 	oldMin = 64 << 10
@@ -30,6 +31,7 @@ var hashes = regexp.MustCompile(`[0-9a-f]{32,}`)
 type image struct {
 	manifest.Manifest
 
+	version  *version // nil if no tag has one
 	platform string   // "" if it is unknown
 	commands []string // that made the layers; nil if they are unknown
 }
@@ -40,9 +42,10 @@ func (i *image) index(d digest.Digest) int {
 }
 
 // baseCandidates returns the layers of the repository from which a delta of the wanted layer is probably small, the
-// newest first.
+// best first: by version, then by size, then the newest.
 func (r *Receiver) baseCandidates(ctx context.Context, w Wanted) (olds []meta.Blob) {
-	next, earlier := r.images(w.Repo, w.Layer.Digest)
+	all := r.cfg.images(w.Repo)
+	next, earlier := r.split(w, all)
 	if next == nil || len(earlier) == 0 {
 		return nil
 	}
@@ -54,42 +57,64 @@ func (r *Receiver) baseCandidates(ctx context.Context, w Wanted) (olds []meta.Bl
 		if _, held := r.cfg.held(w.Repo, i.Config.Digest); held { // an old configuration is not worth a download
 			r.describe(ctx, w.Repo, i)
 		}
-		old, held := r.cfg.held(w.Repo, i.counterpart(next, at))
-		if !held || old.Size < oldMin || !w.Near(ctx, old.Digest) {
+		if i.platform != next.platform && i.platform != "" && next.platform != "" {
 			continue
 		}
-		if !slices.ContainsFunc(olds, func(b meta.Blob) bool { return b.Digest == old.Digest }) {
-			olds = append(olds, old)
+		for _, l := range i.counterparts(next, at) {
+			old, held := r.cfg.held(w.Repo, l.Digest)
+			known := slices.ContainsFunc(olds, func(b meta.Blob) bool { return b.Digest == l.Digest })
+			if held && !known && old.Size >= oldMin && w.Near(ctx, old.Digest) {
+				olds = append(olds, old)
+			}
 		}
-		if seen++; seen == imagesMax || len(olds) == oldsMax {
+		if seen++; seen == imagesMax {
 			break
 		}
 	}
-	return olds
+	slices.SortStableFunc(olds, func(a, b meta.Blob) int {
+		return sizeGap(a.Size, w.Layer.Size) - sizeGap(b.Size, w.Layer.Size)
+	})
+	sortByVersion(olds, w.Layer.Digest, all)
+	return olds[:min(len(olds), oldsMax)]
 }
 
-// images returns the newest image with a layer, and the images without that layer that have a large layer here.
-func (r *Receiver) images(repo meta.RepoName, layer digest.Digest) (next *image, earlier []*image) {
-	all, _ := r.cfg.Meta.HeldManifests(repo, false) // after an error, the whole layer comes
+// images returns the newest images of a repository, the newest first. The tags of an index count for its entries.
+func (c *Config) images(repo meta.RepoName) (images []*image) {
+	all, _ := c.Meta.HeldManifests(repo, false) // an error costs only the delta
 	slices.SortStableFunc(all, func(a, b meta.HeldManifest) int { return b.Put.Compare(a.Put) })
-	here := func(l ocispec.Descriptor) bool {
-		b, held := r.cfg.held(repo, l.Digest)
-		return held && b.Size >= oldMin
+	inherited := map[digest.Digest][]meta.Tag{}
+	for _, index := range all {
+		for _, entry := range index.Children {
+			inherited[entry] = append(inherited[entry], index.Tags...)
+		}
 	}
 	all = slices.DeleteFunc(all, func(m meta.HeldManifest) bool { return len(m.Children) > 0 })
 	for _, held := range all[:min(len(all), manifestsMax)] {
-		m, err := r.cfg.Meta.Manifest(repo, held.Digest)
+		stored, err := c.Meta.Manifest(repo, held.Digest)
 		if err != nil {
 			continue // it was just deleted
 		}
-		switch i := (&image{Manifest: manifest.Stored(m.Payload)}); {
-		case i.Config == nil:
-		case i.index(layer) < 0:
-			if slices.ContainsFunc(i.Layers, here) {
-				earlier = append(earlier, &image{Manifest: manifest.Manifest{Config: i.Config, Layers: i.Layers}})
-			}
-		case next == nil:
-			next = i
+		if m := manifest.Stored(stored.Payload); m.Config != nil {
+			images = append(images, &image{
+				Manifest: manifest.Manifest{Config: m.Config, Layers: m.Layers},
+				version:  versionOf(slices.Concat(held.Tags, inherited[held.Digest])),
+			})
+		}
+	}
+	return images
+}
+
+// split returns the first image with the wanted layer, and the images without that layer that have a large layer here.
+func (r *Receiver) split(w Wanted, all []*image) (next *image, earlier []*image) {
+	here := func(l ocispec.Descriptor) bool {
+		b, held := r.cfg.held(w.Repo, l.Digest)
+		return held && b.Size >= oldMin
+	}
+	for _, i := range all {
+		if i.index(w.Layer.Digest) >= 0 {
+			next = cmp.Or(next, i)
+		} else if slices.ContainsFunc(i.Layers, here) {
+			earlier = append(earlier, i)
 		}
 	}
 	return next, earlier
@@ -118,22 +143,36 @@ func (r *Receiver) describe(ctx context.Context, repo meta.RepoName, i *image) {
 	}
 }
 
-// counterpart returns the layer that corresponds to the layer of next at a place, or "". That is the layer of the same
-// command. If the command is missing or not unique, it is the layer at the same place.
-func (i *image) counterpart(next *image, at int) digest.Digest {
-	if i.platform != next.platform && i.platform != "" && next.platform != "" {
-		return ""
-	}
+// counterparts returns the layers that may correspond to the layer of next at a place. That is the layer of the same
+// command. If the command is missing or not unique, they are the layers at the same place from the top and from the
+// bottom. Any other replaced layer follows if its size fits better.
+func (i *image) counterparts(next *image, at int) (all []ocispec.Descriptor) {
+	places := []int{at + len(i.Layers) - len(next.Layers), at}
 	if next.commands != nil {
 		command := next.commands[at]
 		if same := uniqueIndex(i.commands, command); same >= 0 && uniqueIndex(next.commands, command) >= 0 {
-			at = same
+			places = []int{same}
 		}
 	}
-	if at >= len(i.Layers) {
-		return ""
+	size := next.Layers[at].Size
+	best := sizeGap(size, 0)
+	add := func(l ocispec.Descriptor) {
+		if next.index(l.Digest) < 0 {
+			all = append(all, l)
+			best = min(best, sizeGap(size, l.Size))
+		}
 	}
-	return i.Layers[at].Digest
+	for _, n := range places {
+		if n >= 0 && n < len(i.Layers) {
+			add(i.Layers[n])
+		}
+	}
+	for _, l := range i.Layers {
+		if sizeGap(size, l.Size) < best {
+			add(l)
+		}
+	}
+	return all
 }
 
 // uniqueIndex returns the index of s if list has it exactly once, and else -1.

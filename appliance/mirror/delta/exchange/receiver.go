@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// makingMax is how long a sender may take to make a delta.
-	makingMax = 10 * time.Minute
+	// PatienceMax is the longest wait for a delta.
+	PatienceMax = 10 * time.Minute
 	// distrustFor is how long a sender is not asked for deltas after a wrong one. sendersMax is how many such senders are
 	// remembered.
 	distrustFor = 24 * time.Hour
@@ -66,6 +66,8 @@ type Wanted struct {
 	Near func(ctx context.Context, d digest.Digest) bool
 	// Ask sends a request to the upstream, within the limits of its link.
 	Ask func(ctx context.Context, q remote.DeltaRequest, urgency int) (remote.DeltaAnswer, error)
+	// Patience returns how long the delta is worth waiting for. Its result may change with the speed of the link.
+	Patience func() time.Duration
 	// Saved is called after the layer was rebuilt, with the bytes that did not have to come.
 	Saved func(bytes int64)
 }
@@ -92,8 +94,10 @@ type download struct {
 	w       Wanted
 	olds    []meta.Blob
 	request remote.DeltaRequest
-	old     meta.Blob // the one of olds that the sender has chosen
-	resumed bool      // whether an earlier download has left the first bytes
+	old     meta.Blob     // the one of olds that the sender has chosen
+	resumed bool          // whether an earlier download has left the first bytes
+	waited  time.Duration // for the sender to make the delta
+	hurried bool          // a rebuild with a low priority has taken too long
 }
 
 // Key implements [replicate.Delta]. Equal requests nearly always get the same delta.
@@ -129,18 +133,27 @@ func (d *download) Open(ctx context.Context, offset int64, urgency int) (io.Read
 	return a.Body, a.Size, false, nil
 }
 
-// await repeats the request while the sender is making the delta.
+// patience returns how much longer the delta is worth waiting for.
+func (d *download) patience() time.Duration { return min(d.w.Patience(), PatienceMax) - d.waited }
+
+// await repeats the request while the sender is making the delta, and while the next response can come in time.
 func (d *download) await(ctx context.Context, urgency int) (remote.DeltaAnswer, error) {
-	for began := time.Now(); time.Since(began) < makingMax; {
+	for {
+		began := time.Now()
 		a, err := d.w.Ask(ctx, d.request, urgency)
 		if err != nil || a.Body != nil {
 			return a, err
 		}
-		if !wait.For(ctx, min(max(a.RetryAfter, time.Second), 30*time.Second)) {
+		d.waited += time.Since(began)
+		pause := min(max(a.RetryAfter, time.Second), 30*time.Second)
+		if pause+answerWithin > d.patience() {
+			return a, fmt.Errorf("the sender has not made the delta within %v", d.waited.Round(time.Second))
+		}
+		if !wait.For(ctx, pause) {
 			return a, ctx.Err()
 		}
+		d.waited += pause
 	}
-	return remote.DeltaAnswer{}, fmt.Errorf("the sender has not made the delta within %v", makingMax)
 }
 
 // Rebuild implements [replicate.Delta].
@@ -163,13 +176,28 @@ func (d *download) Rebuild(ctx context.Context, layer, received *blobstore.Uploa
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := d.apply(ctx, layer, received, awaited); err != nil {
+	if err := d.applyInTime(ctx, layer, received, awaited); err != nil {
 		return err
 	}
 	d.w.Saved(layer.Size() - received.Size())
 	d.r.cfg.Log.InfoContext(ctx, "layer rebuilt from a delta", "repo", d.w.Repo, "digest", d.w.Layer.Digest,
 		"bytes", layer.Size(), "delta_bytes", received.Size())
 	return nil
+}
+
+// applyInTime is like apply. If a low priority makes it too slow, it asks for another call with the usual priority.
+func (d *download) applyInTime(ctx context.Context, layer, received *blobstore.Upload, awaited bool) error {
+	if awaited || d.hurried {
+		return d.apply(ctx, layer, received, true)
+	}
+	limited, cancel := context.WithTimeout(ctx, d.patience()/2) // leaves time for the second call
+	defer cancel()
+	err := d.apply(limited, layer, received, false)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		d.hurried = true
+		return replicate.ErrUrgent
+	}
+	return err
 }
 
 // apply runs the child process, and verifies its output.

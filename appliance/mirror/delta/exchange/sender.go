@@ -50,7 +50,8 @@ type Sender struct {
 	cfg     Config
 	queue   chan *job
 	shelf   *shelf
-	refused lru.Cache[pair, time.Time] // when making has failed; zero if it would fail again
+	refused lru.Cache[pair, time.Time]     // when making has failed; zero if it would fail again
+	sorted  lru.Cache[string, []meta.Blob] // the results of olds, which reads many manifests
 
 	mu   sync.Mutex // guards jobs
 	jobs map[pair]*job
@@ -77,6 +78,7 @@ func NewSender(cfg Config) *Sender {
 	}
 	s.shelf = newShelf(&s.cfg)
 	s.refused = lru.New[pair, time.Time](refusedMax)
+	s.sorted = lru.New[string, []meta.Blob](keptMax)
 	return s
 }
 
@@ -91,12 +93,7 @@ func (s *Sender) Serve(w http.ResponseWriter, r *http.Request, repo meta.RepoNam
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), answerWithin)
 	defer cancel()
-	names := strings.SplitN(query.Get("old"), ",", oldsMax+1)
-	for _, name := range names[:min(len(names), oldsMax)] {
-		old, held := s.cfg.held(repo, digest.Digest(name))
-		if !held || old.Digest == layer.Digest {
-			continue
-		}
+	for _, old := range s.olds(repo, layer.Digest, query.Get("old"), actor) {
 		p := pair{old.Digest, layer.Digest}
 		if s.send(w, r, p) {
 			return true
@@ -115,6 +112,27 @@ func (s *Sender) Serve(w http.ResponseWriter, r *http.Request, repo meta.RepoNam
 		}
 	}
 	return false
+}
+
+// olds returns those old layers of a request that the repository holds, the nearest version first. A receiver often
+// cannot know that order, because it sets the tag of an image last.
+func (s *Sender) olds(repo meta.RepoName, layer digest.Digest, list, actor string) (olds []meta.Blob) {
+	key := string(repo) + "@" + layer.String()
+	names := strings.SplitN(list, ",", oldsMax+1)
+	for _, name := range names[:min(len(names), oldsMax)] {
+		if old, held := s.cfg.held(repo, digest.Digest(name)); held && old.Digest != layer {
+			olds = append(olds, old)
+			key += name
+		}
+	}
+	if sorted, known := s.sorted.Get(key); known {
+		return sorted
+	}
+	if len(olds) > 1 && actor != anonymous {
+		sortByVersion(olds, layer, s.cfg.images(repo))
+		s.sorted.Add(key, olds)
+	}
+	return olds
 }
 
 // send answers with a kept delta, or returns false if there is none.
