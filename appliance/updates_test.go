@@ -29,10 +29,10 @@ func (n *node) pushMade(repo, tag string, i releasetest.Image) releasetest.Image
 	return i
 }
 
-// pushGraphData pushes graph data whose channel stable-4.20 has one version.
+// pushGraphData pushes graph data whose channel stable-4.20 has 4.20.1 and one more version.
 func (n *node) pushGraphData(tag, version string) releasetest.Image {
 	n.t.Helper()
-	archive := releasetest.GraphData(n.t, map[string][]string{"stable-4.20": {version}}, nil)
+	archive := releasetest.GraphData(n.t, map[string][]string{"stable-4.20": {"4.20.1", version}}, nil)
 	return n.pushMade(payload.GraphDataRepository, tag, releasetest.Of(payload.GraphData(archive)))
 }
 

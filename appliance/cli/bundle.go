@@ -64,7 +64,7 @@ func bundleCreateCommand() *cli.Command {
 			&cli.StringFlag{
 				Name: "base-key", Usage: "accept --base only if it is signed by a public key in `FILE` (PEM)",
 			},
-			authFileFlag(), insecureFlag(), outputFlag(),
+			mirrorFlag(), authFileFlag(), insecureFlag(), outputFlag(),
 		), append(releaseFlags(), signingFlags()...)...),
 		Action: bundleCreate,
 	}
@@ -75,7 +75,7 @@ func bundleCreate(c *cli.Context) error {
 	if dir == "" || c.NArg() < 2 && c.String("file") == "" {
 		return usagef("%s needs a directory and at least one image", c.Command.FullName())
 	}
-	from, err := registries(c)
+	from, err := mirroredRegistries(c)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/nodeconfig"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
@@ -42,6 +41,7 @@ func registries(c *cli.Context) (r bundle.Registries, err error) {
 		return r, err
 	}
 	r = bundle.Registries{Here: thisRegistry, Insecure: c.StringSlice("insecure")}
+	r.Mirrors = configuredMirrors()
 	if r.Logins, err = readLogins(c.String("authfile")); err != nil {
 		return r, err
 	}
@@ -57,7 +57,7 @@ func registries(c *cli.Context) (r bundle.Registries, err error) {
 				return nil, err
 			}
 			if !sent {
-				return mirrored{network.Over(t, ""), nodeconfig.Machine{}.Mirrors(host)}, nil
+				return network.Over(t, ""), nil
 			}
 			return network.Over(t, host), nil
 		},
@@ -69,23 +69,6 @@ func registries(c *cli.Context) (r bundle.Registries, err error) {
 func trustAdvice(host string) string {
 	return fmt.Sprintf("to trust its CA, save the certificate as ~/.config/containers/certs.d/%s/ca.crt; "+
 		"if the registry is a Skerry, run: skerry trust --server https://%[1]s podman", host)
-}
-
-// mirrored is the transport to a registry for which podman has mirrors. Commands do not use those mirrors, so a request
-// can fail here although podman can pull. The error of such a request names the first mirror.
-type mirrored struct {
-	http.RoundTripper
-	mirrors []string
-}
-
-// RoundTrip implements [http.RoundTripper].
-func (t mirrored) RoundTrip(r *http.Request) (*http.Response, error) {
-	answer, err := t.RoundTripper.RoundTrip(r)
-	if err != nil && len(t.mirrors) > 0 && r.Context().Err() == nil {
-		return nil, fmt.Errorf("%w; this command does not use the mirrors of registries.conf: "+
-			"name the image on its mirror, %s/..., instead", err, t.mirrors[0])
-	}
-	return answer, err
 }
 
 // registryTransport sends requests for [thisRegistry] to the address of client, with the login of client.

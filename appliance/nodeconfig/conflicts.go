@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -152,24 +151,4 @@ func (v view) hidden() (notes []string) {
 		check(filepath.Join(v.root, adminDir, "certs.d", host), v.dirs("certs", ".d"), "*.crt")
 	}
 	return notes
-}
-
-// Mirrors returns the locations of the mirrors that podman's configuration has for a registry, for this process.
-func (m Machine) Mirrors(registry string) (all []string) {
-	v := view{root: filepath.Join("/", m.Root), mode: "rootful"}
-	if uid := os.Geteuid(); uid != 0 {
-		v.mode, v.uid = "rootless", strconv.Itoa(uid)
-	}
-	for _, file := range v.registries() {
-		conf, _ := readRegistriesConf(file) // podman uses no mirror of an invalid file
-		for _, table := range conf.Registries {
-			if !below(table.Prefix, registry) {
-				continue
-			}
-			for _, mirror := range table.Mirrors {
-				all = append(all, mirror.Location)
-			}
-		}
-	}
-	return all
 }

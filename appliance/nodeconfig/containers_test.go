@@ -83,7 +83,7 @@ func TestPodmanIsFoundByTheFilesOfItsVendor(t *testing.T) {
 	if got := n.Runtimes(); !slices.Equal(got, []nodeconfig.Runtime{nodeconfig.Podman}) {
 		t.Errorf("found %v", got)
 	}
-	if got := n.Mirrors("quay.io"); !slices.Equal(got, []string{"mirror.example"}) {
+	if got := n.pullSources("quay.io/a", "1"); !slices.Equal(got, []string{"mirror.example/a", "quay.io/a"}) {
 		t.Errorf("the mirrors are %v", got)
 	}
 }

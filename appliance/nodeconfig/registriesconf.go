@@ -17,10 +17,15 @@ type registriesConf struct {
 
 // A registryTable has the settings for the images below one prefix.
 type registryTable struct {
-	Prefix   string `toml:"prefix"`
-	Location string `toml:"location"`
-	Mirrors  []struct {
+	Prefix      string `toml:"prefix"`
+	Location    string `toml:"location"`
+	Insecure    bool   `toml:"insecure"`
+	Blocked     bool   `toml:"blocked"`
+	DigestsOnly bool   `toml:"mirror-by-digest-only"`
+	Mirrors     []struct {
 		Location string `toml:"location"`
+		Insecure bool   `toml:"insecure"`
+		Pull     string `toml:"pull-from-mirror"`
 	} `toml:"mirror"`
 }
 

@@ -17,7 +17,7 @@ func TestRegistriesConfIsReadAsTOML(t *testing.T) {
 	} {
 		n := newNode(t)
 		n.write("/etc/containers/registries.conf", text)
-		if got := n.Mirrors("quay.io"); !slices.Equal(got, []string{"m.example"}) {
+		if got := n.pullSources("quay.io/a", "1"); !slices.Equal(got, []string{"m.example/a", "quay.io/a"}) {
 			t.Errorf("%s: mirrors %q, want m.example", name, got)
 		}
 	}

@@ -36,18 +36,3 @@ func TestSignaturesThatAreNotFoundAreNamed(t *testing.T) {
 		}
 	}
 }
-
-func TestMirrorsOfPodman(t *testing.T) {
-	n := newNode(t)
-	n.write("/etc/containers/registries.conf", "[[registry]]\nprefix = \"quay.io/team\"\nlocation = \"quay.io/team\"\n"+
-		"[[registry.mirror]]\nlocation = \"mirror.example/team\"\ninsecure = true\n[[registry]]\nlocation = \"ghcr.io\"\n")
-	n.write("/etc/containers/registries.conf.d/a.conf", "[[registry]]\nlocation = 'quay.io'\n"+
-		"[[registry.mirror]]\nlocation = 'mirror.example/quay'\n")
-	for registry, want := range map[string]string{
-		"quay.io": "mirror.example/team mirror.example/quay", "ghcr.io": "", "other.example": "",
-	} {
-		if got := strings.Join(n.Mirrors(registry), " "); got != want {
-			t.Errorf("%s has %q, want %q", registry, got, want)
-		}
-	}
-}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -38,6 +39,8 @@ type Registries struct {
 	Logins remote.Keyring
 	// Insecure lists the hosts that may use plain HTTP or an unverified certificate.
 	Insecure []string
+	// Mirrors, if not nil, has other places for the images of other registries.
+	Mirrors *Mirrors
 	// Waits, if not nil, is called before the pause that follows a temporary error. It must be safe for concurrent use.
 	Waits func(why error, pause time.Duration)
 }
@@ -70,6 +73,7 @@ type collection struct {
 type found struct {
 	Repository
 	payloads map[digest.Digest][]byte // the bytes of the manifests
+	mirrored map[digest.Digest]Place  // the manifests that were read from a mirror
 	lacking  []string                 // messages about the images that were left out
 	notes    []string                 // messages about foreign layers
 	blobs    []ocispec.Descriptor     // in the order in which they are needed
@@ -122,7 +126,7 @@ func (r *collection) collectOrLeave(ctx context.Context, one reference, platform
 	switch {
 	case here && missing(err):
 		err = errors.New("there is no such image in this registry, or you may not pull it")
-	case errors.As(err, &e) && e.Status == 0 && e.Err != nil && strings.HasPrefix(e.From, r.Here+"/"):
+	case one.from == "" && errors.As(err, &e) && e.Status == 0 && e.Err != nil && strings.HasPrefix(e.From, r.Here+"/"):
 		err = e.Err // the outer error names Here, which is not a real host
 	}
 	failed := fmt.Errorf("image %s: %w", one.text, err)
@@ -139,16 +143,42 @@ func (r *collection) collect(ctx context.Context, one reference, platforms []Pla
 	if len(platforms) == 0 {
 		platforms = one.platforms
 	}
-	at := r.repository(one.from, one.name)
+	f := &found{
+		Repository: Repository{Name: one.name, From: one.from},
+		payloads:   map[digest.Digest][]byte{}, mirrored: map[digest.Digest]Place{},
+	}
+	at, err := r.locateListed(ctx, one)
+	if err != nil {
+		return f, err
+	}
 	shared, _ := r.sources.LoadOrStore(at.Name, r.source(at))
 	registry, _ := shared.(*source.Registry)
-	c := collector{
-		from: r.Registries, at: at, platforms: platforms, source: withMade{registry, one.made},
-		found: &found{
-			Repository: Repository{Name: one.name, From: one.from, Origin: one.origin}, payloads: map[digest.Digest][]byte{},
-		},
+	c := collector{found: f, from: r.Registries, at: at, platforms: platforms, source: withMade{registry, one.made}}
+	if err := c.reference(ctx, one); err != nil {
+		return f, err
 	}
-	return c.found, c.reference(ctx, one)
+	if one.from != "" && at.Name != one.from {
+		for _, m := range f.Manifests {
+			f.mirrored[m.Digest] = Place{at.Name, at.Insecure}
+		}
+	}
+	c.checkSignatures(ctx, one)
+	return f, nil
+}
+
+// locateListed is like locate, but also accepts a made image, which no registry has.
+func (r *collection) locateListed(ctx context.Context, one reference) (remote.Repository, error) {
+	switch {
+	case one.made.content[one.digest] == nil:
+		return r.locate(ctx, one)
+	case one.base == "":
+		return r.repository(one.from, one.name), nil
+	}
+	base, err := parseReference(one.base)
+	if err != nil {
+		return remote.Repository{}, err
+	}
+	return r.locate(ctx, base)
 }
 
 // merge combines the results that belong to the same repository.
@@ -164,6 +194,7 @@ func merge(all []*found) (merged []*found) {
 		for _, m := range f.Manifests {
 			to.add(m, f.payloads[m.Digest])
 		}
+		maps.Copy(to.mirrored, f.mirrored)
 		to.blobs = append(to.blobs, f.blobs...)
 		to.lacking = append(to.lacking, f.lacking...)
 		to.notes = append(to.notes, f.notes...)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -61,6 +62,8 @@ type state struct {
 	Lacking []string `json:"lacking,omitempty"`
 	// Lost maps the blobs that their registries do not deliver to the reasons. Index.Blobs does not include these blobs.
 	Lost map[digest.Digest]string `json:"lost,omitempty"`
+	// Mirrored has the place of each manifest that was read from a mirror.
+	Mirrored map[digest.Digest]Place `json:"mirrored,omitempty"`
 	// Files and Summary are those of [Wanted].
 	Files   map[string][]byte `json:"files,omitempty"`
 	Summary json.RawMessage   `json:"summary,omitempty"`
@@ -194,7 +197,9 @@ func (c Creator) begin(ctx context.Context, dir string, q Request) (*state, erro
 		Version: version, Created: time.Now().UTC().Truncate(time.Second), PartSize: q.PartSize, Base: q.Base,
 	}}
 	s.Files, s.Summary = named.Files, named.Summary
+	s.Mirrored = map[digest.Digest]Place{}
 	for _, r := range repositories {
+		maps.Copy(s.Mirrored, r.mirrored)
 		s.Lacking = append(s.Lacking, r.lacking...)
 		s.Index.Foreign = append(s.Index.Foreign, r.notes...)
 	}

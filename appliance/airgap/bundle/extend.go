@@ -39,7 +39,7 @@ func (r Registries) Extend(ctx context.Context, image string, e Extension) (Made
 	if err != nil {
 		return Made{}, err
 	}
-	x := extender{Extension: e, from: r, repository: repository}
+	x := extender{Extension: e, from: r, repository: repository, made: Made{Base: image}}
 	for _, l := range e.Layers {
 		x.made.Blobs = append(x.made.Blobs, l.Content)
 	}

@@ -60,7 +60,7 @@ func (w *writer) manifest(ctx context.Context, d digest.Digest) (payload []byte,
 	}
 	for _, r := range w.state.Index.Repositories {
 		if r.has(d) {
-			from := w.from.repository(r.From, r.Name)
+			from := w.place(r, d)
 			return withRetries(ctx, w.from, from, func() ([]byte, error) {
 				_, payload, err := w.from.Client.Manifest(ctx, from, d)
 				return payload, err
@@ -68,6 +68,11 @@ func (w *writer) manifest(ctx context.Context, d digest.Digest) (payload []byte,
 		}
 	}
 	return nil, nil
+}
+
+// place returns the repository from which a manifest was read.
+func (w *writer) place(r Repository, manifest digest.Digest) remote.Repository {
+	return w.from.at(cmp.Or(w.state.Mirrored[manifest], Place{Name: r.From}), r.Name)
 }
 
 // errOurs marks an error that a retry cannot fix, such as a failed write to the local disk.
@@ -155,7 +160,6 @@ func (w *writer) learnSources() error {
 	w.sources = map[digest.Digest]remote.Repository{}
 	written := newBundle(w.dir, w.state.Index)
 	for _, r := range w.state.Index.Repositories {
-		from := w.from.repository(r.From, r.Name)
 		for _, m := range r.Manifests {
 			payload, err := written.Document(m.Digest)
 			if err != nil {
@@ -168,7 +172,7 @@ func (w *writer) learnSources() error {
 			refs.require(m.carries)
 			for _, b := range refs.blobs {
 				if _, known := w.sources[b.Digest]; !known {
-					w.sources[b.Digest] = from
+					w.sources[b.Digest] = w.place(r, m.Digest)
 				}
 			}
 		}

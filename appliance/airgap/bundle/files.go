@@ -19,6 +19,9 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
+// ErrLastLayer is a result for the function that [Registries.Files] calls. Files then stops at the end of the layer.
+var ErrLastLayer = fmt.Errorf("skip the lower layers: %w", fs.SkipAll)
+
 // Files calls each for the regular files below dir, as a container of the image would see them. From an index it takes
 // the image of the first platform that matches, otherwise linux/amd64, otherwise the first image. each may return
 // [fs.SkipAll] to stop early. A layer is compared with its digest after each has seen its files, so the caller must
@@ -30,7 +33,10 @@ func (r Registries) Files(
 	if err != nil {
 		return err
 	}
-	from := r.repository(ref.from, ref.name)
+	from, err := r.locate(ctx, ref)
+	if err != nil {
+		return err
+	}
 	d := ref.digest
 	if d == "" {
 		d, err = withRetries(ctx, r, from, func() (digest.Digest, error) { return r.Client.Resolve(ctx, from, ref.tag) })
@@ -178,6 +184,7 @@ const nameBytesMax, namesBytesMax = 4 << 10, 16 << 20
 
 func (v view) layer(t *tar.Reader) error {
 	var hides []string
+	var stop error
 	names := 0 // bytes in hides
 	for {
 		head, err := t.Next()
@@ -206,14 +213,17 @@ func (v view) layer(t *tar.Reader) error {
 		}
 		hides = append(hides, name)
 		names = names + len(name)
-		if err := v.each(name, t); err != nil {
+		switch err := v.each(name, t); {
+		case errors.Is(err, ErrLastLayer):
+			stop = err
+		case err != nil:
 			return err
 		}
 	}
 	for _, name := range hides { // the names are hidden only in lower layers, not in this layer
 		v.hidden[name] = true
 	}
-	return nil
+	return stop
 }
 
 func (v view) hides(name string) bool {

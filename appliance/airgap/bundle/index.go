@@ -50,10 +50,10 @@ type Index struct {
 // A Repository holds the manifests that are loaded into the repository Name.
 type Repository struct {
 	Name string `json:"name"`
-	// From is the host and path from which the manifests were read. "" means the repository Name of the registry that made
+	// From is the host and path of the images, even with a mirror. "" means the repository Name of the registry that made
 	// the bundle.
 	From      string     `json:"from,omitempty"`
-	Origin    string     `json:"origin,omitempty"` // the host and path of which From is a copy; usually ""
+	Origin    string     `json:"origin,omitempty"` // the host and path of which From is a copy; only in old bundles
 	Manifests []Manifest `json:"manifests"`        // children come before their index
 }
 

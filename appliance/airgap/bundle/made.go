@@ -26,6 +26,7 @@ type Made struct {
 	// Image is the name, as HOST/PATH:TAG. The blobs that are not in Blobs are fetched from this repository. An artifact
 	// with a subject needs no name: it comes along if its subject does.
 	Image     string
+	Base      string   // the image whose layers it shares, so that they are found on a mirror; may be empty
 	Manifests [][]byte // the last one is the image; an index comes after its children
 	Blobs     [][]byte
 	Remark    string // for the list of images that the command prints; may be empty
@@ -96,6 +97,7 @@ func (w Wanted) references() (all []reference, m made, err error) {
 		r.listed = true
 		r.digest = top
 		r.remark = one.Remark
+		r.base = one.Base
 		r.or = nil
 		all = append(all, r)
 	}
@@ -156,7 +158,10 @@ func (r Registries) Manifest(ctx context.Context, image string) (ocispec.Descrip
 	if err != nil {
 		return ocispec.Descriptor{}, nil, err
 	}
-	at := r.repository(ref.from, ref.name)
+	at, err := r.locate(ctx, ref)
+	if err != nil {
+		return ocispec.Descriptor{}, nil, err
+	}
 	d := ref.digest
 	if d == "" {
 		d, err = withRetries(ctx, r, at, func() (digest.Digest, error) { return r.Client.Resolve(ctx, at, ref.tag) })
@@ -180,14 +185,10 @@ const blobBytesMax = 64 << 20
 
 // Blob returns a small blob from the repository of an image, and verifies its digest.
 func (r Registries) Blob(ctx context.Context, image string, blob ocispec.Descriptor) (content []byte, err error) {
-	ref, err := parseReference(image)
-	if err = errors.Join(err, blob.Digest.Validate()); err != nil {
-		return nil, err
-	}
 	if blob.Size > blobBytesMax {
 		return nil, plain.Limitf("blob %s is over the limit of %s", blob.Digest, plain.Bytes(blobBytesMax))
 	}
-	err = r.stream(ctx, r.repository(ref.from, ref.name), blob.Digest, blob.Size, 0, func(p []byte) error {
+	err = r.Stream(ctx, image, blob, 0, func(p []byte) error {
 		content = append(content, p...)
 		return nil
 	})

@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
 )
 
@@ -17,7 +18,6 @@ import (
 type reference struct {
 	text   string
 	from   string // host and path; "" for a repository of this registry
-	origin string // host and path that the text names, if from is a copy of them
 	name   string // the name of the repository, both here and in the target registry
 	tag    string // may be a pattern
 	digest digest.Digest
@@ -26,9 +26,19 @@ type reference struct {
 	platforms []Platform // the wanted platforms, unless the request names platforms for all images
 	or        *reference // the fallback if the image is not found; may be nil
 
-	blocked func(image string) bool // see [Wanted]; may be nil
-	made    made
-	remark  string // see [Made]
+	blocked  func(image string) bool // see [Wanted]; may be nil
+	made     made
+	remark   string          // see [Made]
+	base     string          // see [Made]
+	policies []*trust.Policy // see [Wanted]
+}
+
+// single returns the digest or the tag of the image, or "" for a pattern.
+func (r reference) single() string {
+	if r.digest != "" || isPattern(r.tag) {
+		return r.digest.String()
+	}
+	return r.tag
 }
 
 // parseReference parses host/path:tag, host/path@digest and host/path:tag@digest. If the text has no host or begins

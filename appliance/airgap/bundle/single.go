@@ -28,7 +28,11 @@ func (r Registries) Stream(
 	if err = errors.Join(err, blob.Digest.Validate()); err != nil {
 		return err
 	}
-	return r.stream(ctx, r.repository(ref.from, ref.name), blob.Digest, blob.Size, at, into)
+	from, err := r.locateBlob(ctx, ref, blob)
+	if err != nil {
+		return err
+	}
+	return r.stream(ctx, from, blob.Digest, blob.Size, at, into)
 }
 
 // Layers returns the layers of an image, the lowest first. From an index it takes the image for the platform. If
@@ -46,7 +50,11 @@ func (r Registries) Layers(
 			image, platform.OS, platform.Architecture)
 	}
 	ref, _ := parseReference(image) // Manifest has parsed it
-	return r.layers(ctx, r.repository(ref.from, ref.name), top.Digest, []Platform{platform})
+	from, err := r.locate(ctx, ref)
+	if err != nil {
+		return nil, err
+	}
+	return r.layers(ctx, from, top.Digest, []Platform{platform})
 }
 
 // Tagged returns the manifest that a tag has in the registry itself, or nil if the tag does not exist.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/trust"
 )
 
 // Wanted holds the images that a file lists.
@@ -20,9 +21,9 @@ type Wanted struct {
 	Lacking []string
 	// Made has the images and artifacts that no registry has. They must not be in Images.
 	Made []Made
-	// Via maps a repository, as [RepositoryOf] names it, to the HOST/PATH of a copy. The images that are named by their
-	// digests are read from the copy, and keep their names.
-	Via map[string]string
+	// Policies has the signature policies that machines apply to an image. If a policy rejects the image, the bundle
+	// has the image, and lacks its signature.
+	Policies map[string][]*trust.Policy
 	// Files are written beside the bundle, by their names.
 	Files map[string][]byte
 	// Summary is for [Creator.Planned].
@@ -51,9 +52,7 @@ func (w Wanted) reference(image string) (r reference, err error) {
 	}
 	r.platforms = w.Platforms[image]
 	r.blocked = w.Blocked
-	if via := w.Via[r.name]; via != "" && r.digest != "" {
-		r.origin, r.from = r.from, via
-	}
+	r.policies = w.Policies[image]
 	if w.Hub && r.from == "" && !strings.HasPrefix(image, "/") {
 		there, err := parseReference(naming.Hub + "/" + image)
 		if err != nil {

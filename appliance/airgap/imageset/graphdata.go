@@ -169,9 +169,9 @@ func (u *supplier) bounds(wanted []release.Channel, architecture string) (low, h
 		if i == 0 || before(c.MinVersion, low) {
 			low = c.MinVersion
 		}
-	}
-	if len(wanted) == 1 { // a path across channels may go beyond each maxVersion
-		high = wanted[0].MaxVersion
+		if i == 0 || c.MaxVersion == "" || high != "" && before(high, c.MaxVersion) {
+			high = c.MaxVersion
+		}
 	}
 	return low, high
 }

@@ -69,7 +69,7 @@ func (p platform) resolve(ctx context.Context, s *Set, files Files, from Updates
 	}
 	// The source may have only the wanted platforms of a release, so the files come from one of these.
 	read := func(ctx context.Context, r string, _ []bundle.Platform, dir string, f func(string, io.Reader) error) error {
-		return files(ctx, s.source(r), only, dir, f)
+		return files(ctx, r, only, dir, f)
 	}
 	for _, r := range releases {
 		if err := u.addRelease(ctx, read, r, only); err != nil {
@@ -94,18 +94,20 @@ func (p platform) resolve(ctx context.Context, s *Set, files Files, from Updates
 
 // addRelease adds a release with its components and signatures.
 func (u *supplier) addRelease(ctx context.Context, read Files, image string, only []bundle.Platform) error {
-	if err := u.relay(ctx, image); err != nil {
-		return err
-	}
 	components, err := releaseImages(ctx, read, image)
+	if err != nil && u.skerry != nil {
+		return fmt.Errorf("%w; if the update service has the release, log in with podman login %s", err, u.skerry.Host)
+	}
 	if err != nil {
 		return err
 	}
-	for _, one := range append([]string{image}, components...) {
+	images := append([]string{image}, components...)
+	for _, one := range images {
 		u.set.Add(one, only)
 	}
 	u.addSignatures(ctx, read, image)
-	return u.relayComponents(ctx, image, components)
+	u.mirrorComponents(image, components)
+	return u.set.requireSignatures(ctx, read, image, images)
 }
 
 // architectures returns the architectures of the releases, as update services name them. only has the platforms to
@@ -166,21 +168,31 @@ func (p platform) releases(ctx context.Context, architectures []string, u *suppl
 		})
 	}
 	err = release.Check(channels)
-	// Exact versions need no service, and may repeat a channel. A service that the user has named is asked if the
-	// file wants a path or the graph.
+	// Exact versions may repeat a channel, and need a service only for the path across channels. A service that the
+	// user has named is also asked if the file wants the graph.
 	across := err == nil && len(channels) > 1
-	if ask := u.Chosen && err == nil && len(channels) > 0 && (across || byGraph); exact && !ask {
-		if across {
-			s.note("the update path across the channels: to add it as oc-mirror does, give --graph URL")
-		}
+	ask := across || err == nil && len(channels) == 1 && u.Chosen && byGraph
+	if exact && !ask {
 		return u.tagged(channels, architectures), nil
 	}
 	if err != nil {
 		return nil, err
 	}
+	return u.selected(ctx, channels, architectures, exact)
+}
+
+// selected returns the release images that the graphs have for the channels. If the default service fails, exact
+// versions are fetched by their tags, and the set lacks the path between them.
+func (u *supplier) selected(
+	ctx context.Context, channels []release.Channel, architectures []string, exact bool,
+) (all []string, err error) {
 	for _, a := range architectures {
 		images, err := u.releases(ctx, channels, a)
-		if err != nil {
+		switch {
+		case err != nil && exact && !u.Chosen:
+			u.set.Lacking = append(u.set.Lacking, fmt.Sprintf("the update path across the channels for %s: %v", a, err))
+			images = u.tagged(channels, []string{a})
+		case err != nil:
 			return nil, fmt.Errorf("for %s: %w", a, err)
 		}
 		all = append(all, images...)
@@ -212,9 +224,6 @@ func (u *supplier) releases(
 	}
 	for _, one := range selections {
 		u.show(one, architecture)
-		if one.Break != "" {
-			s.note("the rest of the update path from %s for %s: %s", one.Name, architecture, one.Break)
-		}
 		if one.Hole != "" {
 			s.Lacking = append(s.Lacking, fmt.Sprintf("the update path of %s for %s: %s: choose other versions",
 				one.Name, architecture, one.Hole))

@@ -100,10 +100,10 @@ func TestReleasesOfAFile(t *testing.T) {
 		"channels: [{name: busy}], release: r.test/r:1": "r:1 part note: mirror.platform.channels: " +
 			"mirror.platform.release replaces them",
 		"channels: [{name: stable-4.20, full: true, shortestPath: true}]": "ocp:4.20.1-x86_64@ad1 part lack: the update " +
-			"path of stable-4.20 for amd64: stable-4.20 has no updates that lead from 4.20.1 to 4.20.3: choose other versions",
+			"path of stable-4.20 for amd64: no updates lead from 4.20.1 to 4.20.3: choose other versions",
 		"channels: [" + exactly("stable-4.20", 1) + exactly("fast-4.20", 3) + "]": "ocp:4.20.1-x86_64@ad1 part " +
-			"ocp:4.20.3-x86_64@ad3 note: the rest of the update path from stable-4.20 to fast-4.20 for amd64: " +
-			"fast-4.20 does not have 4.20.1",
+			"ocp:4.20.3-x86_64@ad3 lack: the update path of stable-4.20 to fast-4.20 for amd64: " +
+			"no updates lead from 4.20.1 to 4.20.3: choose other versions",
 		"channels: [" + exactly("busy", 1) + "]": "ocp-release:4.20.1-x86_64 part",
 		"channels: [" + exactly("busy", 1) + exactly("busy", 2) + "]": "ocp-release:4.20.1-x86_64 part " +
 			"ocp-release:4.20.2-x86_64",
@@ -137,9 +137,9 @@ func exactly(channel string, n int) string {
 	return fmt.Sprintf("{name: %s, minVersion: 4.20.%d, maxVersion: 4.20.%[2]d},", channel, n)
 }
 
-func TestExactVersionsOfSeveralChannelsNeedNoService(t *testing.T) {
+func TestExactVersionsOfSeveralChannelsLackThePathWithoutAService(t *testing.T) {
 	got := releasesOf(t, "channels: ["+exactly("stable-4.20", 1)+exactly("fast-4.20", 3)+"]", imageset.Updates{})
-	want := "ocp-release:4.20.1-x86_64 part ocp-release:4.20.3-x86_64 note: the update path across the channels"
+	want := "ocp-release:4.20.1-x86_64 part ocp-release:4.20.3-x86_64 lack: the update path across the channels"
 	if !strings.HasPrefix(got, want) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -87,7 +87,7 @@ func withOnce(list []string, item string) []string {
 // fetchSignatures adds the signatures of a store that one of the keys has made, and those that cannot be checked here.
 // It returns an error unless a signature is valid.
 func (u *supplier) fetchSignatures(ctx context.Context, store, image string, keys []string) error {
-	subject, _, err := u.From.Manifest(ctx, u.set.source(image))
+	subject, _, err := u.From.Manifest(ctx, image)
 	if err != nil {
 		return err
 	}

@@ -10,12 +10,15 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/google/uuid"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/openshift/release"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
@@ -43,7 +46,7 @@ type Updates struct {
 	Key string
 
 	HTTP *http.Client
-	From bundle.Registries
+	From bundle.Registries // an update service that is a Skerry is added to From.Mirrors, which must not be nil then
 	// Patience is how long a request to a service is repeated after temporary failures. 0 means that it is not repeated.
 	Patience time.Duration
 	// Selected, if not nil, is called for each channel and architecture, before any component is read.
@@ -71,7 +74,8 @@ type supplier struct {
 func (u *supplier) graph(
 	ctx context.Context, channel, architecture string, wanted []release.Channel,
 ) (*release.Graph, error) {
-	const remedy = "name an update service with --graph URL, or give minVersion and maxVersion the same value"
+	const remedy = "name an update service with --graph URL, " +
+		"or use one channel and give minVersion and maxVersion the same value"
 	u.asked = true
 	if u.URL != "" && !isURL(u.URL) {
 		return u.computedGraph(ctx, release.Query{Channel: channel, Architecture: architecture}, wanted)
@@ -91,12 +95,32 @@ func (u *supplier) graph(
 	}
 	if header.Get(headerSkerry) != "" {
 		u.skerry = at
+		u.From.Mirrors.Add(bundle.Mirror{Location: at.Host})
+		u.From.Mirrors.Add(bundle.Mirror{Location: u.From.Here, DigestsOnly: true}) // on its nodes, no login is needed
 	}
 	g, err := release.ParseGraph(text)
 	if err != nil {
 		return nil, fmt.Errorf("update service %s: its response is not an update graph: %w; %s", redactURL(at), err, remedy)
 	}
 	return g, nil
+}
+
+// mirrorComponents adds mirrors for the components of a release that the update service names by its own host. Another
+// tool has pushed such a release, and has put the components beside it.
+func (u *supplier) mirrorComponents(image string, components []string) {
+	repository, _, _, _ := remote.Cut(image) // a wrong name fails when it is read
+	host, home, _ := strings.Cut(repository, "/")
+	if u.skerry == nil || !naming.SameHost(host, u.skerry.Host) {
+		return
+	}
+	for _, component := range components {
+		source, _, _ := strings.Cut(component, "@")
+		for _, registry := range []string{host, u.From.Here} {
+			for _, place := range payload.Places(source, home) {
+				u.From.Mirrors.Add(bundle.Mirror{Source: source, Location: registry + "/" + place, DigestsOnly: true})
+			}
+		}
+	}
 }
 
 func parseService(text string) (*url.URL, error) {

@@ -34,6 +34,8 @@ type Release struct {
 	Metadata   map[string]string // such as the URL of the errata
 	Components []string          // as [Components] returns them
 	Policies   [][]byte          // the files that may have a ClusterImagePolicy
+
+	policyBytes int
 }
 
 // ParseMetadata returns the Version, Previous and Metadata in the file [MetadataFile].
@@ -63,21 +65,14 @@ func ParseMetadata(text []byte) (Release, error) {
 func Read(layer []byte) (Release, error) {
 	var r Release
 	var metadata []byte
-	room := policiesMax
 	err := eachFile(layer, func(name string, size int64, content io.Reader) (err error) {
 		switch {
 		case name == References:
 			r.Components, err = Components(content)
 		case name == MetadataFile:
 			metadata, err = plain.ReadAll(content, MetadataFile, metadataMax)
-		case path.Dir(name) == path.Dir(References) && size <= manifestMax:
-			text, err := io.ReadAll(content)
-			if err != nil || !bytes.Contains(text, []byte("ClusterImagePolicy")) || !policyKind.Match(text) {
-				return err
-			}
-			if r.Policies, room = append(r.Policies, text), room-len(text); room < 0 {
-				return plain.Limitf("its image policies are over the limit of %s", plain.Bytes(policiesMax))
-			}
+		case size <= manifestMax:
+			err = r.AddPolicy(name, content)
 		}
 		return err
 	})
@@ -93,6 +88,23 @@ func Read(layer []byte) (Release, error) {
 	facts.Components = r.Components
 	facts.Policies = r.Policies
 	return facts, err
+}
+
+// AddPolicy adds a file of a release image to r.Policies if the file may have a ClusterImagePolicy.
+func (r *Release) AddPolicy(name string, content io.Reader) error {
+	if path.Dir(name) != path.Dir(References) {
+		return nil
+	}
+	text, err := io.ReadAll(io.LimitReader(content, manifestMax))
+	if err != nil || !bytes.Contains(text, []byte("ClusterImagePolicy")) || !policyKind.Match(text) {
+		return err
+	}
+	r.Policies = append(r.Policies, text)
+	r.policyBytes += len(text)
+	if r.policyBytes > policiesMax {
+		return plain.Limitf("its image policies are over the limit of %s", plain.Bytes(policiesMax))
+	}
+	return nil
 }
 
 // eachFile calls f for each regular file of a layer, until f returns an error.

@@ -78,7 +78,7 @@ func (k *check) checkChannels(ctx context.Context, q api.NeededReleases, archite
 	w := want{architecture, api.NeededReleases{
 		Architectures: []string{architecture}, Platforms: q.Platforms, KubeVirt: q.KubeVirt,
 	}}
-	var low, high, last string
+	var low, high string
 	for _, c := range q.Channels {
 		c.ShortestPath = c.ShortestPath || q.Graph && !isRange(c) // a bundle then asks the same service as before
 		w.fetch.Channels = []api.NeededChannel{c}
@@ -93,24 +93,31 @@ func (k *check) checkChannels(ctx context.Context, q api.NeededReleases, archite
 			low = versions[0]
 		}
 		if end := versions[len(versions)-1]; high == "" || compare(end, high) > 0 {
-			high, last = end, c.Name
+			high = end
 		}
 	}
 	if len(q.Channels) < 2 || low == high {
 		return nil
 	}
 	w.fetch.Channels = q.Channels
-	way, err := k.updatePath(ctx, release.Query{Channel: last, Architecture: architecture, Version: low}, high)
+	way, err := k.updatePath(ctx, low, high, w)
 	if err != nil {
 		return err
 	}
-	// A bundle has no path across channels with exact versions, or across channels that share no version.
-	if data := k.view.Data; !way.Found &&
-		(data == nil || !data.Has(last, architecture, low) || !slices.ContainsFunc(q.Channels, isRange)) {
+	if !way.Found && repeats(q.Channels) {
 		k.note(fmt.Sprintf("with the releases here, no updates lead from %s to %s", low, k.label(high, w)))
 		return nil
 	}
 	return k.checkWay(ctx, low, high, way, w)
+}
+
+// repeats reports whether a channel is named twice. Such a file lists single releases, and asks for no path.
+func repeats(channels []api.NeededChannel) bool {
+	names := map[string]bool{}
+	for _, c := range channels {
+		names[c.Name] = true
+	}
+	return len(names) < len(channels)
 }
 
 // versionsOf returns the versions in the range of a channel, oldest first. If the graph data cannot tell them, it
@@ -150,7 +157,7 @@ func (k *check) checkChannel(ctx context.Context, c api.NeededChannel, versions 
 	path := c.ShortestPath && len(versions) == 2
 	for n, v := range versions {
 		if path && n == 1 {
-			way, err := k.view.Path(ctx, release.Query{Channel: c.Name, Architecture: w.architecture, Version: versions[0]}, v)
+			way, err := k.updatePath(ctx, versions[0], v, w)
 			if err != nil {
 				return err
 			}

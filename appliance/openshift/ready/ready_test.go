@@ -152,3 +152,18 @@ func TestChannelsOfAFile(t *testing.T) {
 		{Name: name},
 	}}}, "Release 4.20.3 (arm64) 0/1", "missing release 4.20.3 (arm64) [stable-4.20 ..]")
 }
+
+func TestExactVersionsOfTwoChannelsNeedAPath(t *testing.T) {
+	w := newWorld(t)
+	w.pushData("eus-4.18 4.18.1 4.18.6", "stable-4.19 4.18.6 4.19.6", "eus-4.20 4.19.6 4.20.1")
+	w.publish("4.18.1")
+	w.publish("4.18.6", "4.18.1")
+	w.publish("4.20.1", "4.19.6")
+	file := channels(api.NeededChannel{Name: "eus-4.18", MinVersion: "4.18.1", MaxVersion: "4.18.1"},
+		api.NeededChannel{Name: "eus-4.20", MinVersion: "4.20.1", MaxVersion: "4.20.1"})
+	w.want(file, "Release 4.18.1 4/4", "Release 4.20.1 4/4", "Release between 4.18.1 and 4.20.1 0/1", "Signatures 2/2",
+		"missing release between 4.18.1 and 4.20.1 [eus-4.18 4.18.1..4.18.1] [eus-4.20 4.20.1..4.20.1]")
+	w.publish("4.19.6", "4.18.6")
+	w.want(file, "path 4.18.1 4.18.6 4.19.6 4.20.1", "Release 4.18.1 4/4", "Release 4.20.1 4/4", "Release 4.18.6 4/4",
+		"Release 4.19.6 4/4", "Signatures 4/4")
+}

@@ -24,16 +24,14 @@ func checkVersions(versions []string) error {
 
 func compare(a, b string) int { return semver.Compare("v"+a, "v"+b) }
 
-// minorOf returns 4.20 for 4.20.3.
-func minorOf(version string) string { return strings.TrimPrefix(semver.MajorMinor("v"+version), "v") }
-
 // channelOf returns a channel for a version. It prefers the channel like, and then the same kind of channel for the
 // minor version. like may be empty.
 func (k *check) channelOf(like, version, architecture string) string {
 	kind, _, _ := strings.Cut(like, "-")
-	names := []string{like, kind + "-" + minorOf(version), "stable-" + minorOf(version)}
+	minor := release.MinorOf(version)
+	names := []string{like, kind + "-" + minor, "stable-" + minor}
 	if data := k.view.Data; data != nil {
-		names = append(names, "fast-"+minorOf(version), "candidate-"+minorOf(version))
+		names = append(names, "fast-"+minor, "candidate-"+minor)
 		for _, name := range append(names, data.Channels(architecture, version)...) {
 			if data.Has(name, architecture, version) {
 				return name
@@ -41,7 +39,7 @@ func (k *check) channelOf(like, version, architecture string) string {
 		}
 	}
 	switch {
-	case strings.HasSuffix(like, "-"+minorOf(version)):
+	case strings.HasSuffix(like, "-"+minor):
 		return like
 	case kind == "" || kind == "eus": // only every second minor version has such a channel
 		return names[2]
@@ -80,8 +78,9 @@ func (k *check) checkUpdate(ctx context.Context, version string) error {
 	known := k.checkKnown(version, architecture)
 	w := wantVersions(channel, now.Version, version, architecture)
 	if known && !k.view.Data.Has(channel, architecture, now.Version) { // a bundle then adds the path across channels
+		first := k.channelOf(now.Channel, now.Version, architecture)
 		w.fetch.Channels = []api.NeededChannel{
-			{Name: k.channelOf(now.Channel, now.Version, architecture), MinVersion: now.Version, ShortestPath: true},
+			{Name: first, MinVersion: now.Version, MaxVersion: now.Version, ShortestPath: true},
 			{Name: channel, MinVersion: version, MaxVersion: version, ShortestPath: true},
 		}
 	}
@@ -93,8 +92,7 @@ func (k *check) checkUpdate(ctx context.Context, version string) error {
 		_, err := k.checkVersion(ctx, version, w)
 		return err
 	}
-	way, err := k.updatePath(ctx, release.Query{Channel: channel, Architecture: architecture, Version: now.Version},
-		version)
+	way, err := k.updatePath(ctx, now.Version, version, w)
 	if err != nil {
 		return err
 	}
@@ -139,38 +137,14 @@ func (k *check) checkAlone(ctx context.Context, version string) error {
 	return nil
 }
 
-// updatePath returns a path of updates through the releases here. If the channel of the query does not have the version
-// at which the path begins, the path first leads through earlier channels.
-func (k *check) updatePath(ctx context.Context, q release.Query, to string) (updates.Way, error) {
-	last, err := k.view.Path(ctx, q, to)
-	data, key := k.view.Data, fmt.Sprint(q, to)
-	if err != nil || last.Found || data == nil || data.Has(q.Channel, q.Architecture, q.Version) || k.checked[key] {
-		return last, err
+// updatePath returns a path of updates through the releases here, in the channels from which w fetches releases.
+func (k *check) updatePath(ctx context.Context, from, to string, w want) (updates.Way, error) {
+	var names []string
+	for _, c := range w.fetch.Channels {
+		names = append(names, c.Name)
 	}
-	for _, stop := range slices.Backward(data.Versions(q.Channel, q.Architecture)) {
-		if compare(stop, q.Version) <= 0 || compare(minorOf(stop), minorOf(to)) >= 0 {
-			continue
-		}
-		if w, err := k.wayThrough(ctx, q, stop, to); w.Found || err != nil {
-			return w, err
-		}
-	}
-	k.checked[key] = true // there is no way
-	return updates.Way{}, nil
-}
-
-// wayThrough returns a path that enters the channel of the query at the version stop.
-func (k *check) wayThrough(ctx context.Context, q release.Query, stop, to string) (updates.Way, error) {
-	last, err := k.view.Path(ctx, release.Query{Channel: q.Channel, Architecture: q.Architecture, Version: stop}, to)
-	if err != nil || !last.Found {
-		return updates.Way{}, err
-	}
-	kind, _, _ := strings.Cut(q.Channel, "-")
-	q.Channel = k.channelOf(kind+"-"+minorOf(stop), stop, q.Architecture)
-	w, err := k.updatePath(ctx, q, stop)
-	w.Releases = append(w.Releases, last.Releases...)
-	w.Risks = append(w.Risks, last.Risks...)
-	return w, err
+	q := release.Query{Channel: names[0], Architecture: w.architecture, Version: from}
+	return k.view.Path(ctx, q, to, names[1:]...)
 }
 
 // checkWay checks the releases on a path. If no path was found, it checks the last release.

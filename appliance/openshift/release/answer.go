@@ -54,15 +54,18 @@ func CheckVersion(text string) error { return checkVersion(text) }
 // If d is nil, each release is in the channel, and no update is blocked. Clusters must never get such a graph.
 func (d *Data) Answer(q Query, releases []Node) Answer {
 	a := Answer{Version: 1, Nodes: d.nodes(q, releases), Edges: [][2]int{}, Conditional: []Conditional{}}
-	if d == nil {
-		d = &Data{}
-	}
 	e := edges{
 		Answer: &a, architecture: "+" + q.Architecture, index: map[string]int{}, groups: map[string]int{},
 		matches: map[*regexp.Regexp][]bool{},
 	}
 	for i, n := range a.Nodes {
-		e.index[n.Version] = i
+		// The vendor holds updates back by leaving their lower ends out of a channel.
+		if d == nil || d.Has(q.Channel, q.Architecture, n.Version) {
+			e.index[n.Version] = i
+		}
+	}
+	if d == nil {
+		d = &Data{}
 	}
 	for to, n := range a.Nodes {
 		if !n.Ready {
@@ -131,7 +134,7 @@ func (d *Data) metadata(q Query, n Node) map[string]string {
 type edges struct {
 	*Answer
 	architecture string                    // begins with +
-	index        map[string]int            // of Nodes, by version
+	index        map[string]int            // of the Nodes that are in the channel, by version
 	groups       map[string]int            // index of Conditional, by the files of the risks
 	matches      map[*regexp.Regexp][]bool // for each node
 }

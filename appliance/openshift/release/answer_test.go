@@ -24,7 +24,7 @@ type dataFiles = map[string]string
 func dataWith(more dataFiles) dataFiles {
 	all := dataFiles{
 		"version":               "1.1.0\n",
-		"channels/stable.yaml":  "name: stable\nversions: [1.0.0, 1.0.1, 1.0.2, 1.0.3+arm64]",
+		"channels/stable.yaml":  "name: stable\nversions: [0.9.0+amd64, 1.0.0, 1.0.1, 1.0.2, 1.0.3+arm64]",
 		"channels/OWNERS":       "no: [yaml",
 		"blocked-edges/._a.yml": "\x00",
 	}
@@ -92,6 +92,7 @@ func TestTheGraphFollowsTheGraphData(t *testing.T) {
 		"previous":             {nil, "amd64", "", "1.0.0>1.0.1 1.0.1>1.0.2"},
 		"one architecture":     {nil, "arm64", "", "1.0.0>1.0.1 1.0.1>1.0.2 1.0.2>1.0.3"},
 		"asks without image":   {nil, "amd64", "0.9.0", "0.9.0>1.0.0 0.9.0>1.0.1 1.0.0>1.0.1 0.9.0>1.0.2 1.0.1>1.0.2"},
+		"held back":            {nil, "s390x", "0.9.0", "1.0.0>1.0.1 1.0.1>1.0.2"},
 		"asks outside":         {nil, "amd64", "1.0.3", "1.0.0>1.0.1 1.0.1>1.0.2"},
 		"blocked":              {dataFiles{a: "{to: 1.0.2, from: '0[.]1[+]amd'}"}, "amd64", "", "1.0.0>1.0.1"},
 		"blocked with a name":  {dataFiles{a: "{to: 1.0.2, from: .*, name: A}"}, "amd64", "", "1.0.0>1.0.1"},
@@ -162,7 +163,7 @@ func TestEachFormOfGraphDataGivesOneArchive(t *testing.T) {
 	if err != nil || want.Time.Unix() != 1e9 {
 		t.Fatal(want, err)
 	}
-	if got := want.Versions("stable", "amd64"); !slices.Equal(got, []string{"1.0.0", "1.0.1", "1.0.2"}) {
+	if got := want.Versions("stable", "amd64"); !slices.Equal(got, []string{"0.9.0", "1.0.0", "1.0.1", "1.0.2"}) {
 		t.Errorf("versions %q", got)
 	}
 	for _, form := range []*bytes.Buffer{

@@ -4,7 +4,7 @@
 // releases that a list of channels asks for, and the update path across these channels.
 //
 // [ReadData] reads the graph data of the vendor, and [Data.Answer] computes a graph from them. [Keys] check the GPG
-// signatures of releases.
+// signatures of releases. A [Policy] says which sigstore signatures a release requires.
 //
 // The package uses no network and no files. The caller fetches the graphs. ADR 85 lists the differences from oc-mirror.
 package release

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // A Channel asks for releases of one channel. Its fields have the meaning that they have for oc-mirror.
@@ -24,8 +23,6 @@ type Selection struct {
 	Risks    []Risk    // of the conditional updates on the path
 	// Hole is not empty if no updates lead to the end of the path. It says which are missing.
 	Hole string
-	// Break is not empty if the path ends early, because the next channel does not have its last release.
-	Break string
 }
 
 // Graphs returns the graph of a channel.
@@ -79,9 +76,7 @@ func Select(channels []Channel, graphs Graphs) (all []Selection, err error) {
 	if len(channels) < 2 {
 		return all, nil
 	}
-	first := slices.MinFunc(channels, func(a, b Channel) int { return compare(a.MinVersion, b.MinVersion) })
-	last := slices.MaxFunc(channels, func(a, b Channel) int { return compare(a.MaxVersion, b.MaxVersion) })
-	across, err := s.across(first, last)
+	across, err := s.across(channels)
 	return append(all, across), err
 }
 
@@ -101,9 +96,7 @@ func (c Channel) within(g *Graph) (Selection, error) {
 		if err := cmp.Or(g.need(c.Name, c.MinVersion), g.need(c.Name, c.MaxVersion)); err != nil {
 			return Selection{}, err
 		}
-		s := Selection{Name: c.Name, Path: true, Releases: []Release{g.releases[c.MinVersion]}}
-		s.extend(g, c.Name, c.MaxVersion)
-		return s, nil
+		return g.selectPath(c.Name, c.MinVersion, c.MaxVersion), nil
 	}
 	s := Selection{Name: c.Name, Releases: g.between(c.MinVersion, c.MaxVersion)}
 	if len(s.Releases) == 0 {
@@ -125,20 +118,14 @@ func (g *Graph) lacks(channel, versions string) error {
 		channel, versions, g.versions[0], g.newest())
 }
 
-// extend continues the path to a version of a channel. If it cannot, it sets Break or Hole, and returns false.
-func (s *Selection) extend(g *Graph, channel, to string) bool {
-	from := s.Releases[len(s.Releases)-1].Version
-	if !g.has(from) {
-		s.Break = fmt.Sprintf("%s does not have %s", channel, from)
-		return false
-	}
+// selectPath selects a shortest path between two versions of g. If there is none, it selects only the lower end.
+func (g *Graph) selectPath(name, from, to string) Selection {
 	way, risks, found := g.Path(from, to)
+	s := Selection{Name: name, Path: true, Releases: append([]Release{g.releases[from]}, way...), Risks: risks}
 	if !found {
-		s.Hole = fmt.Sprintf("%s has no updates that lead from %s to %s", channel, from, to)
+		s.Hole = fmt.Sprintf("no updates lead from %s to %s", from, to)
 	}
-	s.Releases = append(s.Releases, way...)
-	s.Risks = append(s.Risks, risks...)
-	return found
+	return s
 }
 
 // A selector remembers graphs, so that all selections see the same releases.
@@ -156,57 +143,21 @@ func (s selector) graph(channel string) (g *Graph, err error) {
 	return s.known[channel], nil
 }
 
-// across returns the path from the lowest version of first to the highest version of last. The upper end is in the
-// selection of last, so a path that ends early does not add it.
-func (s selector) across(first, last Channel) (Selection, error) {
-	low := s.known[first.Name]
-	high := s.known[last.Name]
-	path := Selection{Name: first.Name + " to " + last.Name, Path: true}
-	if err := cmp.Or(low.need(first.Name, first.MinVersion), high.need(last.Name, last.MaxVersion)); err != nil {
-		return path, err
+// across returns the path from the lowest to the highest version of the channels, which must have both versions.
+func (s selector) across(channels []Channel) (Selection, error) {
+	first := slices.MinFunc(channels, func(a, b Channel) int { return compare(a.MinVersion, b.MinVersion) })
+	last := slices.MaxFunc(channels, func(a, b Channel) int { return compare(a.MaxVersion, b.MaxVersion) })
+	from, to := first.MinVersion, last.MaxVersion
+	if err := cmp.Or(s.known[first.Name].need(first.Name, from), s.known[last.Name].need(last.Name, to)); err != nil {
+		return Selection{}, err
 	}
-	path.Releases = []Release{low.releases[first.MinVersion]}
-	before, err := channelsBefore(first.Name, last.Name)
+	var names []string
+	for _, c := range channels {
+		names = append(names, c.Name)
+	}
+	g, err := Join(names, from, to, s.graph)
 	if err != nil {
-		return path, err
+		return Selection{}, err
 	}
-	for _, name := range before {
-		g, err := s.graph(name)
-		if err != nil || !path.extend(g, name, g.newest()) {
-			return path, err
-		}
-	}
-	path.extend(high, last.Name, last.MaxVersion)
-	return path, nil
-}
-
-// channelsBefore returns the channels through which a cluster goes from first to last, without last. It returns none if
-// last is not for a later minor version.
-func channelsBefore(first, last string) (names []string, err error) {
-	if first == last {
-		return nil, nil
-	}
-	prefix, from, err := parseChannel(first)
-	if err != nil {
-		return nil, err
-	}
-	_, to, err := parseChannel(last)
-	if err != nil || slices.Compare(from[:], to[:]) >= 0 {
-		return nil, err
-	}
-	names = []string{first}
-	for minor := from[1] + 1; from[0] == to[0] && minor < to[1]; minor++ {
-		names = append(names, fmt.Sprintf("%s-%d.%d", prefix, from[0], minor))
-	}
-	return names, nil
-}
-
-// parseChannel splits a name such as stable-4.20 into its prefix, and its major and minor version.
-func parseChannel(name string) (prefix string, version [2]uint8, err error) {
-	at := strings.LastIndexByte(name, '-')
-	if _, err := fmt.Sscanf(name[at+1:]+"\n", "%d.%d\n", &version[0], &version[1]); err != nil || at < 0 {
-		return "", version, fmt.Errorf("%s: a path across channels needs names such as %s: make one bundle for each channel",
-			name, exampleChannel)
-	}
-	return name[:at], version, nil
+	return g.selectPath(first.Name+" to "+last.Name, from, to), nil
 }

@@ -45,12 +45,12 @@ func selected(t *testing.T, channels string) string {
 	t.Helper()
 	graphs := map[string]string{
 		"stable-4.18": "4.18.1>4.18.2 4.18.2>4.18.9",
-		"stable-4.19": "4.18.9>4.19.1 4.19.1>4.19.9",
+		"stable-4.19": "4.18.9>4.19.1 4.19.1>4.19.9 4.19.9>4.19.10",
 		"stable-4.20": "4.20.10 4.19.9>4.20.1 4.19.9>4.20.2 4.20.1>4.20.3 4.20.2>4.20.3 4.20.3>4.20.10 " +
 			"4.19.9?4.20.10 4.20.0-rc.1?4.20.1",
 		"fast-4.20":   "4.20.3>4.20.10 4.20.10>4.20.11 4.20.12",
 		"eus-4.18":    "4.18.1>4.18.9",
-		"stable-4.22": "4.22.1",
+		"stable-4.22": "4.21.1>4.22.1",
 		"stable-5.0":  "4.22.1>5.0.1",
 		"nightly":     "4.1.0",
 	}
@@ -87,9 +87,6 @@ func selected(t *testing.T, channels string) string {
 		if s.Hole != "" {
 			words = append(words, "hole:", s.Hole)
 		}
-		if s.Break != "" {
-			words = append(words, "break:", s.Break)
-		}
 		words = append(words, "|")
 	}
 	return strings.Join(words[:len(words)-1], " ")
@@ -114,27 +111,27 @@ func TestVersionsOfChannels(t *testing.T) {
 		},
 		{
 			"no path", "stable-4.20 4.20.1 4.20.2 shortest",
-			"4.20.1 hole: stable-4.20 has no updates that lead from 4.20.1 to 4.20.2",
+			"4.20.1 hole: no updates lead from 4.20.1 to 4.20.2",
 		},
 		{
 			"one minor version", "stable-4.20 4.20.3 4.20.3, fast-4.20 4.20.11 4.20.11",
 			"4.20.3 | 4.20.11 | 4.20.3 4.20.10 4.20.11",
 		},
 		{
-			"the upper channel lacks the lower end", "stable-4.20 4.20.1 4.20.1, fast-4.20",
-			"4.20.1 | 4.20.12 | 4.20.1 break: fast-4.20 does not have 4.20.1",
+			"nothing leads to the upper end", "stable-4.20 4.20.1 4.20.1, fast-4.20",
+			"4.20.1 | 4.20.12 | 4.20.1 hole: no updates lead from 4.20.1 to 4.20.12",
 		},
 		{
 			"through each minor version", "stable-4.20 4.20.3 4.20.3, stable-4.18 4.18.1 4.18.1",
 			"4.20.3 | 4.18.1 | 4.18.1 4.18.2 4.18.9 4.19.1 4.19.9 4.20.2 4.20.3",
 		},
 		{
-			"a channel on the way lacks the version", "eus-4.18 4.18.1 4.18.1, stable-4.20",
-			"4.18.1 | 4.20.10 | 4.18.1 4.18.9 break: eus-4.19 does not have 4.18.9",
+			"an odd version has no EUS channel", "eus-4.18 4.18.1 4.18.1, stable-4.20",
+			"4.18.1 | 4.20.10 | 4.18.1 4.18.9 4.19.1 4.19.9 4.20.2 4.20.3 4.20.10",
 		},
 		{
 			"no path across", "stable-4.20, fast-4.20",
-			"4.20.10 | 4.20.12 | 4.20.10 hole: fast-4.20 has no updates that lead from 4.20.10 to 4.20.12",
+			"4.20.10 | 4.20.12 | 4.20.10 hole: no updates lead from 4.20.10 to 4.20.12",
 		},
 		{"the next major version", "stable-4.22, stable-5.0", "4.22.1 | 5.0.1 | 4.22.1 5.0.1"},
 	} {
@@ -157,7 +154,7 @@ func TestChannelsThatSelectNothing(t *testing.T) {
 		"stable-4.20 4.20.1 4.20.4 shortest": "no release 4.20.4",
 		"stable-4.18 4.18.0, stable-4.20":    "no release 4.18.0",
 		"stable-4.20, stable-4.22":           "stable-4.21: no answer",
-		"nightly, stable-4.20":               "nightly: a path across channels needs names",
+		"nightly, stable-4.20":               "hole: no updates lead from 4.1.0",
 	} {
 		if got := selected(t, channels); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", channels, got, want)

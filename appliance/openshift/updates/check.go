@@ -95,7 +95,7 @@ type need struct {
 // checkImage adds an image and its signature to a report. Both must be in one repository, because a machine reads the
 // signature where it has found the image.
 func (v *View) checkImage(ctx context.Context, r *Release, n need, report *Report) error {
-	needsSignature := r.facts.policy.covers(n.name, n.digest)
+	needsSignature := r.facts.policy.Covers(n.name, n.digest)
 	image, signature := whole.Absent, whole.Absent
 	for _, repo := range n.places {
 		why, err := v.Image(ctx, repo, n.digest, r.architectures)

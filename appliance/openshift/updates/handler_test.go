@@ -182,7 +182,7 @@ func TestTheDataOfOCMirrorAreServed(t *testing.T) {
 	r := w.publishIn("openshift/release-images", "openshift/release", follows("4.20.2", "4.20.1"))
 	w.publishIn("openshift/release-images", "team/private", follows("4.20.3", "4.20.1"))
 	w.data = w.push(payload.GraphDataRepository, "", releasetest.NewImage(t, "amd64", nil, map[string]string{
-		"var/lib/cincinnati-graph-data/channels/a.yaml": "{name: " + channel + ", versions: [4.20.2, 4.20.3]}",
+		"var/lib/cincinnati-graph-data/channels/a.yaml": "{name: " + channel + ", versions: [4.20.1, 4.20.2, 4.20.3]}",
 	}))
 	w.spec.Repositories = []string{"openshift/release-images"}
 	w.apply()

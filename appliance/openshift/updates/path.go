@@ -17,15 +17,16 @@ type Way struct {
 
 // Path returns a shortest way from q.Version to another version. It prefers a way that the service offers. Otherwise
 // the way leads through releases that lack something, and [View.Check] tells what. Without graph data, Path knows no
-// channels and no risks.
-func (v *View) Path(ctx context.Context, q release.Query, to string) (Way, error) {
+// channels and no risks. The way may also lead through more channels than q.Channel; see [release.Join].
+func (v *View) Path(ctx context.Context, q release.Query, to string, more ...string) (Way, error) {
+	channels := append([]string{q.Channel}, more...)
 	signed, err := v.list(ctx)
 	if err != nil {
 		return Way{}, err
 	}
 	// Only the releases on a way are checked, because a check of all releases may take seconds.
 	for left := slices.Clone(signed); ; {
-		w := v.search(q, to, left)
+		w := v.search(q, to, channels, left)
 		at, err := v.firstUnready(ctx, w.Releases)
 		if err != nil {
 			return Way{}, err
@@ -39,22 +40,15 @@ func (v *View) Path(ctx context.Context, q release.Query, to string) (Way, error
 		}
 		left = slices.DeleteFunc(left, func(r *Release) bool { return r == w.Releases[at] })
 	}
-	if w := v.search(q, to, signed); w.Found {
+	if w := v.search(q, to, channels, signed); w.Found {
 		return w, nil
 	}
 	others, err := v.others(ctx, "")
-	return v.search(q, to, slices.Concat(signed, others)), err
+	return v.search(q, to, channels, slices.Concat(signed, others)), err
 }
 
-// Graph returns the graph of a channel as if all releases here were signed and ready. Clusters must never get it.
-func (v *View) Graph(ctx context.Context, q release.Query) (*release.Graph, error) {
-	others, err := v.others(ctx, "")
-	g, _ := v.graphOf(q, slices.Concat(v.signed, others))
-	return g, err
-}
-
-// graphOf returns a graph as if all releases were ready, and the release that it has for each version.
-func (v *View) graphOf(q release.Query, releases []*Release) (*release.Graph, map[string]*Release) {
+// search returns a shortest way through the channels, as if all releases were ready.
+func (v *View) search(q release.Query, to string, channels []string, releases []*Release) (w Way) {
 	var nodes []release.Node
 	first := map[string]*Release{}
 	for _, r := range releases {
@@ -62,12 +56,10 @@ func (v *View) graphOf(q release.Query, releases []*Release) (*release.Graph, ma
 			first[r.Version], nodes = r, append(nodes, r.node(r.Image, true))
 		}
 	}
-	return v.Data.Answer(q, nodes).Graph(), first
-}
-
-// search returns a shortest way, as if all releases were ready.
-func (v *View) search(q release.Query, to string, releases []*Release) (w Way) {
-	g, first := v.graphOf(q, releases)
+	g, _ := release.Join(channels, q.Version, to, func(channel string) (*release.Graph, error) { // never fails
+		q.Channel = channel
+		return v.Data.Answer(q, nodes).Graph(), nil
+	})
 	var steps []release.Release
 	steps, w.Risks, w.Found = g.Path(q.Version, to)
 	for _, step := range steps {

@@ -54,7 +54,7 @@ type Release struct {
 type facts struct {
 	payload.Release
 	architecture string
-	policy       policy
+	policy       release.Policy
 }
 
 // list returns the signed releases.
@@ -211,7 +211,7 @@ func (v *View) readFacts(ctx context.Context, repo meta.RepoName, i image, index
 	if wrong = cmp.Or(wrong, manifest.Decode(text, &config), release.CheckVersion(r.Version)); wrong != nil {
 		return nil, wrong.Error(), nil //nolint:nilerr // the image is at fault, not the storage
 	}
-	f := &facts{Release: r, architecture: config.Architecture, policy: parsePolicy(r.Policies)}
+	f := &facts{Release: r, architecture: config.Architecture, policy: release.ParsePolicy(r.Policies)}
 	if index {
 		f.architecture = release.Multi
 	} else if r.Metadata["release.openshift.io/architecture"] == release.Multi {
