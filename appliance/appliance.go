@@ -14,6 +14,7 @@ import (
 
 	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/access/admission"
+	"skerry.dev/skerry/appliance/airgap/components"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/build"
 	"skerry.dev/skerry/appliance/cluster"
@@ -246,7 +247,10 @@ func (a *Appliance) openServices(ctx context.Context) error {
 		Import: a.importTag, Busy: a.traffic.Busy, CA: a.CA, ServiceCA: a.tls.ServiceCA, Verifier: a.releaseVerifier,
 	})
 	a.openSites()
-	a.keep = &keep.List{Kubernetes: a.kubernetes, Rollouts: a.sites, GraphData: a.objects.GraphData}
+	a.keep = &keep.List{
+		Kubernetes: a.kubernetes, Rollouts: a.sites, GraphData: a.objects.GraphData,
+		Components: components.New(a.meta.DB, a.storage.OpenOnce).Guard,
+	}
 	a.gc = gc.New(gc.Config{
 		Settings: a.cfg, Live: &a.live, Dir: a.dir, Log: a.log, Cluster: a.cluster, Objects: a.objects,
 		Storage: a.storage, Keep: a.keep, Meta: a.meta, Pushing: a.traffic.Pushes.Now,

@@ -10,7 +10,7 @@
 //	sites/       a centre and its sites         centre · agent · node · carrier
 //	files/       files between a directory and a tag
 //	nodeconfig/  the configuration of container runtimes
-//	airgap/      images on disks                imageset · bundle · archive
+//	airgap/      images on disks                imageset · bundle · archive · components
 //	openshift/   releases and updates           release · updates · ready
 //	mirror/      images of other registries     cache · importer · delta
 //	kubernetes/  the cluster around Skerry      api

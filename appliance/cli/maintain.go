@@ -94,7 +94,11 @@ func pruneCommand() *cli.Command {
 			&cli.StringFlag{
 				Name: "keep-younger-than", Usage: "keep revisions and images that are younger than `DURATION`, for example 72h",
 			},
-			&cli.BoolFlag{Name: "held", Usage: "also delete untagged images that a bundle or an import added by digest"},
+			&cli.BoolFlag{
+				Name: "held",
+				Usage: "also delete untagged images that a bundle or an import added by digest, unless an OpenShift " +
+					"release or an operator catalog lists them",
+			},
 			&cli.BoolFlag{Name: "retention", Usage: "delete tags by the rules of the RetentionPolicy objects instead"},
 		),
 		Action: prune,

@@ -11,11 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/openshift/release"
-	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -26,8 +23,6 @@ const (
 	multi = "multi"
 	// releaseFolder has the objects that a release applies to a cluster.
 	releaseFolder = "release-manifests"
-	// bootImagesFile is the ConfigMap in a release image that names the disk images of machines.
-	bootImagesFile = "release-manifests/0000_50_installer_coreos-bootimages.yaml"
 	// objectBytesMax is the limit of Kubernetes for a ConfigMap.
 	objectBytesMax = 1 << 20
 )
@@ -264,56 +259,26 @@ func machines(architectures []string, only []bundle.Platform) (names []string) {
 // addKubeVirt adds the disk images for virtual machines that a release image names. If the release names none for the
 // machines, the set lacks them.
 func (s *Set) addKubeVirt(ctx context.Context, files Files, image string, machines []string) error {
-	var stream struct {
-		Architectures map[string]struct {
-			Images struct {
-				KubeVirt struct {
-					Image string `json:"digest-ref"`
-				} `json:"kubevirt"`
-			} `json:"images"`
-		} `json:"architectures"`
-	}
-	err := files(ctx, image, nil, releaseFolder, func(name string, r io.Reader) error {
-		if name != bootImagesFile {
+	var disks map[string]string
+	err := files(ctx, image, nil, releaseFolder, func(name string, r io.Reader) (err error) {
+		if name != release.BootImagesFile {
 			return nil
 		}
-		return cmp.Or(readBootImages(r, &stream), fs.SkipAll)
+		disks, err = release.KubeVirtImages(r)
+		return cmp.Or(err, fs.SkipAll)
 	})
 	if err != nil {
 		return err
 	}
 	before := len(s.Images)
 	for _, m := range machines {
-		if disk := stream.Architectures[m].Images.KubeVirt.Image; disk != "" {
+		if disk := disks[m]; disk != "" {
 			s.Add(disk, nil)
 		}
 	}
 	if len(s.Images) == before {
 		s.Lacking = append(s.Lacking, fmt.Sprintf("the image for KubeVirt: %s names none for %s: remove "+
 			"mirror.platform.kubeVirtContainer", image, strings.Join(machines, " or ")))
-	}
-	return nil
-}
-
-// readBootImages decodes the JSON in the ConfigMap of boot images.
-func readBootImages(r io.Reader, stream any) error {
-	text, err := plain.ReadAll(r, bootImagesFile, objectBytesMax)
-	if err == nil {
-		err = plain.CheckTyped(text)
-	}
-	if err != nil {
-		return err
-	}
-	var object struct {
-		Data struct {
-			Stream string `json:"stream"`
-		} `json:"data"`
-	}
-	if err = yaml.Unmarshal(text, &object); err == nil {
-		err = json.Unmarshal([]byte(object.Data.Stream), stream)
-	}
-	if err != nil {
-		return fmt.Errorf("read %s: %w", bootImagesFile, err)
 	}
 	return nil
 }

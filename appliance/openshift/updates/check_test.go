@@ -1,14 +1,7 @@
 package updates_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/sha256"
-	"crypto/x509"
-	"encoding/base64"
 	"encoding/json"
-	"encoding/pem"
 	"fmt"
 	"strings"
 	"testing"
@@ -26,40 +19,21 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A signer makes sigstore signatures.
+// A signer pushes sigstore signatures.
 type signer struct {
 	*world
-	key *ecdsa.PrivateKey
+	key releasetest.Signer
 }
 
-func (w *world) newSigner() signer {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	w.must(err)
-	return signer{w, key}
-}
+func (w *world) newSigner() signer { return signer{w, releasetest.NewSigner(w.t)} }
 
 // policy returns the file of a release that wants signatures for releases and components.
 func (s signer) policy(annotations string) map[string]string {
-	der, err := x509.MarshalPKIXPublicKey(&s.key.PublicKey)
-	s.must(err)
-	key := base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}))
-	return map[string]string{"release-manifests/policy.yaml": fmt.Sprintf("---\nkind: ClusterImagePolicy\n"+
-		"metadata: {name: openshift, annotations: {%s}}\nspec:\n  scopes: [%s, %s]\n"+
-		"  policy: {rootOfTrust: {policyType: PublicKey, publicKey: {keyData: %s}}}\n", annotations, home, components, key)}
+	return s.key.Policy(s.t, annotations, home, components)
 }
 
 func (s signer) cosign(repo meta.RepoName, i releasetest.Image) releasetest.Image {
-	text := fmt.Appendf(nil, `{"critical":{"type":"cosign container image signature","image":`+
-		`{"docker-manifest-digest":%q},"identity":{"docker-reference":%q}}}`, i.Digest, repo+":v1")
-	sum := sha256.Sum256(text)
-	value, err := ecdsa.SignASN1(rand.Reader, s.key, sum[:])
-	s.must(err)
-	doc := fmt.Appendf(nil, `{"schemaVersion":2,"config":{"mediaType":%q,"digest":%q,"size":2},"layers":[{"mediaType":`+
-		`"application/vnd.dev.cosign.simplesigning.v1+json","digest":%q,"size":%d,"annotations":`+
-		`{"dev.cosignproject.cosign/signature":%q}}]}`, ocispec.MediaTypeImageConfig, digest.FromString("{}"),
-		digest.FromBytes(text), len(text), base64.StdEncoding.EncodeToString(value))
-	signature := payload.Artifact{Manifest: doc, Blobs: [][]byte{[]byte("{}"), text}}
-	return s.push(repo, trust.Tag(i.Digest), releasetest.Of(signature))
+	return s.push(repo, trust.Tag(i.Digest), s.key.Sign(s.t, string(repo), i))
 }
 
 // way returns the way of a cluster with 4.20.1 to a version, and what the service and that way lack.

@@ -40,8 +40,8 @@ func (g *Collector) KeepImported(ctx context.Context, repo meta.RepoName, tag me
 	return err
 }
 
-// isImportActor reports whether the actor of a change is a bundle, or an import that a user asked for.
-func isImportActor(actor string) bool {
+// IsImportActor reports whether the actor of a change is a bundle, or an import that a user asked for.
+func IsImportActor(actor string) bool {
 	_, why, _ := strings.Cut(actor, ": ")
 	return why == auth.ActorImport || auth.Loaded(why)
 }
@@ -60,7 +60,7 @@ func (g *Collector) Imported() (Imported, error) {
 // revisions of a tag are always subject to the rules for tags.
 func (h Imported) loose(m meta.Loose) bool {
 	tag, is := h.all[string(m.Repo)+"@"+m.Digest.String()]
-	return is && tag == "" || !is && m.Alone && isImportActor(m.Actor)
+	return is && tag == "" || !is && m.Alone && IsImportActor(m.Actor)
 }
 
 // Manifest implements [meta.InUse].
@@ -69,7 +69,7 @@ func (h Imported) Manifest(repo meta.RepoName, d digest.Digest) bool {
 		return true
 	}
 	m, _, err := h.gc.Meta.StatManifest(repo, d)
-	return err == nil && isImportActor(m.Actor)
+	return err == nil && IsImportActor(m.Actor)
 }
 
 // Tag implements [meta.InUse].

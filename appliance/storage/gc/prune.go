@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/kube/usage"
 	"skerry.dev/skerry/meta"
@@ -84,6 +85,30 @@ func (g *Collector) retention(ctx context.Context, q api.PruneRequest) (r meta.P
 	return r, err
 }
 
+// keeping returns the rules with the full list of images that must stay.
+func (g *Collector) keeping(rules meta.Prune, s keep.Search) meta.Prune {
+	rules.InUse = g.Keep.WithComponents(rules.InUse, s)
+	return rules
+}
+
+// pruneHeld applies the rules twice. The second pass deletes the components of the releases and catalogs that the
+// first pass has deleted, so no interruption leaves a release without its components.
+func (g *Collector) pruneHeld(ctx context.Context, rules meta.Prune) (meta.PruneReport, error) {
+	search := keep.Search{Everywhere: true}
+	first, err := g.Meta.Prune(ctx, g.keeping(rules, search))
+	if err != nil || len(first.Manifests) == 0 {
+		return first, err
+	}
+	if rules.DryRun {
+		search.Without = first.Manifests
+		return g.Meta.Prune(ctx, g.keeping(rules, search))
+	}
+	second, err := g.Meta.Prune(ctx, g.keeping(rules, search))
+	first.Revisions = append(first.Revisions, second.Revisions...)
+	first.Manifests = append(first.Manifests, second.Manifests...)
+	return first, err
+}
+
 // Prune deletes the tag revisions and manifests that the rules of q do not keep. With q.DryRun it only reports them.
 func (g *Collector) Prune(ctx context.Context, q api.PruneRequest, actor string) (report meta.PruneReport, err error) {
 	defer g.metrics.prune.ended(q.DryRun, time.Now(), &err)
@@ -92,7 +117,11 @@ func (g *Collector) Prune(ctx context.Context, q api.PruneRequest, actor string)
 		return meta.PruneReport{}, err
 	}
 	rules.Actor = actor
-	report, err = g.Meta.Prune(ctx, rules)
+	if q.Held {
+		report, err = g.pruneHeld(ctx, rules)
+	} else {
+		report, err = g.Meta.Prune(ctx, g.keeping(rules, keep.Search{}))
+	}
 	if q.DryRun {
 		return report, err
 	}
@@ -153,6 +182,9 @@ func (g *Collector) addForecast(ctx context.Context, s api.PruningStatus) api.Pr
 	if err == nil {
 		rules.At = *s.Next
 		report, err = g.Meta.Prune(ctx, rules)
+	}
+	if err == nil && len(report.Manifests)+len(report.Revisions) > 0 { // otherwise the status need not read catalogs
+		report, err = g.Meta.Prune(ctx, g.keeping(rules, keep.Search{}))
 	}
 	if err != nil {
 		s.Error = err.Error()

@@ -1,11 +1,14 @@
 // Package keep is the list of the images that must not be deleted, because something outside the metadata needs them:
 //
-//	                      Kubernetes cluster      rollouts          graph data
-//	pruning, eviction     kept; stops if stale    kept              kept
-//	retention             kept; stops if stale    kept              its tags are kept
-//	garbage collection    kept, as last known     kept              -
-//	delete by operator    kept, as last known     kept at a centre  -
-//	delete by client      kept, as last known     -                 -
+//	                      Kubernetes cluster      rollouts          graph data          components
+//	pruning               kept; stops if stale    kept              kept                kept
+//	eviction              kept; stops if stale    kept              kept                -
+//	retention             kept; stops if stale    kept              its tags are kept   kept
+//	garbage collection    kept, as last known     kept              -                   -
+//	delete by operator    kept, as last known     kept at a centre  -                   -
+//	delete by client      kept, as last known     -                 -                   -
+//
+// Components are the images that an OpenShift release or an operator catalog in this registry lists.
 //
 // If a source fails, the result is an error, and never a shorter list. A nil [meta.InUse] names no image.
 //
@@ -29,6 +32,16 @@ type List struct {
 	Rollouts   Rollouts
 	// GraphData returns the image that the UpdateGraph names. The results may be empty.
 	GraphData func() (meta.RepoName, digest.Digest, error)
+	// Components returns the Guard for the components of releases and catalogs.
+	Components func(Search) Guard
+}
+
+// A Search says which releases and catalogs keep their components.
+type Search struct {
+	// Everywhere reads all images. Otherwise pushed images are read only if their names are usual for such images.
+	Everywhere bool
+	// Without lists the manifests that count as deleted.
+	Without []meta.PrunedItem
 }
 
 // A Guard returns the images that must stay now. A long job calls it repeatedly, but not concurrently.
@@ -52,7 +65,8 @@ type Rollouts interface {
 	Keepers(ctx context.Context) ([]deletion.Keeper, error)
 }
 
-// FromPruning returns the Guard for one run of the pruner.
+// FromPruning returns the Guard for one run of the pruner. Before it deletes, the caller must add the components with
+// [List.WithComponents]. They are separate because they may take long to read.
 func (l *List) FromPruning(young time.Duration) Guard {
 	guard := l.Kubernetes.PruneGuard(young)
 	return func(ctx context.Context) (meta.InUse, error) {
@@ -75,7 +89,7 @@ func (l *List) FromEviction(ctx context.Context) (meta.InUse, error) {
 
 // FromRetention returns the Guard for one run of the retention rules. The caller must also keep the tags of GraphData.
 func (l *List) FromRetention(young time.Duration) Guard {
-	guard := l.Kubernetes.RetentionGuard(young)
+	guard := l.WithComponents(l.Kubernetes.RetentionGuard(young), Search{})
 	return func(ctx context.Context) (meta.InUse, error) {
 		used, err := guard(ctx)
 		if err != nil {
@@ -107,6 +121,18 @@ func (l *List) graphImage() (meta.InUse, error) {
 		return nil, err
 	}
 	return image{repo, d}, nil
+}
+
+// WithComponents adds the components of releases and catalogs to a Guard.
+func (l *List) WithComponents(guard Guard, s Search) Guard {
+	components := l.Components(s)
+	return func(ctx context.Context) (meta.InUse, error) {
+		used, err := guard(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return extend(used, func() (meta.InUse, error) { return components(ctx) })
+	}
 }
 
 // extend adds the images of sources to used.

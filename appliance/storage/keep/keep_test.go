@@ -47,18 +47,22 @@ func (s sources) OfRollouts() (meta.InUse, error) {
 }
 
 func TestWhatEachDeletionKeeps(t *testing.T) {
-	for _, fault := range []string{"none", "cluster", "stale", "rollout", "graph"} {
+	for _, fault := range []string{"none", "cluster", "stale", "rollout", "graph", "part"} {
 		s := sources{faults: map[string]error{fault: errors.New(fault)}}
 		l := keep.List{Kubernetes: s, Rollouts: s, GraphData: func() (meta.RepoName, digest.Digest, error) {
 			return "graph", "d", s.faults["graph"]
 		}}
+		l.Components = func(keep.Search) keep.Guard {
+			return func(context.Context) (meta.InUse, error) { return repository("part"), s.faults["part"] }
+		}
+		pruning := l.WithComponents(l.FromPruning(0), keep.Search{})
 		for name, c := range map[string]struct {
 			guard            keep.Guard
 			keeps, stoppedBy string
 		}{
-			"pruning":    {l.FromPruning(0), "used rollout graph", "cluster stale rollout graph"},
+			"pruning":    {pruning, "used rollout graph part", "cluster stale rollout graph part"},
 			"eviction":   {l.FromEviction, "used rollout graph", "cluster stale rollout graph"},
-			"retention":  {l.FromRetention(0), "needed rollout", "cluster stale rollout"},
+			"retention":  {l.FromRetention(0), "needed rollout part", "cluster stale rollout part"},
 			"collection": {l.FromCollection, "used rollout", "cluster rollout"},
 			"deletion":   {l.FromDeletion, "needed", "cluster"},
 		} {
@@ -66,7 +70,7 @@ func TestWhatEachDeletionKeeps(t *testing.T) {
 			if (err != nil) != strings.Contains(c.stoppedBy, fault) {
 				t.Errorf("%s with fault %s: error %v", name, fault, err)
 			}
-			for _, repo := range []meta.RepoName{"used", "needed", "rollout", "graph", "other"} {
+			for _, repo := range []meta.RepoName{"used", "needed", "rollout", "graph", "part", "other"} {
 				if want := strings.Contains(c.keeps, string(repo)); err == nil && kept.Manifest(repo, "d") != want {
 					t.Errorf("%s with fault %s: keeps %s is not %t", name, fault, repo, want)
 				}

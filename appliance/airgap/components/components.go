@@ -1,0 +1,141 @@
+// Package components finds the images that the OpenShift releases and operator catalogs in this registry list. It is a
+// source of package keep. Nothing is stored: the lists are read from the layers, whichever tool has brought them.
+package components
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/lru"
+	"skerry.dev/skerry/appliance/storage/gc"
+	"skerry.dev/skerry/appliance/storage/keep"
+	"skerry.dev/skerry/meta"
+)
+
+const (
+	page = 1000 // repository names that are read at a time
+	// listsMax is how many releases and catalogs are remembered, and ordinaryMax how many other images.
+	listsMax, ordinaryMax = 1024, 1 << 16
+	// reuse limits the time for searches in a busy registry. A result is used for this many times as long as it took.
+	reuse = 4
+)
+
+var (
+	usualRepository = regexp.MustCompile(`(release|openshift|ocp|okd|index|catalog)[^/]*$`)
+	usualTag        = regexp.MustCompile(`^\d+\.\d+\.\d+(-.+)?-(x86_64|aarch64|ppc64le|s390x|multi)$`)
+)
+
+// Open opens a blob on any node.
+type Open func(context.Context, digest.Digest) (io.ReadSeekCloser, error)
+
+// A Finder reads releases and catalogs, and remembers their lists. It is safe for concurrent use.
+type Finder struct {
+	meta     *meta.DB
+	open     Open
+	lists    lru.Cache[digest.Digest, []string]
+	ordinary lru.Cache[digest.Digest, struct{}]
+}
+
+// New returns a Finder.
+func New(db *meta.DB, open Open) *Finder {
+	return &Finder{db, open, lru.New[digest.Digest, []string](listsMax), lru.New[digest.Digest, struct{}](ordinaryMax)}
+}
+
+// Guard returns the components for one job. The Guard fails if a release or a catalog cannot be read (I15). It searches
+// again after changes, because a release may arrive during the job.
+func (f *Finder) Guard(s keep.Search) keep.Guard {
+	var known meta.InUse
+	var index uint64
+	var until time.Time
+	return func(ctx context.Context) (meta.InUse, error) {
+		began := time.Now()
+		current, _ := f.meta.Position()
+		if !until.IsZero() && (current == index || began.Before(until)) {
+			return known, nil
+		}
+		found, err := f.search(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+		known, index = found, current
+		until = time.Now().Add(reuse * time.Since(began))
+		return known, nil
+	}
+}
+
+// search returns the components of all repositories, or nil if there are none.
+func (f *Finder) search(ctx context.Context, s keep.Search) (meta.InUse, error) {
+	found := set{}
+	for last, more := "", true; more; {
+		var repos []meta.RepoName
+		var err error
+		if repos, more, err = f.meta.Repositories(last, page); err != nil {
+			return nil, err
+		}
+		for _, repo := range repos {
+			if err := f.searchIn(ctx, repo, s, found); err != nil {
+				return nil, err
+			}
+			last = string(repo)
+		}
+	}
+	if len(found) == 0 {
+		return nil, nil
+	}
+	return found, nil
+}
+
+// searchIn adds the components of the releases and catalogs in one repository to found.
+func (f *Finder) searchIn(ctx context.Context, repo meta.RepoName, s keep.Search, found set) error {
+	candidates, err := f.candidates(repo, s.Everywhere)
+	if err != nil {
+		return err
+	}
+	for _, d := range candidates {
+		images, err := f.list(ctx, repo, d)
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case errors.Is(err, errDatabase) && !s.Everywhere: // it would stop the scheduled jobs permanently
+		case err != nil:
+			return fmt.Errorf("%w: cannot read which images %s@%s needs: %s; run skerry status, then load that image "+
+				"again or delete it with skerry rm", api.ErrConflict, repo, d, err.Error())
+		}
+		deleted := func(i meta.PrunedItem) bool { return i.Repo == repo && i.Digest == d }
+		if len(images) > 0 && !slices.ContainsFunc(s.Without, deleted) {
+			found.add(images)
+		}
+	}
+	return nil
+}
+
+// candidates returns the manifests of a repository that may be releases or catalogs.
+func (f *Finder) candidates(repo meta.RepoName, all bool) (digests []digest.Digest, err error) {
+	manifests, err := f.meta.HeldManifests(repo, false)
+	if err != nil && !meta.Absent(err) {
+		return nil, err
+	}
+	all = all || usualRepository.MatchString(string(repo))
+	for _, m := range manifests {
+		if all || slices.ContainsFunc(m.Tags, func(t meta.Tag) bool { return usualTag.MatchString(string(t)) }) {
+			digests = append(append(digests, m.Digest), m.Children...)
+			continue
+		}
+		stored, _, err := f.meta.StatManifest(repo, m.Digest)
+		if err != nil && !meta.Absent(err) {
+			return nil, err
+		}
+		if gc.IsImportActor(stored.Actor) {
+			digests = append(digests, m.Digest)
+		}
+	}
+	return digests, nil
+}
