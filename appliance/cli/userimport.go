@@ -20,7 +20,7 @@ func userImportCommand() *cli.Command {
 			"command skips other hashes and users that exist, lists them, and exits with 3. FILE - means\n" +
 			"standard input. The users have no permissions until you grant a role:\n" +
 			"   skerry user import /etc/registry/htpasswd --group developers\n" +
-			"   skerry role grant registry-editor --group developers --on '*'",
+			"   skerry role grant system:image-pusher --group developers --on '*'",
 		Flags: connectFlags(outputFlag(),
 			&cli.StringSliceFlag{Name: "group", Usage: "add the users to `GROUP` (repeatable)"},
 		),
@@ -39,9 +39,10 @@ type importedUser struct {
 }
 
 // readHtpasswd returns the lines NAME:HASH of a file. A line that cannot be used has a Reason. The reason does not
-// repeat the line, which may be a password.
+// repeat the line, which may be a password. As in Distribution and zot, the last line of a name counts, even if its
+// hash cannot be used.
 func readHtpasswd(text []byte) (all []importedUser) {
-	first := map[string]int{}
+	last := map[string]int{} // the index in all, by name
 	for i, line := range strings.Split(string(text), "\n") {
 		if line = plain.Trim(line); line == "" || line[0] == '#' {
 			continue
@@ -49,15 +50,17 @@ func readHtpasswd(text []byte) (all []importedUser) {
 		name, rest, named := strings.Cut(line, ":")
 		hash, _, _ := strings.Cut(rest, ":") // a comment may follow
 		u := importedUser{Line: i + 1, Name: plain.Trim(name), hash: plain.Trim(hash)}
+		if named && u.Name != "" {
+			if earlier, is := last[u.Name]; is {
+				all[earlier].Reason = fmt.Sprintf("line %d replaces it", u.Line)
+			}
+			last[u.Name] = len(all)
+		}
 		switch {
 		case !named || u.Name == "" || u.hash == "":
 			u.Name, u.Reason = "", "expected NAME:HASH"
 		case plain.CheckUTF8([]byte(name)) != nil:
 			u.Reason = "the name is not UTF-8; save the file as UTF-8"
-		case first[u.Name] > 0:
-			u.Reason = fmt.Sprintf("line %d already has this name", first[u.Name])
-		default:
-			first[u.Name] = u.Line
 		}
 		all = append(all, u)
 	}

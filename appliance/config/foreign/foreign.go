@@ -29,6 +29,9 @@ type rule struct {
 	advice string // VALUE stands for the value; a leading "-" means that nothing matches
 }
 
+// ifOff separates the advice for a key from that for the value false, where false is not the behaviour of Skerry.
+const ifOff = "\n"
+
 // Read returns the report for a configuration of Distribution or zot. It returns nil for any other text.
 func Read(text []byte) *Report {
 	var tree map[string]any
@@ -97,7 +100,13 @@ func (r *Report) add(prefix string, fields map[string]any, rules []rule) {
 }
 
 func (r *Report) row(path, advice string, value any) {
-	if value == false && !strings.Contains(advice, "VALUE") {
+	advice, otherwise, differs := strings.Cut(advice, ifOff)
+	off := value == false || find(value, "enabled") == false || find(value, "enable") == false ||
+		find(value, "disabled") == true
+	switch {
+	case off && differs:
+		advice = otherwise
+	case off && !strings.Contains(advice, "VALUE"):
 		advice = "-it is turned off in the file"
 	}
 	word, _ := yaml.Marshal(value) // it came from YAML

@@ -16,11 +16,10 @@ func TestEachKeyGetsAdvice(t *testing.T) {
 		same, without []foreign.Row
 	}{
 		{
-			"version: 0.1\nhttp: {addr: '[::]:5000', tls: {clientcas: [/ca.pem], minimumtls: tls1.2}}\n" +
+			"version: 0.1\nhttp: {addr: '[::]:5000', tls: {minimumtls: tls1.2}}\n" +
 				"storage: {s3: {bucket: b, secretkey: hush}, redirect: {disable: false}}",
 			[]foreign.Row{
 				{"http.addr", "listen: '[::]:5000'"},
-				{"http.tls.clientcas", "client-ca: /ca.pem (one file with all CAs)"},
 				{"storage.redirect.disable", "storage-disable-redirect: false"},
 				{"storage.s3", "storage: s3"},
 				{"storage.s3.bucket", "storage-bucket: b"},
@@ -31,12 +30,29 @@ func TestEachKeyGetsAdvice(t *testing.T) {
 		{
 			`{"storage": {"gc": false, "gcDelay": "2h"}, "http": {"address": "0.0.0.0", "port": 8080}, "scheduler": {"a": 1}}`,
 			[]foreign.Row{{"http.port", "listen: 0.0.0.0:8080"}, {"storage.gcDelay", "grace: 2h"}},
-			[]foreign.Row{{"scheduler", "no match"}, {"storage.gc", "it is turned off in the file"}},
+			[]foreign.Row{{"scheduler", "no match"}, {"storage.gc", "garbage collection cannot be turned off"}},
 		},
 	} {
 		r := foreign.Read([]byte(c.text))
 		if r == nil || !slices.Equal(r.Same, c.same) || !slices.Equal(r.Without, c.without) {
 			t.Errorf("%s:\n%v", c.text, r)
+		}
+	}
+}
+
+func TestAdviceFollowsTheValueAndItsEffect(t *testing.T) {
+	for text, want := range map[string]string{
+		"storage: {delete: {enabled: false}}":          "cannot delete",
+		"storage: {delete: {enabled: true}}":           "may delete",
+		"storage: {s3: {forcepathstyle: false}}":       "storage-virtual-hosted: true",
+		"storage: {s3: {secure: false}}":               "http:// in",
+		"http: {tls: {clientcas: [/ca.pem]}}":          "/ca.pem accepts client certificates, but does not require",
+		"http: {port: 1, tls: {cacert: /ca.pem}}":      "does not require",
+		"http: {port: 1, auth: {ldap: {port: 389}}}":   "skerry create ldap",
+		"http: {}\nlog: {accesslog: {disabled: true}}": "turned off",
+	} {
+		if got := foreign.Read([]byte("version: 0.1\n" + text)).String(); !strings.Contains(got, want) {
+			t.Errorf("%s: %q is missing in:\n%s", text, want, got)
 		}
 	}
 }

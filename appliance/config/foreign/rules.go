@@ -7,6 +7,7 @@ const (
 	stderr   = "-the log goes to standard error, or to the journal"
 	cached   = "-not needed; each node has all metadata on its disk"
 	webhook  = "an object of the kind Webhook (skerry explain webhook.spec)"
+	clientCA = "-client-ca: VALUE accepts client certificates, but does not require them; passwords work without one"
 )
 
 // distribution returns the rules for config.yml of Distribution 2 and 3.
@@ -23,7 +24,8 @@ func distribution() []rule {
 		{"storage.gcs", "storage: gcs"},
 		{"storage.azure", "storage: azure"},
 		{"storage.cache redis", cached},
-		{"storage.delete", "the role registry-editor may delete (skerry role grant)"},
+		{"storage.delete", "the role registry-editor may delete (skerry role grant)" +
+			ifOff + "grant system:image-pusher, which cannot delete; administrators always can"},
 		{"storage.redirect.disable", "storage-disable-redirect: VALUE"},
 		{"storage.maintenance.readonly.enabled", "read-only: VALUE"},
 		{"storage.maintenance.uploadpurging.age", "upload-ttl: VALUE"},
@@ -37,7 +39,7 @@ func distribution() []rule {
 		{"http.draintimeout", "drain-timeout: VALUE"},
 		{"http.tls.certificate", "tls: files, and tls-cert: VALUE"},
 		{"http.tls.key", "tls-key: VALUE"},
-		{"http.tls.clientcas", "client-ca: VALUE (one file with all CAs)"},
+		{"http.tls.clientcas", clientCA},
 		{"http.tls.letsencrypt", "tls: acme"},
 		{"http.tls.letsencrypt.email", "acme-email: VALUE"},
 		{"http.tls.letsencrypt.hosts", "name: [VALUE] (with all host names)"},
@@ -63,7 +65,7 @@ func zot() []rule {
 		{"storage.rootdirectory", "data: a new, empty directory; then bring the images: skerry import"},
 		{"storage.dedupe", "-not needed; a blob is always stored once"},
 		{"storage.commit", "-not needed; a push is always synced to the disk"},
-		{"storage.gc", "garbage collection is always on"},
+		{"storage.gc", "garbage collection is always on" + ifOff + "-garbage collection cannot be turned off"},
 		{"storage.gcdelay", "grace: VALUE"},
 		{"storage.gcinterval", "collect-every: VALUE"},
 		{"storage.retention", "an object of the kind RetentionPolicy (skerry explain retentionpolicy.spec)"},
@@ -76,9 +78,9 @@ func zot() []rule {
 		{"http.compat", "-not needed; Docker's formats are always accepted"},
 		{"http.tls.cert", "tls: files, and tls-cert: VALUE"},
 		{"http.tls.key", "tls-key: VALUE"},
-		{"http.tls.cacert", "client-ca: VALUE"},
+		{"http.tls.cacert", clientCA},
 		{"http.auth.htpasswd.path", htpasswd},
-		{"http.auth.ldap", "-use an OIDC issuer in front of LDAP, and oidc-issuer"},
+		{"http.auth.ldap", "skerry create ldap; see ldap.md in the manual"},
 		{"http.auth.openid", "oidc-issuer, oidc-audience and oidc-client-secret-file"},
 		{"http.auth.bearer", "-Skerry issues its own tokens; for an identity provider, see oidc-issuer"},
 		{"http.auth.apikey", "skerry token create"},
@@ -87,9 +89,9 @@ func zot() []rule {
 		{"http.ratelimit", "account-requests-per-second and anonymous-requests-per-second, for each client"},
 		{"cluster", "peers and cluster-secret-file; all nodes serve all repositories"},
 		{"extensions.sync", "objects of the kind Upstream (skerry explain upstream.spec)"},
-		{"extensions.scrub.enable", "the scrub is always on"},
+		{"extensions.scrub.enable", "the scrub is always on" + ifOff + "-the scrub is always on"},
 		{"extensions.scrub.interval", "scrub-period: VALUE"},
-		{"extensions.metrics", "metrics-listen: ADDRESS, or /metrics with a login"},
+		{"extensions.metrics", "metrics-listen: ADDRESS, or /metrics with credentials"},
 		{"extensions.ui", "the console is at /console/"},
 		{"extensions.search.enable", "skerry ls, and the console"},
 		{"extensions.search.cve", "-Skerry does not scan images; a Webhook can start a scanner"},
@@ -107,9 +109,9 @@ func drivers(at string) []rule {
 		{"region", "storage-region: VALUE"},
 		{"regionendpoint", "storage-endpoint: URL, with https:// or http://"},
 		{"serviceurl", "storage-endpoint: URL"},
-		{"secure", "the scheme of storage-endpoint"},
+		{"secure", "https:// in storage-endpoint" + ifOff + "http:// in storage-endpoint"},
 		{"skipverify", "-certificates are always verified; see storage-ca-file"},
-		{"forcepathstyle", "the default; see storage-virtual-hosted"},
+		{"forcepathstyle", "the default; see storage-virtual-hosted" + ifOff + "storage-virtual-hosted: true"},
 		{"accesskey", "storage-key-id: ID"},
 		{"secretkey", "storage-key-file: FILE"},
 		{"accountname", "storage-account: VALUE"},
