@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/opencontainers/go-digest"
 
@@ -22,9 +23,11 @@ type ImportOperator interface {
 // ImportRequest asks for images of another registry.
 type ImportRequest struct {
 	// Source is an image, such as quay.io/team/app:v1, or a repository. For a repository, Filter selects the tags.
+	// It can also be a pattern over the catalog, such as harbor.example/team/*. Then the default is all tags.
 	Source string             `json:"source"`
 	Filter resource.TagFilter `json:"filter,omitzero"`
 	// Repository is the target. If it is empty, the images go to the repository that a cache of the source would use.
+	// For a pattern, it is the prefix that replaces the fixed part of the pattern; * is the empty prefix.
 	Repository meta.RepoName `json:"repository,omitempty"`
 	// Tag is the tag in the target. If it is empty, the tag of Source is used.
 	Tag meta.Tag `json:"tag,omitempty"`
@@ -33,7 +36,12 @@ type ImportRequest struct {
 	// Mode is PreserveOriginal or Legacy; "" means PreserveOriginal. With Legacy, the tag points at the image of one
 	// platform instead of the index.
 	Mode string `json:"mode,omitempty"`
+	// With DryRun, nothing is stored. The report has the images, and in TotalBytes the size of the download.
+	DryRun bool `json:"dryRun,omitempty"`
 }
+
+// IsPattern reports whether q selects several repositories.
+func (q ImportRequest) IsPattern() bool { return strings.Contains(q.Source, "*") }
 
 // ImportReport is the progress or the result of an import.
 type ImportReport struct {
@@ -45,6 +53,7 @@ type ImportReport struct {
 	// It also names each part that an imported image lacks.
 	Lacking []string `json:"lacking,omitempty"`
 	// Notes names the foreign layers that the source lacks. Clients download them from their URLs.
+	// It also says if a catalog was read without credentials.
 	Notes []string `json:"notes,omitempty"`
 	// Also lists other images that Source may mean. It is set only if Source names no registry.
 	Also []string `json:"also,omitempty"`

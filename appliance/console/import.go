@@ -57,11 +57,15 @@ func (v *visit) importImages() error {
 	q.Tag = meta.Tag(tag)
 	at := crumb{"Upstreams", upstreamsRoot}
 	var err error
-	if form.Get("do") == "plan" {
+	q.DryRun = form.Get("do") == "plan"
+	switch {
+	case q.DryRun && (q.IsPattern() || len(q.Filter.Tags) > 0):
+		err = v.start("What "+p.Source+" needs", at, importJob(q))
+	case q.DryRun:
 		err = v.start("What "+p.Source+" needs", at, plan(api.MirrorPlanRequest{
 			Images: []string{p.Source}, Platforms: q.Platforms,
 		}))
-	} else {
+	default:
 		err = v.start("Import "+p.Source, at, importJob(q))
 	}
 	if m, is := reasonOf(err); is {
@@ -79,13 +83,16 @@ func words(text string) []string {
 // importJob returns a job that imports images.
 func importJob(q api.ImportRequest) func(context.Context, *api.Client, func(report)) (report, error) {
 	return func(ctx context.Context, c *api.Client, tell func(report)) (report, error) {
-		r, err := c.Import(ctx, q, func(p api.ImportReport) { tell(importReport(p)) })
-		return importReport(r), err
+		r, err := c.Import(ctx, q, func(p api.ImportReport) { tell(importReport(p, q.DryRun)) })
+		return importReport(r, q.DryRun), err
 	}
 }
 
-func importReport(r api.ImportReport) (out report) {
+func importReport(r api.ImportReport, dryRun bool) (out report) {
 	out.Text = fmt.Sprintf("%s of %s imported.", human.Size(r.Bytes), human.Size(r.TotalBytes))
+	if dryRun {
+		out.Text = human.Size(r.TotalBytes) + " to download."
+	}
 	done := newBar("sk-thin", out.Text, r.TotalBytes, share{"sk-own", r.Bytes})
 	out.Bar = &done
 	out.Columns = []string{"Image", "Result"}
@@ -94,7 +101,11 @@ func importReport(r api.ImportReport) (out report) {
 		if i.Tag == "" {
 			name = string(i.Repository) + "@" + i.Digest.String()
 		}
-		out.add(row{imagesRoot + name, name, []string{"is here"}})
+		if dryRun {
+			out.add(row{Name: name, Cells: []string{"would be imported"}})
+		} else {
+			out.add(row{imagesRoot + name, name, []string{"is here"}})
+		}
 	}
 	for _, why := range slices.Concat(r.Lacking, r.Notes) {
 		out.add(row{Name: why, Cells: []string{"left out"}})

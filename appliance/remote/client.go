@@ -253,6 +253,7 @@ func (c *Client) Has(ctx context.Context, r Repository, d digest.Digest, size in
 
 // ask tries a request with each matching login, and finally without a login. If a login gets 404, ask does not try
 // without a login. An anonymous client would see no more, and registries limit anonymous requests by address.
+// Neither does it for the catalog, where a shorter list would hide that the login was rejected.
 func (c *Client) ask(
 	ctx context.Context, r Repository, method, what string, head http.Header,
 ) (*http.Response, error) {
@@ -270,7 +271,7 @@ func (c *Client) ask(
 			unusable = cmp.Or(unusable, login.unusable)
 			continue
 		}
-		if login == (Login{}) && worst != nil && worst.Status == http.StatusNotFound {
+		if login == (Login{}) && worst != nil && (worst.Status == http.StatusNotFound || q.isCatalog()) {
 			break
 		}
 		answer, e := c.askAs(ctx, q, login)

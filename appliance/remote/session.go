@@ -42,7 +42,7 @@ type session struct {
 	began  time.Time
 }
 
-// A request asks for something below a repository.
+// A request asks for something below a repository, or for the catalog.
 type request struct {
 	at           name.Repository
 	of           Repository
@@ -78,8 +78,7 @@ func (s session) mayHaveExpired(q request, e *Error) bool {
 
 // send sends a request, and follows redirects.
 func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
-	url := fmt.Sprintf("https://%s/v2/%s/%s", q.at.RegistryStr(), q.at.RepositoryStr(), q.what)
-	req, err := http.NewRequestWithContext(ctx, q.method, url, nil)
+	req, err := http.NewRequestWithContext(ctx, q.method, q.url(), nil)
 	if err != nil {
 		return nil, asError(q.of.Name, err)
 	}
@@ -141,7 +140,7 @@ func forStrangers(method string, answer *http.Response, err error) bool {
 
 // open logs in to the repository of q, and keeps the session for later requests.
 func (c *Client) open(ctx context.Context, q request, login Login) (session, *Error) {
-	s, err := c.logIn(ctx, q.at, q.of, login)
+	s, err := c.logIn(ctx, q, login)
 	if err != nil {
 		e := asError(q.of.Name, err, login.secrets()...)
 		e.general = true
@@ -152,7 +151,8 @@ func (c *Client) open(ctx context.Context, q request, login Login) (session, *Er
 }
 
 // logIn asks the registry how to log in, and gets a token if the registry wants one.
-func (c *Client) logIn(ctx context.Context, at name.Repository, r Repository, login Login) (session, error) {
+func (c *Client) logIn(ctx context.Context, q request, login Login) (session, error) {
+	at, r := q.at, q.of
 	host := at.RegistryStr()
 	next, err := c.cfg.Transport(host, r.Insecure, false)
 	if err != nil {
@@ -172,8 +172,8 @@ func (c *Client) logIn(ctx context.Context, at name.Repository, r Repository, lo
 		deltas: func(format string) { c.formats.Add(host, format) },
 		knows:  func(realm string) bool { return r.Logins.maySendLogin(login, host, realm) },
 	}
-	guarded := transport.NewUserAgent(g, c.cfg.Agent)
-	logged, err := transport.NewWithContext(ctx, at.Registry, auth, guarded, []string{at.Scope(transport.PullScope)})
+	guarded := transport.NewUserAgent(basicForCatalog{g}, c.cfg.Agent)
+	logged, err := transport.NewWithContext(ctx, at.Registry, auth, guarded, []string{q.scope()})
 	g.doubted.Store(false) // one of the two schemes may have failed
 	return session{logged, g, time.Now()}, err
 }

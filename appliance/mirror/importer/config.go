@@ -60,6 +60,7 @@ type Upstreams interface {
 // Client reads from one of these registries. [remote.Client] implements it.
 type Client interface {
 	source.Client
+	Catalog(ctx context.Context, r remote.Repository) ([]string, error)
 	Listed(ctx context.Context, r remote.Repository, payload []byte) ([]ocispec.Descriptor, error)
 }
 

@@ -52,6 +52,7 @@ type transfer struct {
 	last      meta.Manifest          // the last manifest that was read from the origin
 	name      string                 // of the image that is being imported, for the report
 	scheduled bool                   // it is a run of a mirror
+	ofPattern bool                   // it is one of several repositories, so the filter need not match
 	from      *source.Registry       // see [transfer.registry]
 	attached  sync.Map               // the attachment tags that the walks have found
 	// narrow, if not nil, wraps the source of each walk.
@@ -85,7 +86,19 @@ type counting struct{ i *transfer }
 func (im *Importer) Import(
 	ctx context.Context, q api.ImportRequest, actor string, progress func(api.ImportReport),
 ) (api.ImportReport, error) {
-	return im.run(ctx, q, func(i *transfer) { i.actor, i.progress = actor, progress })
+	var counted *plan
+	if q.DryRun {
+		counted = &plan{seen: map[string]struct{}{}}
+	}
+	prepare := func(i *transfer) {
+		i.actor = actor
+		i.progress = progress
+		i.plan = counted
+	}
+	if q.IsPattern() {
+		return im.runPattern(ctx, q, prepare)
+	}
+	return im.run(ctx, q, prepare)
 }
 
 // ImportAsPush is [Importer.Import] for image streams, whose users need not be administrators. It returns a
@@ -108,10 +121,20 @@ func (im *Importer) run(ctx context.Context, q api.ImportRequest, prepare func(*
 	prepare(i)
 	i.report.Also = also
 	err = i.all(ctx, from, q.Tag)
-	if len(i.gaps) > 0 {
-		im.Log.WarnContext(ctx, "import incomplete", "repo", i.repo, "count", len(i.gaps), "first", i.gaps[0])
-	}
+	i.logGaps(ctx)
 	return i.report, err
+}
+
+// logGaps logs that an import has ended without some images or parts.
+func (i *transfer) logGaps(ctx context.Context) {
+	if len(i.gaps) > 0 && i.plan == nil {
+		i.Log.WarnContext(ctx, "import incomplete", "repo", i.repo, "count", len(i.gaps), "first", i.gaps[0])
+	}
+}
+
+// hasFilter reports whether q selects several tags.
+func hasFilter(q api.ImportRequest) bool {
+	return len(q.Filter.Tags) > 0 || q.Filter.TagRegex != "" || q.Filter.Semver != ""
 }
 
 // all imports the images that from selects. If as is set, a single image gets that tag instead of its own.
@@ -132,7 +155,7 @@ func (im *Importer) newTransfer(q api.ImportRequest) (i *transfer, from selectio
 		return nil, from, err
 	}
 	from = selection{tag: tag, digest: d}
-	if filtered := len(q.Filter.Tags) > 0 || q.Filter.TagRegex != "" || q.Filter.Semver != ""; filtered {
+	if hasFilter(q) {
 		if from.tags, err = q.Filter.Compile(); err != nil {
 			return nil, from, err
 		}

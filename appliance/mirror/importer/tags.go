@@ -32,7 +32,7 @@ func (i *transfer) tags(ctx context.Context, fits func(string) bool) error {
 	if err != nil {
 		return err
 	}
-	if i.actor != "" {
+	if i.actor != "" && !i.ofPattern {
 		i.reportUnmatchedPatterns(names)
 	}
 	if i.newest > 0 {

@@ -113,7 +113,8 @@ type registry struct {
 	mu        sync.Mutex
 	tags      map[string]digest.Digest
 	manifests map[digest.Digest][]byte
-	failures  sync.Map // the errors of manifests, by digest
+	failures  sync.Map // the errors of manifests by digest, and of tag lists by repository
+	catalog   []string // all these repositories have the same content
 	// gets counts the requests for manifests, and lookups all others.
 	gets, lookups atomic.Int64
 	listError     error // comes with each list of referrers
@@ -158,7 +159,14 @@ func (g *registry) lose(d digest.Digest) {
 	delete(g.manifests, d)
 }
 
-func (g *registry) Tags(context.Context, remote.Repository) ([]string, error) {
+func (g *registry) Catalog(context.Context, remote.Repository) ([]string, error) {
+	return slices.Clone(g.catalog), nil
+}
+
+func (g *registry) Tags(_ context.Context, r remote.Repository) ([]string, error) {
+	if err, fails := g.failures.Load(r.Name); fails {
+		return nil, err.(error)
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.lookups.Add(1)

@@ -1,0 +1,165 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/meta"
+)
+
+// A pattern selects repositories in the catalog of a registry, and gives them their names here.
+type pattern struct {
+	host string
+	glob string // of the paths; * also matches slashes
+	base string // the elements of glob before the first one with a *, including the last slash
+
+	renamed bool   // if false, each repository goes where a single import would put it
+	target  string // replaces base; it may be empty
+}
+
+// parsePattern checks the source and the target of a request for several repositories.
+func parsePattern(q api.ImportRequest) (p pattern, err error) {
+	source, err := remote.Clean(q.Source)
+	if err != nil {
+		return p, err
+	}
+	p.host, p.glob, _ = strings.Cut(source, "/")
+	if !naming.IsHost(p.host) || strings.Contains(p.host, "*") {
+		return p, fmt.Errorf("pattern %q must start with one registry, for example harbor.example/team/*", source)
+	}
+	if strings.ContainsAny(p.glob, ":@") || q.Tag != "" {
+		return p, errors.New("a pattern selects repositories, so it takes no tag; select tags with --tags 'v1.*'")
+	}
+	if _, err := remote.Parse(p.host + "/" + p.sample()); err != nil {
+		return p, fmt.Errorf("pattern %q matches no valid repository name; use only a-z, 0-9 and . _ - / *", source)
+	}
+	fixed, _, _ := strings.Cut(p.glob, "*")
+	p.base, _ = path.Split(fixed)
+	p.renamed = q.Repository != ""
+	if !p.renamed || q.Repository == "*" {
+		return p, nil
+	}
+	p.target = strings.TrimSuffix(strings.TrimSuffix(string(q.Repository), "/*"), "/")
+	if _, err := meta.ParseRepoName(p.target); err != nil {
+		return p, fmt.Errorf("the target of a pattern must be a prefix such as team/*, or *: %w", err)
+	}
+	return p, nil
+}
+
+// sample returns a path that matches p.
+func (p pattern) sample() string { return strings.ReplaceAll(p.glob, "*", "any") }
+
+// request narrows q to the repository with the path name.
+func (p pattern) request(q api.ImportRequest, name string) api.ImportRequest {
+	q.Source = p.host + "/" + name
+	if p.renamed {
+		q.Repository = meta.RepoName(path.Join(p.target, strings.TrimPrefix(name, p.base)))
+	}
+	if !hasFilter(q) {
+		q.Filter.Tags = []string{"*"}
+	}
+	return q
+}
+
+// runPattern is [Importer.run] for all repositories that match the source of q.
+func (im *Importer) runPattern(
+	ctx context.Context, q api.ImportRequest, prepare func(*transfer),
+) (api.ImportReport, error) {
+	sum := api.ImportReport{Images: []api.ImportedImage{}}
+	p, err := parsePattern(q)
+	if err != nil {
+		return sum, fmt.Errorf("%w: %w", api.ErrInvalid, err)
+	}
+	sample, _, err := im.newTransfer(p.request(q, p.sample()))
+	if err != nil {
+		return sum, fmt.Errorf("%w: %w", api.ErrInvalid, err)
+	}
+	names, err := im.matching(ctx, p, sample.repo, &sum)
+	if err != nil {
+		return sum, err
+	}
+	for _, name := range names {
+		if err := im.addRepository(ctx, p.request(q, name), prepare, &sum); err != nil {
+			return sum, err
+		}
+	}
+	if len(sum.Images) == 0 && len(sum.Lacking) == 0 {
+		sum.Lacking = append(sum.Lacking, q.Source+": no repository has a matching tag")
+	}
+	return sum, nil
+}
+
+// matching returns the paths in the catalog that match p. It uses the credentials for the local repository via.
+func (im *Importer) matching(
+	ctx context.Context, p pattern, via meta.RepoName, sum *api.ImportReport,
+) (names []string, err error) {
+	catalog, err := remote.Parse(p.host + "/" + p.base + remote.CatalogName)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", api.ErrInvalid, err)
+	}
+	var anonymous bool
+	err = im.Upstreams.AskNames(ctx, meta.Origin{Name: catalog, Via: via}, func(r remote.Repository) (err error) {
+		if r.Name != catalog { // a mirror has other names, and may have fewer
+			return meta.ErrNotFound
+		}
+		anonymous = len(r.Logins.Of(p.host, p.base+remote.CatalogName)) == 0
+		names, err = im.Client.Catalog(ctx, r)
+		return err
+	})
+	switch {
+	case errors.Is(err, meta.ErrNotFound):
+		return nil, fmt.Errorf("%w: a mirror set forbids contact with %s; use a pattern with the mirror's name",
+			api.ErrInvalid, p.host)
+	case remote.Rejected(err):
+		return nil, fmt.Errorf("cannot list repositories: %w; store credentials that can read the catalog "+
+			"(in Harbor, an administrator's) in installation-pull-secrets, or import each repository by name", err)
+	case err != nil:
+		return nil, fmt.Errorf("cannot list repositories: %w", err)
+	}
+	if anonymous {
+		sum.Notes = append(sum.Notes, "there are no credentials for "+p.host+", so it lists no private repositories")
+	}
+	listed := len(names)
+	names = slices.DeleteFunc(names, func(name string) bool { return !meta.MatchGlob(p.glob, name) })
+	if len(names) == 0 {
+		sum.Lacking = append(sum.Lacking, fmt.Sprintf(
+			"%s/%s: no match among the %d listed repositories; check the pattern and the credentials", p.host, p.glob, listed))
+	}
+	return names, nil
+}
+
+// addRepository imports one repository of a pattern, and adds the result to sum. It returns an error only if the other
+// repositories would also fail.
+func (im *Importer) addRepository(
+	ctx context.Context, q api.ImportRequest, prepare func(*transfer), sum *api.ImportReport,
+) error {
+	i, from, err := im.newTransfer(q)
+	if err != nil {
+		sum.Lacking = append(sum.Lacking, fmt.Sprintf("%s: %v", q.Source, err))
+		return nil
+	}
+	prepare(i)
+	i.ofPattern = true
+	i.report.Bytes = sum.Bytes // the progress is that of all repositories
+	i.report.TotalBytes = sum.TotalBytes
+	err = i.all(ctx, from, "")
+	i.logGaps(ctx)
+
+	sum.Bytes = i.report.Bytes
+	sum.TotalBytes = i.report.TotalBytes
+	sum.Images = append(sum.Images, i.report.Images...)
+	sum.Lacking = append(sum.Lacking, i.report.Lacking...)
+	sum.Notes = append(sum.Notes, i.report.Notes...)
+	if ctx.Err() == nil && (ofOneImage(err) || remote.Rejected(err) || errors.Is(err, remote.ErrBlocked)) {
+		sum.Lacking = append(sum.Lacking, err.Error())
+		return nil
+	}
+	return err
+}

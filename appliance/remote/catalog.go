@@ -1,0 +1,82 @@
+package remote
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+)
+
+// CatalogName is the last element of the name that [Client.Catalog] takes. No repository can have it.
+const CatalogName = "_catalog"
+
+// Catalog returns the sorted paths of all repositories that a registry shows to this client. The name of r ends with
+// [CatalogName], as in harbor.example/team/_catalog. The path before it only selects the credentials.
+//
+// The registry chooses the page size, because Distribution rejects one above its configured limit.
+func (c *Client) Catalog(ctx context.Context, r Repository) ([]string, error) {
+	var all []string
+	err := c.list(ctx, r, CatalogName, func(text []byte) error {
+		var page struct {
+			Repositories json.RawMessage `json:"repositories"`
+		}
+		if err := json.Unmarshal(text, &page); err != nil {
+			return err
+		}
+		if page.Repositories == nil {
+			return errNoList
+		}
+		var names []string
+		err := json.Unmarshal(page.Repositories, &names)
+		all = append(all, names...)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(all)
+	return slices.Compact(all), nil
+}
+
+// isCatalog reports whether q is for a page of the catalog.
+func (q request) isCatalog() bool { return strings.HasPrefix(q.what, CatalogName) }
+
+// url returns the target of q. The session chooses the real scheme.
+func (q request) url() string {
+	root := "https://" + q.at.RegistryStr() + "/v2/"
+	if q.isCatalog() {
+		return root + q.what
+	}
+	return root + q.at.RepositoryStr() + "/" + q.what
+}
+
+// scope returns the permission that a token for q needs.
+func (q request) scope() string {
+	if q.isCatalog() {
+		return q.at.Registry.Scope(transport.CatalogScope)
+	}
+	return q.at.Scope(transport.PullScope)
+}
+
+// basicForCatalog repeats a request for the catalog with the password, if the registry rejects the token and asks for
+// that. Harbor does so, although it uses tokens for everything else.
+type basicForCatalog struct{ guard *guard }
+
+// RoundTrip implements [http.RoundTripper].
+func (b basicForCatalog) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := b.guard.RoundTrip(r)
+	if err != nil || r.URL.Path != "/v2/"+CatalogName || r.Response != nil {
+		return response, err
+	}
+	challenge := strings.ToLower(response.Header.Get("WWW-Authenticate"))
+	if !strings.HasPrefix(challenge, "basic") || containsLogin(r) || b.guard.login == (Login{}) {
+		return response, nil
+	}
+	_ = response.Body.Close()
+	r = r.Clone(r.Context())
+	b.guard.login.SetAuthHeader(r)
+	return b.guard.RoundTrip(r)
+}
