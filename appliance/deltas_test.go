@@ -254,7 +254,7 @@ func (n *node) askDelta(bearer, repo, format string, layer []byte, olds ...[]byt
 			return fmt.Sprint("status ", got.status)
 		}
 	}
-	return "no answer"
+	return "no response"
 }
 
 func TestADeltaNeedsBothLayersInTheRepository(t *testing.T) {

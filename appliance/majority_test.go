@@ -49,18 +49,18 @@ func TestWithoutAMajorityWritesAreNotReady(t *testing.T) {
 	}
 	eventually(t, "the majority is missed", func() bool { // the check of the copies may fail first
 		_, answer := n.at("/readyz/writes")
-		return strings.Contains(answer, "[-]majority failed: no majority of the nodes answers")
+		return strings.Contains(answer, "[-]majority failed: quorum lost: most nodes are unreachable")
 	})
 	if status, answer := n.at("/readyz/start"); status != http.StatusServiceUnavailable {
 		t.Errorf("/readyz/start: %d %s, though it takes no part", status, answer)
 	}
 	status, answer := n.at("/readyz/writes")
-	n.judge("/readyz/writes", status, http.StatusServiceUnavailable, answer, "[-]majority failed: no majority")
+	n.judge("/readyz/writes", status, http.StatusServiceUnavailable, answer, "[-]majority failed: quorum lost")
 	if s := first.State(); s.Writes == nil || s.Reads != nil {
 		t.Errorf("the supervisor is told: reads %v, writes %v", s.Reads, s.Writes)
 	}
 	changesAreRefused(t, client)
-	eventually(t, "the status names the nodes that do not answer", func() bool {
+	eventually(t, "the status names the nodes that do not respond", func() bool {
 		s, err := client.Status(t.Context())
 		return err == nil && slices.Equal(s.Cluster.Away, []string{"n1", "n2"})
 	})

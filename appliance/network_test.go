@@ -204,7 +204,7 @@ func TestAnAddressIsTriedBeforeANodeJoins(t *testing.T) {
 		want            []string
 	}{
 		{"n1", at[2], []string{"connection refused", "--advertise"}},
-		{"n1", at[0], []string{"another node answers there", "--advertise"}},
+		{"n1", at[0], []string{"another node responds there", "--advertise"}},
 		{"n0", at[1], []string{"it runs", "--node", "--advertise"}},
 	} {
 		cfg := s.next(at[1])
@@ -252,7 +252,7 @@ func TestANodeThatNeverAnsweredDoesNotCount(t *testing.T) {
 	s.start(0)
 	s.takesPush(0, "second")
 	members, err := s.local(0).Members(t.Context())
-	if err != nil || len(members) != 2 || members[1].Voter || !strings.Contains(members[1].Problem, "never answered") {
+	if err != nil || len(members) != 2 || members[1].Voter || !strings.Contains(members[1].Problem, "never responded") {
 		t.Errorf("members %+v, %v", members, err)
 	}
 }
@@ -304,7 +304,7 @@ func TestANodeThatRefusesIsNotAway(t *testing.T) {
 			s := newFleet(t, freeAddresses(t, 2))
 			s.stops[1]()
 			replace(s)
-			status := s.reports(0, want, "other nodes answer")
+			status := s.reports(0, want, "other nodes respond")
 			if len(status.Cluster.Away) > 0 || strings.Contains(status.WriteError, "recover") {
 				t.Errorf("away %v, writes: %s", status.Cluster.Away, status.WriteError)
 			}

@@ -69,7 +69,7 @@ func (o operator) Status(ctx context.Context) (api.Status, error) {
 		return s, err
 	}
 	if s.Lacking, err = o.a.storage.Lacking(lost); err != nil { // the rest of the status is still useful
-		o.a.log.WarnContext(ctx, "cannot find the images of damaged blobs", "err", err)
+		o.a.log.WarnContext(ctx, "cannot find the images of corrupt blobs", "err", err)
 	}
 	return s, nil
 }

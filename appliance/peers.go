@@ -59,7 +59,7 @@ func (a *Appliance) forwardedHandler() http.Handler {
 		}
 		vouched, err := auth.ForwardedRequest(r, asker.Identity)
 		if err != nil {
-			a.log.WarnContext(r.Context(), "forwarded request refused", "server", asker.Server, "err", err)
+			a.log.WarnContext(r.Context(), "forwarded request rejected", "server", asker.Server, "err", err)
 			server.Deny(w, http.StatusBadRequest, "UNKNOWN", err.Error())
 			return
 		}

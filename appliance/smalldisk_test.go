@@ -93,7 +93,7 @@ func TestARestoreToASmallDiskAsksForRoom(t *testing.T) {
 	}
 	small := filepath.Join(disk(t, "40m"), "data")
 	_, err := backup.Restore(t.Context(), small, config.Storage{}, &b.read, quiet())
-	if err == nil || !strings.Contains(err.Error(), "the disk is too small for the backup: make room") {
+	if err == nil || !strings.Contains(err.Error(), "the disk is too small for the backup: free space") {
 		t.Error(err)
 	}
 	if _, err := os.Stat(small); !errors.Is(err, fs.ErrNotExist) {

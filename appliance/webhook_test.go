@@ -160,7 +160,7 @@ func TestNoEventIsLostWhileTheReceiverIsDownAndTheNodeRestarts(t *testing.T) {
 	n.push("app", "v1", []byte("two"))
 	waitFor(t, func() error {
 		if s := n.want(http.StatusOK, http.MethodGet, "/apis/skerry.dev/v1/webhooks/ci", "", nil); !strings.Contains(s,
-			`"problem":"the program answered with status 503: not now"`) {
+			`"problem":"the endpoint responded with status 503: not now"`) {
 			return fmt.Errorf("object %s", s)
 		}
 		return nil

@@ -91,7 +91,7 @@ func TestAWebhookDoesNotShowTheHeadersOfItsSecret(t *testing.T) {
 	n.apply("apiVersion: v1\nkind: Secret\nmetadata: {name: ci}\nstringData: {header.Authorization: Bearer not now}")
 	n.hook(r, ", secretName: ci")
 	n.push("app", "v1", []byte("one"))
-	n.shows(t, `"problem":"the program answered with status 401: (hidden)"`) // the answer quotes the token
+	n.shows(t, `"problem":"the endpoint responded with status 401: (hidden)"`) // the answer quotes the token
 }
 
 func TestAProgramThatAsksForAPauseGetsNoRequests(t *testing.T) {
@@ -112,7 +112,7 @@ func TestAProgramThatAsksForAPauseGetsNoRequests(t *testing.T) {
 			n.stop()
 			n = startForHooks(t, data)
 			n.hook(r, ", events: [Push], retryFor: 1ms") // the registry looks at the event again, and gives it up
-			n.shows(t, `"waiting":0,"problem":"the program answered`)
+			n.shows(t, `"waiting":0,"problem":"the endpoint responded`)
 			n.shows(t, `"deadLetters":1`)
 			if got := r.asked.Load(); got != 1 {
 				t.Errorf("%d requests, want 1", got)

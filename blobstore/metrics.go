@@ -84,7 +84,7 @@ func newGauges(s *Store) gauges {
 		inodes:     desc("disk_inodes", "Inodes of the file system with the blobs; 0 if it creates them on demand."),
 		inodesFree: desc("disk_free_inodes", "Free inodes in the file system with the blobs."),
 		reserve:    desc("disk_reserve_bytes", "Size of the reserve for deletes on a full disk; 0 while it is deleted."),
-		watermark:  desc("disk_watermark_ratio", "Used part of the disk at which the state begins.", "state"),
+		watermark:  desc("disk_watermark_ratio", "Used part of the disk at which the state starts.", "state"),
 		pressure:   desc("pressure", "1 for the current state of the disk, 0 for the others.", "state"),
 		uploads:    desc("uploads", "Unfinished uploads that receive data now, or wait for their client.", "state"),
 		asideBlobs: desc("quarantine_files", "Files in quarantine, even if their blobs were pushed again."),

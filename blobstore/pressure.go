@@ -139,7 +139,7 @@ func (s *Store) admit(size int64) error {
 	if m.ByQuota {
 		return fmt.Errorf("%w: the disk quota is used up: delete images and collect garbage, or raise the quota", ErrFull)
 	}
-	why := fmt.Sprintf("uploads are refused from %d %% on", s.cfg.High)
+	why := fmt.Sprintf("uploads are rejected from %d %% on", s.cfg.High)
 	if m.State < High {
 		why = fmt.Sprintf("%d more bytes would exceed %d %%", size, s.cfg.Critical)
 	}

@@ -29,7 +29,7 @@ func newWatches(log *slog.Logger) *watches {
 	for kind, watch := range map[string]*stall.Watch{"read": &w.reads, "write": &w.writes, "sync": &w.syncs} {
 		watch.Changed = func(stalled bool) {
 			if stalled {
-				log.Error("the disk for blobs is stalled, refusing uploads", "operation", kind)
+				log.Error("the disk for blobs is stalled, rejecting uploads", "operation", kind)
 				return
 			}
 			log.Info("the disk for blobs responds again", "operation", kind)

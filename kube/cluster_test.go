@@ -457,7 +457,7 @@ func TestWorkEndsWhenTheClusterCanDoItItself(t *testing.T) {
 		_, _, _ = w.User(t.Context(), strings.Join(groups, "")) // fails, so that the cluster is looked at
 		w.until("it was looked at", func(s kube.Status) bool { return s.Error != "" })
 		w.change(func() { w.status = 0 })
-		w.until("it answers again", func(s kube.Status) bool { return s.Error == "" })
+		w.until("it responds again", func(s kube.Status) bool { return s.Error == "" })
 	}
 	look("apps", "image.openshift.io")
 	<-ended

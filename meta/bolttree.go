@@ -160,7 +160,7 @@ func (w *treeWalk) page(n uint64, separator []byte, depth int) error {
 	w.buffers[depth] = p
 	if separator != nil && p.count() > 0 {
 		if e := p.element(0); !bytes.Equal(separator, p[e.key:e.value]) {
-			return fmt.Errorf("page %d does not begin with the key that its parent has", n)
+			return fmt.Errorf("page %d does not start with the key that its parent has", n)
 		}
 	}
 	if p.flags() == boltLeafFlag {

@@ -201,7 +201,7 @@ func (c *checker) checkQuota(k, v []byte) {
 func (c *checker) checkBinding(k, v []byte) {
 	b, ok := parseBinding(k)
 	if !ok {
-		c.problem("record", bucketBindings, k, "is no role binding")
+		c.problem("record", bucketBindings, k, "is not a role binding")
 	}
 	if b.Kind == SubjectToken && c.get(bucketTokens, []byte(b.Subject)) == nil {
 		c.problem("access", bucketBindings, k, "grants a role to a token that is not there")

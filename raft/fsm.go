@@ -150,7 +150,7 @@ func (m *fsm) applyPatiently(indexes []uint64, commands [][]byte, pos []byte) ([
 			return results, err
 		}
 		if m.gate.set(machineFull, err) {
-			m.log.Error("disk of the state machine is full, refusing commands", "index", indexes[0], "err", err)
+			m.log.Error("disk of the state machine is full, rejecting commands", "index", indexes[0], "err", err)
 		}
 		select {
 		case <-time.After(wait):

@@ -182,6 +182,6 @@ func (n *Node) campaign() {
 		Addr:            n.transport.EncodePeer(id, address),
 	}}
 	if err := n.transport.TimeoutNow(id, address, req, &hraft.TimeoutNowResponse{}); err != nil {
-		n.cfg.Log.Debug("cannot start election at once", "err", err)
+		n.cfg.Log.Debug("cannot start election immediately", "err", err)
 	}
 }

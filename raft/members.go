@@ -131,7 +131,7 @@ func (n *Node) waitCaughtUp(ctx context.Context) error {
 	case errors.Is(err, errTrouble):
 		return n.troubleOr(ErrNoLeader)
 	case errors.Is(err, ErrOutcomeUnknown): // a barrier has no outcome
-		return fmt.Errorf("%w: a majority of the voters does not answer", ErrNoLeader)
+		return fmt.Errorf("%w: no quorum of voters responds", ErrNoLeader)
 	}
 	return err
 }

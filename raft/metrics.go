@@ -23,7 +23,7 @@ func newHistogram(name, help string) prometheus.Histogram {
 
 func newProposals() prometheus.Histogram {
 	return newHistogram("commit_duration_seconds",
-		"Time from the proposal of a command until it was committed and applied on this node, including refused commands.")
+		"Time from the proposal of a command until it was committed and applied on this node, including rejected commands.")
 }
 
 func newAppends() prometheus.Histogram {
@@ -86,7 +86,7 @@ func valuesOf() []value {
 		v("log_corrupt", "1 while this node serves only reads because it has lost a log entry or its vote.",
 			func(s Status) float64 { return boolToFloat(errors.Is(s.Err, ErrDamaged)) }),
 		v("term", "Term of the last election.", func(s Status) float64 { return float64(s.Term) }),
-		v("voters", "Nodes that count for the majority.", func(s Status) float64 { return float64(s.Voters) }),
+		v("voters", "Nodes that count for the quorum.", func(s Status) float64 { return float64(s.Voters) }),
 		v("first_index", "Index of the first entry in the log, 0 when it is empty.",
 			func(s Status) float64 { return float64(s.FirstIndex) }),
 		v("last_index", "Index of the last entry in the log.",

@@ -10,7 +10,7 @@ import (
 )
 
 // errTrouble is returned to a waiting caller when a trouble begins; see gate.
-var errTrouble = errors.New("commands are refused")
+var errTrouble = errors.New("commands are rejected")
 
 // reachedEvery is how often a waiting reader checks the commit index. Entries that are not commands advance it without
 // a notification.

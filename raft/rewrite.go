@@ -51,7 +51,7 @@ func (c logCheck) planRewrite() (*rewrite, error) {
 }
 
 func behind(first, checkpoint uint64) error {
-	return fmt.Errorf("%w: the log begins with entry %d, but the state machine ends with %d", ErrBehind, first, checkpoint)
+	return fmt.Errorf("%w: the log starts with entry %d, but the state machine ends with %d", ErrBehind, first, checkpoint)
 }
 
 // isEmpty reports whether the log is known to have no entries. The BaseIndex of its only segment then has no meaning.

@@ -36,7 +36,7 @@ func (n *Node) refuseWhileStalled(t trouble, cause error) func(stalled bool) {
 	return func(stalled bool) {
 		if stalled {
 			n.gate.set(t, cause)
-			n.cfg.Log.Error("stall detected, refusing commands", "err", cause)
+			n.cfg.Log.Error("stall detected, rejecting commands", "err", cause)
 			return
 		}
 		n.gate.set(t, nil)

@@ -119,7 +119,7 @@ func (n *Node) openDir() (err error) {
 func (n *Node) noteLogFull(cause error) {
 	switch news := n.gate.set(logFull, cause); {
 	case news && cause != nil:
-		n.cfg.Log.Error("cannot write log, refusing commands", "err", cause)
+		n.cfg.Log.Error("cannot write log, rejecting commands", "err", cause)
 	case news:
 		n.cfg.Log.Info("log can be written again")
 	}
@@ -133,7 +133,7 @@ func (n *Node) voteFailed(cause error) bool {
 		n.cfg.Log.Info("vote can be written again")
 		return true
 	case news:
-		n.cfg.Log.Error("cannot write vote, refusing commands", "err", cause)
+		n.cfg.Log.Error("cannot write vote, rejecting commands", "err", cause)
 	}
 	return n.pause(roomEvery)
 }

@@ -22,7 +22,7 @@ var (
 var foreign = []string{
 	"authorization failed", "x509: certificate signed by unknown authority", "connection refused", "no such host",
 	"server gave HTTP response to HTTPS client", "read-only file system", "Retry-After",
-	"answered 429 Too Many Requests", "not authorized to request tokens for this audience", "is forbidden", "config.json",
+	"returned 429 Too Many Requests", "not authorized to request tokens for this audience", "is forbidden", "config.json",
 	"x509: certificate has expired or is not yet valid", "certificate relies on legacy Common Name field",
 	"incompatible key usage", "input/output error", "externalAccountRequired", "no basic auth credentials",
 	"toomanyrequests", "unauthorized",

@@ -99,7 +99,7 @@ func found(c *chain, now time.Time) *acmeCert {
 func (c ACME) Check() error {
 	u, err := url.Parse(cmp.Or(c.Directory, LetsEncrypt))
 	if err != nil || u.Scheme != "https" || u.Host == "" {
-		return fmt.Errorf("ACME directory %q: the URL must begin with https://", c.Directory)
+		return fmt.Errorf("ACME directory %q: the URL must start with https://", c.Directory)
 	}
 	if _, err := c.certified(); err != nil {
 		return err

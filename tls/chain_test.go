@@ -84,7 +84,7 @@ func TestChainsThatClientsRefuseAreNamedOrWait(t *testing.T) {
 			cfg.Names, cfg.Log = []string{"localhost"}, slog.New(slog.NewJSONHandler(&log, nil))
 			p := open(t, cfg)
 			if got := p.Problems(); len(got) != 1 || !strings.Contains(got[0], words) ||
-				!strings.Contains(log.String(), "clients refuse") || p.Status().Certificates[0].RenewBy.After(time.Now()) {
+				!strings.Contains(log.String(), "clients reject") || p.Status().Certificates[0].RenewBy.After(time.Now()) {
 				t.Errorf("%+v\n%s", p.Status(), &log)
 			}
 			for _, next := range [][]byte{good, bad} {

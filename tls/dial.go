@@ -29,7 +29,7 @@ var (
 	ErrOtherServer = errors.New("another server")
 
 	// ErrRefused is returned if the other node refused the connection.
-	ErrRefused = errors.New("refused by the other node")
+	ErrRefused = errors.New("rejected by the other node")
 
 	// ErrBusy is returned with ErrRefused if the other node is starting or closing.
 	ErrBusy = errors.New("it is starting or closing")
@@ -92,7 +92,7 @@ func (p *Peers) clientConfig(protocol, server string) *cryptotls.Config {
 // connection.
 func DialJoin(ctx context.Context, address, caHash string) (net.Conn, error) {
 	if b, err := hex.DecodeString(caHash); err != nil || len(b) != 32 {
-		return nil, fmt.Errorf("join %s: %.80q is not a CA hash; copy the whole join token", address, caHash)
+		return nil, fmt.Errorf("join %s: %.80q is not a CA hash; copy the entire join token", address, caHash)
 	}
 	c, err := dial(ctx, address, &cryptotls.Config{
 		NextProtos:       []string{ProtocolJoin},

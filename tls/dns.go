@@ -102,7 +102,7 @@ func (d *dnsSolver) Present(ctx context.Context, c acme.Challenge) error {
 }
 
 // errUpdateRefused is returned if the server has the zone of a record, and does not change it.
-var errUpdateRefused = errors.New("refuses the update")
+var errUpdateRefused = errors.New("rejects the update")
 
 // add adds a TXT record to the zone of name.
 func (d *dnsSolver) add(ctx context.Context, client *dnsClient, name, text string) error {

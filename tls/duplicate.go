@@ -25,7 +25,7 @@ const protocolWho = "skerry-who/1"
 
 const (
 	whoMax        = time.Second      // a process that does not answer for so long is stopped or cut off
-	guessFor      = 5 * time.Second  // how long "nobody answered" is kept before the next check
+	guessFor      = 5 * time.Second  // how long "nobody responded" is kept before the next check
 	duplicatesFor = 10 * time.Minute // how long Duplicates reports a process after its last attempt
 	duplicatesMax = 16
 	unknownWho    = "an unknown address"
@@ -74,7 +74,7 @@ func (p *Peers) checkNotDuplicate(c *peerConn) error {
 		return nil
 	}
 	p.noteDuplicate(c, address)
-	return fmt.Errorf("%w and answers at %s; check whether the data directory was copied", ErrDuplicate, address)
+	return fmt.Errorf("%w and responds at %s; check whether the data directory was copied", ErrDuplicate, address)
 }
 
 func (p *Peers) addressOf(server string) string {
@@ -134,7 +134,7 @@ func (p *Peers) CheckDuplicate(ctx context.Context, address string) error {
 	if err != nil || who.server != p.cfg.Server || who.process == "" || who.process == p.process {
 		return nil //nolint:nilerr // if nobody answers, no duplicate is known to run
 	}
-	return fmt.Errorf("%w and answers at %s", ErrDuplicate, address)
+	return fmt.Errorf("%w and responds at %s", ErrDuplicate, address)
 }
 
 // asked closes a connection of protocolWho. If it came from another process with this identity, that process is a copy

@@ -80,7 +80,7 @@ func TestACopyIsRefusedWhileTheOriginalRuns(t *testing.T) {
 		refusedAsTwin(t, b.copied(t), a, b.address)
 	}
 	fine(t, b, a)
-	a.log.holds(t, "WARN", "node refused", "server=b.disk2", "copied")
+	a.log.holds(t, "WARN", "node rejected", "server=b.disk2", "copied")
 	seen := a.Duplicates()
 	if len(seen) != 1 || seen[0].Server != "b.disk2" || seen[0].At != b.address || seen[0].From != "127.0.0.1" {
 		t.Errorf("twins %+v", seen)

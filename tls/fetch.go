@@ -42,7 +42,7 @@ func fingerprint(cert *x509.Certificate) string {
 func FetchCA(ctx context.Context, base string) (caPEM []byte, err error) {
 	u, err := url.Parse(base)
 	if err != nil || u.Scheme != "https" || u.Host == "" {
-		return nil, fmt.Errorf("%q: the URL must begin with https://", base)
+		return nil, fmt.Errorf("%q: the URL must start with https://", base)
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchFor)
 	defer cancel()

@@ -58,7 +58,7 @@ func TestFetchedAuthorityIsThatOfTheServer(t *testing.T) {
 		"302 Found":                           handing(t, ours, away, "127.0.0.1"),
 		"has no certificate":                  handing(t, ours, endless, "127.0.0.1"),
 		"404 Not Found":                       handing(t, ours, http.NotFound, "127.0.0.1"),
-		"must begin with https://":            "http://127.0.0.1:1",
+		"must start with https://":            "http://127.0.0.1:1",
 		"the URL must":                        "https://",
 	} {
 		if _, err := tls.FetchCA(t.Context(), url); err == nil || !strings.Contains(err.Error(), words) {

@@ -137,7 +137,7 @@ func (d *muxListener) receive(a *pendingConn) {
 	_ = a.SetDeadline(time.Time{})
 	switch {
 	case a.protocol == "" && w.public != nil && isPlainHTTP(err):
-		d.peers.cfg.Log.Debug("plain HTTP request refused", "remote", a.RemoteAddr().String())
+		d.peers.cfg.Log.Debug("plain HTTP request rejected", "remote", a.RemoteAddr().String())
 		refusePlainHTTP(a.Conn)
 	case a.protocol == "" && w.public != nil:
 		d.hand(c)
@@ -146,7 +146,7 @@ func (d *muxListener) receive(a *pendingConn) {
 		d.peers.cfg.Log.Debug("no node", "remote", a.RemoteAddr().String(), "err", err)
 		_ = c.Close()
 	case errors.Is(err, errNoCluster): // other nodes may learn of the join a moment earlier
-		d.peers.cfg.Log.Debug("node refused, this node is not in a cluster yet", "remote", a.RemoteAddr().String())
+		d.peers.cfg.Log.Debug("node rejected, this node is not in a cluster yet", "remote", a.RemoteAddr().String())
 		_ = c.Close()
 	case err != nil:
 		d.peers.refusals.refuse(a.protocol, "", a.RemoteAddr(), explain(err))

@@ -203,7 +203,7 @@ func TestClientsThatClaimToBeNodesAreRefused(t *testing.T) {
 		if b, err := offer(t.Context(), h.at, nil, protocol); err == nil {
 			t.Errorf("%s: told %q", protocol, b)
 		}
-		h.log.holds(t, "node refused", protocol, "no certificate")
+		h.log.holds(t, "node rejected", protocol, "no certificate")
 	}
 	// One that offers ours among others is a client.
 	c, err := cryptotls.Dial("tcp", h.at, &cryptotls.Config{

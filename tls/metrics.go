@@ -19,7 +19,7 @@ func (p *Public) Collectors() []prometheus.Collector {
 		desc("skerry_tls_certificate_renew_by_timestamp_seconds",
 			"Latest time at which the certificate should have been replaced: a quarter of its life before its end, "+
 				"but at most 14 days (authority: 90 days). Of several certificates, the first counts. The time "+
-				"is in the past if clients refuse the certificate."),
+				"is in the past if clients reject the certificate."),
 	}}
 }
 

@@ -43,8 +43,8 @@ func newPeerMetrics() *peerMetrics {
 			"cluster or is not for a node; the node was removed, or is a copy of another node; this node is "+
 			"starting or closing (busy).",
 			"reason"),
-		dials: counter("dials_total", "Attempts to connect to other nodes, by outcome: done; refused by the other node; "+
-			"another node than the expected one answered (other); no answer (failed).", "protocol", "outcome"),
+		dials: counter("dials_total", "Attempts to connect to other nodes, by outcome: done; rejected by the other node; "+
+			"another node than the expected one responded (other); no response (failed).", "protocol", "outcome"),
 		bytes: counter("bytes_total", "Bytes sent to and received from other nodes.", "protocol", "direction"),
 	}
 	for _, r := range []string{

@@ -275,7 +275,7 @@ func TestRemovedNodesAreToldSo(t *testing.T) {
 	if !errors.Is(err, tls.ErrRefused) || !strings.Contains(err.Error(), "b.disk2 was removed from the cluster") {
 		t.Errorf("%v", err)
 	}
-	a.log.holds(t, "WARN", "node refused", "server=b.disk2", "was removed")
+	a.log.holds(t, "WARN", "node rejected", "server=b.disk2", "was removed")
 	fine(t, c, a)
 }
 

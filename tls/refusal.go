@@ -63,7 +63,7 @@ func (r *refusals) refuse(protocol, server string, from net.Addr, err error) {
 		host = from.String()
 	}
 	if more, ok := r.shouldLog(strings.Join([]string{protocol, server, host}, " ")); ok {
-		r.log.Warn("node refused", "protocol", protocol, "server", server, "remote", from.String(),
+		r.log.Warn("node rejected", "protocol", protocol, "server", server, "remote", from.String(),
 			"err", err, "not_told", more)
 	}
 }

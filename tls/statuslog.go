@@ -35,7 +35,7 @@ func (d *statusLog) note(ctx context.Context, part string, err error) {
 	switch {
 	case !changed:
 	case errors.As(err, new(refusedError)):
-		d.log.WarnContext(ctx, "clients refuse the certificate", "part", part, "err", err)
+		d.log.WarnContext(ctx, "clients reject the certificate", "part", part, "err", err)
 	case err != nil:
 		d.log.WarnContext(ctx, "cannot refresh certificate", "part", part, "err", err)
 	case was != "":

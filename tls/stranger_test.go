@@ -102,7 +102,7 @@ func TestStrangersAreRefusedAndNamedInTheLog(t *testing.T) {
 				if b, err := offer(t.Context(), a.address, &c.cert, protocol); err == nil {
 					t.Errorf("%s: let in and told %q", protocol, b)
 				}
-				a.log.holds(t, "level=WARN", "node refused", "protocol="+protocol, "remote=127.0.0.1:", c.words)
+				a.log.holds(t, "level=WARN", "node rejected", "protocol="+protocol, "remote=127.0.0.1:", c.words)
 			}
 			if n := a.counted(t, "skerry_tls_peer_refused_total", "reason", c.reason); n != 2 {
 				t.Errorf("%v refusals are counted as %s, want 2", n, c.reason)
@@ -225,12 +225,12 @@ func TestTheLogIsNotFlooded(t *testing.T) {
 	for range 50 {
 		_, _ = offer(t.Context(), a.address, nil, tls.ProtocolPeer)
 	}
-	if n := strings.Count(a.log.String(), "node refused"); n != 1 {
+	if n := strings.Count(a.log.String(), "node rejected"); n != 1 {
 		t.Errorf("%d lines about one stranger in a minute", n)
 	}
 	a.clock.set(2 * time.Minute)
 	_, _ = offer(t.Context(), a.address, nil, tls.ProtocolPeer)
-	a.log.holds(t, "node refused", "not_told=")
+	a.log.holds(t, "node rejected", "not_told=")
 	// Many who differ.
 	b := a.member(t, "b.disk2")
 	if err := b.Raft().Close(); err != nil {
@@ -241,7 +241,7 @@ func TestTheLogIsNotFlooded(t *testing.T) {
 		cert := ours.papers(fmt.Sprint("x.", i), func(*x509.Certificate) {})
 		_, _ = offer(t.Context(), b.address, &cert, tls.ProtocolRaft)
 	}
-	if n := strings.Count(b.log.String(), "node refused"); n != 64 {
+	if n := strings.Count(b.log.String(), "node rejected"); n != 64 {
 		t.Errorf("%d lines in a minute", n)
 	}
 }

@@ -72,7 +72,7 @@ func (o accounts) createAccount(ctx context.Context, a meta.Account, actor strin
 	for _, ldap := range directories {
 		for _, g := range a.Groups {
 			if _, is := auth.DirectoryGroup(ldap, g); is {
-				return invalid(fmt.Errorf("group %q: only the directory %s gives groups that begin with its name", g, ldap))
+				return invalid(fmt.Errorf("group %q: only the directory %s gives groups that start with its name", g, ldap))
 			}
 		}
 	}

@@ -46,7 +46,7 @@ type client struct {
 func newRates(live *config.Live, log *slog.Logger) *rates {
 	refused := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "skerry_access_limited_requests_total",
-		Help: "Requests refused with 429, because an account, or an address without a login, sent too many per second.",
+		Help: "Requests rejected with 429, because an account, or an address without credentials, sent too many per second.",
 	}, []string{"client"})
 	clients := lru.New[string, *client](clientsMax)
 	return &rates{
@@ -102,7 +102,7 @@ func (s *rates) count(ctx context.Context, p *auth.Principal, address string, li
 		perSecond = limits.Address
 		refused = s.addresses
 		who = address
-		reason = "too many requests without a login from " + who
+		reason = "too many requests without credentials from " + who
 	}
 	if perSecond == 0 {
 		return nil
@@ -114,7 +114,7 @@ func (s *rates) count(ctx context.Context, p *auth.Principal, address string, li
 	wait := math.Ceil((float64(parts) - c.rate.Tokens()) / float64(c.rate.Limit()))
 	refused.Inc()
 	c.refused.Do(func() {
-		s.log.WarnContext(ctx, "requests refused", "client", who, "per_second", perSecond)
+		s.log.WarnContext(ctx, "requests rejected", "client", who, "per_second", perSecond)
 	})
 	return &registry.LimitError{RetryAfter: max(1, int(wait)), Reason: reason}
 }

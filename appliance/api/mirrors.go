@@ -15,7 +15,7 @@ const (
 	LineUnasked = "not asked"    // no downloads run; the registry serves its local content
 	LineFailing = "failing"      // the last request to the upstream has failed; the registry serves its local content
 
-	LineRefused = "login refused" // the upstream answers, but does not accept the login
+	LineRefused = "credentials rejected" // the upstream answers, but does not accept the login
 )
 
 // LineStatus is the state of a line. Rates are in bytes per second. A rate of 0 means unlimited or unknown.

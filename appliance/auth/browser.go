@@ -23,9 +23,9 @@ const (
 
 var (
 	// ErrAttempt is returned for the answer to a sign-in that did not begin in this browser, or took too long.
-	ErrAttempt = errors.New("the sign-in did not begin in this browser, or took too long")
+	ErrAttempt = errors.New("the sign-in did not start in this browser, or took too long")
 	// ErrRefused is returned if the other server refuses the user, or if the user cancels the sign-in.
-	ErrRefused = errors.New("the other server has refused the sign-in")
+	ErrRefused = errors.New("the other server has rejected the sign-in")
 )
 
 // An attemptAtServer is the state that a browser keeps while its user signs in at another server.

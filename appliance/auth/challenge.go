@@ -50,7 +50,8 @@ func Advice(r *http.Request) string {
 	if name, password, ok := r.BasicAuth(); !ok || name == "" || password != "" {
 		return ""
 	}
-	return "the login has a name but no password; if it is a Kubernetes pull secret made from docker's config.json, " +
+	return "the credentials have a name but no password; if they are " +
+		"a Kubernetes pull secret made from docker's config.json, " +
 		"make it with kubectl create secret docker-registry instead"
 }
 

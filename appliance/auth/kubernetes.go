@@ -14,7 +14,7 @@ import (
 // ErrUnavailable is returned if a client cannot be authenticated or authorized, because another server does not answer,
 // or because too many logins wait. The attempt does not count as a failed login, and the client should try again.
 // [Sentence] returns the message for the client.
-var ErrUnavailable = errors.New("the login cannot be checked")
+var ErrUnavailable = errors.New("the credentials cannot be checked")
 
 // An UnavailableError is [ErrUnavailable] with its reason.
 type UnavailableError struct {
@@ -34,7 +34,7 @@ func Sentence(err error) string {
 	if away := new(UnavailableError); errors.As(err, &away) {
 		return away.Sentence
 	}
-	return "the server that knows this login does not answer; try again"
+	return "the server that knows these credentials does not respond; try again"
 }
 
 // Kubernetes is a Kubernetes cluster that authenticates its own users, and decides what they may do in this registry.

@@ -62,7 +62,7 @@ func (nameError) Is(target error) bool { return target == ErrName }
 func CheckName(name string) error {
 	switch {
 	case strings.HasPrefix(name, reserved):
-		return fmt.Errorf("%w %q: names that begin with %s are reserved", ErrName, name, reserved)
+		return fmt.Errorf("%w %q: names that start with %s are reserved", ErrName, name, reserved)
 	case isOwnActor(name):
 		return fmt.Errorf("%w %q: the registry records its own acts under this name; choose another", ErrName, name)
 	case strings.Contains(name, ":"):
@@ -74,7 +74,7 @@ func CheckName(name string) error {
 // CheckGroup returns [ErrName] if an account must not be added to a group of this name.
 func CheckGroup(name string) error {
 	if strings.HasPrefix(name, reserved) {
-		return fmt.Errorf("%w %q: groups that begin with %s are reserved", ErrName, name, reserved)
+		return fmt.Errorf("%w %q: groups that start with %s are reserved", ErrName, name, reserved)
 	}
 	return checkWords(name)
 }

@@ -91,7 +91,7 @@ func (c OAuthClient) exchange(ctx context.Context, t attemptAtServer, code strin
 		err = fmt.Errorf("%s returned %s", c.TokenURL, answer.Response.Status)
 		fallthrough
 	case err != nil:
-		return nil, &UnavailableError{Err: err, Sentence: c.TokenURL + " does not answer; try again"}
+		return nil, &UnavailableError{Err: err, Sentence: c.TokenURL + " does not respond; try again"}
 	}
 	return token, nil
 }
@@ -105,7 +105,7 @@ func (o *OIDC) client(ctx context.Context) (c OAuthClient, err error) {
 	if keys == nil {
 		return c, &UnavailableError{
 			Err:      fmt.Errorf("the address for signing in at %s is not known yet", o.cfg.Issuer),
-			Sentence: "the OIDC issuer " + o.cfg.Issuer + " does not answer; try again",
+			Sentence: "the OIDC issuer " + o.cfg.Issuer + " does not respond; try again",
 		}
 	}
 	c = keys.browser

@@ -122,7 +122,7 @@ func (o *OIDC) Run(ctx context.Context) error {
 					"issuer", o.cfg.Issuer, "err", err)
 			}
 		case failing:
-			o.cfg.Log.InfoContext(ctx, "oidc issuer answers again", "issuer", o.cfg.Issuer)
+			o.cfg.Log.InfoContext(ctx, "oidc issuer responds again", "issuer", o.cfg.Issuer)
 		}
 		failing = err != nil
 		if !o.waitForNextFetch(ctx, pause) {
@@ -265,7 +265,7 @@ func (o *OIDC) signed(ctx context.Context, raw string) ([]byte, error) {
 	case away != nil && (keys == nil || !slices.Contains(keys.ids, keyID(raw))):
 		return nil, &UnavailableError{
 			Err: fmt.Errorf("fetch the keys of %s: %w", o.cfg.Issuer, away),
-			Sentence: "the OIDC issuer " + o.cfg.Issuer + ", whose keys are needed to check this login, does not answer; " +
+			Sentence: "the OIDC issuer " + o.cfg.Issuer + ", whose keys check these credentials, does not respond; " +
 				"try again",
 		}
 	}
@@ -386,7 +386,7 @@ func (o *OIDC) user(c map[string]json.RawMessage) (u user, err error) {
 		return u, err
 	}
 	if strings.HasPrefix(u.name, reserved) || strings.HasPrefix(u.name, robots) {
-		return u, fmt.Errorf("user %q: names that begin with %s or %s are reserved", u.name, reserved, robots)
+		return u, fmt.Errorf("user %q: names that start with %s or %s are reserved", u.name, reserved, robots)
 	}
 	u.groups, err = o.groups(c)
 	return u, err

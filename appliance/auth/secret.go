@@ -50,7 +50,7 @@ func HashPassword(plain string) (string, error) {
 	}
 	for _, prefix := range []string{TokenPrefix, openshiftToken} {
 		if strings.HasPrefix(plain, prefix) {
-			return "", fmt.Errorf("password begins with %s, as tokens do: choose another one", prefix)
+			return "", fmt.Errorf("password starts with %s, as tokens do: choose another one", prefix)
 		}
 	}
 	h, err := bcrypt.GenerateFromPassword([]byte(plain), bcrypt.DefaultCost)

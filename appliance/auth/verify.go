@@ -240,7 +240,7 @@ func (a *Authority) verifyOIDCToken(ctx context.Context, p *policy, c proof) (*l
 	}
 	if err != nil {
 		if a.limits.wait(a.limits.refusals(c.count)...) == 0 {
-			a.cfg.Log.WarnContext(ctx, "token of the OIDC issuer refused", "err", err)
+			a.cfg.Log.WarnContext(ctx, "token of the OIDC issuer rejected", "err", err)
 		}
 		return nil, errors.Join(ErrBadCredentials, expired(err))
 	}

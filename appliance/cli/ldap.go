@@ -120,7 +120,7 @@ func checkedBy(u api.User) string {
 
 func ldapRows(w io.Writer, all []api.LDAPStatus) {
 	for _, d := range all {
-		text := "answers."
+		text := "reachable."
 		switch {
 		case d.Away:
 			text = "no response for " + strings.TrimSpace(humanize.RelTime(d.Since, time.Now(), "", "")) + ". Tokens work."

@@ -222,7 +222,7 @@ func logout(c *cli.Context) error {
 		name = c.Args().First()
 	}
 	if name == "" {
-		return errors.New("the current context is the registry on this machine, which needs no login; " +
+		return errors.New("the current context is the registry on this machine, which needs no credentials; " +
 			"run skerry context list to see the others")
 	}
 	if _, err := all.find(name); err != nil {

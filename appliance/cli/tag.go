@@ -35,7 +35,7 @@ func tagCommand() *cli.Command {
 			},
 			{
 				Name: "protect", Usage: "make matching tags immutable", ArgsUsage: "REPOSITORIES TAGS",
-				Description: "Patterns match whole names. * matches any characters, ? matches one character.\n" +
+				Description: "Patterns match entire names. * matches any characters, ? matches one character.\n" +
 					"   skerry tag protect 'prod/*' 'v*' --except '*-rc*'",
 				Flags: connectFlags(
 					&cli.StringFlag{Name: "except", Usage: "do not protect tags that match `PATTERN`"},

@@ -41,10 +41,10 @@ func causeOf(err error) cause {
 		return cause{text: "the address is invalid", remedy: "Start NODE with --advertise HOST:PORT"}
 	case errors.Is(err, tls.ErrOtherServer):
 		_, other, _ := strings.Cut(err.Error(), tls.ErrOtherServer.Error()+": it is ")
-		return cause{text: "another node answers there (" + other + ")", remedy: moved + ". If its disk is lost, " + remove}
+		return cause{text: "another node responds there (" + other + ")", remedy: moved + ". If its disk is lost, " + remove}
 	case errors.Is(err, tls.ErrNoCluster):
 		return cause{
-			text:   "a node without data answers there",
+			text:   "a node without data responds there",
 			remedy: "If its data directory is not mounted, mount it and restart NODE. If its disk is lost, " + remove,
 		}
 	case errors.Is(err, tls.ErrBusy):
@@ -69,7 +69,7 @@ func lookupCause(err *net.DNSError) cause {
 	if err.IsNotFound {
 		return cause{text: text + " (no such host)", remedy: "Add the name to DNS or " + instead}
 	}
-	return cause{text: text + " (DNS: no answer from the name server)", remedy: "Repair DNS, add the name to " + instead}
+	return cause{text: text + " (DNS: no response from the name server)", remedy: "Repair DNS, add the name to " + instead}
 }
 
 // refusalOf returns the cause if a process has answered a request, but refused it or was refused.
@@ -87,19 +87,19 @@ func refusalOf(err error) (c cause, ok bool) {
 		c.remedy = "Copy tls/ca.key and tls/ca.crt of the data directory from a node with the CA of the cluster to the " +
 			"node whose CA was replaced, and restart that node"
 	case errors.Is(err, tls.ErrOtherCluster):
-		c.text = "a server of another cluster answers there, or a proxy that ends TLS"
+		c.text = "a server of another cluster responds there, or a proxy that terminates TLS"
 		c.remedy = "Check the data directory of NODE. " + moved + ". If its disk is lost, " + remove
 	case errors.Is(err, tls.ErrClock):
-		c.text = "the node has an older version, and refuses certificates because of a clock"
+		c.text = "the node has an older version, and rejects certificates because of a clock"
 		c.remedy = "Set the clock of NODE, or upgrade it"
 	case errors.Is(err, tls.ErrProtocol), errors.Is(err, peer.ErrUnknownCall), errors.Is(err, peer.ErrAnswer):
-		c.text = "another program answers there, or a version of Skerry that does not work with this one"
+		c.text = "another program responds there, or a version of Skerry that does not work with this one"
 		c.remedy = "Run the same version on all nodes. If NODE is behind a proxy, set peer-listen and advertise on it"
 	case strings.Contains(err.Error(), ErrNotMember.Error()):
 		c.text = "this node was removed from the cluster"
 		c.remedy = "Give this node a new data directory and join again"
 	case errors.Is(err, tls.ErrRefused), errors.As(err, &remote):
-		c.text = "the node refuses this one"
+		c.text = "the node rejects this one"
 		c.remedy = "Read the log of NODE"
 	default:
 		return c, false
@@ -120,7 +120,7 @@ func (s NodeStatus) trouble(n meta.Node) string {
 	}
 	text := fmt.Sprintf("%s at %s: %s. %s", n.Name, s.dialed, s.cause.text, s.cause.remedyFor(n))
 	if s.NeverAnswered {
-		text += ". The node has never answered, so it has no vote and gets no copies. To give it up, run " +
+		text += ". The node has never responded, so it has no vote and gets no copies. To give it up, run " +
 			"skerry cluster remove " + plain.Command(n.Name)
 	}
 	return text

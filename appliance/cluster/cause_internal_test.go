@@ -23,7 +23,7 @@ func TestEachCauseHasItsRemedy(t *testing.T) {
 		answers      bool
 	}{
 		{&net.DNSError{Name: "edge-b", IsNotFound: true}, "edge-b fails (no such host)", "--advertise", false},
-		{&net.DNSError{Name: "edge-b", IsTimeout: true}, "no answer from the name server", "/etc/hosts", false},
+		{&net.DNSError{Name: "edge-b", IsTimeout: true}, "no response from the name server", "/etc/hosts", false},
 		{&net.AddrError{Err: "missing port"}, "invalid", "--advertise", false},
 		{syscall.ECONNREFUSED, "connection refused", "Start n2", false},
 		{syscall.EHOSTUNREACH, "no route", "peers", false},

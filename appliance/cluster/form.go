@@ -67,7 +67,7 @@ func (c *Cluster) answer(hello func(context.Context) (peer.Hello, error)) (stop 
 	return func() {
 		_ = s.Close() // an interrupted node asks again
 		if err := <-served; !errors.Is(err, http.ErrServerClosed) {
-			c.Log.Warn("cannot answer other nodes", "err", err)
+			c.Log.Warn("cannot respond to other nodes", "err", err)
 		}
 	}
 }

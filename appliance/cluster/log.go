@@ -168,7 +168,7 @@ func (c *Cluster) CatchUpBriefly(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpMax)
 	defer cancel()
 	if err := c.Node.ReadIndex(ctx); err != nil {
-		c.Log.WarnContext(ctx, "other nodes do not answer, using the metadata of this node", "err", err)
+		c.Log.WarnContext(ctx, "other nodes do not respond, using the metadata of this node", "err", err)
 	}
 }
 

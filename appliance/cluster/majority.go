@@ -10,13 +10,13 @@ const electionMax = 2 * time.Second
 
 // Clients get these errors without a login, so the errors name no nodes and no addresses.
 var (
-	errMajorityAway = errors.New("no majority of the nodes answers, so nothing can be changed; start the other nodes, " +
-		"set peers if they have new addresses, or see skerry cluster recover --help if they are lost")
-	errTooFewPods = errors.New("no majority of the nodes runs, so nothing can be changed; the StatefulSet has too " +
-		"few pods, so run kubectl scale as skerry status shows")
-	errMajorityRefuses = errors.New("no majority of the nodes works with this one, so nothing can be changed; " +
-		"other nodes answer, and skerry status names the cause")
-	errElection = errors.New("no majority of the nodes has elected a leader yet, so nothing can be changed; " +
+	errMajorityAway = errors.New("quorum lost: most nodes are unreachable, so nothing can be changed; " +
+		"start the other nodes, set peers if they have new addresses, or see skerry cluster recover --help if they are lost")
+	errTooFewPods = errors.New("quorum lost: most nodes are not running, so nothing can be changed; " +
+		"the StatefulSet has too few pods, so run kubectl scale as skerry status shows")
+	errMajorityRefuses = errors.New("quorum lost: most nodes cannot work with this one, so nothing can be changed; " +
+		"other nodes respond, and skerry status names the cause")
+	errElection = errors.New("no quorum has elected a leader yet, so nothing can be changed; " +
 		"if that lasts, run skerry status on the other nodes")
 	errDiverged = errors.New("this node has diverged from its cluster, so nothing can be changed here; " +
 		"use another node, and run skerry status")

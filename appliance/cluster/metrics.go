@@ -7,7 +7,8 @@ func (c *Cluster) Collectors() []prometheus.Collector {
 	return append(c.repairCollectors(), gauges{
 		cluster: c,
 		nodes: prometheus.NewDesc("skerry_cluster_nodes",
-			"Nodes of the cluster, this one included, that answer this one, and that do not (away).", []string{"state"}, nil),
+			"Nodes of the cluster, this one included, that respond to this one, and that do not (away).",
+			[]string{"state"}, nil),
 		quorum: prometheus.NewDesc("skerry_cluster_quorum",
 			"1 while this node knows a leader, so that changes can be agreed on; 0 while it serves reads only.", nil, nil),
 		clock: prometheus.NewDesc("skerry_cluster_clock_offset_seconds",

@@ -143,13 +143,13 @@ func (c *Cluster) checkDNS(ctx context.Context) {
 	switch {
 	case ctx.Err() != nil:
 	case errors.As(err, &lookup) && !lookup.IsNotFound:
-		trouble := "DNS does not answer, so the nodes reach each other by their IP addresses. " +
+		trouble := "DNS does not respond, so the nodes reach each other by their IP addresses. " +
 			"Repair the name servers in /etc/resolv.conf; in Kubernetes, check the pods of the cluster's DNS"
 		if c.names.trouble.Swap(&trouble) == nil {
-			c.Log.WarnContext(ctx, "DNS does not answer, using the IP addresses of other nodes", "err", err)
+			c.Log.WarnContext(ctx, "DNS does not respond, using the IP addresses of other nodes", "err", err)
 		}
 	case c.names.trouble.Swap(nil) != nil && c.bypassedName() != "":
-		c.Log.InfoContext(ctx, "DNS answers again")
+		c.Log.InfoContext(ctx, "DNS responds again")
 	}
 }
 

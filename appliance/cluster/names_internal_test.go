@@ -208,7 +208,8 @@ func TestLogAndStatusNameDNSWhileItDoesNotAnswer(t *testing.T) {
 		t.Errorf("problems with DNS: %+v", p)
 	}
 	s.change(func() {
-		if log := s.log.String(); !strings.Contains(log, "DNS does not answer") || !strings.Contains(log, "DNS answers") {
+		log := s.log.String()
+		if !strings.Contains(log, "DNS does not respond") || !strings.Contains(log, "DNS responds") {
 			t.Errorf("log:\n%s", log)
 		}
 	})

@@ -279,7 +279,7 @@ func (c Config) exposed() []Conflict {
 		return nil
 	}
 	return []Conflict{{[]string{"metrics-listen"}, fmt.Sprintf(
-		"metrics on %s would be readable for the whole network; listen on 127.0.0.1, scrape /metrics of the public "+
+		"metrics on %s would be readable for the entire network; listen on 127.0.0.1, scrape /metrics of the public "+
 			"address with a password, or allow it with metrics-anywhere", c.MetricsListen)}}
 }
 

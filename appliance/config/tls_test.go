@@ -17,7 +17,7 @@ func TestSettingsForTLSThatCannotWorkAreConflicts(t *testing.T) {
 		"either DNS-01":         func(c *config.Config) { c.ACME.DNSServer, c.ACMEHTTP = "ns.example", ":80" },
 		"expected at most":      func(c *config.Config) { c.ACME.DNSWait = time.Hour },
 		"expected p256":         func(c *config.Config) { c.ACME.KeyType = "rsa" },
-		"must begin with https": func(c *config.Config) { c.ACMEDirectory = "ca.example" },
+		"must start with https": func(c *config.Config) { c.ACMEDirectory = "ca.example" },
 		"prove a wildcard":      func(c *config.Config) { c.Names = []string{"*.example"} },
 		"set acme-addresses":    func(c *config.Config) { c.Names = []string{"[fd00::1]"} },
 		"read client CA":        func(c *config.Config) { c.ClientCA = t.TempDir() },

@@ -40,7 +40,7 @@ func (v *visit) signInAt(server string) error {
 	case errors.Is(err, auth.ErrAttempt):
 		p.Error = "This sign-in took too long, or started in another browser. Try again."
 	case errors.Is(err, auth.ErrRefused):
-		v.Log.WarnContext(v.r.Context(), "sign-in refused by the other server", "server", server, "err", err)
+		v.Log.WarnContext(v.r.Context(), "sign-in rejected by the other server", "server", server, "err", err)
 		p.Error = "You were not signed in there, or you have no access to this registry."
 	case errors.Is(err, auth.ErrTooLong):
 		p.Error = "You are in too many groups for a browser. Sign in with a token."

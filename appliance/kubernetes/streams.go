@@ -23,7 +23,7 @@ func (i *Integration) keepStreams(ctx context.Context) error {
 func (i *Integration) waitingChanges() prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "skerry_imagestream_waiting_changes",
-		Help: "Changes that image streams are yet to be told of, or have refused.",
+		Help: "Changes that image streams are yet to be told of, or have rejected.",
 	}, func() float64 {
 		box, err := i.Meta.Outbox()
 		if err != nil {

@@ -114,12 +114,13 @@ func asAuth(err error) error {
 		return auth.ErrDenied
 	case errors.Is(err, kube.ErrUnchecked):
 		return &auth.UnavailableError{
-			Err:      err,
-			Sentence: "the Kubernetes API cannot check this login, because a server that it asks does not answer; try again",
+			Err: err,
+			Sentence: "the Kubernetes API cannot check these credentials, " +
+				"because a server that it asks does not respond; try again",
 		}
 	case errors.Is(err, kube.ErrUnavailable):
 		return &auth.UnavailableError{
-			Err: err, Sentence: "the Kubernetes API, which knows this login, does not answer; try again",
+			Err: err, Sentence: "the Kubernetes API, which knows these credentials, does not respond; try again",
 		}
 	}
 	return err

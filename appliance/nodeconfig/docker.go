@@ -26,7 +26,7 @@ func (s Site) docker() Plan {
 		Files:   append(s.certs(dockerDir), s.hosts(dockerDir)...),
 		Notes: []string{
 			"docker's classic image store can mirror docker.io only; other registries need the store of containerd " +
-				`(docker info says "driver-type: io.containerd.snapshotter.v1"), or names that begin with ` + s.Endpoints[0].Host,
+				`(docker info says "driver-type: io.containerd.snapshotter.v1"), or names that start with ` + s.Endpoints[0].Host,
 			"to store credentials, run docker login " + plain.Command(s.Endpoints[0].Host),
 		},
 	}

@@ -45,11 +45,11 @@ func size(text string) (int64, error) {
 	case strings.Contains(text, ","):
 		return 0, errComma
 	case strings.HasPrefix(text, "-"):
-		return 0, errors.New("expected a whole number that is not negative")
+		return 0, errors.New("expected a non-negative integer")
 	case part == nil || len(text) > amountBytesMax:
 		return 0, errors.New("expected a size such as 500MB, 10GiB or 10Gi")
 	case part[2]+part[3] == "" && strings.Contains(part[1], "."):
-		return 0, errors.New("expected a whole number of bytes, or a unit such as 1.5GB")
+		return 0, errors.New("expected an integer number of bytes, or a unit such as 1.5GB")
 	}
 	n, _ := new(big.Rat).SetString(part[1] + part[2]) // the pattern matches only decimal numbers
 	step := big.NewRat(1000, 1)

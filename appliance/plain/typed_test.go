@@ -97,8 +97,8 @@ func TestSizes(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"1,5GB": "comma", "1,500GB": "comma", "1.000": "whole number", "9Ei": "at most",
-		"-1": "not negative", "": "expected a size", "10Mbit": "expected a size", "1e999": "expected a size", "“1G”": "curly",
+		"1,5GB": "comma", "1,500GB": "comma", "1.000": "integer", "9Ei": "at most",
+		"-1": "non-negative", "": "expected a size", "10Mbit": "expected a size", "1e999": "expected a size", "“1G”": "curly",
 	} {
 		if got, err := plain.Size(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is %d, %v; want an error with %q", text, got, err, want)

@@ -273,7 +273,7 @@ func TestTheLogSaysOnceThatNothingCanBeAgreedUpon(t *testing.T) {
 	for _, content := range []string{"a", "b", "c"} {
 		w.do("POST", with(uploads, "digest", digest.FromString(content).String()), []byte(content)).want(503, "UNAVAILABLE")
 	}
-	if n := strings.Count(log.String(), "request refused"); n != 1 {
+	if n := strings.Count(log.String(), "request rejected"); n != 1 {
 		t.Errorf("it is said %d times:\n%s", n, &log)
 	}
 }

@@ -324,7 +324,7 @@ func (h *front) logFault(r *http.Request, f *fault) {
 		level = slog.LevelWarn
 	}
 	if ctx := r.Context(); h.log.Enabled(ctx, level) {
-		h.log.Log(ctx, level, "request refused",
+		h.log.Log(ctx, level, "request rejected",
 			"method", r.Method, "path", r.URL.Path, "status", f.status, "code", f.code, "err", f)
 	}
 }

@@ -77,8 +77,8 @@ func (k kind) route() string {
 // NewMetrics returns metrics with all counters at 0.
 func NewMetrics() *Metrics {
 	m := &Metrics{
-		requests: counters("requests_total", "Requests answered, by route, method and class of status code. "+
-			"A client that went away before its answer counts as 4xx.", "route", "method", "code"),
+		requests: counters("requests_total", "Requests served, by route, method and class of status code. "+
+			"A client that disconnected before its response counts as 4xx.", "route", "method", "code"),
 		durations: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "skerry_registry_request_duration_seconds",
 			Help:    "How long requests took, bodies included, which clients may send and take slowly.",
@@ -87,7 +87,7 @@ func NewMetrics() *Metrics {
 		operations: counters("operations_total", "What succeeded: pulls (GET), pushes, mounts and deletes of manifests, "+
 			"blobs and tags.", "object", "operation"),
 		received: counters("received_bytes_total", "Bytes of blobs and manifests received from clients.", "object"),
-		sent:     counters("sent_bytes_total", "Bytes of blobs, manifests and other answers sent to clients.", "object"),
+		sent:     counters("sent_bytes_total", "Bytes of blobs, manifests and other responses sent to clients.", "object"),
 		readBehind: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "skerry_registry_behind_reads_total",
 			Help: "Reads that got 503, because this node did not apply the changes of its leader within five seconds.",
@@ -146,7 +146,7 @@ func (m *Metrics) Collectors() []prometheus.Collector {
 		m.requests, m.durations, m.operations, m.received, m.sent, m.readBehind, m.readStale,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skerry_registry_requests_in_flight",
-			Help: "Requests that are being answered.",
+			Help: "Requests that are being served.",
 		}, func() float64 { return float64(m.inFlight.Load()) }),
 	}
 }

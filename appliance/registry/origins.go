@@ -148,7 +148,7 @@ func (h *front) tags(w http.ResponseWriter, r *http.Request, repo meta.RepoName,
 // valueUnasked is the header Warning of an answer that the upstream did not confirm (RFC 9111 §5.5, 110).
 //
 //nolint:gochecknoglobals // Go has no constant slices
-var valueUnasked = []string{`110 skerry "Response is Stale: its upstream was not asked, or did not answer"`}
+var valueUnasked = []string{`110 skerry "Response is Stale: its upstream was not asked, or did not respond"`}
 
 // passedOn forwards a request for a remote blob to the node that fetches for the repository. It returns false if this
 // node must answer, because it is that node or because that node cannot be reached.

@@ -65,7 +65,7 @@ func translateState(err error) *fault {
 	case errors.Is(err, blobstore.ErrUnavailable):
 		return &fault{
 			status: http.StatusServiceUnavailable, code: codeUnavailable,
-			message: "the blob cannot be read: the object store or the nodes that have the blob do not answer; try again",
+			message: "the blob cannot be read: the object store or the nodes that have the blob do not respond; try again",
 			cause:   err,
 		}
 	case errors.Is(err, blobstore.ErrRefused):
@@ -113,7 +113,7 @@ func translateCluster(err error) *fault {
 	case errors.Is(err, meta.ErrUnavailable):
 		return &fault{
 			status: http.StatusServiceUnavailable, code: codeUnavailable,
-			message: "the cluster cannot agree on changes now: it has no majority or is electing a leader; try again",
+			message: "the cluster cannot agree on changes now: it has no quorum or is electing a leader; try again",
 			cause:   err,
 		}
 	case noDescriptors(err):
@@ -122,7 +122,7 @@ func translateCluster(err error) *fault {
 			message: "the registry has no free file descriptors; try again",
 		}
 	case errors.Is(err, context.Canceled):
-		return &fault{status: statusClientGone, code: codeUnknown, message: "client went away", cause: err}
+		return &fault{status: statusClientGone, code: codeUnknown, message: "client disconnected", cause: err}
 	case errors.Is(err, context.DeadlineExceeded):
 		return &fault{
 			status: http.StatusServiceUnavailable, code: codeUnavailable,

@@ -405,7 +405,7 @@ func chunkSize(r *http.Request, size int64) (int64, error) {
 	if start != size || end < start {
 		return 0, &fault{
 			status: http.StatusRequestedRangeNotSatisfiable, code: codeUploadInvalid,
-			message: "the chunk must begin where the upload ends; Range shows the bytes received",
+			message: "the chunk must start where the upload ends; Range shows the bytes received",
 			detail:  map[string]int64{"next": size, "start": start, "end": end},
 		}
 	}

@@ -60,9 +60,9 @@ func (e *Error) Error() string {
 		text += fmt.Sprintf(" redirects to %.300s, which", e.By)
 	}
 	if e.Status != 0 {
-		text += fmt.Sprintf(" answered %d %s", e.Status, http.StatusText(e.Status))
+		text += fmt.Sprintf(" returned %d %s", e.Status, http.StatusText(e.Status))
 	} else {
-		text += " did not answer as a registry"
+		text += " did not respond as a registry"
 	}
 	if e.Err != nil {
 		text += ": " + e.Err.Error()

@@ -220,7 +220,7 @@ func TestTheAnswerOfAnotherHostIsNotThatOfTheRegistry(t *testing.T) {
 			}
 			_, _, err := c.Tagged(t.Context(), r, "away")
 			if _, failing := c.Outage("r.test"); failing || err == nil ||
-				!strings.Contains(err.Error(), "redirects to pages.test, which answered 429") {
+				!strings.Contains(err.Error(), "redirects to pages.test, which returned 429") {
 				t.Errorf("outage %v, error %v", failing, err)
 			}
 		})

@@ -94,7 +94,7 @@ type Reader func(digest.Digest) ([]byte, error)
 // decode reads a document of a list into value, and returns its size.
 func (read Reader) decode(d digest.Digest, value any) (int, error) {
 	if d.Validate() != nil {
-		return 0, fmt.Errorf("%w: %.100q is no digest", ErrList, d)
+		return 0, fmt.Errorf("%w: %.100q is not a digest", ErrList, d)
 	}
 	doc, err := read(d)
 	if err != nil {

@@ -56,12 +56,12 @@ func (t Token) Text() string {
 func ParseToken(text string) (t Token, err error) {
 	rest, is := strings.CutPrefix(strings.Join(strings.Fields(text), ""), tokenPrefix)
 	if !is {
-		return t, errors.New("the token does not begin with " + tokenPrefix + "; run skerry site token at the centre")
+		return t, errors.New("the token does not start with " + tokenPrefix + "; run skerry site token at the centre")
 	}
 	b, err := base64.RawURLEncoding.DecodeString(rest)
 	end := max(len(b)-tokenChecksum, 0)
 	if sum := sha256.Sum256(b[:end]); err != nil || end <= tokenHead || !bytes.Equal(sum[:tokenChecksum], b[end:]) {
-		return t, errors.New("the token is incomplete or has a typo; copy the whole token again")
+		return t, errors.New("the token is incomplete or has a typo; copy the entire token again")
 	}
 	return Token{
 		Site: string(b[tokenHead:end]), CA: Hash(b), Key: Hash(b[sha256.Size:]),

@@ -12,7 +12,7 @@ const lostBatch = 256
 
 // Heal logs that a blob was damaged and is now in quarantine, and lets the replicator fetch it again.
 func (s *Store) Heal(ctx context.Context, d digest.Digest) {
-	s.Log.ErrorContext(ctx, "blob is damaged", "digest", d, "remedy", s.remedy())
+	s.Log.ErrorContext(ctx, "blob is corrupt", "digest", d, "remedy", s.remedy())
 	s.Lost(ctx, d)
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrNotLocked is the error if a node does not answer whether it needs a blob. Blobs in a bucket are not removed then.
-var ErrNotLocked = errors.New("blobs in a bucket are removed only while all nodes answer, " +
+var ErrNotLocked = errors.New("blobs in a bucket are removed only while all nodes respond, " +
 	"because a node may be pushing them; remove a lost node with skerry cluster remove")
 
 // lockMax limits how long the other nodes may take to lock a blob.

@@ -75,7 +75,7 @@ func (s *Store) testMetadataDisk() error {
 
 func (s *Store) logStall(stalled bool) {
 	if stalled {
-		s.Log.Error("the data directory is stalled, refusing uploads", "dir", s.Dir.Origin)
+		s.Log.Error("the data directory is stalled, rejecting uploads", "dir", s.Dir.Origin)
 		return
 	}
 	s.Log.Info("the data directory responds again", "dir", s.Dir.Origin)

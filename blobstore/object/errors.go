@@ -15,7 +15,7 @@ import (
 )
 
 // errStalled is the cause of a request that was aborted because it made no progress.
-var errStalled = errors.New("the object store does not answer")
+var errStalled = errors.New("the object store does not respond")
 
 // explain converts an error of the driver to one of [blobstore]. asked is the context of the caller. If it has ended,
 // explain returns its cause, because then the store is not to blame.
@@ -36,7 +36,7 @@ func (s *Store) explain(asked context.Context, err error) error {
 		if errors.Is(unwrapDriverError(err), context.Canceled) { // by a timeout of this package, because asked has not ended
 			text = errStalled.Error()
 		}
-		e := s.errorWithReason(kind, "no answer")
+		e := s.errorWithReason(kind, "no response")
 		e.Detail = s.cfg.sanitize(text)
 		return e
 	case code == http.StatusRequestTimeout, code == http.StatusTooManyRequests:

@@ -22,12 +22,12 @@ func newMetrics() *metrics {
 	m := &metrics{
 		requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "skerry_object_request_duration_seconds",
-			Help:    "Duration of requests to the object store, by operation. A large download counts until it begins.",
+			Help:    "Duration of requests to the object store, by operation. A large download counts until it starts.",
 			Buckets: prometheus.ExponentialBuckets(0.002, 4, 9), // to 131 s
 		}, []string{"operation"}),
 		failures: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "skerry_object_failures_total",
-			Help: "Failed requests to the object store: no answer in time (unavailable), or refused.",
+			Help: "Failed requests to the object store: no response in time (unavailable), or refused.",
 		}, []string{"operation", "reason"}),
 		verified: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "skerry_object_verified_bytes_total",
@@ -39,7 +39,7 @@ func newMetrics() *metrics {
 		}),
 		reachable: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "skerry_object_reachable",
-			Help: "1 if the object store answered and accepted the request at the last check, otherwise 0.",
+			Help: "1 if the object store responded and accepted the request at the last check, otherwise 0.",
 		}),
 	}
 	// A series that begins with its first event hides that event from rate().

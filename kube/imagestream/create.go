@@ -15,7 +15,7 @@ import (
 )
 
 // ErrRefused is returned if the cluster does not accept a new image stream.
-var ErrRefused = errors.New("the cluster refuses the image stream")
+var ErrRefused = errors.New("the cluster rejects the image stream")
 
 // A Wish is what a new image stream should follow. The zero value is a stream that waits for its first push.
 type Wish struct {
@@ -38,7 +38,7 @@ func Create(ctx context.Context, c *kube.Cluster, repo meta.RepoName, w Wish) er
 	case !CanBe(repo):
 		return fmt.Errorf("%w: it does not accept the name %s", ErrRefused, repo)
 	case w.Again && w.Source != "" && len(w.Tags) == 0:
-		return fmt.Errorf("%w: it imports a whole repository only once; name the tags that it must check again", ErrRefused)
+		return fmt.Errorf("%w: it imports an entire repository only once; name the tags that it must check again", ErrRefused)
 	}
 	name := nameOf(repo)
 	s := &imagev1.ImageStream{ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}}

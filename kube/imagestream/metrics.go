@@ -31,7 +31,7 @@ func NewMetrics() *Metrics {
 		}),
 		refused: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "skerry_imagestream_refused_changes",
-			Help: "Changes that the cluster refused: it has no such namespace, no image stream can have such an image, " +
+			Help: "Changes that the cluster rejected: it has no such namespace, no image stream can have such an image, " +
 				"or other reasons. The leader counts.",
 		}, []string{"reason"}),
 	}

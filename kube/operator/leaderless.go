@@ -166,8 +166,8 @@ func (d *deputy) warn(ctx context.Context, about *unstructured.Unstructured) err
 	return d.cfg.Cluster.Warn(ctx, kube.Event{
 		APIVersion: about.GetAPIVersion(), Kind: about.GetKind(), UID: string(about.GetUID()),
 		Object: kube.Name{Namespace: about.GetNamespace(), Name: about.GetName()}, Reason: "NoQuorum",
-		Message: "The registry has no leader: pushes are refused, and changes of the Config are not applied. " +
-			"The condition Degraded of the Config names the nodes that do not answer",
+		Message: "The registry has no leader: pushes are rejected, and changes of the Config are not applied. " +
+			"The condition Degraded of the Config names the nodes that do not respond",
 	})
 }
 

@@ -205,7 +205,7 @@ func (o *Operator) checkManaged(ctx context.Context) (*unstructured.Unstructured
 	case c.Lacks(k.Group):
 		return nil, notManagedError("it has no " + k.Group)
 	case !c.Serves(k.Group):
-		return nil, fmt.Errorf("%w: it has not answered yet", kube.ErrUnavailable)
+		return nil, fmt.Errorf("%w: it has not responded yet", kube.ErrUnavailable)
 	}
 	config, err := o.objects(kindOf(k), "").Get(ctx, resource.SingleName, metav1.GetOptions{})
 	if apierrors.IsForbidden(err) {

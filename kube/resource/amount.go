@@ -63,7 +63,7 @@ func readQuantity(value any, path string) (any, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%q: expected a quantity, such as 10Gi or 500", text)
 	case countField.MatchString(path) && (strings.HasSuffix(text, "m") || strings.HasSuffix(text, ".000")):
-		return nil, fmt.Errorf("%q: expected a whole number, such as 500", text)
+		return nil, fmt.Errorf("%q: expected an integer, such as 500", text)
 	}
 	return value, nil
 }

@@ -49,7 +49,7 @@ func TestAValueThatWouldBeMisreadIsRefused(t *testing.T) {
 	for _, c := range [][2]string{
 		{quotaOf("storage: 5000m"), `spec.hard.storage: "5000m": in Kubernetes, m means a thousandth`},
 		{quotaOf("storage: 10000000000m"), "m means a thousandth"},
-		{quotaOf("openshift.io/image-tags: 5000m"), "expected a whole number"},
+		{quotaOf("openshift.io/image-tags: 5000m"), "expected an integer"},
 		{ruleOf("keep: {pushedWithin: 6m}"), "write 6min for minutes, or 180d for months"},
 		{ruleOf("keep: {mostRecentlyPushedCount: 010}"), "line 4, column 70: YAML reads a number with a leading zero"},
 		{ruleOf("tags: [a, 1.10]"), "spec.rules[0].tags[1]: expected a string, not a number; put the value in quotes"},

@@ -33,12 +33,12 @@ func (c Cluster) ready() int { return max(c.Nodes, 1) - len(c.Away) - c.Refusing
 func (c Cluster) available() operatorv1.OperatorCondition {
 	switch {
 	case c.Leaderless:
-		return condition("Available", true, "ReadsOnly", "The registry serves pulls; pushes wait for a majority of its nodes")
+		return condition("Available", true, "ReadsOnly", "The registry serves pulls; pushes wait for a quorum")
 	case len(c.Away)+len(c.Silent)+c.Refusing > 0:
 		return condition("Available", true, "MinimumAvailability",
-			fmt.Sprintf("The registry has minimum availability: %d of %d nodes answer", c.ready()-len(c.Silent), c.Nodes))
+			fmt.Sprintf("The registry has minimum availability: %d of %d nodes respond", c.ready()-len(c.Silent), c.Nodes))
 	}
-	return condition("Available", true, "Ready", fmt.Sprintf("The registry is ready: all %d nodes answer", c.Nodes))
+	return condition("Available", true, "Ready", fmt.Sprintf("The registry is ready: all %d nodes respond", c.Nodes))
 }
 
 // progressing returns the condition Progressing while blobs are copied, and nil otherwise.
@@ -54,10 +54,10 @@ func (c Cluster) progressing() *operatorv1.OperatorCondition {
 // degraded calls add for each problem of the nodes and of the copies.
 func (c Cluster) degraded(add func(reason, text string)) {
 	if len(c.Away) > 0 {
-		add("NodesAway", fmt.Sprintf("%d of %d nodes do not answer: %s", len(c.Away), c.Nodes, strings.Join(c.Away, ", ")))
+		add("NodesAway", fmt.Sprintf("%d of %d nodes do not respond: %s", len(c.Away), c.Nodes, strings.Join(c.Away, ", ")))
 	}
 	if len(c.Copied) > 0 {
-		add("NodeCopied", "Started a second time from a copy of the data directory, and refused: "+
+		add("NodeCopied", "Started a second time from a copy of the data directory, and rejected: "+
 			strings.Join(c.Copied, ", "))
 	}
 	if len(c.Clocks) > 0 {
@@ -69,7 +69,7 @@ func (c Cluster) degraded(add func(reason, text string)) {
 	}
 	if c.Cut > 0 {
 		add("BlobsCutOff", fmt.Sprintf(
-			"Blobs that are only on nodes that do not answer: %d. Start one of these nodes, or push the images again", c.Cut))
+			"Blobs that are only on nodes that do not respond: %d. Start one of these nodes, or push the images again", c.Cut))
 	}
 	if n := c.Few(); n > 0 {
 		add("CopiesMissing", fmt.Sprintf(

@@ -89,7 +89,7 @@ func ConfigWithStatus(doc []byte, f ConfigFacts) ([]byte, error) {
 func (c Config) conditions(f ConfigFacts) []operatorv1.OperatorCondition {
 	if c.State == Unmanaged {
 		const unmanaged = "The registry configuration is set to unmanaged mode: " +
-			"it goes on as it was, changes are not acted upon"
+			"it continues as it was, changes are not acted upon"
 		return []operatorv1.OperatorCondition{
 			condition("Available", true, "Unmanaged", unmanaged),
 			condition("Progressing", false, "Unmanaged", unmanaged),
@@ -98,7 +98,7 @@ func (c Config) conditions(f ConfigFacts) []operatorv1.OperatorCondition {
 		}
 	}
 	if c.State == Removed {
-		text := "The registry is removed: requests are refused, its data stays" + c.restartInstructions(f)
+		text := "The registry is removed: requests are rejected, its data is kept" + c.restartInstructions(f)
 		return []operatorv1.OperatorCondition{
 			condition("Available", true, "Removed", text),
 			condition("Progressing", false, "Removed", text),
@@ -148,7 +148,7 @@ func (c Config) degraded(f ConfigFacts) operatorv1.OperatorCondition {
 	case f.Cluster.CutFrom != "":
 		add("LeaderUnreachable", "This node is cut off from the leader "+f.Cluster.CutFrom+": its pulls may be stale")
 	case f.Cluster.Leaderless:
-		add("NoQuorum", "No majority of the nodes agrees on a leader: pushes and deletes are refused, pulls may be stale")
+		add("NoQuorum", "No quorum agrees on a leader: pushes and deletes are rejected, pulls may be stale")
 	}
 	if f.Writes != "" {
 		add("WritesRefused", f.Writes)

@@ -101,7 +101,7 @@ func (LDAPSpec) SwaggerDoc() map[string]string {
 		"attributes":  "the attributes that name and identify a user",
 		"groupsQuery": "the groups that count; all by default. Set it if employees can create groups.",
 		"checkEvery":  "how often the accounts are compared with the directory; 10m by default",
-		"keepLogins": "how long a node accepts a remembered login while the directory does not answer; 720h by default, " +
+		"keepLogins": "how long a node accepts a remembered login while the directory does not respond; 720h by default, " +
 			"and at most. 0s means never.",
 	}
 }
@@ -195,7 +195,7 @@ func ldapFields() []Field {
 
 func validateLDAP(o *LDAPObject, p *problems) {
 	if o.Name == "system" {
-		p.add("metadata.name", "groups that begin with system: are reserved; choose another name")
+		p.add("metadata.name", "groups that start with system: are reserved; choose another name")
 	}
 	l, err := o.settings()
 	if err != nil {

@@ -57,7 +57,7 @@ func TestAWrongLimitRangeIsRefusedWithTheFieldsPath(t *testing.T) {
 		{
 			"metadata: {name: a, namespace: b}\n" +
 				"spec: {limits: [{type: openshift.io/ImageStream, max: {openshift.io/images: 0}}]}",
-			"spec.limits[0].max.openshift.io/images: 0: expected a whole number from 1 to 1Ei, such as 10Gi or 500",
+			"spec.limits[0].max.openshift.io/images: 0: expected an integer from 1 to 1Ei, such as 10Gi or 500",
 		},
 	} {
 		if _, err := resource.Decode([]byte(limitRangeHead + c[0])); err == nil || err.Error() != c[1] {

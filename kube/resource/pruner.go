@@ -217,7 +217,7 @@ func prunerConditions(o registryv1.ImagePruner, last PrunerRun, next time.Time) 
 	switch {
 	case suspended && unset:
 		scheduled = condition("Scheduled", false, "Suspended",
-			"Nobody has applied an ImagePruner: nothing is pruned by itself")
+			"Nobody has applied an ImagePruner: nothing is pruned automatically")
 	case suspended:
 		scheduled = condition("Scheduled", false, "Suspended", "The pruner is suspended")
 	case last.Waits != "":

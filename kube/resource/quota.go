@@ -172,7 +172,7 @@ func validateAmounts(path string, all corev1.ResourceList, p *problems, known ..
 		case !slices.Contains(known, name):
 			p.add(at, "unknown resource; there are %s", strings.ReplaceAll(strings.Trim(fmt.Sprint(known), "[]"), " ", ", "))
 		case q.Sign() <= 0 || q.CmpInt64(quotaMax) > 0 || q.CmpInt64(q.Value()) != 0:
-			p.add(at, "%s: expected a whole number from 1 to 1Ei, such as 10Gi or 500", &q)
+			p.add(at, "%s: expected an integer from 1 to 1Ei, such as 10Gi or 500", &q)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func TestAWrongQuotaIsRefusedWithTheFieldsPath(t *testing.T) {
 		},
 		{
 			"{namespace: team, hard: {storage: 0}}",
-			"spec.hard.storage: 0: expected a whole number from 1 to 1Ei, such as 10Gi or 500",
+			"spec.hard.storage: 0: expected an integer from 1 to 1Ei, such as 10Gi or 500",
 		},
 		{
 			"{namespace: team, hard: {storage: 100m}}",
@@ -54,7 +54,7 @@ func TestAWrongQuotaIsRefusedWithTheFieldsPath(t *testing.T) {
 		},
 		{
 			"{namespace: team, hard: {storage: 2Ei}}",
-			"spec.hard.storage: 2Ei: expected a whole number from 1 to 1Ei, such as 10Gi or 500",
+			"spec.hard.storage: 2Ei: expected an integer from 1 to 1Ei, such as 10Gi or 500",
 		},
 		{
 			"{namespace: team, hard: {pods: 1}}",

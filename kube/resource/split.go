@@ -212,7 +212,7 @@ func (d document) valuesOfJSON() (all []Part, err error) {
 			return all, nil
 		}
 		if err != nil {
-			return all, fmt.Errorf("read the JSON that begins in line %d: %w", line, err)
+			return all, fmt.Errorf("read the JSON that starts in line %d: %w", line, err)
 		}
 		if all = append(all, Part{value, fmt.Sprintf("line %d", line)}); len(all) > objectsMax {
 			return all, errObjects

@@ -88,8 +88,8 @@ func TestConfigStatus(t *testing.T) {
 			f.Bucket = &resource.Bucket{Storage: f.Storage, Location: "s3 images"}
 		},
 		"s3-away": func(f *resource.ConfigFacts) {
-			f.Bucket = &resource.Bucket{Storage: f.Storage, Location: "s3 images", Trouble: "it does not answer"}
-			f.Writes = "it does not answer"
+			f.Bucket = &resource.Bucket{Storage: f.Storage, Location: "s3 images", Trouble: "it does not respond"}
+			f.Writes = "it does not respond"
 		},
 		"s3-tried": func(f *resource.ConfigFacts) {
 			f.Move = &resource.Move{Reason: resource.MoveUnderWay, Text: "s3 images is being tried", UnderWay: true}

@@ -80,7 +80,7 @@ func describeType(t reflect.Type) string {
 	case reflect.Bool:
 		return "true or false"
 	case reflect.Int, reflect.Int32, reflect.Int64:
-		return "a whole number"
+		return "an integer"
 	case reflect.String:
 		return "a string"
 	case reflect.Slice:

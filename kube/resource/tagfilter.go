@@ -25,7 +25,7 @@ type TagFilter struct {
 func (TagFilter) SwaggerDoc() map[string]string {
 	return map[string]string{
 		"tags":     "patterns of tags, such as v1.*; one of them must match",
-		"tagRegex": "regular expression (RE2) for whole tags, such as v[0-9]+",
+		"tagRegex": "regular expression (RE2) for entire tags, such as v[0-9]+",
 		"semver":   "range of semantic versions, as '>=1.2 <2'; other tags are skipped; 1.2.3_b is 1.2.3+b",
 	}
 }

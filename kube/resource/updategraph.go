@@ -107,7 +107,7 @@ func validateUpdateGraph(o *UpdateGraphObject, p *problems) {
 	for i, key := range spec.Keys {
 		const begin = "-----BEGIN PGP PUBLIC KEY BLOCK-----"
 		if !strings.Contains(key, begin) || strings.Contains(key, "PRIVATE KEY BLOCK-----") {
-			p.add("spec.keys["+itoa(i)+"]", "expected only a public key, which begins with %s; gpg --export --armor prints it",
+			p.add("spec.keys["+itoa(i)+"]", "expected only a public key, which starts with %s; gpg --export --armor prints it",
 				begin)
 		}
 	}

@@ -68,7 +68,7 @@ type UpstreamMirror struct {
 func (UpstreamObject) SwaggerDoc() map[string]string {
 	return map[string]string{
 		"": "Upstream is a registry elsewhere of which this one is a pull-through cache. " +
-			"Its images are in repositories that begin with the object's name, such as quay.io/team/app; " +
+			"Its images are in repositories that start with the object's name, such as quay.io/team/app; " +
 			"requests with ns= find them by themselves.",
 		"spec": "what is known of it; all of it may be left out",
 	}
@@ -81,7 +81,7 @@ func (UpstreamSpec) SwaggerDoc() map[string]string {
 		"freshFor": "how long a tag is served before it is checked against the upstream; 1m by default. " +
 			"Content requested by digest never changes.",
 		"offline": "true: the upstream is never contacted, and only cached images are served.",
-		"shortNames": "true: its images are fetched also if a client names them without a registry, as docker asks a " +
+		"shortNames": "true: its images are fetched even if a client names them without a registry, as docker asks a " +
 			"mirror for those of Docker Hub. Official images of Docker Hub always are.",
 		"mirror": "images that are fetched in advance and kept up to date",
 		"link":   "limits for the link to the upstream: bandwidth, monthly budget and time windows",

@@ -68,7 +68,7 @@ func run(ctx context.Context, args []string) (err error) {
 		case "image":
 			err = j.image()
 		default:
-			err = fmt.Errorf("%q: want release, packages or image", what)
+			err = fmt.Errorf("%q: expected release, packages or image", what)
 		}
 		if err != nil {
 			return err

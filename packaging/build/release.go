@@ -74,7 +74,7 @@ func (j job) sign(ctx context.Context) error {
 	cmd.Stdin, cmd.Stderr = os.Stdin, os.Stderr
 	signature, err := cmd.Output()
 	if err != nil {
-		return fmt.Errorf("sign with %s: %w; want the program openssl, and a private ECDSA or RSA key as PEM", j.key, err)
+		return fmt.Errorf("sign with %s: %w; this needs openssl, and a private ECDSA or RSA key as PEM", j.key, err)
 	}
 	return os.WriteFile(sums+".sig", signature, 0o644)
 }

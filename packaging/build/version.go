@@ -16,7 +16,7 @@ func (j job) pickVersion(ctx context.Context, asked string) (string, error) {
 	}
 	v := strings.Replace(strings.TrimPrefix(asked, "v"), "-", "~", 1)
 	if !regexp.MustCompile(`^[0-9]+(\.[0-9]+)*([~+][0-9A-Za-z.+]+)?$`).MatchString(v) {
-		return "", fmt.Errorf("version %q: want one as in 1.2.3, 1.3.0-rc.1 or 1.2.3+5.gabcdef", asked)
+		return "", fmt.Errorf("version %q: expected one such as 1.2.3, 1.3.0-rc.1 or 1.2.3+5.gabcdef", asked)
 	}
 	return v, nil
 }

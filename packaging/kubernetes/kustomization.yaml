@@ -2,7 +2,7 @@
 #
 #   kubectl apply -k packaging/kubernetes
 #
-# One node; kubectl scale makes it more, and ./three begins with three. ../openshift makes of it what
+# One node; kubectl scale makes it more, and ./three starts with three. ../openshift makes of it what
 # takes the place of OpenShift's own registry, and ../helm a chart.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

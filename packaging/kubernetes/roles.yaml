@@ -1,5 +1,5 @@
 # OpenShift's roles for registries, for clusters that do not have them. Bind them in a
-# namespace: it holds the repositories whose names begin with it.
+# namespace: it holds the repositories whose names start with it.
 #
 #   kubectl create rolebinding pull --clusterrole system:image-puller --serviceaccount team:default -n team
 #

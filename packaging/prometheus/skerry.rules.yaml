@@ -203,7 +203,7 @@ groups:
         annotations:
           summary: More than 5 % of the requests to Skerry {{ $labels.instance }} fail.
           runbook: >-
-            Look for "request refused" in the log at levels warn and error: each names path, status and cause. On a full disk
+            Look for "request rejected" in the log at levels warn and error: each names path, status and cause. On a full disk
             pushes fail with 507 and SkerryDiskHigh tells more.
 
       - alert: SkerryDiskSlow
@@ -343,7 +343,7 @@ groups:
         annotations:
           summary: "Skerry {{ $labels.instance }} rejects another node ({{ $labels.reason }})."
           runbook: >-
-            The log has the node's name and address ("node refused"). copied: a data directory was copied, stop the
+            The log has the node's name and address ("node rejected"). copied: a data directory was copied, stop the
             copy. removed: a node was removed but still runs, stop it or give it an empty directory. expired: a clock is
             days off. cluster: it belongs to another cluster, or was restored from one. certificate: the peer is not a
             Skerry node.

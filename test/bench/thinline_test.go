@@ -122,7 +122,7 @@ func BenchmarkThinLine(b *testing.B) {
 	took, steady := update(b, layers, updateMax)
 	tookCut, cut := update(b, layers, 10*time.Second)
 	fmt.Fprintf(os.Stdout, "| Line | Seconds | Bytes on the line |\n|---|---|---|\n"+
-		"| the whole layer, computed | %d | %d |\n| steady | %.1f | %d |\n| cut every 10 s | %.1f | %d (%+.1f %%) |\n",
+		"| the full layer, computed | %d | %d |\n| steady | %.1f | %d |\n| cut every 10 s | %.1f | %d (%+.1f %%) |\n",
 		len(layers[1])/thinRate, len(layers[1]), took.Seconds(), steady, tookCut.Seconds(), cut,
 		100*float64(cut-steady)/float64(steady))
 	if took > 70*time.Second || steady > 3_500_000 || cut > steady*105/100 {

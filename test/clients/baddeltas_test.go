@@ -158,7 +158,7 @@ func badAnswers() []lie {
 			status, _ := strconv.Atoi(f.oneOf("500", "502", "504"))
 			w.WriteHeader(status)
 		}},
-		{"no answer", func(forgery, http.ResponseWriter) { panic(http.ErrAbortHandler) }},
+		{"no response", func(forgery, http.ResponseWriter) { panic(http.ErrAbortHandler) }},
 	}
 }
 

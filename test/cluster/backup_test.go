@@ -52,7 +52,7 @@ func TestAFollowersBackupHoldsWhatOthersHold(t *testing.T) {
 
 	c.nodes[0].Kill()
 	c.nodes[1].Kill()
-	if _, err := follower.attempt("backup", archive+".2"); err == nil || !strings.Contains(err.Error(), "do not answer") {
+	if _, err := follower.attempt("backup", archive+".2"); err == nil || !strings.Contains(err.Error(), "do not respond") {
 		t.Errorf("a backup without blobs that only the others have: %v", err)
 	}
 	follower.command("backup", points) // this directory already has the missing blobs

@@ -108,7 +108,7 @@ func TestACertificateIsTheSamePersonOnEveryNode(t *testing.T) {
 		soon(t, "the node hears of the grant", func() error {
 			status, location := p.send(l.nodes[1], http.MethodPost, "/v2/team/app/blobs/uploads/", nil)
 			if at = location; status != http.StatusAccepted {
-				return fmt.Errorf("an upload begins with %d", status)
+				return fmt.Errorf("an upload starts with %d", status)
 			}
 			return nil
 		})

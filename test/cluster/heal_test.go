@@ -175,7 +175,7 @@ func TestConditionsTellOfTheCluster(t *testing.T) {
 			return nil
 		})
 	}
-	says("3 of 3 nodes reachable", "all 3 nodes answer")
+	says("3 of 3 nodes reachable", "all 3 nodes respond")
 	c.nodes[2].Kill()
 	says("2 of 3 nodes reachable", "n3", "NodesAway", "MinimumAvailability")
 	c.nodes[1].Kill()
@@ -183,5 +183,5 @@ func TestConditionsTellOfTheCluster(t *testing.T) {
 	for _, n := range c.nodes[1:] {
 		n.Restart()
 	}
-	says("3 of 3 nodes reachable", "leader n", "all 3 nodes answer")
+	says("3 of 3 nodes reachable", "leader n", "all 3 nodes respond")
 }

@@ -170,7 +170,7 @@ func (w *world) failures() {
 		w.configure(spec)
 		w.shows(remedy, "status")
 		w.wants(1, remedy, "", "user", "test", "patient")
-		w.gets("stays2", passwordOf("stays2"), http.StatusServiceUnavailable, "corp does not answer")
+		w.gets("stays2", passwordOf("stays2"), http.StatusServiceUnavailable, "corp does not respond")
 		w.opens(p, allWays)
 		w.configure(good)
 	}
@@ -188,7 +188,7 @@ func (w *world) beyondTheHour() {
 		node    *lone
 	}{
 		{problem: "has no entry", cause: func() { w.move(unit, "ou=Services,"+w.top) }},
-		{problem: "no answer", cause: func() {
+		{problem: "no response", cause: func() {
 			w.change(finder, "pwdAccountLockedTime=000001010000Z", "userAccountControl=514")
 			w.kill()
 		}},
@@ -210,7 +210,7 @@ func (w *world) beyondTheHour() {
 		}
 	}
 	w.configure(`{"checkEvery": "1s"}`)
-	w.shows("corp: answers.", "status")
+	w.shows("corp: reachable.", "status")
 }
 
 // rolesOfNames checks what a user of the directory gets from an earlier holder of the name.

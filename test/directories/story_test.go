@@ -65,7 +65,7 @@ func (w *world) failedSetups() {
 	w.refusedAccounts()
 	byName := strings.Replace(w.url(), "127.0.0.1", "localhost", 1)
 	for remedy, flags := range map[string][]string{
-		"no answer from corp: dial tcp 127.0.0.1:1":            {"--url", "ldaps://127.0.0.1:1"},
+		"no response from corp: dial tcp 127.0.0.1:1":          {"--url", "ldaps://127.0.0.1:1"},
 		"for a port without TLS, use ldap://":                  {"--url", "ldaps://" + w.plain},
 		"signed by corp-CA, which is not trusted; set spec.ca": {"--ca", w.nodes[0].CA},
 		"set spec.ca (--ca)":                                   {"--url", "ldap://" + w.plain, "--ca", ""},
@@ -336,7 +336,7 @@ func (w *world) brake() {
 	w.configure(fmt.Sprintf(`{"url": %q}`, "ldaps://"+w.secure+"/ou=Empty,"+w.top))
 	w.shows("so none of them was stopped", "status")
 	w.opens(p, allWays)
-	w.check(w.login(0, "dev1", "not remembered"), http.StatusServiceUnavailable, "corp does not answer")
+	w.check(w.login(0, "dev1", "not remembered"), http.StatusServiceUnavailable, "corp does not respond")
 
 	// Most accounts are missing, and the others are disabled.
 	w.configure(fmt.Sprintf(`{"url": %q}`, w.url()+"???(cn=witness)"))
@@ -409,7 +409,7 @@ func (w *world) second() {
 			"attributes": {"preferredUsername": ["description"]}}}`, url, w.searcher), "apply", "-f", "-")
 	}
 	first("ldaps://127.0.0.1:1")
-	w.check(w.login(0, "late", passwordOf("late")), http.StatusServiceUnavailable, "a does not answer")
+	w.check(w.login(0, "late", passwordOf("late")), http.StatusServiceUnavailable, "a does not respond")
 	w.check(w.login(0, "dev1", passwordOf("dev1")), http.StatusOK, "")
 	first("ldaps://" + w.secure + "/ou=Services," + w.top)
 	w.check(w.login(0, "late", passwordOf("late")), http.StatusOK, "")
@@ -423,7 +423,7 @@ func (w *world) outages() {
 	local := "boss:a local password"
 	away := func() {
 		w.gets("stays2", passwordOf("stays2"), http.StatusServiceUnavailable,
-			"corp does not answer; try again, or use a token")
+			"corp does not respond; try again, or use a token")
 		w.opens(p, allWays)
 		w.check(w.send(1, http.MethodGet, "/v2/", local, ""), http.StatusOK, "")
 	}
@@ -435,7 +435,7 @@ func (w *world) outages() {
 	w.shows("LDAPRefused", "get", "config.imageregistry", "-o", "yaml")
 	away()
 	w.change(searcher, "pwdPolicySubentry=", "pwdLastSet=-1")
-	w.shows("corp: answers.", "status")
+	w.shows("corp: reachable.", "status")
 
 	// The server hangs when the remembered login must be checked again.
 	w.configure(`{"checkEvery": "6h", "keepLogins": "719h"}`)

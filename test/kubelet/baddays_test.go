@@ -31,7 +31,7 @@ func TestFailuresAreExplained(t *testing.T) {
 
 	t.Run("a scale-down names its obstacle", func(t *testing.T) {
 		m.Run(t, scale+"2")
-		const cause = "Node skerry-2 cannot leave the cluster: node skerry-1 does not answer"
+		const cause = "Node skerry-2 cannot leave the cluster: node skerry-1 does not respond"
 		for place, text := range map[string]string{
 			"status": m.Await(t, messages, cause),
 			"event":  m.Await(t, "kubectl describe pod -n skerry skerry-2", cause),
@@ -48,7 +48,7 @@ func TestFailuresAreExplained(t *testing.T) {
 	})
 	t.Run("the last pod reports that it has no leader", func(t *testing.T) {
 		m.Await(t, health, "1 ready, True: NoQuorum")
-		m.Await(t, messages, "2 of 3 nodes do not answer: skerry-")
+		m.Await(t, messages, "2 of 3 nodes do not respond: skerry-")
 		m.Await(t, "kubectl describe statefulset -n skerry skerry", "The registry has no leader")
 	})
 	t.Run("the status recovers with the pods", func(t *testing.T) {

@@ -62,15 +62,15 @@ func (s *coldSite) coldStart(t *testing.T) {
 	if s.r.Pod(t, 0).IP == before {
 		t.Errorf("skerry-0 has its former address %s", before)
 	}
-	s.m.Await(t, s.status(), "DNS does not answer")
-	s.m.Await(t, "kubectl logs -n skerry skerry-0", "DNS does not answer")
+	s.m.Await(t, s.status(), "DNS does not respond")
+	s.m.Await(t, "kubectl logs -n skerry skerry-0", "DNS does not respond")
 	const degraded = "kubectl get configs.imageregistry.operator.openshift.io cluster " +
 		`-o jsonpath='{.status.conditions[?(@.type=="Degraded")]}'`
-	s.m.Await(t, degraded, "DNS does not answer")
+	s.m.Await(t, degraded, "DNS does not respond")
 
 	s.m.Run(t, "iptables --delete "+silence)
 	s.m.Start(t, machine.DNS)
-	s.m.Await(t, "kubectl logs -n skerry skerry-0", "DNS answers again")
+	s.m.Await(t, "kubectl logs -n skerry skerry-0", "DNS responds again")
 }
 
 func (s *coldSite) installOnClaims(t *testing.T) {

@@ -78,7 +78,7 @@ func TestSitesFollowTheCertificatesOfTheirCentre(t *testing.T) {
 	stranger := start(t, skerry.Options{Listen: c.Addr})
 	stranger.token("add", "ship")
 	s.Restart()
-	s.awaitOwn("another centre answers at " + c.URL)
+	s.awaitOwn("another centre responds at " + c.URL)
 	s.has("team/app:3=three")
 }
 

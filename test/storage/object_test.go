@@ -108,7 +108,7 @@ func TestReachTellsWhatIsWrong(t *testing.T) {
 			"as it should be": {func(*object.Config) {}, nil},
 			"no such bucket":  {func(c *object.Config) { c.Bucket = "nowhere" }, blobstore.ErrRefused},
 			"wrong key":       {wrongKey, blobstore.ErrRefused},
-			"no answer":       {func(c *object.Config) { c.Endpoint = away.URL }, blobstore.ErrUnavailable},
+			"no response":     {func(c *object.Config) { c.Endpoint = away.URL }, blobstore.ErrUnavailable},
 			"a prefix":        {func(c *object.Config) { c.Prefix = "a/b" }, nil},
 		} {
 			if what == "wrong key" && p.cfg.Kind == "gcs" {

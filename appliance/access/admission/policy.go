@@ -158,7 +158,7 @@ func (p *Policy) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skerry_trust_policy_ok",
-			Help: "0 while the image policy cannot be read or has a mistake; else 1, also without one.",
+			Help: "0 while the image policy cannot be read or is invalid; else 1, also without one.",
 		}, func() float64 {
 			if s := p.Status(); s != nil && s.Error != "" {
 				return 0

@@ -86,7 +86,7 @@ func (p *provider) failed(ctx context.Context, err error) error {
 }
 
 func (p *provider) unavailable() error {
-	return unavailable(p.spec.Name + " does not answer; try again, or use a token")
+	return unavailable(p.spec.Name + " does not respond; try again, or use a token")
 }
 
 func unavailable(sentence string) error {

@@ -68,7 +68,7 @@ func newMetrics() metrics {
 		}),
 		up: prometheus.NewDesc("skerry_auth_ldap_up", "1 if this node can use the directory.",
 			[]string{"directory"}, nil),
-		refused: prometheus.NewDesc("skerry_auth_ldap_refused", "1 if the directory refuses the registry's own account.",
+		refused: prometheus.NewDesc("skerry_auth_ldap_refused", "1 if the directory rejects the registry's own account.",
 			[]string{"directory"}, nil),
 	}
 	for _, result := range []string{"accepted", "remembered", "refused", "limited", "unavailable"} {

@@ -30,7 +30,7 @@ func CheckObject(db *meta.DB, oidcPrefix string, doc resource.Document) error {
 	}
 	const remedy = "so the groups of the directory would get their roles; choose another name"
 	if _, is := auth.DirectoryGroup(spec.Name, oidcPrefix); is {
-		return fmt.Errorf("metadata.name: the groups of the OIDC issuer begin with %s (oidc-groups-prefix), %s",
+		return fmt.Errorf("metadata.name: the groups of the OIDC issuer start with %s (oidc-groups-prefix), %s",
 			oidcPrefix, remedy)
 	}
 	accounts, err := db.Accounts()
@@ -38,7 +38,7 @@ func CheckObject(db *meta.DB, oidcPrefix string, doc resource.Document) error {
 		m, _ := auth.MemberOf(a)
 		for _, g := range a.Groups {
 			if _, is := auth.DirectoryGroup(spec.Name, g); is && m.Directory != spec.Name {
-				return fmt.Errorf("metadata.name: local groups begin with it, such as %s of the account %s, %s", g, a.Name,
+				return fmt.Errorf("metadata.name: local groups start with it, such as %s of the account %s, %s", g, a.Name,
 					remedy)
 			}
 		}

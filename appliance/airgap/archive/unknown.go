@@ -131,7 +131,7 @@ func identify(head []byte) unknownError {
 	}
 	if first, is := plainText(head); is {
 		return unknownError{
-			what: fmt.Sprintf("a text that begins with %q", first), text: true,
+			what: fmt.Sprintf("a text that starts with %q", first), text: true,
 			help: "a list of images is for skerry bundle create --file; for an archive, " + again,
 		}
 	}

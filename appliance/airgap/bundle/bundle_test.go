@@ -241,7 +241,7 @@ func TestBundleOfACacheWhoseUpstreamIsAway(t *testing.T) {
 			return false
 		}
 		w.Header().Set("Retry-After", "60")
-		w.Header().Set("Warning", `110 skerry "Response is Stale: its upstream did not answer"`)
+		w.Header().Set("Warning", `110 skerry "Response is Stale: its upstream did not respond"`)
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return true
 	})

@@ -108,7 +108,7 @@ func (m *manifests) documents(text []byte, each func(doc any) error) error {
 			err = yaml.Unmarshal(text, &doc)
 		}
 		if err != nil {
-			return fmt.Errorf("the document that begins in line %d: %w", first, err)
+			return fmt.Errorf("the document that starts in line %d: %w", first, err)
 		}
 		if doc == nil {
 			return nil

@@ -125,9 +125,9 @@ func levelAndTitle(c api.Condition) (level Level, title string) {
 // condition change, the problem is listed twice.
 func restates(line, reason string) bool {
 	words, known := map[string]string{
-		"NoQuorum":          "No majority of the nodes agrees",
+		"NoQuorum":          "No quorum agrees",
 		"LeaderUnreachable": "This node is cut off from the leader",
-		"NodesAway":         " nodes do not answer: ",
+		"NodesAway":         " nodes do not respond: ",
 		"NodeCopied":        "Started a second time",
 		"ClocksDiffer":      "Clocks differ from",
 		"BlobsLost":         "Blobs that are on no node",

@@ -72,7 +72,7 @@ func TestEachProblemIsAFinding(t *testing.T) {
 		// A problem that the condition Degraded has too is listed once.
 		"warning NodesAway": func(s *api.Status) {
 			s.Cluster.Away = []string{"n3"}
-			degrade(s, "NodesAway", "1 of 3 nodes do not answer: n3")
+			degrade(s, "NodesAway", "1 of 3 nodes do not respond: n3")
 		},
 		"warning BackupFailed Degraded": func(s *api.Status) {
 			s.Backup.Problems = []string{"mount it"}

@@ -34,7 +34,7 @@ type unusableError struct{ error }
 func (unusableError) Unwrap() error { return ErrUnusable }
 
 func (c Config) silent(err error) error {
-	return awayf("no answer from %s: %w; check spec.url, and that the nodes can reach the server", c.Name, err)
+	return awayf("no response from %s: %w; check spec.url, and that the nodes can reach the server", c.Name, err)
 }
 
 // explain returns the error for a request that has failed. what describes the request.

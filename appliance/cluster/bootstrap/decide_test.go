@@ -135,7 +135,7 @@ func TestDecide(t *testing.T) {
 			found: true, sees: all,
 		},
 		{
-			name: "of which one does not answer", self: a, sights: []bootstrap.ProbeResult{
+			name: "of which one does not respond", self: a, sights: []bootstrap.ProbeResult{
 				of("10.0.0.1:5000", at(a)), of("10.0.0.2:5000", at(b)), of("10.0.0.3:5000", away("c")),
 				of("[fd00::1]:5000", away("a")),
 			},

@@ -122,7 +122,7 @@ func (c *Clock) Accept() (step meta.Step, count uint64, err error) {
 	case v.shown.Before(c.built):
 		return step, 0, fmt.Errorf("%w: it is before the date of this program; set the clock", ErrNotAccepted)
 	case v.unheard:
-		return step, 0, fmt.Errorf("%w: no other node has answered yet; try again in a minute", ErrNotAccepted)
+		return step, 0, fmt.Errorf("%w: no other node has responded yet; try again in a minute", ErrNotAccepted)
 	case v.shown.Sub(v.time) >= stepLeast && v.state.LastStep().Cause == meta.CauseBehind:
 		return meta.Step{From: v.time, To: v.shown, Since: v.state.LastStep().Since, Cause: meta.CauseAccept},
 			v.state.Count, nil

@@ -107,7 +107,7 @@ func (m *Manager) obstacles(rest remainder, failure error) (all []string) {
 		m.Nodes.AddStatus(&seen, n)
 		switch needed, lacks := rest.largest[n.ID]; {
 		case m.Nodes.PollFailed(n.ID):
-			all = append(all, "node "+n.Name+" does not answer")
+			all = append(all, "node "+n.Name+" does not respond")
 		case !keeps || !lacks || !seen.Reachable || seen.Capacity == 0:
 		case seen.Free == 0:
 			all = append(all, "the disk of node "+n.Name+" is full")

@@ -29,7 +29,7 @@ func TestAScaleDownThatCannotFinishNamesBlobsAndCause(t *testing.T) {
 		prepare func(*world, *node)
 		after   time.Duration
 	}{
-		"node a does not answer": {func(_ *world, b *node) { b.othersSilent.Store(true) }, 15 * time.Second},
+		"node a does not respond": {func(_ *world, b *node) { b.othersSilent.Store(true) }, 15 * time.Second},
 		"the disk of node a is full": {func(_ *world, b *node) {
 			b.others = api.Member{Reachable: true, Capacity: 100}
 		}, 15 * time.Second},

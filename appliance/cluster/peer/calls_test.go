@@ -265,7 +265,7 @@ func TestRemovedMembersAreRefused(t *testing.T) {
 			t.Errorf("%v", err)
 		}
 	}
-	if !strings.Contains(a.log.String(), `level=WARN msg="node refused" server=b.disk2`) {
+	if !strings.Contains(a.log.String(), `level=WARN msg="node rejected" server=b.disk2`) {
 		t.Errorf("log:\n%s", a.log)
 	}
 }

@@ -137,7 +137,7 @@ func (c *Client) raw(t *http.Transport, req *http.Request, to Node) (resp *http.
 	if !begun.Load() {
 		return nil, fmt.Errorf("%s: %w: %w", to.Server, ErrNotSent, err)
 	}
-	return nil, fmt.Errorf("%s did not answer: %w", to.Server, err)
+	return nil, fmt.Errorf("%s did not respond: %w", to.Server, err)
 }
 
 // send is like raw, but returns an error if the status is not 2xx.

@@ -33,7 +33,7 @@ var (
 	ErrLoop = errors.New("request was forwarded already")
 
 	// ErrAnswer means that the answer of the other node could not be parsed.
-	ErrAnswer = errors.New("invalid answer")
+	ErrAnswer = errors.New("invalid response")
 )
 
 // A Sentinel is an error that keeps its identity between nodes. Codes are part of the protocol, so a code must never
@@ -114,7 +114,7 @@ type RemoteError struct {
 // Error returns the message, preceded by the node that it comes from.
 func (e *RemoteError) Error() string {
 	if e.Message == "" {
-		return fmt.Sprintf("%s answered %d", e.Server, e.Status)
+		return fmt.Sprintf("%s returned %d", e.Server, e.Status)
 	}
 	return e.Server + ": " + e.Message
 }

@@ -174,7 +174,7 @@ func (h *handler) admit(w http.ResponseWriter, id identity, r *http.Request) err
 	if err := h.cfg.Member(id.server); err != nil {
 		w.Header().Set("Connection", "close")
 		if h.refused.open(time.Now()) {
-			h.cfg.Log.WarnContext(r.Context(), "node refused", "server", id.server, "remote", r.RemoteAddr, "err", err)
+			h.cfg.Log.WarnContext(r.Context(), "node rejected", "server", id.server, "remote", r.RemoteAddr, "err", err)
 		}
 		return fmt.Errorf("%w: %w", ErrNotMember, err)
 	}

@@ -92,7 +92,7 @@ func (h *handler) join(w http.ResponseWriter, r *http.Request) error {
 	via := identityOf(r).server // the node that forwarded the request, if any
 	if err != nil {
 		if h.refused.open(time.Now()) {
-			h.cfg.Log.WarnContext(ctx, "join refused", "server", asked.Member.Server, "token", asked.by(),
+			h.cfg.Log.WarnContext(ctx, "join rejected", "server", asked.Member.Server, "token", asked.by(),
 				"remote", r.RemoteAddr, "via", via, "err", err)
 		}
 		return h.toldTo(via, err)

@@ -185,7 +185,7 @@ func TestTokensThatAreNoGoodSayWhy(t *testing.T) {
 	if len(a.joins.members)+len(a.joins.added) > 0 {
 		t.Errorf("registered all the same: %v", a.joins.members)
 	}
-	if log := a.log.String(); !strings.Contains(log, "join refused") || strings.Contains(log, wrong.Secret) {
+	if log := a.log.String(); !strings.Contains(log, "join rejected") || strings.Contains(log, wrong.Secret) {
 		t.Errorf("log:\n%s", log)
 	}
 }

@@ -85,7 +85,7 @@ func (c call) do(ctx context.Context) ([]byte, error) {
 	defer transport.CloseIdleConnections()
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
-		return nil, fmt.Errorf("%s did not answer: %w", asked, err)
+		return nil, fmt.Errorf("%s did not respond: %w", asked, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {

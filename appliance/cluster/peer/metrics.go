@@ -38,12 +38,12 @@ func newMetrics() *metrics {
 		names: callNames(),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "skerry_peer_requests_total",
-			Help: "Requests of this node to others, those of clients that it passed on (client) included: done, refused by " +
+			Help: "Requests of this node to others, those of clients that it passed on (client) included: done, rejected by " +
 				"the other node, unanswered, or not even sent, because it could not be reached.",
 		}, []string{"call", "outcome"}),
 		durations: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "skerry_peer_request_duration_seconds",
-			Help:    "How long other nodes took to begin their answers, connecting to them included.",
+			Help:    "How long other nodes took to start their responses, connecting to them included.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 4, 9), // to 33 s
 		}, []string{"call"}),
 	}

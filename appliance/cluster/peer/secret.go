@@ -100,7 +100,7 @@ func (h *handler) prove(w http.ResponseWriter, r *http.Request) error {
 	shared := h.cfg.Secret.proven(proofAsks, binding, r.Header)
 	if shared == "" {
 		if h.secrets.open(time.Now()) {
-			h.cfg.Log.WarnContext(r.Context(), "node refused: it has another cluster secret", "remote", r.RemoteAddr)
+			h.cfg.Log.WarnContext(r.Context(), "node rejected: it has another cluster secret", "remote", r.RemoteAddr)
 		}
 		return fmt.Errorf("%w: this node has another one", ErrSecretWrong)
 	}

@@ -74,7 +74,7 @@ func ParseToken(text string) (Token, error) {
 	sum, err := hex.DecodeString(t.CAHash)
 	switch {
 	case parts[0] != tokenMark:
-		return Token{}, fmt.Errorf("%w: it does not begin with %s; perhaps it is from a newer version", ErrToken, tokenMark)
+		return Token{}, fmt.Errorf("%w: it does not start with %s; perhaps it is from a newer version", ErrToken, tokenMark)
 	case !tokenID(t.ID):
 		return Token{}, fmt.Errorf("%w: its id is corrupt; copy it again", ErrToken)
 	case len(t.Secret) != secretLen || strings.Trim(t.Secret, letters) != "":

@@ -49,7 +49,7 @@ func distribution() []rule {
 		{"http.headers", "-set other headers in a proxy"},
 		{"notifications", webhook + ", with format: Distribution"},
 		{"health", "/livez and /readyz are always there"},
-		{"proxy.remoteurl", "skerry create upstream HOST; the names of its images then begin with HOST"},
+		{"proxy.remoteurl", "skerry create upstream HOST; the names of its images then start with HOST"},
 		{"proxy.username proxy.password", "skerry create secret docker-registry installation-pull-secrets"},
 		{"proxy.ttl", "-a cache keeps images until the disk is full to disk-soft"},
 	}

@@ -138,7 +138,7 @@ func OffOn(at *bool) Value {
 
 // Number returns a Value that accepts a non-negative integer.
 func Number[T int | uint64](at *T) Value {
-	return number(at, 0, math.MaxInt64, "a whole number that is not negative")
+	return number(at, 0, math.MaxInt64, "a non-negative integer")
 }
 
 type size struct{ Value }
@@ -153,7 +153,7 @@ func Size(at *int) Value {
 
 // Percent returns a Value that accepts an integer from 1 to 100.
 func Percent(at *int) Value {
-	return number(at, 1, 100, "a whole number from 1 to 100, without a sign")
+	return number(at, 1, 100, "an integer from 1 to 100, without a sign")
 }
 
 func number[T int | uint64](at *T, low, high uint64, want string) Value {

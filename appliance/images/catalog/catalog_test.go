@@ -233,7 +233,7 @@ func TestImageSaysWhetherTheClusterUsesIt(t *testing.T) {
 		{running{}, nil, "no"},
 		{running{digest: d}, nil, "yes"},
 		{running{tag: "1"}, nil, "yes"},
-		{nil, errors.New("no answer"), "unknown"},
+		{nil, errors.New("no response"), "unknown"},
 	} {
 		w.inUse = func() (meta.InUse, error) { return c.used, c.err }
 		i, err := w.Image(t.Context(), api.Viewer{}, "app", "1")

@@ -36,7 +36,7 @@ func (c *Catalog) expand(ctx context.Context, repo meta.RepoName, short string) 
 			continue
 		}
 		if d != "" {
-			return "", fmt.Errorf("%w: more than one digest in %s begins with %s: give more of it", api.ErrInvalid, repo, hash)
+			return "", fmt.Errorf("%w: more than one digest in %s starts with %s: give more of it", api.ErrInvalid, repo, hash)
 		}
 		d = m.Digest
 	}

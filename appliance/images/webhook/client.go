@@ -38,9 +38,9 @@ type statusError struct {
 // Error implements error.
 func (e *statusError) Error() string {
 	if e.text == "" {
-		return fmt.Sprintf("the program answered with status %d", e.code)
+		return fmt.Sprintf("the endpoint responded with status %d", e.code)
 	}
-	return fmt.Sprintf("the program answered with status %d: %s", e.code, e.text)
+	return fmt.Sprintf("the endpoint responded with status %d: %s", e.code, e.text)
 }
 
 // refused reports whether the program refuses the event itself, so that further attempts are of little use. Other

@@ -123,7 +123,7 @@ func (a *API) Handler() http.Handler {
 		}
 		u, err := a.Kubernetes.ForwardedUser(r)
 		if err != nil {
-			a.Log.DebugContext(r.Context(), "request refused at the name for the API server", "err", err)
+			a.Log.DebugContext(r.Context(), "request rejected at the name for the API server", "err", err)
 			apiserver.WriteError(w, refusal(err))
 			return
 		}

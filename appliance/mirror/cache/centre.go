@@ -72,7 +72,7 @@ func (c *Cache) centreLogin(at meta.Origin) remote.Keyring {
 		centre.Host: map[string]string{"registrytoken": centre.Secret},
 	}})
 	k, _ := remote.ReadKeyring(map[string][]byte{".dockerconfigjson": doc}) // the document is valid
-	return k.In("the login of the site")
+	return k.In("the site's credentials")
 }
 
 // centreCA returns the CA of the centre if host is the centre, and otherwise "".

@@ -83,7 +83,7 @@ func TestEvictionWaitsWhileNoBlobMayGo(t *testing.T) {
 	}{
 		"offline":     {func(w *world) { w.objects.set(resource.Upstream{Offline: true}) }, nothing},
 		"failing":     {func(w *world) { w.far.answer(0, slices.Repeat([]int{http.StatusForbidden}, 9)...) }, nothing},
-		"use unknown": {func(w *world) { w.disk.unsure.Store(true) }, "the API server does not answer"},
+		"use unknown": {func(w *world) { w.disk.unsure.Store(true) }, "the API server does not respond"},
 		"mirrored": {func(w *world) {
 			w.objects.set(resource.Upstream{Mirror: []resource.Mirror{{Repository: "org/app"}}})
 		}, nothing},

@@ -55,7 +55,7 @@ func newEvictor(from *Cache) *Evictor {
 		cfg: &from.Config, cache: from,
 		blobs: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "skerry_cache_evicted_blobs_total",
-			Help: "Blobs that this node evicted, on all nodes, to make room: their upstreams have them.",
+			Help: "Blobs that this node evicted, on all nodes, to free space: their upstreams have them.",
 		}),
 		bytes: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "skerry_cache_evicted_bytes_total",

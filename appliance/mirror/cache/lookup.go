@@ -43,11 +43,11 @@ const (
 )
 
 // errSlow is returned if an upstream has not answered within staleAfter. The lookup goes on.
-var errSlow = fmt.Errorf("no answer within %v", staleAfter)
+var errSlow = fmt.Errorf("no response within %v", staleAfter)
 
 // errNoLeader is returned if an image cannot be imported because no node leads. Waiting for the upstream is useless
 // then.
-var errNoLeader = errors.New("the cluster has no leader: a majority of the nodes must be up and reachable")
+var errNoLeader = errors.New("the cluster has no leader: a quorum of nodes must be up and reachable")
 
 // noLeaderFor is the pause before a tag is looked up again after errNoLeader.
 const noLeaderFor = time.Second

@@ -58,7 +58,7 @@ func TestTheStatusShowsAnUpstreamThatRefusesTheLogin(t *testing.T) {
 		w.far.answer(0, http.StatusUnauthorized)
 		_, _ = w.refresh("a") // the status has the error
 		if s := w.cache.UpstreamStatus()[0]; s.State != api.LineRefused || s.FailingSince != nil ||
-			!strings.Contains(s.Reason, "answered 401 Unauthorized; add credentials") {
+			!strings.Contains(s.Reason, "returned 401 Unauthorized; add credentials") {
 			w.t.Errorf("status %+v", s)
 		}
 		w.pull("b")

@@ -89,7 +89,7 @@ func newMonthGauges(of, came string) monthGauges {
 			"minute old."),
 		limit: desc("limit_bytes", "Bytes that may come "+came+" in a month (spec.link.monthlyBytes); absent where there is "+
 			"no limit."),
-		forecast: desc("forecast_bytes", "Bytes that will have come "+came+" by the end of the month if it goes on as it "+
+		forecast: desc("forecast_bytes", "Bytes that will have come "+came+" by the end of the month if it continues as it "+
 			"began."),
 	}
 }
@@ -117,7 +117,7 @@ func newLinkGauges(c *Cache) linkGauges {
 		failing: prometheus.NewDesc("skerry_upstream_failing_mirrors", "Repositories of an upstream that are to be "+
 			"mirrored, and were not brought up to date by the last look.", []string{"upstream"}, nil),
 		outage: prometheus.NewDesc("skerry_upstream_failing_seconds", "How long all requests of a node to an upstream have "+
-			"failed; 0 while the upstream answers.", []string{"upstream"}, nil),
+			"failed; 0 while the upstream responds.", []string{"upstream"}, nil),
 	}
 }
 

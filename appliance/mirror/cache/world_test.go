@@ -418,7 +418,7 @@ func (k *disk) Sweep(context.Context) error {
 
 func (k *disk) Unevictable(context.Context) (meta.InUse, error) {
 	if k.unsure.Load() {
-		return nil, errors.New("the API server does not answer")
+		return nil, errors.New("the API server does not respond")
 	}
 	return &k.used, nil
 }

@@ -15,7 +15,7 @@ var (
 	// ErrLimit is returned for input that is beyond the limits of the format, or costs too much work for its size.
 	ErrLimit = errors.New("beyond the limits of a delta")
 	// ErrDamaged is returned for a delta that is damaged, or that was made for other layers.
-	ErrDamaged = errors.New("the delta is damaged, or was made for other layers")
+	ErrDamaged = errors.New("the delta is corrupt, or was made for other layers")
 
 	errDeflate = fmt.Errorf("broken or unusual gzip stream: %w", ErrLimit)
 )

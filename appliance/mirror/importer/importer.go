@@ -27,7 +27,7 @@ var (
 func New(cfg Config) *Importer {
 	failures := prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "skerry_mirror_failures_total",
-		Help: "Looks at mirrored repositories that did not bring them up to date.",
+		Help: "Mirror runs that did not bring a repository up to date.",
 	})
 	return &Importer{Config: cfg, listed: lru.New[string, listing](listedMax), failures: failures}
 }

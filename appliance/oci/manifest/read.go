@@ -201,7 +201,7 @@ func (p *payload) valid(field string, d ocispec.Descriptor) bool {
 	switch {
 	case p.wrong != nil:
 	case !named:
-		p.wrong = invalid("%s: digest %.200q: expected sha256, sha384 or sha512, a colon, and the whole hash in lowercase",
+		p.wrong = invalid("%s: digest %.200q: expected sha256, sha384 or sha512, a colon, and the full hash in lowercase",
 			field, d.Digest)
 	case d.Size < 0:
 		p.wrong = invalid("%s: size %d", field, d.Size)

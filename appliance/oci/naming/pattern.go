@@ -123,7 +123,7 @@ func CheckScope(scope string) error {
 		return fmt.Errorf("%q can match no image: expected host[:port][/path] or *.domain, "+
 			"without a / or * at the end", scope)
 	case below && !IsHost(host):
-		return fmt.Errorf("%q can match no image: begin with the registry, such as %s/%s", scope, Hub, scope)
+		return fmt.Errorf("%q can match no image: start with the registry, such as %s/%s", scope, Hub, scope)
 	}
 	return nil
 }

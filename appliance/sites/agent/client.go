@@ -82,7 +82,7 @@ func (c *client) ask(ctx context.Context, path string, body any, limit time.Dura
 		if err := tls.Explain(err, c.login.Host(), remedy); errors.Is(err, tls.ErrCertificate) {
 			return nil, fmt.Errorf("the %w", err)
 		}
-		return nil, fmt.Errorf("the centre does not answer: %w", err)
+		return nil, fmt.Errorf("the centre does not respond: %w", err)
 	}
 	defer resp.Body.Close()
 	if answer, err = plain.ReadAll(resp.Body, "the response of the centre", sites.RecordBytesMax); err != nil {
@@ -135,7 +135,7 @@ func (a *Agent) sync(ctx context.Context, p *pass) (every time.Duration, failed 
 	if err != nil && before == "" {
 		a.Log.WarnContext(ctx, "cannot sync with the centre", "err", err)
 	} else if err == nil && before != "" {
-		a.Log.InfoContext(ctx, "the centre answers again")
+		a.Log.InfoContext(ctx, "the centre responds again")
 	}
 	l, _ := a.ledger() // after an error, the default applies
 	return l.Wanted.Spec.Interval(), err != nil

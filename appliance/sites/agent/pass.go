@@ -349,7 +349,7 @@ func (p *pass) whyNoDownload(j *job) string {
 		!slices.Contains(p.term.turns, j.Name) && p.term.failure == "":
 		return "the site waits for its turn, by spec.maxConcurrency of " + j.Name
 	case p.term.failure != "" && !p.downloads.running():
-		return "the centre does not answer"
+		return "the centre does not respond"
 	}
 	return ""
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // errStranger is returned if the registry at the address of the centre does not have the key of the centre.
-var errStranger = errors.New("another centre answers")
+var errStranger = errors.New("another centre responds")
 
 // askCA asks the centre which certificates identify it. The connection proves nothing, and carries no secret. The
 // answer counts only if the key of the centre has signed it for this request.

@@ -72,7 +72,7 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 		row.Problem = "the site has not joined; run skerry site join there"
 	case !joined:
 		row.State = api.StateAway
-		row.Problem = "the login was replaced; run skerry site join at the site"
+		row.Problem = "the credentials were replaced; run skerry site join at the site"
 	case away: // the problem stays if the last report had a failure
 		if row.State != api.StateFailed {
 			row.Problem = ""

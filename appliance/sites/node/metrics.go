@@ -43,7 +43,7 @@ func newMetrics(s *Sites) *metrics {
 		sites:    desc("skerry_sites", "At a centre: sites in each state.", "state"),
 		rollouts: desc("skerry_rollouts", "At a centre: rollouts in each state.", "state"),
 		contact: desc("skerry_centre_last_contact_timestamp_seconds",
-			"At a site: when the centre last answered, or 0 if it never did."),
+			"At a site: when the centre last responded, or 0 if it never did."),
 		images:    desc("skerry_centre_images", "At a site: images of its rollouts.", "state"),
 		remaining: desc("skerry_centre_remaining_bytes", "At a site: bytes that must still come from the centre."),
 	}

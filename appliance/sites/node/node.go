@@ -203,6 +203,6 @@ func (d disk) Room(size int64) (need, free int64, onDisks bool) { return d.Stora
 func (d disk) Free(ctx context.Context, bytes int64) {
 	_, err := d.Later().GC.Collect(ctx, false)
 	if err = errors.Join(err, d.Later().Cache.Evictor.Free(ctx, bytes)); err != nil && ctx.Err() == nil {
-		d.Log.InfoContext(ctx, "cannot make room for the images of a rollout", "bytes", bytes, "err", err)
+		d.Log.InfoContext(ctx, "cannot free space for the images of a rollout", "bytes", bytes, "err", err)
 	}
 }

@@ -220,7 +220,7 @@ func (s Source) backupBlobs(ctx context.Context, ar *archiver, blobs []archivedB
 		ok, err := s.backupBlob(ctx, ar, b)
 		if storage.Away(err) {
 			err = errors.Join(err, ar.addReason(fmt.Sprintf("blob %s cannot be read now, because the nodes or the object "+
-				"store that have it do not answer: see skerry status, and repeat the backup when they answer", b.digest)))
+				"store that have it do not respond: see skerry status, and repeat the backup when they respond", b.digest)))
 		}
 		if err != nil {
 			return fmt.Errorf("back up blob %s: %w", b.digest, err)

@@ -21,7 +21,7 @@ func TestAnIncompleteArchiveSaysWhy(t *testing.T) {
 	tw := tar.NewWriter(&archive)
 	for _, m := range []struct{ name, content string }{
 		{"skerry-backup.json", `{"format": 1}`},
-		{"incomplete.json", `{"reason": "n2 does not answer"}` + strings.Repeat(" ", 5000)},
+		{"incomplete.json", `{"reason": "n2 does not respond"}` + strings.Repeat(" ", 5000)},
 	} {
 		if err := tw.WriteHeader(&tar.Header{Name: m.name, Size: int64(len(m.content)), Mode: 0o600}); err != nil {
 			t.Fatal(err)
@@ -35,7 +35,7 @@ func TestAnIncompleteArchiveSaysWhy(t *testing.T) {
 	data, log := filepath.Join(t.TempDir(), "data"), slog.New(slog.DiscardHandler)
 	_, restored := backup.Restore(t.Context(), data, config.Storage{}, bytes.NewReader(cut), log)
 	for _, err := range []error{inspected, restored} {
-		if !errors.Is(err, backup.ErrIncomplete) || !strings.Contains(err.Error(), "n2 does not answer") {
+		if !errors.Is(err, backup.ErrIncomplete) || !strings.Contains(err.Error(), "n2 does not respond") {
 			t.Error(err)
 		}
 	}

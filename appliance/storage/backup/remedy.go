@@ -23,7 +23,7 @@ func explain(path string, err error) error {
 	case err == nil:
 		return nil
 	case full(err):
-		remedy = "the disk is full: make room, or keep fewer snapshots with --keep or backup-keep: "
+		remedy = "the disk is full: free some space, or keep fewer snapshots with --keep or backup-keep: "
 	case errors.Is(err, unix.EROFS):
 		remedy = "it is read-only: mount it for writing; if only the systemd service cannot write, " +
 			datadir.SandboxRemedy(path) + ": "

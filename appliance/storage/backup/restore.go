@@ -36,7 +36,7 @@ type Report struct {
 }
 
 // errNoRoom is returned if the disk is smaller than the content of the archive.
-var errNoRoom = errors.New("the disk is too small for the backup: make room, or name a directory on another disk " +
+var errNoRoom = errors.New("the disk is too small for the backup: free space, or name a directory on another disk " +
 	"with --data")
 
 // A restorer unpacks a backup into a data directory.

@@ -89,7 +89,7 @@ func (g *Collector) freeable(ctx context.Context) (bytes int64, err error) {
 // RoomForUploads returns an error that wraps [blobstore.ErrFull] while the disk is too full for uploads.
 func (g *Collector) RoomForUploads() error {
 	if blobstore.Pressure(g.Storage.Pressure.Load()) >= blobstore.High {
-		return fmt.Errorf("%w: uploads are refused: %s", blobstore.ErrFull, g.MakeRoom(context.Background()))
+		return fmt.Errorf("%w: uploads are rejected: %s", blobstore.ErrFull, g.MakeRoom(context.Background()))
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func newMetrics() *metrics {
 		hedged:       counter("hedged_total", "Requests for a blob that went to a second node because the first was slow."),
 		streamed:     counter("streamed_total", "Blobs that were passed on from another node without being kept."),
 		shed:         counter("surplus_dropped_total", "Copies that this node dropped because others have enough."),
-		lost:         counter("lost_total", "Copies that this node should have had and did not, or had damaged."),
+		lost:         counter("lost_total", "Replicas that were missing or corrupt on this node."),
 		foreign:      counter("upstream_fetched_total", "Blobs that this node fetched from other registries and keeps."),
 		foreignBytes: counter("upstream_fetched_bytes_total",
 			"Bytes of the blobs that this node fetched from other registries and keeps."),
@@ -46,7 +46,7 @@ func newMetrics() *metrics {
 		blobs: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "skerry_replicate_blobs",
 			Help: "Blobs as of the last look at all: with too few copies for longer than a push takes (short), " +
-				"with none (lost), with none but on nodes that are away (cut), to be fetched by this node (fetch), " +
+				"with none (lost), with none but on unreachable nodes (cut), to be fetched by this node (fetch), " +
 				"held by it without need (surplus).",
 		}, []string{"state"}),
 	}

@@ -111,7 +111,7 @@ func (r *Replicator) askUpstream(
 		err = errors.Join(fmt.Errorf("%s has %d bytes instead of %d: %w", from.Name, size, c.Size, errLie), raw.Close())
 	}
 	if err != nil && silent {
-		err = fmt.Errorf("%s does not answer: %w", from.Name, blobstore.ErrUnavailable)
+		err = fmt.Errorf("%s does not respond: %w", from.Name, blobstore.ErrUnavailable)
 	}
 	if err != nil {
 		cancel()

@@ -1,6 +1,6 @@
 # With this webhook, "image: app:v1" in a pod means the tag v1 of the image stream app in the namespace of the pod, if
 # the image stream has spec.lookupPolicy.local (oc set image-lookup app). The API server sends the reviews through its
-# own aggregated API, so the registry knows that the API server asks. If the registry does not answer, pods keep their
+# own aggregated API, so the registry knows that the API server asks. If the registry does not respond, pods keep their
 # images.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration

@@ -14,7 +14,7 @@ spec:
       containers:
         - name: skerry
           env:
-            # What images begin with: a Service that there is. It stands before NAMESPACE, and cannot use that.
+            # What images start with: a Service that there is. It stands before NAMESPACE, and cannot use that.
             - name: SKERRY_NAME
               value: "image-registry.openshift-image-registry.svc,image-registry.openshift-image-registry.svc.cluster.local"
             - {name: SKERRY_PEERS, value: "image-registry-0.skerry-nodes:5000,skerry-nodes:5000"}

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrLayer is returned if the file of a layer does not match its digest.
-var ErrLayer = errors.New("the layer on this disk is damaged")
+var ErrLayer = errors.New("the layer on this disk is corrupt")
 
 // A Layer is the open file of a layer.
 type Layer struct {

@@ -137,6 +137,6 @@ func (s *shelf) damaged(p pair) bool {
 	if err == nil && got == k.digest {
 		return false
 	}
-	s.cfg.Log.Warn("a kept delta is damaged, so it is made again", "digest", p.layer, "old", p.old, "err", err)
+	s.cfg.Log.Warn("a kept delta is corrupt, so it is made again", "digest", p.layer, "old", p.old, "err", err)
 	return true
 }
