@@ -97,6 +97,7 @@ type Document struct {
 	Default bool
 
 	object metav1.Object
+	text   []byte // as the user has written it
 }
 
 // Decode reads and validates an object in YAML or JSON, and ignores its status. The error lists all problems, each with
@@ -117,7 +118,7 @@ func Decode(doc []byte) (Document, error) {
 	if err != nil {
 		return Document{}, err
 	}
-	d := Document{Kind: k, object: k.empty()}
+	d := Document{Kind: k, object: k.empty(), text: doc}
 	var p problems
 	if err := decode(doc, d.object, &p); err != nil {
 		return d, err

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/opencontainers/go-digest"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/selection"
@@ -47,13 +49,26 @@ type RolloutSpec struct {
 	MaxConcurrency *int                  `json:"maxConcurrency,omitempty"`
 	Windows        []RolloutWindow       `json:"windows,omitempty"`
 	Paused         bool                  `json:"paused,omitempty"`
+	Revision       digest.Digest         `json:"revision,omitempty"`
 }
 
-// RolloutImages selects tags of one repository.
+// The values of spec.images[].order.
+const (
+	OrderVersion = "version"
+	OrderPushed  = "pushed"
+)
+
+// RolloutImages selects tags of one repository, or of each repository in a namespace.
 type RolloutImages struct {
 	Repository string `json:"repository"`
 	TagFilter  `json:",inline"`
-	Newest     int `json:"newest,omitempty"`
+	Newest     int    `json:"newest,omitempty"`
+	Order      string `json:"order,omitempty"`
+}
+
+// Namespace returns team if the entry has the pattern team/*. Otherwise it returns the repository and false.
+func (i RolloutImages) Namespace() (name string, ok bool) {
+	return strings.CutSuffix(i.Repository, "/*")
 }
 
 // A RolloutWindow is a time of the day on some days of the week, in the time zone of each site.
@@ -81,15 +96,18 @@ func (RolloutSpec) SwaggerDoc() map[string]string {
 		"maxConcurrency": "how many sites fetch at the same time; 100 without it",
 		"windows":        "when tags that a site has already may move or go; without any, always. New tags do not wait.",
 		"paused":         "true: the rollout takes no new images, and sites fetch and move nothing for it",
+		"revision":       "pins the rollout to the revision with this digest; without it, the rollout follows pushes",
 	}
 }
 
 // SwaggerDoc explains the fields.
 func (RolloutImages) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"repository": "a repository of this registry, such as team/app",
+		"repository": "a repository of this registry, such as team/app; team/* selects all repositories below team/",
 		"newest": "takes only so many of the selected tags: the highest versions if all of them are versions, and " +
 			"otherwise those that were pushed last; without it, all",
+		"order": "version: takes only versions, the highest first; pushed: takes the last pushed first. With an order, " +
+			"newest counts images instead of tags.",
 	}
 }
 
@@ -175,7 +193,7 @@ func rolloutFields() []Field {
 	return slices.Concat(
 		fields(Honoured, "", "spec.", `sites.matchLabels sites.matchExpressions[].key sites.matchExpressions[].operator
 			sites.matchExpressions[].values images[].repository images[].tags images[].tagRegex images[].semver
-			images[].newest maxConcurrency windows[].days windows[].from windows[].to paused`),
+			images[].newest images[].order revision maxConcurrency windows[].days windows[].from windows[].to paused`),
 		fields(Honoured, computed, "status.", `state problem`),
 	)
 }
@@ -191,14 +209,18 @@ func validateRollout(o *RolloutObject, p *problems) {
 	var b naming.Budget
 	for i, entry := range o.Spec.Images {
 		at := "spec.images[" + itoa(i) + "]"
-		if _, err := meta.ParseRepoName(entry.Repository); err != nil {
-			p.add(at+".repository", "%q: expected a repository without a tag, such as team/app", entry.Repository)
+		name, _ := entry.Namespace()
+		if _, err := meta.ParseRepoName(name); err != nil {
+			p.add(at+".repository", "%q: expected a repository without a tag, such as team/app, or team/*", entry.Repository)
 		}
+		oneOf(p, at+".order", entry.Order, "", OrderVersion, OrderPushed)
 		entry.validate(p, at, &b)
 		validateNewest(p, at+".newest", entry.Newest)
 	}
 	if n := o.Spec.MaxConcurrency; n != nil && *n < 1 {
 		p.add("spec.maxConcurrency", "%d: expected at least 1; to stop the rollout, set spec.paused", *n)
 	}
+	matches(p, "spec.revision", string(o.Spec.Revision), `^sha256:[0-9a-f]{64}$`,
+		"a full digest; skerry rollout pin also accepts a short one")
 	validateWindows(WindowsAsLink(o.Spec.Windows).Windows, "spec.windows", p)
 }

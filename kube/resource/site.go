@@ -45,6 +45,7 @@ type SiteSpec struct {
 	Every     *metav1.Duration `json:"every,omitempty"`
 	Link      LinkLimits       `json:"link,omitzero"`
 	TimeZone  string           `json:"timeZone,omitempty"`
+	Managed   bool             `json:"managed,omitempty"`
 }
 
 // A Brief is the status of a Site or of a Rollout.
@@ -70,6 +71,8 @@ func (SiteSpec) SwaggerDoc() map[string]string {
 		"every":     "how often the site polls for changes: 5m by default; from 1s to 24h",
 		"link":      "how much the site may fetch, and when; its windows are in timeZone",
 		"timeZone":  "the time zone of all windows of the site and of its rollouts, such as Europe/Oslo; UTC by default",
+		"managed": "true: the site adopts preloaded tags, removes the images of former rollouts, and ends the grace " +
+			"period of removed images if a download needs the space",
 	}
 }
 
@@ -127,7 +130,7 @@ func WithBrief(kind string, doc []byte, b Brief) ([]byte, error) {
 
 func siteFields() []Field {
 	return slices.Concat(
-		fields(Honoured, "", "spec.", `platforms every timeZone link.bytesPerSecond link.monthlyBytes
+		fields(Honoured, "", "spec.", `platforms every timeZone managed link.bytesPerSecond link.monthlyBytes
 			link.windows[].days link.windows[].from link.windows[].to link.windows[].bytesPerSecond`),
 		fields(Honoured, computed, "status.", `state problem`),
 	)

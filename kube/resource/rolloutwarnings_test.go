@@ -1,0 +1,54 @@
+package resource_test
+
+import (
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/kube/resource"
+)
+
+func decodeRollout(spec string) (resource.Document, error) {
+	return resource.Decode([]byte("apiVersion: skerry.dev/v1\nkind: Rollout\nmetadata: {name: a}\nspec: {" + spec + "}"))
+}
+
+func TestApplyWarnsIfARolloutSelectsMore(t *testing.T) {
+	const app = "images: [{repository: app}]"
+	for _, c := range []struct{ old, next, want string }{
+		{``, app, ""},
+		{``, app + ", sites: {matchLabels: {a: b}}", ""},
+		{``, app + ", sites: {matchLabels: {}}", "all sites"},
+		{``, app + ", sites: {matchLabels: null}", "all sites"},
+		{``, app + ", sites: null", "all sites"},
+		{`"sites":{"matchLabels":{"a":"b"}}`, app, "all sites"},
+		{``, "images: [{repository: app, semver: ''}]", "spec.images[0].semver is empty, so all tags"},
+		{``, "images: [{repository: app, semver: null, tags: [a]}]", "semver is empty, so it excludes no tag"},
+		{``, "images: [{repository: app, tags: []}]", "tags is empty"},
+		{`"images":[{"repository":"app","semver":"1"}]`, app, "semver is empty"},
+		{`"images":[{"repository":"app","semver":"1"}]`, "images: [{repository: app, tags: [a]}]", ""},
+		{`"revision":"sha256:ab"`, app, "skerry rollout pin a sha256:ab"},
+	} {
+		d, err := decodeRollout(c.next)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all, err := d.RolloutWarnings([]byte(`{"spec":{` + c.old + `}}`))
+		got := strings.Join(all, "\n")
+		if err != nil || !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("from %s to %s: got %q, %v; want %q", c.old, c.next, got, err, c.want)
+		}
+	}
+}
+
+func TestInvalidPatternsOrdersAndPinsAreRejected(t *testing.T) {
+	for spec, want := range map[string]string{
+		"images: [{repository: '*'}]":                   "team/*",
+		"images: [{repository: 'team/a*'}]":             "team/*",
+		"images: [{repository: '*/*'}]":                 "team/*",
+		"images: [{repository: app, order: semver}]":    "version, pushed",
+		"images: [{repository: app}], revision: 9c1e07": "a full digest",
+	} {
+		if _, err := decodeRollout(spec); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", spec, err, want)
+		}
+	}
+}
