@@ -1,7 +1,7 @@
 version: "2"
 run:
   build-tags: [acme, alerts, boot, bundle, clients, cluster, conformance, console, crash, bench, kube, kubelet, packaging, storage,
-    sites, older, system, directories, vm, disable_grpc_modules]
+    sites, older, system, directories, drains, vm, disable_grpc_modules]
 linters:
   default: none
   enable:

@@ -147,7 +147,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
 .DEFAULT_GOAL := check
-.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-older directories storage kube kubelet alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
+.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -330,6 +330,11 @@ kubelet: build ## the StatefulSet under a real kubelet, with containerd, kube-pr
 	export PATH="$$plane:$$dns:$$own:$$clients:$$traefik:$$PATH" && \
 	helm4=$(HELM4) && export HELM4="$$helm4/helm" && \
 	$(TAGGED),kubelet $(AMONGROOT) -timeout 25m -parallel 8 ./test/kubelet
+
+drains: build ## drain, update and lose machines of a Kubernetes cluster under pulls and pushes; about 10 minutes
+	@packaging/tools/packages $(PODS)
+	plane=$(PLANE) && dns=$(COREDNS) && export PATH="$$plane:$$dns:$$PATH" && \
+	$(TAGGED),kubelet,drains $(AMONGROOT) -v -timeout 30m -run TestDrains ./test/kubelet
 
 bundles: build ## carry gigabytes over an air gap while everything is killed; wants 15 GB of disk
 	$(TAGGED),bundle -v -timeout 20m ./test/bundle

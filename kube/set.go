@@ -2,10 +2,8 @@ package kube
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -27,15 +25,14 @@ type Set struct {
 	Own   string // the name of this pod
 	Pods  []SetPod
 
-	version string   // of the object
-	claims  []string // the names of the templates for volume claims
-}
+	Annotations map[string]string
+	Deleted     bool
 
-// A SetPod is a pod of a [Set].
-type SetPod struct {
-	Name  string
-	IP    string // empty until the pod has an address
-	Ready bool
+	selector  string   // of the pods
+	revision  string   // that a rolling update leads to; empty with the strategy OnDelete
+	partition int      // the number of pods that a rolling update leaves out
+	version   string   // of the object
+	claims    []string // the names of the templates for volume claims
 }
 
 // OwnSet reads the StatefulSet of this pod. It returns [ErrNoPod] if this process does not run in a pod.
@@ -62,7 +59,12 @@ func (c *Cluster) readSet(ctx context.Context, s *Set) error {
 			ServiceName          string
 			Selector             metav1.LabelSelector
 			VolumeClaimTemplates []struct{ Metadata struct{ Name string } }
+			UpdateStrategy       struct {
+				Type          string
+				RollingUpdate struct{ Partition int }
+			}
 		}
+		Status struct{ UpdateRevision string }
 	}
 	if err := c.client.read(ctx, s.path(), &found); err != nil {
 		return err
@@ -75,37 +77,14 @@ func (c *Cluster) readSet(ctx context.Context, s *Set) error {
 	for _, t := range found.Spec.VolumeClaimTemplates {
 		s.claims = append(s.claims, t.Metadata.Name)
 	}
-	return c.readPods(ctx, s, metav1.FormatLabelSelector(&found.Spec.Selector))
-}
-
-// readPods adds the pods to s.
-func (c *Cluster) readPods(ctx context.Context, s *Set, selector string) error {
-	type condition struct{ Type, Status string }
-	var list struct {
-		Items []struct {
-			Metadata struct{ Name string }
-			Status   struct {
-				Phase, PodIP string
-				Conditions   []condition
-			}
-		}
+	s.Annotations = found.Metadata.Annotations
+	s.Deleted = found.Metadata.DeletionTimestamp != nil
+	s.selector = metav1.FormatLabelSelector(&found.Spec.Selector)
+	if found.Spec.UpdateStrategy.Type != "OnDelete" {
+		s.revision = found.Status.UpdateRevision
+		s.partition = found.Spec.UpdateStrategy.RollingUpdate.Partition
 	}
-	raw, err := c.client.own.Get().AbsPath("/api/v1/namespaces/"+s.Namespace+"/pods").
-		Param("labelSelector", selector).DoRaw(ctx)
-	if err == nil {
-		err = json.Unmarshal(raw, &list)
-	}
-	if err != nil {
-		return fmt.Errorf("list the pods of StatefulSet %s: %w", s.Name, err)
-	}
-	for _, p := range list.Items {
-		ended := p.Status.Phase == "Failed" || p.Status.Phase == "Succeeded" // another pod may have the address now
-		if _, ours := s.Number(p.Metadata.Name); ours && !ended {
-			ready := slices.Contains(p.Status.Conditions, condition{"Ready", "True"})
-			s.Pods = append(s.Pods, SetPod{Name: p.Metadata.Name, IP: p.Status.PodIP, Ready: ready})
-		}
-	}
-	return nil
+	return c.readPods(ctx, s)
 }
 
 func (s *Set) path() string {
@@ -117,6 +96,14 @@ func (s *Set) Number(pod string) (number int, ours bool) {
 	suffix, ours := strings.CutPrefix(pod, s.Name+"-")
 	number, err := strconv.Atoi(suffix)
 	return number, ours && err == nil && number >= s.Start
+}
+
+// Wanted returns the names of the pods that s should have, by rising number.
+func (s *Set) Wanted() (names []string) {
+	for i := range s.Replicas {
+		names = append(names, s.Name+"-"+strconv.Itoa(s.Start+i))
+	}
+	return names
 }
 
 // Lookup returns the addresses that the DNS of the cluster has for the name of a pod, or for the name of the headless

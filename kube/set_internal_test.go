@@ -25,14 +25,17 @@ func setServer(t *testing.T, metadata string, claims map[string]string) (*Cluste
 			patches <- string(b)
 		case r.URL.Path == "/apis/apps/v1/namespaces/reg/statefulsets/skerry":
 			_, _ = fmt.Fprintf(w, `{"metadata": {"resourceVersion": "7", %s}, "spec": {"replicas": 1, "serviceName": "nodes",
-				"selector": {"matchLabels": {"a": "b"}}, "volumeClaimTemplates": [{"metadata": {"name": "data"}}]}}`, metadata)
+				"selector": {"matchLabels": {"a": "b"}}, "volumeClaimTemplates": [{"metadata": {"name": "data"}}],
+				"updateStrategy": {"rollingUpdate": {"partition": 1}}}, "status": {"updateRevision": "new"}}`, metadata)
 		case r.URL.Path == "/api/v1/namespaces/reg/pods" && r.FormValue("labelSelector") == "a=b":
 			_, _ = io.WriteString(w, `{"items": [
-				{"metadata": {"name": "skerry-0"}, "status": {"podIP": "192.0.2.1",
+				{"metadata": {"name": "skerry-0", "labels": {"skerry.dev/hold": "all"}}, "status": {"podIP": "192.0.2.1",
 					"conditions": [{"type": "Ready", "status": "True"}]}},
-				{"metadata": {"name": "skerry-1"}, "status": {"podIP": "192.0.2.2",
+				{"metadata": {"name": "skerry-1", "labels": {"controller-revision-hash": "new"},
+					"deletionTimestamp": "2020-01-01T00:00:00Z"}, "spec": {"nodeName": "m1"}, "status": {"podIP": "192.0.2.2",
 					"conditions": [{"type": "Ready", "status": "False"}]}},
-				{"metadata": {"name": "skerry-2"}, "status": {"phase": "Pending"}},
+				{"metadata": {"name": "skerry-2"}, "status": {"phase": "Pending",
+					"conditions": [{"type": "PodScheduled", "status": "False"}]}},
 				{"metadata": {"name": "skerry-3"}, "status": {"phase": "Failed", "podIP": "192.0.2.3"}},
 				{"metadata": {"name": "skerry-backup"}, "status": {"podIP": "192.0.2.4"}}]}`)
 		case found:
@@ -55,7 +58,11 @@ func setServer(t *testing.T, metadata string, claims map[string]string) (*Cluste
 
 func TestASetResolvesTheNamesOfItsPods(t *testing.T) {
 	_, s, _ := setServer(t, `"generation": 1`, nil)
-	want := []SetPod{{"skerry-0", "192.0.2.1", true}, {"skerry-1", "192.0.2.2", false}, {"skerry-2", "", false}}
+	want := []SetPod{
+		{Name: "skerry-0", IP: "192.0.2.1", Ready: true, Hold: "all"},
+		{Name: "skerry-1", IP: "192.0.2.2", Machine: "m1", Terminating: true},
+		{Name: "skerry-2", Outdated: true, Unschedulable: true},
+	}
 	if !slices.Equal(s.Pods, want) {
 		t.Errorf("pods %v, want %v", s.Pods, want)
 	}

@@ -15,7 +15,7 @@ const module = "skerry.dev/skerry"
 
 // tags turns on every file that is only built for a special test.
 const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash," +
-	"directories,bench,kube,kubelet,packaging,sites,storage,system,vm"
+	"directories,drains,bench,kube,kubelet,packaging,sites,storage,system,vm"
 
 // wings are the folders of appliance, from top to bottom; "" is the root package, which joins the parts. A package may
 // import its own wing, the wings below it, and the packages beside appliance.
@@ -76,6 +76,7 @@ var ladder = map[string][]string{
 
 	"kube":             {}, // the connection; those below do something with it
 	"kube/apiserver":   {"kube/patch"},
+	"kube/disruption":  {"kube"},
 	"kube/imageapi":    {"kube/apiserver", "kube/imagestream", "kube/podimages", "meta"},
 	"kube/imageschema": {},
 	"kube/imagestream": {"kube", "meta"},
@@ -171,7 +172,7 @@ var doors = map[string][]string{
 	"helm.sh/":                       {"appliance/airgap/imageset/chart"},
 	"k8s.io/": {
 		"kube", "kube/apiserver", "kube/imageapi", "kube/imagestream", "kube/operator", "kube/podimages", "kube/resource",
-		"kube/trigger", "kube/usage", "kube/userapi", "appliance/airgap/imageset",
+		"kube/disruption", "kube/trigger", "kube/usage", "kube/userapi", "appliance/airgap/imageset",
 	},
 	"k8s.io/client-go/": {"kube", "appliance/airgap/imageset"}, // the connection; JSONPath
 	"oras.land/":        {"test/clients"},

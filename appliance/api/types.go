@@ -173,6 +173,8 @@ type KubernetesStatus struct {
 	// InUseStale is the reason why the list of images in use is out of date. The old list still counts, and nothing is
 	// pruned until the list is up to date.
 	InUseStale string `json:"inUseStale,omitempty"`
+	// Pods is absent if the StatefulSet has no problem, or if this node is not a pod.
+	Pods PodsStatus `json:"pods,omitzero"`
 }
 
 // ClusterStatus is the state of the nodes, as the responding node sees it.

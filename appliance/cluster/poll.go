@@ -202,6 +202,34 @@ func (c *Cluster) Reachable(id meta.NodeID) bool {
 	return !known || time.Since(seen.At) < seenWithin
 }
 
+// Working reports whether a node responded to the last poll, and can commit changes.
+func (c *Cluster) Working(id meta.NodeID) bool {
+	seen, known := c.LastStatus(id)
+	return known && seen.cause == nil && !seen.unhealthy && seen.leader != ""
+}
+
+// Down reports whether a push should give up on an unreachable node. A node gets the time for a restart, unless another
+// one is draining. If half of the nodes seem unreachable, none is down: either the polls are out of date, or the push
+// fails for lack of a quorum.
+func (c *Cluster) Down(id meta.NodeID) bool {
+	if !c.PollFailed(id) {
+		return false
+	}
+	var responding, silent int
+	draining := false
+	for _, n := range c.db.Nodes() {
+		switch {
+		case n.Gone():
+		case c.PollFailed(n.ID):
+			silent++
+		default:
+			responding++
+			draining = draining || n.State == meta.NodeDraining
+		}
+	}
+	return responding > silent && (draining || !c.Reachable(id))
+}
+
 // Full reports whether the node refuses uploads because its disk is full.
 func (s NodeStatus) Full() bool { return s.Capacity > 0 && s.Free == 0 }
 

@@ -21,6 +21,7 @@ import (
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/storage"
 	"skerry.dev/skerry/kube"
+	"skerry.dev/skerry/kube/disruption"
 	"skerry.dev/skerry/kube/imagestream"
 	kubeoperator "skerry.dev/skerry/kube/operator"
 	"skerry.dev/skerry/kube/trigger"
@@ -56,6 +57,7 @@ type Integration struct {
 	kube     *kube.Cluster       // nil without a Kubernetes cluster
 	triggers *trigger.Controller // nil if kube is nil
 	usage    *usage.Watch        // nil if kube is nil
+	pods     *disruption.Guard   // nil unless this node is a pod
 	streams  *imagestream.Metrics
 }
 
@@ -80,6 +82,7 @@ func Find(s config.Config, version string, now func() time.Time, log *slog.Logge
 func New(cfg Config) *Integration {
 	i := &Integration{Config: cfg, kube: cfg.Cluster.Kube, streams: imagestream.NewMetrics()}
 	if i.kube != nil {
+		i.pods = i.newGuard()
 		i.usage = usage.NewWatch(i.kube)
 		i.triggers = trigger.New(trigger.Config{
 			Cluster: i.kube, Tags: namedTags{i.Meta.DB}, Hosts: i.Objects.ImageHosts, Log: i.Log,
@@ -95,6 +98,9 @@ func (i *Integration) Run(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return i.kube.Run(ctx) })
+	if i.pods != nil {
+		g.Go(func() error { return i.pods.Run(ctx) })
+	}
 	operator := kubeoperator.Config{Cluster: i.kube, Registry: i.Registry(), Data: i.Dir.Origin, Log: i.Log}
 	g.Go(func() error { return kubeoperator.ReportLeaderless(ctx, operator, i.leaderless) })
 	// The leader runs these jobs for all nodes.
@@ -120,6 +126,7 @@ func (i *Integration) Status() *api.KubernetesStatus {
 	status := &api.KubernetesStatus{
 		Server: s.Server, Source: s.Source, Version: s.Version, Error: s.Error, KeysError: s.Keys,
 		ZoneError: s.Zone, ImagesInUse: inUse.Images, InUseError: inUse.Unknown, InUseStale: inUse.Stale,
+		Pods: i.podsStatus(),
 	}
 	hosts, err := i.Objects.ImageHosts()
 	if len(hosts) > 0 {

@@ -26,7 +26,7 @@ func (s *Store) openCopies() (err error) {
 	s.Comparer = newComparer(s)
 	s.Copies, err = replicate.New(replicate.Config{
 		Meta: s.Meta, Bytes: s.Blobs, Peers: blobPeers{s.Cluster}, Self: s.Cluster.Self, Log: s.Log,
-		Policy: s.CopyPolicy, Condition: s.condition, Confirm: s.Cluster.Node.ReadIndex,
+		Policy: s.CopyPolicy, Condition: s.condition, Refresh: s.Cluster.Refresh, Confirm: s.Cluster.Node.ReadIndex,
 		Upstream: s.lostUpstream, Doubted: s.Comparer.startComparison,
 		Shared: s.Bucket != nil || s.Cluster.Peers == nil,
 	})
@@ -181,6 +181,7 @@ func (s *Store) condition(id meta.NodeID) replicate.Condition {
 	} else if seen, known := s.Cluster.LastStatus(id); known {
 		c.Free, c.Full, c.Latency = seen.Free, c.Full || seen.Full(), seen.Latency
 		c.NeverAnswered = seen.NeverAnswered
+		c.Down = s.Cluster.Down(id)
 		c.Away = c.Away || time.Since(seen.At) > s.Settings.RepairAfter
 	}
 	return c

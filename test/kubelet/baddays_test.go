@@ -29,6 +29,11 @@ func TestFailuresAreExplained(t *testing.T) {
 	m.Run(t, "kubectl cordon $(kubectl get nodes -o name); kubectl delete pod -n skerry skerry-1 --timeout 4m")
 	pushed := r.Push(t, "team/app:2") // its blobs are on skerry-0 and skerry-2
 
+	t.Run("an update cannot take a second pod", func(t *testing.T) {
+		m.Await(t, "kubectl get pods -n skerry -o name -l skerry.dev/hold=all", "skerry-2")
+		m.Await(t, "! kubectl delete pod -n skerry skerry-2 --dry-run=server "+
+			"--as system:serviceaccount:kube-system:statefulset-controller 2>&1", "as soon as it can be spared")
+	})
 	t.Run("a scale-down names its obstacle", func(t *testing.T) {
 		m.Run(t, scale+"2")
 		const cause = "Node skerry-2 cannot leave the cluster: node skerry-1 does not respond"

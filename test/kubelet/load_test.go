@@ -76,9 +76,11 @@ func TestScaleAndUpdateUnderLoad(t *testing.T) {
 // A load is two clients of the Service: one pushes new images, and one pulls the images that were acknowledged.
 type load struct {
 	registry *machine.Registry
+	pullOnce bool // a failed pull is not repeated
 
 	mu       sync.Mutex // guards the following fields
 	images   []loadImage
+	pulls    int
 	repeated int
 }
 
@@ -144,13 +146,20 @@ func (l *load) pullAny(ctx context.Context) error {
 }
 
 func (l *load) pull(ctx context.Context, image loadImage) error {
-	return l.repeat(ctx, func() error {
+	l.mu.Lock()
+	l.pulls++
+	l.mu.Unlock()
+	try := func() error {
 		d, err := l.registry.TryPull(ctx, image.name)
 		if err == nil && d != image.digest {
 			err = fmt.Errorf("%s is %s, want %s", image.name, d, image.digest)
 		}
 		return err
-	})
+	}
+	if l.pullOnce {
+		return try()
+	}
+	return l.repeat(ctx, try)
 }
 
 // repeat calls try up to 40 times, as long as it fails in a way after which clients try again: without an answer, or

@@ -60,9 +60,16 @@ func TestEachProblemIsAFinding(t *testing.T) {
 		"warning UpstreamFails":    func(s *api.Status) { s.Upstreams[0].State = api.LineFailing },
 		"warning WebhookFails":     func(s *api.Status) { s.Webhooks[0].Problem = "x" },
 		"warning KubernetesAway":   func(s *api.Status) { s.Kubernetes.Error = "x" },
+		"warning PodsHeld":         func(s *api.Status) { s.Kubernetes.Pods.Held = "x" },
+		"warning HoldsInactive":    func(s *api.Status) { s.Kubernetes.Pods.Inactive = "x" },
+		"warning MembersMissing":   func(s *api.Status) { s.Kubernetes.Pods.Missing = "x" },
+		"warning QuorumInOneZone":  func(s *api.Status) { s.Kubernetes.Pods.OneZone = "x" },
 		"warning UsageUnknown":     func(s *api.Status) { s.Kubernetes.InUseStale = "x" },
 		"warning StorageExists":    func(s *api.Status) { s.Conditions[2].Status = "False" },
 		"warning OfANewerServer":   func(s *api.Status) { degrade(s, "OfANewerServer", "x") },
+		"warning QuorumOnOneMachine": func(s *api.Status) {
+			s.Kubernetes.Pods.OneMachine = "x"
+		},
 		"warning UpstreamRefusesLogin": func(s *api.Status) {
 			s.Upstreams[0].State = api.LineRefused
 		},

@@ -74,6 +74,12 @@ func kubernetes(k *api.KubernetesStatus) (all []Finding) {
 			cmp.Or(k.InUseError, k.InUseStale),
 		},
 		{Warning, "ZoneUnknown", "The zone of this machine in the cluster is unknown.", k.ZoneError},
+		{Warning, "PodsHeld", "Drains and updates wait, because the registry cannot spare a pod.", k.Pods.Held},
+		{Note, "PodsUpdating", "Drains wait for an update of the pods.", k.Pods.Updating},
+		{Warning, "HoldsInactive", "Drains and updates do not follow the state of the registry.", k.Pods.Inactive},
+		{Warning, "MembersMissing", "The registry has fewer members than replicas.", k.Pods.Missing},
+		{Warning, "QuorumOnOneMachine", "The loss of one machine would stop pushes.", k.Pods.OneMachine},
+		{Warning, "QuorumInOneZone", "The loss of one zone would stop pushes.", k.Pods.OneZone},
 	} {
 		if f.Text != "" {
 			all = append(all, f)

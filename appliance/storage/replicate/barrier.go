@@ -89,11 +89,16 @@ func (r *Replicator) waitSince(ctx context.Context, begun time.Time, ds []digest
 		if err != nil || verdict.complete {
 			return false, err
 		}
+		if verdict.blocked && !b.refreshed { // the node may just have come back
+			r.cfg.Refresh(ctx)
+			b.refreshed = true
+			continue
+		}
 		left := time.Until(begun.Add(r.cfg.Patience))
 		if !verdict.refused {
 			left = time.Until(begun.Add(r.cfg.SoftPatience))
 		}
-		if left <= 0 || verdict.hopeless {
+		if left <= 0 || verdict.hopeless || verdict.blocked {
 			return !verdict.refused, verdict.err
 		}
 		again := time.NewTimer(min(left, lookEvery))
@@ -154,6 +159,7 @@ type barrier struct {
 	missing   []digest.Digest // the blobs that lack copies, as far as this node knows
 	asked     map[question]time.Time
 	confirmed bool // whether this node has everything that was acknowledged before
+	refreshed bool // whether Config.Refresh was called
 }
 
 // A question is a request to a node to fetch a blob.
@@ -167,6 +173,7 @@ type verdict struct {
 	complete bool  // all blobs have their copies
 	refused  bool  // the policy refuses the push as it is
 	hopeless bool  // the missing copies are impossible with the current nodes
+	blocked  bool  // refused, and only a node that is down could change that
 	err      error // [ErrCopies], if refused
 }
 
@@ -203,10 +210,21 @@ func (b *barrier) checkCopies(ctx context.Context) (verdict, error) {
 			return verdict{refused: true, hopeless: true, err: out.err}, nil
 		}
 		out.refused = out.refused || refused
+		out.blocked = out.blocked || b.blocked(v, c)
 		out.hopeless = out.hopeless && hopeless
 		b.askAgain(v, c)
 	}
 	return out, nil
+}
+
+// blocked reports whether the policy refuses c until a node that is down takes a copy.
+func (b *barrier) blocked(v view, c meta.BlobCopies) bool {
+	v.places = slices.Clone(v.places)
+	for i, p := range v.places {
+		v.places[i].Full = p.Full || b.cfg.Condition(p.ID).Down
+	}
+	refused, hopeless := v.judge(c)
+	return refused && hopeless
 }
 
 // judge reports whether the policy refuses the current copies of c. hopeless reports whether the current nodes cannot

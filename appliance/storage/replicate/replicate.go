@@ -73,6 +73,8 @@ type Condition struct {
 	Machine string        // see [Place]
 	// NeverAnswered is set for a node that was recorded, but never took part. It holds no blobs, and does not count.
 	NeverAnswered bool
+	// Down is set for an unreachable node that pushes should not wait for. Its copies still count.
+	Down bool
 }
 
 // Config has what a Replicator needs. Meta, Bytes and Peers are required.
@@ -87,6 +89,9 @@ type Config struct {
 	Policy func() Policy
 	// Condition returns the state of a node, including this one. If nil, all nodes are healthy.
 	Condition func(meta.NodeID) Condition
+	// Refresh brings the results of Condition up to date. It is called before a push is refused because a node is down.
+	// If nil, they are always up to date.
+	Refresh func(context.Context)
 	// Confirm returns when this node has applied everything that any node has acknowledged before the call. It is called
 	// if the barrier finds an unknown blob. If nil, nothing can be acknowledged elsewhere.
 	Confirm func(context.Context) error
@@ -133,6 +138,9 @@ func (c Config) withDefaults() Config {
 	if c.Condition == nil {
 		c.Condition = func(meta.NodeID) Condition { return Condition{} }
 	}
+	if c.Refresh == nil {
+		c.Refresh = func(context.Context) {}
+	}
 	if c.Confirm == nil {
 		c.Confirm = func(context.Context) error { return nil }
 	}
@@ -173,6 +181,7 @@ type Replicator struct {
 	announced announcements
 	arrived   arrivals
 	scans     scans
+	census    census
 	sends     recentEvents[digest.Digest] // large blobs that other nodes are reading from this disk
 }
 

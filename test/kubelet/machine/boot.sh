@@ -1,9 +1,10 @@
 #!/bin/bash
 # boot.sh STATE is the first process of the machine. It starts the cluster, and creates STATE/ready or STATE/failed.
 # Then it starts each program whose name is written to /run/machine/start.
+# With NUMBER and FIRST, the machine joins the cluster of the machine whose STATE is FIRST.
 set -euo pipefail
-state=$1
-node=10.99.0.1 pods=10.244.0.0/24 services=10.96.0.0/16
+state=$1 number=${NUMBER:-1} first=${FIRST:-}
+host=node$number plane=10.99.0.1 node=10.99.0.$number pods=10.244.$((number - 1)).0/24 services=10.96.0.0/16
 etc=/etc/kubernetes pki=/etc/kubernetes/pki unlimited=false
 [ $$ = 1 ] || { echo "boot.sh must run in namespaces of its own" >&2; exit 1; }
 trap 'touch "$state/failed"' EXIT
@@ -23,6 +24,19 @@ start() {
 	GOGC=400 "run-$1" </dev/null >>"$state/log/$1.log" 2>&1 &
 	echo $! >"/run/machine/$1.new"
 	mv "/run/machine/$1".{new,pid}
+}
+
+# cable creates eth0: a bridge on the first machine, and a link to that bridge on the others. It needs the /proc of the
+# outside.
+cable() {
+	if [ -z "$first" ]; then
+		ip link add eth0 address 02:00:00:00:00:01 type bridge
+		return
+	fi
+	local there
+	there=/proc/$(cat "$first/pid")/ns/net
+	ip link add eth0 type veth peer name "$host" netns "$there"
+	nsenter --net="$there" ip link set "$host" master eth0 up
 }
 
 # files keeps all writes to the usual directories in STATE, and makes the global settings of the kernel read-only.
@@ -72,17 +86,19 @@ cgroups() {
 	done
 }
 
-# network has a default route, because the rules of kube-proxy need one. The route leads to a bridge without ports.
+# network has a default route, because the rules of kube-proxy need one. The route leads nowhere.
 network() {
-	hostname node1
+	hostname $host
 	rm -f /etc/hosts /etc/resolv.conf
-	printf '127.0.0.1 localhost\n%s node1\n' $node >/etc/hosts
+	printf '127.0.0.1 localhost\n%s %s\n' $node $host >/etc/hosts
 	echo "nameserver 127.0.0.1" >/etc/resolv.conf
 	ip link set lo up
-	ip link add eth0 type bridge
 	ip address add $node/24 dev eth0
 	ip link set eth0 up
 	ip route add default dev eth0
+	for n in $(seq 9); do
+		[ "$n" = "$number" ] || ip route add "10.244.$((n - 1)).0/24" via "10.99.0.$n"
+	done
 	for name in ipv4/ip_forward bridge/bridge-nf-call-iptables netfilter/nf_conntrack_tcp_be_liberal; do
 		echo 1 >/proc/sys/net/$name
 	done
@@ -108,7 +124,7 @@ settings() {
 	cat >$etc/kubeadm.yaml <<-END
 		apiVersion: kubeadm.k8s.io/v1beta4
 		kind: InitConfiguration
-		localAPIEndpoint: {advertiseAddress: $node}
+		localAPIEndpoint: {advertiseAddress: $plane}
 		nodeRegistration: {criSocket: "unix:///run/containerd/containerd.sock"}
 		---
 		apiVersion: kubeadm.k8s.io/v1beta4
@@ -127,7 +143,7 @@ settings() {
 		failCgroupV1: false
 		failSwapOn: false
 		oomScoreAdj: 0
-		clusterDNS: [$node]
+		clusterDNS: [$plane]
 		clusterDomain: cluster.local
 		evictionHard: {nodefs.available: 100Mi, imagefs.available: 100Mi}
 		imageGCHighThresholdPercent: 100
@@ -157,7 +173,11 @@ settings() {
 		    }
 		}
 	END
-	kubeadm init phase certs all --config $etc/kubeadm.yaml
+	if [ -z "$first" ]; then
+		kubeadm init phase certs all --config $etc/kubeadm.yaml
+	else
+		cp -r "$first/overlay/_etc/upper/kubernetes/pki" $pki
+	fi
 	kubeadm init phase kubeconfig all --config $etc/kubeadm.yaml
 }
 
@@ -189,6 +209,7 @@ run-kube-controller-manager() {
 	some+=,garbagecollector,serviceaccount,serviceaccount-token,root-ca-cert-publisher,clusterrole-aggregation
 	some+=,persistentvolume-binder,pvc-protection,pv-protection
 	exec kube-controller-manager --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0 --controllers $some \
+		--use-service-account-credentials \
 		--service-account-private-key-file $pki/sa.key --root-ca-file $pki/ca.crt --kube-api-qps 400 --kube-api-burst 800
 }
 
@@ -196,7 +217,7 @@ run-kube-scheduler() { exec kube-scheduler --kubeconfig $etc/scheduler.conf --le
 
 # The zeros keep it from changing the connection table, which belongs to the real machine.
 run-kube-proxy() {
-	exec kube-proxy --kubeconfig "$KUBECONFIG" --cluster-cidr $pods --conntrack-max-per-core 0 \
+	exec kube-proxy --kubeconfig "$KUBECONFIG" --cluster-cidr 10.244.0.0/16 --conntrack-max-per-core 0 \
 		--conntrack-tcp-timeout-established 0 --conntrack-tcp-timeout-close-wait 0 --oom-score-adj 0
 }
 
@@ -206,7 +227,7 @@ run-kubelet() {
 		$(sed -n 's/^KUBELET_EXTRA_ARGS=//p' /etc/default/kubelet | tr -d '"')
 }
 
-# objects prints six local volumes of the default class, and the permission for kubectl exec and kubectl logs.
+# objects prints the default class of volumes, and the permission for kubectl exec and kubectl logs.
 objects() {
 	cat <<-END
 		{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding", "metadata": {"name": "kubelet-client"},
@@ -216,13 +237,17 @@ objects() {
 		 "metadata": {"name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
 		 "volumeBindingMode": "WaitForFirstConsumer"}
 	END
-	for n in 1 2 3 4 5 6; do
+}
+
+# volumes prints six local volumes of this machine.
+volumes() {
+	for n in $(seq $((6 * number - 5)) $((6 * number))); do
 		mkdir -p "$state/volumes/local-$n/lost+found"
 		cat <<-END
 			{"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "local-$n"},
 			 "spec": {"capacity": {"storage": "20Gi"}, "accessModes": ["ReadWriteOnce"], "storageClassName": "local",
 			  "local": {"path": "$state/volumes/local-$n"}, "nodeAffinity": {"required": {"nodeSelectorTerms":
-			  [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "Exists"}]}]}}}}
+			  [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["$host"]}]}]}}}}
 		END
 	done
 }
@@ -230,20 +255,26 @@ objects() {
 # answers asks with curl, because each start of kubectl costs much CPU.
 answers() {
 	curl --silent --fail --cacert $pki/ca.crt --cert $pki/apiserver-kubelet-client.crt \
-		--key $pki/apiserver-kubelet-client.key "https://$node:6443/readyz"
+		--key $pki/apiserver-kubelet-client.key "https://$plane:6443/readyz"
 }
 
+cable
 files
 cgroups
 network
 settings
-for name in etcd kube-apiserver containerd; do start $name; done
+[ -n "$first" ] || for name in etcd kube-apiserver; do start $name; done
+start containerd
 await containerd ctr version
 for name in "$state"/*.tar; do ctr --namespace k8s.io images import "$name"; done
 await "the API server" answers
-for name in kubelet kube-controller-manager kube-scheduler kube-proxy coredns; do start $name; done
-objects | kubectl create --validate=false --filename -
-await "the node" kubectl wait --for condition=Ready node/node1 --timeout 10s
+for name in kubelet kube-proxy; do start $name; done
+[ -n "$first" ] || for name in kube-controller-manager kube-scheduler coredns; do start $name; done
+{
+	[ -n "$first" ] || objects
+	volumes
+} | kubectl create --validate=false --filename -
+await "the node" kubectl wait --for condition=Ready node/$host --timeout 10s
 await "the controllers" kubectl get serviceaccount default
 mkfifo /run/machine/start
 exec 3<>/run/machine/start

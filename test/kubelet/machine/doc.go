@@ -8,6 +8,6 @@
 // program under test as /usr/bin/skerry and as the image [SkerryImage]. Six local volumes are kept when their claims
 // are deleted.
 //
-// The cluster has no second machine, no Ingress controller and no load balancer, and does not enforce NetworkPolicies.
-// The package needs root. make kubelet installs the programs.
+// [Machine.Join] adds further machines. The cluster has no Ingress controller and no load balancer, and does not
+// enforce NetworkPolicies. The package needs root. make kubelet installs the programs.
 package machine

@@ -49,6 +49,12 @@ type Machine struct {
 // test dies. If the test fails, Start shows pods, events and the ends of the logs.
 func Start(t testing.TB) *Machine {
 	t.Helper()
+	return start(t)
+}
+
+// start boots a machine with these variables for boot.sh.
+func start(t testing.TB, variables ...string) *Machine {
+	t.Helper()
 	if os.Getuid() != 0 {
 		t.Fatal("a kubelet needs root: run make kubelet")
 	}
@@ -64,7 +70,7 @@ func Start(t testing.TB) *Machine {
 	if err := m.prepare(skerry.ModuleRoot(t)); err != nil {
 		t.Fatal(errors.Join(err, os.RemoveAll(state)))
 	}
-	m.boot(t)
+	m.boot(t, variables)
 	m.keepLogs(t)
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -97,11 +103,11 @@ func (m *Machine) prepare(root string) error {
 }
 
 // boot runs keep.sh until the test ends.
-func (m *Machine) boot(t testing.TB) {
+func (m *Machine) boot(t testing.TB, variables []string) {
 	t.Helper()
 	var problems bytes.Buffer
 	keeper := exec.Command("bash", m.file("keep.sh"), m.state)
-	keeper.Env = m.environment()
+	keeper.Env = append(m.environment(), variables...)
 	keeper.Stderr = &problems
 	keeper.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // an interrupt of the test must not end the cleanup
 	lifeline, err := keeper.StdinPipe()
