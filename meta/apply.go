@@ -51,6 +51,7 @@ type change struct {
 	followed bool          // it happened elsewhere: nobody is told
 	again    bool          // what was deleted may come back
 	hasty    bool          // graces and leases do not count
+	noQuota  bool          // quotas do not count
 	revised  bool          // the command is a revision
 }
 

@@ -100,7 +100,8 @@ func (m timeMap) pulls(_, v []byte) ([]byte, error) {
 }
 
 func (m timeMap) secret(k, v []byte) ([]byte, error) {
-	if t, err := strconv.ParseInt(string(v), 10, 64); err == nil && string(k) == upgradedSecret {
+	isTime := string(k) == upgradedSecret || string(k) == adoptableSecret
+	if t, err := strconv.ParseInt(string(v), 10, 64); err == nil && isTime {
 		v = strconv.AppendInt(nil, m.past(t), 10)
 	}
 	return v, nil

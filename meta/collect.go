@@ -20,6 +20,8 @@ type Collect struct {
 	// Now ends every grace and every lease, so that all unreferenced blobs are removed at once. It ignores [Store.Touch].
 	// Collect returns [ErrLevel] if the cluster has a node with an older version.
 	Now bool
+	// Early, if not nil, is like Now for some manifests only. A dry run does not support it.
+	Early *Early
 	// Pushing are the repositories to which clients are pushing. With Now, unreferenced blobs of these repositories stay.
 	Pushing []RepoName
 	// On limits a dry run to the blobs of that node; 0 means all nodes.
@@ -57,9 +59,14 @@ func (s *Store) Collect(ctx context.Context, c Collect) (CollectReport, error) {
 		run.report.Unsure = c.Unsure.Error()
 	}
 	var err error
-	if c.DryRun {
+	switch {
+	case c.DryRun:
 		err = run.dryRun(ctx)
-	} else {
+	case c.Early != nil:
+		run.want.Now = true
+		s.touched.beginRun() // without done, so that the next collection still respects the touched blobs
+		err = run.runEarly(ctx)
+	default:
 		s.touched.beginRun()
 		if err = run.run(ctx); err == nil {
 			s.touched.done()
@@ -81,6 +88,7 @@ type collection struct {
 
 	marked   bitmap
 	pushing  map[repoID]bool // the repositories in want.Pushing
+	only     map[id]bool     // with want.Early, the blobs that may be removed
 	garbage  []garbage
 	renew    []uint64 // touched blobs
 	orphans  []uint64 // manifest contents that no repository has
@@ -127,6 +135,11 @@ func (c *collection) run(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	return c.runEpoch(ctx)
+}
+
+// runEpoch removes the unreferenced blobs.
+func (c *collection) runEpoch(ctx context.Context) error {
 	s := c.store
 	if err := s.propose(ctx, gcBegin{s.stamp("")}, &c.begun); err != nil {
 		return fmt.Errorf("begin: %w", err)
@@ -183,7 +196,7 @@ func (c *collection) confirm(ctx context.Context, now int64) error {
 	if err := c.store.ApproveDeletion(ctx); err != nil {
 		return err
 	}
-	again := collection{store: c.store, want: c.want, begun: c.begun}
+	again := collection{store: c.store, want: c.want, begun: c.begun, only: c.only}
 	if err := c.store.view(func(tx *txn) error { return again.decide(ctx, tx, now) }); err != nil {
 		return fmt.Errorf("mark again: %w", err)
 	}
@@ -401,7 +414,7 @@ func (c *collection) sortBlobs(ctx context.Context, tx *txn, now int64) error {
 			c.renew = append(c.renew, uint64(i))
 		}
 		switch {
-		case touched || rec.lease > now && !c.want.Now || uint64(i) > c.begun.Ceiling:
+		case touched || rec.lease > now && !c.want.Now || uint64(i) > c.begun.Ceiling || c.outside(i):
 			c.report.Waiting++
 			c.report.WaitingBytes += rec.size
 		case c.report.DryRun && c.want.On != 0 && !slices.Contains(rec.holders, c.want.On):

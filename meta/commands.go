@@ -71,11 +71,15 @@ var theCommands = sync.OnceValue(func() *commandIndex {
 		{130, "SetClock", 10, stepsClock | changesAccess | changesResources | changesNodes, by((*change).setClock)},
 		{140, "MoveTags", 11, changesImages, by((*change).moveTags)},
 		{150, "ReplaceAccount", 11, spreads | changesAccess, by((*change).replaceAccount)},
+		{160, "Fleets", 12, 0, by((*change).fleets)},
+		{161, "AdoptTags", 12, changesImages, by((*change).adoptTags)},
+		{162, "ExpireEarly", 12, 0, by((*change).expireEarly)},
+		{163, "PutUnlimited", 12, changesImages, by((*change).putUnlimited)},
 	})
 })
 
 // Level is the highest level in the table of commands. A command is not proposed before all nodes have its level.
-const Level = 11
+const Level = 12
 
 // A commandType is a row in the table of commands.
 type commandType struct {

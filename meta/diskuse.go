@@ -1,5 +1,10 @@
 package meta
 
+import (
+	"cmp"
+	"context"
+)
+
 // DiskUse says what the bytes of blobs are kept for. Each blob counts once, however many nodes have a copy.
 // The sum of all fields is [Stats].BlobBytes.
 type DiskUse struct {
@@ -19,4 +24,34 @@ func (db *DB) DiskUse() (d DiskUse, err error) {
 		return nil
 	})
 	return d, err
+}
+
+// CachedBy returns the part of [DiskUse].Cached that belongs to the manifests of some actors. It reads every manifest.
+func (db *DB) CachedBy(ctx context.Context, counts func(actor string) bool) (bytes int64, err error) {
+	err = db.view(func(tx *txn) error {
+		blobs := map[id]bool{}
+		for _, v := range under(bucket(tx, bucketManifests), nil) {
+			rec, err := unpackManifest(v)
+			if err := cmp.Or(err, ctx.Err()); err != nil {
+				return err
+			}
+			if !counts(rec.actor) {
+				continue
+			}
+			for _, ref := range rec.refs {
+				blobs[ref] = true
+			}
+		}
+		for i := range blobs {
+			size, kind, err := blobFacts(bucket(tx, bucketBlobs).Get(keyID(i)), linkValues(tx, i))
+			if err != nil {
+				return err
+			}
+			if kind == kindFetched {
+				bytes += size
+			}
+		}
+		return nil
+	})
+	return bytes, err
 }

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"context"
 	"fmt"
 	"strings"
 )
@@ -23,4 +24,17 @@ func (s *Store) allowed(t *commandType, body stamped) error {
 		return fmt.Errorf("%w: upgrade %s", ErrLevel, strings.Join(older, ", "))
 	}
 	return nil
+}
+
+// require raises the cluster to the level of a command, which must change nothing else.
+func (s *Store) require(ctx context.Context, empty stamped) error {
+	var c clusterRecord
+	err := s.view(func(tx *txn) (err error) {
+		c, err = getCluster(tx)
+		return err
+	})
+	if err != nil || c.level >= typeOf(empty).level {
+		return err
+	}
+	return s.propose(ctx, empty, nil)
 }

@@ -59,15 +59,7 @@ func (s *Store) MoveTags(ctx context.Context, moves []TagMove, actor string) (er
 
 // RequireMoveTags returns [ErrLevel] unless all nodes know [Store.MoveTags]. After a success, no older node can join.
 func (s *Store) RequireMoveTags(ctx context.Context) error {
-	var c clusterRecord
-	err := s.view(func(tx *txn) (err error) {
-		c, err = getCluster(tx)
-		return err
-	})
-	if err != nil || c.level >= typeOf(moveTags{}).level {
-		return err
-	}
-	return s.propose(ctx, moveTags{stamp: s.stamp("")}, nil)
+	return s.require(ctx, moveTags{stamp: s.stamp("")})
 }
 
 func (c *change) moveTags(cmd *moveTags) (any, error) {

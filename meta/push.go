@@ -2,6 +2,7 @@ package meta
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -16,6 +17,7 @@ type PutManifest struct {
 	Payload   []byte // at most 4 MiB
 	Tags      []Tag
 	Actor     string
+	Unlimited bool // quotas do not refuse the push, unless the cluster has an older node
 
 	// What the payload says, parsed by the caller (package manifest):
 	Blobs        []digest.Digest // config and layers that must be linked in Repo
@@ -83,6 +85,9 @@ func (s *Store) PutManifest(ctx context.Context, c PutManifest) error {
 		}
 		err = s.proposeTagChange(ctx, t, cmd)
 	}
+	if _, refused := errors.AsType[*QuotaError](err); refused && c.Unlimited && s.KnowsFleets() {
+		err = s.propose(ctx, putUnlimited(cmd), nil) // only now, because no node can be downgraded afterwards
+	}
 	if err != nil {
 		return fmt.Errorf("put manifest %s in %s: %w", c.Digest, c.Repo, err)
 	}
@@ -126,6 +131,14 @@ func (c *change) putManifest(cmd *putManifest) (any, error) {
 	}
 	_, err = c.admit(r, *cmd, refs)
 	return nil, err
+}
+
+// putUnlimited is the revision of putManifest without quotas.
+type putUnlimited putManifest
+
+func (c *change) putUnlimited(cmd *putUnlimited) (any, error) {
+	c.revised, c.noQuota = true, true
+	return c.putManifest((*putManifest)(cmd))
 }
 
 // admit makes r hold a manifest whose blobs are refs, and its tags name it.

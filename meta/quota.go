@@ -268,7 +268,7 @@ func (c *change) fits(repo RepoName, packed []byte, size int64, refs []id, tags 
 	if err != nil {
 		return err
 	}
-	if len(quotas) == 0 {
+	if len(quotas) == 0 || c.noQuota {
 		return nil
 	}
 	return c.withSums(func(s *sums) error {

@@ -1,6 +1,9 @@
 package meta
 
-import "slices"
+import (
+	"iter"
+	"slices"
+)
 
 // A sumBook notes what one transaction of the log changes of the sums. The changes run when it is committed,
 // or when one of its commands needs the sums.
@@ -141,19 +144,24 @@ func (c *change) countTouched() error {
 			c.count(func(s *sums) { s.know(i, 0, kindContent) })
 			continue
 		}
-		size, kind, err := blobFacts(v, func(yield func(link []byte) bool) {
-			for _, link := range under(bucket(c.tx, bucketLinks), keyID(i)) {
-				if !yield(link) {
-					return
-				}
-			}
-		})
+		size, kind, err := blobFacts(v, linkValues(c.tx, i))
 		if err != nil {
 			return err
 		}
 		c.count(func(s *sums) { s.know(i, size, kind) })
 	}
 	return nil
+}
+
+// linkValues returns the values of the links of blob i.
+func linkValues(tx *txn, i id) iter.Seq[[]byte] {
+	return func(yield func(link []byte) bool) {
+		for _, link := range under(bucket(tx, bucketLinks), keyID(i)) {
+			if !yield(link) {
+				return
+			}
+		}
+	}
 }
 
 // blobFacts reads the size and the kind of a blob out of its record and links.

@@ -76,6 +76,7 @@ func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 		"GET /tokens": "delegates", "POST /tokens/{name}": "delegates", "PUT /tokens/{name}/secret": "delegates",
 		"DELETE /tokens/{name}": "delegates", "GET /grants": "delegates", "POST /grants": "delegates",
 		"DELETE /grants": "delegates", "POST /sites/{name}/sync": "sites", "GET /revisions/{name}": "sites",
+		"POST /sites/{name}/held":  "sites",
 		"POST /sites/{name}/join":  "users", // the body must be signed with a token
 		"POST /sites/{name}/trust": "users", // the answer has only public keys and certificates
 	}

@@ -27,6 +27,8 @@ type SiteDisksOperator interface {
 type Signed struct {
 	Text      []byte `json:"text"`
 	Signature []byte `json:"signature"`
+	// Revisions accompany the report of a held site. They need no signature, because the report has their digests.
+	Revisions [][]byte `json:"revisions,omitempty"`
 }
 
 // SiteDiskRequest names the sites to which a disk travels.
@@ -113,36 +115,51 @@ type CentreDisk struct {
 	Full    string       `json:"full,omitempty"` // why the blobs of the request do not fit
 }
 
-// diskBodyMax limits a [CentreDiskRequest], in bytes. It has whole revisions and lists of attachments.
-const diskBodyMax = 64 << 20
+// largeBodyMax limits a request with entire revisions and lists of attachments, in bytes.
+const largeBodyMax = 64 << 20
 
-func (h *handler) siteDiskRoutes() []route {
-	take := func(w http.ResponseWriter, r *http.Request, _ string) error {
-		var q CentreDiskRequest
-		body, err := plain.ReadAll(r.Body, "the body", diskBodyMax)
-		if err == nil && len(body) > 0 {
-			err = json.Unmarshal(body, &q)
-		}
-		if err != nil {
-			return fmt.Errorf("%w: %w", errBadRequest, err)
-		}
-		d, err := h.Operator.CentreDisk(r.Context(), q)
+func readLargeBody(r *http.Request) ([]byte, error) {
+	body, err := plain.ReadAll(r.Body, "the body", largeBodyMax)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errBadRequest, err)
+	}
+	return body, nil
+}
+
+// answerLarge is like answer, for a request with revisions.
+func answerLarge[Q, A any](f func(context.Context, Q) (A, error)) operation {
+	m := messages{reflect.TypeFor[Q](), reflect.TypeFor[A](), contentJSON}
+	return operation{m, func(w http.ResponseWriter, r *http.Request, _ string) error {
+		body, err := readLargeBody(r)
 		if err != nil {
 			return err
 		}
-		return writeJSON(w, d)
-	}
+		var q Q
+		if err := json.Unmarshal(body, &q); err != nil && len(body) > 0 {
+			return fmt.Errorf("%w: %w", errBadRequest, err)
+		}
+		a, err := f(r.Context(), q)
+		if err != nil {
+			return err
+		}
+		return writeJSON(w, a)
+	}}
+}
+
+func (h *handler) siteDiskRoutes() []route {
 	return []route{
 		h.forAdmins("POST "+Prefix+"/sitedisks", "Sign the states that a disk carries to sites",
 			answer(func(r *http.Request, _ string, q SiteDiskRequest) (SiteDisk, error) {
 				return h.Operator.SiteDisk(r.Context(), q)
 			})),
 		h.forAdmins("POST "+Prefix+"/sitereports", "Take the report of a site from a disk",
-			answer(func(r *http.Request, _ string, q Signed) (SiteReported, error) {
-				return h.Operator.SiteReport(r.Context(), q)
+			answerLarge(func(ctx context.Context, q Signed) (SiteReported, error) {
+				return h.Operator.SiteReport(ctx, q)
 			})),
 		h.forAdmins("POST "+Prefix+"/centredisks", "Take the state of this site from a disk, and sign its report",
-			operation{messages{reflect.TypeFor[CentreDiskRequest](), reflect.TypeFor[CentreDisk](), contentJSON}, take}),
+			answerLarge(func(ctx context.Context, q CentreDiskRequest) (CentreDisk, error) {
+				return h.Operator.CentreDisk(ctx, q)
+			})),
 	}
 }
 

@@ -49,6 +49,7 @@ func (h *handler) siteRoutes() []route {
 		h.forSites("POST "+SitePath("{name}", SiteJoin), "For a site: join with a token", SiteJoin),
 		h.forSites("POST "+SitePath("{name}", SiteSync), "For a site: send the report, and get the state", SiteSync),
 		h.forSites("POST "+SitePath("{name}", SiteTrust), "For a site: get the signed CA of the centre", SiteTrust),
+		h.forSites("POST "+SitePath("{name}", SiteHeld), "For a site: send a revision that the centre has lost", SiteHeld),
 		h.forSites("GET "+RevisionsPath+"{name}", "For a site: list the images of a revision", SiteRevision),
 	}
 }
@@ -69,7 +70,7 @@ func (h *handler) forSites(pattern, summary, operation string) route {
 		if operation != SiteJoin && operation != SiteTrust && q.Secret == "" {
 			err = fmt.Errorf("%w: this operation needs site credentials", ErrUnauthorized)
 		} else if m.in != nil && r.ContentLength != 0 {
-			q.Body, err = readBody(r)
+			q.Body, err = h.readSiteBody(r, q)
 		}
 		if err == nil && len(q.Body) > 0 && !json.Valid(q.Body) {
 			err = fmt.Errorf("%w: the body is not JSON", errBadRequest)
@@ -89,6 +90,17 @@ func (h *handler) forSites(pattern, summary, operation string) route {
 		}
 		writePacked(w, r, doc)
 	})}
+}
+
+// readSiteBody reads the body of a call. A revision may exceed the usual limit, so the credentials are checked first.
+func (h *handler) readSiteBody(r *http.Request, q SiteCall) ([]byte, error) {
+	if q.Operation != SiteHeld {
+		return readBody(r)
+	}
+	if _, err := h.Operator.AnswerSite(r.Context(), q); err != nil {
+		return nil, err
+	}
+	return readLargeBody(r)
 }
 
 // Sites is [SitesOperator.Sites].

@@ -93,6 +93,20 @@ type SiteStatus struct {
 	Notes []string `json:"notes,omitempty"`
 	// Rollouts is absent in lists.
 	Rollouts []SiteRollout `json:"rollouts,omitempty"`
+	// Kept is absent in lists.
+	Kept SiteKept `json:"kept,omitzero"`
+}
+
+// SiteKept is what a site keeps beside its rollouts. At the centre, each list has up to ten names.
+type SiteKept struct {
+	// LocalTags name the same images as a rollout, but do not follow it.
+	LocalTags     []string `json:"localTags,omitempty"`
+	LocalTagCount int      `json:"localTagCount,omitempty"`
+	// Leftovers are the images of rollouts that no longer select the site.
+	Leftovers     []string `json:"leftovers,omitempty"`
+	LeftoverCount int      `json:"leftoverCount,omitempty"`
+	// ReclaimableBytes is the size of the deleted images within their grace period.
+	ReclaimableBytes int64 `json:"reclaimableBytes,omitempty"`
 }
 
 // SiteRollout is the state of one rollout at one site.
@@ -165,8 +179,23 @@ type Hold struct {
 	Backup      time.Time    `json:"backup,omitzero"`       // the last change that the centre still has
 	Withdrawals []Withdrawal `json:"withdrawals,omitempty"` // that sites report and the centre lacks
 	Revisions   []string     `json:"revisions,omitempty"`   // that sites report and the centre lacks
+	Lost        []LostImage  `json:"lost,omitempty"`        // the images in Revisions that the centre lacks
+	Unnamed     []string     `json:"unnamed,omitempty"`     // sites with revisions whose images are unknown
 	Refused     []string     `json:"refused,omitempty"`     // sites whose logins were refused since the restore
 	Silent      int          `json:"silent"`                // sites that have not reported since the restore
+}
+
+// A LostImage is a tag that a site has from a rollout, and that the restored centre lacks or has with another digest.
+type LostImage struct {
+	Repository meta.RepoName `json:"repository"`
+	Tag        meta.Tag      `json:"tag"`
+	Digest     digest.Digest `json:"digest"`
+	Site       string        `json:"site"` // one of the sites that have it
+}
+
+// String returns the name of the image, with its digest and its site.
+func (i LostImage) String() string {
+	return fmt.Sprintf("%s:%s@%s at %s", i.Repository, i.Tag, i.Digest, i.Site)
 }
 
 // A RolloutChange names one rollout, or sets Restored.
@@ -235,6 +264,7 @@ const (
 	SiteSync     = "sync"
 	SiteRevision = "revision"
 	SiteTrust    = "trust"
+	SiteHeld     = "held" // without a body, it only checks the credentials
 )
 
 // A SiteCall is a request of a site to its centre.

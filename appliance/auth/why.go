@@ -46,3 +46,6 @@ func Why(r *http.Request) string {
 func Loaded(why string) bool {
 	return why == WhyLoad || why == WhyRollout || strings.HasPrefix(why, whyBundle)
 }
+
+// FromRolloutDisk reports whether a recorded actor has the reason [WhyRollout], which only administrators can give.
+func FromRolloutDisk(actor string) bool { return strings.HasSuffix(actor, ": "+WhyRollout) }

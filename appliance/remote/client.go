@@ -106,6 +106,7 @@ type Repository struct {
 	Name     string // host and path, for example quay.io/team/app
 	Insecure bool   // whether the registry may use plain HTTP or an invalid certificate
 	Logins   Keyring
+	Foreign  bool // it is known to be in another registry, even if this registry has the same host name
 }
 
 // Parse checks the name of a repository, and returns its full form with a cleaned host.
@@ -329,7 +330,7 @@ func (c *Client) find(r Repository) (name.Repository, error) {
 	if err != nil {
 		return at, &Error{From: r.Name, Err: err}
 	}
-	if c.cfg.Ours(at.RegistryStr()) {
+	if !r.Foreign && c.cfg.Ours(at.RegistryStr()) {
 		return at, &Error{From: r.Name, Err: ErrOurs, general: true}
 	}
 	if c.cfg.Blocked(at.Name()) {
