@@ -3,6 +3,7 @@ package meta
 import (
 	"bytes"
 	"fmt"
+	"time"
 )
 
 // A repoRecord is a repository. The first link or manifest creates it. It is removed when the repository is empty and
@@ -113,6 +114,20 @@ func (c *change) forgetIfEmpty(r repoID) error {
 		return err
 	}
 	return bucket(c.tx, bucketRepos).Delete(keyRepo(r))
+}
+
+// RepositoryCreated returns when a repository was created, or [ErrRepositoryUnknown].
+func (db *DB) RepositoryCreated(repo RepoName) (created time.Time, err error) {
+	err = db.view(func(tx *txn) error {
+		r, err := findRepo(tx, repo)
+		if err != nil {
+			return err
+		}
+		rec, err := getRepo(tx, r)
+		created = time.UnixMilli(rec.Created)
+		return err
+	})
+	return created, err
 }
 
 // Repositories returns up to n names of repositories with a manifest. They follow last and are sorted bytewise. more

@@ -2,7 +2,10 @@ package api
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"slices"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -12,7 +15,7 @@ import (
 // A CatalogsOperator finds the images that list other images for an OpenShift cluster: operator catalogs and releases.
 type CatalogsOperator interface {
 	// Catalogs lists the catalogs, sorted by name.
-	Catalogs(ctx context.Context) ([]Catalog, error)
+	Catalogs(ctx context.Context) (CatalogSetup, error)
 	// Releases lists the release images of OpenShift, sorted by name.
 	Releases(ctx context.Context) ([]Release, error)
 	// UpdateSetup returns what a cluster needs to ask this registry for updates.
@@ -22,8 +25,26 @@ type CatalogsOperator interface {
 // A Catalog is an image with an operator catalog.
 type Catalog struct {
 	Repository meta.RepoName `json:"repository"`
-	Tag        meta.Tag      `json:"tag"`
+	Tag        meta.Tag      `json:"tag"`                 // "" for a catalog that was selected by its digest
 	FileBased  bool          `json:"fileBased,omitempty"` // false for a catalog with an SQLite database
+	Digest     digest.Digest `json:"digest,omitempty"`
+	Filtered   bool          `json:"filtered,omitempty"`
+	Since      time.Time     `json:"since,omitzero"` // when the repository was created
+}
+
+// Image returns REPOSITORY:TAG, or REPOSITORY@DIGEST for a catalog without a tag.
+func (c Catalog) Image() string {
+	if c.Tag == "" {
+		return string(c.Repository) + "@" + c.Digest.String()
+	}
+	return string(c.Repository) + ":" + string(c.Tag)
+}
+
+// CatalogSetup is what a cluster needs to install operators from this registry.
+type CatalogSetup struct {
+	Catalogs []Catalog `json:"catalogs"`
+	// Registries lists the hosts whose images oc-mirror has stored without the host. Any pusher can add to it.
+	Registries []string `json:"registries,omitempty"`
 }
 
 // A Release is a release image of OpenShift.
@@ -44,7 +65,11 @@ type ReleaseSource struct {
 	Missing      int             `json:"missing"` // the number of components that are in none of Repositories
 }
 
-const catalogsPath, releasesPath = Prefix + "/catalogs", Prefix + "/releases"
+const (
+	catalogsPath     = Prefix + "/catalogs"
+	catalogSetupPath = catalogsPath + "/setup"
+	releasesPath     = Prefix + "/releases"
+)
 
 func (h *handler) releasesRoute() route {
 	return h.forAdmins("GET "+releasesPath, "List the releases of OpenShift, and the repositories of their components",
@@ -58,10 +83,22 @@ func (c *Client) Releases(ctx context.Context) (all []Release, err error) {
 
 func (h *handler) catalogsRoute() route {
 	return h.forAdmins("GET "+catalogsPath, "List the catalogs of operators in the Kubernetes cluster",
-		answer(func(r *http.Request, _ string, _ none) ([]Catalog, error) { return h.Operator.Catalogs(r.Context()) }))
+		answer(func(r *http.Request, _ string, _ none) ([]Catalog, error) {
+			setup, err := h.Operator.Catalogs(r.Context())
+			return slices.DeleteFunc(setup.Catalogs, func(c Catalog) bool { return c.Tag == "" }), err // for older clients
+		}))
 }
 
-// Catalogs is [CatalogsOperator.Catalogs].
-func (c *Client) Catalogs(ctx context.Context) (all []Catalog, err error) {
-	return all, c.call(ctx, http.MethodGet, catalogsPath, nil, &all)
+func (h *handler) catalogSetupRoute() route {
+	return h.forAdmins("GET "+catalogSetupPath, "List all operator catalogs, and the registries that need mirrors",
+		answer(func(r *http.Request, _ string, _ none) (CatalogSetup, error) { return h.Operator.Catalogs(r.Context()) }))
+}
+
+// Catalogs is [CatalogsOperator.Catalogs]. An older server returns only tagged catalogs.
+func (c *Client) Catalogs(ctx context.Context) (setup CatalogSetup, err error) {
+	err = c.call(ctx, http.MethodGet, catalogSetupPath, nil, &setup)
+	if f := new(Failure); errors.As(err, &f) && f.Code == http.StatusNotFound {
+		err = c.call(ctx, http.MethodGet, catalogsPath, nil, &setup.Catalogs)
+	}
+	return setup, err
 }

@@ -85,6 +85,7 @@ func bundleCreate(c *cli.Context) error {
 	}
 	m := newMeter(c, "create")
 	from.Waits = m.waits
+	from.Spool = bundle.SpoolIn(dir)
 	var result created
 	creator := bundle.Creator{From: from, Progress: m.show, Named: func(ctx context.Context) (bundle.Wanted, error) {
 		file.Catalogs = from

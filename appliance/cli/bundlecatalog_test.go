@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -11,19 +12,47 @@ import (
 	"testing"
 
 	"github.com/opencontainers/go-digest"
+	"github.com/rogpeppe/go-internal/testscript"
 
+	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/openshift/release/releasetest"
 )
 
-func TestABundleWithAFilteredCatalogGoesOnAfterAKill(t *testing.T) {
-	v, home := releasetest.StartVendor(t), t.TempDir()
-	operator := releasetest.NewImage(t, "amd64", nil, map[string]string{"manifests/csv.yaml": "a"})
-	catalog := releasetest.NewImage(t, "amd64", nil, map[string]string{"configs/all.json": `
+// publishCatalog publishes a catalog with the packages a and b. Only a has an operator.
+func publishCatalog(t *testing.T, v *releasetest.Vendor, tag string) (catalog, operator releasetest.Image) {
+	operator = releasetest.NewImage(t, "amd64", nil, map[string]string{"manifests/csv.yaml": "a"})
+	labels := map[string]string{olm.ConfigsLabel: "/configs"}
+	catalog = releasetest.NewImage(t, "amd64", labels, map[string]string{"configs/all.json": `
 		{"schema":"olm.package","name":"a","defaultChannel":"stable"} {"schema":"olm.package","name":"b"}
 		{"schema":"olm.channel","package":"a","name":"stable","entries":[{"name":"a.v1"}]}
 		{"schema":"olm.bundle","package":"a","name":"a.v1","image":"` + v.Host + `/a@` + operator.Digest.String() + `"}`})
 	v.Add("", operator)
-	v.Add("v4.20", catalog)
+	v.Add(tag, catalog)
+	return catalog, operator
+}
+
+func TestCatalogsCrossTheGap(t *testing.T) {
+	v := releasetest.StartVendor(t)
+	catalog, _ := publishCatalog(t, v, "v1")
+	operators := func(ts *testscript.TestScript, _ bool, args []string) {
+		text := "kind: ImageSetConfiguration\napiVersion: mirror.openshift.io/v2alpha1\nmirror: {operators: [%s]}"
+		ts.Check(os.WriteFile(ts.MkAbs("isc.yaml"), fmt.Appendf(nil, text, args[0]), 0o600))
+	}
+	testscript.Run(t, testscript.Params{
+		Dir:  "testdata/catalogs",
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){"serving": serving, "operators": operators},
+		Setup: func(e *testscript.Env) error {
+			e.Setenv("GORACE", os.Getenv("GORACE"))
+			e.Setenv("VENDOR", v.Host)
+			e.Setenv("DIGEST", catalog.Digest.String())
+			return nil
+		},
+	})
+}
+
+func TestABundleWithAFilteredCatalogGoesOnAfterAKill(t *testing.T) {
+	v, home := releasetest.StartVendor(t), t.TempDir()
+	_, operator := publishCatalog(t, v, "v4.20")
 	command := func(dir string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), "skerry", "bundle", "create", dir, "-f", "-", "--insecure", v.Host)
 		cmd.Env = []string{"HOME=" + home, "SKERRY_DATA=" + home}

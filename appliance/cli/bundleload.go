@@ -109,6 +109,7 @@ func bundleLoad(c *cli.Context) error {
 			row(w, "Next", step)
 		}
 	})
+	printNotes(c, archiveNotes(from))
 	printDamaged(c, r.Damaged)
 	if err == nil && len(r.Refused)+len(r.Untagged)+len(r.Lacking)+len(r.Damaged) > 0 {
 		return errFound
@@ -222,10 +223,12 @@ func bundleDiff(c *cli.Context) error {
 		}
 		row(w, fmt.Sprintf("%d new or changed, %d unchanged; at most %d blobs of %s to send",
 			len(d.Names), d.Same, d.Blobs, human.Size(d.Bytes)))
+		printDropped(w, d.Dropped)
 		printPartialIndexes(w, d.Partial)
 		printPolicyRefusals(w, d.Refused)
 		printAssignedNames(w, from, c.String("to"))
 	})
+	printNotes(c, archiveNotes(from))
 	printDamaged(c, d.Damaged)
 	if err == nil && len(d.Damaged) > 0 {
 		return errFound

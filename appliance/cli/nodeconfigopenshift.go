@@ -4,22 +4,36 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/nodeconfig"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // errNoRelease is the error of node-config install-config for a registry from which nothing can be installed.
 var errNoRelease = errors.New("the registry has no release of OpenShift, and no upstream for quay.io: " +
 	"load a release with skerry bundle load, or leave out --upstream")
 
-// addCatalogs adds the operator catalogs of the registry to site.
+// addCatalogs adds the operator catalogs to site, and the source registries of archives of oc-mirror.
 func addCatalogs(c *cli.Context, client *api.Client, site *nodeconfig.Site) error {
-	catalogs, err := client.Catalogs(c.Context)
-	for _, catalog := range catalogs {
-		image := string(catalog.Repository) + ":" + string(catalog.Tag)
+	setup, err := client.Catalogs(c.Context)
+	for _, host := range setup.Registries {
+		known := slices.ContainsFunc(site.Upstreams, func(u nodeconfig.Upstream) bool {
+			return u.Registry == host || u.Name == host
+		})
+		if !known && !site.Named && hostPattern.MatchString(host) {
+			site.Upstreams = append(site.Upstreams, nodeconfig.Upstream{Name: remote.Place(host), Registry: host})
+		}
+	}
+	slices.SortStableFunc(setup.Catalogs, func(a, b api.Catalog) int { return a.Since.Compare(b.Since) })
+	for _, catalog := range setup.Catalogs {
+		image := catalog.Image()
+		if catalog.Filtered {
+			site.FilteredCatalogs = append(site.FilteredCatalogs, image)
+		}
 		site.Catalogs = append(site.Catalogs, image)
 		if catalog.FileBased && !c.Bool("no-cluster-catalogs") {
 			site.ClusterCatalogs = append(site.ClusterCatalogs, image)

@@ -3,8 +3,6 @@ package nodeconfig
 import (
 	"bytes"
 	"cmp"
-	"path"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -61,7 +59,7 @@ func (s Site) openshift() Plan {
 		docs = append(docs, encode(o))
 	}
 	byDigest, byTag := s.releaseRules()
-	if rules := append(s.rules(), byDigest...); len(rules) > 0 {
+	if rules := slices.Concat(s.rules(), byDigest, s.catalogRules()); len(rules) > 0 {
 		digests := newObject("config.openshift.io/v1", "ImageDigestMirrorSet", "", "skerry")
 		digests.Spec = map[string][]mirrored{"imageDigestMirrors": rules}
 		docs = append(docs, encode(digests))
@@ -71,14 +69,10 @@ func (s Site) openshift() Plan {
 		tags.Spec = map[string][]mirrored{"imageTagMirrors": rules}
 		docs = append(docs, encode(tags))
 	}
-	for _, image := range s.Catalogs {
-		docs = append(docs, encode(catalog(s.Endpoints[0].Host, image)))
-	}
-	if images := slices.DeleteFunc(slices.Clone(s.ClusterCatalogs), beforeClusterCatalogs); len(images) > 0 {
-		for _, image := range images {
-			docs = append(docs, encode(clusterCatalog(s.Endpoints[0].Host, image)))
-		}
-		p.Notes = append(p.Notes, "OpenShift before 4.18 has no kind ClusterCatalog: add --no-cluster-catalogs for it")
+	catalogs, notes := s.catalogObjects()
+	p.Notes = append(p.Notes, notes...)
+	for _, o := range catalogs {
+		docs = append(docs, encode(o))
 	}
 	p.Files = []File{{Content: bytes.Join(docs, []byte("---\n"))}}
 	return p
@@ -107,36 +101,3 @@ func (s Site) rules() (all []mirrored) {
 	slices.SortFunc(all, func(a, b mirrored) int { return cmp.Compare(a.Source, b.Source) })
 	return all
 }
-
-// catalog returns a CatalogSource that makes the Operator Lifecycle Manager read an operator catalog from this
-// registry. The manager polls the tag as often as it polls its default catalogs.
-func catalog(host, image string) object {
-	name, tag, _ := strings.Cut(path.Base(image), ":")
-	o := newObject("operators.coreos.com/v1alpha1", "CatalogSource", "openshift-marketplace",
-		"skerry-"+strings.ToLower(strings.NewReplacer("_", "-", ".", "-").Replace(name+"-"+tag)))
-	o.Spec = map[string]any{
-		"sourceType":     "grpc",
-		"image":          host + "/" + image,
-		"displayName":    name + " " + tag,
-		"grpcPodConfig":  map[string]string{"securityContextConfig": "restricted"},
-		"updateStrategy": map[string]any{"registryPoll": map[string]string{"interval": "10m"}},
-	}
-	return o
-}
-
-// clusterCatalog returns the ClusterCatalog that version 1 of the Operator Lifecycle Manager reads instead of a
-// CatalogSource.
-func clusterCatalog(host, image string) object {
-	o := newObject("olm.operatorframework.io/v1", "ClusterCatalog", "", catalog(host, image).Metadata.Name)
-	o.Spec = map[string]any{"source": map[string]any{
-		"type":  "Image",
-		"image": map[string]any{"ref": host + "/" + image, "pollIntervalMinutes": 10},
-	}}
-	return o
-}
-
-// oldCatalogTag matches the catalogs for OpenShift 4.0 to 4.17.
-var oldCatalogTag = regexp.MustCompile(`:v?4\.(\d|1[0-7])(\D|$)`)
-
-// beforeClusterCatalogs reports whether the tag of a catalog names a version of OpenShift without ClusterCatalogs.
-func beforeClusterCatalogs(image string) bool { return oldCatalogTag.MatchString(image) }

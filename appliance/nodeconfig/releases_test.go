@@ -64,6 +64,7 @@ func TestCatalogsOfOldVersionsGetNoClusterCatalog(t *testing.T) {
 	} {
 		site := threeNodes()
 		site.ClusterCatalogs = []string{"team/index:" + tag}
+		site.Catalogs = site.ClusterCatalogs
 		if got := bytes.Contains(describe(site.Plan(nodeconfig.OpenShift)), []byte("ClusterCatalog")); got != want {
 			t.Errorf("%s: a ClusterCatalog is printed: %t", tag, got)
 		}

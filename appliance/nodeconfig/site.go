@@ -20,12 +20,13 @@ type Site struct {
 	// for every registry, including upstreams that are added later.
 	Named    bool
 	Search   []string // the registries to search, in order, for an image name without a registry
-	Catalogs []string // operator catalog images, such as quay.io/team/operator-index:v4.18
+	Catalogs []string // operator catalog images, such as quay.io/team/operator-index:v4.18; the oldest first
 	K0s      K0sSetup // only for the plan of k0s, from [Machine.K0s]
 	// ClusterCatalogs are the Catalogs that may also get a ClusterCatalog. They must be file-based.
-	ClusterCatalogs []string
-	Releases        []Release
-	Updates         Updates
+	ClusterCatalogs  []string
+	FilteredCatalogs []string // the Catalogs that offer only a part of the vendor's
+	Releases         []Release
+	Updates          Updates
 }
 
 // An Endpoint is the address of one node of the registry.

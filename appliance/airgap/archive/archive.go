@@ -19,6 +19,8 @@ import (
 type Archive struct {
 	// Named lists the names that were assigned to images without a name.
 	Named []string
+	// Notes has messages about images that a cluster cannot use without further steps.
+	Notes []string
 
 	flaws        []bundle.Refusal
 	files        map[digest.Digest]*file
@@ -51,6 +53,7 @@ type contents struct {
 
 	recalled []bundle.Named // tags of images that are in an earlier archive
 	when     time.Time      // when the archive was made; zero if unknown
+	notes    []string       // see [Archive.Notes]
 }
 
 func newContents() *contents {
@@ -63,6 +66,10 @@ func (c *contents) count() int { return len(c.named) + len(c.unnamed) + len(c.le
 // recordUnloadable records that an image cannot be loaded.
 func (c *contents) recordUnloadable(name string, err error) {
 	c.left = append(c.left, bundle.Refusal{Name: name, Why: fmt.Sprintf("%.1000s", err.Error())})
+}
+
+func (c *contents) note(format string, args ...any) {
+	c.notes = append(c.notes, fmt.Sprintf(format, args...))
 }
 
 // Open opens the images at some paths. A path may be an archive, a piece of an archive, or a directory of archives. The
@@ -86,7 +93,7 @@ func OpenAs(repository string, paths ...string) (*Archive, error) {
 	}
 	a := &Archive{
 		Named: c.given, files: c.all.files, made: c.all.made, recalled: c.all.recalled, when: c.all.when,
-		had: c.all.had, turns: c.turns, streams: 4,
+		had: c.all.had, turns: c.turns, streams: 4, Notes: c.all.notes,
 	}
 	var left []bundle.Refusal
 	a.repositories, left = bundle.Arrange(c.all.named, a.Document)

@@ -200,6 +200,7 @@ func (c *collector) merge(found *contents, at spot) {
 	}
 	c.all.recalled = append(c.all.recalled, found.recalled...)
 	c.all.left = append(c.all.left, found.left...)
+	c.all.notes = append(c.all.notes, found.notes...)
 	maps.Copy(c.all.had, found.had)
 	if found.when.After(c.all.when) {
 		c.all.when = found.when

@@ -21,6 +21,11 @@ const (
 	mirrorWork    = "working-dir/"
 )
 
+// mirrorDocument reports whether a file is the configuration of an archive, or the signature of a release.
+func mirrorDocument(name string) bool {
+	return strings.HasPrefix(path.Base(name), mirrorMade) || signed(name) != ""
+}
+
 // mirrorTimes returns when an archive of oc-mirror was made, and when the archive before it was made. made is zero if
 // this is no such archive, and before is zero if it is the first. The archive is for the tags that were set between the
 // two times. top is the directory of the archive in the tree.

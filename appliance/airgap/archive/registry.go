@@ -57,9 +57,43 @@ func (t *tree) registryAt(at, top string) *contents {
 	var before time.Time
 	c.when, before = t.mirrorTimes(top)
 	c.had = t.had
+	links := t.registryLinks(c, at)
+	if !c.when.IsZero() {
+		t.publish(c, top, links)
+	}
 	var untagged []bundle.Named
-	tagged := map[bundle.Named]bool{}                        // by repository and digest
-	for _, name := range slices.Sorted(maps.Keys(t.files)) { // blobs come before repositories
+	tagged := map[bundle.Named]bool{} // by repository and digest
+	for _, l := range links {
+		n := l.Named
+		switch {
+		case c.files[n.Digest] == nil && !before.IsZero():
+			if n.Tag != "" && l.set > before.Unix() {
+				c.recalled = append(c.recalled, n)
+			}
+		case n.Tag != "":
+			c.named = append(c.named, n)
+			tagged[bundle.Named{Repository: n.Repository, Digest: n.Digest}] = true
+		default:
+			untagged = append(untagged, n)
+		}
+	}
+	for _, n := range untagged {
+		if c.files[n.Digest] != nil || !tagged[n] { // report a missing manifest only once
+			c.named = append(c.named, n)
+		}
+	}
+	return c
+}
+
+// A link is a name of a manifest in the data of a registry.
+type link struct {
+	bundle.Named
+	set int64 // when it was written, in seconds since 1970
+}
+
+// registryLinks returns the names in the data of a registry, and adds its blobs to c.
+func (t *tree) registryLinks(c *contents, at string) (links []link) {
+	for _, name := range slices.Sorted(maps.Keys(t.files)) {
 		rest, is := strings.CutPrefix(name, at)
 		if !is {
 			continue
@@ -76,24 +110,9 @@ func (t *tree) registryAt(at, top string) *contents {
 			c.recordUnloadable(strings.TrimSuffix(n.Repository+":"+n.Tag, ":"), err)
 			continue
 		}
-		switch {
-		case c.files[n.Digest] == nil && !before.IsZero():
-			if n.Tag != "" && t.files[name].mtime > before.Unix() {
-				c.recalled = append(c.recalled, n)
-			}
-		case n.Tag != "":
-			c.named = append(c.named, n)
-			tagged[bundle.Named{Repository: n.Repository, Digest: n.Digest}] = true
-		default:
-			untagged = append(untagged, n)
-		}
+		links = append(links, link{n, t.files[name].mtime})
 	}
-	for _, n := range untagged {
-		if c.files[n.Digest] != nil || !tagged[n] { // report a missing manifest only once
-			c.named = append(c.named, n)
-		}
-	}
-	return c
+	return links
 }
 
 // follow reads the digest of the manifest that a link refers to.

@@ -65,20 +65,34 @@ func (c *contents) addSignature(release bundle.Named, f *file) error {
 	if err != nil {
 		return err
 	}
-	text, err := c.files[release.Digest].document(documentBytesMax)
+	subject, err := c.subject(release.Digest)
 	if err != nil {
 		return err
 	}
-	mediaType := cmp.Or(manifest.Stored(text).MediaType, ocispec.MediaTypeImageManifest)
-	subject := ocispec.Descriptor{MediaType: mediaType, Digest: release.Digest, Size: int64(len(text))}
 	a := payload.Signature(subject, signature)
-	for _, blob := range a.Blobs {
-		c.files[digest.FromBytes(blob)] = &file{name: f.name, size: int64(len(blob)), from: memory(blob)}
-	}
-	d := digest.FromBytes(a.Manifest)
-	c.made[d] = a.Manifest
-	c.named = append(c.named, bundle.Named{Repository: release.Repository, Digest: d})
+	c.attach(release.Repository, a.Manifest, a.Blobs...)
 	return nil
+}
+
+// subject returns the descriptor of a manifest.
+func (c *contents) subject(d digest.Digest) (ocispec.Descriptor, error) {
+	if c.files[d] == nil {
+		return ocispec.Descriptor{}, missingError(d)
+	}
+	text, err := c.files[d].document(documentBytesMax)
+	mediaType := cmp.Or(manifest.Stored(text).MediaType, ocispec.MediaTypeImageManifest)
+	return ocispec.Descriptor{MediaType: mediaType, Digest: d, Size: int64(len(text))}, err
+}
+
+// attach adds an artifact that the archive does not have.
+func (c *contents) attach(repository string, artifact []byte, blobs ...[]byte) {
+	for _, blob := range blobs {
+		d := digest.FromBytes(blob)
+		c.files[d] = &file{name: d.String(), size: int64(len(blob)), from: memory(blob)}
+	}
+	d := digest.FromBytes(artifact)
+	c.made[d] = artifact
+	c.named = append(c.named, bundle.Named{Repository: repository, Digest: d})
 }
 
 // memory is the [holder] of one file that is not on a disk.

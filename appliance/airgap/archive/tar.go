@@ -136,7 +136,7 @@ func (t *tree) keep(f *file, r *bufio.Reader, head *tar.Header) (err error) {
 	case layerType(magic) != "" && !sparse(head):
 		f.kept.packed, err = packingOf(f.name, r)
 	case f.size > documentMax(f.name):
-	case f.size < linkBytesMax || signed(f.name) != "" || len(magic) > 0 && strings.IndexByte("{[", magic[0]) >= 0:
+	case f.size < linkBytesMax || mirrorDocument(f.name) || len(magic) > 0 && strings.IndexByte("{[", magic[0]) >= 0:
 		if err := t.chargeMemory(int(f.size), f.name); err != nil {
 			return err
 		}

@@ -160,7 +160,8 @@ func useOf(name string) use {
 	case "data":
 		base = path.Base(dir)
 	}
-	if hashed(base) || strings.HasPrefix(base, mirrorMade) || strings.Contains(name, mirrorHistory) || signed(name) != "" {
+	if hashed(base) || mirrorDocument(name) || strings.Contains(name, mirrorHistory) ||
+		strings.Contains(name, mirrorFilters) {
 		return useful
 	}
 	return unknown

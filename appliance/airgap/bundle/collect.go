@@ -41,6 +41,8 @@ type Registries struct {
 	Insecure []string
 	// Mirrors, if not nil, has other places for the images of other registries.
 	Mirrors *Mirrors
+	// Spool keeps the layers that Files has read.
+	Spool Spool
 	// Waits, if not nil, is called before the pause that follows a temporary error. It must be safe for concurrent use.
 	Waits func(why error, pause time.Duration)
 }
@@ -78,14 +80,17 @@ type found struct {
 	notes    []string                 // messages about foreign layers
 	blobs    []ocispec.Descriptor     // in the order in which they are needed
 	failed   error                    // why an image in lacking could not be read; may be nil
+
+	root    ocispec.Descriptor // the image of a reference to one image; zero if it is left out
+	partial bool               // root lacks a requested platform
 }
 
 // errNoTagFits is returned for a pattern that matches no tag.
 var errNoTagFits = errors.New("tags of the repository fits")
 
-// collect reads the manifests of all wanted images, with their children and the manifests that are attached to them. It
-// leaves out the images that it cannot read, but fails if no other image remains.
-func collect(ctx context.Context, from Registries, wanted []reference, platforms []Platform) ([]*found, error) {
+// collectEach reads the manifests of each wanted image, with their children and the manifests that are attached to
+// them. The result for an image that it cannot read has only the reason.
+func collectEach(ctx context.Context, from Registries, wanted []reference, platforms []Platform) ([]*found, error) {
 	results := make([]*found, len(wanted))
 	all := &collection{Registries: from}
 	g, ctx := errgroup.WithContext(ctx)
@@ -96,9 +101,11 @@ func collect(ctx context.Context, from Registries, wanted []reference, platforms
 			return err
 		})
 	}
-	if err := g.Wait(); err != nil {
-		return nil, err
-	}
+	return results, g.Wait()
+}
+
+// combine merges the results of collectEach. It fails if no image could be read.
+func combine(results []*found) ([]*found, error) {
 	var failed error
 	for _, f := range results {
 		if len(f.Manifests) > 0 {
@@ -142,6 +149,9 @@ func (r *collection) collectOrLeave(ctx context.Context, one reference, platform
 func (r *collection) collect(ctx context.Context, one reference, platforms []Platform) (*found, error) {
 	if len(platforms) == 0 {
 		platforms = one.platforms
+	}
+	if one.allPlatforms {
+		platforms = nil
 	}
 	f := &found{
 		Repository: Repository{Name: one.name, From: one.from},
@@ -372,11 +382,12 @@ func (c *collector) dropAbsentBlobs(ctx context.Context, g *graph.Graph) error {
 func (f *found) addGraph(root Manifest, g graph.Graph) {
 	for _, n := range g.Nodes {
 		m := Manifest{Digest: n.Digest, Tags: n.Tags, Child: n.Entry && len(n.Tags) == 0}
+		m.MediaType = referencesOf(manifest.Stored(n.Payload)).typeOf(n.MediaType)
 		if n.Digest == root.Digest {
 			m.Tags = slices.Concat(root.Tags, n.Tags)
 			m.Remark = root.Remark
+			f.root = ocispec.Descriptor{MediaType: m.MediaType, Digest: n.Digest, Size: int64(len(n.Payload))}
 		}
-		m.MediaType = referencesOf(manifest.Stored(n.Payload)).typeOf(n.MediaType)
 		for _, b := range n.Optional {
 			m.Optional = append(m.Optional, b.Digest)
 		}
@@ -388,6 +399,9 @@ func (f *found) addGraph(root Manifest, g graph.Graph) {
 			gap.Err = remote.ErrStale
 		} else if missing(gap.Err) {
 			gap.Err = errors.New("the registry does not have it")
+		}
+		if gap.Entry && !gap.Attached && !graph.IsAttestation(ocispec.Descriptor{Platform: gap.Platform}) {
+			f.partial = true
 		}
 		f.lacking = append(f.lacking, gap.Describe(root.name(f.Name)))
 	}

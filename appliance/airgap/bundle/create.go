@@ -64,6 +64,8 @@ type state struct {
 	Lost map[digest.Digest]string `json:"lost,omitempty"`
 	// Mirrored has the place of each manifest that was read from a mirror.
 	Mirrored map[digest.Digest]Place `json:"mirrored,omitempty"`
+	// Operators has the operators whose bundle images must be left out if another of their images is lost.
+	Operators []plannedOperator `json:"operators,omitempty"`
 	// Files and Summary are those of [Wanted].
 	Files   map[string][]byte `json:"files,omitempty"`
 	Summary json.RawMessage   `json:"summary,omitempty"`
@@ -92,6 +94,8 @@ func (c Creator) Create(ctx context.Context, dir string, q Request) (Index, erro
 		return Index{}, err
 	}
 	defer unlock()
+	c.From.Spool.clear()
+	defer c.From.Spool.clear()
 	s, err := c.resume(dir, q)
 	if errors.Is(err, fs.ErrNotExist) {
 		s, err = c.begin(ctx, dir, q)
@@ -105,6 +109,9 @@ func (c Creator) Create(ctx context.Context, dir string, q Request) (Index, erro
 	}
 	if c.Planned != nil {
 		c.Planned(s.Summary, w.total())
+	}
+	if w.checkFreeSpace() != nil {
+		c.From.Spool.clear()
 	}
 	if err := w.checkFreeSpace(); err != nil {
 		return Index{}, err
@@ -175,27 +182,13 @@ func (c Creator) begin(ctx context.Context, dir string, q Request) (*state, erro
 			return nil, err
 		}
 	}
-	wanted, made, err := named.references()
-	if err != nil {
-		return nil, err
-	}
-	for _, image := range q.Images {
-		r, err := parseReference(image)
-		if err != nil {
-			return nil, err
-		}
-		wanted = append(wanted, r)
-	}
-	if len(wanted) == 0 {
-		return nil, errors.New("no image is named: the file is empty")
-	}
-	repositories, err := collect(ctx, c.From, wanted, q.Platforms)
-	if err != nil {
-		return nil, err
-	}
-	s := &state{Request: q, Lacking: named.Lacking, made: made.content, Index: Index{
+	s := &state{Request: q, Index: Index{
 		Version: version, Created: time.Now().UTC().Truncate(time.Second), PartSize: q.PartSize, Base: q.Base,
 	}}
+	repositories, err := s.survey(ctx, c.From, named)
+	if err != nil {
+		return nil, err
+	}
 	s.Files, s.Summary = named.Files, named.Summary
 	s.Mirrored = map[digest.Digest]Place{}
 	for _, r := range repositories {

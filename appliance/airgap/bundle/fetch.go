@@ -38,6 +38,9 @@ func (w *writer) fetch(ctx context.Context, e *entry, sum hash.Hash) error {
 	if payload != nil {
 		return into(payload[min(w.at-e.content(), int64(len(payload))):])
 	}
+	if err := w.from.Spool.take(e.digest, e.size, w.at-e.content(), into); err != nil {
+		return err
+	}
 	from, err := w.source(e.digest)
 	if err != nil {
 		return err

@@ -109,12 +109,15 @@ func (r Registries) layers(
 
 // download returns the bytes of a layer. The caller must close the result.
 func (r Registries) download(ctx context.Context, from remote.Repository, layer ocispec.Descriptor) io.ReadCloser {
+	if f := r.Spool.open(layer.Digest); f != nil {
+		return f
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	in, out := io.Pipe()
 	d := download{in, cancel, make(chan struct{})}
 	go func() { // ends with Close
 		defer close(d.done)
-		out.CloseWithError(r.stream(ctx, from, layer.Digest, layer.Size, 0, func(p []byte) error {
+		out.CloseWithError(r.streamAndSpool(ctx, from, layer, func(p []byte) error {
 			_, err := out.Write(p)
 			return err
 		}))

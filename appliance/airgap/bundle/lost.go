@@ -80,6 +80,7 @@ func (s *state) withoutLost(dir string) error {
 		return nil
 	}
 	written := newBundle(dir, s.Index)
+	damaged := map[digest.Digest]string{}
 	for i, r := range s.Index.Repositories {
 		why := map[digest.Digest]string{} // the reason for each manifest that is removed
 		for _, m := range r.Manifests {
@@ -98,6 +99,7 @@ func (s *state) withoutLost(dir string) error {
 			}
 			for _, name := range m.names(r.Name) {
 				for _, l := range lost {
+					damaged[m.Digest] = name
 					s.Lacking = append(s.Lacking, l.Name+name+": "+l.Why)
 				}
 			}
@@ -106,6 +108,7 @@ func (s *state) withoutLost(dir string) error {
 			return why[m.Digest] != ""
 		})
 	}
+	s.withhold(damaged)
 	s.Index.Repositories = slices.DeleteFunc(s.Index.Repositories, func(r Repository) bool {
 		return len(r.Manifests) == 0
 	})

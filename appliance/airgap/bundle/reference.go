@@ -23,8 +23,9 @@ type reference struct {
 	digest digest.Digest
 	listed bool // a file names the image, and not an argument of the command
 
-	platforms []Platform // the wanted platforms, unless the request names platforms for all images
-	or        *reference // the fallback if the image is not found; may be nil
+	platforms    []Platform // the wanted platforms, unless the request names platforms for all images
+	allPlatforms bool       // the image never runs, so its platform does not matter
+	or           *reference // the fallback if the image is not found; may be nil
 
 	blocked  func(image string) bool // see [Wanted]; may be nil
 	made     made

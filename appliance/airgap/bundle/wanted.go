@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/trust"
 )
 
@@ -24,6 +25,10 @@ type Wanted struct {
 	// Policies has the signature policies that machines apply to an image. If a policy rejects the image, the bundle
 	// has the image, and lacks its signature.
 	Policies map[string][]*trust.Policy
+	// Catalogs has the operators among the images.
+	Catalogs []Catalog
+	// Records has the record to attach to an image, by its name in Images or Made.
+	Records map[string]olm.Record
 	// Files are written beside the bundle, by their names.
 	Files map[string][]byte
 	// Summary is for [Creator.Planned].
@@ -43,6 +48,14 @@ func (w *Wanted) Add(image string, platforms []Platform) {
 	}
 	w.Platforms[image] = platforms
 	w.Images = append(w.Images, image)
+}
+
+// Record sets the record of an image.
+func (w *Wanted) Record(image string, r olm.Record) {
+	if w.Records == nil {
+		w.Records = map[string]olm.Record{}
+	}
+	w.Records[image] = r
 }
 
 // reference parses the name of a listed image, and adds the options of the list.

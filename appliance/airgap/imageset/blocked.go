@@ -79,13 +79,10 @@ func (b *blocked) covers(image string) bool {
 		return false
 	}
 	n, err := parseName(image)
-	if err != nil {
-		return false // the bundle reports the name
-	}
 	has := func(n name) bool { _, is := b.names[n]; return is }
 	clean := naming.Name(image)
 	found := func(e *regexp.Regexp) bool { return e.MatchString(image) || clean != image && e.MatchString(clean) }
-	return slices.ContainsFunc(n.blockers(), has) || slices.ContainsFunc(b.expressions, found)
+	return err == nil && slices.ContainsFunc(n.blockers(), has) || slices.ContainsFunc(b.expressions, found)
 }
 
 // unused returns the entries that block none of the images. An entry with a tag counts as used if its repository is

@@ -1,38 +1,18 @@
 package imageset
 
 import (
-	"bufio"
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"path"
+	"slices"
 
 	"github.com/Masterminds/semver/v3"
-	"go.yaml.in/yaml/v3"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
-	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/oci/olm"
 )
 
-const (
-	// documentBytesMax limits one document of a catalog. An operator bundle may embed several megabytes of manifests.
-	documentBytesMax = 32 << 20
-	// catalogBytesMax limits the memory for the names in a catalog.
-	catalogBytesMax = 128 << 20
-)
-
-// The schemas of the documents that a filter understands.
-const (
-	schemaPackage      = "olm.package"
-	schemaChannel      = "olm.channel"
-	schemaBundle       = "olm.bundle"
-	schemaDeprecations = "olm.deprecations"
-)
-
-var errDocument = plain.Limitf("a document is over the limit of %s", plain.Bytes(documentBytesMax))
+var errNoCatalog = errors.New("it has no catalog at /configs")
 
 // A catalog holds the packages of a file-based operator catalog, by name.
 type catalog map[string]*operatorPackage
@@ -43,193 +23,79 @@ type operatorPackage struct {
 	bundles        map[string]operatorBundle
 }
 
-// An entry is an operator bundle in a channel, with the bundles that it replaces or skips.
-type entry struct {
-	Name     string   `json:"name"     yaml:"name"`
-	Replaces string   `json:"replaces" yaml:"replaces"`
-	Skips    []string `json:"skips"    yaml:"skips"`
-}
+type entry = olm.Entry
 
 type operatorBundle struct {
-	version *semver.Version // nil if the catalog gives no valid version
-	images  []string
+	version    *semver.Version // nil if the catalog gives no valid version
+	image      string          // the bundle image
+	images     []string        // including image, as the catalog spells them
+	properties []olm.Property
 }
 
-// A document is one object of a catalog: an olm.package, an olm.channel or an olm.bundle.
-type document struct {
-	Schema         string  `json:"schema"         yaml:"schema"`
-	Name           string  `json:"name"           yaml:"name"`
-	Package        string  `json:"package"        yaml:"package"`
-	DefaultChannel string  `json:"defaultChannel" yaml:"defaultChannel"`
-	Entries        []entry `json:"entries"        yaml:"entries"`
-	Image          string  `json:"image"          yaml:"image"`
-	RelatedImages  []struct {
-		Image string `json:"image" yaml:"image"`
-	} `json:"relatedImages" yaml:"relatedImages"`
-	Properties []struct {
-		Type  string `json:"type"  yaml:"type"`
-		Value any    `json:"value" yaml:"value"`
-	} `json:"properties" yaml:"properties"`
+// A reading has the names in a catalog. The documents are too large for memory, so a filter reads them again.
+type reading struct {
+	walk     olm.Walk
+	packages catalog
+	headings []heading // of all documents, in their order
+	unread   string    // one of the files that were skipped, or ""
 }
 
-// owner returns the name of the package to which the document belongs, or "".
-func (d document) owner() string {
-	if d.Schema == schemaPackage {
-		return d.Name
-	}
-	return d.Package
-}
+// A heading identifies a document.
+type heading struct{ owner, schema, name string }
 
-// readCatalog reads the catalog from the directory /configs of an image. It puts the documents on a shelf, unless that
-// is nil. unread is one of the files that it does not read, or "".
-func readCatalog(
-	ctx context.Context, files Files, image string, platforms []bundle.Platform, documents *shelf,
-) (c catalog, unread string, err error) {
-	c = catalog{}
-	left := catalogBytesMax
-	err = files(ctx, image, platforms, "configs", func(name string, r io.Reader) error {
-		switch path.Ext(name) {
-		case ".json", ".yaml", ".yml":
-		case ".indexignore", ".md":
-			return nil
-		default:
-			unread = name
-			return nil
+// readCatalog reads the catalog from the directory /configs of an image.
+func readCatalog(ctx context.Context, files Files, image string, platforms []bundle.Platform) (r reading, err error) {
+	r.packages = catalog{}
+	r.walk = func(each func(string, io.Reader) error) error { return files(ctx, image, platforms, olm.Dir, each) }
+	r.unread, err = olm.Read(r.walk, func(d olm.Document) {
+		r.headings = append(r.headings, heading{d.Owner(), d.Schema, d.Name})
+		if d.Defines() {
+			r.packages.add(d)
 		}
-		if err := c.read(r, &left, documents); err != nil {
-			return fmt.Errorf("read %s: %w", name, err)
-		}
-		return nil
 	})
-	if err == nil && len(c) == 0 {
-		err = errors.New("it has no catalog at /configs")
+	if err == nil && len(r.packages) == 0 {
+		err = errNoCatalog
 	}
-	return c, unread, err
+	return r, err
 }
 
-// read adds a stream of JSON or YAML documents to the catalog. It subtracts the size of their names from left.
-func (c catalog) read(r io.Reader, left *int, documents *shelf) error {
-	b := bufio.NewReader(r)
-	first, _ := b.Peek(b.Size()) // the next read returns the same error
-	split := splitYAML
-	check := plain.CheckYAML
-	decode := yaml.Unmarshal
-	asJSON := yamlAsJSON
-	if bytes.HasPrefix(bytes.TrimSpace(first), []byte("{")) {
-		split = splitJSON
-		check = plain.CheckJSON
-		decode = json.Unmarshal
-		asJSON = func(text []byte) ([]byte, error) { return text, nil }
-	}
-	return split(b, func(text []byte) error {
-		var d document
-		if err := check(text); err != nil {
-			return err
-		}
-		if err := decode(text, &d); err != nil {
-			return err
-		}
-		if *left -= d.size(); *left < 0 {
-			return plain.Limitf("the names in the catalog are over the limit of %s", plain.Bytes(catalogBytesMax))
-		}
-		c.add(d)
-		if !documents.wants(d) {
-			return nil
-		}
-		text, err := asJSON(text)
-		if err != nil {
-			return err
-		}
-		return documents.put(d, text)
-	})
-}
-
-// splitJSON calls each with the documents of a stream of JSON.
-func splitJSON(r *bufio.Reader, each func(text []byte) error) error {
-	limited := &io.LimitedReader{R: r}
-	for next := json.NewDecoder(limited); ; {
-		limited.N = documentBytesMax
-		var text json.RawMessage
-		err := next.Decode(&text)
-		switch {
-		case err != nil && limited.N == 0:
-			return errDocument
-		case errors.Is(err, io.EOF):
-			return nil
-		case err == nil:
-			err = each(text)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// splitYAML calls each with the documents of a stream of YAML. The text is valid only during the call.
-func splitYAML(r *bufio.Reader, each func(text []byte) error) error {
-	var text []byte
-	for begins := true; ; {
-		piece, err := r.ReadSlice('\n')
-		if begins && bytes.HasPrefix(piece, []byte("---")) {
-			if err := each(text); err != nil {
-				return err
-			}
-			text = text[:0]
-		}
-		text, begins = append(text, piece...), err == nil
-		switch {
-		case len(text) > documentBytesMax:
-			return errDocument
-		case errors.Is(err, io.EOF):
-			return each(text)
-		case err != nil && !errors.Is(err, bufio.ErrBufferFull):
-			return err
-		}
-	}
-}
-
-// size estimates the memory that a catalog needs for the document, in bytes.
-func (d document) size() int {
-	const overhead = 64
-	n := overhead + len(d.Name) + len(d.Package) + len(d.DefaultChannel) + len(d.Image)
-	for _, e := range d.Entries {
-		n += overhead + len(e.Name) + len(e.Replaces)
-		for _, skipped := range e.Skips {
-			n += overhead + len(skipped)
-		}
-	}
-	for _, i := range d.RelatedImages {
-		n += overhead + len(i.Image)
-	}
-	return n
-}
-
-func (c catalog) add(d document) {
-	name := d.owner()
-	p := c[name]
+func (c catalog) add(d olm.Document) {
+	p := c[d.Owner()]
 	if p == nil {
 		p = &operatorPackage{channels: map[string][]entry{}, bundles: map[string]operatorBundle{}}
+		c[d.Owner()] = p
 	}
 	switch d.Schema {
-	case schemaPackage:
+	case olm.SchemaPackage:
 		p.defaultChannel = d.DefaultChannel
-	case schemaChannel:
+	case olm.SchemaChannel:
 		p.channels[d.Name] = append(p.channels[d.Name], d.Entries...)
-	case schemaBundle:
-		b := operatorBundle{images: []string{d.Image}}
-		for _, i := range d.RelatedImages {
-			if i.Image != "" {
-				b.images = append(b.images, i.Image)
-			}
-		}
+	case olm.SchemaBundle:
+		b := operatorBundle{image: d.Image, images: d.Images(), properties: slices.Clone(d.Properties)}
 		for _, property := range d.Properties {
-			if value, is := property.Value.(map[string]any); is && property.Type == "olm.package" {
-				b.version, _ = semver.NewVersion(fmt.Sprint(value["version"])) // no range has a bundle without one
+			if property.Type == olm.ProvidesPackage {
+				b.version, _ = semver.NewVersion(property.Value.Version) // no range has a bundle without one
 			}
 		}
 		p.bundles[d.Name] = b
-	default: // deprecations, and unknown schemas
-		return
 	}
-	c[name] = p
+}
+
+// pulled returns the images that a cluster pulls for the bundle, without the blocked ones. It returns an error if one
+// of them has an invalid name.
+func (b operatorBundle) pulled(blocked func(string) bool) (images []string, err error) {
+	for _, text := range b.images {
+		if blocked(text) {
+			continue
+		}
+		image, err := olm.ImageName(text)
+		if err == nil {
+			_, err = bundle.RepositoryOf(image)
+		}
+		if err != nil {
+			return nil, err
+		}
+		images = append(images, image)
+	}
+	return images, nil
 }

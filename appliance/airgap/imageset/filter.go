@@ -19,6 +19,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/olm"
 )
 
 // An Extender makes images from other images, as [bundle.Registries] does.
@@ -29,20 +30,21 @@ type Extender interface {
 
 // filtered returns the extension that makes a catalog image serve only the offers. Its bytes depend only on the kept
 // documents, not on their order, their files or the time.
-func filtered(documents *shelf, offers map[string]offer) (bundle.Extension, error) {
+func (r reading) filtered(offers map[string]offer) (bundle.Extension, error) {
+	documents, err := r.shelve(offers)
+	if err != nil {
+		return bundle.Extension{}, err
+	}
 	// The old files are hidden twice. Some tools know no opaque directories, and oc image extract reads nothing outside
 	// the directory that it extracts.
 	hide, show := newLayer(), newLayer()
-	hide.file(".wh.configs", nil)
+	hide.file(".wh.configs")
 	show.directory("configs")
-	show.file("configs/.wh..wh..opq", nil)
+	show.file("configs/.wh..wh..opq")
 	plainName := regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
-	for _, name := range slices.Sorted(maps.Keys(documents.packages)) {
-		o, offered := offers[name]
-		if !offered && name != "" {
-			continue
-		}
-		text, err := o.write(documents.packages[name])
+	for _, name := range slices.Sorted(maps.Keys(documents)) {
+		text, err := offers[name].write(documents[name])
+		delete(documents, name)
 		if err != nil {
 			return bundle.Extension{}, fmt.Errorf("package %s: %w", name, err)
 		}
@@ -50,7 +52,7 @@ func filtered(documents *shelf, offers map[string]offer) (bundle.Extension, erro
 			name = "_" + digest.FromString(name).Encoded()
 		}
 		show.directory("configs/" + name)
-		show.file("configs/"+name+"/catalog.json", text)
+		show.file("configs/"+name+"/catalog.json", text...)
 	}
 	// The command of the vendor names a cache of the whole catalog, and opm refuses a cache that does not fit.
 	e := bundle.Extension{Command: []string{"serve", "/configs"}, Comment: "catalog filtered by skerry bundle create"}
@@ -59,12 +61,9 @@ func filtered(documents *shelf, offers map[string]offer) (bundle.Extension, erro
 }
 
 // write returns the documents of a package that belong to the offer, one on each line.
-func (o offer) write(all []shelved) ([]byte, error) {
+func (o offer) write(all []shelved) ([][]byte, error) {
 	var lines [][]byte
-	all = slices.DeleteFunc(slices.Clone(all), func(d shelved) bool {
-		return d.schema == schemaBundle && !o.bundles[d.name] || d.schema == schemaChannel && o.channels[d.name] == nil
-	})
-	order := []string{schemaBundle, schemaChannel, schemaPackage} // from last to first; other schemas follow
+	order := []string{olm.SchemaBundle, olm.SchemaChannel, olm.SchemaPackage} // from last to first; other schemas follow
 	slices.SortStableFunc(all, func(a, b shelved) int {
 		return cmp.Or(slices.Index(order, b.schema)-slices.Index(order, a.schema), cmp.Compare(a.schema, b.schema),
 			cmp.Compare(a.name, b.name))
@@ -81,7 +80,7 @@ func (o offer) write(all []shelved) ([]byte, error) {
 			lines = append(lines, text, []byte("\n"))
 		}
 	}
-	return slices.Concat(lines...), nil
+	return lines, nil
 }
 
 // A catalogEntry is an entry of an olm.channel or of an olm.deprecations.
@@ -97,19 +96,19 @@ func (o offer) edit(d shelved, text []byte) (_ []byte, err error) {
 		return nil, err
 	}
 	switch d.schema {
-	case schemaPackage:
+	case olm.SchemaPackage:
 		fields["defaultChannel"], err = json.Marshal(o.defaultChannel)
-	case schemaChannel:
+	case olm.SchemaChannel:
 		left := maps.Clone(o.channels[d.name]) // an entry may be repeated
 		fields["entries"], err = keepEntries(fields["entries"], func(e catalogEntry) bool {
 			defer delete(left, e.Name)
 			return left[e.Name]
 		})
-	case schemaDeprecations:
+	case olm.SchemaDeprecations:
 		fields["entries"], err = keepEntries(fields["entries"], func(e catalogEntry) bool {
 			r := e.Reference
-			return r.Schema == schemaPackage || r.Schema == schemaChannel && o.channels[r.Name] != nil ||
-				r.Schema == schemaBundle && o.bundles[r.Name]
+			return r.Schema == olm.SchemaPackage || r.Schema == olm.SchemaChannel && o.channels[r.Name] != nil ||
+				r.Schema == olm.SchemaBundle && o.bundles[r.Name]
 		})
 	}
 	if entries, has := fields["entries"]; err != nil || has && entries == nil {
@@ -163,14 +162,16 @@ func (l *layer) directory(name string) {
 	l.err = errors.Join(l.err, l.archive.WriteHeader(head))
 }
 
-func (l *layer) file(name string, content []byte) {
-	err := l.archive.WriteHeader(&tar.Header{
-		Typeflag: tar.TypeReg, Name: name, Mode: 0o644, ModTime: time.Unix(0, 0), Size: int64(len(content)),
-	})
-	if err == nil {
-		_, err = l.archive.Write(content)
+func (l *layer) file(name string, content ...[]byte) {
+	head := &tar.Header{Typeflag: tar.TypeReg, Name: name, Mode: 0o644, ModTime: time.Unix(0, 0)}
+	for _, piece := range content {
+		head.Size += int64(len(piece))
 	}
-	l.err = errors.Join(l.err, err)
+	l.err = errors.Join(l.err, l.archive.WriteHeader(head))
+	for _, piece := range content {
+		_, err := l.archive.Write(piece)
+		l.err = errors.Join(l.err, err)
+	}
 }
 
 func (l *layer) finish() bundle.Layer {

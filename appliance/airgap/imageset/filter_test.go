@@ -15,6 +15,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,6 +38,8 @@ type catalogs struct {
 	t       *testing.T
 	content map[string][]byte // by digest and by tag
 	from    bundle.Registries
+
+	downloads atomic.Int32 // of layers with a catalog
 }
 
 func newCatalogs(t *testing.T) *catalogs {
@@ -61,6 +64,9 @@ func (r *catalogs) must(err error) {
 func (r *catalogs) RoundTrip(q *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	content, known := r.content[path.Base(q.URL.Path)]
+	if bytes.HasPrefix(content, []byte("configs/")) {
+		r.downloads.Add(1)
+	}
 	if known && !strings.Contains(q.URL.Path, "/referrers/") {
 		w.Header().Set("Docker-Content-Digest", digest.FromBytes(content).String())
 		w.Header().Set("Content-Type", ocispec.MediaTypeImageManifest)
@@ -272,9 +278,9 @@ func TestAFilteredCatalogKeepsTheFieldsOfItsDocuments(t *testing.T) {
 ---
 {schema: olm.channel, package: ../a, name: stable, entries: [{name: v1}, {name: v2, replaces: v1, skipRange: <2.0.0}]}
 ---
-{schema: olm.bundle, package: ../a, name: v1, image: a/1}
+{schema: olm.bundle, package: ../a, name: v1, image: r.test/a:1}
 ---
-{schema: olm.bundle, package: ../a, name: v2, image: a/2, properties: [{type: olm.gvk, value: {kind: Thing}}]}
+{schema: olm.bundle, package: ../a, name: v2, image: r.test/a:2, properties: [{type: olm.gvk, value: {kind: Thing}}]}
 ---
 schema: olm.deprecations
 package: ../a

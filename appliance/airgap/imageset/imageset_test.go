@@ -54,14 +54,14 @@ func world() registry {
   {"name":"logging.v6.0.0"},{"name":"logging.v6.1.0","replaces":"logging.v6.0.0"},
   {"name":"logging.v6.2.0-1","replaces":"logging.v6.1.0","skips":["logging.v6.0.0"]}]}
 {"schema":"olm.channel","package":"logging","name":"old","entries":[{"name":"logging.v5.9.0"}]}
-{"schema":"olm.bundle","package":"logging","name":"logging.v5.9.0","image":"r/logging@5.9.0","properties":[
+{"schema":"olm.bundle","package":"logging","name":"logging.v5.9.0","image":"r.test/logging:5.9.0","properties":[
   {"type":"olm.package","value":{"packageName":"logging","version":"5.9.0"}}]}
-{"schema":"olm.bundle","package":"logging","name":"logging.v6.0.0","image":"r/logging@6.0.0","properties":[
+{"schema":"olm.bundle","package":"logging","name":"logging.v6.0.0","image":"r.test/logging:6.0.0","properties":[
   {"type":"olm.package","value":{"packageName":"logging","version":"6.0.0"}}]}
-{"schema":"olm.bundle","package":"logging","name":"logging.v6.1.0","image":"r/logging@6.1.0","properties":[
+{"schema":"olm.bundle","package":"logging","name":"logging.v6.1.0","image":"r.test/logging:6.1.0","properties":[
   {"type":"olm.package","value":{"packageName":"logging","version":"6.1.0"}}]}
-{"schema":"olm.bundle","package":"logging","name":"logging.v6.2.0-1","image":"r/logging@6.2.0-1",
-  "relatedImages":[{"name":"vector","image":"r/vector@1"},{"name":"","image":""}],"properties":[
+{"schema":"olm.bundle","package":"logging","name":"logging.v6.2.0-1","image":"r.test/logging:6.2.0-1",
+  "relatedImages":[{"name":"vector","image":"r.test/vector:1"},{"name":"","image":""}],"properties":[
   {"type":"olm.package","value":{"packageName":"logging","version":"6.2.0-1"}}]}
 `,
 			"configs/storage/catalog.yaml": `---
@@ -78,7 +78,7 @@ entries:
 schema: olm.bundle
 package: storage
 name: storage.v1
-image: r/storage@1
+image: r.test/storage:1
 properties:
 - type: olm.package
   value: {packageName: storage, version: 4.17.0}
@@ -133,27 +133,27 @@ func TestWhatFilesAskFor(t *testing.T) {
 			},
 		},
 		"heads of all channels": {
-			operators, []string{index, "r/logging@5.9.0", "r/logging@6.2.0-1", "r/vector@1", "r/storage@1"},
+			operators, []string{index, "r.test/logging:5.9.0", "r.test/logging:6.2.0-1", "r.test/vector:1", "r.test/storage:1"},
 		},
 		"a package": {
-			operators + "    packages: [{name: storage}]\n", []string{index, "r/storage@1"},
+			operators + "    packages: [{name: storage}]\n", []string{index, "r.test/storage:1"},
 		},
 		"a channel": {
 			operators + "    packages: [{name: logging, defaultChannel: old, channels: [{name: old}]}]\n",
-			[]string{index, "r/logging@5.9.0"},
+			[]string{index, "r.test/logging:5.9.0"},
 		},
 		"versions": {
 			operators + "    packages: [{name: logging, minVersion: 6.0.0, maxVersion: 6.1.0}]\n",
-			[]string{index, "r/logging@6.0.0", "r/logging@6.1.0"},
+			[]string{index, "r.test/logging:6.0.0", "r.test/logging:6.1.0"},
 		},
 		"a bundle": {
 			operators + "    packages: [{name: logging, bundles: [{name: logging.v6.0.0}]}]\n",
-			[]string{index, "r/logging@6.0.0"},
+			[]string{index, "r.test/logging:6.0.0"},
 		},
 		"everything": {
 			operators + "    full: true\n    packages: [{name: logging}]\n",
 			[]string{
-				index, "r/logging@5.9.0", "r/logging@6.0.0", "r/logging@6.1.0", "r/logging@6.2.0-1", "r/vector@1",
+				index, "r.test/logging:5.9.0", "r.test/logging:6.0.0", "r.test/logging:6.1.0", "r.test/logging:6.2.0-1", "r.test/vector:1",
 			},
 		},
 	} {
@@ -194,7 +194,7 @@ func TestPlatformsOfSingleImages(t *testing.T) {
 		t.Errorf("releases: %q", s.Images)
 	}
 	for image, want := range map[string]int{
-		"docker.io/r/a": 1, "docker.io/r/b": 0, "docker.io/r/c": 0, index: 1, "r/storage@1": 1,
+		"docker.io/r/a": 1, "docker.io/r/b": 0, "docker.io/r/c": 0, index: 1, "r.test/storage:1": 1,
 	} {
 		if got := s.Platforms[image]; len(got) != want || want > 0 && got[0].Architecture != "arm64" {
 			t.Errorf("%s: platforms %v", image, got)

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -89,9 +90,9 @@ func (m *manifests) read(text []byte) error { return m.documents(text, m.add) }
 // documents calls each with the documents in text that have content.
 func (m *manifests) documents(text []byte, each func(doc any) error) error {
 	m.tally.Max.Entries = manifestEntriesMax
-	split, line := splitYAML, 1
+	split, line := olm.SplitYAML, 1
 	if jsonStart.Match(text) && !bytes.Contains(text, []byte("\n---")) {
-		split = splitJSON
+		split = olm.SplitJSON
 	}
 	return split(bufio.NewReader(bytes.NewReader(text)), func(text []byte) error {
 		first := line

@@ -33,7 +33,8 @@ type Locate func(api.NeededReleases) ([]string, error)
 // Needs resolves the file without the network. files must read the images in the registry. A catalog that is not there
 // counts as one image, because it cannot tell its operators.
 func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, err error) {
-	s := &Set{Wanted: bundle.Wanted{Images: slices.Clone(f.images)}, Notes: slices.Clone(f.notes)}
+	s := &Set{Wanted: bundle.Wanted{Images: slices.Clone(f.images), Blocked: f.blocked.covers}}
+	s.Notes = slices.Clone(f.notes)
 	by := map[string]string{}
 	if f.chart != nil {
 		err = f.chart.resolve(ctx, s)
@@ -159,24 +160,30 @@ func (o operator) needs(ctx context.Context, s *Set, files Files, n *Needs, by m
 	if err := s.add(o.Platforms, name); err != nil {
 		return err
 	}
-	all, _, err := readCatalog(ctx, files, name, s.Platforms[name], nil)
+	r, err := readCatalog(ctx, files, name, s.Platforms[name])
 	if errors.Is(err, ErrNotHere) {
 		return nil
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, errNoCatalog) {
 		return err
 	}
-	selected, unfit := o.selections(all, &Set{}) // its notes are for the maker of a bundle
-	if unfit != nil {
-		n.Missing = append(n.Missing, api.Missing{Kind: api.MissingOperators, Name: name, Reason: unfit.Error()})
+	missing := func(reason string) {
+		n.Missing = append(n.Missing, api.Missing{Kind: api.MissingOperators, Name: name, Reason: reason})
+	}
+	selected, unfit := o.selections(r.packages, &Set{}) // its notes are for the maker of a bundle
+	if err := cmp.Or(err, unfit); err != nil {
+		missing(err.Error())
 	}
 	for _, p := range slices.Sorted(maps.Keys(selected)) {
 		for _, b := range selected[p].bundles() {
-			images := all[p].bundles[b].images
-			for _, image := range images {
-				by[qualifiedName(image)] = cmp.Or(by[qualifiedName(image)], "operator "+b)
-				_ = s.add(o.Platforms, qualifiedName(image)) // the platforms were checked with the catalog
+			images, err := r.packages[p].bundles[b].pulled(s.Blocked)
+			if err != nil {
+				missing(fmt.Sprintf("package %s: %s: %v", p, b, err))
 			}
+			for _, image := range images {
+				by[image] = cmp.Or(by[image], "operator "+b)
+			}
+			_ = s.add(o.Platforms, images...) // the platforms were checked with the catalog
 		}
 	}
 	return nil

@@ -49,7 +49,7 @@ func TestNeeds(t *testing.T) {
 		},
 		{
 			"operators", kind + "  operators: [{catalog: " + farCatalog + ", packages: [{name: a}]}]",
-			"[{" + farCatalog + " [] } {docker.io/a/1.1.0 [] operator 1.1.0}] [] []",
+			"[{" + farCatalog + " [] } {r.test/a:1.1.0 [] operator 1.1.0}] [] []",
 		},
 		{"KubeVirt", kind + "  platform: {release: q.io/r:1, kubeVirtContainer: true}", "[{q.io/disk:1 [] }] [] []"},
 		{"an absent catalog", kind + "  operators: [{catalog: r.example/other:1}]", "[{r.example/other:1 [] }] [] []"},

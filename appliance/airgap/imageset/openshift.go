@@ -87,10 +87,8 @@ func (c *configuration) resolve(ctx context.Context, s *Set, files Files, u Upda
 	if err := m.Platform.resolve(ctx, s, files, u); err != nil {
 		return err
 	}
-	for _, catalog := range byCatalog(m.Operators) {
-		if err := catalog.resolve(ctx, s, files, from); err != nil {
-			return fmt.Errorf("mirror.operators: %s: %w", catalog[0].Catalog, err)
-		}
+	if err := resolveOperators(ctx, s, m.Operators, files, from); err != nil {
+		return err
 	}
 	if err := m.Helm.resolve(ctx, s); err != nil {
 		return fmt.Errorf("mirror.helm: %w", err)

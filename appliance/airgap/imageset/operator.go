@@ -60,6 +60,7 @@ func (o operator) add(s *Set, all catalog, union map[string]selection) error {
 		return err
 	}
 	images := []string{o.Catalog}
+	some := false
 	for _, name := range slices.Sorted(maps.Keys(selected)) {
 		union[name] = union[name].with(selected[name])
 		for _, bundle := range selected[name].bundles() {
@@ -67,10 +68,12 @@ func (o operator) add(s *Set, all catalog, union map[string]selection) error {
 			if !known {
 				s.note("%s: package %s: a channel lists %s, but the catalog has no such bundle", o.Catalog, name, bundle)
 			}
-			images = append(images, b.images...)
+			pulled, _ := b.pulled(s.Blocked) // the caller reports invalid names
+			images = append(images, pulled...)
+			some = some || known
 		}
 	}
-	if len(images) == 1 {
+	if !some {
 		return errors.New("the entry selects no operator: check its packages, channels and versions")
 	}
 	return s.add(o.Platforms, images...)

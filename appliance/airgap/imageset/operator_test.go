@@ -10,7 +10,7 @@ import (
 
 // operatorPackage writes a package with the default channel stable. Each channel is "NAME: ENTRY ENTRY ...". An entry
 // is a version, then <VERSION for the version that it replaces, then ~VERSION for each version that it skips. The
-// channel "-" is not written, so its bundles are in no channel. The image of a bundle is PACKAGE/VERSION.
+// channel "-" is not written, so its bundles are in no channel. The image of a bundle is r.test/PACKAGE:VERSION.
 func operatorPackage(name string, channels ...string) string {
 	text := fmt.Sprintf(`{"schema":"olm.package","name":%q,"defaultChannel":"stable"}`, name)
 	for _, c := range channels {
@@ -21,8 +21,8 @@ func operatorPackage(name string, channels ...string) string {
 			version, replaces, _ := strings.Cut(parts[0], "<")
 			skips := strings.ReplaceAll(fmt.Sprintf("%q", parts[1:]), " ", ",")
 			entries = append(entries, fmt.Sprintf(`{"name":%q,"replaces":%q,"skips":%s}`, version, replaces, skips))
-			text += fmt.Sprintf(`{"schema":"olm.bundle","package":%q,"name":%q,"image":"%[1]s/%[2]s",
-				"properties":[{"type":"olm.package","value":{"version":%[2]q}}]}`, name, version)
+			text += fmt.Sprintf(`{"schema":"olm.bundle","package":%q,"name":%q,"image":"r.test/%[1]s:%[3]s",
+				"properties":[{"type":"olm.package","value":{"version":%[2]q}}]}`, name, version, strings.ReplaceAll(version, "+", "_"))
 		}
 		if channel != "-" {
 			text += fmt.Sprintf(`{"schema":"olm.channel","package":%q,"name":%q,"entries":[%s]}`,
@@ -37,7 +37,7 @@ type operatorRow struct {
 	rule    string
 	catalog string // "" means the channels stable and fast of the package a
 	entry   string
-	want    string // the images without the catalog, and without the prefix a/
+	want    string // the images without the catalog, and without the repository of a
 	says    string // a part of the notes; or a part of the error, if want is ""
 }
 
@@ -53,7 +53,8 @@ func (c operatorRow) run(t *testing.T) {
 		}
 		return
 	}
-	got := strings.ReplaceAll(strings.Join(slices.Sorted(slices.Values(s.Images[1:])), " "), "a/", "")
+	short := strings.NewReplacer("r.test/a:", "", "r.test/b:", "b/", "_", "+")
+	got := short.Replace(strings.Join(slices.Sorted(slices.Values(s.Images[1:])), " "))
 	if c.want == "" || got != c.want || !strings.Contains(strings.Join(s.Notes, "\n"), c.says) {
 		t.Errorf("%s: got %q %q, want %q %q", c.rule, got, s.Notes, c.want, c.says)
 	}

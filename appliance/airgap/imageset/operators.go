@@ -1,6 +1,7 @@
 package imageset
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -35,110 +38,171 @@ func sameImage(a, b string) bool {
 	return errA == nil && errB == nil && x.blockers()[1] == y.blockers()[1] && x.digest == y.digest
 }
 
-// resolve adds the catalog, the selected operator bundles, and their related images. If from is not nil, the catalog is
-// filtered.
-func (c catalogWanted) resolve(ctx context.Context, s *Set, files Files, from Extender) error {
-	image := c[0].Catalog
-	if strings.HasPrefix(image, "oci:") {
-		return errors.New("a catalog in a directory is not read: name one in a registry")
-	}
-	var documents *shelf
-	source := image
-	if from != nil && !s.Blocked(image) && !slices.ContainsFunc(c, operator.isWhole) {
-		// The digest makes sure that documents and layers come from one image, even if the tag moves meanwhile.
-		repository, _, _, err := remote.Cut(image)
+// resolveOperators adds the catalogs, the selected operator bundles, and their related images. If from is not nil, the
+// catalogs are filtered.
+func resolveOperators(ctx context.Context, s *Set, entries []operator, files Files, from Extender) error {
+	var all []*choice
+	for _, wanted := range byCatalog(entries) {
+		c, err := wanted.read(ctx, s, files, from)
+		if err == nil {
+			err = c.add(ctx, s, wanted)
+		}
 		if err != nil {
-			return err
+			return fmt.Errorf("mirror.operators: %s: %w", wanted[0].Catalog, err)
 		}
-		top, _, err := from.Manifest(ctx, image)
-		if err != nil {
-			return err
-		}
-		source = repository + "@" + top.Digest.String()
-		documents = newShelf(c.packages())
+		all = append(all, c)
 	}
-	platforms, err := platformsOf(c[0].Platforms)
-	if err != nil {
-		return err
-	}
-	all, unread, err := readCatalog(ctx, files, source, platforms, documents)
-	if err != nil {
-		return err
-	}
-	if unread != "" {
-		s.note("%s: files such as %.200q: unlike oc-mirror, Skerry reads only .json, .yaml and .yml", image, unread)
-	}
-	selected := map[string]selection{}
-	for _, o := range c {
-		if err := o.add(s, all, selected); err != nil {
-			return err
-		}
-	}
-	if documents == nil {
-		return nil
-	}
-	offers, whole := c.offers(s, all, selected)
-	if whole {
-		return nil
-	}
-	return c.filter(ctx, s, from, source, documents, offers, len(all))
+	noteRequired(s, all)
+	return nil
 }
 
-// packages returns the names of the selected packages, or nil for all packages.
-func (c catalogWanted) packages() map[string]bool {
-	names := map[string]bool{}
-	for _, o := range c {
-		if len(o.Packages) == 0 {
-			return nil
+// A choice is a catalog with its selected operators.
+type choice struct {
+	reading
+	image    string   // as the file names it
+	source   string   // the image that was read
+	from     Extender // nil if the catalog remains unchanged
+	selected map[string]selection
+	told     []string // the notes before any image was found missing
+}
+
+func (w catalogWanted) read(ctx context.Context, s *Set, files Files, from Extender) (*choice, error) {
+	c := &choice{image: w[0].Catalog, source: w[0].Catalog, selected: map[string]selection{}}
+	if strings.HasPrefix(c.image, "oci:") {
+		return nil, errors.New("a catalog in a directory is not read: name one in a registry")
+	}
+	repository, tag, d, err := remote.Cut(c.image)
+	if err != nil {
+		return nil, err
+	}
+	if from != nil && !s.Blocked(c.image) && !slices.ContainsFunc(w, operator.isWhole) {
+		// The digest makes sure that documents and layers come from one image, even if the tag moves meanwhile.
+		top, _, err := from.Manifest(ctx, c.image)
+		if err != nil {
+			return nil, err
 		}
-		for _, w := range o.Packages {
-			names[w.Name] = true
+		c.source = repository + "@" + top.Digest.String()
+		c.from = from
+	}
+	platforms, err := platformsOf(w[0].Platforms)
+	if err != nil {
+		return nil, err
+	}
+	if c.reading, err = readCatalog(ctx, files, c.source, platforms); err != nil {
+		return nil, err
+	}
+	if c.unread != "" {
+		s.note("%s: files such as %.200q: unlike oc-mirror, Skerry reads only .json, .yaml and .yml", c.image, c.unread)
+	}
+	s.Record(c.image, olm.Record{Catalog: true, Pinned: tag == "" && d != ""})
+	return c, nil
+}
+
+// add adds the catalog and the operators that the entries select. It leaves out operators with an invalid image name.
+func (c *choice) add(ctx context.Context, s *Set, entries catalogWanted) error {
+	for _, o := range entries {
+		if err := o.add(s, c.packages, c.selected); err != nil {
+			return err
 		}
 	}
-	return names
+	var listed bundle.Catalog
+	invalid := map[string]bool{}
+	for _, name := range slices.Sorted(maps.Keys(c.selected)) {
+		for _, version := range c.selected[name].bundles() {
+			b := c.packages[name].bundles[version]
+			images, err := b.pulled(s.Blocked)
+			o := bundle.Operator{Name: c.describe(name, version), Images: images}
+			if err != nil {
+				invalid[o.Name] = true
+				s.Lacking = append(s.Lacking, o.Incomplete(err.Error()))
+				continue
+			}
+			o.Bundle, _ = olm.ImageName(b.image) // a bundle that embeds its manifests needs no image
+			listed.Operators = append(listed.Operators, o)
+		}
+	}
+	if c.from != nil {
+		listed.Without = c.without
+		c.deselect(invalid)
+		if err := c.filter(ctx, s); err != nil {
+			return err
+		}
+	}
+	c.told = s.Notes
+	s.Catalogs = append(s.Catalogs, listed)
+	return nil
+}
+
+// describe returns the name of a [bundle.Operator].
+func (c *choice) describe(name, version string) string {
+	return fmt.Sprintf("%s: package %s: %s", c.image, name, version)
+}
+
+func (c *choice) deselect(operators map[string]bool) {
+	for name, s := range c.selected {
+		for channel, versions := range s.channels {
+			s.channels[channel] = slices.DeleteFunc(versions, func(v string) bool { return operators[c.describe(name, v)] })
+		}
+	}
+}
+
+// without is [bundle.Catalog.Without]. It reports the effects on other versions as lacking.
+func (c *choice) without(ctx context.Context, w *bundle.Wanted, incomplete map[string]bool) error {
+	c.deselect(incomplete)
+	s := &Set{Wanted: *w}
+	if err := c.filter(ctx, s); err != nil {
+		return fmt.Errorf("mirror.operators: %s: %w", c.image, err)
+	}
+	*w = s.Wanted
+	for _, note := range s.Notes {
+		if !slices.Contains(c.told, note) {
+			w.Lacking = append(w.Lacking, note)
+		}
+	}
+	return nil
 }
 
 // offers returns the packages of the filtered catalog, and whether they are the whole catalog.
-func (c catalogWanted) offers(s *Set, all catalog, selected map[string]selection) (_ map[string]offer, whole bool) {
+func (c *choice) offers(s *Set) (_ map[string]offer, whole bool) {
 	offers, whole := map[string]offer{}, true
-	for _, name := range slices.Sorted(maps.Keys(selected)) {
-		note := func(text string) { s.note("%s: package %s: %s", c[0].Catalog, name, text) }
-		if o := all[name].offer(selected[name], note); len(o.channels) > 0 {
-			offers[name], whole = o, whole && o.isAll(all[name])
+	for _, name := range slices.Sorted(maps.Keys(c.selected)) {
+		note := func(text string) { s.note("%s: package %s: %s", c.image, name, text) }
+		if o := c.packages[name].offer(c.selected[name], note); len(o.channels) > 0 {
+			offers[name], whole = o, whole && o.isAll(c.packages[name])
 		} else {
-			note("the filtered catalog lacks the package, because no channel lists a selected version")
+			note("the filtered catalog lacks the package, because no channel lists a selected version with all its images")
 		}
 	}
-	return offers, whole && len(offers) == len(all)
+	return offers, whole && len(offers) == len(c.packages)
 }
 
-// filter replaces the catalog in s with a filtered one. A digest cannot name the filtered catalog. A catalog with a
-// digest therefore stays in s, and the filtered catalog gets a tag.
-func (c catalogWanted) filter(
-	ctx context.Context, s *Set, from Extender, source string, documents *shelf, offers map[string]offer, packages int,
-) error {
-	image := c[0].Catalog
-	e, err := filtered(documents, offers)
+// filter replaces the catalog in s with one that offers only the selection. A digest cannot name the filtered catalog.
+// A catalog with a digest therefore stays in s, and the filtered catalog gets a tag.
+func (c *choice) filter(ctx context.Context, s *Set) error {
+	offers, whole := c.offers(s)
+	if whole {
+		return nil
+	}
+	e, err := c.filtered(offers)
 	if err != nil {
 		return err
 	}
-	made, err := from.Extend(ctx, source, e)
+	made, err := c.from.Extend(ctx, c.source, e)
 	if err != nil {
 		return fmt.Errorf("filter the catalog: %w", err)
 	}
-	made.Image = image
-	made.Remark = fmt.Sprintf("filtered: %d of %d packages", len(offers), packages)
-	s.Images = slices.DeleteFunc(s.Images, func(other string) bool { return sameImage(image, other) })
-	if repository, tag, d, _ := remote.Cut(image); d != "" { // resolve has checked the name
-		if tag == "" {
-			tag = "filtered-" + d.Encoded()[:12]
-		}
-		made.Image = repository + ":" + tag
-		s.Platforms[made.Image] = s.Platforms[image]
-		s.Add(source, s.Platforms[image])
-		s.note("%s: the digest still names the whole catalog: give the cluster %s", image, made.Image)
+	made.Image = c.image
+	made.Remark = fmt.Sprintf("filtered: %d of %d packages", len(offers), len(c.packages))
+	s.Images = slices.DeleteFunc(s.Images, func(other string) bool { return sameImage(c.image, other) })
+	if repository, tag, d, _ := remote.Cut(c.image); d != "" { // read has checked the name
+		made.Image = repository + ":" + cmp.Or(tag, olm.FilteredTag(d))
+		s.Platforms[made.Image] = s.Platforms[c.image]
+		s.Add(c.source, s.Platforms[c.image])
+		s.note("%s: the digest still names the whole catalog: give the cluster %s", c.image, made.Image)
 	}
-	s.Made = append(s.Made, made)
+	delete(s.Records, c.image)
+	s.Record(made.Image, olm.Record{Catalog: true, Filtered: true})
+	s.Made = append(slices.DeleteFunc(s.Made, func(m bundle.Made) bool { return m.Image == made.Image }), made)
 	s.note("%s: the vendor's signature, because it does not fit a filtered catalog: if a policy demands a signature, "+
 		"sign the catalog yourself, or take the whole catalog with full: true and without packages", made.Image)
 	return nil

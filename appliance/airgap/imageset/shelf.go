@@ -2,60 +2,76 @@ package imageset
 
 import (
 	"bytes"
-	"compress/flate"
 	"errors"
 	"io"
+	"io/fs"
 
-	"sigs.k8s.io/yaml"
+	"github.com/klauspost/compress/flate"
 
+	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/plain"
 )
 
-// shelfBytesMax limits the memory for the compressed documents of a catalog.
+// shelfBytesMax limits the memory for the compressed documents of a filtered catalog.
 const shelfBytesMax = 512 << 20
 
-// A shelf keeps the documents of a catalog until it is known which are selected. A second reading would download the
-// image again. The documents are compressed, because older catalogs have more than a gigabyte.
-type shelf struct {
-	only     map[string]bool      // the packages to keep; nil means all
-	packages map[string][]shelved // "" has the documents of no package
-	size     int
-	packer   *flate.Writer
-}
+// A shelf keeps the documents of a filtered catalog by package, so that they can be sorted. "" has the documents of no
+// package.
+type shelf map[string][]shelved
 
 // A shelved is a document on a shelf.
 type shelved struct {
-	schema, name string
-	packed       []byte // JSON
+	heading
+	packed []byte // compressed JSON
 }
 
-func newShelf(only map[string]bool) *shelf {
-	packer, _ := flate.NewWriter(nil, flate.BestSpeed) // fails only for an invalid level
-	return &shelf{only: only, packages: map[string][]shelved{}, packer: packer}
-}
-
-// wants reports whether the shelf keeps a document. A nil shelf keeps none.
-func (s *shelf) wants(d document) bool {
-	return s != nil && d.Schema != "" && (s.only == nil || s.only[d.owner()] || d.owner() == "")
-}
-
-// yamlAsJSON converts a document by the rules of Kubernetes, which are also those of opm.
-func yamlAsJSON(text []byte) ([]byte, error) { return yaml.YAMLToJSON(text) }
-
-// put adds a document, given as JSON.
-func (s *shelf) put(d document, text []byte) error {
+// shelve reads the catalog again, and keeps the documents of the offers. It parses no other document.
+func (r reading) shelve(offers map[string]offer) (shelf, error) {
+	kept := shelf{}
+	size := 0
+	rest := r.headings
 	var packed bytes.Buffer
-	s.packer.Reset(&packed)
-	_, err := s.packer.Write(text)
-	if err = errors.Join(err, s.packer.Close()); err != nil {
-		return err
+	packer, _ := flate.NewWriter(nil, flate.BestSpeed) // fails only for an invalid level
+	_, err := olm.Split(r.walk, func(t olm.Text) error {
+		if len(rest) == 0 {
+			return fs.SkipAll
+		}
+		h := rest[0]
+		rest = rest[1:]
+		if !h.belongsTo(offers) {
+			return nil
+		}
+		text, err := t.JSON()
+		if err != nil {
+			return err
+		}
+		packed.Reset()
+		packer.Reset(&packed)
+		_, err = packer.Write(text)
+		if err = errors.Join(err, packer.Close()); err != nil {
+			return err
+		}
+		if size += packed.Len(); size > shelfBytesMax {
+			return plain.Limitf("the compressed packages are over the limit of %s: name fewer packages, or take the whole "+
+				"catalog with full: true", plain.Bytes(shelfBytesMax))
+		}
+		kept[h.owner] = append(kept[h.owner], shelved{h, bytes.Clone(packed.Bytes())})
+		return nil
+	})
+	return kept, err
+}
+
+func (h heading) belongsTo(offers map[string]offer) bool {
+	o, offered := offers[h.owner]
+	switch h.schema {
+	case "":
+		return false
+	case olm.SchemaBundle:
+		return o.bundles[h.name]
+	case olm.SchemaChannel:
+		return o.channels[h.name] != nil
 	}
-	if s.size += packed.Len() + len(d.Schema); s.size > shelfBytesMax {
-		return plain.Limitf("the compressed packages are over the limit of %s: name fewer packages, or take the whole "+
-			"catalog with full: true", plain.Bytes(shelfBytesMax))
-	}
-	s.packages[d.owner()] = append(s.packages[d.owner()], shelved{d.Schema, d.Name, bytes.Clone(packed.Bytes())})
-	return nil
+	return offered || h.owner == ""
 }
 
 func (d shelved) text() ([]byte, error) {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/opencontainers/go-digest"
 	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
@@ -19,6 +20,9 @@ const (
 	filteredKey   = "dev.skerry.catalog.filtered"
 	registriesKey = "dev.skerry.registries"
 )
+
+// FilteredTag returns the tag for a filtered catalog whose source was selected by its digest.
+func FilteredTag(source digest.Digest) string { return "filtered-" + source.Encoded()[:12] }
 
 // A Record tells the registry behind an air gap what a cluster needs to use an image (ADR 112).
 type Record struct {

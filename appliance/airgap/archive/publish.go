@@ -1,0 +1,260 @@
+package archive
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/olm"
+)
+
+// mirrorFilters is the directory in which oc-mirror keeps the filters of one catalog.
+const mirrorFilters = "/filtered-catalogs/"
+
+var (
+	// filterTag matches the tag of a filtered catalog, which is the MD5 sum of the filter.
+	filterTag = regexp.MustCompile(`^[0-9a-f]{32}$`)
+	// filterFile captures the digest of the full catalog, the filter's tag, and the package if there is one.
+	filterFile = regexp.MustCompile(`/([0-9a-f]{64})` + mirrorFilters + `([0-9a-f]{32})/(?:catalog-config/([^/]+)/)?`)
+)
+
+// A publisher does what oc-mirror v2 does between its archive and a registry. In the archive, the vendor's tag is on
+// the full catalog, and no name has a host.
+type publisher struct {
+	*contents
+	config  mirrorConfig
+	filters map[filterID]filterCopy
+}
+
+// A filterID identifies a filtered catalog by the full catalog and by its own tag.
+type filterID struct {
+	full digest.Digest
+	tag  string
+}
+
+// A filterCopy has the files of a filtered catalog in oc-mirror's working directory, by package. Unlike the layers,
+// they are also in an incremental archive.
+type filterCopy map[string][]*file
+
+// publish changes the links to those that oc-mirror would push, and adds records for the cluster to c.
+func (t *tree) publish(c *contents, top string, links []link) {
+	config, err := t.mirrorConfig(top, c.when)
+	if err != nil {
+		c.note("the ImageSetConfiguration is unreadable (%.200v), so its additionalImages %s", err, noMirrors)
+	}
+	p := publisher{c, config, t.filters(top)}
+	tags := map[string][]*link{}
+	for i, l := range links {
+		if l.Tag != "" {
+			tags[l.Repository] = append(tags[l.Repository], &links[i])
+		}
+	}
+	for _, repository := range slices.Sorted(maps.Keys(tags)) {
+		p.catalogs(tags[repository])
+	}
+	p.otherImages(tags)
+}
+
+const noMirrors = "get no mirrors: apply an Upstream with offline: true for each of their registries"
+
+func (t *tree) filters(top string) map[filterID]filterCopy {
+	all := map[filterID]filterCopy{}
+	for name, f := range t.files {
+		if !strings.HasPrefix(name, top+mirrorWork) {
+			continue
+		}
+		match := filterFile.FindStringSubmatch(name)
+		if match == nil {
+			continue
+		}
+		id := filterID{digest.NewDigestFromEncoded(digest.SHA256, match[1]), match[2]}
+		if all[id] == nil {
+			all[id] = filterCopy{}
+		}
+		if name := match[3]; name != "" {
+			all[id][name] = append(all[id][name], f)
+		}
+	}
+	return all
+}
+
+// catalogs moves the vendor's tags of one repository to the filtered catalogs, which lose their own tags.
+func (p publisher) catalogs(tags []*link) {
+	var full, filtered []*link
+	for _, l := range tags {
+		switch {
+		case filterTag.MatchString(l.Tag) && p.config.operator(l.Named) == nil:
+			filtered = append(filtered, l)
+		case p.isCatalog(l):
+			full = append(full, l)
+		}
+	}
+	for _, l := range full {
+		from := p.filterOf(l, full, filtered)
+		if from == nil {
+			p.recordCatalog(l, false, nil)
+			continue
+		}
+		files := p.filters[filterID{l.Digest, from.Tag}]
+		if l.Tag == "sha256-"+l.Digest.Encoded() {
+			l.Tag = olm.FilteredTag(l.Digest)
+		}
+		l.Digest = from.Digest
+		l.set = max(l.set, from.set)
+		p.recordCatalog(l, true, files)
+	}
+	if len(full) > 0 {
+		for _, l := range filtered {
+			l.Tag = ""
+		}
+	}
+}
+
+func (p publisher) isCatalog(l *link) bool {
+	for id := range p.filters {
+		if id.full == l.Digest {
+			return true
+		}
+	}
+	walk, _ := p.opener().Catalog(l.Digest) // the load reports an unreadable image
+	return walk != nil || p.config.operator(l.Named) != nil
+}
+
+// filterOf returns the filtered catalog for the tag l, or nil. The archive also has the tags of all earlier filters.
+// The right one has the configured packages, and is the newest of these.
+func (p publisher) filterOf(l *link, full, filtered []*link) *link {
+	entry := p.config.operator(l.Named)
+	if entry != nil && entry.Full && len(entry.Packages) == 0 {
+		return nil
+	}
+	files := func(f *link) filterCopy { return p.filters[filterID{l.Digest, f.Tag}] }
+	candidates := those(filtered, func(f *link) bool { return files(f) != nil })
+	if len(candidates) == 0 {
+		candidates = those(filtered, func(f *link) bool { return len(full) == 1 || p.extends(f, l) })
+	}
+	if fitting := those(candidates, func(f *link) bool { return files(f).fits(entry) }); len(fitting) > 0 {
+		candidates = fitting
+	}
+	if len(candidates) > 0 {
+		return slices.MaxFunc(candidates, func(a, b *link) int { return cmp.Compare(a.set, b.set) })
+	}
+	if entry != nil || len(filtered) > 0 && p.files[l.Digest] != nil {
+		p.note("%s:%s: no filtered catalog found, so it may offer operators without their images: create the archive "+
+			"with oc-mirror 4.18 or newer, or use skerry bundle create", l.Repository, l.Tag)
+	}
+	return nil
+}
+
+func those(all []*link, keep func(*link) bool) []*link {
+	return slices.DeleteFunc(slices.Clone(all), func(l *link) bool { return !keep(l) })
+}
+
+// extends reports whether an image starts with the layers of base.
+func (p publisher) extends(image, base *link) bool {
+	upper, _ := p.opener().Image(image.Digest) // an unreadable image has no layers
+	lower, _ := p.opener().Image(base.Digest)
+	n := len(lower.Layers)
+	same := func(a, b ocispec.Descriptor) bool { return a.Digest == b.Digest }
+	return n > 0 && len(upper.Layers) > n && slices.EqualFunc(upper.Layers[:n], lower.Layers, same)
+}
+
+// fits reports whether the filter has exactly the packages of an entry, which may be nil.
+func (f filterCopy) fits(entry *mirrorOperator) bool {
+	absent := func(p struct{ Name string }) bool { return f[p.Name] == nil }
+	return entry != nil && len(f) > 0 && len(f) == len(entry.Packages) && !slices.ContainsFunc(entry.Packages, absent)
+}
+
+// walk is an [olm.Walk].
+func (f filterCopy) walk(each func(string, io.Reader) error) error {
+	files := slices.Concat(slices.Collect(maps.Values(f))...)
+	slices.SortFunc(files, func(a, b *file) int { return a.place - b.place })
+	for _, one := range files {
+		content, err := one.open()
+		if err != nil {
+			return err
+		}
+		if err := cmp.Or(each(one.name, content), content.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recordCatalog records a catalog with the registries of its operators.
+func (p publisher) recordCatalog(l *link, filtered bool, files filterCopy) {
+	if p.files[l.Digest] == nil {
+		return // an earlier archive has brought the record
+	}
+	packages, err := p.list(l.Digest, files)
+	if err != nil {
+		p.note("%s:%s is unreadable (%.200v), so its operators %s", l.Repository, l.Tag, err, noMirrors)
+	}
+	record := olm.Record{Catalog: true, Filtered: filtered}
+	for _, images := range packages {
+		for _, image := range images {
+			host, _, _ := strings.Cut(image, "/")
+			record.Registries = append(record.Registries, host)
+		}
+	}
+	p.record(l, record)
+}
+
+func (p publisher) list(catalog digest.Digest, files filterCopy) (olm.Listing, error) {
+	if len(files) > 0 {
+		return olm.List(files.walk)
+	}
+	walk, err := p.opener().Catalog(catalog)
+	if walk == nil {
+		return nil, cmp.Or(err, fmt.Errorf("it lacks the label %s", olm.ConfigsLabel))
+	}
+	return olm.List(walk)
+}
+
+// otherImages records the registries of the additional images. tags has the tags of each repository.
+func (p publisher) otherImages(tags map[string][]*link) {
+	for _, image := range p.config.AdditionalImages {
+		host, repository, tag := cachedName(image.Name)
+		repository = cmp.Or(image.TargetRepo, repository)
+		tag = cmp.Or(image.TargetTag, tag)
+		if image.TargetRepo != "" || image.TargetTag != "" {
+			p.note("%.300s is renamed, so pull it from this registry as %.300s:%.200s", image.Name, repository, tag)
+		}
+		for _, l := range tags[repository] {
+			if l.Tag == tag && host != "" && image.TargetRepo == "" {
+				p.record(l, olm.Record{Registries: []string{host}})
+			}
+		}
+	}
+	if len(p.config.Helm.Repositories)+len(p.config.Helm.Local) > 0 {
+		p.note("the images of Helm charts %s", noMirrors)
+	}
+}
+
+func (p publisher) record(l *link, r olm.Record) {
+	if subject, err := p.subject(l.Digest); err == nil { // the load reports an absent or unreadable image
+		p.attach(l.Repository, r.Manifest(subject), ocispec.DescriptorEmptyJSON.Data)
+	}
+}
+
+// opener reads the blobs. It prefers the documents in memory, because a compressed archive cannot seek.
+func (c *contents) opener() bundle.Opener {
+	return func(_ string, d digest.Digest) (io.ReadCloser, error) {
+		switch f := c.files[d]; {
+		case f == nil:
+			return nil, fs.ErrNotExist
+		case f.kept != nil && f.kept.text != nil:
+			return memory(f.kept.text).open(f)
+		default:
+			return f.open()
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package bundle
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/remote"
+)
+
+// A Spool is a directory for the layers that [Registries.Files] has read, so that they are downloaded only once. It is
+// only a cache: a layer that cannot be written is downloaded again. The zero value keeps nothing.
+type Spool string
+
+// SpoolIn returns the spool for the bundle in dir. [Creator.Create] removes it.
+func SpoolIn(dir string) Spool { return Spool(filepath.Join(dir, "unfinished-layers")) }
+
+func (s Spool) path(d digest.Digest) string { return filepath.Join(string(s), d.Encoded()) }
+
+// clear removes all layers. They are not synced, so those of an earlier process cannot be trusted.
+func (s Spool) clear() { _ = os.RemoveAll(string(s)) }
+
+// open returns a layer, or nil if the spool lacks it.
+func (s Spool) open(d digest.Digest) *os.File {
+	if s == "" {
+		return nil
+	}
+	f, _ := os.Open(s.path(d))
+	return f
+}
+
+// create returns a temporary file, or nil if the spool cannot be written.
+func (s Spool) create() *os.File {
+	if s == "" || os.MkdirAll(string(s), 0o755) != nil {
+		return nil
+	}
+	f, _ := os.CreateTemp(string(s), "")
+	return f
+}
+
+// streamAndSpool is like [Registries.stream], and keeps the complete layer in the spool.
+func (r Registries) streamAndSpool(
+	ctx context.Context, from remote.Repository, layer ocispec.Descriptor, into func([]byte) error,
+) error {
+	f := r.Spool.create()
+	if f == nil {
+		return r.stream(ctx, from, layer.Digest, layer.Size, 0, into)
+	}
+	file := bufio.NewWriter(f)
+	err := r.stream(ctx, from, layer.Digest, layer.Size, 0, func(p []byte) error {
+		_, _ = file.Write(p) // Flush returns the error
+		return into(p)
+	})
+	if errors.Join(err, file.Flush(), f.Close()) != nil || os.Rename(f.Name(), r.Spool.path(layer.Digest)) != nil {
+		_ = os.Remove(f.Name()) // clear tries again
+	}
+	return err
+}
+
+// take passes the rest of a layer to into, from the offset at, and removes the layer. It passes less, or nothing, if
+// the layer is absent or unreadable. It returns only the errors of into.
+func (s Spool) take(d digest.Digest, size, at int64, into func([]byte) error) error {
+	f := s.open(d)
+	if f == nil {
+		return nil
+	}
+	defer os.Remove(f.Name())
+	defer f.Close()
+	rest := io.NewSectionReader(f, at, size-at)
+	for buf := make([]byte, copyBytes); ; {
+		n, _ := rest.Read(buf)
+		if n == 0 {
+			return nil
+		}
+		if err := into(buf[:n]); err != nil {
+			return err
+		}
+	}
+}
