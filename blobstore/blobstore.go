@@ -54,6 +54,8 @@ type Config struct {
 	// Reserve is the size in bytes of a file that is deleted when the disk is full. 0 means 2 % of the file system, at
 	// least 16 MiB, at most 256 MiB, and never more than 5 %. A negative value means no reserve.
 	Reserve int64
+	// Shared is true if other programs need the space above Critical. Then running uploads also stop there.
+	Shared bool
 	// ReadOnly, if not nil, is why no file may be changed. Changes return it with [ErrFull].
 	ReadOnly error
 	// Detached makes Open leave Dir alone. The store is detached until [Store.Attach].

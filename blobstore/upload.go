@@ -42,12 +42,33 @@ func (u *Upload) Expect(n int64) error {
 	if n < allocateMin {
 		return nil
 	}
+	if err := u.leaveRoom(n); err != nil {
+		return err
+	}
 	st := u.state
 	st.end = max(st.end, st.size.Load()+n)
 	if err := u.store.disk.allocate(st.file, st.size.Load(), n); err != nil {
 		return fmt.Errorf("allocate %d bytes: %w", n, u.store.writeError(err))
 	}
 	return nil
+}
+
+// leaveRoom returns ErrFull if n more bytes would make a shared disk critical.
+func (u *Upload) leaveRoom(n int64) error {
+	s := u.store
+	unallocated := min(n, u.Size()+n-u.state.end)
+	if !s.cfg.Shared || unallocated <= 0 {
+		return nil
+	}
+	m, err := s.measure()
+	if err != nil {
+		return s.writeError(err)
+	}
+	if m.with(unallocated, s.cfg) < Critical {
+		return nil
+	}
+	return fmt.Errorf("%w: the upload would exceed %d %% of %d MiB, and the machine needs the rest: "+
+		"delete images and collect garbage, or enlarge the disk", ErrFull, s.cfg.Critical, m.Total>>20)
 }
 
 // flushEvery is after how many bytes the kernel is told to begin writing them. By default it waits for half a minute
@@ -77,6 +98,9 @@ func (u *Upload) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	if err := u.catchUp(); err != nil {
+		return 0, err
+	}
+	if err := u.leaveRoom(int64(len(p))); err != nil {
 		return 0, err
 	}
 	st := u.state

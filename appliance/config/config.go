@@ -125,6 +125,8 @@ type Config struct {
 	DiskSoft, DiskHigh, DiskCritical int
 	// DiskLow is the used disk space, in percent, at which eviction stops. Default 75, at most DiskSoft.
 	DiskLow int
+	// DiskShared is true if kubelet uses the disk too. Then running uploads also stop at DiskCritical.
+	DiskShared bool
 	// Storage is the location of the blobs. Default: spec.storage of the Config object, or Data if that is empty.
 	Storage Storage
 	// Backup has the settings of the scheduled backups. Default none.

@@ -76,6 +76,9 @@ func resolve(from Sources) (*Configuration, error) {
 		Name: name, Content: content, Flags: from.Flags,
 		Environ: os.Environ(), Others: from.OtherVariables,
 	})
+	if err == nil && sharesDiskWithKubelet(conf.Values.Data) {
+		conf.stayBelowKubelet()
+	}
 	return conf, err
 }
 
