@@ -1,8 +1,11 @@
 package operator
 
 import (
+	"context"
 	"maps"
 	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"skerry.dev/skerry/kube/resource"
 )
@@ -55,6 +58,19 @@ func (s observed) certificates() []object {
 			"config.openshift.io/inject-trusted-cabundle": "true",
 		}}, nil),
 	}
+}
+
+// publishCA publishes the CA of a registry in pods that the Config is not for. Its machines still need the CA.
+func (o *Operator) publishCA(ctx context.Context) error {
+	namespace := o.cfg.Cluster.Pod().Namespace
+	if namespace == "" || o.cfg.Registry.CA() == nil {
+		return nil
+	}
+	err := o.applyOne(ctx, configMap(namespace, ownCAName, nil, map[string]string{"ca.crt": string(o.cfg.Registry.CA())}))
+	if apierrors.IsForbidden(err) {
+		return nil // operator.yaml is optional
+	}
+	return err
 }
 
 // names returns the names at which the registry has a certificate of its own CA.

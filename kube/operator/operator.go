@@ -175,7 +175,7 @@ func (o *Operator) leaveAlone(ctx context.Context, why error) error {
 	if back := notManagedError(""); !errors.As(why, &back) {
 		return why
 	}
-	return errors.Join(why, o.cfg.Registry.Note(ctx, resource.Kubernetes{}))
+	return errors.Join(why, o.cfg.Registry.Note(ctx, resource.Kubernetes{}), o.publishCA(ctx))
 }
 
 // finishRemoval does the last step of a removal, which stops all pods, including this one.
