@@ -24,7 +24,8 @@ type fleet struct {
 
 func TestDrainsOnThreeMachines(t *testing.T) {
 	m := machine.Start(t)
-	f := fleet{installation: installation{m, m.Install(t, 1)}}
+	m.Run(t, "kubectl apply --server-side -k packaging/kubernetes")
+	f := fleet{installation: installation{m, m.Connect(t, "skerry", "skerry")}}
 	f.clients = &load{registry: f.registry, pullOnce: true}
 	m.Join(t, 2)
 	m.Join(t, 3)
@@ -107,6 +108,7 @@ func (f fleet) drainAfterScaleUp(t *testing.T) {
 
 func (f fleet) drainDuringUpdate(t *testing.T) {
 	f.Run(t, "kubectl rollout restart -n skerry statefulset/skerry")
+	f.Await(t, "kubectl get events -n skerry --field-selector reason=SuccessfulDelete", "skerry-2")
 	f.drain(t, "node1")
 	f.Run(t, "kubectl uncordon node1")
 	f.awaitUpdate(t)
