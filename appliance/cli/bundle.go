@@ -29,6 +29,7 @@ func bundleCommand() *cli.Command {
 			bundleDiffCommand(),
 			bundleHaveCommand(),
 			bundleKeyCommand(),
+			bundleAttachCommand(),
 		},
 	}
 }

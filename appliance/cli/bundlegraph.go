@@ -67,20 +67,27 @@ func updateService(c *cli.Context) (u imageset.Updates, err error) {
 	if u.Signatures != "" && !strings.HasPrefix(u.Signatures, "https://") && !strings.HasPrefix(u.Signatures, "http://") {
 		return u, usagef("--signatures or OCP_SIGNATURE_URL: expected a URL such as %s", signaturesDefault)
 	}
-	if name := c.String("release-key"); name != "" {
-		text, err := plain.ReadFile(name)
-		u.Key = string(text)
-		if err == nil {
-			_, err = release.ParseKeys(u.Key)
-		}
-		if err == nil && strings.Contains(u.Key, "PRIVATE KEY") { // it would be copied into the bundle
-			err = errors.New("it has a private key: export only the public key, with gpg --export --armor")
-		}
-		if err != nil {
-			return u, fmt.Errorf("--release-key %s: %w", name, err)
-		}
+	u.Key, err = releaseKey(c)
+	return u, err
+}
+
+// releaseKey returns the public keys of --release-key, or "" without that flag.
+func releaseKey(c *cli.Context) (string, error) {
+	name := c.String("release-key")
+	if name == "" {
+		return "", nil
 	}
-	return u, nil
+	text, err := plain.ReadFile(name)
+	if err == nil {
+		_, err = release.ParseKeys(string(text))
+	}
+	if err == nil && strings.Contains(string(text), "PRIVATE KEY") { // it would be copied into the bundle
+		err = errors.New("it has a private key: export only the public key, with gpg --export --armor")
+	}
+	if err != nil {
+		return "", fmt.Errorf("--release-key %s: %w", name, err)
+	}
+	return string(text), nil
 }
 
 // graphTransport reaches an update service with the proxies, the CAs and the limits for addresses of registries.

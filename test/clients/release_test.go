@@ -193,3 +193,25 @@ func TestReleasesCrossTwoGaps(t *testing.T) {
 	}
 	far.contains(far.command("node-config", "openshift"), middle.last.Digest.Encoded()+"-1: ")
 }
+
+func TestSignaturesAreAttachedToAPushedRelease(t *testing.T) {
+	t.Parallel()
+	b, key := newBox(t), releasetest.NewKey(t)
+	r := releasetest.New(t, releasetest.Spec{Version: "4.20.3"})
+	signature := key.Sign(t, r.Digest)
+	encoded := base64.StdEncoding.EncodeToString(signature)
+	b.write("store/sha256=1/signature-1", string(signature))
+	b.write("map.yaml", "{kind: ConfigMap, apiVersion: v1, binaryData: {sha256-1-1: "+encoded+"}}")
+	rejected := func(args ...string) string {
+		return b.refuse(b.Options.Binary, append([]string{"bundle", "attach", "--data", b.Options.Data}, args...)...)
+	}
+	b.contains(rejected("store"), r.Digest.String()+" not found")
+	b.contains(rejected(b.write("short", string(signature[:40]))), "short: expected a GPG signature")
+
+	to := releasetest.Target{URL: b.URL, Client: b.Client(), User: b.User, Password: b.Password}
+	releasetest.Push(t, to, "openshift/release-images", "4.20.3-x86_64", r.Image)
+	b.contains(rejected("--release-key", b.write("other.asc", releasetest.NewKey(t).Public), "store"), "another key")
+	b.contains(b.command("bundle", "attach", "--release-key", b.write("key.asc", key.Public), "store"), key.Fingerprint)
+	b.contains(b.command("bundle", "attach", "map.yaml"), "not verified")
+	b.contains(b.command("node-config", "openshift"), r.Digest.Encoded()+"-1: "+encoded)
+}

@@ -104,7 +104,32 @@ func (k Keys) Verify(signature []byte, d digest.Digest, now time.Time) (string, 
 
 // isVersion3 reports whether a message has a signature packet of version 3.
 func isVersion3(message []byte) bool {
-	const signatureTag = 2
+	p := findPacket(message, signatureTag)
+	return p != nil && bytes.HasPrefix(p.Contents, []byte{3})
+}
+
+// Subject returns the release image that a signature claims to sign. It does not verify the signature.
+func Subject(signature []byte) (digest.Digest, error) {
+	var statement struct {
+		Critical trust.Critical `json:"critical"`
+	}
+	if p := findPacket(signature, literalTag); p != nil && findPacket(signature, signatureTag) != nil {
+		parsed, _ := p.Parse() // after any error, the digest stays empty
+		if text, is := parsed.(*packet.LiteralData); is {
+			_ = json.NewDecoder(text.Body).Decode(&statement)
+		}
+	}
+	if statement.Critical.Image.Digest.Validate() != nil {
+		return "", errors.New("it is not the GPG signature of a release")
+	}
+	return statement.Critical.Image.Digest, nil
+}
+
+// The types of OpenPGP packets (RFC 4880, section 4.3).
+const signatureTag, literalTag = 2, 11
+
+// findPacket returns the first packet of a type in a message, or nil.
+func findPacket(message []byte, tag uint8) *packet.OpaquePacket {
 	var packets io.Reader = bytes.NewReader(message)
 	first, _ := packet.Read(bytes.NewReader(message)) // the caller reports a message that cannot be read
 	if packed, is := first.(*packet.Compressed); is {
@@ -113,10 +138,10 @@ func isVersion3(message []byte) bool {
 	for r := packet.NewOpaqueReader(io.LimitReader(packets, statementBytesMax)); ; {
 		p, err := r.Next()
 		if err != nil {
-			return false
+			return nil
 		}
-		if p.Tag == signatureTag {
-			return bytes.HasPrefix(p.Contents, []byte{3})
+		if p.Tag == tag {
+			return p
 		}
 	}
 }
