@@ -85,25 +85,28 @@ func (g *Collector) retention(ctx context.Context, q api.PruneRequest) (r meta.P
 	return r, err
 }
 
-// keeping returns the rules with the full list of images that must stay.
-func (g *Collector) keeping(rules meta.Prune, s keep.Search) meta.Prune {
+// pruneOnce applies the rules, and also keeps the components of releases and catalogs.
+func (g *Collector) pruneOnce(ctx context.Context, rules meta.Prune, s keep.Search) (meta.PruneReport, error) {
 	rules.InUse = g.Keep.WithComponents(rules.InUse, s)
-	return rules
+	if _, err := rules.InUse(ctx); err != nil { // a later error would name an unrelated repository
+		return meta.PruneReport{}, err
+	}
+	return g.Meta.Prune(ctx, rules)
 }
 
 // pruneHeld applies the rules twice. The second pass deletes the components of the releases and catalogs that the
 // first pass has deleted, so no interruption leaves a release without its components.
 func (g *Collector) pruneHeld(ctx context.Context, rules meta.Prune) (meta.PruneReport, error) {
 	search := keep.Search{Everywhere: true}
-	first, err := g.Meta.Prune(ctx, g.keeping(rules, search))
+	first, err := g.pruneOnce(ctx, rules, search)
 	if err != nil || len(first.Manifests) == 0 {
 		return first, err
 	}
 	if rules.DryRun {
 		search.Without = first.Manifests
-		return g.Meta.Prune(ctx, g.keeping(rules, search))
+		return g.pruneOnce(ctx, rules, search)
 	}
-	second, err := g.Meta.Prune(ctx, g.keeping(rules, search))
+	second, err := g.pruneOnce(ctx, rules, search)
 	first.Revisions = append(first.Revisions, second.Revisions...)
 	first.Manifests = append(first.Manifests, second.Manifests...)
 	return first, err
@@ -120,7 +123,7 @@ func (g *Collector) Prune(ctx context.Context, q api.PruneRequest, actor string)
 	if q.Held {
 		report, err = g.pruneHeld(ctx, rules)
 	} else {
-		report, err = g.Meta.Prune(ctx, g.keeping(rules, keep.Search{}))
+		report, err = g.pruneOnce(ctx, rules, keep.Search{})
 	}
 	if q.DryRun {
 		return report, err
@@ -184,7 +187,7 @@ func (g *Collector) addForecast(ctx context.Context, s api.PruningStatus) api.Pr
 		report, err = g.Meta.Prune(ctx, rules)
 	}
 	if err == nil && len(report.Manifests)+len(report.Revisions) > 0 { // otherwise the status need not read catalogs
-		report, err = g.Meta.Prune(ctx, g.keeping(rules, keep.Search{}))
+		report, err = g.pruneOnce(ctx, rules, keep.Search{})
 	}
 	if err != nil {
 		s.Error = err.Error()
