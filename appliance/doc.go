@@ -9,7 +9,7 @@
 //	diagnose/    archives about the state of all nodes
 //	sites/       a centre and its sites         centre · agent · node · carrier
 //	files/       files between a directory and a tag
-//	nodeconfig/  the configuration of container runtimes
+//	nodeconfig/  the configuration of container runtimes   nodesync
 //	airgap/      images on disks                imageset · bundle · archive · components
 //	openshift/   releases and updates           release · updates · ready
 //	mirror/      images of other registries     cache · importer · delta

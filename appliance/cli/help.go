@@ -33,8 +33,8 @@ func groups() []group {
 			getCommand(), applyCommand(), createCommand(), editCommand(), patchCommand(), deleteCommand(), explainCommand(),
 		}},
 		{"Set up clients", []*cli.Command{
-			loginCommand(), logoutCommand(), contextCommand(), trustCommand(), nodeConfigCommand(), kubeconfigCommand(),
-			credentialCommand(),
+			loginCommand(), logoutCommand(), contextCommand(), trustCommand(), nodeConfigCommand(), nodeSyncCommand(),
+			kubeconfigCommand(), credentialCommand(),
 		}},
 		{"Maintain the data", []*cli.Command{
 			diskCommand(), pruneCommand(), gcCommand(), backupCommand(), restoreCommand(),

@@ -116,25 +116,41 @@ func ContainerdAdvice(dump string, read func(file string) string) []string {
 		return nil // the containerd of docker has no such section, because dockerd pulls the images
 	}
 	file := merged.registryFile(read)
-	note := fmt.Sprintf("containerd looks for hosts in %q. In %s, set\n", path, file)
-	section := toml.Key{"plugins", plugin, "registry"}
+	advice := configPathAdvice{have: path, want: ContainerdDir, file: file, plugin: plugin}
 	if text := read(file); text == "" {
-		note += fmt.Sprintf("  version = %d\n", merged.Version)
+		advice.version = merged.Version
 	} else {
 		own, err := parseContainerdConfig(text)
 		if err != nil {
 			return []string{invalidTOML(file, err).Error()}
 		}
-		section[1] = own.pluginName(plugin)
+		advice.plugin = own.pluginName(plugin)
 	}
-	note += fmt.Sprintf("  [%s]\n    config_path = %q\n", section, ContainerdDir)
-	legacy := slices.DeleteFunc(merged.legacyTables(), func(table toml.Key) bool { return table[1] != plugin })
-	if len(legacy) > 0 {
+	advice.legacy = slices.DeleteFunc(merged.legacyTables(), func(table toml.Key) bool { return table[1] != plugin })
+	return []string{advice.String()}
+}
+
+// A configPathAdvice explains how to change config_path.
+type configPathAdvice struct {
+	have, want   string
+	file, plugin string
+	version      int // of the format, if the file is new; otherwise 0
+	legacy       []toml.Key
+}
+
+func (a configPathAdvice) String() string {
+	note := fmt.Sprintf("containerd looks for hosts in %q. In %s, set\n", a.have, a.file)
+	if a.version != 0 {
+		note += fmt.Sprintf("  version = %d\n", a.version)
+	}
+	section := toml.Key{"plugins", a.plugin, "registry"}
+	note += fmt.Sprintf("  [%s]\n    config_path = %q\n", section, a.want)
+	if len(a.legacy) > 0 {
 		note += "and remove these tables, because containerd's CRI plugin does not start with both:\n"
-		for _, table := range legacy {
+		for _, table := range a.legacy {
 			note += fmt.Sprintf("  [%s.%s]\n", section, table[len(section):])
 		}
-		note += "Move their settings to " + ContainerdDir + "/REGISTRY/hosts.toml, if they are still needed;\n"
+		note += "Move their settings to " + a.want + "/REGISTRY/hosts.toml, if they are still needed;\n"
 	}
-	return []string{note + "and restart containerd once; containers keep running"}
+	return note + "and restart containerd once; containers keep running"
 }
