@@ -2,17 +2,19 @@
 # namespace, whatever the release is called.
 
 # Nodes. "" is one at first, and then as many as there are: kubectl scale, or the Config object, says so.
-# An upgrade applies a number only if you have changed it here.
+# helm upgrade applies a number only if you have changed it here. Argo CD applies it at each sync.
 # With fewer than before, those that go first leave the others all that they have.
 replicas: ""
 
 # The image, as make image builds it. "" is the one that packaging/kubernetes names.
 image: ""
+# "" is Never for an image of skerry.dev, where the project publishes none, and IfNotPresent for any other image.
+pullPolicy: ""
 # Secrets of type kubernetes.io/dockerconfigjson, by name, with which it is pulled.
 pullSecrets: []
 
 storage:
-  # Of each node, for its life.
+  # Of each node. To change it later, follow "Grow the volumes" in the manual.
   size: 20Gi
   # A StorageClass; "" is the cluster's default. Local disks are good, NFS is not.
   class: ""
@@ -30,6 +32,10 @@ names: []
 
 service:
   type: ClusterIP
+  # A fixed address in the cluster's Service range, which a new installation gets again. "" lets the cluster choose.
+  clusterIP: ""
+  # A fixed port on each machine, for the types NodePort and LoadBalancer. "" lets the cluster choose.
+  nodePort: ""
   # Local keeps the clients' addresses, for the audit log and the limits on failed logins. "" is Local for
   # LoadBalancer, and Cluster for NodePort: with Local, machines without a pod of the registry do not answer there.
   externalTrafficPolicy: ""
@@ -51,14 +57,37 @@ ingress:
     nginx.ingress.kubernetes.io/proxy-body-size: "0"
     nginx.ingress.kubernetes.io/proxy-request-buffering: "off"
 
-# Of each node's container. If the Config object sets resources, nodeSelector or tolerations, it overrides the value here.
+# A DaemonSet that keeps the registry's address and CA current on each machine. It also keeps Skerry's image in use.
+machines:
+  enabled: false
+  # containerd, k3s, rke2 or cri-o.
+  runtime: containerd
+  # Registries whose images the machines pull through Skerry, such as [docker.io, quay.io]. "*" is all. Not for cri-o.
+  mirrors: []
+  # An existing namespace that allows hostPath volumes and has the pullSecrets. "" is the namespace of the release.
+  namespace: ""
+  # For your own certificate: one of its host names, and a ConfigMap of the release's namespace with the key ca.crt.
+  host: ""
+  caConfigMap: ""
+  nodeSelector: {}
+
+# Of each node's container. The Config object overrides resources, nodeSelector, tolerations and affinity.
 resources:
   requests: {cpu: 100m, memory: 128Mi}
 
 nodeSelector: {}
 tolerations: []
+affinity: {}
+# Kubelet evicts no pod of this class. Any other value also applies to the pods of machines. "" sets no class.
+priorityClassName: system-cluster-critical
+podAnnotations: {}
+podLabels: {}
+# More volumes for the registry's pods, such as a certificate or a backup directory.
+extraVolumes: []
+extraVolumeMounts: []
 
 # OpenShift's roles for registries (system:image-puller and the like). A cluster needs them once.
+# Helm leaves out those that exist already. With Argo CD, set false for a second registry.
 roles: true
 # The right to change workloads, so that they follow tags (annotation image.openshift.io/triggers).
 triggers: true

@@ -16,6 +16,8 @@ spec:
       labels: {app.kubernetes.io/name: skerry}
     spec:
       serviceAccountName: skerry
+      # Other pods need the registry to start. Kubelet evicts no pod of this class.
+      priorityClassName: system-cluster-critical
       enableServiceLinks: false # their variables look like settings
       # A pod that is replaced ends within drain-timeout. One that the set was scaled down by first has
       # others copy what only it has, however long that takes.
@@ -44,8 +46,8 @@ spec:
       containers:
         - name: skerry
           image: skerry.dev/skerry:latest
-          # A machine that has the image needs no registry to start one.
-          imagePullPolicy: IfNotPresent
+          # The project publishes no image under this name. For an image in your own registry, add the component ./pull.
+          imagePullPolicy: Never
           args: [serve]
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
@@ -91,7 +93,9 @@ spec:
         - name: settings
           configMap: {name: skerry}
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1 # the API server adds these two fields, and Argo CD would report a difference
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
         labels: {app.kubernetes.io/name: skerry}
       spec:

@@ -22,7 +22,11 @@ func charts(t *testing.T, p *plane.Plane, packaging string) {
 			"replicas=3", "image=registry.example/skerry:1", "storage.size=1Ti", "storage.class=fast", "zones=require",
 			"service.type=LoadBalancer", "ingress.host=registry.example", "ingress.class=nginx", "ingress.tlsSecret=tls",
 			"settings.log-level=debug", "names={a.example,b.example}", "resources.limits.memory=1Gi", "nodeSelector.disk=ssd",
-			"pullSecrets={opens}",
+			"pullSecrets={opens}", "service.nodePort=30500", "priorityClassName=system-node-critical",
+			"podAnnotations.port=4711", "podLabels.team=platform",
+			"affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey=cabinet",
+			"extraVolumes[0].name=own", "extraVolumes[0].secret.secretName=own-certificate",
+			"extraVolumeMounts[0].name=own", "extraVolumeMounts[0].mountPath=/etc/own",
 		},
 	} {
 		args := []string{

@@ -29,6 +29,8 @@ func TestTheManifestsAreAccepted(t *testing.T) {
 	t.Run("a kustomization of one's own is accepted", func(t *testing.T) { kustomized(t, p, packaging) })
 	t.Run("what the chart makes is accepted", func(t *testing.T) { charts(t, p, packaging) })
 	t.Run("an upgrade of the chart leaves the number of nodes alone", func(t *testing.T) { upgraded(t, p, packaging) })
+	t.Run("values take effect, or are rejected", func(t *testing.T) { chartValues(t, packaging) })
+	t.Run("two releases share a cluster", func(t *testing.T) { twoReleases(t, p, packaging) })
 }
 
 // restricted makes a namespace where pods may as little as can be asked of them.
@@ -49,7 +51,7 @@ func kustomized(t *testing.T, p *plane.Plane, packaging string) {
 	write(t, filepath.Join(dir, "kustomization.yaml"), strings.ReplaceAll(`
 resources: [PATH/kubernetes]
 images: [{name: skerry.dev/skerry, newName: registry.example/skerry, newTag: "1"}]
-components: [PATH/kubernetes/three]
+components: [PATH/kubernetes/pull, PATH/kubernetes/three]
 configMapGenerator:
   - {name: skerry, namespace: skerry, behavior: replace, files: [skerry.yaml]}
 patches:
@@ -62,7 +64,7 @@ patches:
 	accepted(t, p, documents)
 	for _, want := range []string{
 		"replicas: 3", "image: registry.example/skerry:1", "SKERRY_EXPECT\n          value: \"3\"",
-		"log-level: debug", "storage: 500Gi",
+		"log-level: debug", "storage: 500Gi", "imagePullPolicy: IfNotPresent",
 	} {
 		if !strings.Contains(documents, want) {
 			t.Errorf("there is no %q", want)
@@ -169,7 +171,7 @@ func selected(t *testing.T, items []json.RawMessage) {
 		}
 	}
 	var pods map[string]string
-	want, selectors := 6, map[string]map[string]string{}
+	want, selectors := 7, map[string]map[string]string{}
 	for _, item := range items {
 		var o object
 		if err := json.Unmarshal(item, &o); err != nil {
@@ -190,7 +192,7 @@ func selected(t *testing.T, items []json.RawMessage) {
 		case "StatefulSet":
 			pods = o.Spec.Template.Labels
 			if o.Metadata.Name == "image-registry" {
-				want = 4
+				want = 5
 			}
 			for _, c := range o.Spec.Template.Spec.TopologySpreadConstraints {
 				selectors[c.TopologyKey] = c.LabelSelector.MatchLabels
@@ -205,7 +207,7 @@ func selected(t *testing.T, items []json.RawMessage) {
 		selectors[o.Kind+" "+o.Metadata.Name] = by.MatchLabels
 	}
 	spread := selectors[corev1.LabelHostname] != nil && selectors[corev1.LabelTopologyZone] != nil
-	if len(selectors) != want || spread != (want == 6) {
+	if len(selectors) != want || spread != (want == 7) {
 		t.Errorf("pods are selected by %v", selectors)
 	}
 	for what, labels := range selectors {

@@ -1,4 +1,5 @@
-{{- /* What values and cluster make of one object. Each gets them with the object, and prints nothing. */ -}}
+{{- /* What values and cluster make of one object. Each gets them with the object, and prints nothing.
+After helm upgrade --reuse-values, a value that the earlier chart did not have is missing. */ -}}
 
 {{- define "skerry.StatefulSet" -}}
 {{- $spec := .object.spec -}}
@@ -14,11 +15,12 @@
 {{- with .values -}}
 {{- $_ := set $claim.spec.resources.requests "storage" .storage.size -}}
 {{- if .storage.class }}{{ $_ := set $claim.spec "storageClassName" .storage.class }}{{ end -}}
-{{- if .image }}{{ $_ := set $node "image" .image }}{{ end -}}
-{{- range .pullSecrets -}}
-{{- $_ := set $pod.spec "imagePullSecrets" (append (default list $pod.spec.imagePullSecrets) (dict "name" .)) -}}
-{{- end -}}
-{{- $_ := set $node "resources" .resources -}}
+{{- include "skerry.image" $ -}}
+{{- include "skerry.priority" $ -}}
+{{- include "skerry.podMetadata" $ -}}
+{{- include "skerry.extraVolumes" $ -}}
+{{- if .resources }}{{ $_ := set $node "resources" .resources }}{{ else }}{{ $_ := unset $node "resources" }}{{ end -}}
+{{- if .affinity }}{{ $_ := set $pod.spec "affinity" .affinity }}{{ end -}}
 {{- if .nodeSelector }}{{ $_ := set $pod.spec "nodeSelector" .nodeSelector }}{{ end -}}
 {{- if .tolerations }}{{ $_ := set $pod.spec "tolerations" .tolerations }}{{ end -}}
 {{- range $pod.spec.topologySpreadConstraints -}}
@@ -32,7 +34,7 @@
 {{- end -}}
 {{- end -}}
 {{- /* Other settings are other pods. */ -}}
-{{- $_ := set $pod.metadata "annotations" (dict "skerry.dev/settings" (toJson .settings | sha256sum)) -}}
+{{- $_ := set $pod.metadata.annotations "skerry.dev/settings" (toJson .settings | sha256sum) -}}
 {{- end -}}
 {{- /* A field that the Config sets stays as it is. Otherwise the registry would undo the change, and replace its pods twice. */ -}}
 {{- if $now -}}
@@ -52,6 +54,11 @@
 {{- define "skerry.Service" -}}
 {{- if ne (toString .object.spec.clusterIP) "None" -}}
 {{- $_ := set .object.spec "type" .values.service.type -}}
+{{- with .values.service.clusterIP }}{{ $_ := set $.object.spec "clusterIP" . }}{{ end -}}
+{{- with .values.service.nodePort -}}
+{{- if eq $.values.service.type "ClusterIP" }}{{ fail "service.nodePort: also set service.type to NodePort or LoadBalancer" }}{{ end -}}
+{{- $_ := set (first $.object.spec.ports) "nodePort" (int .) -}}
+{{- end -}}
 {{- $policy := .values.service.externalTrafficPolicy | default (ternary "Local" "" (eq .values.service.type "LoadBalancer")) -}}
 {{- if and $policy (ne .values.service.type "ClusterIP") }}{{ $_ := set .object.spec "externalTrafficPolicy" $policy }}{{ end -}}
 {{- $_ := set .object.metadata "annotations" (merge (deepCopy .values.service.annotations) .object.metadata.annotations) -}}
@@ -61,4 +68,24 @@
 {{- define "skerry.ConfigMap" -}}
 {{- $file := fromYaml (get .object.data "skerry.yaml") -}}
 {{- $_ := set .object.data "skerry.yaml" (toYaml (merge (deepCopy .values.settings) $file)) -}}
+{{- end -}}
+
+{{- define "skerry.DaemonSet" -}}
+{{- include "skerry.image" . -}}
+{{- include "skerry.priority" . -}}
+{{- $pod := .object.spec.template.spec -}}
+{{- $container := first $pod.containers -}}
+{{- with .values.machines -}}
+{{- $runtime := .runtime | default "containerd" -}}
+{{- if and .mirrors (eq $runtime "cri-o") }}{{ fail "machines.mirrors is not for cri-o: run skerry node-config on the machines instead" }}{{ end -}}
+{{- $args := append $container.args (print "--runtime=" $runtime) -}}
+{{- range .mirrors }}{{ $args = append $args (print "--mirror=" .) }}{{ end -}}
+{{- with .host }}{{ $args = append $args (print "--host=" .) }}{{ end -}}
+{{- $_ := set $container "args" $args -}}
+{{- $_ := mergeOverwrite $pod.nodeSelector (.nodeSelector | default dict) -}}
+{{- $dirs := dict "containerd" "/etc/containerd" "cri-o" "/etc/containers" -}}
+{{- $dir := get $dirs $runtime | default (printf "/var/lib/rancher/%s/agent/etc/containerd" $runtime) -}}
+{{- range $pod.volumes }}{{ $_ := set .hostPath "path" (replace "/etc/containerd" $dir .hostPath.path) }}{{ end -}}
+{{- range $container.volumeMounts }}{{ $_ := set . "mountPath" (replace "/etc/containerd" $dir .mountPath) }}{{ end -}}
+{{- end -}}
 {{- end -}}

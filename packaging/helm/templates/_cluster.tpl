@@ -1,4 +1,11 @@
-{{- /* Facts about the cluster. Under helm template, lookup finds nothing. */ -}}
+{{- /* Facts about the cluster. Under helm template and Argo CD, lookup finds nothing, and the values alone decide. */ -}}
+
+{{- /* skerry.othersRole prints "true" if the ClusterRole .name exists, and is not from a release in the namespace .here. */ -}}
+{{- define "skerry.othersRole" -}}
+{{- with lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" .name -}}
+{{- if ne (dig "metadata" "annotations" "meta.helm.sh/release-namespace" "" .) $.here }}true{{ end -}}
+{{- end -}}
+{{- end -}}
 
 {{- /* skerry.otherStreams prints "true" if another server than Skerry answers for image streams. That is so on OpenShift,
 which has the roles and a controller for triggers. MicroShift has none of the three. Without lookup, the kinds
@@ -44,7 +51,7 @@ behind it. These are the fields of its Config, and the fields that it still mana
 {{- range .now.metadata.managedFields -}}
 {{- if eq .manager "skerry" }}{{ $managed = print $managed (toJson .fieldsV1) }}{{ end -}}
 {{- end -}}
-{{- range list "resources" "nodeSelector" "tolerations" "topologySpreadConstraints" -}}
+{{- range list "resources" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" -}}
 {{- $set := and (hasKey $spec .) (or (ne . "tolerations") $spec.tolerations) -}}
 {{- if or $set (contains (print "\"f:" . "\"") $managed) }}{{ . }} {{ end -}}
 {{- end -}}

@@ -1,19 +1,31 @@
 {{- /* The objects of packaging/kubernetes, in the namespace of the release, with what the values change. */ -}}
 {{- $here := .Release.Namespace -}}
-{{- $changed := list "StatefulSet" "Service" "ConfigMap" -}}
+{{- $changed := list "StatefulSet" "Service" "ConfigMap" "DaemonSet" -}}
 {{- $assignsUsers := .Capabilities.APIVersions.Has "security.openshift.io/v1" -}}
 {{- $hasStreams := include "skerry.otherStreams" . -}}
 {{- $without := list -}}
 {{- if or $hasStreams (not .Values.roles) }}{{ $without = append $without "roles.yaml" }}{{ end -}}
 {{- if or $hasStreams (not .Values.triggers) }}{{ $without = append $without "triggers.yaml" }}{{ end -}}
-{{- range $file := (fromYaml (.Files.Get "base/kustomization.yaml")).resources -}}
+{{- $files := (fromYaml (.Files.Get "base/kustomization.yaml")).resources -}}
+{{- $machines := .Values.machines | default dict -}}
+{{- if $machines.enabled }}{{ $files = concat $files (list "machines/access.yaml" "machines/daemonset.yaml") }}{{ end -}}
+{{- range $file := $files -}}
 {{- if not (or (hasPrefix "crds/" $file) (has $file $without)) -}}
 {{- /* What is the whole cluster's has a name for each namespace. */ -}}
 {{- $text := $.Files.Get (print "base/" $file) | replace "namespace: skerry" (print "namespace: " $here) -}}
 {{- $text = $text | replace "name: skerry:" (print "name: " $here ":") | replace "[\"skerry:" (print "[\"" $here ":") -}}
+{{- $text = $text | replace "holds.skerry.skerry.dev" (print "holds." $here ".skerry.dev") -}}
+{{- if hasPrefix "machines/" $file -}}
+{{- $text = $text | replace ": skerry-machines" (print ": " (trunc 54 $here) "-machines") -}}
+{{- $text = $text | replace "namespace: kube-system" (print "namespace: " ($machines.namespace | default $here)) -}}
+{{- $text = $text | replace "image-registry-ca" ($machines.caConfigMap | default "image-registry-ca") -}}
+{{- $text = $text | replace "--namespace=skerry" (print "--namespace=" $here) -}}
+{{- $text = $text | replace "/skerry-machines/skerry" (print "/skerry-machines/" $here) -}}
+{{- end -}}
 {{- range regexSplit "(?m)^---$" $text -1 -}}
 {{- $object := fromYaml . -}}
-{{- if and $object.kind (ne $object.kind "Namespace") -}}
+{{- $exists := and $object.kind (eq $file "roles.yaml") (include "skerry.othersRole" (dict "name" $object.metadata.name "here" $here)) -}}
+{{- if and $object.kind (ne $object.kind "Namespace") (not $exists) -}}
 {{- if has $object.kind $changed -}}
 {{- include (print "skerry." $object.kind) (dict "object" $object "values" $.Values "assignsUsers" $assignsUsers "apis" $.Capabilities.APIVersions) -}}
 {{- end }}

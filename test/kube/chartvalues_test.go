@@ -1,0 +1,54 @@
+//go:build kube
+
+package kube
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/test/kube/plane"
+)
+
+// chartValues renders the chart without a cluster. The output, or the error, must have a text.
+func chartValues(t *testing.T, packaging string) {
+	for _, c := range []struct{ values, want string }{
+		{"image=", "imagePullPolicy: Never"},
+		{"image=skerry.dev/skerry:2", "imagePullPolicy: Never"},
+		{"image=registry.example/skerry:2", "imagePullPolicy: IfNotPresent"},
+		// After --reuse-values, the values that an earlier chart did not have are missing.
+		{"machines=null,priorityClassName=null,podLabels=null", "priorityClassName: system-cluster-critical"},
+		{"machines.enabled=true,machines.runtime=rke2", "path: /var/lib/rancher/rke2/agent/etc/containerd/certs.d"},
+		{"machines.enabled=true", "serviceAccountName: images-machines"},
+		{"service.clusterIP=10.96.0.50", "clusterIP: 10.96.0.50"},
+		{"service.nodePort=30500", "also set service.type"},
+		{`podLabels.app\.kubernetes\.io/name=other`, "remove this label"},
+		{"extraVolumes[0].name=data", "choose another name"},
+		{"extraVolumeMounts[0].name=typo,extraVolumeMounts[0].mountPath=/a", "add it to extraVolumes"},
+		{"extraVolumeMounts[0].name=data,extraVolumeMounts[0].mountPath=/etc/skerry/", "choose another path"},
+	} {
+		out, err := exec.CommandContext(t.Context(), "helm", "template", filepath.Join(packaging, "helm"),
+			"--namespace", "images", "--kube-version", "1.34", "--set", c.values).CombinedOutput()
+		if !strings.Contains(string(out), c.want) {
+			t.Errorf("%s: the output lacks %q: %v\n%.1000s", c.values, c.want, err, out)
+		}
+	}
+}
+
+// twoReleases installs a registry as Argo CD does, and a second one with Helm.
+func twoReleases(t *testing.T, p *plane.Plane, packaging string) {
+	helm := func(verb, namespace string, args ...string) string {
+		restricted(p, namespace)
+		return rendered(t, append([]string{
+			verb, "any", filepath.Join(packaging, "helm"), "--namespace", namespace, "--kubeconfig", p.Admin,
+			"--set", "machines.enabled=true,machines.namespace=kube-system",
+		}, args...)...)
+	}
+	file := filepath.Join(t.TempDir(), "all.yaml")
+	write(t, file, helm("template", "first", "--kube-version", "1.34"), 0o600)
+	p.Kubectl("apply", "--server-side", "--filename", file)
+	p.Kubectl("scale", "statefulset/skerry", "--namespace", "first", "--replicas", "3")
+	helm("install", "second")
+	p.Kubectl("diff", "--server-side", "--filename", file) // it fails if a sync would change anything
+}
