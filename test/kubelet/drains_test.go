@@ -135,6 +135,7 @@ func (f fleet) updateWhileDrained(t *testing.T) {
 func (f fleet) scaleDownWithDeadMachine(t *testing.T) {
 	f.Run(t, "kubectl scale -n skerry statefulset/skerry --replicas 2")
 	f.Await(t, f.registry.Exec(0, "cluster members --output json"), "draining")
+	f.awaitStatus(t, "skerry-1 is unreachable")
 	pod := f.registry.Pod(t, 0)
 	for range 5 {
 		begun := time.Now()
