@@ -36,6 +36,14 @@ func (h *handler) siteRoutes() []route {
 			answer(func(r *http.Request, _ string, q RolloutChange) (RolloutChanged, error) {
 				return h.Operator.ChangeRollout(r.Context(), q)
 			})),
+		h.forAdmins("POST "+Prefix+"/rolloutpins", "Pin, unpin, promote or undo a revision of a rollout",
+			answer(func(r *http.Request, _ string, q RolloutPin) (RolloutPinned, error) {
+				return h.Operator.PinRollout(r.Context(), q)
+			})),
+		h.forAdmins("GET "+Prefix+"/reports/revisions", "List the last revisions of a rollout",
+			answer(func(r *http.Request, _ string, _ none) ([]RolloutRevision, error) {
+				return h.Operator.RolloutHistory(r.Context(), r.URL.Query().Get("rollout"))
+			}), parameter{"rollout", "the name of the rollout"}),
 		h.forAdmins("POST "+Prefix+"/withdrawals", "Withdraw an image from all sites, or allow it again",
 			answer(func(r *http.Request, _ string, q WithdrawRequest) (Withdrawn, error) {
 				return h.Operator.Withdraw(r.Context(), q)

@@ -24,6 +24,11 @@ type SitesOperator interface {
 	Rollouts(ctx context.Context, name string) (Rollouts, error)
 	// ChangeRollout pauses or resumes a rollout, or ends the hold of a restored centre.
 	ChangeRollout(ctx context.Context, q RolloutChange) (RolloutChanged, error)
+	// PinRollout pins, unpins, promotes or undoes a revision. It returns [ErrConflict] if an image of the revision is
+	// missing or withdrawn.
+	PinRollout(ctx context.Context, q RolloutPin) (RolloutPinned, error)
+	// RolloutHistory returns the last revisions of a rollout, the newest first.
+	RolloutHistory(ctx context.Context, name string) ([]RolloutRevision, error)
 	// Withdraw removes an image from all sites, or allows it again.
 	Withdraw(ctx context.Context, q WithdrawRequest) (Withdrawn, error)
 
@@ -146,6 +151,9 @@ type RolloutStatus struct {
 	Name     string         `json:"name"`
 	State    string         `json:"state"`
 	Revision digest.Digest  `json:"revision,omitempty"`
+	Pinned   digest.Digest  `json:"pinned,omitempty"`  // spec.revision
+	Paused   bool           `json:"paused,omitempty"`  // spec.paused; State may name a more serious state
+	Pending  digest.Digest  `json:"pending,omitempty"` // the revision that waits for a resume
 	Images   int            `json:"images"`
 	Bytes    int64          `json:"bytes"` // of all images; shared layers count for each image
 	Sites    int            `json:"sites"`
@@ -222,6 +230,8 @@ type Withdrawn struct {
 	Withdrawals []Withdrawal `json:"withdrawals"`
 	// Elsewhere lists the same image in other repositories of rollouts. It stays there.
 	Elsewhere []string `json:"elsewhere,omitempty"`
+	Changes   []string `json:"changes,omitempty"`  // what each rollout sends instead
+	Warnings  []string `json:"warnings,omitempty"` // for example about rollouts that send no replacement
 }
 
 // CentreStatus is the state of this registry as a site. Seen is the time of the last answer of the centre.

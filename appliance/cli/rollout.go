@@ -20,7 +20,7 @@ func rolloutCommand() *cli.Command {
 		Name:        "rollout",
 		Usage:       "monitor and control rollouts",
 		Description: "To make a rollout, run skerry create rollout. To change one, run skerry edit rollout NAME.",
-		Subcommands: []*cli.Command{
+		Subcommands: append([]*cli.Command{
 			{
 				Name: "status", Usage: "show all rollouts, or one with its images and sites", ArgsUsage: "[NAME]",
 				Flags: connectFlags(outputFlag()), Action: rolloutStatus,
@@ -30,7 +30,7 @@ func rolloutCommand() *cli.Command {
 				Flags: connectFlags(outputFlag()), Action: rolloutPause,
 			},
 			{
-				Name: "resume", Usage: "resume a rollout, or accept a change that removes many images", ArgsUsage: "[NAME]",
+				Name: "resume", Usage: "resume a rollout, or accept a change that a guard has stopped", ArgsUsage: "[NAME]",
 				Flags: connectFlags(
 					&cli.BoolFlag{Name: "restored", Usage: "let a restored centre change its sites again"},
 					&cli.BoolFlag{Name: "yes", Usage: "with --restored, do not ask for confirmation"}, outputFlag(),
@@ -39,11 +39,11 @@ func rolloutCommand() *cli.Command {
 			{
 				Name: "withdraw", Usage: "remove an image from all sites", ArgsUsage: "IMAGE",
 				Description: "IMAGE is REPOSITORY:TAG or REPOSITORY@DIGEST. Sites remove the image at their next contact,\n" +
-					"unless pods use it there. It stays in this registry.",
+					"unless pods use it there. They get the previous version instead. The image stays in this registry.",
 				Flags:  connectFlags(&cli.BoolFlag{Name: "lift", Usage: "allow the image again"}, outputFlag()),
 				Action: rolloutWithdraw,
 			},
-		},
+		}, pinCommands()...),
 	}
 }
 
@@ -51,13 +51,15 @@ func createRolloutCommand() *cli.Command {
 	return &cli.Command{
 		Name: "rollout", Usage: "send images to sites", ArgsUsage: "NAME REPOSITORY[:TAG]…",
 		Description: "The sites get all tags of the repositories, unless you select some:\n" +
-			"   skerry create rollout base --sites kind=ship --newest 2 team/db team/pay",
+			"   skerry create rollout base --sites kind=ship --newest 2 --order version team/db team/pay\n" +
+			"'team/*' selects all repositories below team/.",
 		Flags: createFlags(
 			&cli.StringFlag{Name: "sites", Usage: "select sites by `LABELS`, such as kind=ship or '!canary' (default: all)"},
 			&cli.StringSliceFlag{Name: "tags", Usage: "take only tags that match `PATTERN`, such as 'v1.*' (repeatable)"},
 			&cli.StringFlag{Name: "tag-regex", Usage: "take only tags that match the regular `EXPRESSION`"},
 			&cli.StringFlag{Name: "semver", Usage: "take only tags in a `RANGE` of versions, such as '>=4 <5'"},
 			&cli.IntFlag{Name: "newest", Usage: "take only the newest `N` tags of each repository", DefaultText: "all"},
+			&cli.StringFlag{Name: "order", Usage: "rank images by `ORDER`: version (ignores other tags) or pushed"},
 			&cli.IntFlag{Name: "max-concurrency", Usage: "let at most `N` sites fetch at the same time", DefaultText: "100"},
 		),
 		Action: func(c *cli.Context) error {
@@ -74,8 +76,16 @@ func rolloutFields(c *cli.Context, _ string) (map[string]any, error) {
 	if c.IsSet("newest") && c.Int("newest") < 1 {
 		return nil, usagef("--newest %d: expected at least 1", c.Int("newest"))
 	}
+	if order := c.String("order"); c.IsSet("order") && order != resource.OrderVersion && order != resource.OrderPushed {
+		return nil, usagef("--order %q: expected version or pushed", order)
+	}
+	for _, filter := range []string{"semver", "tag-regex"} {
+		if c.IsSet(filter) && c.String(filter) == "" {
+			row(c.App.ErrWriter, "warning: --"+filter+" is empty, so it excludes no tag")
+		}
+	}
 	for _, image := range c.Args().Tail() {
-		entry := resource.RolloutImages{Newest: c.Int("newest")}
+		entry := resource.RolloutImages{Newest: c.Int("newest"), Order: c.String("order")}
 		entry.Tags = c.StringSlice("tags")
 		entry.TagRegex = c.String("tag-regex")
 		entry.Semver = c.String("semver")
@@ -135,9 +145,14 @@ func rolloutStatus(c *cli.Context) error {
 	}
 	return show(c, all, func(w io.Writer) {
 		row(w, "ROLLOUT", "STATE", "SITES READY", "IMAGES", "SIZE", "PROBLEM")
+		var pins []api.RolloutPinned
 		for _, r := range all.Rollouts {
+			if r.Pinned != "" {
+				pins = append(pins, api.RolloutPinned{Name: r.Name, Revision: r.Pinned})
+			}
 			row(w, r.Name, r.State, fmt.Sprintf("%d/%d", r.Ready, r.Sites), r.Images, human.Size(r.Bytes), r.Problem)
 		}
+		section(w, "These rollouts do not follow pushes:", pins)
 		for _, r := range all.Rollouts {
 			section(w, "Images:", r.Names)
 			if len(r.Table) > 0 {
@@ -266,6 +281,10 @@ func rolloutWithdraw(c *cli.Context) error {
 				row(w, "Withdrew "+image.String()+". Sites remove it at their next contact.")
 			}
 		}
+		for _, warning := range r.Warnings {
+			row(w, "warning: "+warning)
+		}
+		section(w, "These rollouts change:", r.Changes)
 		section(w, "The same image remains under these names, unless you also withdraw them:", r.Elsewhere)
 	})
 }

@@ -34,6 +34,9 @@ func forms() map[string]url.Values {
 func accessForms() map[string]url.Values {
 	return map[string]url.Values{
 		"/console/robots/-/new":        {"name": {"web/ci"}, "role": {"registry-viewer"}, "on": {"web"}, "days": {"30"}},
+		"/console/sites/-/new":         {"name": {"ship"}},
+		"/console/sites/-/withdraw":    {"typed": {"web/shop:1"}},
+		"/console/rollouts/a/-/undo":   {},
 		"/console/teams/-/new":         {"typed": {"ops"}},
 		"/console/accounts/-/new":      {"name": {"eve"}, "admin": {"on"}},
 		"/console/accounts/-/password": {"name": {"admin"}},

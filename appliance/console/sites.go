@@ -84,10 +84,16 @@ type rolloutPage struct {
 	Withdrawals []api.Withdrawal
 	Hold        *api.Hold
 	Shown       siteTable
+	History     []api.RolloutRevision
+	NoHistory   string   // why the history is unknown
+	Others      []option // the rollouts to which this one can be promoted
 }
 
 // sitesSection shows the table of sites, or the site called rest.
 func (v *visit) sitesSection(rest string) error {
+	if strings.HasPrefix(rest, "-/") {
+		return v.sitesForm(rest)
+	}
 	if !v.HasSites() {
 		return meta.ErrNotFound
 	}
@@ -129,6 +135,9 @@ func (v *visit) rolloutsSection(rest string) error {
 		v.leadTo(sitesRoot)
 		return nil
 	}
+	if strings.Contains(rest, "/-/") {
+		return v.rolloutsForm(rest)
+	}
 	all, err := v.control().Rollouts(v.r.Context(), rest)
 	if err != nil || len(all.Rollouts) == 0 {
 		return cmp.Or(err, meta.ErrNotFound)
@@ -137,6 +146,17 @@ func (v *visit) rolloutsSection(rest string) error {
 	p.Crumbs = []crumb{{"Sites", sitesRoot}, {"Rollout " + p.Name, rolloutsRoot + p.Name}}
 	if p.Shown, err = siteTableOf(p.Table, v.r.URL); err != nil {
 		return err
+	}
+	if p.History, err = v.control().RolloutHistory(v.r.Context(), p.Name); err != nil {
+		p.NoHistory = inWords(err)
+	}
+	if all, err = v.control().Rollouts(v.r.Context(), ""); err != nil {
+		return err
+	}
+	for _, other := range all.Rollouts {
+		if other.Name != p.Name {
+			p.Others = append(p.Others, option{Value: other.Name, Name: other.Name})
+		}
 	}
 	return v.show(http.StatusOK, "rollout.html", "Rollout "+p.Name, sitesKey, p)
 }

@@ -43,6 +43,10 @@ func (f *fleet) Rollouts(_ context.Context, name string) (api.Rollouts, error) {
 	return f.rollouts, nil
 }
 
+func (*fleet) RolloutHistory(context.Context, string) ([]api.RolloutRevision, error) {
+	return []api.RolloutRevision{{Revision: "sha256:ef", Change: hostile}}, nil
+}
+
 // centre gives the world 250 sites and a rollout.
 func (w *world) centre() *fleet {
 	f := &fleet{sites: []api.SiteStatus{

@@ -172,6 +172,10 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 		return applied, err
 	}
 	applied.Document = shown
+	if k.Name == resource.RolloutKind {
+		applied.Warnings, err = o.rolloutWarnings(d, old.Doc, shown, dryRun)
+		return applied, err
+	}
 	applied.Warnings, err = resource.Warnings(shown)
 	return applied, err
 }
@@ -179,8 +183,11 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 // prepare does what must be done before an object is stored. Sites and rollouts need all nodes to know them, because an
 // older leader would prune the images of rollouts.
 func (o *Objects) prepare(ctx context.Context, k resource.Kind, old, next []byte) error {
-	if k.Name == resource.SiteKind || k.Name == resource.RolloutKind {
-		return o.Meta.RequireMoveTags(ctx)
+	switch k.Name {
+	case resource.SiteKind:
+		return o.prepareSite(ctx, next)
+	case resource.RolloutKind:
+		return o.prepareRollout(ctx, next)
 	}
 	return o.keepInForce(ctx, k, old, next)
 }

@@ -53,6 +53,13 @@ func Route(u *url.URL) (route, repository string) {
 	}[t.kind], string(t.repo)
 }
 
+// Reference reports whether a URL is the route of one manifest, of one blob, or of the referrers of one manifest. tag
+// is "" if the URL names a digest.
+func Reference(u *url.URL) (tag meta.Tag, ok bool) {
+	t, err := parsePath(u)
+	return t.tag, err == nil && (t.tag != "" || t.digest != "")
+}
+
 // parsePath parses a path from its end, because the name of a repository may contain any word that also names a route.
 // For example, /v2/a/blobs/uploads/manifests/x is tag x of a/blobs/uploads. References, digests and IDs contain no
 // slash, so the last two or three elements decide.

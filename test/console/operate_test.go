@@ -54,6 +54,7 @@ func testSites(t *testing.T, r *registry, axe string, admin *tab) {
 		r.control("/objects/apply", object{"document": "{apiVersion: skerry.dev/v1, " + doc + "}"})
 	}
 	admin.inspect(t, axe, "sites", "/console/sites/", false)
+	admin.inspect(t, axe, "new-site", "/console/sites/-/new", false)
 	admin.inspect(t, axe, "site", "/console/sites/ship-7", false)
 	admin.inspect(t, axe, "rollout", "/console/rollouts/base", false)
 	admin.visit("/console/sites/?q=kind=mine")

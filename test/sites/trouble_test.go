@@ -132,11 +132,13 @@ func (r *troubled) release() {
 // wanted returns what a ready site must have and must not have, as for serves.
 func (r *troubled) wanted() []string {
 	all := append(moving(r.round), ownImage)
-	for n, byDigest := range r.versions {
-		if tag := fmt.Sprint("ship/db:1.", n); n+newestKept < len(r.versions) || r.withdrawn[n] {
+	kept := 0
+	for n, byDigest := range slices.Backward(r.versions) {
+		if tag := fmt.Sprint("ship/db:1.", n); kept == newestKept || r.withdrawn[n] {
 			all = append(all, tag, byDigest)
 		} else {
 			all = append(all, fmt.Sprint(tag, "=round ", n))
+			kept++
 		}
 	}
 	return all
@@ -160,7 +162,7 @@ func (r *troubled) putBack(to *registry) {
 }
 
 func (r *troubled) withdraw() string {
-	n := max(0, r.round-r.random.IntN(newestKept))
+	n := max(1, r.round-r.random.IntN(newestKept)) // without any version, no site would be ready
 	r.withdrawn[n] = true
 	return strings.TrimSpace(r.Must("rollout", "withdraw", strings.Replace(r.versions[n], ":", "@", 1)))
 }

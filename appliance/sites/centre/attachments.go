@@ -47,7 +47,7 @@ func (c *Centre) relist(ctx context.Context, h *history) error {
 		return degraded("the list of the attachments of its %d images is too large; split the rollout", len(images))
 	}
 	if err == nil {
-		h.Lists = promote(h.Lists, d)
+		h.Lists = withFirst(h.Lists, d)
 	}
 	return err
 }

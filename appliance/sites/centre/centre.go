@@ -59,6 +59,7 @@ type Config struct {
 type Centre struct {
 	Config
 	revisions *sites.Revisions
+	scopes    scopes
 	viewed    atomic.Pointer[view] // the last one; nil before the first
 
 	changing sync.Mutex // held while a login, a history or the withdrawals are changed; guards resolver
@@ -74,7 +75,7 @@ type Centre struct {
 
 // New returns a Centre. It reads and writes nothing before the registry has a site or a rollout.
 func New(cfg Config) *Centre {
-	return &Centre{Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind)}
+	return &Centre{Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind), scopes: newScopes()}
 }
 
 // Lead keeps the revisions up to date and saves the reports, until ctx ends. ctx must end with the leadership.

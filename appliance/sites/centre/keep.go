@@ -1,11 +1,14 @@
 package centre
 
 import (
+	"errors"
 	"fmt"
-	"slices"
+
+	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/registry/deletion"
 	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/meta"
 )
 
 // Keepers returns the images that users must not delete, for each rollout. Any node may call it.
@@ -16,23 +19,32 @@ func (c *Centre) Keepers() (all []deletion.Keeper, err error) {
 	}
 	for _, r := range v.rollouts {
 		set := new(sites.Set)
-		set.Add(v.needed(r))
+		set.Add(r.banned.without(r.images))
+		remedy := "skerry edit rollout " + r.Name + " to leave it out"
+		if r.pinned() {
+			remedy = "skerry rollout pin " + r.Name + " with another revision"
+		}
 		all = append(all, deletion.Keeper{Images: set, Why: fmt.Errorf("the rollout %s sends the image to sites; "+
-			"first run skerry edit rollout %[1]s to leave it out, or skerry rollout withdraw to remove it there", r.Name)})
+			"first run %s, or skerry rollout withdraw to remove it there", r.Name, remedy)})
 	}
 	return all, nil
 }
 
-// needed returns the images of the present revision that are not withdrawn. The caller must not change the result.
-func (v *view) needed(r *rollout) []sites.Image {
-	withdrawn := map[sites.Ref]bool{}
-	for _, w := range v.withdrawals {
-		if !w.Lifted {
-			withdrawn[sites.Ref{Repository: w.Repository, Digest: w.Digest}] = true
+// Protect adds the images of the present, previous and pinned revisions to a set. Any node may call it.
+func (c *Centre) Protect(set *sites.Set) error {
+	v, err := c.view()
+	if err != nil {
+		return err
+	}
+	for _, r := range v.rollouts {
+		set.Add(r.images)
+		for _, d := range []digest.Digest{r.history.previous(r.content), r.Spec.Revision} {
+			images, err := c.revisions.Images(d, "")
+			if err != nil && !errors.Is(err, meta.ErrNotFound) { // a pin may be unknown
+				return err
+			}
+			set.Add(images)
 		}
 	}
-	if len(withdrawn) == 0 {
-		return r.images
-	}
-	return slices.DeleteFunc(slices.Clone(r.images), func(i sites.Image) bool { return withdrawn[i.Ref()] })
+	return nil
 }

@@ -22,8 +22,9 @@ const (
 
 // A login is what a centre stores to recognize a site. It has no secret.
 type login struct {
-	UID  string `json:"uid"` // of the Site; the login of an earlier object with that name does not count
-	Disk bool   `json:"disk,omitempty"`
+	UID   string `json:"uid"` // of the Site; the login of an earlier object with that name does not count
+	Disk  bool   `json:"disk,omitempty"`
+	Scope string `json:"scope,omitempty"` // names a scope; it outlasts the token
 
 	// Of the token.
 	Once    ed25519.PublicKey `json:"once,omitempty"`
@@ -42,12 +43,13 @@ var (
 		"for a new one", api.ErrUnauthorized)
 )
 
-// login returns the login of a site, which is zero if there is none.
+// login returns the login of a site, which has no token and no secret if there is none.
 func (c *Centre) login(s *site) (l login, err error) {
-	if err := loginKind.Load(c.Meta.DB, "", s.name, &l); err != nil || l.UID != s.uid {
-		return login{}, err
+	l, err = loginKind.Get(c.Meta.DB, "", s.name)
+	if errors.Is(err, meta.ErrNotFound) || err == nil && l.UID != s.uid {
+		return login{Scope: emptyScope}, nil
 	}
-	return l, nil
+	return l, err
 }
 
 // Token is [api.SitesOperator.SiteToken].
@@ -74,7 +76,7 @@ func (c *Centre) Token(ctx context.Context, q api.SiteTokenRequest) (t api.SiteT
 		return t, err
 	}
 	token := sites.NewToken(s.name, c.Fingerprint(), []byte(id.PublicKey))
-	l := login{UID: s.uid, Disk: q.Disk, Once: token.Public(), Epoch: epoch}
+	l := login{UID: s.uid, Disk: q.Disk, Scope: before.Scope, Once: token.Public(), Epoch: epoch}
 	if !q.Disk {
 		l.Expires = c.Now().Add(tokenFor)
 	}

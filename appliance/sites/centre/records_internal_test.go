@@ -8,6 +8,7 @@ import (
 
 func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, loginKind)
+	recordtest.Frozen(t, scopeKind)
 	recordtest.Frozen(t, reportsKind)
 	recordtest.Frozen(t, historyKind)
 	recordtest.Frozen(t, revisionKind)

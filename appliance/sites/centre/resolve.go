@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 
@@ -46,6 +45,10 @@ func degraded(format string, args ...any) error {
 func (c *Centre) resolveAll(ctx context.Context) error {
 	c.changing.Lock()
 	defer c.changing.Unlock()
+	return c.resolveAllLocked(ctx)
+}
+
+func (c *Centre) resolveAllLocked(ctx context.Context) error {
 	index, _ := c.Meta.Position()
 	if index == c.resolver.index {
 		return nil
@@ -68,7 +71,7 @@ func (c *Centre) resolveAll(ctx context.Context) error {
 	return err
 }
 
-// sweep deletes the histories of deleted rollouts, and the revisions and lists that no history has.
+// sweep deletes the histories of deleted rollouts, and the revisions, lists and scopes that nothing names.
 func (c *Centre) sweep(ctx context.Context) error {
 	v, err := c.view()
 	if err != nil {
@@ -81,34 +84,36 @@ func (c *Centre) sweep(ctx context.Context) error {
 		for _, d := range r.history.Revisions {
 			keep[d] = true
 		}
+		for _, e := range r.history.Entries {
+			keep[e.Revision] = true
+		}
+		keep[r.Spec.Revision] = true
 	}
 	if err := historyKind.Sweep(ctx, c.Meta, func(_, name string) bool { return v.rollout(name) != nil }); err != nil {
 		return err
 	}
-	return errors.Join(c.revisions.Sweep(ctx, keep), c.revisions.Lists.Keep(ctx, lists))
+	return errors.Join(c.revisions.Sweep(ctx, keep), c.revisions.Lists.Keep(ctx, lists), c.sweepScopes(ctx))
 }
 
 // resolve updates the history of a rollout. The guards do not stop the revision accepted. The caller must hold
 // c.changing.
 func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest) error {
-	h := history{UID: r.history.UID, Revisions: r.history.Revisions, Lists: r.history.Lists}
-	var err error
-	if !r.Spec.Paused {
+	h := r.history
+	h.Pending = ""
+	err := c.enterPin(r, &h)
+	before := h
+	if err == nil && !r.Spec.Paused {
 		err = c.advance(ctx, r, &h, accepted)
 	}
 	if failed := c.relist(ctx, &h); failed != nil { // a revision must not go out with the list of another one
-		h.Revisions, err = r.history.Revisions, failed
+		h, err = before, failed
 	}
 	why, stalled := errors.AsType[stall](err)
 	if err != nil && !stalled {
 		return err
 	}
 	if h.present() == r.history.present() && why.state != api.StateDegraded {
-		v, err := c.view()
-		if err != nil {
-			return err
-		}
-		why = cmp.Or(c.deleted(v, r), why)
+		why = cmp.Or(c.deleted(r), why)
 	}
 	h.State, h.Problem = why.state, why.problem
 	if reflect.DeepEqual(h, r.history) {
@@ -125,8 +130,8 @@ func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest
 }
 
 // deleted returns a stall if sites need an image of the present revision that is not here any more.
-func (c *Centre) deleted(v *view, r *rollout) stall {
-	for _, i := range v.needed(r) {
+func (c *Centre) deleted(r *rollout) stall {
+	for _, i := range r.banned.without(r.images) {
 		if _, _, err := c.Meta.StatManifest(i.Repository, i.Digest); meta.Absent(err) {
 			return stall{api.StateDegraded, fmt.Sprintf("%s was deleted here, so sites cannot fetch it; "+
 				"run skerry undelete %[1]s, or skerry rollout resume %s to continue without it", i, r.Name)}
@@ -135,39 +140,51 @@ func (c *Centre) deleted(v *view, r *rollout) stall {
 	return stall{}
 }
 
-// advance adds a revision to h if the images of the rollout have changed. It returns a stall if it must not.
+// advance gives h the revision that the rollout asks for now. It returns a stall if it must not.
 func (c *Centre) advance(ctx context.Context, r *rollout, h *history, accepted digest.Digest) error {
-	images, err := c.images(r)
+	s, err := c.selection(r)
+	if err != nil {
+		return err
+	}
+	images, err := c.describeAll(s.images, r.images)
 	if err != nil {
 		return err
 	}
 	doc, err := json.Marshal(sites.Revision{Images: images})
-	d := digest.FromBytes(doc)
-	if err != nil || d == h.present() {
+	if err != nil {
 		return err
 	}
-	if loss := describeLargeRemoval(r.images, images); loss != "" && d != accepted {
+	d := digest.FromBytes(doc)
+	if loss := cmp.Or(r.describeLargeRemoval(images), s.describeDisplaced()); loss != "" && d != accepted {
 		h.Pending = d
-		return stall{api.StateWaiting, loss + "; if that is right, run skerry rollout resume " + r.Name}
+		return stall{api.StateWaiting, loss + resumeAdvice + r.Name}
 	}
 	if err := c.revisions.Put(ctx, doc); errors.Is(err, meta.ErrName) {
 		return degraded("the list of its %d images is too large; split the rollout", len(images))
 	} else if err != nil {
 		return err
 	}
-	h.Revisions = promote(h.Revisions, d)
+	content := contentOf(images)
+	if !r.pinned() {
+		h.putFirst(entry{Revision: d, Content: content, Created: c.Now()}, r.content)
+	}
+	h.serve(d, content, r.content)
+	h.Unreplaced = nil
+	for _, i := range images {
+		if r.banned.has(i) {
+			h.Unreplaced = append(h.Unreplaced, r.banned[i.Ref()])
+		}
+	}
 	return nil
 }
 
-// promote returns the newest digests of a history, with d as the first.
-func promote(all []digest.Digest, d digest.Digest) []digest.Digest {
-	earlier := slices.DeleteFunc(slices.Clone(all), func(e digest.Digest) bool { return e == d })
-	return append([]digest.Digest{d}, earlier[:min(len(earlier), revisionsKept-1)]...)
-}
+// resumeAdvice stands between a change that a guard has stopped and the name of the rollout.
+const resumeAdvice = "; if that is right, run skerry rollout resume "
 
 // describeLargeRemoval describes a change that removes so much from the sites that it may be a typo. It returns "" for
 // other changes.
-func describeLargeRemoval(before, after []sites.Image) string {
+func (r *rollout) describeLargeRemoval(next []sites.Image) string {
+	before, after := r.banned.without(r.images), r.banned.without(next)
 	repos := map[meta.RepoName]bool{}
 	for _, i := range after {
 		repos[i.Repository] = true
@@ -177,84 +194,42 @@ func describeLargeRemoval(before, after []sites.Image) string {
 			return fmt.Sprintf("the change removes all images of %s from the sites", i.Repository)
 		}
 	}
-	if 2*len(after) < len(before) {
-		return fmt.Sprintf("the change leaves the sites only %d of %d images", len(after), len(before))
+	if left, had := r.count(after), r.count(before); 2*left < had {
+		return fmt.Sprintf("the change leaves the sites only %d of %d images", left, had)
 	}
 	return ""
 }
 
-// images returns the images that the entries of a rollout select now.
-func (c *Centre) images(r *rollout) (all []sites.Image, err error) {
-	names := map[sites.Name]bool{}
-	for n, entry := range r.Spec.Images {
-		repo := meta.RepoName(entry.Repository)
-		tags, err := c.tags(repo, r.Fits[n], entry.Newest)
-		if err != nil {
-			return nil, err
-		}
-		if len(tags) == 0 {
-			return nil, degraded("spec.images[%d] matches no tag of %s; push one, or run skerry edit rollout %s",
-				n, repo, r.Name)
-		}
-		for _, tag := range tags {
-			names[sites.Name{Repository: repo, Tag: meta.Tag(tag)}] = true
-		}
+// count returns the number of tags. In a rollout with an order, the tags of one image count once.
+func (r *rollout) count(images []sites.Image) int {
+	if !slices.ContainsFunc(r.Spec.Images, func(e resource.RolloutImages) bool { return e.Order != "" }) {
+		return len(images)
 	}
-	if len(names) > resource.RolloutImagesMax {
-		return nil, degraded("spec.images selects %d images: expected at most %d; set newest, or split the rollout",
-			len(names), resource.RolloutImagesMax)
+	distinct := map[sites.Ref]bool{}
+	for _, i := range images {
+		distinct[i.Ref()] = true
 	}
-	known := make(map[sites.Ref]sites.Image, len(r.images))
-	for _, i := range r.images {
+	return len(distinct)
+}
+
+// describeAll returns the selected images with their present sizes and extras. earlier were described before.
+func (c *Centre) describeAll(selected, earlier []sites.Image) (all []sites.Image, err error) {
+	known := make(map[sites.Ref]sites.Image, len(earlier))
+	for _, i := range earlier {
 		known[i.Ref()] = i
 	}
-	for _, name := range slices.SortedFunc(maps.Keys(names), func(a, b sites.Name) int {
-		return cmp.Or(cmp.Compare(a.Repository, b.Repository), cmp.Compare(a.Tag, b.Tag))
-	}) {
-		i, err := c.image(name, known)
-		if err != nil {
+	all = make([]sites.Image, len(selected))
+	for n, i := range selected {
+		if all[n], err = c.describe(i, known); err != nil {
 			return nil, err
 		}
-		all = append(all, i)
 	}
 	return all, nil
 }
 
-// tags returns the tags of a repository that fit, or the newest of them. Signatures are left out, because they come
-// with their images.
-func (c *Centre) tags(repo meta.RepoName, fits func(string) bool, newest int) (tags []string, err error) {
-	var all []meta.ImageUse
-	err = c.Meta.EachTag(repo, "", meta.Wanted{}, func(u meta.ImageUse) bool {
-		if u.Tag.AttachedTo() == "" && fits(string(u.Tag)) {
-			all = append(all, u)
-		}
-		return true
-	})
-	if err != nil && !meta.Absent(err) {
-		return nil, err
-	}
-	slices.SortFunc(all, func(a, b meta.ImageUse) int {
-		return cmp.Or(b.Pushed.Compare(a.Pushed), cmp.Compare(b.Tag, a.Tag))
-	})
-	for _, u := range all {
-		tags = append(tags, string(u.Tag))
-	}
-	if newest == 0 || len(tags) <= newest {
-		return tags, nil
-	}
-	if versions := resource.ByVersion(tags); len(versions) == len(tags) {
-		tags = versions
-	}
-	return tags[:newest], nil
-}
-
-// image describes the image of a tag. known has the images of the present revision, which were surveyed before.
-func (c *Centre) image(name sites.Name, known map[sites.Ref]sites.Image) (i sites.Image, err error) {
-	tag, err := c.Meta.ResolveTag(name.Repository, name.Tag)
-	if err != nil {
-		return i, err // the tag was deleted just now, so another look follows
-	}
-	i = sites.Image{Repository: name.Repository, Tag: name.Tag, Digest: tag.Digest}
+// describe is describeAll for one image. It returns a stall if sites cannot fetch an image that is not known.
+func (c *Centre) describe(selected sites.Image, known map[sites.Ref]sites.Image) (i sites.Image, err error) {
+	i = sites.Image{Repository: selected.Repository, Tag: selected.Tag, Digest: selected.Digest}
 	if i.Extras, err = c.extras(i.Ref()); err != nil {
 		return i, err
 	}

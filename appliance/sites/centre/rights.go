@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"path"
 	"slices"
 	"strings"
 
@@ -84,23 +83,26 @@ func (a authorizer) Authorize(
 		return registry.Caller{}, err
 	}
 	caller := registry.Caller{Name: "system:site:" + s.name, How: "site"}
+	tag, single := registry.Reference(r.URL)
 	for _, need := range access {
-		allows := func(o *rollout) bool { return o.allows(need.Repo, r.URL.Path) }
-		if need.Action != registry.Pull || !slices.ContainsFunc(rollouts, allows) {
+		allows := func(o *rollout) bool { return a.centre.allows(o, need.Repo, tag) }
+		if !single || need.Action != registry.Pull || !slices.ContainsFunc(rollouts, allows) {
 			return caller, registry.ErrDenied
 		}
 	}
 	return caller, nil
 }
 
-// allows reports whether a site of the rollout may read a path of a repository. It may read by digest, and by the tags
-// of the revision and of signatures. So it cannot find the other images of the repository.
-func (r *rollout) allows(repo meta.RepoName, urlPath string) bool {
-	kind := path.Base(path.Dir(urlPath))
-	last := path.Base(urlPath)
-	if !r.repos[repo] || !slices.Contains([]string{"manifests", "blobs", "referrers"}, kind) {
-		return false
+// allows reports whether a site of a rollout may read a tag, or read by digest if tag is "". It may read only the tags
+// of the revision and of signatures, so it cannot find the other images of the repository.
+func (c *Centre) allows(r *rollout, repo meta.RepoName, tag meta.Tag) bool {
+	if tag == "" || tag.AttachedTo() != "" {
+		return r.repos[repo]
 	}
-	tag := meta.Tag(last)
-	return strings.Contains(last, ":") || r.names.Tag(repo, tag) || tag.AttachedTo() != ""
+	sent, named := r.tags[sites.Name{Repository: repo, Tag: tag}]
+	if !named || !r.pinned() {
+		return named
+	}
+	now, err := c.Meta.ResolveTag(repo, tag)
+	return err == nil && now.Digest == sent
 }

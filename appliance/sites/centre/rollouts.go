@@ -53,6 +53,7 @@ func (t *table) status(r *rollout, all listed, details bool) api.RolloutStatus {
 	rows := t.rows(all, r.Selects, r)
 	s := api.RolloutStatus{
 		Name: r.Name, Revision: r.history.present(), Images: len(r.images), Sites: len(rows), States: map[string]int{},
+		Pinned: r.Spec.Revision, Paused: r.Spec.Paused, Pending: r.history.Pending,
 	}
 	for _, i := range r.images {
 		s.Bytes += i.Size
@@ -181,14 +182,9 @@ func (c *Centre) ChangeRollout(ctx context.Context, q api.RolloutChange) (result
 		return result, noRollout(q.Name)
 	}
 	if r.Spec.Paused != q.Pause {
-		o := r.RolloutObject
-		o.Spec.Paused = q.Pause
-		o.ResourceVersion = strconv.FormatUint(r.version, 10)
-		doc, err := json.Marshal(o)
-		if err == nil {
-			err = c.Apply(ctx, doc)
-		}
-		if err != nil {
+		spec := r.Spec
+		spec.Paused = q.Pause
+		if err := c.applySpec(ctx, r, spec); err != nil {
 			return result, err
 		}
 	}
@@ -221,7 +217,7 @@ func (c *Centre) accept(ctx context.Context, before *rollout) (result api.Rollou
 		return result, err
 	}
 	if before.history.Pending != "" && r.history.present() == before.history.Pending {
-		result.Accepted = describeLargeRemoval(before.images, r.images)
+		result.Accepted = strings.TrimSuffix(before.history.Problem, resumeAdvice+r.Name)
 	}
 	result.Waits = r.history.Problem
 	return result, nil

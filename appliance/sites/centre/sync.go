@@ -82,7 +82,7 @@ func (c *Centre) state(ctx context.Context, s *site) (state sites.State, rollout
 	if s, err = c.site(s.name); err != nil { // the content must be at least as new as the counter
 		return state, nil, err
 	}
-	v, err := c.view()
+	v, err := c.viewFor(ctx, s)
 	if err != nil {
 		return state, nil, err
 	}

@@ -40,7 +40,8 @@ func (c *Centre) table(ctx context.Context) (*table, error) {
 
 // row returns the row of a site. If only is not nil, the row is about that rollout alone.
 func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
-	wanted, state := t.wanted(s, false)
+	v, err := t.centre.narrow(t.view, l.Scope)
+	wanted, state := v.wanted(s, false)
 	if only != nil {
 		wanted.Rollouts = []sites.Rollout{only.told}
 	}
@@ -50,6 +51,9 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 	t.centre.mu.Unlock()
 	last := cmp.Or(k, &contact{})
 	row := t.judge.Row(wanted, state, &last.Report, last.Seen)
+	if err != nil {
+		sites.Worsen(&row, api.StateFailed, "cannot read the site's repositories: "+err.Error())
+	}
 	if last.outdated(t.epoch) {
 		sites.Worsen(&row, api.StateWaiting, "the site has taken no state since the restore of the centre")
 	}

@@ -20,6 +20,23 @@ type view struct {
 	rollouts    []*rollout // sorted by name
 	withdrawals []api.Withdrawal
 	withdrawn   digest.Digest // of the record of the withdrawals
+	banned      banned
+}
+
+// banned has the IDs of the withdrawals that are not lifted, by image.
+type banned map[sites.Ref]string
+
+func (b banned) has(i sites.Image) bool {
+	_, ok := b[i.Ref()]
+	return ok
+}
+
+// without returns the images that are not withdrawn. The caller must not change the result.
+func (b banned) without(images []sites.Image) []sites.Image {
+	if len(b) == 0 {
+		return images
+	}
+	return slices.DeleteFunc(slices.Clone(images), b.has)
 }
 
 // A rollout is a Rollout object with its revisions. It is immutable.
@@ -31,38 +48,11 @@ type rollout struct {
 	told     sites.Rollout
 	hash     digest.Digest // of told
 	images   []sites.Image // of the present revision
-	names    sites.Set     // of these images
+	content  digest.Digest // of these images
+	tags     map[sites.Name]digest.Digest
+	banned   banned // of the view
 	repos    map[meta.RepoName]bool
 }
-
-// A history is the record of a rollout.
-type history struct {
-	UID       string          `json:"uid"`                 // of the object; the record of an earlier object does not count
-	Revisions []digest.Digest `json:"revisions,omitempty"` // the present one first
-	Lists     []digest.Digest `json:"lists,omitempty"`     // of attachments; the present one first
-	// State and Problem say why the present revision is not what the object asks for.
-	State   string `json:"state,omitempty"`
-	Problem string `json:"problem,omitempty"`
-	// Pending is the revision that waits for a resume.
-	Pending digest.Digest `json:"pending,omitempty"`
-}
-
-func (h history) present() digest.Digest {
-	if len(h.Revisions) == 0 {
-		return ""
-	}
-	return h.Revisions[0]
-}
-
-func (h history) list() digest.Digest {
-	if len(h.Lists) == 0 {
-		return ""
-	}
-	return h.Lists[0]
-}
-
-// awaitsImage reports whether the next revision waits for an image that is not completely here.
-func (h history) awaitsImage() bool { return h.State == api.StateWaiting && h.Pending == "" }
 
 // view returns the present view. Any node may call it.
 func (c *Centre) view() (*view, error) {
@@ -71,31 +61,48 @@ func (c *Centre) view() (*view, error) {
 	if before != nil && before.generation == v.generation {
 		return before, nil
 	}
+	if err := c.readWithdrawals(v); err != nil {
+		return nil, err
+	}
+	if before != nil && before.withdrawn != v.withdrawn {
+		before = nil // a withdrawal can pause a rollout
+	}
 	stored, err := c.Meta.Resources(resource.RolloutKind)
 	if err != nil {
 		return nil, err
 	}
 	for _, object := range stored {
-		r, err := c.readRollout(object, before.rollout(object.Name))
+		r, err := c.readRollout(object, before.rollout(object.Name), v.banned)
 		if err != nil {
 			return nil, fmt.Errorf("rollout %s: %w", object.Name, err)
 		}
 		v.rollouts = append(v.rollouts, r)
 	}
-	list, err := withdrawalsKind.Stored(c.Meta.DB, "", withdrawalsName)
-	if err == nil {
-		v.withdrawn = digest.FromBytes(list.Doc)
-		v.withdrawals, err = withdrawalsKind.Decode(list)
-	}
-	if err != nil && !errors.Is(err, meta.ErrNotFound) {
-		return nil, err
-	}
 	c.viewed.Store(v)
 	return v, nil
 }
 
+func (c *Centre) readWithdrawals(v *view) error {
+	list, err := withdrawalsKind.Stored(c.Meta.DB, "", withdrawalsName)
+	if errors.Is(err, meta.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	v.withdrawn = digest.FromBytes(list.Doc)
+	v.withdrawals, err = withdrawalsKind.Decode(list)
+	v.banned = banned{}
+	for _, w := range v.withdrawals {
+		if !w.Lifted {
+			v.banned[sites.Ref{Repository: w.Repository, Digest: w.Digest}] = w.ID
+		}
+	}
+	return err
+}
+
 // readRollout returns before if the rollout has not changed. before may be nil.
-func (c *Centre) readRollout(object meta.Resource, before *rollout) (*rollout, error) {
+func (c *Centre) readRollout(object meta.Resource, before *rollout, b banned) (*rollout, error) {
 	record, err := historyKind.Stored(c.Meta.DB, "", object.Name)
 	if err != nil && !errors.Is(err, meta.ErrNotFound) {
 		return nil, err
@@ -103,7 +110,7 @@ func (c *Centre) readRollout(object meta.Resource, before *rollout) (*rollout, e
 	if before != nil && before.version == object.Version && before.recorded == record.Version {
 		return before, nil
 	}
-	r := &rollout{version: object.Version, recorded: record.Version, repos: map[meta.RepoName]bool{}}
+	r := &rollout{version: object.Version, recorded: record.Version, banned: b, repos: map[meta.RepoName]bool{}}
 	if r.Rollout, err = resource.ReadRollout(object.Doc); err != nil {
 		return nil, err
 	}
@@ -118,12 +125,18 @@ func (c *Centre) readRollout(object meta.Resource, before *rollout) (*rollout, e
 	if r.images, err = c.revisions.Images(r.history.present(), r.history.list()); err != nil {
 		return nil, err
 	}
-	r.names.Add(r.images)
+	if err := c.addEntries(&r.history); err != nil {
+		return nil, err
+	}
+	r.content = contentOf(r.images)
+	r.tags = make(map[sites.Name]digest.Digest, len(r.images))
 	for _, i := range r.images {
+		r.tags[i.Name()] = i.Digest
 		r.repos[i.Repository] = true
 	}
 	r.told = sites.Rollout{
-		Name: r.Name, ID: string(r.UID), Revision: r.history.present(), Paused: r.Spec.Paused, Windows: r.Spec.Windows,
+		Name: r.Name, ID: string(r.UID), Revision: r.history.present(), Windows: r.Spec.Windows,
+		Paused: r.Spec.Paused || r.awaitsReplacement(),
 	}
 	told, err := json.Marshal(r.told)
 	r.told.Attached = r.history.list()
@@ -132,6 +145,16 @@ func (c *Centre) readRollout(object meta.Resource, before *rollout) (*rollout, e
 	}
 	r.hash = digest.FromBytes(told)
 	return r, err
+}
+
+func (r *rollout) pinned() bool { return r.Spec.Revision != "" }
+
+// awaitsReplacement reports whether the present revision has a withdrawn image for which no replacement was sought.
+// Sites must then get the rollout as paused. Otherwise a site that lags would give up a working image for nothing.
+func (r *rollout) awaitsReplacement() bool {
+	return slices.ContainsFunc(r.images, func(i sites.Image) bool {
+		return r.banned.has(i) && (r.pinned() || !slices.Contains(r.history.Unreplaced, r.banned[i.Ref()]))
+	})
 }
 
 // rollout returns the rollout with this name, or nil. v may be nil.
@@ -168,18 +191,6 @@ func (v *view) wanted(s *site, held bool) (*sites.Wanted, digest.Digest) {
 		}
 	}
 	return w, digest.FromBytes(parts)
-}
-
-// Protect adds the images of the present revisions to a set. Any node may call it.
-func (c *Centre) Protect(set *sites.Set) error {
-	v, err := c.view()
-	if err != nil {
-		return err
-	}
-	for _, r := range v.rollouts {
-		set.Add(r.images)
-	}
-	return nil
 }
 
 // A site has the parts of a Site object that a centre needs. It is immutable.
@@ -248,7 +259,7 @@ func (c *Centre) list() (l listed, err error) {
 	}
 	l.logins, err = reread(c.Meta.DB, string(loginKind), c.listed.logins, func(r meta.Resource) (l login, err error) {
 		l, err = loginKind.Decode(r)
-		return login{UID: l.UID, Disk: l.Disk, SecretHash: l.SecretHash}, err // the table needs no keys
+		return login{UID: l.UID, Disk: l.Disk, Scope: l.Scope, SecretHash: l.SecretHash}, err // the table needs no keys
 	})
 	if err == nil {
 		c.listed = l

@@ -3,6 +3,7 @@ package centre
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -23,6 +24,7 @@ func (c *Centre) Withdraw(ctx context.Context, q api.WithdrawRequest) (result ap
 	}
 	c.changing.Lock()
 	defer c.changing.Unlock()
+	_ = c.resolveAllLocked(ctx) // a withdrawal must work even if this fails; describeEffect reports that
 	v, err := c.view()
 	if err != nil {
 		return result, err
@@ -33,14 +35,57 @@ func (c *Centre) Withdraw(ctx context.Context, q api.WithdrawRequest) (result ap
 	} else {
 		list, result, err = c.withdraw(v, list, named)
 	}
-	if err != nil || slices.Equal(list, v.withdrawals) {
+	if err != nil {
 		return result, err
 	}
-	if err := withdrawalsKind.PutCompressed(ctx, c.Meta, "", withdrawalsName, list); err != nil {
-		return result, err
+	if !slices.Equal(list, v.withdrawals) {
+		if err := withdrawalsKind.PutCompressed(ctx, c.Meta, "", withdrawalsName, list); err != nil {
+			return result, err
+		}
+		c.Log.InfoContext(ctx, "withdrawals changed", "image", result.Withdrawals[0].String(), "lifted", q.Lift)
 	}
-	c.Log.InfoContext(ctx, "withdrawals changed", "image", result.Withdrawals[0].String(), "lifted", q.Lift)
+	c.describeEffect(ctx, v, &result)
 	return result, nil
+}
+
+// describeEffect updates the rollouts after a withdrawal or a lift, and adds to result what the sites get now.
+func (c *Centre) describeEffect(ctx context.Context, before *view, result *api.Withdrawn) {
+	stalled := c.resolveAllLocked(ctx)
+	v, err := c.view()
+	if err = errors.Join(stalled, err); err != nil {
+		result.Warnings = append(result.Warnings, "sites get no replacement yet: "+err.Error())
+		return
+	}
+	for _, r := range v.rollouts {
+		if was := before.rollout(r.Name); was != nil && was.content != r.content {
+			result.Changes = append(result.Changes, r.Name+": "+describeChange(was.images, r.images))
+		}
+		if warning := r.describeUnreplaced(result.Withdrawals[0]); warning != "" {
+			result.Warnings = append(result.Warnings, "the rollout "+r.Name+" "+warning)
+		}
+	}
+}
+
+// describeUnreplaced returns why sites get nothing in place of a withdrawn image, or "".
+func (r *rollout) describeUnreplaced(w api.Withdrawal) string {
+	inRepository := func(i sites.Image) bool { return i.Repository == w.Repository }
+	at := slices.IndexFunc(r.images, func(i sites.Image) bool { return inRepository(i) && i.Digest == w.Digest })
+	switch {
+	case w.Lifted || at < 0:
+		return ""
+	case r.pinned():
+		return "is pinned to this image, so its sites get no replacement; run skerry rollout undo " + r.Name
+	case r.Spec.Paused:
+		return "is paused, so its sites get no replacement; run skerry rollout resume " + r.Name
+	case r.awaitsReplacement():
+		return "sends no replacement yet: " + r.history.Problem
+	case !slices.ContainsFunc(r.banned.without(r.images), inRepository):
+		return fmt.Sprintf("has no other image of %s, so its sites may be left with none; push a working version",
+			w.Repository)
+	case !isVersion(string(r.images[at].Tag)):
+		return fmt.Sprintf("has no earlier image for %s, so its sites lose this tag", r.images[at])
+	}
+	return ""
 }
 
 // parseImage returns the repository, and the tag or the digest, of an image as a user names it.
@@ -64,7 +109,7 @@ func (c *Centre) withdraw(
 	v *view, list []api.Withdrawal, w api.Withdrawal,
 ) (_ []api.Withdrawal, result api.Withdrawn, err error) {
 	if w.Digest == "" {
-		if w, err = c.withDigest(v, w); err != nil {
+		if w, err = c.imageOfTag(v, w); err != nil {
 			return nil, result, err
 		}
 	}
@@ -74,6 +119,8 @@ func (c *Centre) withdraw(
 	if at < 0 {
 		w.ID = rand.Text()[:16]
 		at, list = len(list), append(list, w)
+	} else {
+		result.Warnings = []string{"the image was already withdrawn; to withdraw another image of a tag, name its digest"}
 	}
 	result.Withdrawals = []api.Withdrawal{list[at]}
 	for _, r := range v.rollouts {
@@ -86,11 +133,37 @@ func (c *Centre) withdraw(
 	return list, result, nil
 }
 
+// imageOfTag returns w with the digest that its tag means. A repeated command must not hit the image to which the tag
+// has fallen back.
+func (c *Centre) imageOfTag(v *view, w api.Withdrawal) (api.Withdrawal, error) {
+	here, err := c.Meta.ResolveTag(w.Repository, w.Tag)
+	if err != nil && !meta.Absent(err) {
+		return w, err
+	}
+	if v.banned.has(sites.Image{Repository: w.Repository, Digest: here.Digest}) {
+		w.Digest = here.Digest
+		return w, nil
+	}
+	if w, err = c.withDigest(v, w); err != nil {
+		return w, err
+	}
+	if w.Digest == here.Digest || v.banned.has(sites.Image{Repository: w.Repository, Digest: w.Digest}) {
+		return w, nil
+	}
+	for _, earlier := range v.withdrawals {
+		if !earlier.Lifted && earlier.Repository == w.Repository && earlier.Tag == w.Tag {
+			return w, fmt.Errorf("%w: %s is already withdrawn; to also withdraw the image that sites have under this "+
+				"tag, name it as %s@%s", api.ErrConflict, earlier, w.Repository, w.Digest)
+		}
+	}
+	return w, nil
+}
+
 // withDigest finds the image of a tag. Present revisions come first, because the sites have their images. Then come the
 // tags of the centre, and at last earlier revisions, which a site that is away may still have.
 func (c *Centre) withDigest(v *view, w api.Withdrawal) (api.Withdrawal, error) {
 	name := sites.Name{Repository: w.Repository, Tag: w.Tag}
-	for age := range revisionsKept {
+	for age := range 2 * revisionsKept { // those sent last, and those that name entries
 		for _, r := range v.rollouts {
 			i, found := c.imageIn(r, age, name)
 			if found && w.Digest != "" && w.Digest != i.Digest {

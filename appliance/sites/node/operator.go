@@ -24,6 +24,7 @@ func (s *Sites) leaderCalls() map[string]call {
 	return map[string]call{
 		"sites": callOf(c.Sites), "site": callOf(c.Site), "token": callOf(c.Token), "rollouts": callOf(c.Rollouts),
 		"changeRollout": callOf(c.ChangeRollout), "withdraw": callOf(c.Withdraw), "join": callOf(c.Join),
+		"pinRollout": callOf(c.PinRollout), "rolloutHistory": callOf(c.RolloutHistory),
 		"sync": callOf(c.Sync), "centre": callOf(s.centre), "changeCentre": callOf(s.AsSite.Change),
 		"siteDisk": callOf(c.Disk), "siteReport": callOf(c.Report), "centreDisk": callOf(s.AsSite.ReadDisk),
 	}
@@ -52,6 +53,16 @@ func (s *Sites) Rollouts(ctx context.Context, name string) (api.Rollouts, error)
 // ChangeRollout implements [api.SitesOperator].
 func (s *Sites) ChangeRollout(ctx context.Context, q api.RolloutChange) (api.RolloutChanged, error) {
 	return onLeader(ctx, s, "changeRollout", s.AsCentre.ChangeRollout, q)
+}
+
+// PinRollout implements [api.SitesOperator].
+func (s *Sites) PinRollout(ctx context.Context, q api.RolloutPin) (api.RolloutPinned, error) {
+	return onLeader(ctx, s, "pinRollout", s.AsCentre.PinRollout, q)
+}
+
+// RolloutHistory implements [api.SitesOperator].
+func (s *Sites) RolloutHistory(ctx context.Context, name string) ([]api.RolloutRevision, error) {
+	return onLeader(ctx, s, "rolloutHistory", s.AsCentre.RolloutHistory, name)
 }
 
 // Withdraw implements [api.SitesOperator].

@@ -1,0 +1,96 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/plain/human"
+)
+
+// The actions of a [RolloutPin].
+const (
+	PinSet     = "pin"
+	PinClear   = "unpin"
+	PinUndo    = "undo"
+	PinPromote = "promote"
+)
+
+// A RolloutPin sets or clears the pin of a rollout.
+type RolloutPin struct {
+	Name     string `json:"name"`
+	Action   string `json:"action"`
+	Revision string `json:"revision,omitempty"` // to pin: a digest or its first digits; "" means the present revision
+	From     string `json:"from,omitempty"`     // to promote: the rollout whose present revision is pinned
+	DryRun   bool   `json:"dryRun,omitempty"`
+	// Expect is the revision that a dry run has returned. The request fails if it would pin another one.
+	Expect digest.Digest `json:"expect,omitempty"`
+}
+
+// RolloutPinned is the result of a [RolloutPin].
+type RolloutPinned struct {
+	Name     string        `json:"name"`
+	Revision digest.Digest `json:"revision,omitempty"` // absent after an unpin
+	Change   string        `json:"change,omitempty"`   // of the tags at the sites
+	Paused   bool          `json:"paused,omitempty"`
+	Waits    string        `json:"waits,omitempty"` // why the sites do not get the change
+}
+
+// String returns the result as one line.
+func (p RolloutPinned) String() string {
+	text := p.Name + " follows pushes again"
+	if p.Revision != "" {
+		text = p.Name + " is pinned to " + human.Digest(p.Revision)
+	}
+	if p.Change != "" {
+		text += ": " + p.Change
+	}
+	return text
+}
+
+// A RolloutRevision is an entry in the history of a rollout.
+type RolloutRevision struct {
+	Revision  digest.Digest `json:"revision"`
+	Created   time.Time     `json:"created,omitzero"`  // absent if an earlier release has made the revision
+	Change    string        `json:"change"`            // since the revision to which an undo leads
+	Current   bool          `json:"current,omitempty"` // sites get this revision
+	Pinned    bool          `json:"pinned,omitempty"`
+	Skipped   bool          `json:"skipped,omitempty"`   // no undo leads to this revision
+	Withdrawn bool          `json:"withdrawn,omitempty"` // one of its images is withdrawn
+}
+
+// Summary returns the change with the marks of the revision, for example "team/app +4.3.0 (pinned)".
+func (r RolloutRevision) Summary() string {
+	var marks []string
+	switch {
+	case r.Pinned && r.Current:
+		marks = []string{"pinned"}
+	case r.Pinned:
+		marks = []string{"pinned", "not sent yet"}
+	case r.Current:
+		marks = []string{"current"}
+	case r.Skipped:
+		marks = []string{"skipped"}
+	}
+	if r.Withdrawn {
+		marks = append(marks, "has a withdrawn image")
+	}
+	if len(marks) == 0 {
+		return r.Change
+	}
+	return r.Change + " (" + strings.Join(marks, ", ") + ")"
+}
+
+// PinRollout is [SitesOperator.PinRollout].
+func (c *Client) PinRollout(ctx context.Context, q RolloutPin) (p RolloutPinned, err error) {
+	return p, c.call(ctx, http.MethodPost, Prefix+"/rolloutpins", q, &p)
+}
+
+// RolloutHistory is [SitesOperator.RolloutHistory].
+func (c *Client) RolloutHistory(ctx context.Context, name string) (all []RolloutRevision, err error) {
+	return all, c.call(ctx, http.MethodGet, Prefix+"/reports/revisions?rollout="+url.QueryEscape(name), nil, &all)
+}

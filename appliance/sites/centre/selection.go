@@ -1,0 +1,179 @@
+package centre
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// A selection has the tags and digests that a rollout asks for.
+type selection struct {
+	images    []sites.Image // sorted by name
+	displaced []sites.Image // highest versions of the present revision that an entry has lost to other tags
+}
+
+func byName(a, b sites.Image) int {
+	return cmp.Or(cmp.Compare(a.Repository, b.Repository), cmp.Compare(a.Tag, b.Tag))
+}
+
+// describeDisplaced describes the loss of a highest version, or returns "".
+func (s selection) describeDisplaced() string {
+	for _, i := range s.displaced {
+		if _, kept := slices.BinarySearchFunc(s.images, i, byName); !kept {
+			return fmt.Sprintf("other tags replace the highest version %s at the sites (order: version prevents this)", i)
+		}
+	}
+	return ""
+}
+
+// selection returns the images of the pin, or those that spec.images selects now. It may return a stall.
+func (c *Centre) selection(r *rollout) (s selection, err error) {
+	if r.pinned() {
+		s.images, err = c.pinnable(r, r.Spec.Revision)
+		return s, err
+	}
+	for n, spec := range r.Spec.Images {
+		repos, err := c.repositories(spec)
+		if err != nil {
+			return s, err
+		}
+		before := len(s.images)
+		for _, repo := range repos {
+			tags, err := c.candidates(r, repo, n)
+			if err != nil {
+				return s, err
+			}
+			tags.addTo(&s)
+		}
+		if len(s.images) == before {
+			return s, degraded("spec.images[%d] matches no tag of %s; push one, or run skerry edit rollout %s",
+				n, spec.Repository, r.Name)
+		}
+	}
+	slices.SortFunc(s.images, byName)
+	s.images = slices.CompactFunc(s.images, func(a, b sites.Image) bool { return a.Name() == b.Name() })
+	if len(s.images) > resource.RolloutImagesMax {
+		return s, degraded("spec.images selects %d images: expected at most %d; set newest, or split the rollout",
+			len(s.images), resource.RolloutImagesMax)
+	}
+	return s, nil
+}
+
+// repositories returns the repository of an entry, or those that match its pattern.
+func (c *Centre) repositories(spec resource.RolloutImages) (all []meta.RepoName, err error) {
+	const pageSize = 100
+	name, pattern := spec.Namespace()
+	if !pattern {
+		return []meta.RepoName{meta.RepoName(name)}, nil
+	}
+	prefix := name + "/"
+	for last := prefix; ; {
+		page, more, err := c.Meta.Repositories(last, pageSize)
+		for _, repo := range page {
+			last = string(repo)
+			if !strings.HasPrefix(last, prefix) {
+				return all, err
+			}
+			all = append(all, repo)
+		}
+		if err != nil || !more {
+			return all, err
+		}
+	}
+}
+
+// tagged returns the tags of a repository that fit, the last pushed first. Signatures are left out, because they come
+// with their images.
+func (c *Centre) tagged(repo meta.RepoName, fits func(string) bool) (all []sites.Image, err error) {
+	var uses []meta.ImageUse
+	err = c.Meta.EachTag(repo, "", meta.Wanted{}, func(u meta.ImageUse) bool {
+		if u.Tag.AttachedTo() == "" && fits(string(u.Tag)) {
+			uses = append(uses, u)
+		}
+		return true
+	})
+	if err != nil && !meta.Absent(err) {
+		return nil, err
+	}
+	slices.SortFunc(uses, func(a, b meta.ImageUse) int {
+		return cmp.Or(b.Pushed.Compare(a.Pushed), cmp.Compare(b.Tag, a.Tag))
+	})
+	for _, u := range uses {
+		if tag, err := c.Meta.ResolveTag(repo, u.Tag); err == nil {
+			all = append(all, sites.Image{Repository: repo, Tag: u.Tag, Digest: tag.Digest})
+		} else if !meta.Absent(err) {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// candidates returns the tags of a repository from which spec.images[n] chooses.
+func (c *Centre) candidates(r *rollout, repo meta.RepoName, n int) (*candidates, error) {
+	all := &candidates{spec: r.Spec.Images[n], present: r.tags}
+	images, err := c.tagged(repo, func(tag string) bool {
+		return r.Fits[n](tag) && (all.spec.Order != resource.OrderVersion || isVersion(tag))
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, i := range images {
+		if !r.banned.has(i) {
+			all.good = append(all.good, i)
+		} else if err := c.addWithdrawn(all, r, i); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// addWithdrawn adds a tag whose image is withdrawn. If possible, the tag falls back to an image from the history.
+func (c *Centre) addWithdrawn(to *candidates, r *rollout, i sites.Image) error {
+	earlier, err := c.sentAs(r, i)
+	if err != nil {
+		return err
+	}
+	for _, e := range r.banned.without(earlier) {
+		usable, err := measure(c.Meta.DB, &e)
+		if err != nil {
+			return err
+		}
+		if usable {
+			to.good = append(to.good, e)
+			return nil
+		}
+	}
+	if len(earlier) > 0 {
+		to.recalled = append(to.recalled, i)
+	}
+	// A tag that was pushed later replaces this one. Nothing replaces a moving tag, because a site that lags keeps its
+	// working image under that tag only while the revision names the tag.
+	changes, err := c.Meta.History(i.Repository, i.Tag)
+	moving := slices.ContainsFunc(changes, func(e meta.TagEvent) bool { return e.Digest != i.Digest })
+	if moving || len(to.good) == 0 {
+		to.unreplaced = append(to.unreplaced, i)
+	}
+	if meta.Absent(err) {
+		return nil
+	}
+	return err
+}
+
+// sentAs returns the images that the history has under the name of i, from the present entry backwards.
+func (c *Centre) sentAs(r *rollout, i sites.Image) (all []sites.Image, err error) {
+	for _, e := range r.history.Entries[max(r.history.find(r.content), 0):] {
+		images, err := c.revisions.Images(e.Revision, "")
+		if err != nil {
+			return nil, err
+		}
+		if at, found := slices.BinarySearchFunc(images, i, byName); found && !e.Skipped {
+			all = append(all, images[at])
+		}
+	}
+	return all, nil
+}
