@@ -151,15 +151,15 @@ func TestOneDiskGivesThreeSitesWhatTheLineGives(t *testing.T) {
 	a.Must("site", "read", dir)
 	a.has("team/app:2=two", "team/app:3=three", "team/app:1", one)
 	c.Must("rollout", "withdraw", "team/app:2")
-	c.write(dir, 0, "a")
+	c.write(dir, 1, "a")
 	a.Must("site", "read", dir)
-	a.has("team/app:2", c.digest("team/app:2"))
+	a.has("team/app:1=one", "team/app:2", c.digest("team/app:2"))
 
 	c.says(1, "a: the report is ignored", "site", "read", old)
 	a.Kill()
 	a.Restart()
 	a.says(1, "the disk is older", "site", "read", old)
-	a.has("team/app:3=three", "team/app:2", "team/app:1", one)
+	a.has("team/app:3=three", "team/app:2", "team/app:1=one")
 
 	c.Must("site", "read", dir)
 	c.Must("rollout", "withdraw", "--lift", "team/app:2")

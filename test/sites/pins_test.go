@@ -17,6 +17,9 @@ func (f fleet) promotesAndUndoes() {
 		c.Must("site", "write", f.disk, "mine")
 		f.mine.Must("site", "read", f.disk)
 	}
+	for _, name := range []string{"ship", "mine"} {
+		c.Must("patch", "site", name, "-p", `{"spec":{"platforms":null}}`)
+	}
 	c.push(good)
 	c.says(0, "repository team/ap not found", "create", "rollout", "typo", "--dry-run", "team/ap")
 	c.Must("create", "rollout", "try", "--sites", "canary", "--newest", "1", "--order", "version", "team/*")
