@@ -396,9 +396,11 @@ func (a *Appliance) Run(ctx context.Context) error {
 	g.Go(func() error { return a.backups.Run(ctx) })
 	g.Go(func() error { return a.access.Run(ctx) })
 	g.Go(func() error { return a.objects.Run(ctx) })
-	g.Go(func() error { return a.importer.Run(ctx) })
-	g.Go(func() error { return a.sites.Run(ctx) })
-	g.Go(func() error { return a.webhooks.Run(ctx) })
+	if !a.cfg.Isolated {
+		g.Go(func() error { return a.importer.Run(ctx) })
+		g.Go(func() error { return a.sites.Run(ctx) })
+		g.Go(func() error { return a.webhooks.Run(ctx) })
+	}
 	g.Go(func() error { return a.storage.Run(ctx) })
 	if a.tls != nil {
 		g.Go(func() error { return a.tls.Run(ctx) })

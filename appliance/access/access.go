@@ -67,7 +67,7 @@ func (a *Control) Open(ctx context.Context) (err error) {
 	a.Audit.recent.now = a.Cluster.Clock.Now
 	a.Directories, err = directory.Open(directory.Config{
 		Meta: a.Meta, Log: a.Log, Now: a.Cluster.Clock.Latest, Leading: a.Cluster.Leading, Record: a.Audit.recordAccount,
-		Machine: time.Now,
+		Machine: time.Now, Isolated: a.Settings.Isolated,
 	})
 	if err != nil {
 		return err

@@ -73,6 +73,7 @@ type Status struct {
 	Started    time.Time     `json:"started"`
 	Leader     bool          `json:"leader"`
 	ReadOnly   bool          `json:"readOnly"`
+	Isolated   bool          `json:"isolated,omitempty"` // it contacts no other server
 	ReadReady  bool          `json:"readReady"`
 	WriteReady bool          `json:"writeReady"`
 	WriteError string        `json:"writeError,omitempty"` // the reason if WriteReady is false

@@ -100,6 +100,8 @@ type Config struct {
 	// Rates limit the requests of each client. Default none.
 	Rates Rates
 
+	// Isolated turns off all contact with centres, upstreams, webhooks, directories and Kubernetes, to test a restore.
+	Isolated bool
 	// ReadOnly refuses pushes and deletes. Pulls and maintenance go on.
 	ReadOnly bool
 	// Grace is how long deleted and unreferenced content is kept. Default 24 h.
@@ -271,7 +273,7 @@ func (c Config) Conflicts() []Conflict {
 		}
 	}
 	return slices.Concat(found, c.nameConflicts(), c.frontConflicts(), c.exposed(), c.formConflicts(),
-		c.maintenanceConflicts(), c.Storage.Conflicts(), c.Backup.Conflicts(), c.negative())
+		c.maintenanceConflicts(), c.Storage.Conflicts(), c.Backup.Conflicts(), c.isolationConflicts(), c.negative())
 }
 
 // exposed returns what is wrong with the address for metrics.

@@ -64,6 +64,9 @@ type Integration struct {
 // Find returns the Kubernetes cluster in the settings, or the one in which this process is a pod. It returns nil if
 // there is none.
 func Find(s config.Config, version string, now func() time.Time, log *slog.Logger) (*kube.Cluster, error) {
+	if s.Isolated {
+		return nil, nil //nolint:nilnil // it has none
+	}
 	cfg := kube.Config{Kubeconfig: s.Kubeconfig, UserAgent: "skerry/" + version, Log: log, Now: now}
 	if s.Zone == "" {
 		cfg.Host, _ = os.Hostname() // without a host name, the zone stays unknown

@@ -50,6 +50,7 @@ func (p *Parts) fromMemory() api.Status {
 	return api.Status{
 		Version: build.Version(), Node: p.Settings.Node, Started: p.Started, Address: p.Addr.String(),
 		Leader: p.Cluster.Node.Status().Leading, ReadOnly: p.Objects.ReadOnly(), ReadReady: p.Server.Refused() == nil,
+		Isolated:   p.Settings.Isolated,
 		WriteReady: refusal == nil, WriteError: text(refusal),
 		Behind:     p.Cluster.RefusesReads() || p.Cluster.BehindError() != nil,
 		Disk:       p.diskStatus(usage),

@@ -101,7 +101,7 @@ func (s *Store) openLocation(ctx context.Context) error {
 
 // findLocation returns the location to open.
 func (s *Store) findLocation(ctx context.Context) (Location, error) {
-	if by := s.Settings.Storage; by.Kind != config.StorageLocal {
+	if by := s.Settings.Storage; by.Kind != config.StorageLocal || s.Settings.Isolated {
 		l := locationOf(by)
 		l.BySettings = true
 		if err := s.allowed(l); err != nil {

@@ -36,6 +36,8 @@ type Config struct {
 	Now     func() time.Time // of the registry
 	Machine func() time.Time // [time.Now], except in tests
 	Leading func() bool
+	// Isolated means that no directory is contacted.
+	Isolated bool
 	// Record writes to the audit log that actor has created, stopped or restored an account.
 	Record func(ctx context.Context, actor, account, result string)
 }

@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/auth/ldap"
+	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -47,6 +48,9 @@ func (d *Directories) newProvider(spec resource.LDAP, settings ldap.Config, brok
 		p.memory = last.memory
 	}
 	settings.Now = d.cfg.Now
+	if d.cfg.Isolated {
+		broken = config.ErrIsolated
+	}
 	if broken == nil {
 		p.client, broken = ldap.New(settings)
 	}

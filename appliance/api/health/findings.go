@@ -27,6 +27,8 @@ func service(s api.Status) []Finding {
 		return []Finding{{Warning, "ReadOnly", "The registry is set to read-only.", s.WriteError}}
 	case !s.WriteReady:
 		return []Finding{{Critical, "WritesRefused", "Pushes are rejected.", s.WriteError}}
+	case s.Isolated:
+		return []Finding{{Warning, "Isolated", "The registry contacts no other server.", "It runs with --isolated."}}
 	}
 	return nil
 }

@@ -158,6 +158,10 @@ func accessSettings(c *config.Config) setting.Table {
 func contentSettings(c *config.Config) setting.Table {
 	return setting.Table{
 		{
+			Key: "isolated", Value: setting.OnOff(&c.Isolated),
+			Meaning: "contact no centre, upstream, webhook, directory or Kubernetes cluster; use it to test a restore",
+		},
+		{
 			Key: "read-only", Value: setting.OnOff(&c.ReadOnly), Live: true,
 			Meaning: "reject pushes and deletes",
 		},

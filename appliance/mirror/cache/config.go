@@ -34,6 +34,8 @@ type Config struct {
 	Log     *slog.Logger
 	Meta    *meta.Store
 	Deltas  *exchange.Receiver // if nil, all blobs come whole
+	// Isolated means that no other registry is contacted.
+	Isolated bool
 
 	Objects    Objects
 	Nodes      Nodes

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/replicate"
@@ -157,8 +158,17 @@ func LimitsOf(l *resource.Link) (is remote.Limits) {
 	return is
 }
 
+// isolatedError is [remote.ErrOffline] for all upstreams, with its real cause.
+type isolatedError struct{}
+
+func (isolatedError) Error() string { return config.ErrIsolated.Error() }
+func (isolatedError) Unwrap() error { return remote.ErrOffline }
+
 // refuses returns why the registry of a repository must not be asked now, not even for clients. nil means that it may.
 func (l *Links) refuses(repository string) error {
+	if l.cfg.Isolated {
+		return isolatedError{}
+	}
 	host, _, _ := strings.Cut(repository, "/")
 	for _, u := range l.cfg.Objects.Effective().Upstreams.Of(host).All() {
 		if u.Offline {
