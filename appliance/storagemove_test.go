@@ -336,7 +336,9 @@ func TestAClosedBucketDoesNotKeepTheRegistryFromStarting(t *testing.T) {
 	s3.setClosed(true)
 	n = start(t, cfg)
 	n.want(http.StatusOK, http.MethodGet, "/v2/team/app/manifests/1", "", nil)
-	n.until("it is told", func(s string) bool { return strings.Contains(s, "AccessDenied") })
+	n.until("it is told", func(s string) bool {
+		return strings.Contains(s, "AccessDenied") && strings.Contains(s, "Unable to Access Bucket")
+	})
 	n.wantCondition("StorageExists", "False", "Unable to Access Bucket")
 	n.wantCondition("Degraded", "True", "WritesRefused")
 	s3.setClosed(false)

@@ -38,7 +38,7 @@ func TestEachCauseHasItsRemedy(t *testing.T) {
 		{tls.ErrProtocol, "version", "same version", true},
 		{peer.ErrUnknownCall, "version", "same version", true},
 		{refused(ErrNotMember), "removed", "join again", true},
-		{tls.ErrRefused, "refuses", "log of n2", true},
+		{tls.ErrRefused, "rejects", "log of n2", true},
 	} {
 		got := causeOf(fmt.Errorf("%w: %w", peer.ErrNotSent, c.err))
 		remedy := got.remedyFor(meta.Node{Name: "n2"})
