@@ -1,7 +1,9 @@
 package bundle
 
 import (
+	"bufio"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote/source"
+	"skerry.dev/skerry/blobstore/durable"
 	"skerry.dev/skerry/meta"
 )
 
@@ -124,11 +127,28 @@ func (s *state) saveMade(dir string) error {
 	if len(s.made) == 0 {
 		return removeMade(dir)
 	}
-	text, err := json.Marshal(s.made)
+	f, err := os.Create(filepath.Join(dir, madeName+".tmp"))
 	if err != nil {
 		return err
 	}
-	return writeFile(dir, madeName, text)
+	if err := encodeMade(bufio.NewWriter(f), s.made); err != nil {
+		return durable.Discard(f, err)
+	}
+	return durable.Commit(f, filepath.Join(dir, madeName))
+}
+
+// encodeMade writes a map that is not empty as JSON. Package json would hold several copies of a large catalog.
+func encodeMade(w *bufio.Writer, all map[digest.Digest][]byte) error {
+	separator := "{"
+	for d, content := range all { // Flush returns the errors of all writes
+		_, _ = fmt.Fprintf(w, `%s%q:"`, separator, d)
+		encoded := base64.NewEncoder(base64.StdEncoding, w)
+		_, _ = encoded.Write(content)
+		_ = encoded.Close()
+		separator = `",`
+	}
+	_, _ = w.WriteString(`"}`)
+	return w.Flush()
 }
 
 func (s *state) loadMade(dir string) error {

@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bytes"
 	"cmp"
-	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/klauspost/compress/gzip"
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
@@ -70,7 +70,7 @@ func (o offer) write(all []shelved) ([][]byte, error) {
 	})
 	for _, d := range all {
 		text, err := d.text()
-		if err == nil {
+		if err == nil && d.schema != olm.SchemaBundle {
 			text, err = o.edit(d, text)
 		}
 		if err != nil {
@@ -143,11 +143,20 @@ func keepEntries(list json.RawMessage, keep func(catalogEntry) bool) (json.RawMe
 
 // A layer is a layer in the making. Its files belong to root, and every user may read them.
 type layer struct {
-	content bytes.Buffer
+	content pieces
 	packed  *gzip.Writer
 	diff    digest.Digester
 	archive *tar.Writer
 	err     error
+}
+
+// pieces collects bytes. Unlike a buffer, it never doubles its memory.
+type pieces [][]byte
+
+// Write implements [io.Writer].
+func (all *pieces) Write(p []byte) (int, error) {
+	*all = append(*all, bytes.Clone(p))
+	return len(p), nil
 }
 
 func newLayer() *layer {
@@ -176,5 +185,5 @@ func (l *layer) file(name string, content ...[]byte) {
 
 func (l *layer) finish() bundle.Layer {
 	l.err = errors.Join(l.err, l.archive.Close(), l.packed.Close())
-	return bundle.Layer{Content: l.content.Bytes(), DiffID: l.diff.Digest()}
+	return bundle.Layer{Content: slices.Concat(l.content...), DiffID: l.diff.Digest()}
 }

@@ -22,6 +22,7 @@ type shelf map[string][]shelved
 // A shelved is a document on a shelf.
 type shelved struct {
 	heading
+	size   int    // before compression
 	packed []byte // compressed JSON
 }
 
@@ -55,7 +56,7 @@ func (r reading) shelve(offers map[string]offer) (shelf, error) {
 			return plain.Limitf("the compressed packages are over the limit of %s: name fewer packages, or take the whole "+
 				"catalog with full: true", plain.Bytes(shelfBytesMax))
 		}
-		kept[h.owner] = append(kept[h.owner], shelved{h, bytes.Clone(packed.Bytes())})
+		kept[h.owner] = append(kept[h.owner], shelved{h, len(text), bytes.Clone(packed.Bytes())})
 		return nil
 	})
 	return kept, err
@@ -75,5 +76,7 @@ func (h heading) belongsTo(offers map[string]offer) bool {
 }
 
 func (d shelved) text() ([]byte, error) {
-	return io.ReadAll(flate.NewReader(bytes.NewReader(d.packed)))
+	text := make([]byte, d.size)
+	_, err := io.ReadFull(flate.NewReader(bytes.NewReader(d.packed)), text)
+	return text, err
 }

@@ -3,6 +3,7 @@ package olm
 import (
 	"bufio"
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -31,10 +32,12 @@ type Text struct {
 	isYAML  bool
 }
 
-// JSON returns the document as JSON. It converts YAML by the rules of Kubernetes, as opm does.
+// JSON returns the document as compact JSON. It converts YAML by the rules of Kubernetes, as opm does.
 func (t Text) JSON() ([]byte, error) {
 	if !t.isYAML {
-		return t.content, nil
+		var compact bytes.Buffer
+		err := json.Compact(&compact, t.content)
+		return compact.Bytes(), err
 	}
 	if err := plain.CheckYAML(t.content); err != nil {
 		return nil, err
