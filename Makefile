@@ -248,6 +248,10 @@ bench-bundle: build ## images from a disk: skerry bundle load beside skopeo sync
 	@packaging/tools/packages $(DEBIAN)
 	$(GO) run -buildvcs=false ./test/bench -bundle $(BENCH)
 
+bench-catalog: build ## the CPU and memory for filtering an operator catalog of 250 MiB
+	@packaging/tools/packages /usr/bin/time=time
+	$(TAGGED),bench -run '^$$' -bench Catalog -benchtime 1x ./test/bench
+
 bench-kube: build ## what a Kubernetes cluster with image streams costs the registry
 	@packaging/tools/packages $(DEBIAN)
 	plane=$(PLANE) && own=$(STANDINS) && export PATH="$$plane:$$own:$$PATH" && \
