@@ -3,7 +3,6 @@ package bundle
 import (
 	"bufio"
 	"context"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -12,6 +11,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/blobstore/durable"
 )
 
 // A Spool is a directory for the layers that [Registries.Files] has read, so that they are downloaded only once. It is
@@ -23,7 +23,7 @@ func SpoolIn(dir string) Spool { return Spool(filepath.Join(dir, "unfinished-lay
 
 func (s Spool) path(d digest.Digest) string { return filepath.Join(string(s), d.Encoded()) }
 
-// clear removes all layers. They are not synced, so those of an earlier process cannot be trusted.
+// clear removes all layers. They are not verified, so the next attempt must not reuse them.
 func (s Spool) clear() { _ = os.RemoveAll(string(s)) }
 
 // open returns a layer, or nil if the spool lacks it.
@@ -57,10 +57,12 @@ func (r Registries) streamAndSpool(
 		_, _ = file.Write(p) // Flush returns the error
 		return into(p)
 	})
-	if errors.Join(err, file.Flush(), f.Close()) != nil || os.Rename(f.Name(), r.Spool.path(layer.Digest)) != nil {
-		_ = os.Remove(f.Name()) // clear tries again
+	if err != nil || file.Flush() != nil {
+		_ = durable.Discard(f, nil) // clear tries again
+		return err
 	}
-	return err
+	_ = durable.Commit(f, r.Spool.path(layer.Digest)) // otherwise the layer is downloaded again
+	return nil
 }
 
 // take passes the rest of a layer to into, from the offset at, and removes the layer. It passes less, or nothing, if
