@@ -147,7 +147,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
 .DEFAULT_GOAL := check
-.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
+.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-catalog bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 

@@ -127,7 +127,7 @@ func (s *state) saveMade(dir string) error {
 	if len(s.made) == 0 {
 		return removeMade(dir)
 	}
-	f, err := os.Create(filepath.Join(dir, madeName+".tmp"))
+	f, err := os.OpenFile(filepath.Join(dir, madeName+".tmp"), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o644)
 	if err != nil {
 		return err
 	}
