@@ -12,6 +12,7 @@ func (a *Appliance) newCatalog() *catalog.Catalog {
 	return catalog.New(catalog.Config{
 		Log: a.log, Meta: a.meta, Blob: a.storage.ReadBlob, Disk: a.diskUse, InUse: a.keep.FromDeletion,
 		Shared: func() bool { return a.storage.Bucket != nil }, FewCopies: a.storage.FewCopies,
+		FromCentre: a.sites.FetchedBytes,
 	})
 }
 

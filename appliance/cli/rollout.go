@@ -186,6 +186,8 @@ func showHold(w io.Writer, h *api.Hold) {
 		h.Withdrawals)
 	section(w, "Sites have these revisions, which the centre lacks. After the resume, they go back to its images:",
 		h.Revisions)
+	section(w, "The centre has lost these images. Push them again, or the sites remove them after the resume:", h.Lost)
+	section(w, "These sites have not sent their lists of images, so more may be lost. Run skerry ls there:", h.Unnamed)
 	section(w, "The credentials of these sites were rejected. Give them new tokens with skerry site token --replace:",
 		h.Refused)
 	if h.Silent > 0 {

@@ -45,6 +45,7 @@ func centreSiteCommands() []*cli.Command {
 				},
 				&cli.StringFlag{Name: "every", Usage: "let the site poll for changes at this `INTERVAL` (default: 5m)"},
 				&cli.StringFlag{Name: "time-zone", Usage: "the `ZONE` of the site's windows (default: UTC)"},
+				&cli.BoolFlag{Name: "managed", Usage: "let rollouts take over preloaded images, and remove old ones sooner"},
 				disk(), outputFlag(),
 			), Action: siteAdd,
 		},
@@ -123,6 +124,9 @@ func siteAdd(c *cli.Context) error {
 		}
 	}
 	spec := map[string]any{"platforms": c.StringSlice("platform"), "timeZone": c.String("time-zone")}
+	if c.Bool("managed") {
+		spec["managed"] = true
+	}
 	if c.IsSet("every") {
 		spec["every"] = c.String("every")
 	}
@@ -350,5 +354,28 @@ func siteDetails(w io.Writer, s api.CentreStatus) {
 		field("Rollout "+r.Name+":", fmt.Sprintf("%s, %d of %d images", r.State, r.Ready, r.Images))
 		field("  problem:", r.Problems...)
 		field("  missing:", r.Missing...)
+	}
+	keptDetails(w, s.Kept)
+}
+
+// keptDetails writes what a site keeps beside its rollouts, with the remedies.
+func keptDetails(w io.Writer, k api.SiteKept) {
+	list := func(title string, total int, names []string, meaning string) {
+		if total > 0 {
+			row(w, title, fmt.Sprint(total, meaning))
+		}
+		for _, name := range names {
+			row(w, "", name)
+		}
+		if total > len(names) {
+			row(w, "", fmt.Sprintf("and %d more; run skerry site show at the site", total-len(names)))
+		}
+	}
+	list("Local tags:", k.LocalTagCount, k.LocalTags,
+		" equal to a rollout's, but not following it; set spec.managed, or delete them at the site")
+	list("Leftovers:", k.LeftoverCount, k.Leftovers,
+		" from former rollouts; with spec.managed, they are removed once another rollout replaces them")
+	if k.ReclaimableBytes > 0 {
+		row(w, "Reclaimable:", human.Size(k.ReclaimableBytes)+" of deleted images; run skerry gc --now at the site")
 	}
 }

@@ -257,11 +257,19 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 	if failed == nil && result.State == api.StateFailed {
 		failed = errors.New(result.Problem)
 	}
+	if failed == nil && len(got.Missing) > 0 {
+		first := got.Missing[0]
+		failed = fmt.Errorf("the disk lacks %s that this site needs, such as %s:%s; take the report to the centre, "+
+			"and write another disk", count(len(got.Missing), "image"), first.Repository, first.Tag)
+	}
 	return errors.Join(show(c, result, func(w io.Writer) {
 		siteDetails(w, result.CentreStatus)
 		row(w, "Loaded:", human.Size(result.LoadedBytes))
 		switch {
 		case result.Report == "":
+		case c.String("report") != "" && len(got.Report.Revisions) > 0:
+			row(w, "Report:", fmt.Sprintf("%s, %[1]s.sig and %[1]s%s; take them to the centre, and run "+
+				"skerry site read --report FILE there", result.Report, carrier.RevisionsSuffix))
 		case c.String("report") != "":
 			row(w, "Report:", fmt.Sprintf("%s and %[1]s.sig; take both to the centre, and run "+
 				"skerry site read --report FILE there", result.Report))

@@ -3,6 +3,9 @@ package registry
 import (
 	"net/http"
 
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
 )
 
@@ -15,4 +18,15 @@ func quotaFault(e *meta.QuotaError) *fault {
 			"quota": e.Quota, "limits": e.Limits, "used": e.Used, "asked": e.Asked, "allowed": e.Allowed,
 		},
 	}
+}
+
+// unlimited reports whether quotas do not apply to the actor. They stop no rollout, whichever way it arrives.
+func (r repository) unlimited() bool { return auth.FromRolloutDisk(r.actor) }
+
+// roomFor is [meta.DB.RoomFor] for the actor.
+func (r repository) roomFor(d digest.Digest) error {
+	if r.unlimited() {
+		return nil
+	}
+	return r.meta.RoomFor(r.name, d)
 }

@@ -72,7 +72,7 @@ func (r repository) push(ctx context.Context, p push) (Manifest, error) {
 	}
 	c := meta.PutManifest{
 		Repo: r.name, Digest: p.digest, MediaType: m.MediaType, Payload: p.payload, Tags: p.tags, Actor: r.actor,
-		Blobs: m.Blobs, Manifests: m.Manifests,
+		Blobs: m.Blobs, Manifests: m.Manifests, Unlimited: r.unlimited(),
 		Subject: m.Subject, ArtifactType: m.ArtifactType, Annotations: m.Annotations,
 	}
 	if err := r.sort(ctx, m, &c); err != nil {

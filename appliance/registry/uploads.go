@@ -49,7 +49,7 @@ func (h *front) postUpload(w http.ResponseWriter, r *http.Request, t target) err
 	}
 	alg, d, err := askedDigest(q)
 	if err == nil {
-		err = h.meta.RoomFor(repo.name, cmp.Or(d, wanted)) // so that clients do not upload in vain
+		err = repo.roomFor(cmp.Or(d, wanted)) // so that clients do not upload in vain
 	}
 	if err != nil {
 		return err
@@ -331,7 +331,7 @@ func (h *front) putUpload(w http.ResponseWriter, r *http.Request, t target) erro
 	if err != nil {
 		return repo.whereToGoOn(w, u, err)
 	}
-	if err = h.meta.RoomFor(repo.name, d); err == nil { // many clients name the digest only now
+	if err = repo.roomFor(d); err == nil { // many clients name the digest only now
 		err = repo.commit(r.Context(), u, d)
 	}
 	if err != nil {

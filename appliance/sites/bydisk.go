@@ -29,14 +29,7 @@ func (s *Revisions) Had(r *Report, wanted *Wanted, state digest.Digest) (all []I
 		}
 	}
 	for _, got := range r.Rollouts {
-		reported, err := s.Images(got.Revision, got.Attached)
-		if err != nil { // of an unknown list, no attachment counts
-			reported, err = s.Images(got.Revision, "")
-		}
-		if err != nil { // of an unknown revision, nothing counts
-			continue
-		}
-		for n, i := range reported {
+		for n, i := range s.Known(got.Revision, got.Attached) {
 			if !got.Missing.Has(n) && !skipped[i.Ref()] {
 				all = append(all, i)
 			}
@@ -45,8 +38,21 @@ func (s *Revisions) Had(r *Report, wanted *Wanted, state digest.Digest) (all []I
 	return all
 }
 
-// Lacking returns the images of a rollout that a site must get, if it has the images in had.
-func (j *Judge) Lacking(wanted Rollout, had []Image) ([]Image, error) {
+// Known is like [Revisions.Images]. Of an unknown list, no attachment counts, and of an unknown revision, no image.
+func (s *Revisions) Known(revision, list digest.Digest) []Image {
+	images, err := s.Images(revision, list)
+	if err != nil {
+		images, _ = s.Images(revision, "")
+	}
+	return images
+}
+
+// A Stock is what a site has by its last report, followed by the images of each state that it may have taken since.
+// The site is sure to have only what all of them have.
+type Stock [][]Image
+
+// Lacking returns the images of a rollout that a site must get.
+func (j *Judge) Lacking(wanted Rollout, stock Stock) ([]Image, error) {
 	images, err := j.revisions.Images(wanted.Revision, wanted.Attached)
 	if err != nil {
 		return nil, err
@@ -54,13 +60,24 @@ func (j *Judge) Lacking(wanted Rollout, had []Image) ([]Image, error) {
 	key := func(i Image) string {
 		return fmt.Sprint(i.Ref(), i.Without, i.Extras, *cmp.Or(i.Attached, &api.Attachments{}))
 	}
-	has := make(map[string]bool, len(had))
-	for _, i := range had {
-		has[key(i)] = true
-	}
+	has := Common(stock, func(i Image) []string { return []string{key(i)} })
 	return slices.DeleteFunc(slices.Clone(images), func(i Image) bool {
 		return has[key(i)] || j.withdrawn[i.Ref()]
 	}), nil
+}
+
+// Common returns the parts that each list of a stock has in one of its images.
+func Common[P comparable](stock Stock, parts func(Image) []P) (common map[P]bool) {
+	for n, images := range stock {
+		next := map[P]bool{}
+		for _, i := range images {
+			for _, part := range parts(i) {
+				next[part] = n == 0 || common[part]
+			}
+		}
+		common = next
+	}
+	return common
 }
 
 // OnDisk returns the image for a site with these platforms.

@@ -9,6 +9,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/meta"
 )
 
 // missingNamesMax limits the names of missing images for one rollout at one site.
@@ -20,11 +21,16 @@ const notYet = "the site has not taken the latest changes yet"
 // olderSite is the note for a site of release 1.1.0 whose images have attachments.
 const olderSite = "the site does not check the list of attachments, so signatures may be missing; upgrade this site"
 
+// uncheckedSite is the note for each site of release 1.1.0.
+const uncheckedSite = "upgrade this site: it does not notice lost layers, ignores spec.managed, " +
+	"and cannot name its images to a restored centre"
+
 // A Judge turns reports into rows of the table. One goroutine uses it for one table.
 type Judge struct {
 	revisions *Revisions
 	withdrawn map[Ref]bool
-	counts    map[countKey]count // most sites report the same
+	counts    map[countKey]count             // most sites report the same
+	repos     map[digest.Digest]Repositories // by revision
 }
 
 // A countKey has all that a count depends on.
@@ -43,7 +49,10 @@ type count struct {
 
 // NewJudge returns a Judge. Withdrawn images count for no site.
 func NewJudge(revisions *Revisions, withdrawals []api.Withdrawal) *Judge {
-	j := &Judge{revisions: revisions, withdrawn: map[Ref]bool{}, counts: map[countKey]count{}}
+	j := &Judge{
+		revisions: revisions, withdrawn: map[Ref]bool{}, counts: map[countKey]count{},
+		repos: map[digest.Digest]Repositories{},
+	}
 	for _, w := range withdrawals {
 		if !w.Lifted {
 			j.withdrawn[Ref{w.Repository, w.Digest}] = true
@@ -59,6 +68,7 @@ func (j *Judge) Row(wanted *Wanted, state digest.Digest, r *Report, seen time.Ti
 	if r.DiskTotal > 0 {
 		row.DiskPercent = int(min(max(100-100*float64(r.DiskFree)/float64(r.DiskTotal), 0), 100) + 0.5)
 	}
+	row.Kept = r.Kept
 	current := r.State == state
 	for _, want := range wanted.Rollouts {
 		got := r.Rollout(want.Name)
@@ -84,6 +94,9 @@ func (j *Judge) Row(wanted *Wanted, state digest.Digest, r *Report, seen time.Ti
 	if r.State != state && row.State == api.StateReady {
 		Worsen(&row, api.StateWaiting, notYet)
 	}
+	if why := j.OnlyWithdrawn(wanted); why != "" && row.State == api.StateReady {
+		Worsen(&row, api.StateWaiting, why)
+	}
 	if current && r.ReadySeconds > 0 && row.State != api.StateFailed {
 		row.ReadyBy = seen.Add(time.Duration(r.ReadySeconds) * time.Second)
 	}
@@ -100,7 +113,57 @@ func (j *Judge) Row(wanted *Wanted, state digest.Digest, r *Report, seen time.Ti
 	if row.Problem == "" && len(row.Notes) > 0 {
 		row.Problem = row.Notes[0]
 	}
+	if r.Version != "" && !r.ChecksFiles {
+		row.Notes = append(slices.Clip(row.Notes), uncheckedSite)
+		if wanted.Spec.Managed {
+			row.Problem = cmp.Or(row.Problem, uncheckedSite)
+		}
+	}
 	return row
+}
+
+// OnlyWithdrawn describes a repository of which the rollouts of a site have only withdrawn images, or returns "".
+func (j *Judge) OnlyWithdrawn(wanted *Wanted) string {
+	if len(j.withdrawn) == 0 {
+		return ""
+	}
+	for _, r := range wanted.Rollouts {
+		for _, repo := range j.repositories(r).Bare {
+			if !slices.ContainsFunc(wanted.Rollouts, func(o Rollout) bool { return j.repositories(o).Served[repo] }) {
+				return "the rollout " + r.Name + " has only withdrawn images of " + string(repo) +
+					"; push another one at the centre, or lift the withdrawal"
+			}
+		}
+	}
+	return ""
+}
+
+func (j *Judge) repositories(r Rollout) Repositories {
+	if _, known := j.repos[r.Revision]; !known {
+		images, _ := j.revisions.Images(r.Revision, "") // Row reports the error
+		j.repos[r.Revision] = RepositoriesOf(images, j.withdrawn)
+	}
+	return j.repos[r.Revision]
+}
+
+// Repositories are those of a revision.
+type Repositories struct {
+	Served map[meta.RepoName]bool // with an image that is not withdrawn
+	Bare   []meta.RepoName        // the others
+}
+
+// RepositoriesOf returns the repositories of a revision's images.
+func RepositoriesOf(images []Image, withdrawn map[Ref]bool) Repositories {
+	r := Repositories{Served: map[meta.RepoName]bool{}}
+	for _, i := range images {
+		if withdrawn[i.Ref()] {
+			r.Bare = append(r.Bare, i.Repository)
+		} else {
+			r.Served[i.Repository] = true
+		}
+	}
+	r.Bare = slices.DeleteFunc(slices.Compact(r.Bare), func(repo meta.RepoName) bool { return r.Served[repo] })
+	return r
 }
 
 // HeldProblem is why sites and rollouts are held.

@@ -56,6 +56,8 @@ type State struct {
 	Order
 	State digest.Digest `json:"state"`           // identifies Wanted
 	Turns []string      `json:"turns,omitempty"` // the rollouts for which the site may fetch by line now
+	// Lacks lists the revisions in the report that a restored centre has lost. The site must send them.
+	Lacks []digest.Digest `json:"lacks,omitempty"`
 	// Wanted is nil if the report has named this state.
 	*Wanted
 }
@@ -94,6 +96,10 @@ type Report struct {
 	Withdrawals []api.Withdrawal `json:"withdrawals,omitempty"`
 	// Unlisted asks for the full state, because the stored one names no list for a rollout. Release 1.1.0 drops that name.
 	Unlisted bool `json:"unlisted,omitempty"`
+	// Upgraded asks for the full state, because release 1.1.0 has stored the last one without the fields that it lacks.
+	Upgraded bool `json:"upgraded,omitempty"`
+	// ChecksFiles is false for release 1.1.0, which judges by the metadata alone, and knows no managed sites.
+	ChecksFiles bool `json:"checksFiles,omitempty"`
 
 	CanFetch     bool   `json:"canFetch,omitempty"`
 	ToComeBytes  int64  `json:"toComeBytes,omitempty"`
@@ -106,6 +112,8 @@ type Report struct {
 	Held    bool     `json:"held,omitempty"`
 	Problem string   `json:"problem,omitempty"` // a failure that concerns all rollouts
 	Notes   []string `json:"notes,omitempty"`   // as in [api.SiteStatus]
+
+	Kept api.SiteKept `json:"kept,omitzero"`
 }
 
 // A RolloutReport is the state of one rollout at a site.
@@ -155,6 +163,8 @@ func (r *Report) Trim() {
 	cut(wordBytesMax, &r.Epoch, &r.Seen, &r.Follows, &r.Run, (*string)(&r.State), &r.Version)
 	cut(textBytesMax, &r.Problem)
 	r.Notes = texts(r.Notes)
+	r.Kept.LocalTags = texts(r.Kept.LocalTags)
+	r.Kept.Leftovers = texts(r.Kept.Leftovers)
 	r.Rollouts = first(r.Rollouts, rolloutsMax)
 	for i := range r.Rollouts {
 		o := &r.Rollouts[i]

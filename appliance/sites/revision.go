@@ -23,7 +23,7 @@ const Actor = "system:rollout"
 // ByRollout reports whether a rollout is the actor of a change. A reason may follow the name of the actor. The
 // images of a disk have the name of the person who has read it, with a reason.
 func ByRollout(actor string) bool {
-	return actor == Actor || strings.HasPrefix(actor, Actor+": ") || strings.HasSuffix(actor, ": "+auth.WhyRollout)
+	return actor == Actor || strings.HasPrefix(actor, Actor+": ") || auth.FromRolloutDisk(actor)
 }
 
 // A Revision has the images of a rollout at one time, sorted by repository and tag. It is immutable. Its name is the

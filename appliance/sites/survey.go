@@ -17,13 +17,17 @@ var errNotAtCentre = errors.New("the centre does not have it")
 
 // A Survey is what a site has of one image.
 type Survey struct {
-	graph.Graph        // its gaps are the parts that the centre cannot deliver
-	Lacks       string // names a part that the site must still get; empty if there is none
-	ToCome      int64  // an estimate, in bytes
+	graph.Graph             // its gaps are the parts that the centre cannot deliver
+	Lacks       string      // names a part that the site must still get; empty if there is none
+	ToCome      int64       // an estimate, in bytes
+	Lost        []meta.Blob // the blobs that the metadata has, but no node
 }
 
-// Survey compares the image with the metadata of a site that has these platforms.
-func (i Image) Survey(ctx context.Context, db *meta.DB, platforms []string) (Survey, error) {
+// A BlobCheck reports whether a node has the file of a blob.
+type BlobCheck func(context.Context, digest.Digest) (bool, error)
+
+// Survey compares the image with the metadata and the files of a site that has these platforms.
+func (i Image) Survey(ctx context.Context, db *meta.DB, has BlobCheck, platforms []string) (Survey, error) {
 	g, err := i.Walk(ctx, graph.Stored{DB: db, Repo: i.Repository}, platforms)
 	if errors.Is(err, graph.ErrAbsent) {
 		return Survey{Lacks: i.Digest.String(), ToCome: i.SizeFor(platforms)}, nil
@@ -45,11 +49,11 @@ func (i Image) Survey(ctx context.Context, db *meta.DB, platforms []string) (Sur
 	lacksManifest := s.Lacks != ""
 	var known int64
 	for d, size := range s.requiredBlobs(i) {
-		b, err := db.Blob(i.Repository, d)
-		if err != nil && !meta.Absent(err) {
+		here, err := s.checkBlob(ctx, db, has, Ref{i.Repository, d})
+		if err != nil {
 			return Survey{}, err
 		}
-		if err != nil || b.Remote {
+		if !here {
 			s.Lacks = max(s.Lacks, d.String()) // the same one each time
 			s.ToCome += size
 		}
@@ -59,6 +63,22 @@ func (i Image) Survey(ctx context.Context, db *meta.DB, platforms []string) (Sur
 		s.ToCome += max(i.SizeFor(platforms)-known, 0)
 	}
 	return s, nil
+}
+
+// checkBlob reports whether the site can serve a blob without its centre. It adds a lost blob to s.
+func (s *Survey) checkBlob(ctx context.Context, db *meta.DB, has BlobCheck, blob Ref) (bool, error) {
+	b, err := db.Blob(blob.Repository, blob.Digest)
+	if meta.Absent(err) {
+		return false, nil
+	}
+	if err != nil || b.Remote {
+		return false, err
+	}
+	here, err := has(ctx, b.Digest)
+	if !here {
+		s.Lost = append(s.Lost, b)
+	}
+	return here, err
 }
 
 // undeliverable reports whether the centre has not promised a missing manifest.

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
@@ -18,4 +19,21 @@ func (s *Store) Glance(ctx context.Context, d digest.Digest) (blobstore.Info, er
 		return blobstore.Info{Digest: d}, nil
 	}
 	return s.Bytes().Stat(ctx, d)
+}
+
+// Has reports whether a node has the file of a blob, with the right size. It looks as [Store.Glance] does, so it knows
+// of wrong content only after a pull or a scrub has found it.
+func (s *Store) Has(ctx context.Context, d digest.Digest) (bool, error) {
+	copies, err := s.Meta.Copies(d)
+	if err != nil || len(copies) == 0 {
+		return false, err
+	}
+	info, err := s.Glance(ctx, d)
+	if errors.Is(err, blobstore.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return s.Bucket != nil || info.Size == copies[0].Size, nil
 }

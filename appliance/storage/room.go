@@ -20,3 +20,10 @@ func (s *Store) Room(size int64) (need, free int64, onDisks bool) {
 	}
 	return size * int64(max(min(nodes, s.CopyPolicy().Copies), 1)), free, s.Bucket == nil
 }
+
+// Overfill returns by how many bytes this disk is above the limit for uploads. [Store.Room] finds no free space on it
+// before that much is freed.
+func (s *Store) Overfill() int64 {
+	usage, _ := s.Blobs.Usage() // the status reports a disk that fails
+	return max(usage.Total*int64(100-s.Settings.DiskHigh)/100-usage.Free, 0)
+}

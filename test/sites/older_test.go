@@ -99,3 +99,41 @@ func TestOlderSitesGetAndKeepTheirForeignLayers(t *testing.T) {
 		s.has(image)
 	}
 }
+
+func TestOlderSitesRollBackAndBecomeManaged(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "", older(t))
+	c := f.centre
+	for _, name := range []string{"ship", "mine"} {
+		c.Must("patch", "site", name, "-p", `{"spec":{"platforms":null,"managed":true}}`)
+	}
+	for _, r := range []*registry{c, f.ship, f.mine} {
+		r.push("team/db:stable=preloaded")
+	}
+	c.push("team/pay:stable=good")
+	c.Must("create", "rollout", "base", "team/db", "team/pay")
+	f.delivers("ignores spec.managed", "team/pay:stable=good")
+	c.push("team/pay:stable=bad")
+	lost := t.TempDir()
+	c.write(lost, 1, "mine")
+	f.mine.Must("site", "read", lost)
+	c.push("team/pay:stable=good")
+	c.shows("mine", "ByDisk", 2, 2)
+	f.delivers("ignores spec.managed", "team/pay:stable=good")
+
+	upgrade(f.ship, f.mine)
+	f.delivers("", "team/db:stable=preloaded", "team/pay:stable=good")
+	c.Await("the ship has adopted its tag without a new state", func() error {
+		if out := f.ship.Must("site", "show"); strings.Contains(out, "Local tags") {
+			return fmt.Errorf("it shows %s", out)
+		}
+		return nil
+	})
+	c.push("team/db:stable=next")
+	f.delivers("", "team/db:stable=next")
+}
+
+func TestOlderSitesFollowPins(t *testing.T) {
+	t.Parallel()
+	newFleet(t, "", older(t)).promotesAndUndoes()
+}

@@ -24,6 +24,8 @@ type Config struct {
 	InUse func(ctx context.Context) (meta.InUse, error)
 	// Disk returns what the disk of this node is used for.
 	Disk func() (Disk, error)
+	// FromCentre returns the part of [meta.DiskUse].Cached that belongs to rollouts. It may be nil.
+	FromCentre func(ctx context.Context) (int64, error)
 	// FewCopies returns the first blobs that lack copies on the nodes.
 	FewCopies func() []digest.Digest
 	// Shared reports whether all nodes keep their blobs in one place.

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/meta"
 )
 
 // A Disk is what the disk of this node is used for, without the blobs.
@@ -33,7 +34,7 @@ func (c *Catalog) DiskUsage(ctx context.Context, v api.Viewer) (u api.DiskUsage,
 	if err != nil {
 		return u, err
 	}
-	images, err := c.Meta.DiskUse()
+	images, err := c.diskUse(ctx)
 	if err != nil {
 		return u, err
 	}
@@ -60,6 +61,19 @@ func (c *Catalog) DiskUsage(ctx context.Context, v api.Viewer) (u api.DiskUsage,
 	}
 	u.Other = max(0, u.Total-u.Free-u.Reserve-u.Uploads-u.Quarantine-u.Metadata-u.Log-blobs)
 	return u, nil
+}
+
+// diskUse counts the images of rollouts as live, although they were fetched like cached ones.
+func (c *Catalog) diskUse(ctx context.Context) (meta.DiskUse, error) {
+	use, err := c.Meta.DiskUse()
+	if err != nil || use.Cached == 0 || c.FromCentre == nil {
+		return use, err
+	}
+	bytes, err := c.FromCentre(ctx)
+	bytes = min(bytes, use.Cached) // a download may have ended in between
+	use.Cached -= bytes
+	use.Live += bytes
+	return use, err
 }
 
 // allocated returns the space that the files below dir take on the disk. Files that vanish meanwhile do not count.

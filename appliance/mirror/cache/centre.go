@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"reflect"
 
 	"skerry.dev/skerry/appliance/cluster/peer"
@@ -59,6 +60,25 @@ func (c *Cache) AtCentre(repo meta.RepoName) (meta.Origin, error) {
 	}
 	name, err := remote.Parse(centre.Host + "/" + string(repo))
 	return meta.Origin{Name: name, Insecure: centre.Plain, Via: repo}, err
+}
+
+// Refetch downloads a blob from the centre again, because its file is lost. The blob may have come in any way.
+func (c *Cache) Refetch(ctx context.Context, repo meta.RepoName, b meta.Blob) error {
+	at, err := c.AtCentre(repo)
+	if err != nil {
+		return err
+	}
+	from := c.source(meta.RemoteBlob{Blob: b, Repo: repo, Origin: at}, remote.ForMirror)
+	from.Delta = nil // the lost layer might be offered as its own base
+	if !b.Fetched {
+		from.Kept = func(ctx context.Context) error { return c.Meta.LinkBlob(ctx, repo, b.Digest, b.Size, importer) }
+	}
+	f, err := c.Blobs.OpenFrom(ctx, b, from)
+	if err != nil {
+		return blame(at, err)
+	}
+	_, err = io.Copy(io.Discard, f)
+	return blame(at, errors.Join(err, f.Close()))
 }
 
 // centreLogin returns the login of the site if at is the repository of the same name at the centre, and otherwise nil.

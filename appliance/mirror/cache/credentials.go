@@ -61,7 +61,7 @@ func newCredentials(cfg *Config) credentials {
 func (c *Cache) repository(ctx context.Context, at meta.Origin) remote.Repository {
 	insecure := at.Insecure || c.Objects.Sources().Insecure(at.Name)
 	if logins := c.centreLogin(at); logins != nil {
-		return remote.Repository{Name: at.Name, Insecure: at.Insecure, Logins: logins}
+		return remote.Repository{Name: at.Name, Insecure: at.Insecure, Logins: logins, Foreign: true}
 	}
 	return remote.Repository{Name: at.Name, Insecure: insecure, Logins: c.credentials.of(ctx, at.Via)}
 }

@@ -149,7 +149,7 @@ func (c *Cache) ImportWanted(ctx context.Context, w Wanted, all ...meta.Origin) 
 	first := meta.ErrNotFound
 	for _, at := range all {
 		err := c.Ask(ctx, at, func(r remote.Repository) error {
-			switch from := c.localRepository(r.Name); from {
+			switch from := c.localRepository(r); from {
 			case "":
 			case w.Repo: // the origin is this repository, which lacks the manifest
 				return meta.ErrNotFound

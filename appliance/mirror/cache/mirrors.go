@@ -134,9 +134,9 @@ func sameRepository(a, b meta.Origin) bool {
 	return a.Name == b.Name || naming.Name(a.Name) == naming.Name(b.Name)
 }
 
-// localRepository returns the local repository that a name with a host means, or "" if it belongs to another registry.
-func (c *Cache) localRepository(name string) meta.RepoName {
-	if host, path, _ := strings.Cut(name, "/"); c.Objects.Ours(host) {
+// localRepository returns the local repository that r means, or "" if it belongs to another registry.
+func (c *Cache) localRepository(r remote.Repository) meta.RepoName {
+	if host, path, _ := strings.Cut(r.Name, "/"); !r.Foreign && c.Objects.Ours(host) {
 		return meta.RepoName(path)
 	}
 	return ""

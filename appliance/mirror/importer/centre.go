@@ -41,20 +41,22 @@ func (im *Importer) FromCentre(ctx context.Context, q CentreRequest, image Centr
 	return errors.New(strings.TrimPrefix(strings.Join(i.report.Lacking, "; "), i.name+": "))
 }
 
-// NeedFromCentre returns how many bytes of blobs that no disk here has these images of the centre need.
-func (im *Importer) NeedFromCentre(ctx context.Context, q CentreRequest, images []CentreImage) (int64, error) {
-	p := &plan{seen: map[string]struct{}{}}
+// BlobsAtCentre returns the sizes of all blobs of these images of the centre.
+func (im *Importer) BlobsAtCentre(
+	ctx context.Context, q CentreRequest, images []CentreImage,
+) (map[digest.Digest]int64, error) {
+	p := &plan{seen: map[string]struct{}{}, blobs: map[digest.Digest]int64{}}
 	for _, image := range images {
 		i, err := im.centreTransfer(q, image)
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 		i.plan = p
 		if err := i.image(ctx, "", image.Digest); err != nil && !lost(err) {
-			return 0, err
+			return nil, err
 		}
 	}
-	return p.disk, nil
+	return p.blobs, nil
 }
 
 func (im *Importer) centreTransfer(q CentreRequest, image CentreImage) (*transfer, error) {

@@ -81,7 +81,7 @@ func (i *transfer) walk(
 // tagsFirst reports whether the tag is set before the walk. A copy within this registry is one step, and an immutable
 // tag must fail before anything is downloaded.
 func (i *transfer) tagsFirst(as meta.Tag) bool {
-	if host, _, _ := strings.Cut(i.at.Name, "/"); i.Objects.Ours(host) {
+	if host, _, _ := strings.Cut(i.at.Name, "/"); i.byRollout == nil && i.Objects.Ours(host) {
 		return true
 	}
 	rules, _ := i.Meta.TagRules() // the last step checks them again

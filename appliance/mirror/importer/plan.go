@@ -24,6 +24,8 @@ import (
 type plan struct {
 	seen map[string]struct{} // what was counted already, by place and digest
 	disk int64               // bytes of blobs that no disk here has
+	// blobs, if not nil, gets the sizes of all blobs, even of those that are here.
+	blobs map[digest.Digest]int64
 }
 
 // A planned upstream is an upstream with the images that are to be copied from it.
@@ -89,6 +91,9 @@ func (i *transfer) countPart(ctx context.Context, n graph.Node) error {
 func (i *transfer) countMissingBlobs(all []ocispec.Descriptor) error {
 	for _, blob := range all {
 		d := blob.Digest
+		if i.plan.blobs != nil {
+			i.plan.blobs[d] = blob.Size
+		}
 		b, err := i.Meta.Blob(i.repo, d)
 		if err == nil && !b.Remote {
 			continue

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"log/slog"
 	mathrand "math/rand/v2"
+	"net/http"
 	"reflect"
 	"sync"
 	"time"
+
+	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/sites"
@@ -27,7 +30,7 @@ const (
 	passShare = 5
 )
 
-// Config has what an [Agent] needs. All fields are required.
+// Config has what an [Agent] needs. All fields but the last two are required.
 type Config struct {
 	Meta    *meta.Store
 	Log     *slog.Logger
@@ -45,6 +48,11 @@ type Config struct {
 	Admit func(ctx context.Context, host string, i sites.Image) error
 	// Trusted returns the additional CA certificates for the registry called host, in PEM, or nil.
 	Trusted func(host string) ([]byte, error)
+
+	// Pinned returns the images that this registry has pinned for its own sites, or nil. Only a withdrawal removes them.
+	Pinned func() (meta.InUse, error)
+	// Transport, if not nil, replaces the network for the requests of a joined site.
+	Transport http.RoundTripper
 }
 
 // A Line fetches images from the centre. It must be safe for concurrent use.
@@ -52,9 +60,10 @@ type Line interface {
 	// Connect sets the centre with the limits of its link, and returns that link. A nil login forgets the centre.
 	Connect(l *Login, limits *resource.Link) *remote.Link
 	// Fetch stores an image with all its parts and signatures, under the actor [sites.Actor]. It sets no tag of the image.
+	// It also replaces the blobs whose files are lost.
 	Fetch(ctx context.Context, i sites.Image, platforms []string) error
-	// Need returns how many bytes of disk the images need, without fetching a blob.
-	Need(ctx context.Context, images []sites.Image, platforms []string) (int64, error)
+	// Blobs returns the sizes of all blobs of the images, without fetching one.
+	Blobs(ctx context.Context, images []sites.Image, platforms []string) (map[digest.Digest]int64, error)
 }
 
 // A Disk is the storage of the site. It must be safe for concurrent use.
@@ -65,6 +74,10 @@ type Disk interface {
 	Room(size int64) (need, free int64, onDisks bool)
 	// Free tries to free so many bytes, by evicting and collecting.
 	Free(ctx context.Context, bytes int64)
+	// Reclaim runs a collection with [meta.Collect.Early], and removes the files.
+	Reclaim(ctx context.Context, e *meta.Early) error
+	// Has is a [sites.BlobCheck].
+	Has(ctx context.Context, d digest.Digest) (bool, error)
 }
 
 // An Agent is the part of a registry that follows a centre. It is safe for concurrent use.
@@ -214,17 +227,4 @@ func isUrgentReport(sent, now sites.Report) bool {
 		return append(all, r.State, r.CanFetch, r.Paused, r.Held, r.Problem == "", len(r.Notes), len(r.Withdrawals))
 	}
 	return !reflect.DeepEqual(gist(sent), gist(now))
-}
-
-// Protect adds the images of the stored revisions to a set. Any node may call it.
-func (a *Agent) Protect(set *sites.Set) error {
-	l, err := a.ledger()
-	for c := range l.contents() {
-		images, err := a.revisions.Images(c.revision, c.list)
-		if err != nil {
-			return err
-		}
-		set.Add(images)
-	}
-	return err
 }

@@ -28,6 +28,8 @@ type world struct {
 	away    error // of the Kubernetes API
 	refused digest.Digest
 	free    int64
+	spec    resource.SiteSpec
+	rollout sites.Rollout // its ID, pause and windows
 }
 
 func newWorld(t *testing.T) *world {
@@ -59,7 +61,16 @@ func (*world) Usage() (free, total int64)                    { return 0, 0 }
 func (*world) Free(context.Context, int64)                   {}
 func (w *world) Room(size int64) (need, free int64, on bool) { return size, w.free, true }
 
-func (*world) Need(context.Context, []sites.Image, []string) (int64, error) { return 2048, nil }
+func (*world) Blobs(context.Context, []sites.Image, []string) (map[digest.Digest]int64, error) {
+	return map[digest.Digest]int64{digest.FromString("layer"): 2048}, nil
+}
+
+func (*world) Has(context.Context, digest.Digest) (bool, error) { return false, nil }
+
+func (w *world) Reclaim(_ context.Context, e *meta.Early) error {
+	w.free += e.Bytes
+	return nil
+}
 
 func payload(content string) []byte { return []byte(`{"annotations":{"of":"` + content + `"}}`) }
 
@@ -94,10 +105,9 @@ func (w *world) want(images string, withdrawals ...api.Withdrawal) api.CentreSta
 	d := digest.FromBytes(doc)
 	w.state.Counter++
 	w.state.State, w.term.turns = d, []string{"base"}
-	w.state.Wanted = &sites.Wanted{
-		Site: "ship", Rollouts: []sites.Rollout{{Name: "base", Revision: d, Attached: sites.EmptyList}},
-		Withdrawals: withdrawals,
-	}
+	base := w.rollout
+	base.Name, base.Revision, base.Attached = "base", d, sites.EmptyList
+	w.state.Wanted = &sites.Wanted{Site: "ship", Spec: w.spec, Rollouts: []sites.Rollout{base}, Withdrawals: withdrawals}
 	return w.follow(sites.Documents{d: doc})
 }
 

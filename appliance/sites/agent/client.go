@@ -33,6 +33,9 @@ type client struct {
 
 // connect returns a client for a login. It returns before if that fits. before may be nil.
 func (a *Agent) connect(l *Login, before *client) (*client, error) {
+	if a.Transport != nil {
+		return newClient(a.Transport, *l), nil
+	}
 	trusted, err := a.Trusted(l.Host())
 	if err != nil {
 		return nil, err
@@ -185,5 +188,19 @@ func (a *Agent) exchange(ctx context.Context, p *pass) (s sites.State, docs map[
 			break
 		}
 	}
-	return s, docs, err
+	return s, docs, cmp.Or(err, a.sendRevisions(ctx, c, s.Lacks))
+}
+
+// sendRevisions gives a restored centre the revisions that it has lost.
+func (a *Agent) sendRevisions(ctx context.Context, c *client, lost []digest.Digest) error {
+	for _, d := range lost {
+		doc, err := a.revisions.JSON(d)
+		if err == nil {
+			_, err = c.ask(ctx, api.SitePath(c.login.Site, api.SiteHeld), json.RawMessage(doc), revisionMax)
+		}
+		if err != nil {
+			return fmt.Errorf("send a revision to the restored centre: %w", err)
+		}
+	}
+	return nil
 }

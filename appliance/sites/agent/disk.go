@@ -82,7 +82,7 @@ func (a *Agent) ReadDisk(ctx context.Context, q api.CentreDiskRequest) (d api.Ce
 	return d, err
 }
 
-// roomForBlobs is [Agent.makeRoom] for those of the blobs that no repository of the site has.
+// roomForBlobs is [Agent.makeRoom] for the blobs of a disk.
 func (a *Agent) roomForBlobs(ctx context.Context, sizes map[digest.Digest]int64) (full string, err error) {
 	if !a.Joined() {
 		return "", ErrNoSite
@@ -92,15 +92,9 @@ func (a *Agent) roomForBlobs(ctx context.Context, sizes map[digest.Digest]int64)
 		if size < 0 || need+size < 0 || d.Validate() != nil {
 			return "", fmt.Errorf("%w: blob %.100q of %d bytes", api.ErrInvalid, d, size)
 		}
-		copies, err := a.Meta.Copies(d)
-		if err != nil {
-			return "", err
-		}
-		if len(copies) == 0 || len(copies[0].Holders) == 0 {
-			need += size
-		}
+		need += size
 	}
-	return a.makeRoom(ctx, need), nil
+	return a.makeRoom(ctx, sizes)
 }
 
 // takeSigned takes a state if the centre has signed it for this site. The caller must hold a.mu.
@@ -158,6 +152,15 @@ func (a *Agent) signReport(ctx context.Context, p *pass) (s api.Signed, err erro
 	}
 	if s.Text, err = json.Marshal(r); err != nil {
 		return s, err
+	}
+	for _, o := range r.Rollouts {
+		if r.Held && o.Revision != "" { // the restored centre may have lost it
+			doc, err := a.revisions.JSON(o.Revision)
+			if err != nil {
+				return s, err
+			}
+			s.Revisions = append(s.Revisions, doc)
+		}
 	}
 	s.Signature, err = bundle.SignText(l.PrivateKey, s.Text)
 	return s, err

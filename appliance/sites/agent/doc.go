@@ -7,8 +7,11 @@
 //  3. The existing tags of a rollout move or go in one log entry, when the whole revision is here and a window is open.
 //  4. The images that only earlier revisions named go.
 //
+// A managed site also adopts equal local tags before these stages, and removes the images of former rollouts after
+// them. If a download needs the space, it ends the grace of what it has removed.
+//
 // A pass uses no network. Beside it, a download fetches the images that the pass has found missing. The agent removes
-// only images that a rollout has brought, and changes only tags that a rollout has changed last (I11).
+// only images that a rollout has brought or adopted, and changes only tags that a rollout has changed last (I11).
 //
 // Only the leader may call the methods of an [Agent], except those that say otherwise.
 package agent

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/dustin/go-humanize"
-
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/sites"
 )
@@ -32,12 +30,6 @@ type downloads struct {
 type failure struct {
 	text  string
 	tries int
-}
-
-// A shortage is why the missing images of a rollout do not fit on the disk.
-type shortage struct {
-	text           string
-	estimate, need int64 // the exact need is known for this estimate, and costs no further requests
 }
 
 // stop ends the download and waits for it.
@@ -192,7 +184,7 @@ func (a *Agent) download(ctx context.Context, j *job, images []sites.Image, plat
 // fetch fetches an image, and checks that it is complete. The pass reports the parts that the centre lacks itself.
 func (a *Agent) fetch(ctx context.Context, j *job, i sites.Image, platforms []string) error {
 	failed := a.Line.Fetch(ctx, i, platforms)
-	s, err := i.Survey(ctx, a.Meta.DB, platforms)
+	s, err := i.Survey(ctx, a.Meta.DB, a.Disk.Has, platforms)
 	if err != nil || s.Lacks == "" {
 		return err
 	}
@@ -211,47 +203,4 @@ func (d *downloads) record(ref sites.Ref, err error) {
 	default:
 		d.failures[ref] = failure{err.Error(), tries + triesMax}
 	}
-}
-
-// room reports whether the images fit on the disk. If they do not, it first frees what it can.
-func (a *Agent) room(ctx context.Context, j *job, images []sites.Image, platforms []string) bool {
-	d, key := &a.downloads, keyOf(j.Rollout)
-	d.mu.Lock()
-	s := d.full[key]
-	d.mu.Unlock()
-	s.text = ""
-	if a.spaceShortage(j.toCome) != "" { // the estimate counts shared layers for each image
-		if s.estimate != j.toCome {
-			s.estimate, s.need = 0, j.toCome
-			if need, err := a.Line.Need(ctx, images, platforms); err == nil {
-				s.estimate, s.need = j.toCome, need
-			}
-		}
-		s.text = a.makeRoom(ctx, s.need)
-	}
-	if ctx.Err() != nil {
-		return false
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.full[key] = s
-	return s.text == ""
-}
-
-// makeRoom returns why new blobs of this size do not fit on the disk, or "". It first frees what it can, if necessary.
-func (a *Agent) makeRoom(ctx context.Context, size int64) (full string) {
-	if need, free, onDisks := a.Disk.Room(size); onDisks && need > free {
-		a.Disk.Free(ctx, need-free)
-	}
-	return a.spaceShortage(size)
-}
-
-// spaceShortage is like [Agent.makeRoom], but frees nothing.
-func (a *Agent) spaceShortage(size int64) (full string) {
-	need, free, onDisks := a.Disk.Room(size)
-	if !onDisks || need <= free {
-		return ""
-	}
-	return fmt.Sprintf("disk full: %s needed, %s free",
-		humanize.IBytes(uint64(need)), humanize.IBytes(uint64(free))) //nolint:gosec // never negative
 }

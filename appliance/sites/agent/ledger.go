@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -35,6 +34,13 @@ type ledger struct {
 	Wanted      sites.Wanted         `json:"wanted"`
 	Withdrawals []withdrawal         `json:"withdrawals,omitempty"`
 	Progress    map[string]*progress `json:"progress,omitempty"` // by keyOf
+	// Former has the tags and images of rollouts that no longer select the site.
+	Former []sites.Image `json:"former,omitempty"`
+
+	// Epoch is the site's own epoch in which the centre has confirmed Wanted. Release 1.1.0 drops it.
+	Epoch string `json:"epoch,omitempty"`
+	// Managed is true once the site has prepared for spec.managed; see [Agent.beginManaging].
+	Managed bool `json:"managed,omitempty"`
 
 	Paused      bool      `json:"paused,omitempty"`
 	PausedUntil time.Time `json:"pausedUntil,omitzero"` // zero means until the resume
@@ -104,6 +110,14 @@ func (l *ledger) unlisted() bool {
 	})
 }
 
+func (l *ledger) withdrawn() map[sites.Ref]bool {
+	all := make(map[sites.Ref]bool, len(l.Withdrawals))
+	for _, w := range l.Withdrawals {
+		all[sites.Ref{Repository: w.Repository, Digest: w.Digest}] = true
+	}
+	return all
+}
+
 func (l *ledger) paused(now time.Time) bool {
 	return l.Paused && (l.PausedUntil.IsZero() || now.Before(l.PausedUntil))
 }
@@ -139,6 +153,10 @@ func (a *Agent) storeState(ctx context.Context, name string, s sites.State, docs
 	if err != nil {
 		return err
 	}
+	epoch, err := a.Meta.BeginEpoch(ctx)
+	if err != nil {
+		return err
+	}
 	saved := l.Centre
 	if a.term.centre != (sites.Peer{}) {
 		l.Centre = a.term.centre
@@ -159,11 +177,14 @@ func (a *Agent) storeState(ctx context.Context, name string, s sites.State, docs
 	default:
 		before := slices.Clone(l.Withdrawals)
 		l.merge(s.Withdrawals)
-		refused = a.adopt(ctx, l, s, docs)
+		refused = a.setWanted(ctx, l, s, docs)
 		if refused == nil || !slices.Equal(before, l.Withdrawals) {
 			changed = true
 			a.downloads.stop() // it may fetch an image that is not wanted any more
 		}
+	}
+	if refused == nil && l.confirm(s, epoch) {
+		changed = true
 	}
 	l.Contact = a.term.contact
 	if changed {
@@ -172,8 +193,22 @@ func (a *Agent) storeState(ctx context.Context, name string, s sites.State, docs
 	return errors.Join(refused, err)
 }
 
-// adopt makes a state the wanted one in l. Its revisions are stored first, because the ledger needs them.
-func (a *Agent) adopt(ctx context.Context, l *ledger, s sites.State, docs map[digest.Digest][]byte) error {
+// confirm records that an accepted state is complete, and is not from before a restore of the site. It reports whether
+// that is new.
+func (l *ledger) confirm(s sites.State, epoch string) bool {
+	fresh := s.Seen == epoch
+	if l.Epoch == "" {
+		fresh = s.Wanted != nil && (fresh || s.Seen == "")
+	}
+	if !fresh || l.Wanted.Hold || l.Epoch == epoch {
+		return false
+	}
+	l.Epoch = epoch
+	return true
+}
+
+// setWanted makes a state the wanted one in l. Its revisions are stored first, because the ledger needs them.
+func (a *Agent) setWanted(ctx context.Context, l *ledger, s sites.State, docs map[digest.Digest][]byte) error {
 	if s.Hold {
 		l.State = s.State
 		l.Wanted.Site = s.Site
@@ -202,9 +237,12 @@ func (a *Agent) adopt(ctx context.Context, l *ledger, s sites.State, docs map[di
 			return err
 		}
 	}
+	if err := a.retire(l, keys); err != nil {
+		return err
+	}
 	l.State, l.Wanted = s.State, *s.Wanted
 	l.Wanted.Withdrawals = nil
-	// The images of a rollout that is gone stay as ordinary images.
-	maps.DeleteFunc(l.Progress, func(key string, _ *progress) bool { return !keys[key] })
+	l.Managed = l.Managed && s.Spec.Managed
+	_ = a.beginManaging(ctx, l) // each pass tries again, and reports the error
 	return nil
 }

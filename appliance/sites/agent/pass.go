@@ -22,12 +22,13 @@ import (
 // A pass applies the ledger once. One goroutine uses it.
 type pass struct {
 	*Agent
-	login  *Login
-	l      *ledger
-	now    time.Time
-	link   *remote.Link
-	frozen bool // the pass must change no image and no tag
-	dirty  bool // the ledger must be saved
+	login   *Login
+	l       *ledger
+	now     time.Time
+	link    *remote.Link
+	frozen  bool // the pass must change no image and no tag
+	dirty   bool // the ledger must be saved
+	managed bool // see [Agent.manages]
 
 	jobs      []*job
 	withdrawn map[sites.Ref]bool
@@ -40,18 +41,21 @@ type pass struct {
 	suspended error                        // why it was denied
 
 	report sites.Report
+	kept   api.SiteKept // with all names
 }
 
 // A job is one rollout in a pass.
 type job struct {
 	sites.Rollout // as wanted
 	*progress
-	images  []sites.Image // of the revision that the site applies
-	missing []sites.Image
-	toCome  int64
-	opens   time.Duration // until the next window; 0 if one is open
-	report  sites.RolloutReport
-	notes   []string // about parts that do not come, although nothing has failed
+	images   []sites.Image      // of the revision that the site applies
+	replaced []sites.Image      // of the revision before, if this pass has left it
+	repos    sites.Repositories // of images
+	missing  []sites.Image
+	toCome   int64
+	opens    time.Duration // until the next window; 0 if one is open
+	report   sites.RolloutReport
+	notes    []string // about parts that do not come, although nothing has failed
 }
 
 func (j *job) fail(format string, args ...any) {
@@ -96,22 +100,23 @@ func (p *pass) apply(ctx context.Context) error {
 		}
 		p.dirty = false
 	}
-	err = p.withdraw(ctx)
+	err = p.checkManaged(ctx)
+	for _, j := range p.jobs {
+		err = errors.Join(err, p.adopt(ctx, j))
+	}
+	err = errors.Join(err, p.withdraw(ctx))
 	for _, j := range p.jobs {
 		err = errors.Join(err, p.work(ctx, j))
 	}
-	return err
+	return errors.Join(err, p.tidyFormer(ctx))
 }
 
 // plan decides which revision each rollout applies, and which rollout decides each tag.
 func (p *pass) plan() error {
-	p.withdrawn = map[sites.Ref]bool{}
+	p.withdrawn = p.l.withdrawn()
 	p.deciders = map[sites.Name]*job{}
 	p.spared = map[sites.Name]bool{}
 	p.attached = map[sites.Name]digest.Digest{}
-	for _, w := range p.l.Withdrawals {
-		p.withdrawn[sites.Ref{Repository: w.Repository, Digest: w.Digest}] = true
-	}
 	for _, r := range p.l.Wanted.Rollouts {
 		j, err := p.newJob(r)
 		if err != nil {
@@ -126,16 +131,9 @@ func (p *pass) plan() error {
 			}
 		}
 	}
-	for c := range p.l.contents() {
-		images, err := p.revisions.Images(c.revision, c.list)
-		if err != nil {
-			return err
-		}
-		p.named.Add(slices.DeleteFunc(slices.Clone(images), func(i sites.Image) bool {
-			return p.withdrawn[i.Ref()]
-		}))
-	}
-	return nil
+	named, err := p.namedImages(p.l)
+	p.named.Add(slices.DeleteFunc(named, func(i sites.Image) bool { return p.withdrawn[i.Ref()] }))
+	return err
 }
 
 // newJob lets a rollout take its newest revision, unless the site still fetches an earlier one.
@@ -153,11 +151,13 @@ func (p *pass) newJob(r sites.Rollout) (*job, error) {
 		if err != nil {
 			return nil, err
 		}
-		j.Leftovers = p.leftovers(slices.Concat(j.Leftovers, j.images, j.superseded(newest)), newest)
+		j.Leftovers = p.leftovers(p.l, slices.Concat(j.Leftovers, j.images, j.superseded(newest)), newest)
 		j.progress.Revision = r.Revision
 		j.progress.Attached = r.Attached
+		j.replaced = j.images
 		j.images, p.dirty = newest, true
 	}
+	j.repos = sites.RepositoriesOf(j.images, p.withdrawn)
 	j.report = sites.RolloutReport{Name: r.Name, Revision: j.progress.Revision, Attached: j.progress.Attached}
 	windows, err := resource.SiteSpec{
 		Link: resource.WindowsAsLink(r.Windows), TimeZone: p.l.Wanted.Spec.TimeZone,
@@ -168,7 +168,7 @@ func (p *pass) newJob(r sites.Rollout) (*job, error) {
 
 // leftovers returns those of the earlier images that are here, and that the next revision does not name in this way.
 // Withdrawn images are left out, because they belong to the site if they come back.
-func (p *pass) leftovers(earlier, next []sites.Image) (all []sites.Image) {
+func (a *Agent) leftovers(l *ledger, earlier, next []sites.Image) (all []sites.Image) {
 	type entry struct {
 		ref sites.Ref
 		tag meta.Tag
@@ -177,9 +177,10 @@ func (p *pass) leftovers(earlier, next []sites.Image) (all []sites.Image) {
 	for _, i := range next {
 		known[entry{i.Ref(), i.Tag}] = true
 	}
+	withdrawn := l.withdrawn()
 	for _, i := range earlier {
-		_, _, err := p.Meta.StatManifest(i.Repository, i.Digest)
-		if e := (entry{i.Ref(), i.Tag}); !known[e] && !meta.Absent(err) && !p.withdrawn[i.Ref()] {
+		_, _, err := a.Meta.StatManifest(i.Repository, i.Digest)
+		if e := (entry{i.Ref(), i.Tag}); !known[e] && !meta.Absent(err) && !withdrawn[i.Ref()] {
 			known[e] = true
 			all = append(all, sites.Image{Repository: i.Repository, Tag: i.Tag, Digest: i.Digest})
 		}
@@ -269,7 +270,7 @@ func (p *pass) surveyImage(ctx context.Context, j *job, i sites.Image) (sites.Im
 		return i, sites.Survey{}, err
 	}
 	// The survey is local. If an impatient caller could end it, the site would seem to have failed.
-	s, err := i.Survey(context.WithoutCancel(ctx), p.Meta.DB, p.l.Wanted.Spec.Platforms)
+	s, err := i.Survey(context.WithoutCancel(ctx), p.Meta.DB, p.Disk.Has, p.l.Wanted.Spec.Platforms)
 	return i, s, err
 }
 
@@ -352,83 +353,4 @@ func (p *pass) whyNoDownload(j *job) string {
 		return "the centre does not respond"
 	}
 	return ""
-}
-
-// finish completes the report.
-func (p *pass) finish(unwritable, failed error) {
-	r := &p.report
-	r.Run = p.term.run
-	r.State = p.l.State
-	r.Version = p.Version
-	r.Problem = p.term.refusal
-	r.Paused = p.l.paused(p.now)
-	r.Held = p.l.Wanted.Hold
-	r.DiskFree, r.DiskTotal = p.Disk.Usage()
-	r.CanFetch = !r.Paused && unwritable == nil && !p.term.resting && p.link != nil && p.link.Wait(remote.ForMirror) == 0
-	var opens time.Duration
-	behind := slices.ContainsFunc(p.l.Withdrawals, func(w withdrawal) bool { return !w.Done })
-	for _, j := range p.jobs {
-		r.Rollouts = append(r.Rollouts, j.report)
-		r.ToComeBytes = r.ToComeBytes + j.toCome
-		if len(j.missing) > 0 || j.report.Waits != "" {
-			behind, opens = true, max(opens, j.opens)
-		}
-	}
-	if unwritable != nil && behind {
-		r.Problem = "the images of the site cannot be changed: " + unwritable.Error()
-	}
-	if failed != nil {
-		r.Problem = failed.Error()
-	}
-	for _, w := range p.l.Withdrawals {
-		if w.Lacked {
-			r.Withdrawals = append(r.Withdrawals, w.Withdrawal)
-		}
-	}
-	if len(r.Withdrawals) > 0 {
-		r.Notes = append(r.Notes, fmt.Sprintf("%s stays withdrawn, although the centre has lost the withdrawal",
-			r.Withdrawals[0]))
-	}
-	for _, j := range p.jobs {
-		r.Notes = append(r.Notes, j.summary()...)
-	}
-	if r.Unlisted = p.l.unlisted(); r.Unlisted {
-		r.Notes = append(r.Notes, unlistedNote)
-	}
-	r.ReadySeconds = int64(p.readyIn(opens).Seconds())
-	r.Trim()
-}
-
-// readyIn estimates how long the site needs to become ready, or returns 0. opens is the time until the last window.
-func (p *pass) readyIn(opens time.Duration) time.Duration {
-	if p.report.ToComeBytes == 0 {
-		return opens
-	}
-	limits, err := p.l.Wanted.Spec.LinkAt(p.now)
-	if err != nil || p.link == nil {
-		return 0
-	}
-	if takes, known := remote.Takes(p.report.ToComeBytes, p.link.Under(cache.LimitsOf(limits))); known {
-		return max(takes.Whole, opens, time.Second)
-	}
-	return 0
-}
-
-// status returns the row of the site, as its centre would show it.
-func (p *pass) status() api.CentreStatus {
-	withdrawals := make([]api.Withdrawal, len(p.l.Withdrawals))
-	for n, w := range p.l.Withdrawals {
-		withdrawals[n] = w.Withdrawal
-	}
-	s := api.CentreStatus{Centre: p.login.URL, Error: p.term.failure}
-	s.SiteStatus = sites.NewJudge(p.revisions, withdrawals).Row(&p.l.Wanted, p.l.State, &p.report, p.now)
-	s.Name = p.login.Site
-	s.Seen = cmp.Or(p.term.contact, p.l.Contact)
-	if p.l.State == "" {
-		sites.Worsen(&s.SiteStatus, api.StateWaiting, "no state has come from the centre yet")
-	}
-	if p.report.Paused {
-		s.PausedUntil = p.l.PausedUntil
-	}
-	return s
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/opencontainers/go-digest"
 
@@ -14,15 +15,16 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// usage is what pods use, as of one pass.
+// usage is what pods and pins use, as of one pass.
 type usage struct {
 	pods    meta.InUse // nil without a Kubernetes cluster
 	unknown error
+	pinned  func() (meta.InUse, error) // [Config.Pinned], called at most once
 }
 
 func (p *pass) usage(ctx context.Context) *usage {
 	if p.used == nil {
-		p.used = new(usage)
+		p.used = &usage{pinned: sync.OnceValues(p.Pinned)}
 		p.used.pods, p.used.unknown = p.InUse(ctx)
 	}
 	return p.used
@@ -191,10 +193,27 @@ func (p *pass) tagInUse(ctx context.Context, i sites.Image) string {
 	return p.inUse(ctx, i.Ref(), []meta.Tag{i.Tag}, !p.named.Manifest(i.Repository, i.Digest))
 }
 
+// stillNeeded returns why a leftover must stay although its rollout has moved on, or "".
+func (p *pass) stillNeeded(ctx context.Context, j *job, i sites.Image) string {
+	if slices.Contains(j.repos.Bare, i.Repository) {
+		return "all images that should replace it are withdrawn"
+	}
+	if p.Pinned == nil {
+		return ""
+	}
+	switch pinned, err := p.usage(ctx).pinned(); {
+	case err != nil:
+		return "the rollouts of this registry cannot be read"
+	case pinned != nil && pinned.Manifest(i.Repository, i.Digest):
+		return "a pinned rollout of this registry has it"
+	}
+	return ""
+}
+
 // drops returns the deletions of the tags that only earlier revisions of a rollout named.
 func (p *pass) drops(ctx context.Context, j *job) (all []meta.TagMove) {
 	for _, i := range j.Leftovers {
-		if !p.withdrawn[i.Ref()] && p.lingers(i) && p.tagInUse(ctx, i) == "" {
+		if !p.withdrawn[i.Ref()] && p.lingers(i) && p.stillNeeded(ctx, j, i) == "" && p.tagInUse(ctx, i) == "" {
 			all = append(all, meta.TagMove{Repo: i.Repository, Tag: i.Tag, Was: i.Digest})
 		}
 	}
@@ -220,7 +239,7 @@ func (p *pass) removeLeftovers(ctx context.Context, j *job) (errs error) {
 	}
 	before := len(j.Leftovers)
 	j.Leftovers = slices.DeleteFunc(j.Leftovers, func(i sites.Image) bool {
-		done, err := p.tidyOne(ctx, i)
+		done, err := p.tidyOne(ctx, j, i)
 		errs = errors.Join(errs, err)
 		return done && err == nil
 	})
@@ -229,10 +248,13 @@ func (p *pass) removeLeftovers(ctx context.Context, j *job) (errs error) {
 }
 
 // tidyOne removes a leftover. done is false if a later pass must look at it again.
-func (p *pass) tidyOne(ctx context.Context, i sites.Image) (done bool, err error) {
-	switch {
+func (p *pass) tidyOne(ctx context.Context, j *job, i sites.Image) (done bool, err error) {
+	switch why := p.stillNeeded(ctx, j, i); {
 	case p.withdrawn[i.Ref()]:
 		return true, nil
+	case why != "":
+		p.note(i, why)
+		return false, nil
 	case p.lingers(i) && p.suspended != nil:
 		p.note(i, p.suspended.Error())
 		return false, nil

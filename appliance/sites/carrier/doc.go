@@ -7,6 +7,7 @@
 //	images.txt                the images that this bundle must have, and the layers that it leaves out
 //	write-not-finished        an empty file that exists until the centre has written all of the above
 //	reports/NAME.json, .sig   the report of a site, signed by the site
+//	reports/*.json.revisions  the revisions that the report of a held site names
 //
 // The registries check the signatures, in the packages agent and centre. The bundle needs no signature, because a site
 // loads only the digests that its revisions and lists name. A centre of release 1.1.0 writes no lists; then a site

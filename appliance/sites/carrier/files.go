@@ -1,6 +1,7 @@
 package carrier
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -27,6 +28,8 @@ const (
 	writingName = "write-not-finished"
 	// suffix ends the name of a message. The name of its signature has signatureSuffix after that.
 	suffix, signatureSuffix = ".json", ".sig"
+	// RevisionsSuffix follows the name of a held site's report. The file has one revision in each line.
+	RevisionsSuffix = ".revisions"
 )
 
 // A Disk is the path of a directory.
@@ -78,15 +81,33 @@ func ReadSigned(file string) (s api.Signed, err error) {
 	if s.Text, err = plain.ReadBytes(file, sites.RecordBytesMax); err == nil {
 		s.Signature, err = read(file + signatureSuffix)
 	}
+	if err != nil {
+		return s, err
+	}
+	revisions, err := read(file + RevisionsSuffix)
+	for line := range bytes.Lines(revisions) {
+		s.Revisions = append(s.Revisions, bytes.TrimSpace(line))
+	}
 	return s, err
 }
 
 // WriteSigned writes a message with its signature.
 func WriteSigned(file string, s api.Signed) error {
+	if err := writeRevisions(file+RevisionsSuffix, s.Revisions); err != nil {
+		return err
+	}
 	if err := write(file, s.Text); err != nil {
 		return err
 	}
 	return write(file+signatureSuffix, s.Signature)
+}
+
+func writeRevisions(file string, all [][]byte) error {
+	if len(all) > 0 {
+		return write(file, bytes.Join(all, []byte("\n")))
+	}
+	_ = os.Remove(file) // the centre ignores revisions that the report does not name
+	return nil
 }
 
 // Key returns the public key of the centre that has written the disk, or "".

@@ -64,7 +64,7 @@ func (d Disk) load(
 	case err != nil:
 		return r, err
 	case full != "":
-		return r, fmt.Errorf("%s; make room in the registry of the site, and read the disk again", full)
+		return r, fmt.Errorf("%s; make room, and read the disk again", full)
 	case len(r.Damaged) == 0:
 		return r, nil
 	case b.Based() && strings.Contains(r.Damaged[0].Why, " is missing"):

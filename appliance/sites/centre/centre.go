@@ -24,6 +24,7 @@ const (
 	reportsKind     record.Kind[map[string]*contact] = "SiteReports"     // a page of contacts, by its number
 	historyKind     record.Kind[history]             = "RolloutHistory"  // a history, by the name of the rollout
 	revisionKind    record.Kind[record.Text]         = "RolloutRevision" // by digest
+	lostKind        record.Kind[record.Text]         = "SiteRevision"    // by digest
 	withdrawalsKind record.Kind[[]api.Withdrawal]    = "Withdrawals"     // one list, called withdrawalsName
 	withdrawalsName                                  = "all"
 	// identitySecret is the name of the secret that has the identity of the centre.
@@ -60,6 +61,7 @@ type Centre struct {
 	Config
 	revisions *sites.Revisions
 	scopes    scopes
+	lost      *sites.Revisions     // that sites have sent during a hold
 	viewed    atomic.Pointer[view] // the last one; nil before the first
 
 	changing sync.Mutex // held while a login, a history or the withdrawals are changed; guards resolver
@@ -75,7 +77,8 @@ type Centre struct {
 
 // New returns a Centre. It reads and writes nothing before the registry has a site or a rollout.
 func New(cfg Config) *Centre {
-	return &Centre{Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind), scopes: newScopes()}
+	return &Centre{Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind),
+		lost: sites.NewRevisions(cfg.Meta, lostKind), scopes: newScopes()}
 }
 
 // Lead keeps the revisions up to date and saves the reports, until ctx ends. ctx must end with the leadership.

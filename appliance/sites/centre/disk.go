@@ -48,11 +48,11 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, al
 	if err != nil {
 		return err
 	}
-	l, err := c.login(s)
+	state, rollouts, err := c.diskState(ctx, s)
 	if err != nil {
 		return err
 	}
-	state, rollouts, err := c.state(ctx, s)
+	l, err := c.login(s)
 	if err != nil {
 		return err
 	}
@@ -62,9 +62,10 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, al
 	last := cmp.Or(c.lastContact(s, l.SecretHash), &contact{})
 	state.Order = last.Peer.Order(state.Epoch, state.Counter)
 	judge := sites.NewJudge(c.revisions, state.Withdrawals)
-	var had, needed []sites.Image
-	if !all && !last.outdated(state.Epoch) {
-		had = c.revisions.Had(&last.Report, state.Wanted, state.State)
+	var needed []sites.Image
+	var had sites.Stock
+	if !all {
+		had = c.stock(l, last, state)
 	}
 	for _, r := range state.Rollouts {
 		if r.Revision == "" {
@@ -172,6 +173,9 @@ func (c *Centre) Report(ctx context.Context, signed api.Signed) (got api.SiteRep
 	if err != nil {
 		return got, err
 	}
+	if err := c.keepLost(ctx, &r.Report, signed.Revisions); err != nil {
+		return got, err
+	}
 	switch refused := c.noteDisk(s, r, epoch); {
 	case errors.Is(refused, sites.ErrEpoch):
 		got.Ignored = refused.Error() + "; if the site was restored, the report on the next disk counts"
@@ -223,11 +227,13 @@ func (c *Centre) noteDisk(s *site, r *sites.DiskReport, epoch string) error {
 	if err := next.Peer.Accept(r.Order); err != nil { // only a peer of before refuses
 		kept := *before
 		kept.Peer = next.Peer
+		kept.Restored = kept.Restored || errors.Is(err, sites.ErrEpoch) && !r.Written.Before(before.Written)
 		c.memory.contacts[pageOf(s.name)][s.name] = &kept
 		return err
 	}
 	if before != nil && r.Written.Equal(before.Written) { // the same report does not get younger
 		next.Seen = before.Seen
+		next.Restored = before.Restored && r.Order == before.Report.Order
 	}
 	next.Written = r.Written
 	c.memory.note(s, next)

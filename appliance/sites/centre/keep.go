@@ -48,3 +48,19 @@ func (c *Centre) Protect(set *sites.Set) error {
 	}
 	return nil
 }
+
+// Pinned returns the images of the pinned rollouts, or nil if there are none. Any node may call it.
+func (c *Centre) Pinned() (meta.InUse, error) {
+	v, err := c.view()
+	if err != nil {
+		return nil, err
+	}
+	var set sites.Set
+	for _, r := range v.rollouts {
+		if r.pinned() {
+			set.Add(r.images)
+			set.Add(c.revisions.Known(r.Spec.Revision, "")) // the pin may wait for a resume
+		}
+	}
+	return set.Or(nil), nil
+}

@@ -21,12 +21,15 @@ const spareFrom = 1 << 20
 type spareLayers map[digest.Digest]bool
 
 // add adds a site that has the images in had, and must get those in needed.
-func (s spareLayers) add(ctx context.Context, db *meta.DB, platforms []string, needed, had []sites.Image) {
-	layers := largeLayers(ctx, db, platforms, needed)
+func (s spareLayers) add(
+	ctx context.Context, db *meta.DB, platforms []string, needed []sites.Image, had sites.Stock,
+) {
+	of := func(i sites.Image) []digest.Digest { return largeLayers(ctx, db, platforms, i) }
+	layers := sites.Common(sites.Stock{needed}, of)
 	if len(layers) == 0 {
 		return
 	}
-	there := largeLayers(ctx, db, platforms, had)
+	there := sites.Common(had, of)
 	for d := range layers {
 		others, known := s[d]
 		s[d] = there[d] && (others || !known)
@@ -44,18 +47,15 @@ func (s spareLayers) sorted() (all []digest.Digest) {
 	return all
 }
 
-// largeLayers returns the large layers that a site has if it has the images. It skips the images that cannot be read,
-// so a disk carries their layers. It also skips foreign layers, because a load cannot tell that one was left out.
-func largeLayers(ctx context.Context, db *meta.DB, platforms []string, images []sites.Image) map[digest.Digest]bool {
-	layers := map[digest.Digest]bool{}
-	for _, i := range images {
-		i.Attached = &api.Attachments{Manifests: i.Attachments()} // without a list, a site has checked only the extras
-		g, _ := i.Walk(ctx, graph.Stored{DB: db, Repo: i.Repository}, platforms)
-		for _, n := range g.Nodes {
-			for _, b := range n.Blobs {
-				if b.Size >= spareFrom && !slices.Contains(i.Without, n.Digest) {
-					layers[b.Digest] = true
-				}
+// largeLayers returns the large layers that a site has if it has the image. It returns none if the image cannot be read,
+// so a disk carries them. It skips foreign layers, because a load cannot tell that one was left out.
+func largeLayers(ctx context.Context, db *meta.DB, platforms []string, i sites.Image) (layers []digest.Digest) {
+	i.Attached = &api.Attachments{Manifests: i.Attachments()} // without a list, a site has checked only the extras
+	g, _ := i.Walk(ctx, graph.Stored{DB: db, Repo: i.Repository}, platforms)
+	for _, n := range g.Nodes {
+		for _, b := range n.Blobs {
+			if b.Size >= spareFrom && !slices.Contains(i.Without, n.Digest) {
+				layers = append(layers, b.Digest)
 			}
 		}
 	}

@@ -34,6 +34,10 @@ type login struct {
 	// Set by the join.
 	SecretHash string `json:"secretHash,omitempty"`
 	PublicKey  string `json:"publicKey,omitempty"`
+
+	// Set by the disks for the site. A new token keeps them, because the site still accepts these disks.
+	Serial  uint64         `json:"serial,omitempty"`  // see [login.salted]
+	Written []writtenState `json:"written,omitempty"` // the latest last
 }
 
 var (
@@ -77,6 +81,7 @@ func (c *Centre) Token(ctx context.Context, q api.SiteTokenRequest) (t api.SiteT
 	}
 	token := sites.NewToken(s.name, c.Fingerprint(), []byte(id.PublicKey))
 	l := login{UID: s.uid, Disk: q.Disk, Scope: before.Scope, Once: token.Public(), Epoch: epoch}
+	l.Serial, l.Written = before.Serial, before.Written
 	if !q.Disk {
 		l.Expires = c.Now().Add(tokenFor)
 	}

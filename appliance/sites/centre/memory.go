@@ -40,6 +40,8 @@ type contact struct {
 
 	Disk    bool      `json:"disk,omitempty"`   // the site has no line
 	Written time.Time `json:"written,omitzero"` // by the clock of the site, if the report has come on a disk
+	// Restored is true if a later report was refused for its epoch. The site may have lost what Report lists.
+	Restored bool `json:"restored,omitempty"`
 
 	// These fields are not saved. They have monotonic times, and are zero until this leader gets a report.
 	heard time.Time // when the report came

@@ -12,5 +12,6 @@ func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, reportsKind)
 	recordtest.Frozen(t, historyKind)
 	recordtest.Frozen(t, revisionKind)
+	recordtest.Frozen(t, lostKind)
 	recordtest.Frozen(t, withdrawalsKind)
 }

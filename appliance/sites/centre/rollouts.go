@@ -1,6 +1,7 @@
 package centre
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -138,8 +139,8 @@ func (t *table) hold(all listed) *api.Hold {
 		known[ref] = known[ref] || !w.Lifted
 	}
 	revisions := map[string]bool{}
+	holders := map[holding]string{}
 	t.centre.mu.Lock()
-	defer t.centre.mu.Unlock()
 	m := &t.centre.memory
 	for _, name := range slices.Sorted(maps.Keys(all.sites)) {
 		k := m.contact(all.sites[name].value)
@@ -157,11 +158,15 @@ func (t *table) hold(all listed) *api.Hold {
 			r := t.rollout(got.Name)
 			if got.Revision != "" && (r == nil || !slices.Contains(r.history.Revisions, got.Revision)) {
 				revisions[got.Name+"@"+got.Revision.String()] = true
+				has := holding{got.Revision, string(got.Missing)}
+				holders[has] = cmp.Or(holders[has], name)
 			}
 		}
 	}
 	h.Revisions = slices.Sorted(maps.Keys(revisions))
 	h.Refused = slices.Sorted(maps.Keys(m.refused))
+	t.centre.mu.Unlock()
+	t.centre.addLost(h, holders, known)
 	return h
 }
 
@@ -239,5 +244,8 @@ func (c *Centre) endHold(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.Meta.PutSecret(ctx, identitySecret, doc)
+	if err := c.Meta.PutSecret(ctx, identitySecret, doc); err != nil {
+		return err
+	}
+	return c.lost.Sweep(ctx, nil)
 }

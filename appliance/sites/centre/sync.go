@@ -50,6 +50,10 @@ func (c *Centre) Sync(ctx context.Context, q Sync) (state sites.State, err error
 	}
 	r := &q.Report
 	r.Trim()
+	state.State = l.salted(state.State)
+	if state.Hold {
+		state.Lacks = c.lacks(r)
+	}
 	next := &contact{
 		UID: s.uid, Login: l.SecretHash[:loginPart], Report: *r, Seen: c.Now(), Epoch: state.Epoch,
 		Peer: sites.Peer{Epoch: r.Epoch, Counter: r.Counter, Heard: r.Seen}, // a report by line always counts
@@ -65,13 +69,14 @@ func (c *Centre) Sync(ctx context.Context, q Sync) (state sites.State, err error
 		}
 	}
 	listed := slices.ContainsFunc(rollouts, func(o *rollout) bool { return o.told.Attached != "" })
-	if r.State == state.State && (!r.Unlisted || !listed) {
+	if r.State == state.State && !r.Upgraded && (!r.Unlisted || !listed) {
 		state.Wanted = nil
 	}
 	return state, nil
 }
 
 // state returns the state of a site with the epoch and the counter of the centre, and the rollouts in this state.
+// The caller must pass its digest through [login.salted].
 func (c *Centre) state(ctx context.Context, s *site) (state sites.State, rollouts []*rollout, err error) {
 	id, epoch, err := c.begin(ctx)
 	if err != nil {
@@ -132,6 +137,7 @@ func (m *memory) note(s *site, next *contact) (urgent bool) {
 func same(a, b sites.Report) bool {
 	a.Counter = b.Counter
 	a.DiskFree = b.DiskFree
+	a.Kept.ReclaimableBytes = b.Kept.ReclaimableBytes
 	a.ReadySeconds = b.ReadySeconds
 	return reflect.DeepEqual(a, b)
 }

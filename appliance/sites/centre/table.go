@@ -50,18 +50,21 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 	away := k != nil && !k.Disk && t.centre.memory.away(s, k, t.now)
 	t.centre.mu.Unlock()
 	last := cmp.Or(k, &contact{})
-	row := t.judge.Row(wanted, state, &last.Report, last.Seen)
+	row := t.judge.Row(wanted, l.salted(state), &last.Report, last.Seen)
 	if err != nil {
 		sites.Worsen(&row, api.StateFailed, "cannot read the site's repositories: "+err.Error())
 	}
 	if last.outdated(t.epoch) {
 		sites.Worsen(&row, api.StateWaiting, "the site has taken no state since the restore of the centre")
 	}
+	if last.Restored {
+		sites.Worsen(&row, api.StateWaiting, "the site was restored; the report on its next disk counts")
+	}
 	if t.stalled != nil && len(wanted.Rollouts) > 0 {
 		sites.Worsen(&row, api.StateWaiting, "the rollouts cannot be updated: "+t.stalled.Error())
 	}
 	row.Labels = s.labels
-	if last.Disk {
+	if last.Disk && (row.Problem == "" || row.Problem != t.judge.OnlyWithdrawn(wanted)) { // for that, no disk helps
 		byDisk(&row)
 	}
 	joined := l.UID == s.uid && l.SecretHash != ""
@@ -99,7 +102,7 @@ func (t *table) rows(all listed, matches func(map[string]string) bool, only *rol
 	for name, s := range all.sites {
 		if matches(s.value.labels) {
 			row := t.row(s.value, all.logins[name].value, only)
-			row.Rollouts = nil
+			row.Rollouts, row.Kept = nil, api.SiteKept{}
 			rows = append(rows, row)
 		}
 	}

@@ -259,7 +259,8 @@ func (c *Centre) list() (l listed, err error) {
 	}
 	l.logins, err = reread(c.Meta.DB, string(loginKind), c.listed.logins, func(r meta.Resource) (l login, err error) {
 		l, err = loginKind.Decode(r)
-		return login{UID: l.UID, Disk: l.Disk, Scope: l.Scope, SecretHash: l.SecretHash}, err // the table needs no keys
+		// The table needs no keys.
+		return login{UID: l.UID, Disk: l.Disk, Serial: l.Serial, Scope: l.Scope, SecretHash: l.SecretHash}, err
 	})
 	if err == nil {
 		c.listed = l

@@ -1,11 +1,15 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
+	"time"
+
+	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/access/admission"
 	"skerry.dev/skerry/appliance/build"
@@ -21,6 +25,7 @@ import (
 	"skerry.dev/skerry/appliance/sites/centre"
 	"skerry.dev/skerry/appliance/storage"
 	"skerry.dev/skerry/appliance/storage/gc"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/tls"
@@ -81,7 +86,7 @@ func New(cfg Config) *Sites {
 			_, err := s.term(ctx)
 			return err
 		},
-		Writable: s.writable, Trusted: cfg.Objects.ForeignCA,
+		Writable: s.writable, Trusted: cfg.Objects.ForeignCA, Pinned: s.AsCentre.Pinned,
 		InUse: func(ctx context.Context) (meta.InUse, error) {
 			used, stale, err := cfg.Kubernetes.Needed(ctx)
 			return used, errors.Join(err, stale)
@@ -137,6 +142,14 @@ func (s *Sites) OfRollouts() (meta.InUse, error) {
 	return p.images.Or(nil), nil
 }
 
+// FetchedBytes returns the size of the blobs that rollouts have fetched from the centre. No eviction removes them.
+func (s *Sites) FetchedBytes(ctx context.Context) (int64, error) {
+	if !s.AsSite.Joined() {
+		return 0, nil
+	}
+	return s.Meta.CachedBy(ctx, sites.ByRollout)
+}
+
 // Keepers returns the images that this registry sends to its sites. The leader first updates the revisions, so that an
 // image can be deleted at once after a rollout has lost it.
 func (s *Sites) Keepers(ctx context.Context) ([]deletion.Keeper, error) {
@@ -167,16 +180,41 @@ func (l line) Connect(login *agent.Login, limits *resource.Link) *remote.Link {
 
 // Fetch implements [agent.Line].
 func (l line) Fetch(ctx context.Context, i sites.Image, platforms []string) error {
-	return l.Later().Importer.FromCentre(ctx, centreRequest(platforms), centreImage(i))
+	failed := l.Later().Importer.FromCentre(ctx, centreRequest(platforms), centreImage(i))
+	s, err := i.Survey(ctx, l.Meta.DB, l.Storage.Has, platforms)
+	for _, b := range s.Lost {
+		if err = l.refetch(ctx, i.Repository, b); err != nil {
+			break
+		}
+	}
+	return cmp.Or(failed, err)
 }
 
-// Need implements [agent.Line].
-func (l line) Need(ctx context.Context, images []sites.Image, platforms []string) (int64, error) {
+// refetch replaces a lost blob. It waits for the file, which is published shortly after its last byte has arrived.
+func (l line) refetch(ctx context.Context, repo meta.RepoName, b meta.Blob) error {
+	const publishMax, lookEvery = 30 * time.Second, 50 * time.Millisecond
+	if err := l.Later().Cache.Refetch(ctx, repo, b); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, publishMax)
+	defer cancel()
+	for {
+		if here, err := l.Storage.Has(ctx, b.Digest); here || err != nil {
+			return err
+		}
+		if !wait.For(ctx, lookEvery) {
+			return fmt.Errorf("blob %s was downloaded but not stored; see the log of the site", b.Digest)
+		}
+	}
+}
+
+// Blobs implements [agent.Line].
+func (l line) Blobs(ctx context.Context, images []sites.Image, platforms []string) (map[digest.Digest]int64, error) {
 	all := make([]importer.CentreImage, len(images))
 	for n, i := range images {
 		all[n] = centreImage(i)
 	}
-	return l.Later().Importer.NeedFromCentre(ctx, centreRequest(platforms), all)
+	return l.Later().Importer.BlobsAtCentre(ctx, centreRequest(platforms), all)
 }
 
 func centreRequest(platforms []string) importer.CentreRequest {
@@ -205,4 +243,14 @@ func (d disk) Free(ctx context.Context, bytes int64) {
 	if err = errors.Join(err, d.Later().Cache.Evictor.Free(ctx, bytes)); err != nil && ctx.Err() == nil {
 		d.Log.InfoContext(ctx, "cannot free space for the images of a rollout", "bytes", bytes, "err", err)
 	}
+}
+
+// Reclaim implements [agent.Disk].
+func (d disk) Reclaim(ctx context.Context, e *meta.Early) error {
+	return d.Later().GC.CollectEarly(ctx, *e)
+}
+
+// Has implements [agent.Disk].
+func (d disk) Has(ctx context.Context, blob digest.Digest) (bool, error) {
+	return d.Storage.Has(ctx, blob)
 }

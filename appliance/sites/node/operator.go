@@ -112,6 +112,8 @@ func (s *Sites) AnswerSite(ctx context.Context, q api.SiteCall) (doc []byte, err
 		result, err = s.AsCentre.Trust(asked, s.Anchors(asked.Host))
 	case sites.SiteOf(q.Secret) == "":
 		return nil, fmt.Errorf("%w: this operation needs site credentials", api.ErrUnauthorized)
+	case q.Operation == api.SiteHeld:
+		result, err = struct{}{}, s.AsCentre.Held(ctx, centre.Held{Secret: q.Secret, Revision: q.Body})
 	case q.Operation == api.SiteRevision:
 		_ = s.Cluster.Confirm(ctx) // without a leader, this node answers from what it has
 		return s.AsCentre.Revision(q.Secret, digest.Digest(q.Name))

@@ -20,6 +20,24 @@ const uploadPause = 5 * time.Second
 // CollectNow removes at once, on all nodes, everything that was deleted or belongs to no image. It keeps the blobs of
 // running pushes, because their manifests are still to come.
 func (g *Collector) CollectNow(ctx context.Context, dryRun bool) (r api.CollectReport, err error) {
+	if r, err = g.releaseAll(ctx, dryRun); err != nil {
+		return r, err
+	}
+	return g.collectWithoutGrace(ctx, r, meta.Collect{DryRun: dryRun, Now: true})
+}
+
+// CollectEarly is [Collector.CollectNow] for the manifests that e selects. It drops no upload.
+func (g *Collector) CollectEarly(ctx context.Context, e meta.Early) error {
+	r, err := g.releaseAll(ctx, true)
+	if err == nil {
+		e.Bytes += g.Storage.Overfill()
+		_, err = g.collectWithoutGrace(ctx, r, meta.Collect{Now: true, Early: &e})
+	}
+	return err
+}
+
+// releaseAll is [Collector.Release] on all nodes.
+func (g *Collector) releaseAll(ctx context.Context, dryRun bool) (r api.CollectReport, err error) {
 	var mu sync.Mutex // guards r while the other nodes answer
 	add := func(from peer.Released) {
 		mu.Lock()
@@ -44,12 +62,18 @@ func (g *Collector) CollectNow(ctx context.Context, dryRun bool) (r api.CollectR
 		return r, err
 	}
 	add(here)
-	c := meta.Collect{DryRun: dryRun, Now: true}
+	return r, nil
+}
+
+// collectWithoutGrace runs a collection that spares the running pushes in r, and completes r.
+func (g *Collector) collectWithoutGrace(
+	ctx context.Context, r api.CollectReport, c meta.Collect,
+) (_ api.CollectReport, err error) {
 	for _, name := range r.Pushing {
 		c.Pushing = append(c.Pushing, meta.RepoName(name))
 	}
 	r.BackupRuns = !g.Storage.Idle()
-	if r.CollectReport, err = g.collectHere(ctx, c); err != nil || dryRun {
+	if r.CollectReport, err = g.collectHere(ctx, c); err != nil || c.DryRun {
 		return r, err
 	}
 	g.relief.forget()
