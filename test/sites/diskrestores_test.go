@@ -67,7 +67,7 @@ func TestARestoredSiteGetsWhatItHasLost(t *testing.T) {
 	mine.restore(backup)
 	c.push("team/app:3=three")
 	c.write(dir, 1, "mine")
-	mine.says(0, "team/app:2", "site", "read", dir)
+	mine.says(1, "team/app:2", "site", "read", dir)
 	mine.has("team/app:1=one", "team/app:2", "team/app:3=three")
 	c.Must("site", "read", dir)
 	c.says(1, "the report is ignored", "site", "read", before)
@@ -78,7 +78,8 @@ func TestARestoredSiteGetsWhatItHasLost(t *testing.T) {
 	mine.restore(backup) // the backup does not know the epoch that the centre has taken since
 	mine.says(1, "has nothing for the site mine", "site", "read", c.diskFor("shop", dir+"/other"))
 	c.says(1, "the report on the next disk counts", "site", "read", dir+"/other")
-	c.says(0, ": 3 images", "site", "write", "--all", dir, "mine")
+	c.shows("mine", "ByDisk", 3, 3)
+	c.write(dir, 3, "mine")
 	mine.Must("site", "read", dir)
 	mine.has("team/app:1=one", "team/app:2=two", "team/app:3=three")
 	c.Must("site", "read", dir)

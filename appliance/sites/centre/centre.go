@@ -77,8 +77,10 @@ type Centre struct {
 
 // New returns a Centre. It reads and writes nothing before the registry has a site or a rollout.
 func New(cfg Config) *Centre {
-	return &Centre{Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind),
-		lost: sites.NewRevisions(cfg.Meta, lostKind), scopes: newScopes()}
+	return &Centre{
+		Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind),
+		lost: sites.NewRevisions(cfg.Meta, lostKind), scopes: newScopes(),
+	}
 }
 
 // Lead keeps the revisions up to date and saves the reports, until ctx ends. ctx must end with the leadership.
