@@ -147,7 +147,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
 .DEFAULT_GOAL := check
-.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-catalog bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
+.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-catalog bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -247,6 +247,16 @@ bench-sender: build ## the pulls at a registry while it makes a delta, and while
 bench-bundle: build ## images from a disk: skerry bundle load beside skopeo sync and the disk's own speed
 	@packaging/tools/packages $(DEBIAN)
 	$(GO) run -buildvcs=false ./test/bench -bundle $(BENCH)
+
+bench-load: build ## skerry bundle load beside skopeo sync, both into Debian's Distribution
+	@packaging/tools/packages $(DEBIAN)
+	far=$$(packaging/tools/debian-registry) && \
+	$(GO) run -buildvcs=false ./test/bench -bundle -distribution $$far/registry $(BENCH)
+
+load-distribution: build ## the test of bundle load --registry with Debian's Distribution; make clients uses version 3
+	@packaging/tools/packages $(DEBIAN)
+	bin=$(CRANE) && regctl=$(REGCTL) && far=$$(packaging/tools/debian-registry) && PATH="$$bin:$$regctl:$$far:$$PATH" \
+	$(TAGGED),clients -run LoadsIntoDistribution ./test/clients
 
 bench-catalog: build ## the CPU and memory for filtering an operator catalog of 250 MiB
 	@packaging/tools/packages /usr/bin/time=time

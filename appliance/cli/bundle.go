@@ -141,11 +141,12 @@ type created struct {
 
 func (r created) print(w io.Writer, dir string) {
 	row(w, "Wrote", dir, human.Size(r.Bytes()), count(len(r.Parts), "file"))
-	for _, name := range r.Described() {
-		row(w, "", name)
-	}
+	printContents(w, r.Contents(dir))
 	showKeys(w, r.Releases)
 	leftOut(w, r.Notes)
+	if len(r.Lacking) > 0 {
+		row(w, "Incomplete", "the bundle lacks "+count(len(r.Lacking), "item")+"; standard error has the reasons")
+	}
 }
 
 // bundleRequest builds the request from the arguments and flags. file is the parsed --file, or nil without that flag.
@@ -200,7 +201,8 @@ func imageFile(c *cli.Context, name string) (file *imageset.File, mark string, e
 	if file, err = imageset.Parse(text); err != nil {
 		return nil, "", fmt.Errorf("%s: %w", name, err)
 	}
-	return file, string(text), nil
+	mark, err = file.Mark(text)
+	return file, mark, err
 }
 
 func leftOut(w io.Writer, all []string) {
@@ -211,7 +213,13 @@ func leftOut(w io.Writer, all []string) {
 
 // loader returns a Loader for the registry that the command connects to. The Loader checks each image against the image
 // policy. An account that may only push cannot query the policy; then the registry treats the load like any other push.
-func loader(c *cli.Context, dry bool) (l bundle.Loader, err error) {
+func loader(c *cli.Context, m *meter, dry bool) (l bundle.Loader, err error) {
+	if err := checkRegistryFlags(c); err != nil {
+		return l, err
+	}
+	if c.IsSet("registry") {
+		return foreignLoader(c, m, dry)
+	}
 	client, err := connect(c)
 	if err != nil {
 		return l, err
@@ -220,6 +228,9 @@ func loader(c *cli.Context, dry bool) (l bundle.Loader, err error) {
 	s, err := client.Status(c.Context)
 	if forbidden(err) {
 		return l, nil
+	}
+	if err != nil && c.String("server") != "" {
+		return l, fmt.Errorf("%w; for a registry of another vendor, use --registry", err)
 	}
 	if err != nil || s.Policy == nil {
 		return l, err
@@ -268,7 +279,7 @@ func bundleHaveCommand() *cli.Command {
 		ArgsUsage: "FILE",
 		Description: "Carry FILE to the other side, and FILE.sig if the list is signed. Run skerry bundle create\n" +
 			"--base FILE there. The list contains only the digests of the blobs.",
-		Flags:  connectFlags(signingFlags()...),
+		Flags:  anyRegistryFlags(signingFlags()...),
 		Action: bundleHave,
 	}
 }
@@ -282,11 +293,11 @@ func bundleHave(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	to, err := listedRegistry(c)
 	if err != nil {
 		return err
 	}
-	have, err := target(client).Have(c.Context)
+	have, err := to.Have(c.Context)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/archive"
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
@@ -29,9 +30,12 @@ func bundleLoadCommand() *cli.Command {
 			"becomes REGISTRY/quay.io/team/app, and nginx becomes REGISTRY/docker.io/library/nginx. After\n" +
 			"an interruption, run the same command again to continue. The command skips and lists images\n" +
 			"that are corrupt, that the image policy rejects, or that need an earlier archive. It loads all\n" +
-			"other images and exits with 3.",
-		Flags: connectFlags(
-			trustedKeyFlag(), toFlag(), nameFlag(), outputFlag(),
+			"other images and exits with 3. With --registry, it loads into a registry of any vendor, and\n" +
+			"prints mirror sets for OpenShift:\n" +
+			"   skerry bundle load /media/disk --registry harbor.example/mirror",
+		Flags: anyRegistryFlags(
+			trustedKeyFlag(), toFlag(), maxDepthFlag(), nameFlag(), outputFlag(),
+			&cli.StringFlag{Name: "mirror-sets", Usage: "with --registry, write the objects for OpenShift to `FILE`"},
 		),
 		Action: bundleLoad,
 	}
@@ -78,11 +82,11 @@ func bundleLoad(c *cli.Context) error {
 		return err
 	}
 	defer from.Close()
-	l, err := loader(c, false)
+	m := newMeter(c, "load")
+	l, err := loader(c, m, false)
 	if err != nil {
 		return err
 	}
-	m := newMeter(c, "load")
 	l.Progress = m.show
 	r, err := l.Load(c.Context, from)
 	if err != nil {
@@ -90,31 +94,64 @@ func bundleLoad(c *cli.Context) error {
 		return m.broken(err)
 	}
 	m.end()
-	err = show(c, r, func(w io.Writer) {
-		row(w, "Loaded", count(r.Manifests, "manifest"), count(r.Tags, "tag")+" changed")
-		row(w, "Sent", count(r.Blobs, "blob"), human.Size(r.Bytes))
-		row(w, "There before", count(r.Present, "blob"))
-		for _, tag := range r.Kept {
-			row(w, "Kept", tag, "a newer bundle has set it")
-		}
-		printPartialIndexes(w, r.Partial)
-		printPolicyRefusals(w, r.Refused)
-		printRefusedTags(w, r.Untagged)
-		printMissingBase(w, r.Lacking)
-		printAssignedNames(w, from, c.String("to"))
-		if r.Manifests > 0 {
-			nextStep(w, from, c.String("to"))
-		}
-		if step := graphDataStep(c, from, r); step != "" {
-			row(w, "Next", step)
-		}
+	result := loaded{LoadReport: r}
+	var unwritten error
+	if c.IsSet("registry") {
+		result.MirrorSets, unwritten = mirrorSets(c, l, from, r.Complete())
+	}
+	asTable := false
+	err = show(c, result, func(w io.Writer) {
+		asTable = true
+		result.print(w)
+		printAssignedNames(w, from, l)
+		result.printNextSteps(c, w, from)
 	})
+	if err == nil && asTable && result.MirrorSets != "" && c.String("mirror-sets") == "" {
+		_, err = fmt.Fprint(c.App.Writer, "---\n", result.MirrorSets)
+	}
 	printNotes(c, archiveNotes(from))
 	printDamaged(c, r.Damaged)
-	if err == nil && len(r.Refused)+len(r.Untagged)+len(r.Lacking)+len(r.Damaged) > 0 {
+	for _, one := range r.Rejected {
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "Rejected: %s: %s\n", one.Name, plain.Line(one.Why))
+	}
+	if err = cmp.Or(err, unwritten); err == nil && !r.Complete() {
 		return errFound
 	}
 	return err
+}
+
+// loaded is the result of bundle load.
+type loaded struct {
+	bundle.LoadReport
+	MirrorSets string `json:"mirrorSets,omitempty"` // YAML; only with --registry
+}
+
+func (r loaded) print(w io.Writer) {
+	row(w, "Loaded", count(r.Manifests, "manifest"), count(r.Tags, "tag")+" changed")
+	row(w, "Sent", count(r.Blobs, "blob"), human.Size(r.Bytes))
+	row(w, "There before", count(r.Present, "blob"))
+	for _, tag := range r.Kept {
+		row(w, "Kept", tag, "a newer bundle has set it")
+	}
+	printPartialIndexes(w, r.Partial)
+	printPolicyRefusals(w, r.Refused)
+	printRefusedTags(w, r.Untagged)
+	printMissingBase(w, r.Lacking)
+}
+
+func (r loaded) printNextSteps(c *cli.Context, w io.Writer, from bundle.Source) {
+	if r.MirrorSets != "" {
+		row(w, "Next", "on OpenShift, apply "+cmp.Or(c.String("mirror-sets"), "the objects below"))
+	}
+	if c.IsSet("registry") {
+		return
+	}
+	if r.Manifests > 0 {
+		nextStep(w, from, c.String("to"))
+	}
+	if step := graphDataStep(c, from, r.LoadReport); step != "" {
+		row(w, "Next", step)
+	}
 }
 
 // printDamaged lists the damaged images on standard error.
@@ -131,13 +168,13 @@ func printDamaged(c *cli.Context, all []bundle.Refusal) {
 
 // printAssignedNames lists the names given to images that had no name in the archive, and explains how to choose other
 // names.
-func printAssignedNames(w io.Writer, from bundle.Source, prefix string) {
+func printAssignedNames(w io.Writer, from bundle.Source, l bundle.Loader) {
 	a, is := from.(*archive.Archive)
 	if !is || len(a.Named) == 0 {
 		return
 	}
 	for _, name := range a.Named {
-		row(w, "Named", strings.TrimPrefix(prefix+"/"+name, "/"), "the archive has no name for it")
+		row(w, "Named", l.Into(name), "the archive has no name for it")
 	}
 	row(w, "", "to choose the names, save the images by their names, as in docker save NAME:TAG, or load with --name")
 }
@@ -197,7 +234,7 @@ func bundleDiffCommand() *cli.Command {
 		Usage:       "show what skerry bundle load would change",
 		ArgsUsage:   "DIR|FILE...",
 		Description: "Compares the bundle or archive with the registry, and changes nothing.",
-		Flags:       connectFlags(trustedKeyFlag(), toFlag(), nameFlag(), outputFlag()),
+		Flags:       anyRegistryFlags(trustedKeyFlag(), toFlag(), maxDepthFlag(), nameFlag(), outputFlag()),
 		Action:      bundleDiff,
 	}
 }
@@ -208,7 +245,7 @@ func bundleDiff(c *cli.Context) error {
 		return err
 	}
 	defer from.Close()
-	l, err := loader(c, true)
+	l, err := loader(c, newMeter(c, "diff"), true)
 	if err != nil {
 		return err
 	}
@@ -226,7 +263,7 @@ func bundleDiff(c *cli.Context) error {
 		printDropped(w, d.Dropped)
 		printPartialIndexes(w, d.Partial)
 		printPolicyRefusals(w, d.Refused)
-		printAssignedNames(w, from, c.String("to"))
+		printAssignedNames(w, from, l)
 	})
 	printNotes(c, archiveNotes(from))
 	printDamaged(c, d.Damaged)

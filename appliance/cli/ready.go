@@ -127,6 +127,7 @@ func needsOf(c *cli.Context, client *api.Client) (file *imageset.File, needs ima
 		}
 		return from.Files(ctx, "/"+r.Places[image], platforms, dir, each)
 	}
+	file.Charts = target(client)
 	needs, err = file.Needs(c.Context, files, func(q api.NeededReleases) ([]string, error) {
 		r, err := client.Ready(c.Context, api.ReadyRequest{Releases: q, Locate: true})
 		return slices.Sorted(maps.Values(r.Places)), err

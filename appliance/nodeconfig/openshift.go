@@ -59,15 +59,8 @@ func (s Site) openshift() Plan {
 		docs = append(docs, encode(o))
 	}
 	byDigest, byTag := s.releaseRules()
-	if rules := slices.Concat(s.rules(), byDigest, s.catalogRules()); len(rules) > 0 {
-		digests := newObject("config.openshift.io/v1", "ImageDigestMirrorSet", "", "skerry")
-		digests.Spec = map[string][]mirrored{"imageDigestMirrors": rules}
-		docs = append(docs, encode(digests))
-	}
-	if rules := append(s.rules(), byTag...); len(rules) > 0 {
-		tags := newObject("config.openshift.io/v1", "ImageTagMirrorSet", "", "skerry")
-		tags.Spec = map[string][]mirrored{"imageTagMirrors": rules}
-		docs = append(docs, encode(tags))
+	for _, o := range mirrorSets(slices.Concat(s.rules(), byDigest, s.catalogRules()), append(s.rules(), byTag...)) {
+		docs = append(docs, encode(o))
 	}
 	catalogs, notes := s.catalogObjects()
 	p.Notes = append(p.Notes, notes...)

@@ -1,4 +1,4 @@
-// Package remote reads images from other registries: manifests and blobs, by their digests.
+// Package remote reads images from other registries: manifests and blobs, by their digests. A [Pusher] writes to them.
 //
 //	Client ─▶ for each login that fits the repository, and finally without a login:
 //	            session ─▶ guard ─▶ the registry, its token service, and the hosts that it redirects to

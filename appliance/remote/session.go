@@ -140,7 +140,7 @@ func forStrangers(method string, answer *http.Response, err error) bool {
 
 // open logs in to the repository of q, and keeps the session for later requests.
 func (c *Client) open(ctx context.Context, q request, login Login) (session, *Error) {
-	s, err := c.logIn(ctx, q, login)
+	s, err := c.logIn(ctx, q, login, q.scope())
 	if err != nil {
 		e := asError(q.of.Name, err, login.secrets()...)
 		e.general = true
@@ -151,7 +151,7 @@ func (c *Client) open(ctx context.Context, q request, login Login) (session, *Er
 }
 
 // logIn asks the registry how to log in, and gets a token if the registry wants one.
-func (c *Client) logIn(ctx context.Context, q request, login Login) (session, error) {
+func (c *Client) logIn(ctx context.Context, q request, login Login, scopes ...string) (session, error) {
 	at, r := q.at, q.of
 	host := at.RegistryStr()
 	next, err := c.cfg.Transport(host, r.Insecure, false)
@@ -173,7 +173,7 @@ func (c *Client) logIn(ctx context.Context, q request, login Login) (session, er
 		knows:  func(realm string) bool { return r.Logins.maySendLogin(login, host, realm) },
 	}
 	guarded := transport.NewUserAgent(basicForCatalog{g}, c.cfg.Agent)
-	logged, err := transport.NewWithContext(ctx, at.Registry, auth, guarded, []string{q.scope()})
+	logged, err := transport.NewWithContext(ctx, at.Registry, auth, guarded, scopes)
 	g.doubted.Store(false) // one of the two schemes may have failed
 	return session{logged, g, time.Now()}, err
 }

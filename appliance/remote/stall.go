@@ -40,7 +40,7 @@ func (t *Transport) retire(p *pool) {
 // send sends a request over a connection of p. It retires p if the request or its body fails after a silence.
 func (t *Transport) send(p *pool, r *http.Request) (*http.Response, error) {
 	over := p.soon
-	if forBlob(r) {
+	if forBlob(r) || r.Context().Value(pushKey{}) != nil {
 		over = p.late
 	}
 	failed := func(waitingSince time.Time) {

@@ -39,6 +39,9 @@ func benchBundle(ctx context.Context, opts Options, stdout, progress io.Writer) 
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	b := &bundleBench{skerry: program, dir: dir, bytes: opts.Sizes.Large}
 	fmt.Fprintln(progress, "making images")
+	if opts.Distribution != "" {
+		return b.intoDistribution(ctx, opts, stdout)
+	}
 	if err := b.prepare(ctx); err != nil {
 		return err
 	}
@@ -95,10 +98,8 @@ func (b *bundleBench) prepare(ctx context.Context) error {
 			return near.explain(err)
 		}
 		first = append(first, repo+":v1")
-		source := strings.TrimPrefix(near.client.base, "http://") + "/" + repo + ":v1"
-		if _, err := spentBy(exec.CommandContext(ctx, "skopeo", "sync", "--src", "docker", "--dest", "dir",
-			"--src-tls-verify=false", "--src-creds", account+":"+near.client.password, source, b.at(skopeoDir))); err != nil {
-			return fmt.Errorf("%w (make bench-bundle installs skopeo)", err)
+		if err := near.syncTo(ctx, repo+":v1", b.at(skopeoDir)); err != nil {
+			return err
 		}
 		if _, err := noise.push(ctx, near.client, repo, "v2", b.bytes, m.Layers[1:]); err != nil {
 			return near.explain(err)
@@ -114,6 +115,16 @@ func (b *bundleBench) prepare(ctx context.Context) error {
 	}
 	_, err = near.command(append(second, "--base", have)...)
 	return err
+}
+
+// syncTo copies an image of the server into a directory of skopeo.
+func (s *Server) syncTo(ctx context.Context, image, dir string) error {
+	source := strings.TrimPrefix(s.client.base, "http://") + "/" + image
+	if _, err := spentBy(exec.CommandContext(ctx, "skopeo", "sync", "--src", "docker", "--dest", "dir",
+		"--src-tls-verify=false", "--src-creds", account+":"+s.client.password, source, dir)); err != nil {
+		return fmt.Errorf("%w (make bench-bundle installs skopeo)", err)
+	}
+	return nil
 }
 
 func (b *bundleBench) at(name string) string { return filepath.Join(b.dir, name) }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
 )
@@ -67,7 +66,7 @@ func (r Repository) origin() string {
 	if strings.HasPrefix(r.Name, "localhost/") {
 		return cmp.Or(r.From, r.Name)
 	}
-	return cmp.Or(r.Origin, r.From, naming.Origin(r.Name), "localhost/"+r.Name)
+	return cmp.Or(r.Upstream(), "localhost/"+r.Name)
 }
 
 // admit returns the manifests of a repository that the image policy allows. An image is checked under each of its

@@ -154,11 +154,16 @@ func (o *loading) place(ctx context.Context, s *shelf, w *waiting) error {
 	}
 	if w.why == "" {
 		err := o.put(ctx, s.name, w)
+		if err == nil {
+			err = o.noteReferrer(s, w)
+		}
 		var refused *RefusedError
 		var source flawError
 		switch {
 		case errors.As(err, &source):
 			w.why = source.Error()
+		case o.To.rejects(err):
+			o.reject(s, w, err)
 		case errors.As(err, &refused) && refused.Status == http.StatusBadRequest:
 			w.why = refused.Error()
 		case err != nil:
@@ -277,7 +282,7 @@ func (o *loading) linkAll(ctx context.Context, shelves []*shelf, d digest.Digest
 		is, err := o.To.blob(ctx, s.name, d)
 		there := is != absent
 		if err == nil && !there {
-			there, err = o.To.mount(ctx, s.name, d, "")
+			there, err = o.mountFromAny(ctx, s, d)
 		}
 		if !there || err != nil {
 			return false, err
@@ -285,4 +290,13 @@ func (o *loading) linkAll(ctx context.Context, shelves []*shelf, d digest.Digest
 		s.arrived(d, is)
 	}
 	return true, nil
+}
+
+// mountFromAny links a blob from any repository of the registry. It returns false if none has the blob.
+func (o *loading) mountFromAny(ctx context.Context, s *shelf, d digest.Digest) (bool, error) {
+	from, err := o.holder(ctx, d)
+	if err != nil {
+		return false, err
+	}
+	return o.To.mount(ctx, s.name, d, from)
 }

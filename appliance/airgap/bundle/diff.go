@@ -118,7 +118,7 @@ func (o *loading) compareAll(ctx context.Context, c *Comparison) error {
 		}
 	}
 	for _, n := range o.recalled() {
-		if err := o.compare(ctx, c, o.into(n.Repository), Manifest{Digest: n.Digest, Tags: []string{n.Tag}}); err != nil {
+		if err := o.compare(ctx, c, o.Into(n.Repository), Manifest{Digest: n.Digest, Tags: []string{n.Tag}}); err != nil {
 			return err
 		}
 	}

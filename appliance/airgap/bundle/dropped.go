@@ -67,6 +67,11 @@ func droppedPackages(change Difference, open Opener) ([]string, error) {
 
 // openAnywhere reads from the registry, or else from the source. An incremental source has only a part of an image.
 func (o *loading) openAnywhere(ctx context.Context, repository, kind string, d digest.Digest) (io.ReadCloser, error) {
+	if f := o.To.foreign; f != nil && kind == "blobs" { // do would read the layer into memory
+		if body, _, err := f.Client.Blob(ctx, f.at(repository), d, 0, -1); !missing(err) {
+			return body, err
+		}
+	}
 	answer, err := o.To.do(ctx, http.MethodGet, repository, kind+"/"+d.String(), nil, 0, nil)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"path/filepath"
@@ -44,15 +45,22 @@ const (
 // an upstream.
 func (t Target) Have(ctx context.Context) (h Have, err error) {
 	h = Have{Version: version, Created: time.Now().UTC().Truncate(time.Second)}
-	s := search{Target: t, manifests: map[digest.Digest]bool{}, blobs: map[digest.Digest]bool{}}
 	repositories, err := t.Repositories(ctx)
 	if err != nil {
 		return h, err
 	}
+	holders, err := t.holders(ctx, repositories)
+	h.Blobs = slices.Sorted(maps.Keys(holders))
+	return h, err
+}
+
+// holders returns one of the repositories for each blob that their tagged images keep.
+func (t Target) holders(ctx context.Context, repositories []string) (map[digest.Digest]string, error) {
+	s := search{Target: t, manifests: map[digest.Digest]bool{}, blobs: map[digest.Digest]string{}}
 	for _, r := range repositories {
-		tags, err := t.list(ctx, r+"/tags/list", "tags")
+		tags, err := t.Tags(ctx, r)
 		if err != nil {
-			return h, err
+			return nil, err
 		}
 		for _, tag := range tags {
 			d, err := t.resolveTag(ctx, r, tag)
@@ -60,29 +68,34 @@ func (t Target) Have(ctx context.Context) (h Have, err error) {
 				err = s.manifest(ctx, r, d, 0)
 			}
 			if err != nil {
-				return h, err
+				return nil, err
 			}
 		}
 	}
-	for d, there := range s.blobs {
-		if there {
-			h.Blobs = append(h.Blobs, d)
-		}
-	}
-	slices.Sort(h.Blobs)
-	return h, nil
+	return s.blobs, nil
 }
 
 // Repositories lists the repositories that hold an image.
 func (t Target) Repositories(ctx context.Context) ([]string, error) {
+	if t.foreign != nil {
+		return t.foreign.repositories(ctx)
+	}
 	return t.list(ctx, "_catalog", "repositories")
+}
+
+// Tags lists the tags of a repository. It returns none if the repository does not exist.
+func (t Target) Tags(ctx context.Context, repository string) ([]string, error) {
+	if t.foreign != nil {
+		return t.foreign.tags(ctx, repository)
+	}
+	return t.list(ctx, repository+"/tags/list", "tags")
 }
 
 // A search visits each manifest and each blob once, even if several repositories have it.
 type search struct {
 	Target
 	manifests map[digest.Digest]bool
-	blobs     map[digest.Digest]bool // true if the registry keeps the blob
+	blobs     map[digest.Digest]string // a repository that keeps each blob
 }
 
 func (s *search) manifest(ctx context.Context, repository string, d digest.Digest, depth int) error {
@@ -107,14 +120,16 @@ func (s *search) manifest(ctx context.Context, repository string, d digest.Diges
 	}
 	refs := referencesOf(manifest.Stored(payload))
 	for _, b := range slices.Concat(refs.blobs, refs.optional) {
-		if s.blobs[b.Digest] {
+		if s.blobs[b.Digest] != "" {
 			continue
 		}
 		is, err := s.blob(ctx, repository, b.Digest)
 		if err != nil {
 			return err
 		}
-		s.blobs[b.Digest] = is == kept // a cached blob may be evicted before the bundle arrives
+		if is == kept { // a cached blob may be evicted before the bundle arrives
+			s.blobs[b.Digest] = repository
+		}
 	}
 	for _, m := range refs.manifests {
 		if err := s.manifest(ctx, repository, m.Digest, depth+1); err != nil {

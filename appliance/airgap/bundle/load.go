@@ -23,6 +23,9 @@ type Loader struct {
 	Admit func(context.Context, Arrival) (refused string, err error)
 	// Prefix, if not empty, is put before each repository name, followed by a slash.
 	Prefix string
+	// MaxDepth limits the elements of a repository name, including the prefix. Further slashes become hyphens, as in
+	// oc-mirror. 0 means no limit.
+	MaxDepth int
 	// Progress, if not nil, is called with the number of blob bytes that are done. It must be safe for concurrent use.
 	Progress func(done, total int64)
 }
@@ -41,12 +44,19 @@ type LoadReport struct {
 	// Untagged lists the tags that the registry refused, for example because its image policy requires a signature. The
 	// images can be pulled by digest.
 	Untagged []Refusal `json:"untagged,omitempty"`
+	// Rejected lists the manifests that a registry of another vendor has rejected.
+	Rejected []Refusal `json:"rejected,omitempty"`
 	// Damaged lists the images that were not loaded, or only in part, because the source is damaged.
 	Damaged []Refusal `json:"damaged,omitempty"`
 	// Partial lists the indexes of which the source has only some platforms. This is no damage.
 	Partial []Partial `json:"partial,omitempty"`
 	// Lacking lists the tags whose images are in neither the source nor the registry. An earlier archive has them.
 	Lacking []string `json:"lacking,omitempty"`
+}
+
+// Complete reports whether all images were loaded with all their tags.
+func (r LoadReport) Complete() bool {
+	return len(r.Refused)+len(r.Untagged)+len(r.Rejected)+len(r.Lacking)+len(r.Damaged) == 0
 }
 
 // A Refusal names an image that is not loaded, or not completely, and gives the reason.
@@ -85,6 +95,7 @@ type loading struct {
 	wanted      map[digest.Digest][]*shelf // the repositories that need each blob
 	offered     map[digest.Digest]bool     // the blobs of the source
 	flawed      map[string]int             // the position in report.Damaged of each name from [Flawed]
+	holders     map[digest.Digest]string   // see [loading.holder]; nil until it is needed
 	done, total atomic.Int64               // bytes
 
 	mu     sync.Mutex // held while manifests are pushed
@@ -111,6 +122,8 @@ type shelf struct {
 	waiting map[digest.Digest][]*waiting // the manifests that wait for each blob; guarded by loading.mu
 	here    map[digest.Digest]bool       // the manifests that the source has for this repository
 	bad     map[digest.Digest]string     // why each damaged manifest is not loaded; guarded by loading.mu
+	// referrers has the loaded referrers of each subject that a foreign registry must still list; guarded by loading.mu.
+	referrers map[digest.Digest][]ocispec.Descriptor
 }
 
 // A waiting is a manifest that has not been pushed yet. lacks counts the blobs for which it still waits.
@@ -126,10 +139,14 @@ type waiting struct {
 	blobs []ocispec.Descriptor // the configuration, and then the layers
 	// unfetched has the children of an index whose layers the source has never fetched.
 	unfetched map[digest.Digest]bool
+	subject   digest.Digest // the manifest among whose referrers it is listed, or ""
 }
 
 // plan reads all manifests, calls Admit for each image, and queues the allowed manifests.
 func (o *loading) plan(ctx context.Context) error {
+	if err := o.checkPlaces(); err != nil {
+		return err
+	}
 	if from, is := o.from.(Flawed); is {
 		for i, r := range from.Flaws() {
 			o.report.Damaged = append(o.report.Damaged, r)
@@ -138,11 +155,14 @@ func (o *loading) plan(ctx context.Context) error {
 	}
 	for _, r := range o.from.Repositories() {
 		s := &shelf{
-			name: o.into(r.Name), waiting: map[digest.Digest][]*waiting{},
+			name: o.Into(r.Name), waiting: map[digest.Digest][]*waiting{}, referrers: map[digest.Digest][]ocispec.Descriptor{},
 			here: map[digest.Digest]bool{}, bad: map[digest.Digest]string{},
 		}
 		o.shelves = append(o.shelves, s)
 		all := o.read(s, r)
+		if o.To.foreign != nil {
+			all = withoutFallbackTags(all)
+		}
 		if o.Admit != nil {
 			var err error
 			if all, err = o.admit(ctx, r, s.name, all); err != nil {
@@ -158,7 +178,7 @@ func (o *loading) plan(ctx context.Context) error {
 
 // queueManifest queues a manifest, and records the blobs for which it waits.
 func (o *loading) queueManifest(s *shelf, m arriving) {
-	w := &waiting{Manifest: m.Manifest, lists: m.manifests, blobs: m.blobs}
+	w := &waiting{Manifest: m.Manifest, lists: m.manifests, blobs: m.blobs, subject: m.subject}
 	w.push = len(m.Optional) > 0 // an earlier push without these blobs does not keep them
 	if m.attached {
 		w.about = m.about()
@@ -245,6 +265,9 @@ func (o *loading) send(ctx context.Context, s *shelf, b Blob, there bool) error 
 	if !there && !taken {
 		open := func(at int64) (io.ReadCloser, error) { return o.open(b, at, count) }
 		if err := o.To.push(ctx, s.name, b, open); err != nil {
+			if o.To.foreign != nil && wrongBytes(err) && o.matchesDigest(ctx, b) {
+				return err // other registries also return 400 for names and quotas
+			}
 			return o.blame(b, count, err)
 		}
 	}
@@ -263,6 +286,9 @@ func (o *loading) send(ctx context.Context, s *shelf, b Blob, there bool) error 
 
 // open opens a blob at the offset at. The reader adds the bytes that are read to count.
 func (o *loading) open(b Blob, at int64, count *tally) (io.ReadCloser, error) {
+	if count.err != nil { // a repeated request does not repair the source
+		return nil, count.err
+	}
 	body, err := o.from.Open(b)
 	if err == nil {
 		if err = skip(body, at); err != nil {
@@ -354,7 +380,10 @@ func (o *loading) pushReadyManifests(ctx context.Context, s *shelf, d digest.Dig
 		}
 		s.queue = s.queue[1:]
 	}
-	return nil
+	if len(s.queue) > 0 {
+		return nil
+	}
+	return o.listReferrers(ctx, s)
 }
 
 // arrived records that the repository has the blob d. was is the presence of the blob before the load. The caller must
@@ -400,9 +429,15 @@ const tagsMax = 40
 // its tags, unless w.push is set. The caller must hold mu.
 func (o *loading) put(ctx context.Context, repository string, w *waiting) error {
 	m := w.Manifest
+	if o.To.foreign != nil && len(m.Tags) == 0 { // even a child, because a collector may not follow indexes
+		m.Tags = []string{keepTag(m.Digest)}
+	}
 	tags, err := o.tagsToSet(ctx, repository, m)
 	if err != nil {
 		return err
+	}
+	if len(tags) == 0 && o.To.foreign != nil {
+		return nil
 	}
 	if len(tags) == 0 && !w.push {
 		if there, err := o.To.has(ctx, repository, m.Digest); there || err != nil {
@@ -435,7 +470,7 @@ func (o *loading) name(ctx context.Context, repository string, m Manifest, paylo
 	case err == nil:
 		o.report.Tags += len(tags)
 		return nil
-	case len(tags) == 0 || !errors.As(err, &refused) || refused.Status != http.StatusForbidden:
+	case len(tags) == 0 || !errors.As(err, &refused) || refused.Status != http.StatusForbidden && !o.To.rejects(err):
 		return err
 	case len(tags) > 1: // the registry may allow some of the tags
 		for i := range tags {

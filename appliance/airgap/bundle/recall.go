@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/trust"
@@ -27,17 +27,15 @@ func (o *loading) recalled() []Named {
 	return nil
 }
 
-// into returns the name of the repository into which a repository of the source is loaded.
-func (o *loading) into(repository string) string {
-	return strings.TrimPrefix(o.Prefix+"/"+repository, "/")
-}
-
 // recall sets the recalled tags of the source on the images that the registry already has.
 func (o *loading) recall(ctx context.Context) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, n := range o.recalled() {
-		into := o.into(n.Repository)
+		into := o.Into(n.Repository)
+		if o.To.foreign != nil && n.Tag == string(graph.FallbackTag(n.Digest)) { // see withoutFallbackTags
+			n.Tag = keepTag(n.Digest)
+		}
 		tags, err := o.tagsToSet(ctx, into, Manifest{Digest: n.Digest, Tags: []string{n.Tag}})
 		if err == nil && len(tags) > 0 {
 			err = o.tag(ctx, n, into)
@@ -87,6 +85,10 @@ func (o *loading) readmit(ctx context.Context, n Named, into string) (bool, erro
 
 // read returns the body and the media type of the path what in a repository. It returns nil if the answer is 404.
 func (t Target) read(ctx context.Context, repository, what string) (text []byte, mediaType string, err error) {
+	return t.readUpTo(ctx, repository, what, manifestBytesMax)
+}
+
+func (t Target) readUpTo(ctx context.Context, repository, what string, bytesMax int) ([]byte, string, error) {
 	answer, err := t.do(ctx, http.MethodGet, repository, what, nil, 0, nil)
 	if err != nil {
 		return nil, "", err
@@ -94,7 +96,7 @@ func (t Target) read(ctx context.Context, repository, what string) (text []byte,
 	defer answer.Body.Close()
 	switch answer.StatusCode {
 	case http.StatusOK:
-		text, err = plain.ReadAll(answer.Body, what, manifestBytesMax)
+		text, err := plain.ReadAll(answer.Body, what, bytesMax)
 		return text, answer.Header.Get("Content-Type"), err
 	case http.StatusNotFound:
 		return nil, "", nil

@@ -14,7 +14,6 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
-	"skerry.dev/skerry/appliance/plain"
 )
 
 // The methods in this file move single blobs and manifests, for callers that have no bundle.
@@ -59,19 +58,27 @@ func (r Registries) Layers(
 
 // Tagged returns the manifest that a tag has in the registry itself, or nil if the tag does not exist.
 func (t Target) Tagged(ctx context.Context, repository, tag string) ([]byte, error) {
-	const payloadMax = 4 << 20
-	answer, err := t.do(ctx, http.MethodGet, repository, "manifests/"+tag, nil, 0, nil)
+	payload, _, err := t.read(ctx, repository, "manifests/"+tag)
+	return payload, err
+}
+
+// Tags lists the tags of a repository, such as quay.io/team/app.
+func (r Registries) Tags(ctx context.Context, repository string) ([]string, error) {
+	ref, err := parseReference(repository + ":*")
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
-	switch answer.StatusCode {
-	case http.StatusOK:
-		return plain.ReadAll(answer.Body, "the manifest", payloadMax)
-	case http.StatusNotFound:
-		return nil, nil
+	at, err := r.locate(ctx, ref)
+	if err != nil {
+		return nil, err
 	}
-	return nil, refusal(fmt.Sprintf("read %s:%s", repository, tag), answer)
+	return withRetries(ctx, r, at, func() ([]string, error) { return r.Client.Tags(ctx, at) })
+}
+
+// Blob returns a small blob that the registry itself has, or nil if the blob does not exist.
+func (t Target) Blob(ctx context.Context, repository string, blob ocispec.Descriptor) ([]byte, error) {
+	content, _, err := t.readUpTo(ctx, repository, "blobs/"+blob.Digest.String(), blobBytesMax)
+	return content, err
 }
 
 // PushBlob sends a blob unless the repository keeps it already. open must return the bytes from the offset at, which is

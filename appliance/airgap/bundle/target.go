@@ -31,6 +31,8 @@ type Target struct {
 	// Changer returns the recorded author and reason of the last change of a tag. If it is nil, an older bundle may move a
 	// tag that a newer bundle has set.
 	Changer func(ctx context.Context, repository, tag string) (string, error)
+
+	foreign *foreign // replaces HTTP for a registry of any vendor; see [Registries.Target]
 }
 
 // loadedLater reports whether the last change of a tag came from a bundle that is newer than made.
@@ -61,7 +63,7 @@ func (t Target) blob(ctx context.Context, repository string, d digest.Digest) (p
 	switch {
 	case !there || err != nil:
 		return absent, err
-	case head.Get("Cache-Status") != "": // RFC 9211
+	case head.Get("Cache-Status") != "" && t.foreign == nil: // RFC 9211
 		return cached, nil
 	}
 	return kept, nil
@@ -97,7 +99,11 @@ func (t Target) resolveTag(ctx context.Context, repository, tag string) (digest.
 	_ = answer.Body.Close() // it is empty
 	switch answer.StatusCode {
 	case http.StatusOK:
-		return digest.Digest(answer.Header.Get("Docker-Content-Digest")), nil
+		if d := answer.Header.Get("Docker-Content-Digest"); d != "" {
+			return digest.Digest(d), nil
+		}
+		payload, err := t.Tagged(ctx, repository, tag) // older registries omit the header
+		return digest.FromBytes(payload), err
 	case http.StatusNotFound:
 		return "", nil
 	}
@@ -107,6 +113,12 @@ func (t Target) resolveTag(ctx context.Context, repository, tag string) (digest.
 // mount links a blob from the repository from, or from any repository if from is "". It returns false if the registry
 // does not find the blob there.
 func (t Target) mount(ctx context.Context, repository string, d digest.Digest, from string) (bool, error) {
+	if t.foreign != nil {
+		if from == "" {
+			return false, nil
+		}
+		return true, t.foreign.link(ctx, repository, d, from)
+	}
 	query := url.Values{"mount": {d.String()}}
 	if from != "" {
 		query.Set("from", from)
@@ -130,6 +142,9 @@ func (t Target) mount(ctx context.Context, repository string, d digest.Digest, f
 func (t Target) push(
 	ctx context.Context, repository string, b Blob, open func(at int64) (io.ReadCloser, error),
 ) error {
+	if t.foreign != nil {
+		return t.foreign.push(ctx, repository, b, open)
+	}
 	if b.Size < resumeMin {
 		return t.pushWhole(ctx, repository, b, open)
 	}
@@ -189,6 +204,9 @@ func closeSent(body io.Closer) error {
 func (t Target) put(
 	ctx context.Context, repository string, m Manifest, payload []byte, tags []string, made time.Time,
 ) error {
+	if t.foreign != nil {
+		return t.putEach(ctx, repository, m, payload, tags)
+	}
 	what := "manifests/" + m.Digest.String()
 	if len(tags) > 0 {
 		what += "?" + url.Values{"tag": tags}.Encode()
@@ -222,6 +240,9 @@ func (t Target) do(
 	}
 	for k, v := range head {
 		r.Header[k] = v
+	}
+	if t.foreign != nil {
+		return t.foreign.send(repository, r)
 	}
 	return t.send(r)
 }
@@ -275,5 +296,5 @@ func refusal(doing string, answer *http.Response) error {
 			words += ": the account needs a role to push to this repository"
 		}
 	}
-	return &RefusedError{Doing: doing, Status: answer.StatusCode, Words: words}
+	return &RefusedError{Doing: doing, Status: answer.StatusCode, Words: fmt.Sprintf("%.2000s", words)}
 }

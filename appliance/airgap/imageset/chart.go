@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/opencontainers/go-digest"
 	"sigs.k8s.io/yaml"
 
 	"skerry.dev/skerry/appliance/airgap/imageset/chart"
@@ -18,12 +20,6 @@ import (
 type helm struct {
 	Repositories []chartRepository `json:"repositories"`
 	Local        []chartWanted     `json:"local"`
-}
-
-type chartRepository struct {
-	Name   string        `json:"name"`
-	URL    string        `json:"url"`
-	Charts []chartWanted `json:"charts"` // for oc-mirror, none means all
 }
 
 type chartWanted struct {
@@ -40,16 +36,12 @@ type chartWanted struct {
 	APIVersions []string       `json:"apiVersions"`
 }
 
-// resolve adds the images of the local charts to s. It refuses charts in repositories, because a bundle cannot carry
-// them: the operator needs their files anyway.
-func (h helm) resolve(ctx context.Context, s *Set) error {
-	if len(h.Repositories) > 0 {
-		var pulls []string
-		for _, r := range h.Repositories {
-			pulls = append(pulls, r.pulls()...)
+// resolve adds the charts and their images to s.
+func (h helm) resolve(ctx context.Context, s *Set, u Updates) error {
+	for _, r := range h.Repositories {
+		if err := r.resolve(ctx, s, u); err != nil {
+			return fmt.Errorf("repository %s: %w", r.Name, err)
 		}
-		return fmt.Errorf("repositories: charts are read only from files: run these commands, and name the files in "+
-			"mirror.helm.local:\n  %s", strings.Join(pulls, "\n  "))
 	}
 	for _, c := range h.Local {
 		if err := c.resolve(ctx, s); err != nil {
@@ -59,42 +51,45 @@ func (h helm) resolve(ctx context.Context, s *Set) error {
 	return nil
 }
 
-// pulls returns the commands that download the charts.
-func (r chartRepository) pulls() (commands []string) {
-	if len(r.Charts) == 0 {
-		r.Charts = []chartWanted{{Name: "CHART"}}
-	}
-	for _, c := range r.Charts {
-		pull := []string{"helm", "pull", c.Name, "--repo", r.URL}
-		if strings.HasPrefix(r.URL, "oci://") {
-			pull = []string{"helm", "pull", strings.TrimSuffix(r.URL, "/") + "/" + c.Name}
-		}
-		if c.Version != "" {
-			pull = append(pull, "--version", c.Version)
-		}
-		commands = append(commands, plain.Command(pull...))
-	}
-	return commands
-}
-
-// resolve adds the images that helm template shows for the chart.
+// resolve adds a local chart and its images to s.
 func (c chartWanted) resolve(ctx context.Context, s *Set) error {
-	if c.Path == "" {
-		return errors.New("path is missing: name the directory or the archive of the chart")
-	}
-	var m manifests
-	if err := m.lookAt(c.ImagePaths); err != nil {
-		return err
-	}
-	r, err := chart.Render(ctx, chart.Request{
-		Path: c.Path, ValuesFiles: c.ValuesFiles, Values: c.Values, KubeVersion: c.KubeVersion, APIVersions: c.APIVersions,
-	})
+	p, err := c.addLocalImages(ctx, s)
 	if err != nil {
 		return err
 	}
+	if isChart(c.Path) {
+		return s.addChart(p, nil)
+	}
+	provenance, err := plain.ReadBytes(c.Path+".prov", provenanceBytesMax)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return s.addChart(p, provenance)
+}
+
+func (c chartWanted) addLocalImages(ctx context.Context, s *Set) (chart.Package, error) {
+	if c.Path == "" || strings.Contains(c.Path, "://") {
+		return chart.Package{}, errors.New("path is missing, or is a URL: name the directory or the archive of the " +
+			"chart, or use mirror.helm.repositories")
+	}
+	return c.addImages(ctx, s, chart.Request{Path: c.Path})
+}
+
+// addImages adds the images that helm template shows for the chart in q, with the options of c.
+func (c chartWanted) addImages(ctx context.Context, s *Set, q chart.Request) (none chart.Package, _ error) {
+	var m manifests
+	if err := m.lookAt(c.ImagePaths); err != nil {
+		return none, err
+	}
+	q.ValuesFiles, q.Values = c.ValuesFiles, c.Values
+	q.KubeVersion, q.APIVersions = c.KubeVersion, c.APIVersions
+	r, err := chart.Render(ctx, q)
+	if err != nil {
+		return none, err
+	}
 	for _, name := range slices.Sorted(maps.Keys(r.Manifests)) {
 		if err := m.read([]byte(r.Manifests[name])); err != nil {
-			return fmt.Errorf("output of %s: %w", name, err)
+			return none, fmt.Errorf("output of %s: %w", name, err)
 		}
 	}
 	for _, note := range slices.Concat(m.notes, m.unusedPaths(), unrendered(r.Annotations, m.images)) {
@@ -103,8 +98,22 @@ func (c chartWanted) resolve(ctx context.Context, s *Set) error {
 	if len(m.images) == 0 {
 		s.note("chart %s: helm template shows no image with these values", c.Name)
 	}
-	s.note("chart %s: the chart itself; carry it beside the bundle", c.Name)
-	return s.add(c.Platforms, m.images...)
+	return r.Package, s.add(c.Platforms, m.images...)
+}
+
+// Mark returns the text by which an interrupted bundle recognizes the file that was parsed from text. The mark is saved
+// beside the bundle, so it has no credentials of chart repositories.
+func (f *File) Mark(text []byte) (string, error) {
+	if f.openshift == nil || len(f.openshift.Mirror.Helm.Repositories) == 0 {
+		return string(text), nil
+	}
+	c := *f.openshift
+	c.Mirror.Helm.Repositories = nil
+	for _, r := range f.openshift.Mirror.Helm.Repositories {
+		c.Mirror.Helm.Repositories = append(c.Mirror.Helm.Repositories, r.withoutCredentials())
+	}
+	text, err := withoutZeros(c)
+	return digest.FromBytes(text).String(), err
 }
 
 // unrendered returns a note for each image that a chart lists for Artifact Hub, if no rendered image is of its

@@ -76,11 +76,13 @@ func TestAChartSaysWhatItLeavesOpen(t *testing.T) {
 	if err != nil || !slices.Equal(s.Images, []string{"r.test/runner:2"}) {
 		t.Fatalf("%+v, %v", s, err)
 	}
-	if len(s.Notes) != 3 || !strings.Contains(s.Notes[0], "{.spec.none}") || !strings.Contains(s.Notes[1], "extra:1") {
+	if len(s.Notes) != 2 || !strings.Contains(s.Notes[0], "{.spec.none}") || !strings.Contains(s.Notes[1], "extra:1") {
 		t.Errorf("notes: %q", s.Notes)
 	}
+	if s, err = imagesOf(t, app+"}]}", nil); err != nil || !strings.Contains(strings.Join(s.Notes, ""), "shows no image") {
+		t.Errorf("without an image: %+v, %v", s, err)
+	}
 	for entry, want := range map[string]string{
-		"values: {}":             "chart app: helm template shows no image",
 		"values: {fail: true}":   "chart app: execution error at (app/templates/a.yaml:1:24): choose a size",
 		"imagePaths: ['{.a[}']":  "chart app: imagePaths: \"{.a[}\": expected a JSONPath",
 		"valuesFiles: [no.yaml]": "chart app: open no.yaml",

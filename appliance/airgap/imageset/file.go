@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -23,8 +24,9 @@ const ImagesMax = 50_000
 type File struct {
 	Platforms []bundle.Platform // the platforms to take from indexes; empty means all
 	PartSize  int64             // the size of a bundle's parts, in bytes; 0 if the file does not set it
-	Updates   Updates           // the caller sets it; used only for channels of OpenShift
+	Updates   Updates           // the caller sets it; used for channels of OpenShift and chart repositories
 	Catalogs  Extender          // the caller sets it; if nil, catalogs of operators are not filtered
+	Charts    ChartStore        // the caller of Needs sets it
 
 	images    []string
 	lines     bool // the file is plain text with one image on each line
@@ -32,6 +34,8 @@ type File struct {
 	blocked   blocked
 	openshift *configuration // nil for a list
 	chart     *chartWanted   // nil unless the file is a chart
+
+	chartEntries map[string]helm // the entries for each chart that Needs has named
 }
 
 // A Set holds the images that a file resolves to.
@@ -55,7 +59,22 @@ type list struct {
 // Parse parses a file with one image on each line, a mapping of oc, a YAML list, manifests of Kubernetes, or an
 // ImageSetConfiguration.
 func Parse(text []byte) (*File, error) {
-	text = plain.Text(text)
+	f, err := parse(plain.Text(text))
+	if err == nil {
+		return f, nil
+	}
+	message := err.Error() // it may quote the file
+	for _, found := range urlCredentials.FindAllStringSubmatch(message, -1) {
+		message = strings.ReplaceAll(message, found[1], "(hidden)@")
+		err = errors.New(message)
+	}
+	return f, err
+}
+
+// urlCredentials matches the user and the password of a URL.
+var urlCredentials = regexp.MustCompile(`https?://(\S+@)`)
+
+func parse(text []byte) (*File, error) {
 	lines, strange := namesIn(text)
 	switch {
 	case strange == nil:

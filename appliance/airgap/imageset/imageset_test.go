@@ -215,7 +215,7 @@ func TestWhatCannotBeKnown(t *testing.T) {
 		{"- quay.io/a:1\n- name: quay.io/b:1\n", `[1]: {"name":"quay.io/b:1"}: expected the name of one image`},
 		{"images: [a]\n---\n" + pod("{}"), "give it in a file of its own"},
 		{"IMAGE=quay.io/a:1", "or SOURCE=TARGET"},
-		{kind + "  helm: {repositories: [{name: r, url: 'oci://r.test/charts'}]}", "helm pull oci://r.test/charts/CHART"},
+		{kind + "  helm: {repositories: [{name: r, url: 'oci://r.test/charts'}]}", "list them under charts"},
 		{kind + "  " + channel, "the same value"},
 		{kind + "  operators: [{catalog: quay.io/no:1}]", "there is no quay.io/no:1"},
 		{packages + "[{name: x}]}]", "no package x"},
@@ -223,7 +223,6 @@ func TestWhatCannotBeKnown(t *testing.T) {
 		{packages + "[{name: logging, minVersion: 7.0.0}]}]", "from 7.0.0 to the last"},
 		{packages + "[{name: logging, bundles: [{name: x}]}]}]", "no bundle x: there are logging.v5.9.0"},
 		{packages + "[{name: logging, bundles: [{name: logging.v6.0.0}], maxVersion: 6.1.0}]}]", "leave out"},
-		{kind + "  helm: {repositories: [{name: r, url: https://x, charts: [{name: c, version: 1.0.0}]}]}", "helm pull c"},
 		{kind, "names no images"},
 		{kind + "  additionalImages: [{name: 'oci:///images/a'}]", "reads no directory here"},
 		{

@@ -32,6 +32,9 @@ type manifests struct {
 	paths  []imagePath
 	tally  plain.Tally
 	object string // for messages: the kind and the name of the object that is being read
+
+	apiVersion string // of that object
+	configMap  bool   // that object is a ConfigMap
 }
 
 // An imagePath is an entry of imagePaths: a JSONPath to further images.
@@ -136,6 +139,7 @@ func (m *manifests) add(doc any) error {
 		return nil
 	}
 	m.object = fmt.Sprintf("%.100s %.300s", cmp.Or(kind, "object"), field(o["metadata"], "name"))
+	m.apiVersion, m.configMap = field(o, "apiVersion"), kind == "ConfigMap"
 	switch {
 	case kind == "Secret", kind == "CustomResourceDefinition":
 		return nil
@@ -178,6 +182,9 @@ func (m *manifests) followPaths(o map[string]any) {
 func (m *manifests) walk(key string, value any) (err error) {
 	switch v := value.(type) {
 	case string:
+		if m.configMap && (strings.Contains(key, ".") || !imageKey.MatchString(key)) { // the key may name a file
+			m.settings(v)
+		}
 		m.mention(key, v)
 	case []any:
 		for i, item := range v {
@@ -203,13 +210,12 @@ func (m *manifests) mapping(key string, v map[string]any) error {
 	switch {
 	case key == "containers", key == "initContainers", key == "ephemeralContainers":
 		inner = "image"
-	case key == "image" && field(v, "repository") != "":
-		m.note(fmt.Sprintf("the name of %.300s is in parts; add the image with its tag", field(v, "repository")))
-		return nil
-	case key == "image":
+	case key == "image" && v["reference"] != nil:
 		inner = "reference"
 	case field(v, "kind") != "DockerImage":
 		m.mention(field(v, "name"), field(v, "value"))
+		m.parts(key, v)
+		m.members(key, v)
 		return nil
 	}
 	image := strings.TrimSpace(field(v, inner))
@@ -240,23 +246,12 @@ func (m *manifests) argument(item any, rest []any) {
 	}
 }
 
-// imageKey matches the fields, variables and flags by which operators learn the images that they start. The second
-// word is for --prometheus-config-reloader.
-var imageKey = regexp.MustCompile(`(?i)image|reloader`)
-
-// mention adds a value outside of the known fields, if both its key and its form say that it is an image.
-func (m *manifests) mention(key, value string) {
-	if key != "image" && (!strings.Contains(value, "/") || !imageKey.MatchString(key)) {
-		return
-	}
-	if hasVersion(value) {
-		m.images = append(m.images, qualifiedName(value))
-	} else if _, err := reference.Parse(value); err == nil && key == "image" && strings.Contains(value, "/") {
-		m.note(value + " has no tag or digest; if it is an image, add it with its tag")
+// note records that the current object leaves something open, unless the last note has said that.
+func (m *manifests) note(text string) {
+	if text = m.object + ": " + text; len(m.notes) == 0 || m.notes[len(m.notes)-1] != text {
+		m.notes = append(m.notes, text)
 	}
 }
-
-func (m *manifests) note(text string) { m.notes = append(m.notes, m.object+": "+text) }
 
 // hasVersion reports whether text is the name of an image with a tag or a digest.
 func hasVersion(text string) bool {

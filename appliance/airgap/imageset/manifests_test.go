@@ -27,13 +27,37 @@ func TestManifestsAreAListOfImages(t *testing.T) {
 		},
 		"what an operator starts": {
 			file: pod("{containers: [{args: [--image=r.test/a:1, --gpu=vendor.test/gpu:1, --image-policy=Always], " +
-				"env: [{name: RELATED_IMAGE_B, value: 'r.test/b:1'}, {name: DB, value: 'db.test/c:1'}]}]}"),
-			want: "r.test/a:1 r.test/b:1",
+				"env: [{name: RELATED_IMAGE_B, value: 'r.test/b:1'}, {name: DB, value: 'db.test/c:1'}, " +
+				"{name: BUILDER, value: 'r.test/d:1'}]}]}"),
+			want: "r.test/a:1 r.test/b:1 r.test/d:1", note: "db.test/c:1 has the form of an image",
 		},
 		"custom resources": {
 			file: "apiVersion: a.test/v1\nkind: DB\nmetadata: {name: one}\nspec: {image: 'redis:8', os: {image: ubuntu}, " +
 				"proxy: {image: team/proxy}, to: {kind: DockerImage, name: r.test/b}}",
 			want: "docker.io/library/redis:8 r.test/b", note: "DB one: team/proxy has no tag",
+		},
+		"several images in one value": {
+			file: pod(`{containers: [{env: [{name: IMAGES, value: "4.0=r.test/a:1\n4.1=r.test/a:2,r.test/b"}]}]}`),
+			want: "r.test/a:1 r.test/a:2", note: "r.test/b has no tag",
+		},
+		"names in parts": {
+			file: pod("{a: {repository: r.test, image: a, version: v1}, b: {image: {registry: r.test, repository: b, " +
+				"tag: '2'}}, c: {image: {repository: stranger/c, tag: '1'}}, images: {d: 'r.test/d:1'}}"),
+			want: "r.test/a:v1 r.test/b:2 r.test/d:1", note: "the name of stranger/c:1 is in parts",
+		},
+		"an option that is off": {
+			file: pod("{image: 'r.test/a:1', b: {enabled: false, repository: r.test, image: b, version: v1}}"),
+			want: "r.test/a:1", note: "r.test/b:v1, because b is not enabled",
+		},
+		"a kernel driver": {
+			file: "apiVersion: nvidia.com/v1\nkind: ClusterPolicy\nspec: {driver: {repository: r.test, image: driver, " +
+				"version: '5', manager: {repository: r.test, image: manager, version: v1}}}",
+			want: "r.test/manager:v1", note: "r.test/driver:5-OS",
+		},
+		"a configuration file": {
+			file: "apiVersion: v1\nkind: ConfigMap\n" +
+				`data: {a.yaml: "image: r.test/a:1\n# image: r.test/b:1\ninitImage: busybox:1"}`,
+			want: "r.test/a:1", note: "busybox:1 has no registry",
 		},
 		"a list":          {file: `{"apiVersion": "v1", "kind": "List", "items": [` + asJSON + "]}", want: "r.test/a"},
 		"values of JSON":  {file: asJSON + "\n" + strings.Replace(asJSON, "/a", "/b", 1), want: "r.test/a r.test/b"},

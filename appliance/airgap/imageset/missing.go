@@ -21,7 +21,10 @@ func ForMissing(f *File, missing []api.Missing) (text []byte, left []api.Missing
 	seen := map[string]bool{}
 	for _, m := range missing {
 		entries := f.entriesFor(m.Name)
+		charts, isChart := f.chartsFor(m.Name)
 		switch r := m.Releases; {
+		case isChart:
+			c.Mirror.Helm = c.Mirror.Helm.with(charts)
 		case len(entries) > 0:
 			if !seen[m.Name] {
 				c.Mirror.Operators = append(c.Mirror.Operators, entries...)
@@ -39,7 +42,7 @@ func ForMissing(f *File, missing []api.Missing) (text []byte, left []api.Missing
 			left = append(left, m)
 		}
 	}
-	if f != nil && f.openshift != nil && len(c.Mirror.Operators)+len(releases) > 0 {
+	if f != nil && f.openshift != nil && len(c.Mirror.Operators)+len(releases)+len(f.chartEntries) > 0 {
 		c.Mirror.BlockedImages = f.openshift.Mirror.BlockedImages
 	}
 	p := platformFor(releases)
@@ -152,7 +155,9 @@ func withoutZeros(c configuration) ([]byte, error) {
 func isZero(v any) bool {
 	switch v := v.(type) {
 	case map[string]any:
-		maps.DeleteFunc(v, func(_ string, field any) bool { return isZero(field) })
+		maps.DeleteFunc(v, func(key string, field any) bool {
+			return field == nil || key != "values" && isZero(field) // for a chart, false and "" override a default
+		})
 		return len(v) == 0
 	case []any:
 		for _, item := range v {

@@ -36,11 +36,11 @@ func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, 
 	s := &Set{Wanted: bundle.Wanted{Images: slices.Clone(f.images), Blocked: f.blocked.covers}}
 	s.Notes = slices.Clone(f.notes)
 	by := map[string]string{}
-	if f.chart != nil {
-		err = f.chart.resolve(ctx, s)
-	}
 	if f.openshift != nil {
 		err = f.openshift.needs(ctx, s, files, &n, by)
+	}
+	if err == nil {
+		err = f.needCharts(ctx, s, &n)
 	}
 	if err == nil && n.Releases.KubeVirt {
 		err = f.openshift.Mirror.Platform.needsKubeVirt(ctx, s, files, locate)
@@ -61,7 +61,7 @@ func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, 
 	if len(n.Images) > ImagesMax {
 		return n, errTooMany
 	}
-	if r := n.Releases; len(n.Images)+len(r.Channels) == 0 && r.Release == "" && !r.Graph {
+	if r := n.Releases; len(n.Images)+len(n.Missing)+len(r.Channels) == 0 && r.Release == "" && !r.Graph {
 		return n, errors.New(strings.Join(append([]string{"it names no images"}, s.Notes...), "\n  left out: "))
 	}
 	return n, nil
@@ -100,9 +100,6 @@ func (c *configuration) needs(ctx context.Context, s *Set, files Files, n *Needs
 		if err := o.needs(ctx, s, files, n, by); err != nil {
 			return fmt.Errorf("mirror.operators: %s: %w", o.Catalog, err)
 		}
-	}
-	if err := m.Helm.resolve(ctx, s); err != nil {
-		return fmt.Errorf("mirror.helm: %w", err)
 	}
 	return nil
 }

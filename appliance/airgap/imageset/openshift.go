@@ -90,7 +90,7 @@ func (c *configuration) resolve(ctx context.Context, s *Set, files Files, u Upda
 	if err := resolveOperators(ctx, s, m.Operators, files, from); err != nil {
 		return err
 	}
-	if err := m.Helm.resolve(ctx, s); err != nil {
+	if err := m.Helm.resolve(ctx, s, u); err != nil {
 		return fmt.Errorf("mirror.helm: %w", err)
 	}
 	return nil

@@ -21,7 +21,7 @@ import (
 
 // render takes the steps of helm template. Helm's package action has them too, but brings kubectl and SQL along.
 func (q Request) render(ctx context.Context) (Result, error) {
-	c, err := loader.Load(q.Path)
+	c, p, err := q.load()
 	if err != nil {
 		return Result{}, err
 	}
@@ -34,7 +34,7 @@ func (q Request) render(ctx context.Context) (Result, error) {
 	}
 	files, err := engine.Engine{}.RenderWithContext(ctx, c, values) // the zero value asks neither a cluster nor DNS
 	if err != nil {
-		return Result{}, fmt.Errorf("%.1500w; if the chart needs a value, set it under values in mirror.helm.local", err)
+		return Result{}, fmt.Errorf("%.1500w; if the chart needs a value, set it under values in mirror.helm", err)
 	}
 	maps.DeleteFunc(files, func(name, _ string) bool { return strings.HasSuffix(name, "NOTES.txt") })
 	left := renderedBytesMax
@@ -43,7 +43,7 @@ func (q Request) render(ctx context.Context) (Result, error) {
 			return Result{}, fmt.Errorf("its manifests are over the limit of %s", plain.Bytes(renderedBytesMax))
 		}
 	}
-	return Result{Manifests: files, Annotations: c.Metadata.Annotations}, nil
+	return Result{Package: p, Manifests: files, Annotations: c.Metadata.Annotations}, nil
 }
 
 // check returns an error if Helm would not install the chart.
@@ -73,7 +73,7 @@ func (q Request) renderValues(c *helm.Chart) (common.Values, error) {
 	}
 	if want, is := c.Metadata.KubeVersion, cluster.KubeVersion.String(); want != "" &&
 		!chartutil.IsCompatibleRange(want, is) {
-		return nil, fmt.Errorf("it is for Kubernetes %s, not for %s: set kubeVersion in mirror.helm.local", want, is)
+		return nil, fmt.Errorf("it is for Kubernetes %s, not for %s: set kubeVersion in mirror.helm", want, is)
 	}
 	given := map[string]any{}
 	for _, name := range q.ValuesFiles {

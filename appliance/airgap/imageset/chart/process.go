@@ -30,6 +30,7 @@ const (
 // A Request names a chart, and has the options of helm template.
 type Request struct {
 	Path        string         // of a directory or an archive
+	Archive     []byte         // the chart itself, if Path is empty
 	ValuesFiles []string       // a later file overrides an earlier one
 	Values      map[string]any // override the files
 	KubeVersion string         // "" means the version that Helm assumes
@@ -38,6 +39,7 @@ type Request struct {
 
 // A Result is a rendered chart.
 type Result struct {
+	Package
 	Manifests   map[string]string // by the path of the template, with hooks and tests
 	Annotations map[string]string // of Chart.yaml
 }

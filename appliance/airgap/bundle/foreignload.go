@@ -1,0 +1,89 @@
+package bundle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/graph"
+)
+
+// This file has the steps of a load that only a [foreign] registry needs.
+
+// keepTag returns the tag that protects a manifest from garbage collection. The tag sha256-HEX is not free for that,
+// because it lists the referrers.
+func keepTag(d digest.Digest) string {
+	return fmt.Sprintf("digest-%s-%.64s", d.Algorithm(), d.Encoded())
+}
+
+// withoutFallbackTags frees the fallback tags for [loading.listReferrers]. It drops the source's own lists of
+// referrers, which would replace those of the registry, and the tags that oc-mirror makes from digests.
+func withoutFallbackTags(all []arriving) []arriving {
+	subjects := map[digest.Digest]digest.Digest{}
+	all = slices.DeleteFunc(all, func(m arriving) bool {
+		subject := m.about()
+		if subject == "" || !slices.Equal(m.Tags, []string{string(graph.FallbackTag(subject))}) ||
+			len(m.blobs) > 0 || slices.ContainsFunc(m.manifests, hasPlatform) {
+			return false
+		}
+		for _, listed := range m.manifests {
+			subjects[listed.Digest] = subject
+		}
+		return true
+	})
+	for i, m := range all {
+		if subject := subjects[m.Digest]; subject != "" {
+			all[i].subject = subject
+			all[i].Child = false
+		}
+		all[i].Tags = slices.DeleteFunc(m.Tags, func(tag string) bool { return tag == string(graph.FallbackTag(m.Digest)) })
+	}
+	return all
+}
+
+func hasPlatform(d ocispec.Descriptor) bool { return d.Platform != nil }
+
+// rejects reports whether a foreign registry has rejected only one manifest or tag, so that the load can continue.
+func (t Target) rejects(err error) bool {
+	var refused *RefusedError
+	return t.foreign != nil && errors.As(err, &refused) && refused.Status != http.StatusUnauthorized
+}
+
+// reject reports a manifest that the registry has rejected. The caller must hold mu.
+func (o *loading) reject(s *shelf, w *waiting, err error) {
+	why := err.Error()
+	var lacking []string
+	for _, child := range w.lists {
+		if !s.here[child.Digest] || s.bad[child.Digest] != "" {
+			lacking = append(lacking, part(child))
+		}
+	}
+	if len(lacking) > 0 {
+		why = fmt.Sprintf("the registry requires all platforms of an index, and %s: create the bundle again with all "+
+			"platforms, without --platform (%v)", without(lacking), err)
+	}
+	o.report.Rejected = append(o.report.Rejected, Refusal{Name: w.name(s.name), Why: why})
+}
+
+// holder returns a repository of the registry that has a blob, or "". A foreign registry mounts a blob only from a
+// repository that the client names. No other goroutine may run.
+func (o *loading) holder(ctx context.Context, d digest.Digest) (string, error) {
+	if o.To.foreign == nil || o.holders != nil {
+		return o.holders[d], nil
+	}
+	repositories, err := o.To.Repositories(ctx)
+	if unsupported(err) { // many registries show their catalog only to administrators
+		for _, s := range o.shelves {
+			repositories = append(repositories, s.name)
+		}
+	} else if err != nil {
+		return "", err
+	}
+	o.holders, err = o.To.holders(ctx, repositories)
+	return o.holders[d], err
+}

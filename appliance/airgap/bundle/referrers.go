@@ -1,0 +1,89 @@
+package bundle
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/opencontainers/go-digest"
+	"github.com/opencontainers/image-spec/specs-go"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/manifest"
+)
+
+// noteReferrer remembers a loaded manifest for listReferrers, if it has a subject. The caller must hold mu.
+func (o *loading) noteReferrer(s *shelf, w *waiting) error {
+	if o.To.foreign == nil || w.subject == "" {
+		return nil
+	}
+	payload, err := o.from.Document(w.Digest)
+	if err != nil {
+		return flawError{err}
+	}
+	m := manifest.Stored(payload)
+	s.referrers[w.subject] = append(s.referrers[w.subject], ocispec.Descriptor{
+		MediaType: w.MediaType, Digest: w.Digest, Size: int64(len(payload)),
+		ArtifactType: referencesOf(m).artifact, Annotations: m.Annotations,
+	})
+	return nil
+}
+
+// listReferrers makes the loaded referrers of a repository visible to clients. The caller must hold mu.
+func (o *loading) listReferrers(ctx context.Context, s *shelf) error {
+	for _, subject := range slices.Sorted(maps.Keys(s.referrers)) {
+		err := o.To.addReferrers(ctx, s.name, subject, s.referrers[subject])
+		if o.To.rejects(err) || errors.Is(err, errTagTaken) {
+			o.report.Rejected = append(o.report.Rejected, Refusal{
+				Name: s.name + ":" + string(graph.FallbackTag(subject)),
+				Why:  "clients cannot find the signatures and other referrers that this tag must list: " + err.Error(),
+			})
+		} else if err != nil {
+			return err
+		}
+		delete(s.referrers, subject)
+	}
+	return nil
+}
+
+var errTagTaken = errors.New("an image has the tag; give the image another tag, remove this one, and load again")
+
+// addReferrers adds manifests to the index under the fallback tag of their subject, unless the registry has the
+// referrers API. It keeps the entries that the index has.
+func (t Target) addReferrers(
+	ctx context.Context, repository string, subject digest.Digest, referrers []ocispec.Descriptor,
+) error {
+	text, _, err := t.read(ctx, repository, "referrers/"+subject.String())
+	if err != nil && !unsupported(err) || len(manifest.Stored(text).Manifests) > 0 {
+		return err
+	}
+	tag := string(graph.FallbackTag(subject))
+	if text, err = t.Tagged(ctx, repository, tag); err != nil {
+		return err
+	}
+	old := manifest.Stored(text)
+	if text != nil &&
+		(old.Manifests == nil || slices.ContainsFunc(old.Manifests, hasPlatform) || digest.FromBytes(text) == subject) {
+		return errTagTaken
+	}
+	index := ocispec.Index{
+		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageIndex,
+		Manifests: old.Manifests, Annotations: old.Annotations,
+	}
+	for _, r := range referrers {
+		if !slices.ContainsFunc(index.Manifests, func(listed ocispec.Descriptor) bool { return listed.Digest == r.Digest }) {
+			index.Manifests = append(index.Manifests, r)
+		}
+	}
+	if len(index.Manifests) == len(old.Manifests) {
+		return nil
+	}
+	if text, err = json.Marshal(index); err != nil {
+		return err
+	}
+	m := Manifest{Digest: digest.FromBytes(text), MediaType: index.MediaType}
+	return t.putEach(ctx, repository, m, text, []string{tag})
+}

@@ -1,0 +1,138 @@
+package imageset
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/Masterminds/semver/v3"
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/airgap/imageset/chart"
+)
+
+// A chartRepository is a classic repository with an index.yaml, or a path in a registry.
+type chartRepository struct {
+	Name   string        `json:"name"`
+	URL    string        `json:"url"`    // may have credentials, so it must not appear in any message or file
+	Charts []chartWanted `json:"charts"` // none means all
+}
+
+// address parses the URL. Its errors do not repeat the URL.
+func (r chartRepository) address() (*url.URL, error) {
+	at, err := url.Parse(r.URL)
+	switch {
+	case err != nil || at.Host == "" || !slices.Contains([]string{"https", "http", "oci"}, at.Scheme),
+		strings.Contains(at.EscapedPath()+at.RawQuery+at.Fragment, "@"): // a password has ended the host early
+		return nil, errors.New("url must have the form https://HOST/PATH or oci://HOST/PATH; percent-encode special " +
+			"characters, such as %2F for a slash in a password, and %40 for @")
+	case at.Scheme == "oci" && at.User != nil:
+		return nil, errors.New("url: remove the credentials, and log in with podman login or use --authfile")
+	case at.Scheme == "oci" && len(r.Charts) == 0:
+		return nil, errors.New("a registry has no index of its charts: list them under charts")
+	}
+	at.Path = strings.TrimSuffix(at.Path, "/index.yaml")
+	return at, nil
+}
+
+// withoutCredentials returns a copy of r that may be saved.
+func (r chartRepository) withoutCredentials() chartRepository {
+	at, err := r.address()
+	r.URL = ""
+	if err == nil {
+		r.URL = redactURL(at).String()
+	}
+	return r
+}
+
+// resolve adds the charts and their images to s.
+func (r chartRepository) resolve(ctx context.Context, s *Set, u Updates) error {
+	at, err := r.address()
+	if err != nil {
+		return err
+	}
+	add := func(c chartWanted) error { return c.fromRegistry(ctx, s, u, at) }
+	if at.Scheme != "oci" {
+		index := chartIndex{from: &supplier{Updates: u}, at: at}
+		if err := index.read(ctx); err != nil {
+			return err
+		}
+		if len(r.Charts) == 0 {
+			return index.addAll(ctx, s)
+		}
+		add = func(c chartWanted) error { return index.add(ctx, s, c) }
+	}
+	for _, c := range r.Charts {
+		if err := add(c); err != nil {
+			return fmt.Errorf("chart %s: %w", c.Name, err)
+		}
+	}
+	return nil
+}
+
+// inRegistry returns the HOST/PATH of a chart below an oci:// URL.
+func (c chartWanted) inRegistry(at *url.URL) string {
+	return at.Host + strings.TrimSuffix(at.Path, "/") + "/" + c.Name
+}
+
+// fromRegistry adds a chart that is already an artifact. It keeps its name, its digest and its signatures.
+func (c chartWanted) fromRegistry(ctx context.Context, s *Set, u Updates, at *url.URL) error {
+	tag := chartTag(c.Version)
+	if _, err := semver.StrictNewVersion(strings.TrimPrefix(c.Version, "v")); err != nil {
+		tags, err := u.From.Tags(ctx, c.inRegistry(at))
+		if err != nil {
+			return err
+		}
+		if tag, err = c.choose(tags); err != nil {
+			return err
+		}
+	}
+	image := c.inRegistry(at) + ":" + tag
+	d, archive, err := pullChart(ctx, u, image)
+	if err != nil {
+		return err
+	}
+	s.Add(image+"@"+d.String(), nil)
+	_, err = c.addImages(ctx, s, chart.Request{Archive: archive})
+	return err
+}
+
+// pullChart returns the digest and the archive of a chart in a registry.
+func pullChart(ctx context.Context, u Updates, image string) (digest.Digest, []byte, error) {
+	top, payload, err := u.From.Manifest(ctx, image)
+	if err != nil {
+		return "", nil, err
+	}
+	layer, err := chartLayer(payload)
+	if err != nil {
+		return "", nil, err
+	}
+	archive, err := u.From.Blob(ctx, image, layer)
+	return top.Digest, archive, err
+}
+
+var errNoVersion = errors.New("no version matches")
+
+// choose returns the wanted one of some versions or tags, as Helm does: the exact one, or else the newest in the range.
+func (c chartWanted) choose(versions []string) (string, error) {
+	if i := slices.IndexFunc(versions, func(v string) bool { return chartTag(v) == chartTag(c.Version) }); i >= 0 {
+		return versions[i], nil
+	}
+	wanted, err := semver.NewConstraint(cmp.Or(c.Version, "*"))
+	if err != nil {
+		return "", fmt.Errorf("version %.100q: expected a version or a range, such as 1.2.3 or ~1.2", c.Version)
+	}
+	plus := strings.NewReplacer("_", "+").Replace
+	slices.SortFunc(versions, func(a, b string) int { return compareVersions(plus(b), plus(a)) })
+	for _, text := range versions {
+		if v, err := semver.NewVersion(plus(text)); err == nil && wanted.Check(v) {
+			return text, nil
+		}
+	}
+	return "", fmt.Errorf("%w %s: set version to one that exists; the newest are %.100q",
+		errNoVersion, wanted, versions[:min(len(versions), 5)])
+}

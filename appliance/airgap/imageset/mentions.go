@@ -1,0 +1,164 @@
+package imageset
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/distribution/reference"
+
+	"skerry.dev/skerry/appliance/oci/naming"
+)
+
+// This file finds the images that operators start. Their names have no fixed place or form.
+
+var (
+	// imageKey matches the fields, variables and flags by which operators learn the images that they start. The second
+	// word is for --prometheus-config-reloader.
+	imageKey = regexp.MustCompile(`(?i)image|reloader`)
+	// onlyImagesKey matches the keys whose values can be nothing but images.
+	onlyImagesKey = regexp.MustCompile(`(?i)images?$`)
+	// taint matches the end of a node's taint, which has the form of an image.
+	taint = regexp.MustCompile(`:(NoSchedule|PreferNoSchedule|NoExecute)$`)
+	// listWord matches the words of a list, of lines such as VERSION=IMAGE, and of JSON.
+	listWord = regexp.MustCompile(`[^\s,;="'\[\]{}]+`)
+	// imageSetting matches a setting for an image in a configuration file, with its key and its value.
+	imageSetting = regexp.MustCompile(`(?i)([\w.-]*image[\w.-]*)"?\s*[:=]\s*["']?([^\s,"'}\]]+)`)
+)
+
+// mention adds the words of a value outside of the known fields, if both the key and their form say that they are
+// images. A word that may be an incomplete name gets a note.
+func (m *manifests) mention(key, value string) {
+	if !imageKey.MatchString(key) {
+		m.lookalike(value)
+		return
+	}
+	for _, word := range listWord.FindAllString(value, -1) {
+		word = strings.TrimPrefix(word, "docker://")
+		_, invalid := reference.Parse(word)
+		nested := strings.Contains(word, "/")
+		switch {
+		case hasVersion(word) && (nested || key == "image"):
+			m.images = append(m.images, qualifiedName(word))
+		case hasVersion(word) && onlyImagesKey.MatchString(key):
+			m.note(word + " has no registry; if it is an image, add it with its registry")
+		case invalid == nil && (hasRegistry(word) || nested && onlyImagesKey.MatchString(key)):
+			m.note(word + " has no tag or digest; if it is an image, add it with its tag")
+		case hasRegistry(word) && strings.ContainsAny(word, "$%*"):
+			m.note(fmt.Sprintf("%.300q is a pattern or has a variable; add the images that it stands for", word))
+		}
+	}
+}
+
+// lookalike handles a full image name whose key does not speak of images, such as STRIMZI_DEFAULT_MAVEN_BUILDER. It adds
+// the image if a recent one has the same namespace. Otherwise it leaves a note.
+func (m *manifests) lookalike(value string) {
+	const recent = 200 // keeps the search linear
+	if m.apiVersion == "" || !hasRegistry(value) || !hasVersion(value) || taint.MatchString(value) {
+		return
+	}
+	neighbours := m.images[max(0, len(m.images)-recent):]
+	switch {
+	case slices.Contains(neighbours, value):
+	case slices.ContainsFunc(neighbours, func(image string) bool { return path.Dir(image) == path.Dir(value) }):
+		m.images = append(m.images, value)
+	default:
+		m.note(value + " has the form of an image; if it is one, add it")
+	}
+}
+
+// hasRegistry reports whether text begins with a host and a slash, and is not a URL.
+func hasRegistry(text string) bool {
+	host, _, nested := strings.Cut(text, "/")
+	return nested && naming.IsHost(host) && !strings.Contains(text, "://")
+}
+
+// members adds the values of a mapping such as images: {proxy: IMAGE}, whose own keys do not speak of images.
+func (m *manifests) members(key string, v map[string]any) {
+	if !onlyImagesKey.MatchString(key) {
+		return
+	}
+	for _, inner := range slices.Sorted(maps.Keys(v)) {
+		if !imageKey.MatchString(inner) {
+			m.mention("images", field(v, inner))
+		}
+	}
+}
+
+// settings adds the images in a configuration file that an object contains.
+func (m *manifests) settings(text string) {
+	for line := range strings.Lines(text) {
+		line, _, _ = strings.Cut(line, "#")
+		for _, found := range imageSetting.FindAllStringSubmatch(line, -1) {
+			m.mention(found[1], found[2])
+		}
+	}
+}
+
+// nameInParts returns the repository that several fields of a mapping name together, or "". It removes these fields.
+func nameInParts(key string, v map[string]any) string {
+	fields := []string{"registry", "repository", "image"}
+	switch image := field(v, "image"); {
+	case hasVersion(image) && (hasRegistry(image) || field(v, "registry")+field(v, "repository") == ""):
+		return ""
+	case hasRegistry(image):
+		fields = []string{"image"}
+	case image != "":
+	case !onlyImagesKey.MatchString(key) && (v["tag"] == nil || !hasRegistry(field(v, "repository"))):
+		return ""
+	case field(v, "repository") == "" || key == "image":
+		fields = []string{"registry", "repository", "name"}
+	}
+	var parts []string
+	for _, name := range fields {
+		if part := strings.Trim(field(v, name), "/"); part != "" {
+			parts = append(parts, part)
+		}
+	}
+	if len(parts) < 2 && v["repository"] == nil && v["tag"] == nil && v["version"] == nil && v["digest"] == nil {
+		return ""
+	}
+	for _, name := range fields {
+		if field(v, name) != "" {
+			delete(v, name)
+		}
+	}
+	return strings.Join(parts, "/")
+}
+
+// parts adds an image whose name is spread over the fields of a mapping, or notes why it is left out. It never assumes
+// Docker Hub, where the name may belong to a stranger.
+func (m *manifests) parts(key string, v map[string]any) {
+	image := nameInParts(key, v)
+	if image == "" {
+		return
+	}
+	version := cmp.Or(field(v, "digest"), field(v, "tag"), field(v, "version"))
+	switch {
+	case version == "" || hasVersion(image):
+	case strings.HasPrefix(version, "sha256:"):
+		image += "@" + version
+	default:
+		image += ":" + version
+	}
+	switch {
+	case v["enabled"] == false:
+		m.note(fmt.Sprintf("%.300s, because %.100s is not enabled", image, key))
+	case !hasRegistry(image) || !hasVersion(image):
+		m.note(fmt.Sprintf("the name of %.300s is in parts; add the image with its registry and its tag", image))
+	case m.appendsSystem(key) && !strings.Contains(image, "@"):
+		m.note(fmt.Sprintf("%s-OS; add it for the operating system of your nodes, such as %[1]s-ubuntu24.04", image))
+	default:
+		m.images = append(m.images, image)
+	}
+}
+
+// appendsSystem reports whether key is a kernel driver of NVIDIA's GPU operator, which completes the tag on each node.
+func (m *manifests) appendsSystem(key string) bool {
+	return strings.HasPrefix(m.apiVersion, "nvidia.com/") &&
+		slices.Contains([]string{"spec", "driver", "gds", "gdrcopy", "vgpuManager"}, key)
+}

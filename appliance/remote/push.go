@@ -1,0 +1,150 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+
+	"skerry.dev/skerry/appliance/lru"
+)
+
+// A Pusher sends the requests of a push to other registries. It is safe for concurrent use.
+type Pusher struct {
+	client   *Client
+	actions  string
+	mu       sync.Mutex                 // held during a login, so that concurrent requests share it
+	sessions lru.Cache[string, session] // by repository and scopes
+}
+
+// Pusher returns a Pusher. If readOnly is true, it requests only the permission to pull.
+func (c *Client) Pusher(readOnly bool) *Pusher {
+	p := &Pusher{client: c, actions: transport.PushScope, sessions: lru.New[string, session](sessionsMax)}
+	if readOnly {
+		p.actions = transport.PullScope
+	}
+	return p
+}
+
+// pushKey marks the context of a push. A registry may need minutes to store a blob before it responds.
+type pushKey struct{}
+
+var errPushStalled = errors.New("the registry accepted no data and did not respond for " + BlobMax.String())
+
+// Do sends a request with the credentials that fit the repository best. It returns an [Error] if the login or the
+// connection fails, or if the status is [Temporary]. It returns all other responses, with a body that is in memory. Do
+// does not close the request's body, and does not read it after it has returned.
+func (p *Pusher) Do(r Repository, q *http.Request) (*http.Response, error) {
+	s, err := p.session(r, q)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancelCause(context.WithValue(q.Context(), pushKey{}, true))
+	defer cancel(nil)
+	silent := time.AfterFunc(BlobMax, func() { cancel(errPushStalled) })
+	defer silent.Stop()
+	q = q.Clone(ctx)
+	q.Header["Accept"] = accepted()["Accept"]
+	if q.ContentLength != 0 {
+		body := &lentBody{from: q.Body, silent: silent}
+		defer body.Close()
+		q.Body = body
+	} else {
+		q.Body = nil // otherwise the request has no Content-Length
+	}
+	answer, err := (&http.Client{Transport: s.logged}).Do(q)
+	if err == nil {
+		err = s.readBody(answer)
+	}
+	if err != nil {
+		return nil, asError(r.Name, err, s.guard.secrets()...)
+	}
+	return answer, nil
+}
+
+// readBody moves the body of a response into memory. It hides the credentials in the text of an error.
+func (s session) readBody(answer *http.Response) error {
+	defer answer.Body.Close()
+	body, err := readManifest(answer.Body)
+	text := string(body)
+	if answer.StatusCode >= http.StatusBadRequest {
+		text = Hide(text, s.guard.secrets()...)
+	}
+	answer.Body = io.NopCloser(strings.NewReader(text))
+	return err
+}
+
+// session returns a session with the permissions that q needs.
+func (p *Pusher) session(r Repository, q *http.Request) (session, error) {
+	at, err := p.client.find(r)
+	if err != nil {
+		return session{}, err
+	}
+	scopes := p.scopes(at, q)
+	key := fmt.Sprint(at.Name(), scopes)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if s, known := p.sessions.Get(key); known && time.Since(s.began) < pushSessionMax {
+		return s, nil
+	}
+	login := append(r.Logins.Of(at.RegistryStr(), at.RepositoryStr()), Login{})[0]
+	if login.unusable != nil {
+		return session{}, login.unusable
+	}
+	about := request{at: at, of: r}
+	s, err := p.client.logIn(q.Context(), about, login, scopes...)
+	if err != nil {
+		e := asError(r.Name, err, login.secrets()...)
+		p.client.note(about, login, e)
+		return session{}, e
+	}
+	p.client.note(about, login, nil)
+	p.sessions.Add(key, s)
+	return s, nil
+}
+
+// pushSessionMax is below the 60 seconds for which a token is valid at least. An expired token would waste an upload.
+const pushSessionMax = 50 * time.Second
+
+func (p *Pusher) scopes(at name.Repository, q *http.Request) []string {
+	scopes := []string{at.Scope(p.actions)}
+	if from := q.URL.Query().Get("from"); from != "" { // a mount
+		scopes = append(scopes, at.Repo(from).Scope(transport.PullScope))
+	}
+	return scopes
+}
+
+// A lentBody gives a reader back to its owner when it is closed. A transport may still read a body after an early
+// response.
+type lentBody struct {
+	mu     sync.Mutex
+	from   io.Reader   // guarded by mu; nil after Close
+	silent *time.Timer // each read restarts it
+}
+
+// Read implements [io.Reader].
+func (b *lentBody) Read(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.from == nil {
+		return 0, fs.ErrClosed
+	}
+	b.silent.Reset(BlobMax)
+	return b.from.Read(p)
+}
+
+// Close implements [io.Closer].
+func (b *lentBody) Close() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.from = nil
+	return nil
+}
