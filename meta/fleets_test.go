@@ -108,3 +108,23 @@ func TestEarlyCollectionTakesOnlyWhatItNeeds(t *testing.T) {
 		})
 	}
 }
+
+// A user may undelete an image and delete it again between the decision and the command.
+func TestExpireEarlySkipsWhatAUserHasDeleted(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	w.push(manifest("a", "keeps the repository", nil))
+	w.push(manifest("b", "one", nil)) // so the manifest keeps its id
+	w.must(w.DeleteManifest(ctx, "a", w.push(manifest("a", "one", nil)), "rollout"))
+	next := len(w.log)
+	_, err := w.Collect(ctx, meta.Collect{Early: &meta.Early{Actor: "rollout"}})
+	w.must(err)
+	for actor, want := range map[string]error{"ann": nil, "rollout": meta.ErrNotFound} {
+		d := w.push(manifest("a", "one", nil))
+		w.must(w.DeleteManifest(ctx, "a", d, actor))
+		_, err = w.Propose(ctx, w.log[next])
+		w.must(err)
+		if _, err := w.DeletedManifest("a", d); !errors.Is(err, want) {
+			t.Errorf("what %s has deleted: %v, want %v", actor, err, want)
+		}
+	}
+}
