@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -38,7 +39,8 @@ type Config struct {
 // else.
 type Control struct {
 	Config
-	rates *rates
+	rates   *rates
+	editing sync.Mutex // held while an account is read and then changed or deleted
 
 	// Open sets these fields.
 	oidc        *auth.OIDC // nil without an issuer

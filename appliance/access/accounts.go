@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
@@ -38,9 +39,14 @@ func (o accounts) Users(context.Context) ([]api.User, error) {
 			m.Stopped = "the directory was deleted"
 			m.Since = time.Time{}
 		}
+		who, active, err := o.access.Authority.PrincipalOf(meta.SubjectUser, a.Name)
+		if err != nil {
+			return nil, err
+		}
 		users[i] = api.User{
-			Name: a.Name, Admin: a.Admin, Groups: a.Groups, Created: a.Created,
+			Name: a.Name, Admin: a.Admin, Groups: groupsOf(a), Created: a.Created, Disabled: auth.Disabled(a),
 			LDAP: m.Directory, Stopped: m.Stopped, StoppedSince: m.Since,
+			AdminByRole: active && !a.Admin && who.Throughout("*")&auth.Administer != 0,
 		}
 	}
 	return users, err
@@ -56,7 +62,7 @@ func (o accounts) AddUser(ctx context.Context, name string, q api.UserRequest, a
 			return "", invalid(err)
 		}
 	}
-	made, hash, err := firstSecret(q)
+	made, hash, err := o.firstSecret(q)
 	if err != nil {
 		return "", err
 	}
@@ -71,17 +77,17 @@ func (o accounts) AddUser(ctx context.Context, name string, q api.UserRequest, a
 func (o accounts) SetPassword(
 	ctx context.Context, name string, q api.PasswordRequest, actor string,
 ) (string, error) {
-	made, hash, err := secretFor(q.Password)
+	made, hash, err := o.secretFor(q.Password)
 	if err != nil {
 		return "", err
 	}
 	return made, o.setSecret(ctx, name, hash, actor)
 }
 
-// firstSecret is [secretFor] for a new account, which may bring the hash of its password.
-func firstSecret(q api.UserRequest) (made, hash string, err error) {
+// firstSecret is [accounts.secretFor] for a new account, which may bring the hash of its password.
+func (o accounts) firstSecret(q api.UserRequest) (made, hash string, err error) {
 	if q.PasswordHash == "" {
-		return secretFor(q.Password)
+		return o.secretFor(q.Password)
 	}
 	if q.Password != "" {
 		return "", "", invalid(errors.New("give either password or passwordHash"))
@@ -93,10 +99,13 @@ func firstSecret(q api.UserRequest) (made, hash string, err error) {
 }
 
 // secretFor returns the hash of a chosen password. If chosen is empty, it makes a password and returns that, too.
-func secretFor(chosen string) (made, hash string, err error) {
+func (o accounts) secretFor(chosen string) (made, hash string, err error) {
 	if chosen == "" {
 		made, hash = auth.NewSecret()
 		return made, hash, nil
+	}
+	if least := o.access.Live.Now().MinPasswordLength; utf8.RuneCountInString(chosen) < least {
+		return "", "", invalid(fmt.Errorf("the password is too short: this registry requires at least %d characters", least))
 	}
 	if hash, err = auth.HashPassword(chosen); err != nil {
 		return "", "", invalid(err)
@@ -106,9 +115,14 @@ func secretFor(chosen string) (made, hash string, err error) {
 
 // DeleteUser implements api.AccessOperator.
 func (o accounts) DeleteUser(ctx context.Context, name, actor string) error {
+	o.access.editing.Lock()
+	defer o.access.editing.Unlock()
+	if err := o.checkOtherAdmin(name); err != nil {
+		return err
+	}
 	err := o.access.Meta.DeleteAccount(ctx, name, actor)
 	if errors.Is(err, meta.ErrConflict) {
-		return fmt.Errorf("%w: %s is the last administrator; create another one first", api.ErrConflict, name)
+		return lastAdmin(name)
 	}
 	if err != nil {
 		return err
@@ -125,21 +139,35 @@ func (o accounts) DeleteUser(ctx context.Context, name, actor string) error {
 
 // Tokens implements api.AccessOperator.
 func (o accounts) Tokens(context.Context) ([]api.Token, error) {
-	all, err := o.access.Meta.Tokens()
-	return o.withoutSecrets(all), err
+	all, err := o.access.Meta.Access()
+	if err != nil {
+		return nil, err
+	}
+	return o.describeTokens(all.Tokens, all.Bindings)
 }
 
-// withoutSecrets returns tokens without their secrets.
-func (o accounts) withoutSecrets(all []meta.Token) []api.Token {
+// describeTokens returns tokens with their roles and permissions, and without their secrets.
+func (o accounts) describeTokens(all []meta.Token, bindings []meta.Binding) ([]api.Token, error) {
+	roles := map[string][]api.Grant{}
+	for _, b := range bindings {
+		if b.Kind == meta.SubjectToken {
+			roles[b.Subject] = append(roles[b.Subject], api.Grant(b))
+		}
+	}
 	now := o.access.Cluster.Clock.Latest()
 	tokens := make([]api.Token, len(all))
 	for i, t := range all {
+		identity, err := o.identityOf(meta.SubjectToken, t.Name)
+		if err != nil {
+			return nil, err
+		}
 		tokens[i] = api.Token{
 			Name: t.Name, Owner: auth.OwnerOf(t), Expires: t.Expires, Created: t.Created, Actor: t.Actor,
 			Expired: !t.Expires.IsZero() && !now.Before(t.Expires),
+			Roles:   roles[t.Name], Permissions: identity.Permissions, Inactive: !identity.Active,
 		}
 	}
-	return tokens
+	return tokens, nil
 }
 
 // AddToken implements api.AccessOperator.

@@ -49,7 +49,7 @@ type activityLog struct {
 // add adds an activity, and sets its time.
 func (l *activityLog) add(a api.Activity) {
 	a.Time = l.now().UTC().Truncate(time.Microsecond)
-	for _, text := range []*string{&a.Act, &a.Why} {
+	for _, text := range []*string{&a.Act, &a.Why, &a.Object} {
 		*text = strings.ToValidUTF8((*text)[:min(len(*text), activityText)], "")
 	}
 	if client, err := netip.ParseAddrPort(a.From); err == nil {

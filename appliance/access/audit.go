@@ -29,6 +29,9 @@ const auditMessage = "audit"
 // auditNameMax limits the length, in bytes, of a user name in the record of a failed login.
 const auditNameMax = 255
 
+// auditObjectMax limits the length, in bytes, of the object in the record of an administrative action.
+const auditObjectMax = 4 << 10
+
 var errAuditFull = errors.New("the audit log is blocked and its queue is full, so changes are rejected; " +
 	"skerry status names the cause")
 
@@ -267,6 +270,14 @@ func (a *auditLog) admin(r *http.Request, who, from, how string, err error) {
 	err = cmp.Or(err, ended.Err)
 	log := a.log.With("act", "admin", "who", who, "from", from, "how", how, "what", r.Method+" "+r.URL.RequestURI())
 	did := api.Activity{Who: who, From: from, Act: r.Method + " " + r.URL.RequestURI(), Result: "done"}
+	if ended.Object != "" {
+		did.Object = ended.Object[:min(len(ended.Object), auditObjectMax)]
+		log = log.With("target", did.Object)
+	}
+	if ended.Change != "" && err == nil {
+		did.Change = ended.Change
+		log = log.With("change", did.Change)
+	}
 	switch {
 	case errors.Is(err, api.ErrForbidden):
 		did.Result = "denied"

@@ -108,8 +108,11 @@ func named(name string) func(meta.Token) bool {
 
 // Tokens implements api.DelegateOperator.
 func (d delegate) Tokens(context.Context) ([]api.Token, error) {
-	tokens, _, err := d.visible()
-	return d.all.withoutSecrets(tokens), err
+	tokens, all, err := d.visible()
+	if err != nil {
+		return nil, err
+	}
+	return d.all.describeTokens(tokens, all.Bindings)
 }
 
 // AddToken implements api.DelegateOperator. A token ann/NAME belongs to the account ann, and a robot team/NAME to the

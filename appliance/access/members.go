@@ -66,16 +66,24 @@ func errMember(name, ldap string) error {
 	return fmt.Errorf("%w: %s has the password of %s; change it there", api.ErrForbidden, ldap, name)
 }
 
-// createAccount stores a local account. It returns [api.ErrConflict] if the name is taken in any letter case.
-func (o accounts) createAccount(ctx context.Context, a meta.Account, actor string) error {
-	directories := o.access.Directories.Names()
-	for _, ldap := range directories {
-		for _, g := range a.Groups {
+// checkLocalGroups returns an error if one of the groups belongs to a directory.
+func (o accounts) checkLocalGroups(groups []string) error {
+	for _, ldap := range o.access.Directories.Names() {
+		for _, g := range groups {
 			if _, is := auth.DirectoryGroup(ldap, g); is {
 				return invalid(fmt.Errorf("group %q: only the directory %s gives groups that start with its name", g, ldap))
 			}
 		}
 	}
+	return nil
+}
+
+// createAccount stores a local account. It returns [api.ErrConflict] if the name is taken in any letter case.
+func (o accounts) createAccount(ctx context.Context, a meta.Account, actor string) error {
+	if err := o.checkLocalGroups(a.Groups); err != nil {
+		return err
+	}
+	directories := o.access.Directories.Names()
 	all, err := o.access.Meta.Accounts()
 	if err != nil {
 		return err

@@ -17,6 +17,12 @@ type AccessOperator interface {
 	Users(ctx context.Context) ([]User, error)
 	// AddUser creates an account. If r has no password, AddUser generates a password and returns it.
 	AddUser(ctx context.Context, name string, r UserRequest, actor string) (password string, err error)
+	// EditUser changes the groups of an account, its administrator flag, or whether it is disabled.
+	EditUser(ctx context.Context, name string, q UserEdit, actor string) (UserEdited, error)
+	// UserIdentity returns the effective permissions of an account.
+	UserIdentity(ctx context.Context, name string) (Identity, error)
+	// WhoAmI returns the effective permissions of the sender of r.
+	WhoAmI(r *http.Request) (Identity, error)
 	// DeleteUser deletes an account and its roles.
 	DeleteUser(ctx context.Context, name, actor string) error
 	// SetLDAP gives an account to the user with its name in a directory. The account keeps its tokens and roles.
@@ -59,10 +65,13 @@ type DelegateOperator interface {
 
 // A User is an account, without its secret.
 type User struct {
-	Name    string    `json:"name"`
-	Admin   bool      `json:"admin"`
-	Groups  []string  `json:"groups,omitempty"`
-	Created time.Time `json:"created"`
+	Name     string    `json:"name"`
+	Admin    bool      `json:"admin"`
+	Groups   []string  `json:"groups,omitempty"`
+	Created  time.Time `json:"created"`
+	Disabled bool      `json:"disabled,omitempty"` // by an administrator
+	// AdminByRole is set if the user administers the registry without the flag Admin.
+	AdminByRole bool `json:"adminByRole,omitempty"`
 
 	LDAP         string    `json:"ldap,omitempty"`    // the directory that checks the password; absent for a local account
 	Stopped      string    `json:"stopped,omitempty"` // why the account cannot be used, such as "disabled"
@@ -91,6 +100,11 @@ type Token struct {
 	Expired bool      `json:"expired"`
 	Created time.Time `json:"created"`
 	Actor   string    `json:"actor"` // the account that created the token
+
+	Roles []Grant `json:"roles,omitempty"`
+	// Permissions are effective: they include the roles for everybody, and only what the owner is allowed, too.
+	Permissions []Permission `json:"permissions,omitempty"`
+	Inactive    bool         `json:"inactive,omitempty"` // it has expired, or its owner cannot log in
 }
 
 // TokenRequest describes a new robot.

@@ -19,6 +19,10 @@ type Activity struct {
 	Reference  string        `json:"reference,omitempty"` // a tag or a digest
 	Result     string        `json:"result"`              // done, denied, failed or refused
 	Why        string        `json:"why,omitempty"`       // the reason if Result is not done
+
+	// Object and Change are as in the outcome of a request to the control API.
+	Object string `json:"object,omitempty"`
+	Change string `json:"change,omitempty"`
 }
 
 // Done reports whether the activity had an effect.

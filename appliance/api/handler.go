@@ -82,6 +82,7 @@ func (h *handler) routes() []route {
 		h.accountRoutes(), h.delegateRoutes(), h.imageRoutes(), h.editRoutes(), h.tagRuleRoutes(),
 		h.siteRoutes(),
 		h.siteDiskRoutes(),
+		h.identityRoutes(),
 		[]route{
 			h.importRoute(), h.mirrorPlanRoute(), h.admitRoute(), h.retentionRoute(), h.catalogsRoute(),
 			h.catalogSetupRoute(),
@@ -140,6 +141,7 @@ func readJSON(r *http.Request, v any) error {
 		return fmt.Errorf("%w: %w", errBadRequest, err)
 	}
 	outcome.Of(r.Context()).DryRun = isDryRun(v)
+	nameObject(r.Context(), v)
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"reflect"
 
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -18,6 +19,7 @@ func (h *handler) objectRoutes() []route {
 			})),
 		h.forAdmins("POST "+Prefix+"/objects/delete", "Delete an object",
 			answer(func(r *http.Request, actor string, q ObjectName) (none, error) {
+				outcome.Of(r.Context()).Change = "deleted"
 				return none{}, h.Operator.DeleteObject(r.Context(), q, actor)
 			})),
 		h.forAdmins("POST "+Prefix+"/objects/reveal", "Show an object with its secret values",

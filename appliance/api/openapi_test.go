@@ -65,6 +65,11 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	}
 }
 
+// onlyWhoAmI is the operator for the one route that has no input that could be invalid.
+type onlyWhoAmI struct{ api.Operator }
+
+func (onlyWhoAmI) WhoAmI(*http.Request) (api.Identity, error) { return api.Identity{}, nil }
+
 // A route is only for administrators unless this test lists it. So a route cannot become public by mistake.
 func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 	want := map[string]string{
@@ -72,6 +77,7 @@ func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 		"GET /disk": "viewers", "GET /openapi": "viewers", "POST /ready": "viewers",
 		"POST /images/delete": "users", "POST /images/undelete": "users", "POST /images/copy": "users",
 		"POST /images/revert": "users", "GET /deleted": "users", "POST /kubernetes/streams": "users",
+		"GET /whoami":                "users",
 		"PUT /users/{name}/password": "delegates", "GET /teams": "delegates", "PUT /teams/{name}": "delegates",
 		"GET /tokens": "delegates", "POST /tokens/{name}": "delegates", "PUT /tokens/{name}/secret": "delegates",
 		"DELETE /tokens/{name}": "delegates", "GET /grants": "delegates", "POST /grants": "delegates",
@@ -82,7 +88,8 @@ func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 	}
 	var callers string
 	h := api.Handler(api.Config{
-		Audit: func(*http.Request, string, error) {},
+		Operator: onlyWhoAmI{},
+		Audit:    func(*http.Request, string, error) {},
 		Admit: func(r *http.Request) (string, error) {
 			if api.IsDelegated(r) {
 				callers = "delegates"

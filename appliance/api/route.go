@@ -93,8 +93,9 @@ func (h *handler) admitted(serve serveFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		actor, err := h.Admit(r)
 		audited := errors.Is(err, ErrForbidden)
+		r = r.WithContext(outcome.Track(r.Context()))
+		outcome.Of(r.Context()).Object = objectInURL(r)
 		if err == nil {
-			r = r.WithContext(outcome.Track(r.Context()))
 			err = serve(w, r, actor)
 			// An admission needs no record here, because the operator records the decision together with the image.
 			audited = r.Method != http.MethodGet && r.URL.Path != admitPath || r.URL.Path == backupPath
@@ -120,6 +121,7 @@ func answer[Q, A any](f func(r *http.Request, actor string, q Q) (A, error)) ope
 		if err != nil {
 			return err
 		}
+		nameObject(r.Context(), &a)
 		return writeJSON(w, a)
 	}}
 }

@@ -142,6 +142,7 @@ func answerLarge[Q, A any](f func(context.Context, Q) (A, error)) operation {
 		if err != nil {
 			return err
 		}
+		nameObject(r.Context(), &a)
 		return writeJSON(w, a)
 	}}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/meta"
 )
 
@@ -27,6 +28,11 @@ func (h *handler) tagRuleRoutes() []route {
 			})),
 		h.forAdmins("PUT "+Prefix+"/tagrules", "Replace the rules for immutable tags",
 			answer(func(r *http.Request, actor string, q []meta.TagRule) (none, error) {
+				before, err := h.Operator.TagRules(r.Context())
+				if err != nil {
+					return none{}, err
+				}
+				outcome.Of(r.Context()).Object = changedRules(before, q)
 				return none{}, h.Operator.SetTagRules(r.Context(), r.URL.Query().Get("was"), q, actor)
 			})),
 	}

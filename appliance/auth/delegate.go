@@ -73,15 +73,19 @@ func (p *Principal) IsUser() bool { return p.Kind == meta.SubjectUser && p.scope
 func (p *Principal) HasAccount() bool { return p.IsUser() && p.Method == MethodPassword }
 
 // Has reports whether the principal has all permissions of a role on a pattern.
-func (p *Principal) Has(role, on string) bool { return p.over(on, roleActions(role)) }
+func (p *Principal) Has(role, on string) bool { return roleActions(role)&^p.over(on) == 0 }
 
 // Delegates reports whether the principal may grant roles for a pattern, and create robots for it. The caller must also
 // check with [Principal.Has] that the principal has each role that it grants.
-func (p *Principal) Delegates(on string) bool { return p.IsUser() && p.over(on, Delegate) }
+func (p *Principal) Delegates(on string) bool { return p.IsUser() && p.over(on)&Delegate != 0 }
 
-func (p *Principal) over(on string, actions Action) bool {
+// over returns the actions that the roles of the principal allow on all repositories that a pattern matches.
+func (p *Principal) over(on string) (actions Action) {
 	for _, g := range p.grants {
-		actions &^= g.over(on)
+		actions |= g.over(on)
 	}
-	return actions == 0
+	if p.owner != nil {
+		actions &= p.owner.over(on)
+	}
+	return actions
 }

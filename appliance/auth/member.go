@@ -21,6 +21,9 @@ type Member struct {
 	ID        string `json:"id"` // of the entry in the directory
 	// Nonce is random, so that the sessions of a deleted account do not fit a new account of the same entry.
 	Nonce string `json:"nonce"`
+	// Edits counts the changes by administrators. Each one changes the secret, so that a running check of the directory
+	// cannot write back the earlier groups.
+	Edits int `json:"edits,omitempty"`
 	// Changed is the time of the last change of the password, as the directory writes it; "" if it is unknown.
 	Changed string `json:"changed,omitempty"`
 	// Stopped is the reason why the account cannot be used, such as "disabled"; "" if it can be used.

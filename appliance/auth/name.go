@@ -17,6 +17,12 @@ const (
 	GroupUnauthenticated = "system:unauthenticated" // all clients, with or without a login
 )
 
+// GroupDisabled marks an account that an administrator has disabled (ADR 116).
+const GroupDisabled = "system:disabled"
+
+// Disabled reports whether an administrator has disabled an account.
+func Disabled(a meta.Account) bool { return slices.Contains(a.Groups, GroupDisabled) }
+
 // reserved is the prefix of names that the system assigns. Users cannot choose such names.
 const reserved = "system:"
 

@@ -138,8 +138,8 @@ func (a *Authority) noteWrong(id [32]byte, hash string) {
 func (a *Authority) cacheLogin(p *policy, c proof, hash string) (*login, error) {
 	l, err := a.accept(p, func(p *policy) *Principal {
 		account, ok := p.accounts[c.name]
-		if !ok || account.Secret != hash {
-			return nil // the account was deleted, or its password was changed
+		if !ok || account.Secret != hash || Disabled(account) {
+			return nil // the account was deleted or disabled, or its password was changed
 		}
 		who := p.account(account, nil, MethodPassword)
 		who.bound = a.signing.fingerprint(hash)

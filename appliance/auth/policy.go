@@ -56,7 +56,7 @@ func compile(generation uint64, a meta.Access, anyone KubernetesUser) *policy {
 	for _, b := range a.Bindings {
 		s := subject{b.Kind, b.Subject}
 		if p.grants[s] == nil {
-			p.grants[s] = &grants{namespaces: map[string]Action{}, repositories: map[string]Action{}}
+			p.grants[s] = newGrants(s)
 		}
 		p.grants[s].add(b.On, roleActions(b.Role))
 	}
@@ -125,6 +125,15 @@ type grants struct {
 	namespaces   map[string]Action
 	repositories map[string]Action
 	globs        []glob
+	group        string // the name of the subject if it is a group
+}
+
+func newGrants(s subject) *grants {
+	g := &grants{namespaces: map[string]Action{}, repositories: map[string]Action{}}
+	if s.kind == meta.SubjectGroup {
+		g.group = s.name
+	}
+	return g
 }
 
 // A glob is the permissions on a pattern with wildcards.
@@ -254,9 +263,12 @@ func (p *policy) grantsOf(subjects []subject) (all []*grants) {
 	return all
 }
 
-// account returns the principal of an account that is also in groups. It returns nil if the account is stopped, or
-// if its directory was deleted.
+// account returns the principal of an account that is also in groups. It returns nil if the account is disabled or
+// stopped, or if its directory was deleted.
 func (p *policy) account(a meta.Account, groups []string, method Method) *Principal {
+	if Disabled(a) {
+		return nil
+	}
 	directory := ""
 	if m := p.member(a); m != nil {
 		if directory = m.Directory; m.Stopped != "" || !slices.Contains(p.directories, directory) {

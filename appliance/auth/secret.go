@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/crypto/bcrypt"
 )
@@ -61,6 +62,17 @@ func HashPassword(plain string) (string, error) {
 		return "", fmt.Errorf("hash password: %w", err)
 	}
 	return schemeBcrypt + string(h), nil // bcrypt's own form begins with "$"
+}
+
+// shortPassword is the number of characters below which a new password gets a warning.
+const shortPassword = 8
+
+// PasswordWarning returns a warning if a chosen password is very short. Otherwise, and for no password, it returns "".
+func PasswordWarning(plain string) string {
+	if plain == "" || utf8.RuneCountInString(plain) >= shortPassword {
+		return ""
+	}
+	return fmt.Sprintf("The password has fewer than %d characters, so it is easy to guess.", shortPassword)
 }
 
 // matchesFast reports whether hash is a SHA-256 hash of plain.

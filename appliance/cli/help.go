@@ -28,7 +28,7 @@ func groups() []group {
 			importCommand(), mirrorCommand(), bundleCommand(), readyCommand(),
 		}},
 		{"Send images to sites", []*cli.Command{siteCommand(), rolloutCommand()}},
-		{"Manage access", []*cli.Command{userCommand(), tokenCommand(), roleCommand()}},
+		{"Manage access", []*cli.Command{userCommand(), tokenCommand(), roleCommand(), whoAmICommand()}},
 		{"Manage configuration objects", []*cli.Command{
 			getCommand(), applyCommand(), createCommand(), editCommand(), patchCommand(), deleteCommand(), explainCommand(),
 		}},

@@ -60,6 +60,7 @@ func userPasswd(c *cli.Context) error {
 	if err != nil {
 		return unknown(err, "user", args[0], "user list")
 	}
+	warnOfPassword(c, password)
 	if made == "" {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "The password of %s was changed.\n", args[0])
 	}

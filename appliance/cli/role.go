@@ -90,12 +90,16 @@ func roleGrant(c *cli.Context) error {
 		return err
 	}
 	err = succeeded(c, client.Grant(c.Context, g), "Granted the role %s to %s.", g.Role, g.Subject)
-	if err != nil || g.Kind != meta.SubjectUser {
+	if err != nil || g.Kind == meta.SubjectToken {
 		return err
 	}
 	users, err := client.Users(c.Context)
-	if err == nil && !slices.ContainsFunc(users, func(u api.User) bool { return u.Name == g.Subject }) {
-		_, _ = fmt.Fprintln(c.App.ErrWriter, withoutAccount(g.Subject, users))
+	remark := g.GroupRemark(users)
+	if g.Kind == meta.SubjectUser && !slices.ContainsFunc(users, func(u api.User) bool { return u.Name == g.Subject }) {
+		remark = withoutAccount(g.Subject, users)
+	}
+	if err == nil && remark != "" {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, remark)
 	}
 	return nil // the role is granted, even if the accounts cannot be listed
 }

@@ -36,6 +36,7 @@ func tokenCommand() *cli.Command {
 				Name: "list", Usage: "list tokens", ArgsUsage: " ",
 				Flags: connectFlags(outputFlag()), Action: tokenList,
 			},
+			tokenShowCommand(),
 			{
 				Name: "delete", Usage: "delete tokens and revoke their access immediately", ArgsUsage: "NAME…",
 				Flags: connectFlags(), Action: tokenDelete, BashComplete: completeNames(tokens),
@@ -89,7 +90,7 @@ func tokenList(c *cli.Context) error {
 		return err
 	}
 	return show(c, tokens, func(w io.Writer) {
-		row(w, "NAME", "EXPIRES", "CREATED", "BY")
+		row(w, "NAME", "EXPIRES", "CREATED", "BY", "ROLES")
 		for _, t := range tokens {
 			expires := "never"
 			if !t.Expires.IsZero() {
@@ -98,7 +99,7 @@ func tokenList(c *cli.Context) error {
 			if t.Expired {
 				expires += " (expired)"
 			}
-			row(w, t.Name, expires, human.Time(t.Created), t.Actor)
+			row(w, t.Name, expires, human.Time(t.Created), t.Actor, rolesOf(t))
 		}
 	})
 }

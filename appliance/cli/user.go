@@ -33,6 +33,8 @@ func userCommand() *cli.Command {
 					&cli.StringSliceFlag{Name: "group", Usage: "add the user to `GROUP` (repeatable)"},
 				), Action: userAdd,
 			},
+			userShowCommand(),
+			userEditCommand(),
 			passwdCommand(),
 			userImportCommand(),
 			userTestCommand(),
@@ -141,6 +143,7 @@ func userAdd(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	warnOfPassword(c, password)
 	if made == "" { // standard output is only for a password
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Created the user %s.\n", args[0])
 	}
@@ -156,17 +159,21 @@ func userList(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	logins := slices.ContainsFunc(users, func(u api.User) bool { return u.LDAP != "" })
+	logins := slices.ContainsFunc(users, func(u api.User) bool { return u.LDAP != "" || u.Disabled })
 	return show(c, users, func(w io.Writer) {
 		line := func(cells ...any) {
-			if !logins { // all accounts are local
+			if !logins { // all accounts are local and enabled
 				cells = slices.Delete(cells, 2, 3)
 			}
 			row(w, cells...)
 		}
 		line("NAME", "ADMIN", "LOGIN", "GROUPS", "CREATED")
 		for _, u := range users {
-			line(u.Name, yes(u.Admin), checkedBy(u), strings.Join(u.Groups, ","), human.Time(u.Created))
+			login := checkedBy(u)
+			if u.Disabled {
+				login = "disabled"
+			}
+			line(u.Name, yes(u.Admin || u.AdminByRole), login, strings.Join(u.Groups, ","), human.Time(u.Created))
 		}
 	})
 }

@@ -88,6 +88,8 @@ type Config struct {
 	AuditLog string
 	// AuditPulls adds a record to the audit log for each pull of a manifest.
 	AuditPulls bool
+	// MinPasswordLength is the least number of characters of a password that a person chooses. Default: no minimum.
+	MinPasswordLength int
 	// OIDC is the issuer whose tokens are accepted. Default none.
 	OIDC OIDC
 	// Kubeconfig is the file for access to the Kubernetes cluster whose users may log in. Default: the cluster in which

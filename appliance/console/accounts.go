@@ -28,23 +28,18 @@ func (p accountsPage) Search() search { return search{p.Query, "Name or group"} 
 // Says returns the number of listed accounts, as text.
 func (p accountsPage) Says() string { return many(len(p.Accounts), "user", "users") }
 
-// An account is a user with the roles that were granted directly, not through a group.
+// An account is a user with the effective permissions.
 type account struct {
 	api.User
 
-	Roles []api.Grant
-}
-
-// May returns a summary of the account's permissions.
-func (a account) May() string {
-	if a.Admin {
-		return "Everything"
-	}
-	return robot{Roles: a.Roles}.May()
+	May permissions
 }
 
 // Login returns who checks the password of the account, and why the account is stopped.
 func (a account) Login() string {
+	if a.Disabled {
+		return cmp.Or(a.LDAP, "local") + ", disabled"
+	}
 	if a.Stopped != "" {
 		return a.LDAP + ": " + a.Stopped
 	}
@@ -76,6 +71,8 @@ func (v *visit) accountsSection(rest string) error {
 	switch rest {
 	case "":
 		return v.accounts(accountForm{}, nil)
+	case "-/edit":
+		return v.showAccount(v.r.URL.Query().Get("name"), mistake{})
 	case "-/delete":
 		return v.deleteAccount(v.r.URL.Query().Get("name"))
 	}
@@ -84,10 +81,6 @@ func (v *visit) accountsSection(rest string) error {
 
 func (v *visit) accounts(form accountForm, made *madeSecret) error {
 	all, err := v.Operator.Users(v.r.Context())
-	if err != nil {
-		return err
-	}
-	grants, err := v.grants()
 	if err != nil {
 		return err
 	}
@@ -100,10 +93,8 @@ func (v *visit) accounts(form accountForm, made *madeSecret) error {
 			continue
 		}
 		a := account{User: u}
-		for _, g := range grants {
-			if g.Kind == meta.SubjectUser && g.Subject == u.Name {
-				a.Roles = append(a.Roles, g)
-			}
+		if a.May, err = v.permissionsOf(meta.SubjectUser, u.Name); err != nil {
+			return err
 		}
 		p.Accounts = append(p.Accounts, a)
 	}
@@ -116,6 +107,8 @@ func (v *visit) accountsForm(rest string) error {
 	switch rest {
 	case "-/new":
 		return v.newAccount(name)
+	case "-/edit":
+		return v.editAccount(name)
 	case "-/password":
 		secret, err := v.control().SetPassword(v.r.Context(), name, api.PasswordRequest{})
 		if err != nil {
@@ -130,12 +123,7 @@ func (v *visit) accountsForm(rest string) error {
 
 func (v *visit) newAccount(name string) error {
 	form := accountForm{Name: name, Groups: v.r.PostForm.Get("groups"), Admin: v.r.PostForm.Has("admin")}
-	q := api.UserRequest{Admin: form.Admin}
-	for group := range strings.SplitSeq(form.Groups, ",") {
-		if group = strings.TrimSpace(group); group != "" {
-			q.Groups = append(q.Groups, group)
-		}
-	}
+	q := api.UserRequest{Admin: form.Admin, Groups: groupsIn(form.Groups)}
 	secret, err := v.control().AddUser(v.r.Context(), name, q)
 	if err != nil {
 		var ok bool

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 	"time"
@@ -177,7 +178,12 @@ func describe(a api.Activity, summary func(string) string) activity {
 			row.What = text
 		}
 	}
+	changes := map[string]string{
+		"created": "Created", "configured": "Changed", "unchanged": "Left unchanged", "deleted": "Deleted",
+	}
+	row.What = cmp.Or(changes[a.Change], row.What)
 	if a.Repository == "" {
+		row.Object = cmp.Or(a.Object, a.Reference, row.Object)
 		return row
 	}
 	name := string(a.Repository)

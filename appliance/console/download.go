@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"encoding/csv"
 	"encoding/json"
 	"strings"
@@ -52,7 +53,8 @@ func records(all []api.Activity) [][]string {
 	lines := [][]string{{"time", "who", "from", "act", "repository", "reference", "result", "why"}}
 	for _, a := range all {
 		line := []string{
-			a.Time.Format(time.RFC3339), a.Who, a.From, a.Act, string(a.Repository), a.Reference, a.Result, a.Why,
+			a.Time.Format(time.RFC3339), a.Who, a.From, a.Act, string(a.Repository), cmp.Or(a.Reference, a.Object),
+			a.Result, a.Why,
 		}
 		for i, cell := range line {
 			line[i] = asText(cell)

@@ -49,6 +49,10 @@ func audienceLabel(a auth.Audience) *label {
 		return &label{"pf-m-orange", "globe", "Public"}
 	case auth.AudienceShared:
 		return &label{"pf-m-blue", "users", "Shared"}
+	case auth.AudiencePartlyAnonymous:
+		return &label{"pf-m-orange", "globe", "Partly public"}
+	case auth.AudiencePartlyShared:
+		return &label{"pf-m-blue", "users", "Partly shared"}
 	case auth.AudiencePrivate:
 		return &label{"", "lock", "Private"}
 	}

@@ -122,7 +122,7 @@ func (v *visit) groups(all []api.Repository, byName bool, counts map[string]int)
 		if n := len(groups); n == 0 || groups[n-1].Name != space {
 			g := group{Name: space, Count: counts[space]}
 			if space != "" {
-				audience, err := v.Authority.Audience(space)
+				audience, err := v.Authority.NamespaceAudience(space)
 				if err != nil {
 					return nil, err
 				}

@@ -142,7 +142,7 @@ func (v *visit) forTeams(p *overviewPage) error {
 	}
 	p.TeamsMore = max(0, len(spaces)-teamsMax)
 	for _, s := range spaces[:min(len(spaces), teamsMax)] {
-		audience, err := v.Authority.Audience(s.Name)
+		audience, err := v.Authority.NamespaceAudience(s.Name)
 		if err != nil {
 			return err
 		}

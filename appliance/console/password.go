@@ -89,6 +89,10 @@ func (v *visit) changePassword() error {
 	changed := result{Sign: "ok", Title: "Your password was changed.", Lines: []string{
 		"Your other sessions were revoked. Log in again with podman, docker and skerry.",
 	}}
+	if warning := auth.PasswordWarning(next); warning != "" {
+		changed.Sign = "warn"
+		changed.Lines = append(changed.Lines, warning)
+	}
 	if sealed, err := v.Authority.SignIn(v.r, v.who.Name, next); err == nil { // otherwise the next page asks for it
 		name, _ := v.session()
 		v.setSessionCookie(name, sealed)

@@ -27,25 +27,13 @@ type robotsPage struct {
 	Own    string // the prefix of the reader's own tokens; "" for administrators and readers without an account
 }
 
-// A robot is a token with its roles.
+// A robot is a token with its permissions.
 type robot struct {
 	api.Token
 
-	Roles     []api.Grant
+	May       permissions
 	Used      time.Time // the last use; zero if unknown
 	Renewable bool      // whether the reader can replace its secret
-}
-
-// May returns a summary of the robot's roles.
-func (r robot) May() string {
-	var all []string
-	for _, g := range r.Roles {
-		all = append(all, roleName(g.Role)+" "+onPattern(g.On))
-	}
-	if len(all) == 0 {
-		return "nothing"
-	}
-	return strings.Join(all, ", ")
 }
 
 // Ends returns when the secret expires, as text.
@@ -172,21 +160,18 @@ func (v *visit) ownRobots() (all []robot, err error) {
 	if err != nil {
 		return nil, err
 	}
-	grants, err := access.Grants(v.r.Context())
 	for _, t := range tokens {
 		r := robot{Token: t}
 		if used := v.Authority.LastUsed(t.Name); !used.Before(t.Created) { // an earlier robot may have had this name
 			r.Used = used
 		}
-		for _, g := range grants {
-			if g.Kind == meta.SubjectToken && g.Subject == t.Name {
-				r.Roles = append(r.Roles, g)
-			}
+		if r.May, err = v.permissionsOf(meta.SubjectToken, t.Name); err != nil {
+			return nil, err
 		}
 		r.Renewable = v.renewable(r)
 		all = append(all, r)
 	}
-	return all, err
+	return all, nil
 }
 
 // robotsForm handles the forms about robots.
@@ -251,7 +236,7 @@ func (v *visit) deleteRobot(name string) error {
 	return v.ask("robots", question{
 		Crumbs: []crumb{{"Tokens", robotsRoot}, {"Delete", v.r.URL.Path}}, Title: "Delete the token " + name + "?",
 		Warning: "This cannot be undone.", Button: "Delete token", Danger: true, Back: robotsRoot,
-		Lines:  []string{"Programs that use it can no longer log in.", "Its roles: " + r.May() + "."},
+		Lines:  []string{"Programs that use it can no longer log in.", "Permissions: " + r.May.String() + "."},
 		Hidden: []hidden{{"name", name}},
 	})
 }

@@ -22,19 +22,10 @@ const (
 
 // roleName returns the name of a role for people.
 func roleName(role string) string {
-	switch role {
-	case rolePull, "system:image-puller":
-		return "Pull"
-	case rolePush:
-		return "Push and delete"
-	case "system:image-pusher", "system:image-builder":
-		return "Push"
-	case roleAdmin:
-		return "Admin"
-	case "cluster-admin":
-		return "Everything"
-	case "system:image-pruner":
-		return "Delete"
+	for _, r := range auth.Roles() {
+		if r.Name == role {
+			return actionsName(r.Actions)
+		}
 	}
 	return role
 }
@@ -175,7 +166,7 @@ func (v *visit) team(name string, form memberForm, about *aboutForm) error {
 	if p.Manages = v.manages(name); !p.Manages && p.Repositories == 0 {
 		return meta.ErrNotFound
 	}
-	if p.Audience, err = v.Authority.Audience(name); err != nil {
+	if p.Audience, err = v.Authority.NamespaceAudience(name); err != nil {
 		return err
 	}
 	texts, err := v.teamTexts()
@@ -193,9 +184,11 @@ func (v *visit) team(name string, form memberForm, about *aboutForm) error {
 	p.May = v.teamRole(name)
 	p.Admin = v.viewer.Admin
 	if p.Manages {
-		if p.Members, err = v.members(name); err != nil {
+		grants, err := v.grants()
+		if err != nil {
 			return err
 		}
+		p.Members = membersOf(name, grants)
 		if p.Quotas, err = v.quotas(name); err != nil {
 			return err
 		}
@@ -203,9 +196,8 @@ func (v *visit) team(name string, form memberForm, about *aboutForm) error {
 	return v.show(max(form.status(), p.About.status()), "team.html", name, "teams", p)
 }
 
-// members returns the members of a team. Grants on the team itself come before grants on a pattern.
-func (v *visit) members(team string) (own []teamMember, err error) {
-	grants, err := v.grants()
+// membersOf returns the members of a team. Grants on the team itself come before grants on a pattern.
+func membersOf(team string, grants []api.Grant) (own []teamMember) {
 	var wide []teamMember
 	for _, g := range grants {
 		namespace, _, _ := strings.Cut(g.On, "/")
@@ -216,11 +208,11 @@ func (v *visit) members(team string) (own []teamMember, err error) {
 			} else if !isEverybody(g) {
 				own = append(own, teamMember{Grant: g})
 			}
-		case meta.MatchGlob(namespace, team):
+		case auth.Touches(g.On, team):
 			wide = append(wide, teamMember{g, true, onPattern(g.On)})
 		}
 	}
-	return append(own, wide...), err
+	return append(own, wide...)
 }
 
 // onPattern returns the scope of a grant in words.

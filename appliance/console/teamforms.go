@@ -44,8 +44,14 @@ func (v *visit) addMember(team string) error {
 		}
 		return v.team(team, add, nil)
 	}
-	title := add.Name + " has the role " + roleName(add.Role) + " in " + team + " now."
-	return v.done(teamsRoot+team, result{Sign: "ok", Title: title})
+	r := result{Sign: "ok", Title: add.Name + " has the role " + roleName(add.Role) + " in " + team + " now."}
+	if v.viewer.Admin { // others must not learn which groups exist
+		users, err := v.Operator.Users(v.r.Context())
+		if remark := g.GroupRemark(users); err == nil && remark != "" {
+			r.Sign, r.Lines = "warn", []string{remark}
+		}
+	}
+	return v.done(teamsRoot+team, r)
 }
 
 // describeTeam changes the title and the description of a team.
@@ -155,7 +161,8 @@ func (v *visit) changeAudience(team string) error {
 		err = control.Grant(ctx, api.Grant{Role: rolePull, Kind: meta.SubjectGroup, Subject: group, On: team})
 	}
 	for _, g := range grants {
-		if err == nil && g.On == team && isEverybody(g) && g.Subject != group {
+		inside := g.On == team || strings.HasPrefix(g.On, team+"/") && want != auth.AudienceAnonymous
+		if err == nil && inside && isEverybody(g) && g.Subject != group {
 			err = control.Revoke(ctx, g)
 		}
 	}
@@ -171,20 +178,30 @@ func (v *visit) changeAudience(team string) error {
 // audienceResult redirects to the team's page with the new audience. It warns if other roles make the audience differ
 // from want.
 func (v *visit) audienceResult(team string, want auth.Audience) error {
-	now, err := v.Authority.Audience(team)
+	now, err := v.Authority.NamespaceAudience(team)
+	if err != nil {
+		return err
+	}
+	open, err := v.Authority.Openings(team)
 	if err != nil {
 		return err
 	}
 	r := result{Sign: "ok", Title: "Only members may pull from " + team + " now."}
-	switch want {
-	case auth.AudienceAnonymous:
-		r.Title = "Everybody may pull from " + team + " now."
-	case auth.AudienceShared:
-		r.Title = "Everybody who is signed in may pull from " + team + " now."
-	case auth.AudiencePrivate:
-	}
-	if now != want && now != "" {
+	switch {
+	case now == "":
+		r = result{Sign: "warn", Title: "Members may pull from " + team + ", and so may all whom Kubernetes allows it."}
+	case now != want:
 		r = result{Sign: "warn", Title: "Another role still lets others pull from " + team + "."}
+		for _, p := range open {
+			if want == auth.AudiencePrivate || p.Group == auth.GroupUnauthenticated {
+				r.Lines = append(r.Lines, "The group "+p.Group+" has "+permission(p).String()+".")
+			}
+		}
+		r.Lines = append(r.Lines, "An administrator can remove it with skerry role revoke.")
+	case now == auth.AudienceAnonymous:
+		r.Title = "Everybody may pull from " + team + " now."
+	case now == auth.AudienceShared:
+		r.Title = "Everybody who is signed in may pull from " + team + " now."
 	}
 	return v.done(teamsRoot+team, r)
 }

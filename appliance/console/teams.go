@@ -33,7 +33,7 @@ type teamRow struct {
 	team
 
 	Title   string
-	Members []string // the subjects with a role on the whole team; empty unless the reader manages it
+	Members []string // the subjects with a role in the team; empty unless the reader manages it
 }
 
 // Has returns the number of members, as text.
@@ -101,18 +101,18 @@ func (v *visit) ownTeams() (all []teamRow, err error) {
 		if repo, err := meta.ParseRepoName(g.On); err != nil || repo.Namespace() != g.On || !v.manages(g.On) {
 			continue // the grant is on a pattern, a repository, or a team that the reader does not manage
 		}
-		t := add(g.On)
-		if !isEverybody(g) {
-			t.Members = append(t.Members, g.Subject)
-		}
+		add(g.On)
 	}
 	texts, err := v.teamTexts()
 	if err != nil {
 		return nil, err
 	}
 	for i, t := range all {
+		if v.manages(t.Name) {
+			all[i].Members = memberNames(membersOf(t.Name, grants))
+		}
 		all[i].Title = texts[t.Name].Title
-		audience, err := v.Authority.Audience(t.Name)
+		audience, err := v.Authority.NamespaceAudience(t.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -123,22 +123,21 @@ func (v *visit) ownTeams() (all []teamRow, err error) {
 	return all, nil
 }
 
+// memberNames returns the names of the members. A member with several roles counts once.
+func memberNames(members []teamMember) (names []string) {
+	seen := map[meta.Grantee]bool{}
+	for _, m := range members {
+		if who := (meta.Grantee{Kind: m.Kind, Name: m.Subject}); !seen[who] && !isEverybody(m.Grant) {
+			seen[who] = true
+			names = append(names, m.Subject)
+		}
+	}
+	return names
+}
+
 // manages reports whether the reader may grant roles on a team.
 func (v *visit) manages(team string) bool {
 	return v.viewer.Admin || !v.anonymous() && v.who.Delegates(team)
-}
-
-// teamRole returns the role of the reader in a team, with the name that the list of the members has for it.
-func (v *visit) teamRole(team string) string {
-	switch {
-	case v.manages(team):
-		return roleName(roleAdmin)
-	case v.who.Has(rolePush, team):
-		return roleName(rolePush)
-	case v.who.Has("system:image-pusher", team):
-		return roleName("system:image-pusher")
-	}
-	return roleName(rolePull)
 }
 
 // teamTexts returns the titles and descriptions that the control API shows to the reader. Robots get none.

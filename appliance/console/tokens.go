@@ -126,7 +126,7 @@ func (v *visit) deleteToken(name string) error {
 	return v.ask("tokens", question{
 		Crumbs: []crumb{{"My tokens", tokensRoot}, {"Delete", v.r.URL.Path}}, Title: "Delete the token " + name + "?",
 		Warning: "This cannot be undone.", Button: "Delete token", Danger: true, Back: tokensRoot,
-		Lines:  []string{"Programs that use it can no longer log in.", "Permissions: " + r.May() + "."},
+		Lines:  []string{"Programs that use it can no longer log in.", "Permissions: " + r.May.String() + "."},
 		Hidden: []hidden{{"name", name}},
 	})
 }

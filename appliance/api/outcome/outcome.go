@@ -9,6 +9,9 @@ import "context"
 type Outcome struct {
 	DryRun bool  // the request was not meant to change anything
 	Err    error // the reason why the request was not carried out completely
+
+	Object string // what the request is about, such as retentionpolicy/builds
+	Change string // created, configured, unchanged or deleted; only for configuration objects
 }
 
 type key struct{}

@@ -107,6 +107,10 @@ func accessSettings(c *config.Config) setting.Table {
 			Meaning: "also write a record for each pull of an image to the audit log",
 		},
 		{
+			Key: "min-password-length", Value: setting.Number(&c.MinPasswordLength), Default: "no minimum", Live: true,
+			Meaning: "reject new passwords with fewer than `N` characters; existing, imported and generated ones still work",
+		},
+		{
 			Key: "account-requests-per-second", Value: setting.Number(&c.Rates.Account), Default: "no limit", Live: true,
 			Meaning: "reject requests with 429 if a user sends more than `N` per second to this node",
 		},

@@ -1,0 +1,94 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/meta"
+)
+
+// An Identity is a user or a token with its effective permissions.
+type Identity struct {
+	Name        string           `json:"name"`
+	Kind        meta.SubjectKind `json:"kind"`
+	Method      string           `json:"method,omitempty"` // how the caller has authenticated
+	Groups      []string         `json:"groups,omitempty"`
+	Active      bool             `json:"active"` // whether it can log in
+	Permissions []Permission     `json:"permissions"`
+	// Incomplete is set if a Kubernetes cluster can allow more.
+	Incomplete bool `json:"incomplete,omitempty"`
+}
+
+// A Permission allows actions on the repositories that match the pattern On.
+type Permission struct {
+	Actions []string `json:"actions"` // list, pull, push, delete, grant, administer
+	On      string   `json:"on"`
+	Within  string   `json:"within,omitempty"` // a second pattern that the repositories must match
+	Group   string   `json:"group,omitempty"`  // the group that has the role
+}
+
+// A UserEdit changes an account. Fields that are not set change nothing.
+type UserEdit struct {
+	AddGroups    []string `json:"addGroups,omitempty"`
+	RemoveGroups []string `json:"removeGroups,omitempty"`
+	Admin        *bool    `json:"admin,omitempty"`
+	Disabled     *bool    `json:"disabled,omitempty"`
+}
+
+// UserEdited is the result of a [UserEdit].
+type UserEdited struct {
+	Changed  bool     `json:"changed"`
+	Warnings []string `json:"warnings,omitempty"` // about access that remains
+}
+
+const whoAmIPath = Prefix + "/whoami"
+
+func (h *handler) identityRoutes() []route {
+	return []route{
+		h.forUsers("GET "+whoAmIPath, "Show the caller's identity and permissions",
+			answer(func(r *http.Request, _ string, _ none) (Identity, error) { return h.Operator.WhoAmI(r) })),
+		h.forAdmins("GET "+usersPath+"/{name}/permissions", "List the effective permissions of a user",
+			answer(func(r *http.Request, _ string, _ none) (Identity, error) {
+				return h.Operator.UserIdentity(r.Context(), r.PathValue("name"))
+			})),
+		h.forAdmins("POST "+usersPath+"/{name}/edit", "Change a user",
+			answer(func(r *http.Request, actor string, q UserEdit) (UserEdited, error) {
+				return h.Operator.EditUser(r.Context(), r.PathValue("name"), q, actor)
+			})),
+	}
+}
+
+// WhoAmI is [AccessOperator.WhoAmI].
+func (c *Client) WhoAmI(ctx context.Context) (i Identity, err error) {
+	return i, c.call(ctx, http.MethodGet, whoAmIPath, nil, &i)
+}
+
+// UserIdentity is [AccessOperator.UserIdentity].
+func (c *Client) UserIdentity(ctx context.Context, name string) (i Identity, err error) {
+	return i, c.call(ctx, http.MethodGet, usersPath+"/"+url.PathEscape(name)+"/permissions", nil, &i)
+}
+
+// EditUser is [AccessOperator.EditUser].
+func (c *Client) EditUser(ctx context.Context, name string, q UserEdit) (e UserEdited, err error) {
+	return e, c.call(ctx, http.MethodPost, usersPath+"/"+url.PathEscape(name)+"/edit", q, &e)
+}
+
+// GroupRemark returns a remark if g is for a group that has none of the users, and otherwise "".
+func (g Grant) GroupRemark(users []User) string {
+	known := []string{auth.GroupAuthenticated, auth.GroupUnauthenticated}
+	for _, u := range users {
+		known = append(known, u.Groups...)
+	}
+	if g.Kind != meta.SubjectGroup || slices.Contains(known, g.Subject) {
+		return ""
+	}
+	remark := "No known user is in the group " + g.Subject + " yet. "
+	if i := slices.IndexFunc(known, func(name string) bool { return strings.EqualFold(name, g.Subject) }); i >= 0 {
+		return remark + "Did you mean " + known[i] + "?"
+	}
+	return remark + "Check the name, unless the group comes from LDAP, OIDC, Kubernetes or a client certificate."
+}

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/plain"
+)
+
+func userEditCommand() *cli.Command {
+	return &cli.Command{
+		Name: "edit", Usage: "change a user's groups or administrator flag, or disable the user", ArgsUsage: "NAME",
+		Description: "The user keeps the password, roles and tokens. Changes take effect on the next request.\n" +
+			"   skerry user edit ann --add-group ops --remove-group dev",
+		Flags: connectFlags(
+			&cli.StringSliceFlag{Name: "add-group", Usage: "add the user to `GROUP` (repeatable)"},
+			&cli.StringSliceFlag{Name: "remove-group", Usage: "remove the user from `GROUP` (repeatable)"},
+			&cli.BoolFlag{Name: "admin", Usage: "give the user all permissions; --admin=false revokes them"},
+			&cli.BoolFlag{Name: "disable", Usage: "reject the user's logins, sessions and personal tokens"},
+			&cli.BoolFlag{Name: "enable", Usage: "undo --disable"},
+		),
+		Action: userEdit, BashComplete: completeNames(accounts),
+	}
+}
+
+// userEditOf reads the flags of skerry user edit.
+func userEditOf(c *cli.Context) (api.UserEdit, error) {
+	q := api.UserEdit{AddGroups: c.StringSlice("add-group"), RemoveGroups: c.StringSlice("remove-group")}
+	if c.IsSet("admin") {
+		q.Admin = new(c.Bool("admin"))
+	}
+	switch {
+	case c.IsSet("disable") && c.IsSet("enable"):
+		return q, usagef("--disable and --enable: choose one")
+	case c.IsSet("disable"):
+		q.Disabled = new(c.Bool("disable"))
+	case c.IsSet("enable"):
+		q.Disabled = new(!c.Bool("enable"))
+	case q.Admin == nil && len(q.AddGroups)+len(q.RemoveGroups) == 0:
+		return q, usagef("specify a change: --add-group, --remove-group, --admin, --admin=false, --disable or --enable")
+	}
+	return q, nil
+}
+
+func userEdit(c *cli.Context) error {
+	args, err := wantArgs(c, "NAME")
+	if err != nil {
+		return err
+	}
+	q, err := userEditOf(c)
+	if err != nil {
+		return err
+	}
+	client, err := connect(c)
+	if err != nil {
+		return err
+	}
+	edited, err := client.EditUser(c.Context, args[0], q)
+	if err != nil {
+		return err
+	}
+	for _, warning := range edited.Warnings {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "Warning:", plain.Line(warning))
+	}
+	if !edited.Changed {
+		return succeeded(c, nil, "The user %s is unchanged.", args[0])
+	}
+	return succeeded(c, nil, "Changed the user %s.", args[0])
+}
+
+// warnOfPassword prints a warning if a new password is very short.
+func warnOfPassword(c *cli.Context, password string) {
+	if warning := auth.PasswordWarning(password); warning != "" {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "Warning:", warning)
+	}
+}
