@@ -88,7 +88,7 @@ func (e errOurs) Unwrap() error { return e.error }
 func (r Registries) stream(
 	ctx context.Context, from remote.Repository, d digest.Digest, size, at int64, into func([]byte) error,
 ) error {
-	buf := make([]byte, copyBytes)
+	buf := make([]byte, min(copyBytes, max(size-at, 0)))
 	p := r.newRetryPolicy(from)
 	for at < size {
 		n, err := r.streamSome(ctx, from, d, size, at, into, buf)

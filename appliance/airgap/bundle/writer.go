@@ -142,7 +142,7 @@ func (w *writer) entry(ctx context.Context, e *entry) error {
 	}
 	sum := e.digest.Algorithm().Hash()
 	end := e.content() + e.size
-	buf := make([]byte, copyBytes)
+	buf := make([]byte, min(copyBytes, max(min(end, w.known)-w.at, 0)))
 	for w.at < min(end, w.known) {
 		p := buf[:min(int64(len(buf)), end-w.at)]
 		n, err := w.readWritten(p)
