@@ -25,6 +25,8 @@ NODES   ?= 3
 FAULT   ?=
 # make corruption: the faults for each kind of file.
 FAULTS  ?= 2000
+# make sites-model: how many seeds, from SEED on.
+SEEDS   ?= 20000
 # JSON=-json makes the test targets report events, which test/tally counts.
 JSON    ?=
 # The stages of make test, and the rest of make test-all. Of those joined by +, two run at once: some compute, and
@@ -147,7 +149,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
 .DEFAULT_GOAL := check
-.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-catalog bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
+.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-catalog bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-model sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -324,6 +326,9 @@ directories: build ## logins by OpenLDAP and by Samba as a domain controller, on
 
 sites: build ## a centre and its sites: rollouts, crashes, withdrawals, restores and logins
 	$(HEAP) $(TAGGED),sites -timeout 10m -parallel 4 ./test/sites
+
+sites-model: ## random changes and faults at a centre and three sites, in fake time (SEED, SEEDS); make unit runs 200 seeds
+	$(HEAP) $(TEST) -v -run 'TestModel$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(SEEDS)
 
 sites-older: build upgrades ## centres and sites of release 1.1.0 with this version, in both directions
 	$(TAGGED),sites,older -run Older -timeout 10m ./test/sites

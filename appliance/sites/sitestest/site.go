@@ -1,0 +1,114 @@
+package sitestest
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/appliance/sites/agent"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// A Site is a running registry that follows the centre of its world.
+type Site struct {
+	*Registry
+	Agent *agent.Agent
+	Name  string
+	// Messages is how many more requests and responses the link carries.
+	Messages atomic.Int64
+	// Pods has the images that pods use, or nil.
+	Pods atomic.Pointer[sites.Set]
+
+	reports func(seen time.Time)
+}
+
+// NewSite returns a registry that has not joined yet. It calls reports whenever it has made a report, with the time
+// that the centre will show for it. reports may be nil.
+func (w *World) NewSite(name string, reports func(seen time.Time)) *Site {
+	s := &Site{Registry: newRegistry(w), Name: name, reports: reports}
+	if reports == nil {
+		s.reports = func(time.Time) {}
+	}
+	s.Messages.Store(Plenty)
+	s.Restart()
+	return s
+}
+
+// Join adds the site to the centre. The site polls only once an hour, so a test decides when it syncs.
+func (s *Site) Join(byDisk bool) {
+	ctx := s.w.T.Context()
+	s.w.Centre.EditSite(s.Name, func(o *resource.SiteObject) {
+		s.w.Must(json.Unmarshal([]byte(`{"every":"1h"}`), &o.Spec))
+	})
+	token, err := s.w.Centre.Token(ctx, api.SiteTokenRequest{Site: s.Name, Disk: byDisk, Replace: true})
+	s.w.Must(err)
+	_, err = s.Agent.Change(ctx, api.CentreChange{
+		Action: api.CentreJoin, Disk: byDisk, URL: "http://" + centreHost, Token: token.Token,
+	})
+	s.w.Must(err)
+}
+
+// Restart lets the site lose all that it has not stored.
+func (s *Site) Restart() {
+	s.stop()
+	l := newLine(s)
+	s.Agent = agent.New(agent.Config{
+		Meta: s.Meta, Log: slog.New(slog.DiscardHandler), Version: "test", Now: s.w.Now, Confirm: s.confirm,
+		Line: l, Transport: l, Disk: storage{s},
+		Writable: func() error { return nil },
+		InUse:    func(context.Context) (meta.InUse, error) { return s.inUse(), nil },
+		Admit:    func(context.Context, string, sites.Image) error { return nil },
+		Trusted:  func(string) ([]byte, error) { return nil, nil },
+	})
+	s.run(s.Agent.Lead)
+}
+
+// Restore stops the site, and gives it the data of a backup. The caller must then call [Site.Restart].
+func (s *Site) Restore(b Backup) { s.open(b) }
+
+func (s *Site) inUse() meta.InUse {
+	if pods := s.Pods.Load(); pods != nil {
+		return pods
+	}
+	return nil
+}
+
+// storage implements [agent.Disk].
+type storage struct{ *Site }
+
+// Usage implements [agent.Disk].
+func (s storage) Usage() (free, total int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.free, Plenty
+}
+
+// Room implements [agent.Disk].
+func (s storage) Room(size int64) (need, free int64, onDisks bool) {
+	free, _ = s.Usage()
+	return size, free, true
+}
+
+// Has implements [agent.Disk].
+func (s storage) Has(_ context.Context, d digest.Digest) (bool, error) { return s.file(d) != nil, nil }
+
+// Free implements [agent.Disk].
+func (s storage) Free(ctx context.Context, _ int64) {
+	_ = s.Reclaim(ctx, nil) // the agent looks at the free space again
+}
+
+// Reclaim implements [agent.Disk].
+func (s storage) Reclaim(ctx context.Context, early *meta.Early) error {
+	var named sites.Set
+	if err := s.Agent.Protect(&named); err != nil {
+		return err
+	}
+	return s.Collect(ctx, meta.Collect{Early: early, InUse: named.Or(s.inUse())})
+}
