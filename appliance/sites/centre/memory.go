@@ -47,6 +47,8 @@ type contact struct {
 	heard time.Time // when the report came
 	saved time.Time // when the page was last marked for saving
 	twice time.Time // when an earlier run came back
+
+	overtaken bool // the response to the report had another state, which the site may have taken; not saved
 }
 
 // memory is what the leader knows of the sites in one term.

@@ -58,6 +58,7 @@ func (c *Centre) Sync(ctx context.Context, q Sync) (state sites.State, err error
 		UID: s.uid, Login: l.SecretHash[:loginPart], Report: *r, Seen: c.Now(), Epoch: state.Epoch,
 		Peer: sites.Peer{Epoch: r.Epoch, Counter: r.Counter, Heard: r.Seen}, // a report by line always counts
 	}
+	next.overtaken = r.State != state.State
 	state.Order = next.Peer.Order(state.Epoch, state.Counter)
 	c.mu.Lock()
 	urgent := c.memory.note(s, next)

@@ -54,12 +54,7 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 	if err != nil {
 		sites.Worsen(&row, api.StateFailed, "cannot read the site's repositories: "+err.Error())
 	}
-	if last.outdated(t.epoch) {
-		sites.Worsen(&row, api.StateWaiting, "the site has taken no state since the restore of the centre")
-	}
-	if last.Restored {
-		sites.Worsen(&row, api.StateWaiting, "the site was restored; the report on its next disk counts")
-	}
+	t.doubt(&row, last)
 	if t.stalled != nil && len(wanted.Rollouts) > 0 {
 		sites.Worsen(&row, api.StateWaiting, "the rollouts cannot be updated: "+t.stalled.Error())
 	}
@@ -94,6 +89,19 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 		row.Problem = sites.HeldProblem
 	}
 	return row
+}
+
+// doubt lets a row wait if the site may have changed since its last report.
+func (t *table) doubt(row *api.SiteStatus, last *contact) {
+	if last.outdated(t.epoch) {
+		sites.Worsen(row, api.StateWaiting, "the site has taken no state since the restore of the centre")
+	}
+	if last.overtaken && row.State == api.StateReady {
+		sites.Worsen(row, api.StateWaiting, "the site has not reported since it got another state")
+	}
+	if last.Restored {
+		sites.Worsen(row, api.StateWaiting, "the site was restored; the report on its next disk counts")
+	}
 }
 
 // rows returns the rows of the sites whose labels match, without details and with the problems first.

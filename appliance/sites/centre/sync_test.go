@@ -1,0 +1,41 @@
+package centre_test
+
+import (
+	"testing"
+	"time"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/sites/sitestest"
+	"skerry.dev/skerry/kube/resource"
+)
+
+func TestARollbackDoesNotReviveAReportThatALaterStateHasOvertaken(t *testing.T) {
+	sitestest.Run(t, func(w *sitestest.World) {
+		good, bad := releases[0], releases[1]
+		shop := w.NewSite("shop", nil)
+		shop.Join(false)
+		w.Must(w.Centre.Push(bad.repo, bad.Image, bad.tag)) // so the site can move the tag without a download
+		w.Centre.EditRollout("all", func(spec *resource.RolloutSpec) {
+			spec.Images = []resource.RolloutImages{{Repository: string(good.repo)}}
+		})
+		for n, c := range []struct {
+			stable   release
+			messages int64
+			want     string
+		}{
+			{good, sitestest.Plenty, api.StateReady},
+			{bad, 4, api.StateWaiting}, // the state and its revision arrive, and the next report is lost
+			{good, 0, api.StateWaiting},
+			{good, sitestest.Plenty, api.StateReady},
+		} {
+			w.Must(w.Centre.Push(c.stable.repo, c.stable.Image, "stable"))
+			w.Pass(time.Second)
+			shop.Messages.Store(c.messages)
+			shop.Restart()
+			w.Pass(time.Second)
+			if row, err := w.Centre.Site(w.T.Context(), "shop"); err != nil || row.State != c.want {
+				w.T.Errorf("step %d: the site is %s (%v), want %s", n, row.State, err, c.want)
+			}
+		}
+	})
+}
