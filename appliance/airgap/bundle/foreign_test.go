@@ -163,7 +163,7 @@ func TestALoadIntoAnyRegistryResumesAtEachRequest(t *testing.T) {
 	b := near.bundle(request("team/app:1", "team/tool@"+pinned.Digest.String()))
 	l := bundle.Loader{Prefix: "site", MaxDepth: 2}
 	synctest.Test(t, func(t *testing.T) {
-		for last := range 40 {
+		for last := range 56 {
 			requests := 0
 			far := &minimal{mounts: last%2 == 0, before: func(*http.Request) int {
 				if requests++; requests > last {
@@ -182,7 +182,8 @@ func TestALoadIntoAnyRegistryResumesAtEachRequest(t *testing.T) {
 			far.holds(t, "site/team-app", "digest-sha256-"+signature.Digest.Encoded(), signature)
 			far.holds(t, "site/team-tool", "digest-sha256-"+pinned.Digest.Encoded(), pinned)
 			// There are 5 blobs, 3 manifests and a list of referrers. Without mounts, 2 shared blobs are copied.
-			if want := 9 + 2*(last%2); far.puts != want {
+			// Each of the 2 markers takes 3 writes.
+			if want := 15 + 2*(last%2); far.puts != want {
 				t.Errorf("interrupted after %d requests: %d writes, want %d", last, far.puts, want)
 			}
 		}
@@ -240,6 +241,26 @@ func TestFlattenedNamesMustNotCollide(t *testing.T) {
 	_, err := far.load(t, bundle.Loader{MaxDepth: 1}, near.bundle(request("a/b-c:1", "a-b/c:1")))
 	if err == nil || !strings.Contains(err.Error(), "would both become a-b-c") || far.puts > 0 {
 		t.Errorf("%d writes, %v", far.puts, err)
+	}
+}
+
+func TestFlattenedNamesMustNotCollideWithAnEarlierLoad(t *testing.T) {
+	t.Parallel()
+	near, far := newSite(t), &minimal{}
+	near.push("a/b-c", "1", 1, nil)
+	near.push("a/b-c", "skerry-full-name", 2, nil) // it must not replace the marker
+	first := near.bundle(request("a/b-c:1", "a/b-c:skerry-full-name"))
+	for range 2 {
+		_, err := far.load(t, bundle.Loader{MaxDepth: 1}, first)
+		near.must(err)
+	}
+	far.puts = 0
+	for name, depth := range map[string]int{"a-b/c": 1, "a-b-c": 0} {
+		near.push(name, "1", 3, nil)
+		_, err := far.load(t, bundle.Loader{MaxDepth: depth}, near.bundle(request(name+":1")))
+		if !strings.Contains(fmt.Sprint(err), `"a/b-c" of an earlier load`) || far.puts > 0 {
+			t.Errorf("%s: %d writes, %v", name, far.puts, err)
+		}
 	}
 }
 

@@ -96,6 +96,7 @@ type loading struct {
 	offered     map[digest.Digest]bool     // the blobs of the source
 	flawed      map[string]int             // the position in report.Damaged of each name from [Flawed]
 	holders     map[digest.Digest]string   // see [loading.holder]; nil until it is needed
+	unmarked    []string                   // the repositories of the source that need a marker; see [markerTag]
 	done, total atomic.Int64               // bytes
 
 	mu     sync.Mutex // held while manifests are pushed
@@ -144,7 +145,7 @@ type waiting struct {
 
 // plan reads all manifests, calls Admit for each image, and queues the allowed manifests.
 func (o *loading) plan(ctx context.Context) error {
-	if err := o.checkPlaces(); err != nil {
+	if err := o.checkPlaces(ctx); err != nil {
 		return err
 	}
 	if from, is := o.from.(Flawed); is {
@@ -161,7 +162,7 @@ func (o *loading) plan(ctx context.Context) error {
 		o.shelves = append(o.shelves, s)
 		all := o.read(s, r)
 		if o.To.foreign != nil {
-			all = withoutFallbackTags(all)
+			all = withoutFallbackTags(withoutMarkers(all))
 		}
 		if o.Admit != nil {
 			var err error
@@ -200,6 +201,9 @@ func (o *loading) queueManifest(s *shelf, m arriving) {
 // run loads the blobs in the order of the source, and pushes each manifest as soon as it is ready.
 func (o *loading) run(ctx context.Context) error {
 	o.Progress(0, o.total.Load())
+	if err := o.pushMarkers(ctx); err != nil {
+		return err
+	}
 	g, each := errgroup.WithContext(ctx)
 	g.SetLimit(o.from.Streams())
 	for _, b := range o.from.Blobs() {

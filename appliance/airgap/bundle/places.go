@@ -2,7 +2,10 @@ package bundle
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"skerry.dev/skerry/appliance/oci/naming"
@@ -21,7 +24,7 @@ func (l Loader) Into(repository string) string {
 }
 
 // checkPlaces returns an error if two repositories would get the same name, and so overwrite each other's tags.
-func (o *loading) checkPlaces() error {
+func (o *loading) checkPlaces(ctx context.Context) error {
 	var names []string
 	for _, r := range o.from.Repositories() {
 		names = append(names, r.Name)
@@ -37,6 +40,11 @@ func (o *loading) checkPlaces() error {
 				"from separate bundles with different prefixes", other, name, into)
 		}
 		taken[into] = name
+	}
+	for _, name := range slices.Sorted(maps.Values(taken)) {
+		if err := o.checkMarker(ctx, name); err != nil {
+			return err
+		}
 	}
 	return nil
 }
