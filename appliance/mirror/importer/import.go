@@ -53,6 +53,7 @@ type transfer struct {
 	name      string                 // of the image that is being imported, for the report
 	scheduled bool                   // it is a run of a mirror
 	ofPattern bool                   // it is one of several repositories, so the filter need not match
+	everyTag  bool                   // attachment tags are also copied if their images are not
 	from      *source.Registry       // see [transfer.registry]
 	attached  sync.Map               // the attachment tags that the walks have found
 	// narrow, if not nil, wraps the source of each walk.

@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -90,10 +91,35 @@ func (im *Importer) runPattern(
 			return sum, err
 		}
 	}
-	if len(sum.Images) == 0 && len(sum.Lacking) == 0 {
-		sum.Lacking = append(sum.Lacking, q.Source+": no repository has a matching tag")
+	if len(sum.Lacking) == 0 {
+		sum.Lacking = unmatchedTags(q, sum.Images)
 	}
 	return sum, nil
+}
+
+// unmatchedTags returns a message for each tag pattern of q that has selected none of the images.
+func unmatchedTags(q api.ImportRequest, images []api.ImportedImage) (messages []string) {
+	if len(images) == 0 {
+		return []string{q.Source + ": no repository has a matching tag"}
+	}
+	for _, glob := range q.Filter.Tags {
+		fits, err := resource.TagFilter{Tags: []string{glob}}.Compile()
+		if err == nil && !slices.ContainsFunc(images, func(i api.ImportedImage) bool { return fits(string(i.Tag)) }) {
+			messages = append(messages, fmt.Sprintf("%s: no repository has a tag that matches %s", q.Source, glob))
+		}
+	}
+	return messages
+}
+
+// selectsAllTags reports whether f excludes no tag.
+func selectsAllTags(f resource.TagFilter) bool {
+	return slices.Contains(f.Tags, "*") && f.TagRegex == "" && f.Semver == ""
+}
+
+// isImage reports whether i is not an attachment. oc-mirror tags an image with its own digest.
+func isImage(i api.ImportedImage) bool {
+	subject := i.Tag.AttachedTo()
+	return subject == "" || subject == i.Digest
 }
 
 // matching returns the paths in the catalog that match p. It uses the credentials for the local repository via.
@@ -147,10 +173,16 @@ func (im *Importer) addRepository(
 	}
 	prepare(i)
 	i.ofPattern = true
+	i.everyTag = selectsAllTags(q.Filter) && len(q.Platforms) == 0 && !i.legacy
 	i.report.Bytes = sum.Bytes // the progress is that of all repositories
 	i.report.TotalBytes = sum.TotalBytes
 	err = i.all(ctx, from, "")
 	i.logGaps(ctx)
+	complete := err == nil && len(i.report.Lacking) == 0
+	if complete && selectsAllTags(q.Filter) && !slices.ContainsFunc(i.report.Images, isImage) {
+		sum.Lacking = append(sum.Lacking, q.Source+": no image has a tag, and untagged images cannot be listed; "+
+			"import them by digest, or use a bundle for releases and operators")
+	}
 
 	sum.Bytes = i.report.Bytes
 	sum.TotalBytes = i.report.TotalBytes

@@ -81,11 +81,27 @@ func TestAPatternReportsWhatItLeavesOut(t *testing.T) {
 		for _, nothing := range []api.ImportRequest{
 			{Source: "up.test/typo/*"},
 			{Source: "up.test/org/l*", Filter: resource.TagFilter{Semver: ">=2"}},
+			{Source: "up.test/org/l*", Filter: resource.TagFilter{Tags: []string{"1", "typo"}}},
 		} {
 			if r, err := w.importer.Import(w.t.Context(), nothing, "ann", nil); len(r.Lacking) != 1 {
 				w.t.Errorf("%+v: got %+v (%v)", nothing, r, err)
 			}
 		}
+	})
+}
+
+func TestAPatternCopiesLoneSignaturesAndReportsUntaggedImages(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.far.catalog = []string{"org/app"}
+		untagged := w.far.image("", "a", "")
+		tag := "sha256-" + untagged.Encoded() + ".sig"
+		w.far.image(tag, "s", "")
+		r, err := w.importer.Import(w.t.Context(), api.ImportRequest{Source: "up.test/*"}, "ann", nil)
+		if err != nil || len(r.Lacking) != 1 || !strings.Contains(r.Lacking[0], "no image has a tag") {
+			w.t.Errorf("got %+v (%v)", r, err)
+		}
+		w.wantTags(meta.Tag(tag))
+		w.wantStored("s")
 	})
 }
 

@@ -81,7 +81,7 @@ func (i *transfer) oneOf(ctx context.Context, name string) error {
 	var d digest.Digest
 	as, err := meta.ParseTag(name)
 	gone := err != nil
-	if err == nil {
+	if err == nil && !i.everyTag {
 		var attached bool
 		if attached, err = graph.IsAttachmentTag(ctx, i.registry(), name); attached {
 			return nil
