@@ -64,6 +64,29 @@ func TestOnlyTagsFromBeforeTheMarkAreAdopted(t *testing.T) {
 	}
 }
 
+func TestAStepMovesTheAdoptableMarkWithTheTags(t *testing.T) {
+	for _, by := range []time.Duration{time.Hour, -time.Hour} {
+		w, ctx := newWorld(t), t.Context()
+		push := func(tag meta.Tag) meta.Adoption {
+			return meta.Adoption{Repo: "a", Tag: tag, Digest: w.push(manifest("a", string(tag), []meta.Tag{tag}))}
+		}
+		all := []meta.Adoption{push("old")}
+		w.pass(time.Second)
+		w.must(w.MarkAdoptable(ctx))
+		all = append(all, push("new"))
+		w.step(by)
+		all = append(all, push("later"))
+		w.must(w.AdoptTags(ctx, all, "rollout"))
+		for _, a := range all {
+			tag, err := w.ResolveTag("a", a.Tag)
+			w.must(err)
+			if adopted := tag.Actor == "rollout"; adopted != (a.Tag == "old") {
+				t.Errorf("after a step of %s, the tag %s is of %s", by, a.Tag, tag.Actor)
+			}
+		}
+	}
+}
+
 func TestEarlyCollectionTakesOnlyWhatItNeeds(t *testing.T) {
 	for name, c := range map[string]struct {
 		meta.Collect
