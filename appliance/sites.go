@@ -6,7 +6,7 @@ import "skerry.dev/skerry/appliance/sites/node"
 func (a *Appliance) openSites() {
 	a.sites = node.New(node.Config{
 		Log: a.log, Meta: a.meta, Cluster: a.cluster, Objects: a.objects, Storage: a.storage, Kubernetes: a.kubernetes,
-		CA: a.CA,
+		CA: a.CA, Isolated: a.cfg.Isolated,
 		Anchors: func(name string) []byte {
 			if a.tls == nil {
 				return nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -54,6 +55,8 @@ func TestAnIsolatedRestoreContactsNobody(t *testing.T) {
 	copied.push("local/app:1=event")
 	copied.says(1, "--isolated", "import", addr+"/team/app:1")
 	copied.says(0, "--isolated", "status")
+	copied.says(0, "--isolated", "site", "show")
+	copied.says(1, "--isolated", "site", "join", addr, strings.TrimSpace(c.Must("site", "add", "other")))
 	copied.says(2, "remove backup-dir", "serve", "--isolated", "--backup-dir", t.TempDir())
 
 	c.push("team/app:2=two")

@@ -44,6 +44,8 @@ type Config struct {
 	Anchors func(name string) []byte
 	// Later returns the parts that are opened after this one. It is not called before [Sites.Run] or a request.
 	Later func() Later
+	// Isolated means that no centre is contacted. [Sites.Run] must not be called then.
+	Isolated bool
 }
 
 // Later has parts of a node that themselves need [Sites].

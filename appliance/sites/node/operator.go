@@ -10,6 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/agent"
 	"skerry.dev/skerry/appliance/sites/centre"
@@ -79,7 +80,11 @@ func (s *Sites) Centre(ctx context.Context) (api.CentreStatus, error) {
 }
 
 func (s *Sites) centre(ctx context.Context, _ struct{}) (api.CentreStatus, error) {
-	return s.AsSite.Status(ctx)
+	status, err := s.AsSite.Status(ctx)
+	if s.Isolated {
+		status.Notes = append(status.Notes, config.ErrIsolated.Error())
+	}
+	return status, err
 }
 
 // ChangeCentre implements [api.SitesOperator].
@@ -87,6 +92,10 @@ func (s *Sites) ChangeCentre(ctx context.Context, q api.CentreChange) (api.Centr
 	if q.Action == api.CentreJoin && s.AsCentre.Made(q.Token) {
 		return api.CentreStatus{}, fmt.Errorf("%w: this registry is the centre that has made the token; "+
 			"run skerry site join at the site", api.ErrInvalid)
+	}
+	if q.Action == api.CentreJoin && !q.Disk && s.Isolated {
+		return api.CentreStatus{}, fmt.Errorf("%w: %w; to join a centre, restart it without that flag",
+			api.ErrConflict, config.ErrIsolated)
 	}
 	return onLeader(ctx, s, "changeCentre", s.AsSite.Change, q)
 }
