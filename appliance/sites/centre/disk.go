@@ -102,6 +102,9 @@ func addSurprises(d *api.SiteDisk, site string, rollouts []*rollout) {
 	}
 	for _, r := range rollouts {
 		switch {
+		case r.told.Paused && !r.Spec.Paused:
+			d.Notes = append(d.Notes, "sites load nothing for the rollout "+r.Name+", until its withdrawn image is "+
+				"replaced: "+r.history.Problem)
 		case r.told.Paused:
 			d.Notes = append(d.Notes, "sites load nothing for the rollout "+r.Name+", because it is paused")
 		case r.history.awaitsImage():

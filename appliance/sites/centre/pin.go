@@ -37,6 +37,11 @@ func (c *Centre) PinRollout(ctx context.Context, q api.RolloutPin) (result api.R
 		}
 	}
 	result = api.RolloutPinned{Name: q.Name, Revision: spec.Revision, Paused: spec.Paused}
+	if held, err := c.held(); err != nil {
+		return result, err
+	} else if held {
+		result.Waits = sites.HeldProblem
+	}
 	if images != nil {
 		result.Change = describeChange(before.images, images)
 	}
@@ -51,7 +56,7 @@ func (c *Centre) PinRollout(ctx context.Context, q api.RolloutPin) (result api.R
 		return result, fmt.Errorf("the pin was changed, but its effect is unknown; run skerry rollout status: %w", err)
 	}
 	result.Change = cmp.Or(result.Change, describeChange(before.images, after.images))
-	result.Waits = after.history.Problem
+	result.Waits = cmp.Or(after.history.Problem, result.Waits)
 	return result, nil
 }
 

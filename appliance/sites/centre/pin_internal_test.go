@@ -85,6 +85,38 @@ func TestAPinTakesLateSignaturesButNoReplacement(t *testing.T) {
 	})
 }
 
+func TestTheAdviceForAWithdrawnPinWorks(t *testing.T) {
+	withRollout(t, `{"repository":"app","newest":2}`, func(w world) {
+		w.release("0.9 1.0 1.1 1.2")
+		w.must(w.pin(api.PinSet, ""))
+		w.withdraws("app:1.2", "rollout undo base")
+		w.withdraws("app:1.1", "rollout unpin base")
+		var disk api.SiteDisk
+		addSurprises(&disk, "ship", []*rollout{w.base()})
+		if len(disk.Notes) != 1 || !strings.Contains(disk.Notes[0], "pin another revision") {
+			w.t.Errorf("a disk has the notes %q", disk.Notes)
+		}
+		w.must(w.pin(api.PinClear, ""))
+		w.sends("0.9 1.0")
+	})
+}
+
+func TestAnUndoAtARestoredCentreSaysThatSitesWait(t *testing.T) {
+	withRollout(t, newestOne, func(w world) {
+		ctx := w.t.Context()
+		w.release("1.0 1.1")
+		_, _, err := w.begin(ctx)
+		w.must(err)
+		w.must(w.Meta.EndEpoch(ctx, w.Now()))
+		got, err := w.PinRollout(ctx, api.RolloutPin{Name: "base", Action: api.PinUndo})
+		if err != nil || got.Waits != sites.HeldProblem {
+			w.t.Errorf("the undo returns %+v, %v", got, err)
+		}
+		w.must(w.endHold(ctx))
+		w.sends("1.0")
+	})
+}
+
 func TestBadPinsChangeNothing(t *testing.T) {
 	withRollout(t, newestOne, func(w world) {
 		w.rejects(w.pin(api.PinSet, ""), "no revision yet")

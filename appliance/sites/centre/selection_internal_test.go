@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/sites"
 )
@@ -60,6 +62,32 @@ func TestAWithdrawalFallsBack(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAWithdrawalByDigestWarnsIfNoRolloutHasTheImage(t *testing.T) {
+	withRollout(t, newestOne, func(w world) {
+		earlier := w.release("1.0").String()
+		platform := w.push("platform", nil)
+		w.push("index", []digest.Digest{platform}, "1.1")
+		w.withdraws("typo@"+earlier, "may remove nothing")
+		w.withdraws("app@"+platform.String(), "may remove nothing")
+		w.withdraws("app@"+earlier, "")
+	})
+}
+
+func TestAnyTagOfAnImageLiftsItsWithdrawal(t *testing.T) {
+	withRollout(t, `{"repository":"app"}`, func(w world) {
+		allow := func(image string) error {
+			_, err := w.Withdraw(w.t.Context(), api.WithdrawRequest{Image: image, Lift: true})
+			return err
+		}
+		w.release("1.0 1.1,1.1.0")
+		w.withdraws("app:1.1.0", "")
+		w.rejects(allow("app:1.0"), "not withdrawn")
+		w.rejects(allow("app:typo"), "not withdrawn")
+		w.must(allow("app:1.1"))
+		w.sends("1.0 1.1 1.1.0")
+	})
 }
 
 func TestARepeatedWithdrawalSparesTheFallback(t *testing.T) {

@@ -31,7 +31,7 @@ func (c *Centre) Withdraw(ctx context.Context, q api.WithdrawRequest) (result ap
 	}
 	list := slices.Clone(v.withdrawals)
 	if q.Lift {
-		list, result.Withdrawals, err = lift(list, c.reportedWithdrawals(), named)
+		list, result.Withdrawals, err = c.liftByAnyName(list, named)
 	} else {
 		list, result, err = c.withdraw(v, list, named)
 	}
@@ -60,21 +60,21 @@ func (c *Centre) describeEffect(ctx context.Context, before *view, result *api.W
 		if was := before.rollout(r.Name); was != nil && was.content != r.content {
 			result.Changes = append(result.Changes, r.Name+": "+describeChange(was.images, r.images))
 		}
-		if warning := r.describeUnreplaced(result.Withdrawals[0]); warning != "" {
+		if warning := c.describeUnreplaced(r, result.Withdrawals[0]); warning != "" {
 			result.Warnings = append(result.Warnings, "the rollout "+r.Name+" "+warning)
 		}
 	}
 }
 
 // describeUnreplaced returns why sites get nothing in place of a withdrawn image, or "".
-func (r *rollout) describeUnreplaced(w api.Withdrawal) string {
+func (c *Centre) describeUnreplaced(r *rollout, w api.Withdrawal) string {
 	inRepository := func(i sites.Image) bool { return i.Repository == w.Repository }
 	at := slices.IndexFunc(r.images, func(i sites.Image) bool { return inRepository(i) && i.Digest == w.Digest })
 	switch {
 	case w.Lifted || at < 0:
 		return ""
 	case r.pinned():
-		return "is pinned to this image, so its sites get no replacement; run skerry rollout undo " + r.Name
+		return "is pinned to this image, so its sites get no replacement; " + c.repinAdvice(r)
 	case r.Spec.Paused:
 		return "is paused, so its sites get no replacement; run skerry rollout resume " + r.Name
 	case r.awaitsReplacement():
@@ -86,6 +86,18 @@ func (r *rollout) describeUnreplaced(w api.Withdrawal) string {
 		return fmt.Sprintf("has no earlier image for %s, so its sites lose this tag", r.images[at])
 	}
 	return ""
+}
+
+// repinAdvice says how a pinned rollout gets away from a withdrawn image. It suggests an undo only if that can work.
+func (c *Centre) repinAdvice(r *rollout) string {
+	previous, err := c.undoTarget(r)
+	if err == nil {
+		_, err = c.pinnable(r, previous)
+	}
+	if err != nil {
+		return "promote or pin a revision without it, or run skerry rollout unpin " + r.Name
+	}
+	return "run skerry rollout undo " + r.Name
 }
 
 // parseImage returns the repository, and the tag or the digest, of an image as a user names it.
@@ -112,6 +124,9 @@ func (c *Centre) withdraw(
 		if w, err = c.imageOfTag(v, w); err != nil {
 			return nil, result, err
 		}
+	} else if !c.wasSent(v, sites.Ref{Repository: w.Repository, Digest: w.Digest}) {
+		result.Warnings = []string{"no rollout has this image in its history, so sites may remove nothing; " +
+			"check the repository and the digest. For a multi-platform image, name its tag"}
 	}
 	at := slices.IndexFunc(list, func(o api.Withdrawal) bool {
 		return !o.Lifted && o.Repository == w.Repository && o.Digest == w.Digest
@@ -120,7 +135,8 @@ func (c *Centre) withdraw(
 		w.ID = rand.Text()[:16]
 		at, list = len(list), append(list, w)
 	} else {
-		result.Warnings = []string{"the image was already withdrawn; to withdraw another image of a tag, name its digest"}
+		result.Warnings = append(result.Warnings,
+			"the image was already withdrawn; to withdraw another image of a tag, name its digest")
 	}
 	result.Withdrawals = []api.Withdrawal{list[at]}
 	for _, r := range v.rollouts {
@@ -131,6 +147,19 @@ func (c *Centre) withdraw(
 		}
 	}
 	return list, result, nil
+}
+
+// wasSent reports whether a stored revision has the image.
+func (c *Centre) wasSent(v *view, ref sites.Ref) bool {
+	for _, r := range v.rollouts {
+		for _, d := range r.history.Revisions {
+			images, _ := c.revisions.Images(d, "") // a withdrawal must work even if this fails
+			if slices.ContainsFunc(images, func(i sites.Image) bool { return i.Ref() == ref }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // imageOfTag returns w with the digest that its tag means. A repeated command must not hit the image to which the tag
@@ -196,6 +225,24 @@ func (c *Centre) imageIn(r *rollout, age int, name sites.Name) (_ sites.Image, f
 		}
 	}
 	return sites.Image{}, false
+}
+
+// liftByAnyName is lift, and also finds an image that was withdrawn by its digest or by another of its tags.
+func (c *Centre) liftByAnyName(list []api.Withdrawal, named api.Withdrawal) (all, lifted []api.Withdrawal, err error) {
+	reported := c.reportedWithdrawals()
+	all, lifted, unknown := lift(list, reported, named)
+	if unknown == nil || named.Digest != "" {
+		return all, lifted, unknown
+	}
+	tag, err := c.Meta.ResolveTag(named.Repository, named.Tag)
+	switch {
+	case meta.Absent(err):
+		return nil, nil, unknown
+	case err != nil:
+		return nil, nil, err
+	}
+	named.Digest = tag.Digest
+	return lift(list, reported, named)
 }
 
 // lift marks the withdrawals of an image as lifted. They stay in the list, because a site may be away for months. It
