@@ -45,7 +45,7 @@ func (o accounts) Users(context.Context) ([]api.User, error) {
 		}
 		users[i] = api.User{
 			Name: a.Name, Admin: a.Admin, Groups: groupsOf(a), Created: a.Created, Disabled: auth.Disabled(a),
-			LDAP: m.Directory, Stopped: m.Stopped, StoppedSince: m.Since,
+			LDAP: m.Directory, Stopped: m.Stopped, StoppedSince: m.Since, Missing: m.Missing,
 			AdminByRole: active && !a.Admin && who.Throughout("*")&auth.Administer != 0,
 		}
 	}
@@ -179,6 +179,9 @@ func (o accounts) AddToken(ctx context.Context, name string, q api.TokenRequest,
 func (o accounts) addToken(ctx context.Context, name string, q api.TokenRequest, actor, owner string) (string, error) {
 	if err := auth.CheckName(name); err != nil {
 		return "", invalid(err)
+	}
+	if err := o.access.Directories.CheckPresent(actor); err != nil {
+		return "", err
 	}
 	q.Expires = o.access.Cluster.Clock.Ends(q.Expires, actor)
 	if !q.Expires.IsZero() && !q.Expires.After(o.access.Cluster.Clock.Latest()) {

@@ -44,6 +44,12 @@ func (o accounts) SetLDAP(ctx context.Context, name, ldap, actor string) error {
 	return o.access.Directories.Adopt(ctx, name, ldap, actor)
 }
 
+// ConfirmLeft implements api.AccessOperator.
+func (o accounts) ConfirmLeft(ctx context.Context, ldap string) (api.LDAPLeft, error) {
+	names, err := o.access.Directories.ConfirmLeft(ctx, ldap)
+	return api.LDAPLeft{Users: names}, err
+}
+
 // setSecret gives an account the hash of a new password. An account of a directory becomes a local one, and loses the
 // groups of the directory. Its own user must not do that, because the account would outlast the job in the company.
 func (o accounts) setSecret(ctx context.Context, name, hash, actor string) error {

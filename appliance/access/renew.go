@@ -23,6 +23,9 @@ const (
 // RenewToken implements api.DelegateOperator. It deletes the token and creates it again with its roles. If the node
 // stops in between, the token is gone; the old secret has ended then, too.
 func (o accounts) RenewToken(ctx context.Context, name, actor string) (secret string, err error) {
+	if err := o.access.Directories.CheckPresent(actor); err != nil {
+		return "", err
+	}
 	all, err := o.access.Meta.Access()
 	if err != nil {
 		return "", err

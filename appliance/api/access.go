@@ -29,6 +29,8 @@ type AccessOperator interface {
 	SetLDAP(ctx context.Context, name, directory, actor string) error
 	// TestLDAP goes through the steps of a login with a directory. A step that fails is no error.
 	TestLDAP(ctx context.Context, q LDAPTest) (LDAPReport, error)
+	// ConfirmLeft suspends the missing users of a directory.
+	ConfirmLeft(ctx context.Context, directory string) (LDAPLeft, error)
 
 	// For returns the operations for passwords, tokens and roles, limited to the permissions of the sender of r.
 	For(r *http.Request) (DelegateOperator, error)
@@ -76,6 +78,8 @@ type User struct {
 	LDAP         string    `json:"ldap,omitempty"`    // the directory that checks the password; absent for a local account
 	Stopped      string    `json:"stopped,omitempty"` // why the account cannot be used, such as "disabled"
 	StoppedSince time.Time `json:"stoppedSince,omitzero"`
+	// Missing is set if the directory does not find the user, who keeps access until an administrator confirms that.
+	Missing bool `json:"missing,omitempty"`
 }
 
 // UserRequest describes a new account. Only the password or its hash is sent in the body.

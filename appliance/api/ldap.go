@@ -52,6 +52,11 @@ type LDAPStep struct {
 	Milliseconds int64  `json:"milliseconds"`
 }
 
+// LDAPLeft lists the users that were suspended, because an administrator has confirmed that they have left.
+type LDAPLeft struct {
+	Users []string `json:"users"`
+}
+
 const ldapTestPath = Prefix + "/ldap/test"
 
 func (h *handler) ldapRoutes() []route {
@@ -65,6 +70,10 @@ func (h *handler) ldapRoutes() []route {
 			answer(func(r *http.Request, actor string, _ none) (none, error) {
 				return none{}, h.Operator.SetLDAP(r.Context(), r.PathValue("name"), r.URL.Query().Get("directory"), actor)
 			}), parameter{"directory", "the name of the directory"}),
+		h.forAdmins("POST "+Prefix+"/ldap/{name}/confirm-left", "Suspend the missing users of a directory",
+			answer(func(r *http.Request, _ string, _ none) (LDAPLeft, error) {
+				return h.Operator.ConfirmLeft(r.Context(), r.PathValue("name"))
+			})),
 	}
 }
 
@@ -78,4 +87,10 @@ func (c *Client) TestLDAP(ctx context.Context, q LDAPTest) (r LDAPReport, err er
 func (c *Client) SetLDAP(ctx context.Context, name, directory string) error {
 	path := usersPath + "/" + url.PathEscape(name) + "/ldap?" + url.Values{"directory": {directory}}.Encode()
 	return c.call(ctx, http.MethodPut, path, nil, nil)
+}
+
+// ConfirmLeft is [AccessOperator.ConfirmLeft].
+func (c *Client) ConfirmLeft(ctx context.Context, directory string) (left LDAPLeft, err error) {
+	err = c.call(ctx, http.MethodPost, Prefix+"/ldap/"+url.PathEscape(directory)+"/confirm-left", nil, &left)
+	return left, err
 }

@@ -29,6 +29,8 @@ type Member struct {
 	// Stopped is the reason why the account cannot be used, such as "disabled"; "" if it can be used.
 	Stopped string    `json:"stopped,omitempty"`
 	Since   time.Time `json:"since,omitzero"` // when Stopped was set
+	// Missing is set if the entry is not found, but the account is kept because most other entries are also missing.
+	Missing bool `json:"missing,omitempty"`
 }
 
 // MemberOf returns the description of an account that belongs to a directory. It returns false for a local account.

@@ -110,6 +110,8 @@ func checkedBy(u api.User) string {
 	switch {
 	case u.LDAP == "":
 		return "local"
+	case u.Stopped == "" && u.Missing:
+		return u.LDAP + ": missing there, not suspended"
 	case u.Stopped == "":
 		return u.LDAP
 	case u.StoppedSince.IsZero():

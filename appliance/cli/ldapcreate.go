@@ -43,6 +43,7 @@ func createLDAPCommand() *cli.Command {
 			text("bind-password-file", "read the password of --bind-dn from `FILE`"),
 			text("groups-base-dn", "count only the groups below `DN`"),
 			text("groups-filter", "count only the groups that match `FILTER`"),
+			&cli.StringSliceFlag{Name: "domain", Usage: "select this directory for logins as `DOMAIN`\\name (repeatable)"},
 			text("test", "try the login of `USER`; asks for the password, or reads it from standard input"),
 		), Action: createLDAP,
 	}
@@ -150,6 +151,9 @@ func ldapObjects(c *cli.Context, name string, q api.LDAPTest) (all []newObject, 
 	spec := map[string]any{
 		"url": c.String("url"), "bindDN": c.String("bind-dn"), "insecure": c.Bool("insecure"),
 		"groupsQuery": map[string]string{"baseDN": c.String("groups-base-dn"), "filter": c.String("groups-filter")},
+	}
+	if domains := c.StringSlice("domain"); len(domains) > 0 {
+		spec["domains"] = domains
 	}
 	if q.BindPassword != "" {
 		spec["bindPassword"] = map[string]string{"name": name}

@@ -38,6 +38,7 @@ func userCommand() *cli.Command {
 			passwdCommand(),
 			userImportCommand(),
 			userTestCommand(),
+			userConfirmLeftCommand(),
 			{
 				Name: "list", Usage: "list users", ArgsUsage: " ",
 				Flags: connectFlags(outputFlag()), Action: userList,

@@ -47,7 +47,7 @@ type LDAPObject struct {
 	Spec LDAPSpec `json:"spec,omitempty"`
 }
 
-// LDAPSpec has the fields of the section ldap in OpenShift's OAuth object, and three more.
+// LDAPSpec has the fields of the section ldap in OpenShift's OAuth object, and four more.
 type LDAPSpec struct {
 	URL          string           `json:"url,omitempty"`
 	BindDN       string           `json:"bindDN,omitempty"`
@@ -56,6 +56,7 @@ type LDAPSpec struct {
 	Insecure     bool             `json:"insecure,omitempty"`
 	Attributes   LDAPAttributes   `json:"attributes,omitzero"`
 	GroupsQuery  LDAPGroupsQuery  `json:"groupsQuery,omitzero"`
+	Domains      []string         `json:"domains,omitempty"`
 	CheckEvery   *metav1.Duration `json:"checkEvery,omitempty"`
 	KeepLogins   *metav1.Duration `json:"keepLogins,omitempty"`
 }
@@ -100,7 +101,9 @@ func (LDAPSpec) SwaggerDoc() map[string]string {
 		"insecure":    "true: ldap:// does not use TLS, so passwords cross the network in clear text",
 		"attributes":  "the attributes that name and identify a user",
 		"groupsQuery": "the groups that count; all by default. Set it if employees can create groups.",
-		"checkEvery":  "how often the accounts are compared with the directory; 10m by default",
+		"domains": `the domains that select this directory in DOMAIN\name, besides those that it reports. If set, it ` +
+			"gets no passwords for other domains.",
+		"checkEvery": "how often the accounts are compared with the directory; 10m by default",
 		"keepLogins": "how long a node accepts a remembered login while the directory does not respond; 720h by default, " +
 			"and at most. 0s means never.",
 	}
@@ -138,6 +141,7 @@ type LDAP struct {
 	Insecure                 bool
 	IDs, Usernames           []string // attributes; empty means those that are usual for the directory
 	GroupsBase, GroupsFilter string
+	Domains                  []string
 	CheckEvery, KeepLogins   time.Duration
 }
 
@@ -167,7 +171,7 @@ func (o *LDAPObject) settings() (l LDAP, err error) {
 		Insecure: s.Insecure, GroupsBase: s.GroupsQuery.BaseDN, GroupsFilter: s.GroupsQuery.Filter,
 		IDs:        slices.DeleteFunc(slices.Clone(s.Attributes.ID), isDN),
 		Usernames:  slices.DeleteFunc(slices.Clone(s.Attributes.PreferredUsername), isDN),
-		CheckEvery: checkEveryDefault, KeepLogins: KeepLoginsMax,
+		CheckEvery: checkEveryDefault, KeepLogins: KeepLoginsMax, Domains: s.Domains,
 	}
 	if s.CheckEvery != nil {
 		l.CheckEvery = s.CheckEvery.Duration
@@ -188,7 +192,7 @@ const noProfile = "an account has only a name"
 func ldapFields() []Field {
 	return slices.Concat(
 		fields(Honoured, "", "spec.", `url bindDN bindPassword.name ca.name insecure attributes.id
-			attributes.preferredUsername groupsQuery.baseDN groupsQuery.filter checkEvery keepLogins`),
+			attributes.preferredUsername groupsQuery.baseDN groupsQuery.filter domains checkEvery keepLogins`),
 		fields(NotApplicable, noProfile, "spec.attributes.", "name email"),
 	)
 }
@@ -215,12 +219,20 @@ func validateLDAP(o *LDAPObject, p *problems) {
 	}
 	checkEach(p, "spec.attributes.id", o.Spec.Attributes.ID, checkAttribute)
 	checkEach(p, "spec.attributes.preferredUsername", o.Spec.Attributes.PreferredUsername, checkAttribute)
+	checkEach(p, "spec.domains", l.Domains, checkLoginDomain)
 	if l.CheckEvery < time.Second {
 		p.add("spec.checkEvery", "%s: must be at least 1s", l.CheckEvery)
 	}
 	if l.KeepLogins < 0 || l.KeepLogins > KeepLoginsMax {
 		p.add("spec.keepLogins", "%s: expected 0s to 720h", l.KeepLogins)
 	}
+}
+
+func checkLoginDomain(name string) error {
+	if name == "" || strings.ContainsAny(name, `\/@:,=* `) {
+		return fmt.Errorf("%q: expected a domain such as CORP or corp.example", name)
+	}
+	return nil
 }
 
 func ldapWarnings(o *LDAPObject, p *problems, _ func(meta.RepoName) bool) {

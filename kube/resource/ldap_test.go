@@ -76,6 +76,7 @@ func TestAWrongDirectoryIsRefused(t *testing.T) {
 		`{url: "ldaps://a.test/dc=a ldaps://b/dc=b"}`:     "another search",
 		`{url: "ldaps://a.test", insecure: true}`:         "spec.insecure",
 		`{url: "ldaps://a.test", bindDN: me}`:             "spec.bindPassword.name",
+		`{url: "ldaps://a.test", domains: ["dc=a"]}`:      "spec.domains",
 		`{url: "ldaps://a.test", keepLogins: 721h}`:       "spec.keepLogins",
 		`{url: "ldaps://a.test", checkEvery: 0s}`:         "spec.checkEvery",
 		`{url: "ldaps://a.test", attributes: {id: [a)]}}`: "spec.attributes.id[0]",

@@ -147,6 +147,7 @@ func (p *provider) active(a meta.Account, e ldap.Entry, groups []string) meta.Ac
 	}
 	m.Changed = cmp.Or(e.Changed, m.Changed)
 	m.Stopped = ""
+	m.Missing = false
 	m.Since = time.Time{}
 	a.Secret = m.Secret()
 	a.Groups = append(a.Groups, groups[:min(len(groups), groupsMax-len(a.Groups))]...)
@@ -204,6 +205,7 @@ func (p *provider) stopped(a meta.Account, why string) meta.Account {
 	m, _ := auth.MemberOf(a)
 	if m.Stopped != why {
 		m.Stopped = why
+		m.Missing = false
 		m.Since = p.d.cfg.Now().UTC().Truncate(time.Second)
 		a.Secret = m.Secret()
 	}
@@ -238,7 +240,7 @@ func (p *provider) replace(ctx context.Context, was, next meta.Account) error {
 func (d *Directories) Adopt(ctx context.Context, name, directory, actor string) error {
 	p := d.current().named(directory)
 	if p == nil {
-		return fmt.Errorf("%w: there is no ldap/%s; skerry get ldap lists the directories", api.ErrInvalid, directory)
+		return errNoDirectory(directory)
 	}
 	was, err := d.cfg.Meta.Account(name)
 	if err != nil {
@@ -261,6 +263,10 @@ func (d *Directories) Adopt(ctx context.Context, name, directory, actor string) 
 		return fmt.Errorf("%w: %w", api.ErrConflict, err)
 	}
 	return d.cfg.Meta.ReplaceAccount(ctx, p.active(was, e, groups), was.Secret, actor)
+}
+
+func errNoDirectory(name string) error {
+	return fmt.Errorf("%w: there is no ldap/%s; skerry get ldap lists the directories", api.ErrInvalid, name)
 }
 
 // checkAdoption returns an error if an account must not be given to an entry.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"skerry.dev/skerry/appliance/auth"
@@ -18,12 +19,16 @@ func (w wrongPassword) Unwrap() error { return w.error }
 
 // ask finds the directory that has the user, and lets it decide. A password goes to one directory at most.
 func (d *Directories) ask(ctx context.Context, q request) (*provider, *login, error) {
-	candidates, owner := q.set.all, q.at
+	candidates, err := selectByDomain(ctx, q.set.all, q.name)
+	if err != nil {
+		return nil, nil, err
+	}
+	owner := q.at
 	if account, err := d.cfg.Meta.Account(q.name); err == nil && owner == nil {
 		m, _ := auth.MemberOf(account)
 		owner = q.set.named(m.Directory)
 	}
-	if owner != nil {
+	if slices.Contains(candidates, owner) {
 		candidates = []*provider{owner}
 	}
 	var reasons []string
@@ -68,18 +73,6 @@ func (p *provider) find(ctx context.Context, name string) (e ldap.Entry, err err
 	return e, err
 }
 
-// missing handles a user with an account whom the directory does not find. It returns [auth.ErrUnavailable] if that
-// answer cannot be trusted.
-func (p *provider) missing(ctx context.Context, q request) error {
-	if err := p.checkNotFoundTrusted(ctx); err != nil {
-		return p.failed(ctx, err)
-	}
-	if q.last != nil {
-		p.memory.forget(func(l *login) bool { return l.account == q.last.account })
-	}
-	return nil
-}
-
 // decide checks the password of an entry. account has no secret if it does not exist yet.
 func (p *provider) decide(ctx context.Context, q request, e ldap.Entry, account meta.Account) (*login, error) {
 	if e.Left != "" { // whatever the password is
@@ -96,16 +89,18 @@ func (p *provider) decide(ctx context.Context, q request, e ldap.Entry, account 
 	case err != nil && e.Left == "":
 		return nil, p.failed(ctx, err)
 	case err != nil:
-		denial = ldap.Wrong // some servers answer for a disabled user with an error
+		denial = ldap.Wrong
 	}
 	switch {
+	case e.Left != "" && denial == ldap.Rejected: // for any password, so the client must not learn the reason
+		denial = ldap.Wrong
 	case e.Left == "" && (denial == ldap.Disabled || denial == ldap.Expired):
 		p.disableAccount(ctx, account, denial)
 	case e.Left != "" && denial != ldap.Wrong: // OpenLDAP accepts the password of an account after shadowExpire
 		denial = e.Left
 	}
 	if denial != "" {
-		return nil, p.refusal(denial, e)
+		return nil, p.refusal(denial, err, e)
 	}
 	if account, err = p.admit(ctx, e, account); err != nil {
 		return nil, err
@@ -116,9 +111,13 @@ func (p *provider) decide(ctx context.Context, q request, e ldap.Entry, account 
 	return l, nil
 }
 
-// refusal returns the error for a login that the directory has refused.
-func (p *provider) refusal(denial ldap.Denial, e ldap.Entry) error {
-	r := &auth.Refusal{Reason: fmt.Sprintf("%s refuses %s: %s", p.spec.Name, e.DN, string(denial))}
+// refusal returns the error for a login that the directory has refused. response is the result of the bind.
+func (p *provider) refusal(denial ldap.Denial, response error, e ldap.Entry) error {
+	reason := string(denial)
+	if errors.Is(response, denial) || errors.Is(response, ldap.Rejected) { // it may have details
+		reason = response.Error()
+	}
+	r := &auth.Refusal{Reason: fmt.Sprintf("%s refuses %s: %s", p.spec.Name, e.DN, reason)}
 	if denial == ldap.Wrong {
 		return wrongPassword{r}
 	}
@@ -143,6 +142,8 @@ func denialMessage(denial ldap.Denial, directory string) string {
 		return "your account in " + directory + " has expired" + ask
 	case ldap.Wrong:
 		return directory + " rejects the password; try it in another corporate application"
+	case ldap.Rejected:
+		return directory + " rejects your login" + ask
 	case ldap.Disabled, ldap.NotAllowed:
 	}
 	return "your account in " + directory + " is " + string(denial) + ask

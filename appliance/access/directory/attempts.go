@@ -3,6 +3,7 @@ package directory
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -16,7 +17,9 @@ import (
 const (
 	wrongMax    = 3
 	wrongWindow = 30 * time.Minute
-	wrongFor    = 24 * time.Hour // how long a wrong password is not sent again
+	wrongFor    = 24 * time.Hour // how long a wrong password is not sent again, at most
+	// pardonsMax limits how often a modified entry resets the limits without an accepted password in between.
+	pardonsMax = 2
 )
 
 // attempts has the wrong passwords that this node has sent for one entry.
@@ -27,6 +30,11 @@ type attempts struct {
 	changed string     // the last change of the password that was seen
 	wrong   []wrong    // oldest first
 	told    bool       // the limit has refused a login since the last bind
+
+	// If the directory hides when a password changes, any modification of the entry may be a new password.
+	version  string // the last one that was seen
+	restless bool   // a wrong password has modified the entry, so its version means nothing
+	pardons  int
 }
 
 type wrong struct {
@@ -43,15 +51,13 @@ func (p *provider) bind(ctx context.Context, e ldap.Entry, q request) error {
 	hash := p.d.sum(e.ID, q.password)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if e.Changed != "" && e.Changed != a.changed {
-		a.changed, a.wrong = e.Changed, nil
-	}
+	a.follow(e)
 	a.wrong = slices.DeleteFunc(a.wrong, func(w wrong) bool {
 		age := p.d.age(w.sent)
 		return age >= wrongFor || w.lock != "" && (w.lock != e.Lock || age >= wrongWindow)
 	})
-	if slices.ContainsFunc(a.wrong, func(w wrong) bool { return w.password == hash }) {
-		return ldap.Wrong
+	if last, pause := a.pauseFor(hash, e); pause > 0 && p.d.age(last) < pause {
+		return fmt.Errorf("%w at an earlier login, so it was not sent again", ldap.Wrong)
 	}
 	if n := len(a.wrong); n >= wrongMax {
 		left := wrongWindow - p.d.age(a.wrong[n-wrongMax].sent)
@@ -65,11 +71,47 @@ func (p *provider) bind(ctx context.Context, e ldap.Entry, q request) error {
 		return errCrowded()
 	}
 	err := p.client.Bind(ctx, e, q.password)
-	if errors.Is(err, ldap.Wrong) {
+	switch {
+	case err == nil:
+		a.wrong = slices.DeleteFunc(a.wrong, func(w wrong) bool { return w.password == hash })
+		a.pardons = 0
+	case errors.Is(err, ldap.Wrong):
 		a.wrong = append(a.wrong, wrong{hash, p.d.now(), e.Lock})
 		a.told = false
+		if e.Changed == "" && e.Version != "" && !a.restless {
+			after, err := p.find(ctx, q.name)
+			a.restless = err == nil && after.Version != e.Version
+		}
 	}
 	return err
+}
+
+// follow forgets the wrong passwords if the entry may have a new password.
+func (a *attempts) follow(e ldap.Entry) {
+	modified := e.Changed == "" && e.Version != a.version && !a.restless
+	a.version = e.Version
+	switch {
+	case e.Changed != "" && e.Changed != a.changed:
+		a.changed, a.wrong = e.Changed, nil
+	case modified && len(a.wrong) > 0 && a.pardons < pardonsMax:
+		a.wrong = nil
+		a.pardons++
+	}
+}
+
+// pauseFor returns when a password was last rejected, and for how long it must not be sent after that. If the entry
+// does not show password changes, the pause starts short, and doubles with each rejection.
+func (a *attempts) pauseFor(password sum, e ldap.Entry) (last moment, pause time.Duration) {
+	first := wrongFor
+	if e.Changed == "" {
+		first = wrongWindow
+	}
+	for _, w := range a.wrong {
+		if w.password == password {
+			last, pause = w.sent, max(first, 2*pause)
+		}
+	}
+	return last, pause
 }
 
 // forgetWrongPasswords forgets the wrong passwords of an entry.

@@ -7,8 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/auth/ldap"
@@ -19,8 +19,6 @@ import (
 const (
 	// notFound is the reason for a stopped account whose entry was deleted, or does not match the filter.
 	notFound = "not found"
-	// brakeMin is how many accounts must be missing at once before that can count as an error.
-	brakeMin = 3
 	// findingsKind is the kind in the metadata of the result of the last check, so that each node can show it.
 	findingsKind record.Kind[findings] = "LDAPFindings"
 )
@@ -30,63 +28,6 @@ type findings struct {
 	UID      string   `json:"uid"`            // of the object
 	Away     bool     `json:"away,omitempty"` // the leader cannot use the directory
 	Problems []string `json:"problems,omitempty"`
-}
-
-// A census has the accounts of a directory, and the entries that the directory has for them.
-type census struct {
-	accounts []meta.Account
-	entries  map[string]ldap.Entry // by ID
-	brake    error                 // not nil if so many entries are missing that the answer cannot be trusted
-}
-
-// count reads the accounts, and then their entries. In this order, a change that is based on the census cannot undo a
-// newer one.
-func (p *provider) count(ctx context.Context) (c census, err error) {
-	all, err := p.d.cfg.Meta.Accounts()
-	var ids []string
-	for _, a := range all {
-		if m, _ := auth.MemberOf(a); m.Directory == p.spec.Name {
-			c.accounts = append(c.accounts, a)
-			ids = append(ids, m.ID)
-		}
-	}
-	if err == nil {
-		err = p.client.Do(ctx, func(s *ldap.Session) (err error) {
-			c.entries, err = s.FindAll(ids)
-			return err
-		})
-	}
-	// Stopped accounts do not count. Otherwise those of people who have left over the years would pull the brake.
-	active, missing := 0, 0
-	for _, a := range c.accounts {
-		if m, _ := auth.MemberOf(a); m.Stopped == "" {
-			active++
-			if _, found := c.entries[m.ID]; !found {
-				missing++
-			}
-		}
-	}
-	if missing >= brakeMin && 2*missing > active {
-		c.brake = fmt.Errorf("%d of %d accounts are not found in %s, so none of them was stopped; check the base and the "+
-			"filter in spec.url, and what spec.bindDN may read; if these people have left, run skerry user delete",
-			missing, active, p.spec.Name)
-	}
-	return c, err
-}
-
-// checkNotFoundTrusted returns an error if the answer "not found" cannot be trusted now.
-func (p *provider) checkNotFoundTrusted(ctx context.Context) error {
-	const fresh = time.Second // so that many logins share one search
-	p.counting.Lock()
-	defer p.counting.Unlock()
-	if time.Since(p.counted) > fresh {
-		c, err := p.count(ctx)
-		p.counted, p.brake = time.Now(), c.brake
-		if err != nil {
-			p.brake = err
-		}
-	}
-	return p.brake
 }
 
 // check compares the accounts with the directory. It returns false if it must be repeated soon.
@@ -113,40 +54,52 @@ func (p *provider) compare(ctx context.Context) (problems []string, err error) {
 		return nil, err
 	}
 	var stay []meta.Account
-	blind := false
+	var hidden []string
 	for _, a := range c.accounts {
 		m, _ := auth.MemberOf(a)
 		e, found := c.entries[m.ID]
-		blind = blind || e.Blind
+		hidden = append(hidden, e.Hidden...)
 		switch {
 		case e.Left != "":
 			err = p.update(ctx, a, p.stopped(a, string(e.Left)))
 		case !found && c.brake == nil:
 			err = p.update(ctx, a, p.stopped(a, notFound))
-		case found && (!e.Unsure || m.Stopped == "" || m.Stopped == notFound): // otherwise only a login restores it
+		case !found && m.Stopped == "":
+			err = p.update(ctx, a, markedMissing(a))
+		case found && (!e.Unsure() || m.Stopped == "" || m.Stopped == notFound): // otherwise only a login restores it
 			stay = append(stay, a)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	if blind {
-		problems = append(problems, p.blind())
-	}
+	p.braking.Store(c.brake != nil)
+	problems = p.hiddenWarnings(hidden)
 	if c.brake != nil {
-		return problems, c.brake
+		problems = append(problems, c.brake.Error())
 	}
 	more, err := p.refresh(ctx, stay, c.entries)
 	return append(problems, more...), err
 }
 
-func (p *provider) blind() string {
-	return fmt.Sprintf("%s does not show who is disabled, so these people keep their tokens; let %s read "+
-		"userAccountControl", p.spec.Name, p.spec.BindDN)
+// hiddenWarnings describes the consequences of attributes that the registry cannot read.
+func (p *provider) hiddenWarnings(hidden []string) (warnings []string) {
+	const catalog = ", and add it to the global catalog if spec.url has the port 3268 or 3269"
+	for _, gap := range []struct{ attribute, effect, more string }{
+		{ldap.DisabledAttribute, "who is disabled, so these people keep their tokens", ""},
+		{ldap.ExpiresAttribute, "when accounts expire, so expired users keep their tokens", catalog},
+		{ldap.ChangedAttribute, "when passwords change, so a new password revokes no session", catalog},
+	} {
+		if slices.Contains(hidden, gap.attribute) {
+			warnings = append(warnings, fmt.Sprintf("%s does not show %s; let %s read %s%s", p.spec.Name, gap.effect,
+				cmp.Or(p.spec.BindDN, "the registry"), gap.attribute, gap.more))
+		}
+	}
+	return warnings
 }
 
 // refresh restores accounts, and stores their groups and the changes of their passwords. An account whose groups cannot
-// be read stays as it is, and does not hold up the others.
+// be read keeps its groups, and does not hold up the others.
 func (p *provider) refresh(
 	ctx context.Context, accounts []meta.Account, entries map[string]ldap.Entry,
 ) (problems []string, err error) {
@@ -184,7 +137,12 @@ func (p *provider) refreshOne(
 	case errors.Is(err, ldap.ErrAway):
 		return nil, err
 	case err != nil:
-		return err, nil
+		m, _ := auth.MemberOf(a)
+		m.Changed = cmp.Or(e.Changed, m.Changed)
+		m.Missing = false
+		next := a
+		next.Secret = m.Secret()
+		return err, p.update(ctx, a, next)
 	case len(groups)+len(LocalGroups(a, p.spec.Name)) > groupsMax:
 		problem = fmt.Errorf("%s is in more than %d groups that have roles, so the newest of these roles do not count; "+
 			"grant them to fewer groups", a.Name, groupsMax)

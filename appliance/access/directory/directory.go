@@ -171,7 +171,7 @@ func (d *Directories) read() error {
 // that spec names.
 func (d *Directories) clientConfig(spec resource.LDAP, password string, ca []byte) (c ldap.Config, err error) {
 	c = ldap.Config{
-		Name: spec.Name, Servers: spec.Servers, CA: ca, Insecure: spec.Insecure,
+		Name: spec.Name, Servers: spec.Servers, CA: ca, Insecure: spec.Insecure, Domains: spec.Domains,
 		BindDN: spec.BindDN, BindPassword: password, Secret: spec.SecretName,
 		Base: spec.Base, Attribute: spec.Attribute, Filter: spec.Filter, OneLevel: spec.OneLevel,
 		IDs: spec.IDs, Usernames: spec.Usernames, GroupsBase: spec.GroupsBase, GroupsFilter: spec.GroupsFilter,

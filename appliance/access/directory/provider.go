@@ -27,6 +27,7 @@ type provider struct {
 	memory   *memory      // shared with the earlier versions of the settings
 
 	retired atomic.Bool             // the object has changed, or was deleted
+	braking atomic.Bool             // the last check on this node has kept missing accounts
 	trouble atomic.Pointer[trouble] // nil if the last request has succeeded
 
 	counting sync.Mutex // guards the fields below; held during a search
@@ -142,7 +143,7 @@ type roles struct {
 	groups     []string
 }
 
-// changed reports whether roles name other groups than at the last call.
+// changed reports whether roles name other groups than at the last call, or the brake was released.
 func (r *roles) changed(p *provider) bool {
 	generation := p.d.cfg.Meta.AccessGeneration()
 	if generation == r.generation {
@@ -154,5 +155,5 @@ func (r *roles) changed(p *provider) bool {
 	}
 	was := r.groups
 	r.generation, r.groups = generation, groups
-	return !slices.Equal(was, groups)
+	return p.brakeReleased() || !slices.Equal(was, groups)
 }

@@ -68,7 +68,11 @@ func (d *Directories) Test(ctx context.Context, q api.LDAPTest, doc *resource.Do
 	case q.User != "" && !isName(q.User):
 		return r, fmt.Errorf("%w: %.255q is not a name of a user", api.ErrInvalid, q.User)
 	}
-	for _, p := range candidates {
+	selected, err := selectByDomain(ctx, candidates, q.User)
+	if err != nil {
+		return api.LDAPReport{Steps: []api.LDAPStep{}, Failed: "domain", Problem: err.Error()}, nil
+	}
+	for _, p := range selected {
 		t := trial{p: p, q: q, set: all, last: time.Now(), report: api.LDAPReport{Directory: p.spec.Name}}
 		err := t.run(ctx)
 		if doc != nil && err == nil {
@@ -149,8 +153,7 @@ func (t *trial) run(ctx context.Context) error {
 
 // groups reads the groups of a user, and finds the roles.
 func (t *trial) groups(s *ldap.Session, e ldap.Entry, account meta.Account) error {
-	const shownMax = 20
-	names, err := s.Groups(e)
+	text, err := describeGroups(s, e)
 	if err != nil {
 		return err
 	}
@@ -162,22 +165,18 @@ func (t *trial) groups(s *ldap.Session, e ldap.Entry, account meta.Account) erro
 	if err != nil {
 		return err
 	}
-	text := fmt.Sprint(len(names))
-	if s.Nested() {
-		text += ", also nested ones"
-	}
-	if len(names) > shownMax {
-		names = append(names[:shownMax], "…")
-	}
-	if len(names) > 0 {
-		text += ": " + strings.Join(names, ", ")
-	}
 	t.done(t.step, text)
 	if t.report.Warnings, err = t.p.ambiguous(s, wanted); err != nil {
 		return err
 	}
-	if e.Blind {
-		t.report.Warnings = append(t.report.Warnings, t.p.blind())
+	t.report.Warnings = append(t.report.Warnings, t.p.hiddenWarnings(e.Hidden)...)
+	shared, err := s.SharedUIDs(e)
+	if err != nil {
+		return err
+	}
+	for _, uid := range shared {
+		t.report.Warnings = append(t.report.Warnings,
+			"the uid "+uid+" gives no groups, because another entry also has it; remove it from one of them")
 	}
 	groups = append(t.p.active(account, e, groups).Groups, auth.GroupAuthenticated)
 	bindings, err := t.p.d.cfg.Meta.Bindings()
@@ -193,6 +192,26 @@ func (t *trial) groups(s *ldap.Session, e ldap.Entry, account meta.Account) erro
 	t.report.Account = account.Name
 	t.report.Admin = account.Admin
 	return err
+}
+
+// describeGroups returns the number of a user's groups, and the first names.
+func describeGroups(s *ldap.Session, e ldap.Entry) (string, error) {
+	const shownMax = 20
+	names, tooMany, err := s.Groups(e)
+	if tooMany {
+		return "more than the server lists, so only those with roles were read", nil
+	}
+	text := fmt.Sprint(len(names), ", nested ones only by memberOf")
+	if s.Nested() {
+		text = fmt.Sprint(len(names), ", also nested ones")
+	}
+	if len(names) > shownMax {
+		names = append(names[:shownMax], "…")
+	}
+	if len(names) > 0 {
+		text += ": " + strings.Join(names, ", ")
+	}
+	return text, err
 }
 
 // unclaimed warns about the roles of names without an account. They may be meant for certificates or OIDC users, but
@@ -225,6 +244,9 @@ func (t *trial) password(ctx context.Context, e ldap.Entry) (err error) {
 		err = t.p.client.Bind(ctx, e, t.q.Password)
 	}
 	denial := e.Left
+	if denial == "" && errors.Is(err, ldap.Rejected) {
+		return fmt.Errorf("%w; look at the log of the server", err)
+	}
 	if denial != "" || errors.As(err, &denial) {
 		return errors.New(strings.Replace(denialMessage(denial, t.p.spec.Name), "your ", "the ", 1))
 	}

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +24,7 @@ type Config struct {
 	Servers  []string // ldap://HOST:PORT or ldaps://HOST:PORT
 	CA       []byte   // in PEM
 	Insecure bool     // ldap:// does not use StartTLS
+	Domains  []string // in addition to those that the directory reports
 
 	BindDN, BindPassword string
 	Secret               string // the name of the Secret with BindPassword, for messages
@@ -32,6 +36,8 @@ type Config struct {
 
 	// Now returns the time with which the ends of accounts are compared. If nil, it is [time.Now].
 	Now func() time.Time
+	// Dial connects to a server. If nil, it is [net.Dialer.DialContext].
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // A Client asks one directory. It is safe for concurrent use.
@@ -41,12 +47,17 @@ type Client struct {
 	first  atomic.Int64 // the index of the server to try first
 	idle   atomic.Pointer[Session]
 	closed atomic.Bool
+
+	reported atomic.Pointer[[]string] // the directory's domain names; nil before the first session
 }
 
 // New returns a Client. It does not connect. It returns an error if a filter, a DN or the CA is malformed.
 func New(cfg Config) (c *Client, err error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
+	}
+	if cfg.Dial == nil {
+		cfg.Dial = new(net.Dialer).DialContext
 	}
 	c = &Client{cfg: cfg}
 	if c.tls, err = tls.NewClient(cfg.CA, "spec.ca (--ca)"); err != nil {
@@ -93,26 +104,43 @@ func (c *Client) Reset() {
 	}
 }
 
-// Do calls f with a session. If a kept session turns out to be closed, Do calls f again with a new one. f must not keep
-// the session. Errors wrap [ErrAway] if no server can be used.
+// Do calls f with a session. If the connection fails or the server hangs, Do calls f again with another session. f must
+// not keep the session. Errors wrap [ErrAway] if no server can be used.
 func (c *Client) Do(ctx context.Context, f func(*Session) error) error {
-	if s := c.idle.Swap(nil); s != nil {
-		if time.Since(s.used) > idleMax {
-			s.conn.close()
-		} else if err := c.run(ctx, s, f); !errors.Is(err, ErrAway) || ctx.Err() != nil {
-			return err
+	return c.failOver(ctx, c.first.Load(), func(t target) error {
+		if s := c.takeIdle(t); s != nil {
+			err := c.run(ctx, s, f)
+			hangs := errors.Is(err, os.ErrDeadlineExceeded)
+			if !errors.Is(err, ErrAway) || ctx.Err() != nil || hangs && !t.last {
+				return err
+			}
 		}
-	}
-	s, err := c.open(ctx, func(string, string) {})
-	if err != nil {
-		return err
-	}
-	return c.run(ctx, s, f)
+		return c.runNew(ctx, t, func(string, string) {}, f)
+	})
 }
 
 // Trace is [Client.Do] with a new session. It calls done after each step of the connection that succeeds.
 func (c *Client) Trace(ctx context.Context, done func(step, text string), f func(*Session) error) error {
-	s, err := c.open(ctx, done)
+	return c.failOver(ctx, c.first.Load(), func(t target) error { return c.runNew(ctx, t, done, f) })
+}
+
+// takeIdle returns the unused session, or nil if there is no recent one with this server.
+func (c *Client) takeIdle(t target) *Session {
+	s := c.idle.Swap(nil)
+	if s == nil {
+		return nil
+	}
+	if s.server != t.server || time.Since(s.used) > idleMax {
+		s.conn.close()
+		return nil
+	}
+	s.conn.patience = t.patience()
+	return s
+}
+
+// runNew calls f with a new session.
+func (c *Client) runNew(ctx context.Context, t target, done func(step, text string), f func(*Session) error) error {
+	s, err := c.open(ctx, t, done)
 	if err != nil {
 		return err
 	}
@@ -135,39 +163,21 @@ func (c *Client) run(ctx context.Context, s *Session, f func(*Session) error) er
 	return err
 }
 
-// open returns a session with the first server that can be used.
-func (c *Client) open(ctx context.Context, done func(step, text string)) (s *Session, err error) {
-	n := int64(len(c.cfg.Servers))
-	for i, first := int64(0), c.first.Load(); i < n; i++ {
-		at := (first + i) % n
-		s, failed := c.openAt(ctx, c.cfg.Servers[at], done)
-		if failed == nil {
-			return s, nil
-		}
-		if i == 0 {
-			err = failed
-		} else {
-			err = fmt.Errorf("%w; %w", err, failed)
-		}
-		c.first.Store((at + 1) % n)
-		if errors.Is(failed, ErrRefused) || ctx.Err() != nil { // each further server would count a wrong password
-			break
-		}
-	}
-	return nil, err
-}
-
-func (c *Client) openAt(ctx context.Context, server string, done func(step, text string)) (*Session, error) {
-	ctx, cancel := context.WithTimeout(ctx, Patience/time.Duration(min(2, len(c.cfg.Servers))))
+// open connects to a server, and logs in with the registry's account.
+func (c *Client) open(ctx context.Context, t target, done func(step, text string)) (*Session, error) {
+	ctx, cancel := context.WithTimeout(ctx, t.patience())
 	defer cancel()
-	conn, err := c.dial(ctx, server)
+	conn, err := c.dial(ctx, t)
 	if err != nil {
 		return nil, err
 	}
 	done("connect", conn.about)
 	stop := context.AfterFunc(ctx, conn.cut)
-	s := &Session{cfg: c.cfg, conn: conn, server: server}
-	if err = s.begin(done); !stop() && err == nil {
+	s := &Session{cfg: c.cfg, conn: conn, server: t.server}
+	if err = s.begin(done); err == nil {
+		err = c.discoverDomains(s)
+	}
+	if !stop() && err == nil {
 		err = c.cfg.silent(ctx.Err())
 	}
 	if err != nil {
@@ -177,17 +187,22 @@ func (c *Client) openAt(ctx context.Context, server string, done func(step, text
 	return s, nil
 }
 
-// Bind checks the password of an entry, with the server that has found the entry. It returns a [Denial] if the
-// directory refuses the login.
+// Bind checks the password of an entry. It starts with the server that has found the entry. It returns a [Denial] if
+// the directory refuses the login.
 func (c *Client) Bind(ctx context.Context, e Entry, password string) error {
-	if !Sendable(password) || e.DN == "" {
+	first := slices.Index(c.cfg.Servers, e.server)
+	if !Sendable(password) || e.DN == "" || first < 0 {
 		return Wrong
 	}
-	conn, err := c.dial(ctx, e.server)
-	if err != nil {
-		return err
-	}
-	defer conn.close()
-	defer context.AfterFunc(ctx, conn.cut)()
-	return c.cfg.bind(conn, e.DN, password)
+	return c.failOver(ctx, int64(first), func(t target) error {
+		ctx, cancel := context.WithTimeout(ctx, t.patience())
+		defer cancel()
+		conn, err := c.dial(ctx, t)
+		if err != nil {
+			return err
+		}
+		defer conn.close()
+		defer context.AfterFunc(ctx, conn.cut)()
+		return c.cfg.bind(conn, e.DN, password)
+	})
 }

@@ -29,9 +29,10 @@ const (
 
 // A conn is a connection to a server.
 type conn struct {
-	ldap  *goldap.Conn
-	wire  *wire
-	about string // for people
+	ldap     *goldap.Conn
+	wire     *wire
+	about    string        // for people
+	patience time.Duration // for one response
 }
 
 // A wire is a network connection that limits the size of answers.
@@ -55,13 +56,13 @@ func (w *wire) Read(b []byte) (int, error) {
 }
 
 // dial connects to a server, and starts TLS.
-func (c *Client) dial(ctx context.Context, server string) (*conn, error) {
-	scheme, address, _ := strings.Cut(server, "://")
-	raw, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+func (c *Client) dial(ctx context.Context, t target) (*conn, error) {
+	scheme, address, _ := strings.Cut(t.server, "://")
+	raw, err := c.cfg.Dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, c.cfg.silent(err)
 	}
-	made := &conn{wire: &wire{Conn: raw}, about: address + ", without TLS"}
+	made := &conn{wire: &wire{Conn: raw}, about: address + ", without TLS", patience: t.patience()}
 	made.wire.left.Store(answerMax)
 	defer context.AfterFunc(ctx, made.cut)()
 	var over net.Conn = made.wire
@@ -118,7 +119,7 @@ func (w *wire) cause(err error) error {
 // ask runs one request with its limits.
 func (c *conn) ask(request func() error) error {
 	c.wire.left.Store(answerMax)
-	defer time.AfterFunc(Patience, c.cut).Stop()
+	defer time.AfterFunc(c.patience, c.cut).Stop()
 	return request()
 }
 

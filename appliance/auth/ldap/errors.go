@@ -50,7 +50,8 @@ func (c Config) explain(on *conn, what string, err error) error {
 		}
 		return awayf("%s requires another authentication method (%s); allow simple binds over TLS there", c.Name,
 			describeResponse(err))
-	case goldap.LDAPResultBusy, goldap.LDAPResultUnavailable:
+	case goldap.LDAPResultBusy, goldap.LDAPResultUnavailable,
+		goldap.LDAPResultServerDown, goldap.LDAPResultTimeout, goldap.LDAPResultConnectError: // the last three from a proxy
 		return awayf("%s is unavailable (%s); look at the log of the server", c.Name, describeResponse(err))
 	}
 	return fmt.Errorf("%s rejects %s (%s); look at the log of the server", c.Name, what, describeResponse(err))
@@ -79,6 +80,7 @@ const (
 	PasswordExpired Denial = "password expired"
 	MustChange      Denial = "password must be changed"
 	NotAllowed      Denial = "not allowed at this time or from here"
+	Rejected        Denial = "rejected" // for any other reason
 	Disabled        Denial = "disabled"
 	Expired         Denial = "expired"
 )
@@ -104,21 +106,34 @@ func (c Config) bind(on *conn, dn, password string) error {
 	if d := policyDenial(result); d != "" { // after a reset, the bind itself succeeds
 		return d
 	}
+	if err == nil {
+		return nil
+	}
+	failure := c.explain(on, "the login of "+dn, err)
 	var answer *goldap.Error
-	if errors.As(err, &answer) {
-		switch answer.ResultCode {
-		case goldap.LDAPResultInvalidCredentials:
-			return windowsDenial(answer.Error())
-		case goldap.LDAPResultInappropriateAuthentication, goldap.LDAPResultNoSuchObject, goldap.LDAPResultInvalidDNSyntax:
-			return Wrong
-		case goldap.LDAPResultConstraintViolation: // 389 Directory Server
-			return Locked
-		}
+	if errors.Is(failure, ErrAway) || !errors.As(err, &answer) {
+		return failure
 	}
-	if err != nil {
-		return c.explain(on, "the login of "+dn, err)
+	return resultDenial(answer)
+}
+
+// freeIPALock matches the messages of FreeIPA's lockout plugin.
+var freeIPALock = regexp.MustCompile(`Too many failed logins|Entry permanently locked`)
+
+// resultDenial returns the [Denial] for a bind that a working server has rejected.
+func resultDenial(answer *goldap.Error) error {
+	switch answer.ResultCode {
+	case goldap.LDAPResultInvalidCredentials:
+		return windowsDenial(answer.Error())
+	case goldap.LDAPResultInappropriateAuthentication, goldap.LDAPResultNoSuchObject, goldap.LDAPResultInvalidDNSyntax:
+		return Wrong
+	case goldap.LDAPResultConstraintViolation: // 389 Directory Server
+		return Locked
 	}
-	return nil
+	if freeIPALock.MatchString(answer.Error()) {
+		return Locked
+	}
+	return fmt.Errorf("%w (%s)", Rejected, describeResponse(answer))
 }
 
 // policyDenial returns the reason in the password policy of OpenLDAP, or "".

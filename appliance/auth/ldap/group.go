@@ -1,6 +1,7 @@
 package ldap
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,14 +19,18 @@ func groupOf(raw *goldap.Entry) group {
 	return group{raw.DN, append(values(raw, "sAMAccountName"), values(raw, "cn")...)}
 }
 
-// Groups returns the names of all groups of a user, sorted.
-func (s *Session) Groups(e Entry) (names []string, err error) {
+// Groups returns the names of all groups of a user, sorted. If there are more than the server lists, tooMany is set
+// instead.
+func (s *Session) Groups(e Entry) (names []string, tooMany bool, err error) {
 	all, err := s.groupsOf(e)
+	if errors.Is(err, errTruncated) {
+		return nil, true, nil
+	}
 	for _, g := range all {
 		names = append(names, append(g.names, g.dn)[0])
 	}
 	slices.Sort(names)
-	return names, err
+	return slices.Compact(names), false, err
 }
 
 // Nested reports whether the groups of a user include the groups that these groups are in.
@@ -38,19 +43,21 @@ func (s *Session) MemberOf(e Entry, wanted []string) (in []string, err error) {
 		return nil, nil
 	}
 	all, err := s.groupsOf(e)
+	if errors.Is(err, errTruncated) && !s.windows {
+		all, err = s.groupsAmong(e, wanted)
+	}
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range wanted {
-		i := slices.IndexFunc(all, func(g group) bool { return g.isCalled(name) })
-		if i < 0 {
+		if !slices.ContainsFunc(all, func(g group) bool { return g.isCalled(name) }) {
 			continue
 		}
 		dns, err := s.Named(name)
 		if err != nil {
 			return nil, err
 		}
-		if len(dns) == 1 && sameDN(dns[0], all[i].dn) {
+		if len(dns) == 1 && slices.ContainsFunc(all, func(g group) bool { return g.isCalled(name) && sameDN(g.dn, dns[0]) }) {
 			in = append(in, name)
 		}
 	}
@@ -63,23 +70,24 @@ func (g group) isCalled(name string) bool {
 	if isDN(name) {
 		return sameDN(g.dn, name)
 	}
-	return slices.ContainsFunc(g.names, func(n string) bool { return strings.EqualFold(n, name) })
+	return containsFold(g.names, name)
 }
 
-// Named returns the DNs of the groups with a name or a DN, but at most two.
+// Named returns the DNs of the groups with a name or a DN, but only the first few.
 func (s *Session) Named(name string) (dns []string, err error) {
 	if dns, known := s.byName[name]; known {
 		return dns, nil
 	}
 	var found []*goldap.Entry
 	if isDN(name) {
-		found, err = s.groupAt(name)
+		found, err = s.groupAt(name, "")
 	} else {
 		filter := anyOf("cn", name)
 		if s.windows {
 			filter = "(|" + filter + anyOf("sAMAccountName", name) + ")"
 		}
-		if found, err = s.groups(filter, 2); len(found) > 1 {
+		found, err = s.groups(filter, namesakesMax)
+		if found = s.originals(found); len(found) > 1 {
 			err = nil // there may be more
 		}
 	}
@@ -91,34 +99,6 @@ func (s *Session) Named(name string) (dns []string, err error) {
 	}
 	s.byName[name] = dns
 	return dns, nil
-}
-
-func (s *Session) groupsOf(e Entry) (all []group, err error) {
-	if s.windows {
-		return s.tokenGroups(e)
-	}
-	filter := anyOf("member", e.DN) + anyOf("uniqueMember", e.DN)
-	if uid := values(e.raw, "uid"); len(uid) == 1 { // a further value could be the name of another person
-		filter += anyOf("memberUid", uid...)
-	}
-	found, err := s.groups("(|"+filter+")", 0)
-	if err != nil {
-		return nil, err
-	}
-	for _, dn := range values(e.raw, "memberOf") { // for dynamic and nested groups, if the server computes them
-		if slices.ContainsFunc(found, func(f *goldap.Entry) bool { return strings.EqualFold(f.DN, dn) }) {
-			continue
-		}
-		more, err := s.groupAt(dn)
-		if err != nil {
-			return nil, err
-		}
-		found = append(found, more...)
-	}
-	for _, f := range found {
-		all = append(all, groupOf(f))
-	}
-	return all, nil
 }
 
 // tokenGroups returns the groups of a user of Active Directory, with the nested ones and the primary one.
@@ -162,12 +142,12 @@ func (s *Session) groups(filter string, most int) ([]*goldap.Entry, error) {
 	return found, err
 }
 
-// groupAt returns the group with a DN, if there is one and it counts.
-func (s *Session) groupAt(dn string) ([]*goldap.Entry, error) {
+// groupAt returns the group with a DN, if there is one that counts and matches filter, which may be "".
+func (s *Session) groupAt(dn, filter string) ([]*goldap.Entry, error) {
 	if !isBelow(dn, s.cfg.GroupsBase) {
 		return nil, nil
 	}
-	found, err := s.request(dn, goldap.ScopeBaseObject, "(&"+s.cfg.GroupsFilter+")", 1, "cn", "sAMAccountName")
+	found, err := s.request(dn, goldap.ScopeBaseObject, "(&"+s.cfg.GroupsFilter+filter+")", 1, "cn", "sAMAccountName")
 	if err == nil || goldap.IsErrorAnyOf(err, goldap.LDAPResultNoSuchObject, goldap.LDAPResultInvalidDNSyntax,
 		goldap.LDAPResultReferral) {
 		return found, nil

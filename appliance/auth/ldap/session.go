@@ -17,6 +17,8 @@ const (
 	anything        = "(objectClass=*)"
 	// batchMax is how many entries one search asks for. Servers allow at least 500.
 	batchMax = 50
+	// namesakesMax limits a search for one name. Two entries show that it is ambiguous, and each may have a copy.
+	namesakesMax = 4
 )
 
 // A Session is a connection with the registry's own account. Only one goroutine may use it.
@@ -25,8 +27,10 @@ type Session struct {
 	conn    *conn
 	server  string
 	used    time.Time
-	windows bool   // the directory is an Active Directory
-	domain  string // of the naming context, such as corp.example
+	windows bool // the directory is an Active Directory
+
+	top           string // the naming context with the users
+	configuration string // the naming context in which Active Directory lists its domains
 
 	// These caches last for one call of [Client.Do].
 	bySID  map[string]*group   // nil for a SID that is no group that counts
@@ -79,6 +83,8 @@ func (s *Session) login() error {
 	case Locked, Disabled, Expired, NotAllowed:
 		remedy = "allow the account again in the directory, or set another spec.bindDN"
 	case PasswordExpired, MustChange:
+	case Rejected: // no wrong password, so another server can be tried
+		return fmt.Errorf("the login of %s in %s is %s; look at the log of the server", c.BindDN, c.Name, err.Error())
 	}
 	return fmt.Errorf("%s %w %s: %s; %s", c.Name, ErrRefused, c.BindDN, string(denial), remedy)
 }
@@ -88,7 +94,7 @@ var errNoRoot = errors.New("set the base in spec.url, such as ldaps://HOST/dc=ex
 // readRoot reads the entry in which a server describes itself, and sets the defaults. It returns a description.
 func (s *Session) readRoot() (about string, err error) {
 	found, err := s.request("", goldap.ScopeBaseObject, anything, 1,
-		"defaultNamingContext", "namingContexts", "supportedCapabilities")
+		"defaultNamingContext", "namingContexts", "configurationNamingContext", "supportedCapabilities")
 	if err != nil {
 		if err = s.cfg.explain(s.conn, "to describe itself", err); errors.Is(err, ErrAway) {
 			return "", err
@@ -110,7 +116,8 @@ func (s *Session) complete(root *goldap.Entry) (about string) {
 	}
 	c.Base = cmp.Or(c.Base, top)
 	c.GroupsBase = cmp.Or(c.GroupsBase, top)
-	s.domain = domainOf(top)
+	s.top = top
+	s.configuration = value(root, "configurationNamingContext")
 	about = "LDAP"
 	name := "uid"
 	ids := []string{"entryUUID", "nsUniqueId"}
@@ -148,6 +155,9 @@ func (s *Session) request(base string, scope int, filter string, most int, attri
 	return found, err
 }
 
+// errTruncated is wrapped by the error for a search with more results than the server allows.
+var errTruncated = errors.New("raise the size limit of the server")
+
 // failed returns the error for a search below base. field is the setting that has the base.
 func (s *Session) failed(err error, base, field string) error {
 	c := s.cfg
@@ -158,9 +168,8 @@ func (s *Session) failed(err error, base, field string) error {
 	case goldap.IsErrorAnyOf(err, goldap.LDAPResultNoSuchObject, goldap.LDAPResultReferral):
 		return fmt.Errorf("%s has no entry %s, or hides it from %s; correct the base in %s, or spec.bindDN", c.Name, base,
 			cmp.Or(c.BindDN, "anonymous searches"), field)
-	case goldap.IsErrorWithCode(err, goldap.LDAPResultSizeLimitExceeded):
-		return fmt.Errorf("%s cuts the search below %s short; narrow %s, or raise the size limit of the server", c.Name,
-			base, field)
+	case goldap.IsErrorAnyOf(err, goldap.LDAPResultSizeLimitExceeded, goldap.LDAPResultAdminLimitExceeded):
+		return fmt.Errorf("%s cuts the search below %s short; narrow %s, or %w", c.Name, base, field, errTruncated)
 	}
 	return c.explain(s.conn, "the search below "+base, err)
 }
@@ -208,17 +217,28 @@ func isBelow(dn, base string) bool {
 	return err == nil && err2 == nil && (b.EqualFold(d) || b.AncestorOfFold(d))
 }
 
-// domainOf returns corp.example for dc=corp,dc=example.
-func domainOf(dn string) string {
+// ownName returns ann for uid=ann,dc=example, or "" if dn is malformed.
+func ownName(dn string) string {
 	parsed, err := goldap.ParseDN(dn)
-	if err != nil {
+	if err != nil || len(parsed.RDNs) == 0 || len(parsed.RDNs[0].Attributes) == 0 {
 		return ""
 	}
-	var labels []string
-	for _, rdn := range parsed.RDNs {
-		if len(rdn.Attributes) == 1 && strings.EqualFold(rdn.Attributes[0].Type, "dc") {
-			labels = append(labels, rdn.Attributes[0].Value)
-		}
+	return parsed.RDNs[0].Attributes[0].Value
+}
+
+func containsFold(all []string, text string) bool {
+	return slices.ContainsFunc(all, func(other string) bool { return strings.EqualFold(other, text) })
+}
+
+// originals takes the entries that were found for one name or ID, and removes FreeIPA's copies below cn=compat. If
+// there are no other entries, it keeps them.
+func (s *Session) originals(found []*goldap.Entry) []*goldap.Entry {
+	if len(found) < 2 {
+		return found
 	}
-	return strings.Join(labels, ".")
+	rest := slices.DeleteFunc(slices.Clone(found), func(e *goldap.Entry) bool { return isBelow(e.DN, "cn=compat,"+s.top) })
+	if len(rest) == 0 {
+		return found
+	}
+	return rest
 }

@@ -1,7 +1,6 @@
 package ldap
 
 import (
-	"cmp"
 	"encoding/hex"
 	"fmt"
 	"slices"
@@ -29,15 +28,27 @@ type Entry struct {
 	Changed string // when the password was last changed, as the directory writes it; "" if that is unknown
 	Lock    string // when OpenLDAP has locked the account, or ""; the lock may have ended
 	Left    Denial // Disabled, Expired or ""
-	// Unsure is set if the registry's account cannot read all attributes that Left depends on.
-	Unsure bool
-	// Blind is set if it cannot even read whether the user is disabled.
-	Blind bool
+	// Version changes with each modification of the entry. It is "" if the directory hides that.
+	Version string
+	// Hidden lists the attributes that each user of Active Directory has, but that the registry cannot read.
+	Hidden []string
 	// Match is the attribute and the value by which [Session.Find] has found the entry.
 	Match string
 
 	server string
 	raw    *goldap.Entry
+}
+
+// The attributes that [Entry.Hidden] can list.
+const (
+	DisabledAttribute = "userAccountControl"
+	ExpiresAttribute  = "accountExpires"
+	ChangedAttribute  = "pwdLastSet"
+)
+
+// Unsure reports whether Left depends on a hidden attribute.
+func (e Entry) Unsure() bool {
+	return slices.Contains(e.Hidden, DisabledAttribute) || slices.Contains(e.Hidden, ExpiresAttribute)
 }
 
 // Find returns the user who logs in with a name. It accepts DOMAIN\name, and name@domain for the domain of the
@@ -49,11 +60,11 @@ func (s *Session) Find(name string) (Entry, error) {
 	if s.windows && strings.EqualFold(c.Attribute, "sAMAccountName") {
 		filter = "(|" + filter + anyOf("userPrincipalName", name) + ")"
 	}
-	found, err := s.users(filter, 2)
-	if bare, domain, is := strings.Cut(name, "@"); is && err == nil && len(found) == 0 &&
-		strings.EqualFold(domain, s.domain) {
-		found, err = s.users(anyOf(c.Attribute, bare), 2)
+	found, err := s.users(filter, namesakesMax)
+	if bare, domain, is := strings.Cut(name, "@"); is && err == nil && len(found) == 0 && s.hasDomain(domain) {
+		found, err = s.users(anyOf(c.Attribute, bare), namesakesMax)
 	}
+	found = s.originals(found)
 	switch {
 	case len(found) > 1:
 		return Entry{}, unusableError{fmt.Errorf("2 entries for %s in %s; set a filter in spec.url: %s and %s", name, c.Name,
@@ -79,8 +90,7 @@ func (s *Session) Find(name string) (Entry, error) {
 
 // FindAll returns the users with these values of [Entry.ID]. It leaves out an ID that several entries have.
 func (s *Session) FindAll(ids []string) (map[string]Entry, error) {
-	all := map[string]Entry{}
-	seen := map[string]string{}
+	byID := map[string][]*goldap.Entry{}
 	for batch := range slices.Chunk(ids, batchMax) {
 		raw := make([]string, len(batch))
 		for i, id := range batch {
@@ -96,12 +106,16 @@ func (s *Session) FindAll(ids []string) (map[string]Entry, error) {
 			return nil, s.failed(err, s.cfg.Base, "spec.url")
 		}
 		for _, f := range found {
-			e := s.entry(f)
-			if seen[e.ID] = cmp.Or(seen[e.ID], e.DN); seen[e.ID] == e.DN {
-				all[e.ID] = e
-			} else {
-				delete(all, e.ID)
+			id := s.idOf(f)
+			if !slices.ContainsFunc(byID[id], func(other *goldap.Entry) bool { return other.DN == f.DN }) {
+				byID[id] = append(byID[id], f)
 			}
+		}
+	}
+	all := map[string]Entry{}
+	for id, found := range byID {
+		if found = s.originals(found); len(found) == 1 {
+			all[id] = s.entry(found[0])
 		}
 	}
 	return all, nil
@@ -110,10 +124,10 @@ func (s *Session) FindAll(ids []string) (map[string]Entry, error) {
 func (s *Session) users(filter string, most int) ([]*goldap.Entry, error) {
 	attributes := []string{
 		"uid", "memberOf", "pwdChangedTime", "pwdAccountLockedTime", "pwdEndTime", "shadowExpire", "nsAccountLock",
-		"krbLastPwdChange", "krbPrincipalExpiration",
+		"krbLastPwdChange", "krbPrincipalExpiration", "gidNumber", "modifyTimestamp", "entryCSN",
 	}
 	if s.windows {
-		attributes = []string{"pwdLastSet", "userAccountControl", "accountExpires"}
+		attributes = []string{DisabledAttribute, ExpiresAttribute, ChangedAttribute, "modifyTimestamp"}
 	}
 	scope := goldap.ScopeWholeSubtree
 	if s.cfg.OneLevel {
@@ -125,18 +139,20 @@ func (s *Session) users(filter string, most int) ([]*goldap.Entry, error) {
 
 func (s *Session) entry(raw *goldap.Entry) Entry {
 	e := Entry{
-		DN: raw.DN, ID: hex.EncodeToString([]byte(value(raw, s.cfg.IDs...))),
-		Name:    strings.ToLower(value(raw, s.cfg.Usernames...)),
-		Changed: value(raw, "pwdLastSet", "pwdChangedTime", "krbLastPwdChange"), Lock: value(raw, "pwdAccountLockedTime"),
-		server: s.server, raw: raw,
+		DN: raw.DN, ID: s.idOf(raw), Name: s.nameOf(raw), Version: value(raw, "entryCSN", "modifyTimestamp"),
+		Changed: value(raw, ChangedAttribute, "pwdChangedTime", "krbLastPwdChange"),
+		Lock:    value(raw, "pwdAccountLockedTime"), server: s.server, raw: raw,
 	}
 	if e.Changed == "0" { // the user must change the password, but has not yet
 		e.Changed = ""
 	}
-	e.Blind = s.windows && value(raw, "userAccountControl") == ""
-	e.Unsure = e.Blind || s.windows && value(raw, "accountExpires") == ""
+	for _, attribute := range []string{DisabledAttribute, ExpiresAttribute, ChangedAttribute} {
+		if s.windows && value(raw, attribute) == "" {
+			e.Hidden = append(e.Hidden, attribute)
+		}
+	}
 	switch {
-	case number(raw, "userAccountControl")&disabledFlag != 0, e.Lock == lockedForGood,
+	case number(raw, DisabledAttribute)&disabledFlag != 0, e.Lock == lockedForGood,
 		strings.EqualFold(value(raw, "nsAccountLock"), "true"):
 		e.Left = Disabled
 	case hasExpired(raw, s.cfg.Now()):
@@ -145,9 +161,27 @@ func (s *Session) entry(raw *goldap.Entry) Entry {
 	return e
 }
 
+func (s *Session) idOf(raw *goldap.Entry) string {
+	return hex.EncodeToString([]byte(value(raw, s.cfg.IDs...)))
+}
+
+// nameOf returns the name for a user's account. Of several values, it prefers the one in the DN.
+func (s *Session) nameOf(raw *goldap.Entry) string {
+	for _, attribute := range s.cfg.Usernames {
+		names := values(raw, attribute)
+		switch {
+		case len(names) > 1 && containsFold(names, ownName(raw.DN)):
+			return strings.ToLower(ownName(raw.DN))
+		case len(names) > 0:
+			return strings.ToLower(slices.Min(names))
+		}
+	}
+	return ""
+}
+
 // hasExpired reports whether the end of an account has come.
 func hasExpired(raw *goldap.Entry, now time.Time) bool {
-	if ticks := number(raw, "accountExpires"); ticks > 0 && ticks/1e7-windowsEpoch <= now.Unix() {
+	if ticks := number(raw, ExpiresAttribute); ticks > 0 && ticks/1e7-windowsEpoch <= now.Unix() {
 		return true
 	}
 	if days := number(raw, "shadowExpire"); days > 0 && days <= now.Unix()/(24*60*60) {
