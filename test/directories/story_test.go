@@ -336,12 +336,18 @@ func (w *world) brake() {
 	w.configure(fmt.Sprintf(`{"url": %q}`, "ldaps://"+w.secure+"/ou=Empty,"+w.top))
 	w.shows("so none of them was stopped", "status")
 	w.opens(p, allWays)
-	w.check(w.login(0, "dev1", "not remembered"), http.StatusServiceUnavailable, "corp does not respond")
+	w.check(w.login(0, "dev1", "not remembered"), http.StatusServiceUnavailable, "many users are not found in corp")
+	for _, path := range []string{"new?expires=never&role=registry-viewer&on=shared", "laptop/renew"} {
+		w.check(w.send(0, http.MethodPost, "/apis/skerry.dev/v1/tokens/witness%2F"+path, "witness:"+p.password, ""),
+			http.StatusForbidden, "cannot get new tokens")
+	}
+	w.wants(0, "corp: missing there", "", "user", "list")
 
 	// Most accounts are missing, and the others are disabled.
 	w.configure(fmt.Sprintf(`{"url": %q}`, w.url()+"???(cn=witness)"))
 	w.disable("witness")
 	w.opens(p, "")
+	w.wants(0, "Suspended the user dev1.", "", "user", "confirm-left", "corp")
 	w.enable("witness")
 	w.configure(fmt.Sprintf(`{"url": %q}`, w.url()))
 	w.opens(p, allWays)
@@ -413,6 +419,7 @@ func (w *world) second() {
 	w.check(w.login(0, "dev1", passwordOf("dev1")), http.StatusOK, "")
 	first("ldaps://" + w.secure + "/ou=Services," + w.top)
 	w.check(w.login(0, "late", passwordOf("late")), http.StatusOK, "")
+	w.check(w.login(0, `a\late`, passwordOf("late")), http.StatusUnauthorized, "")
 	w.gets("dev9", newPassword, http.StatusUnauthorized, "")
 	w.must("delete", "ldap/a")
 }

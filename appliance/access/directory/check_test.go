@@ -1,9 +1,13 @@
 package directory_test
 
 import (
+	"errors"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 )
 
@@ -51,4 +55,53 @@ func TestNobodyIsStoppedIfMostAccountsAreMissing(t *testing.T) {
 	if got := strings.Join(w.Status()[0].Findings, "\n"); !strings.Contains(got, "3 of 3 accounts are not found") {
 		t.Errorf("findings: %q", got)
 	}
+}
+
+func TestTheBrakeProtectsOnlyTheMissingAccounts(t *testing.T) {
+	missing := []string{"bob", "cat", "dan"}
+	w := newWorld(t, "ann", "bob", "cat", "dan")
+	w.putGroup("dev", attrs{"memberUid": "ann bob"})
+	w.grant("dev")
+	for _, name := range append(missing, "ann") {
+		w.tries(name, "right", nil, 1)
+	}
+	w.hasGroups("ann", "corp:dev")
+	w.change(func() { w.users = map[string]user{"ann": {password: "right"}} })
+	w.putGroup("dev", nil)
+	w.Visit(t.Context())
+	w.hasGroups("ann", "")
+	w.hasGroups("bob", "corp:dev")
+	w.pass(time.Hour)
+	w.tries("bob", "right", nil, 0)
+	if ann, bob := w.CheckPresent("ann"), w.CheckPresent("bob"); ann != nil || !errors.Is(bob, api.ErrForbidden) {
+		t.Errorf("new tokens: ann gets %v, and the missing bob gets %v", ann, bob)
+	}
+
+	if _, err := w.ConfirmLeft(t.Context(), "typo"); !errors.Is(err, api.ErrInvalid) {
+		t.Errorf("an unknown directory: %v", err)
+	}
+	if left, err := w.ConfirmLeft(t.Context(), "corp"); err != nil || !slices.Equal(left, missing) {
+		t.Fatalf("suspended %q (%v), want %q", left, err, missing)
+	}
+	w.tries("bob", "right", auth.ErrBadCredentials, 0)
+	w.put("cat", user{password: "right"})
+	w.Visit(t.Context())
+	if s := w.Status()[0]; len(s.Findings) > 0 || w.stopped("cat") != "" || w.CheckPresent("cat") != nil {
+		t.Errorf("cat is back, but is stopped as %q; status %+v", w.stopped("cat"), s)
+	}
+}
+
+func TestAGlobalCatalogThatHidesExpiryGetsAWarning(t *testing.T) {
+	w := newWorld(t)
+	w.change(func() { w.others[""]["supportedCapabilities"] = "1.2.840.113556.1.4.800" })
+	w.put("ann", user{password: "right", more: attrs{
+		"objectClass": "user", "sAMAccountName": "ann", "objectGUID": "1", "userAccountControl": "512", "tokenGroups": "513",
+	}})
+	w.tries("ann", "right", nil, 1)
+	w.Visit(t.Context())
+	if got := w.Status()[0].Findings; len(got) != 2 || !strings.Contains(got[0], "accountExpires") ||
+		!strings.Contains(got[1], "pwdLastSet") {
+		t.Errorf("findings: %q", got)
+	}
+	w.reports("ann", "expired users keep their tokens")
 }

@@ -2,6 +2,8 @@ package directory_test
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,4 +53,77 @@ func TestWrongPasswordsCannotLockAUserOutOfTheDirectory(t *testing.T) {
 	}
 	w.pass(30 * time.Minute)
 	w.tries("ann", "right", nil, 1)
+}
+
+func TestARejectedBindIsNoOutage(t *testing.T) {
+	w := newWorld(t)
+	for i, c := range []struct {
+		code          int
+		message, want string
+	}{
+		{53, "Too many failed logins.", "is locked"},
+		{53, "Entry permanently locked.", "is locked"},
+		{53, "", "rejects your login"},
+		{50, "", "rejects your login"},
+		{80, "", "rejects your login"},
+	} {
+		name := fmt.Sprint("user", i)
+		w.put(name, user{password: "right"})
+		w.tries(name, "right", nil, 1)
+		w.put(name, user{code: c.code, message: c.message})
+		_, err := w.login(name+"@example", "right") // this spelling is not remembered
+		if s := w.Status()[0]; !strings.Contains(auth.Told(err), c.want) || s.Problem != "" || w.stopped(name) != "" {
+			t.Errorf("%+v: %v, status %+v", c, err, s)
+		}
+		w.tries(name, "right", auth.ErrBadCredentials, 1)
+	}
+	w.reports("user3", "50, insufficient access rights")
+	w.put("busy", user{code: 51})
+	w.tries("busy", "right", auth.ErrUnavailable, 1)
+}
+
+func TestAModifiedEntryMayHaveANewPassword(t *testing.T) {
+	w := newWorld(t)
+	for round := range 4 {
+		next := fmt.Sprint("new", round)
+		w.put("ann", user{password: "old", more: attrs{"modifyTimestamp": "1"}})
+		for _, password := range []string{"a", "b", next} {
+			w.tries("ann", password, auth.ErrBadCredentials, 1)
+		}
+		w.put("ann", user{password: next, more: attrs{"modifyTimestamp": "2"}})
+		w.pass(time.Minute)
+		w.tries("ann", next, nil, 1)
+	}
+}
+
+// Some directories count wrong passwords in the entry, during the bind or after it.
+func TestModificationsGiveNoEndlessGuesses(t *testing.T) {
+	for during, want := range map[bool]int{true: 3, false: 5} {
+		w := newWorld(t)
+		stamp := attrs{"modifyTimestamp": "1"}
+		modify := func() { stamp["modifyTimestamp"] += "1" }
+		w.put("ann", user{password: "right", more: stamp})
+		if during {
+			w.change(func() { w.onBind = modify })
+		}
+		sent := 0
+		for i := range 10 {
+			binds, _ := w.login("ann", fmt.Sprint("guess", i))
+			sent += binds
+			w.change(modify)
+		}
+		if sent != want {
+			t.Errorf("modified during the bind: %t; %d binds, want %d", during, sent, want)
+		}
+	}
+}
+
+func TestARejectedPasswordIsRetriedIfTheEntryShowsNoChanges(t *testing.T) {
+	w := newWorld(t, "ann")
+	for _, binds := range []int{1, 1, 0} {
+		w.tries("ann", "new", auth.ErrBadCredentials, binds)
+		w.pass(30 * time.Minute)
+	}
+	w.put("ann", user{password: "new"})
+	w.tries("ann", "new", nil, 1)
 }

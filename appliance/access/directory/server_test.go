@@ -1,7 +1,10 @@
 package directory_test
 
 import (
+	"cmp"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -10,24 +13,46 @@ import (
 	goldap "github.com/go-ldap/ldap/v3"
 )
 
-const base = "dc=example"
+const (
+	base = "dc=example"
+	// sizeLimit is the most entries that a search returns.
+	sizeLimit = 10
+)
 
-// A server is a small LDAP directory without groups. test/directories has the real ones.
+// attrs are the attributes of an entry. Spaces separate the values.
+type attrs map[string]string
+
+// A server is a small LDAP directory. test/directories has the real ones.
 type server struct {
 	listener net.Listener
 
-	mu    sync.Mutex // guards the fields below
-	users map[string]user
-	binds int
-	down  bool // it closes each connection at the next request
+	mu     sync.Mutex // guards the fields below
+	users  map[string]user
+	others map[string]attrs // by DN
+	binds  int
+	onBind func()
+	hangs  func(op *ber.Packet) bool // selects the operations that get no response
+	down   bool                      // it closes each connection at the next request
 }
 
 type user struct {
 	password string
 	disabled bool
+	more     attrs
+	code     int    // if not 0, the result of each bind
+	message  string // with code
 }
 
-// startServer starts a directory in which each user has the password "right".
+// newServer returns a directory in which each user has the password "right".
+func newServer(names ...string) *server {
+	s := &server{users: map[string]user{}, others: map[string]attrs{"": {"namingContexts": base}}, onBind: func() {}}
+	for _, name := range names {
+		s.users[name] = user{password: "right"}
+	}
+	return s
+}
+
+// startServer is newServer with a listener.
 func startServer(t *testing.T, names ...string) *server {
 	t.Helper()
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -35,10 +60,8 @@ func startServer(t *testing.T, names ...string) *server {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = l.Close() })
-	s := &server{listener: l, users: map[string]user{}}
-	for _, name := range names {
-		s.users[name] = user{password: "right"}
-	}
+	s := newServer(names...)
+	s.listener = l
 	go func() { // ends with the listener
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 			go s.serve(c) // ends when the client closes
@@ -52,6 +75,16 @@ func (s *server) change(f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f()
+}
+
+// put creates or replaces a user.
+func (s *server) put(name string, u user) { s.change(func() { s.users[name] = u }) }
+
+// putGroup creates or replaces a POSIX group.
+func (s *server) putGroup(name string, more attrs) {
+	a := attrs{"objectClass": "posixGroup", "cn": name}
+	maps.Copy(a, more)
+	s.change(func() { s.others["cn="+name+","+base] = a })
 }
 
 func (s *server) serve(c net.Conn) {
@@ -72,51 +105,79 @@ func (s *server) serve(c net.Conn) {
 func (s *server) answer(op *ber.Packet) (answers []*ber.Packet) {
 	switch {
 	case s.down:
+	case s.hangs != nil && s.hangs(op):
+		return []*ber.Packet{}
 	case op.Tag == goldap.ApplicationBindRequest:
 		s.binds++
+		s.onBind()
 		name := strings.TrimSuffix(strings.TrimPrefix(op.Children[1].Data.String(), "uid="), ","+base)
 		code := goldap.LDAPResultInvalidCredentials
-		if s.users[name].password == op.Children[2].Data.String() {
+		u := s.users[name]
+		if u.password == op.Children[2].Data.String() {
 			code = goldap.LDAPResultSuccess
 		}
-		answers = append(answers, result(goldap.ApplicationBindResponse, code))
+		answers = append(answers, result(goldap.ApplicationBindResponse, cmp.Or(u.code, code), u.message))
 	case op.Tag == goldap.ApplicationSearchRequest:
-		filter, _ := goldap.DecompileFilter(op.Children[6]) // a bad filter finds nothing
-		answers = append(s.search(op.Children[0].Data.String(), filter),
-			result(goldap.ApplicationSearchResultDone, goldap.LDAPResultSuccess))
+		answers = s.search(op.Children[0].Data.String(), op.Children[1].Value != int64(0), op.Children[6])
+		code := goldap.LDAPResultSuccess
+		if len(answers) > sizeLimit {
+			answers, code = answers[:sizeLimit], goldap.LDAPResultSizeLimitExceeded
+		}
+		answers = append(answers, result(goldap.ApplicationSearchResultDone, code, ""))
 	}
 	return answers
 }
 
-// search returns the users whose name or ID is in the filter.
-func (s *server) search(below, filter string) (found []*ber.Packet) {
-	if below == "" {
-		return []*ber.Packet{entry("", map[string]string{"namingContexts": base})}
-	}
+// search returns the entries that match a filter, sorted by DN.
+func (s *server) search(below string, deep bool, filter *ber.Packet) (found []*ber.Packet) {
+	all := maps.Clone(s.others)
 	for name, u := range s.users {
-		if strings.Contains(filter, "(uid="+name+")") || strings.Contains(filter, "(entryUUID=id-"+name+")") {
-			attributes := map[string]string{"uid": name, "entryUUID": "id-" + name}
-			if u.disabled {
-				attributes["nsAccountLock"] = "true"
-			}
-			found = append(found, entry("uid="+name+","+base, attributes))
+		a := attrs{"uid": name, "entryUUID": "id-" + name}
+		if u.disabled {
+			a["nsAccountLock"] = "true"
+		}
+		maps.Copy(a, u.more)
+		all["uid="+name+","+base] = a
+	}
+	for _, dn := range slices.Sorted(maps.Keys(all)) {
+		if (dn == below || deep && strings.HasSuffix(dn, below)) && all[dn].match(filter) {
+			found = append(found, entry(dn, all[dn]))
 		}
 	}
 	return found
 }
 
-func entry(dn string, attributes map[string]string) *ber.Packet {
+func (a attrs) match(filter *ber.Packet) bool {
+	parts := filter.Children
+	switch filter.Tag {
+	case goldap.FilterAnd:
+		return !slices.ContainsFunc(parts, func(part *ber.Packet) bool { return !a.match(part) })
+	case goldap.FilterOr:
+		return slices.ContainsFunc(parts, a.match)
+	case goldap.FilterNot:
+		return !a.match(parts[0])
+	case goldap.FilterEqualityMatch:
+		return slices.Contains(strings.Fields(a[parts[0].Data.String()]), parts[1].Data.String())
+	default: // (objectClass=*)
+		return true
+	}
+}
+
+func entry(dn string, attributes attrs) *ber.Packet {
 	list := ber.NewSequence("")
-	for name, value := range attributes {
+	for name, all := range attributes {
 		values := ber.Encode(ber.ClassUniversal, ber.TypeConstructed, ber.TagSet, nil, "")
-		list.AppendChild(fill(ber.NewSequence(""), text(name), fill(values, text(value))))
+		for value := range strings.FieldsSeq(all) {
+			values.AppendChild(text(value))
+		}
+		list.AppendChild(fill(ber.NewSequence(""), text(name), values))
 	}
 	return fill(operation(goldap.ApplicationSearchResultEntry), text(dn), list)
 }
 
-func result(tag ber.Tag, code int) *ber.Packet {
+func result(tag ber.Tag, code int, message string) *ber.Packet {
 	number := ber.NewInteger(ber.ClassUniversal, ber.TypePrimitive, ber.TagEnumerated, code, "")
-	return fill(operation(tag), number, text(""), text(""))
+	return fill(operation(tag), number, text(""), text(message))
 }
 
 func operation(tag ber.Tag) *ber.Packet {

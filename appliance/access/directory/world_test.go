@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"skerry.dev/skerry/appliance/access/directory"
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -30,13 +32,8 @@ type world struct {
 func newWorld(t *testing.T, users ...string) *world {
 	t.Helper()
 	w := &world{server: startServer(t, users...), t: t, meta: metatest.Open(t)}
-	_, err := w.meta.PutResource(t.Context(), meta.Resource{
-		Kind: resource.LDAPKind, Name: "corp",
-		Doc: fmt.Appendf(nil, `{"spec": {"url": "ldap://%s", "insecure": true}}`, w.listener.Addr()),
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	w.configure("corp", w.server, "[]")
+	var err error
 	w.Directories, err = directory.Open(directory.Config{
 		Meta: w.meta, Log: slog.New(slog.DiscardHandler), Now: w.now, Leading: func() bool { return true },
 		Record: func(context.Context, string, string, string) {},
@@ -85,4 +82,44 @@ func (w *world) stopped(name string) string {
 	}
 	m, _ := auth.MemberOf(a)
 	return m.Stopped
+}
+
+// configure creates a directory. domains is a list in JSON.
+func (w *world) configure(name string, s *server, domains string) {
+	w.t.Helper()
+	_, err := w.meta.PutResource(w.t.Context(), meta.Resource{
+		Kind: resource.LDAPKind, Name: name,
+		Doc: fmt.Appendf(nil, `{"spec": {"url": "ldap://%s", "insecure": true, "domains": %s}}`, s.listener.Addr(), domains),
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// grant gives a role to each of these groups of corp.
+func (w *world) grant(groups ...string) {
+	w.t.Helper()
+	for _, g := range groups {
+		b := meta.Binding{Role: "registry-viewer", Kind: meta.SubjectGroup, Subject: "corp:" + g, On: "team"}
+		if err := w.meta.Grant(w.t.Context(), b, ""); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+}
+
+// hasGroups checks the groups of an account.
+func (w *world) hasGroups(name, want string) {
+	w.t.Helper()
+	if a, err := w.meta.Account(name); err != nil || strings.Join(a.Groups, " ") != want {
+		w.t.Errorf("%s has the groups %q (%v), want %q", name, a.Groups, err, want)
+	}
+}
+
+// reports checks that the test of a login mentions a text.
+func (w *world) reports(name, want string) {
+	w.t.Helper()
+	r, err := w.Test(w.t.Context(), api.LDAPTest{User: name, Password: "right"}, nil)
+	if err != nil || !strings.Contains(fmt.Sprint(r), want) {
+		w.t.Errorf("the test of %s: %+v (%v), want %q", name, r, err, want)
+	}
 }
