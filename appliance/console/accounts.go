@@ -43,6 +43,9 @@ func (a account) Login() string {
 	if a.Stopped != "" {
 		return a.LDAP + ": " + a.Stopped
 	}
+	if a.Missing {
+		return a.LDAP + ": missing, not suspended"
+	}
 	return cmp.Or(a.LDAP, "local")
 }
 

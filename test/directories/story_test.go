@@ -337,8 +337,10 @@ func (w *world) brake() {
 	w.shows("so none of them was stopped", "status")
 	w.opens(p, allWays)
 	w.check(w.login(0, "dev1", "not remembered"), http.StatusServiceUnavailable, "many users are not found in corp")
-	for _, path := range []string{"new?expires=never&role=registry-viewer&on=shared", "laptop/renew"} {
-		w.check(w.send(0, http.MethodPost, "/apis/skerry.dev/v1/tokens/witness%2F"+path, "witness:"+p.password, ""),
+	for method, path := range map[string]string{
+		http.MethodPost: "new?expires=never&role=registry-viewer&on=shared", http.MethodPut: "laptop/secret",
+	} {
+		w.check(w.send(0, method, "/apis/skerry.dev/v1/tokens/witness%2F"+path, "witness:"+p.password, ""),
 			http.StatusForbidden, "cannot get new tokens")
 	}
 	w.wants(0, "corp: missing there", "", "user", "list")
@@ -419,7 +421,7 @@ func (w *world) second() {
 	w.check(w.login(0, "dev1", passwordOf("dev1")), http.StatusOK, "")
 	first("ldaps://" + w.secure + "/ou=Services," + w.top)
 	w.check(w.login(0, "late", passwordOf("late")), http.StatusOK, "")
-	w.check(w.login(0, `a\late`, passwordOf("late")), http.StatusUnauthorized, "")
+	w.gets(`a\late`, passwordOf("late"), http.StatusUnauthorized, "")
 	w.gets("dev9", newPassword, http.StatusUnauthorized, "")
 	w.must("delete", "ldap/a")
 }
