@@ -21,7 +21,7 @@ func objectInURL(r *http.Request) string {
 		return fmt.Sprintf("%s/%s: %s on %s", strings.ToLower(string(g.Kind)), g.Subject, g.Role, g.On)
 	}
 	for path, kind := range map[string]string{
-		usersPath: "user", tokensPath: "token", teamsPath: "namespace", membersPath: "node",
+		usersPath: "user", tokensPath: "token", teamsPath: "namespace", membersPath: "node", ldapPath: "ldap",
 	} {
 		if name := r.PathValue("name"); name != "" && strings.HasPrefix(r.URL.Path, path+"/") {
 			return kind + "/" + name

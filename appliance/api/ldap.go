@@ -57,7 +57,10 @@ type LDAPLeft struct {
 	Users []string `json:"users"`
 }
 
-const ldapTestPath = Prefix + "/ldap/test"
+const (
+	ldapPath     = Prefix + "/ldap"
+	ldapTestPath = ldapPath + "/test"
+)
 
 func (h *handler) ldapRoutes() []route {
 	return []route{
@@ -70,7 +73,7 @@ func (h *handler) ldapRoutes() []route {
 			answer(func(r *http.Request, actor string, _ none) (none, error) {
 				return none{}, h.Operator.SetLDAP(r.Context(), r.PathValue("name"), r.URL.Query().Get("directory"), actor)
 			}), parameter{"directory", "the name of the directory"}),
-		h.forAdmins("POST "+Prefix+"/ldap/{name}/confirm-left", "Suspend the missing users of a directory",
+		h.forAdmins("POST "+ldapPath+"/{name}/confirm-left", "Suspend the missing users of a directory",
 			answer(func(r *http.Request, _ string, _ none) (LDAPLeft, error) {
 				return h.Operator.ConfirmLeft(r.Context(), r.PathValue("name"))
 			})),
@@ -91,6 +94,6 @@ func (c *Client) SetLDAP(ctx context.Context, name, directory string) error {
 
 // ConfirmLeft is [AccessOperator.ConfirmLeft].
 func (c *Client) ConfirmLeft(ctx context.Context, directory string) (left LDAPLeft, err error) {
-	err = c.call(ctx, http.MethodPost, Prefix+"/ldap/"+url.PathEscape(directory)+"/confirm-left", nil, &left)
+	err = c.call(ctx, http.MethodPost, ldapPath+"/"+url.PathEscape(directory)+"/confirm-left", nil, &left)
 	return left, err
 }

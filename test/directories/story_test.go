@@ -104,7 +104,9 @@ func (w *world) setup() {
 		w.create("--url", "ldaps://127.0.0.1:1/ou=Staff,"+w.top+" ldap://"+w.plain)...)
 	w.t.Log(out)
 	w.wants(1, "already exists; add --replace", "", w.create()...)
-	w.wants(0, "ldap/corp", "", w.create("--replace")...)
+	w.wants(1, "unknown domain", "", w.create("--replace", "--domain", "old", "--test", `typo\dev1`)...)
+	discovered := w.either("corp.example", "EX")
+	w.wants(0, "ldap/corp", "", w.create("--replace", "--domain", "old", "--test", discovered+`\dev1`)...)
 	w.must("delete", "ldap/corp")
 	w.wants(3, "has the type HTPasswd", fmt.Sprintf(`{"apiVersion": "config.openshift.io/v1", "kind": "OAuth",
 		"metadata": {"name": "cluster"}, "spec": {"identityProviders": [{"name": "file", "type": "HTPasswd"},
