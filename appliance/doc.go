@@ -12,7 +12,7 @@
 //	nodeconfig/  the configuration of container runtimes   nodesync
 //	airgap/      images on disks                imageset · bundle · archive · components
 //	openshift/   releases and updates           release · updates · ready
-//	mirror/      images of other registries     cache · importer · delta
+//	mirror/      images of other registries     cache · importer · setup · delta
 //	kubernetes/  the cluster around Skerry      api
 //	images/      what the registry holds        catalog · edit · whole · webhook
 //	access/      who may do what, the audit     admission · directory

@@ -7,6 +7,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/mirror/setup"
 	"skerry.dev/skerry/meta"
 )
 
@@ -29,6 +30,7 @@ type operator struct {
 	api.SitesOperator
 	api.ReadyOperator
 	api.StreamsOperator
+	api.UpstreamOperator
 }
 
 var _ api.Operator = operator{}
@@ -50,6 +52,7 @@ func (a *Appliance) operator() operator {
 		SitesOperator:    a.sites,
 		ReadyOperator:    a.checker(),
 		StreamsOperator:  inCluster,
+		UpstreamOperator: setup.Setup{Objects: a.objects, Ping: a.cache.Ping},
 	}
 	o.DiagnoseOperator = a.collector(o)
 	return o

@@ -2,6 +2,7 @@ package appliance
 
 import (
 	"fmt"
+	"net"
 
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
@@ -18,7 +19,7 @@ func (a *Appliance) openTLS() (err error) {
 	cfg := tls.Config{
 		Names:    a.cfg.Names,
 		Publish:  func(ca []byte) error { return a.dir.Publish(datadir.Trust, "ca.crt", ca) },
-		Local:    func() []string { return tls.LocalNames(a.cfg.Addresses(tls.LocalNames())...) },
+		Local:    a.localNames(),
 		ClientCA: a.cfg.ClientCA, Peers: a.cluster.Peers, Service: a.kube.ServiceName, Log: a.log,
 		Now: clock.Now, Doubt: clock.Doubt, Latest: clock.Latest,
 	}
@@ -32,6 +33,15 @@ func (a *Appliance) openTLS() (err error) {
 		return fmt.Errorf("open certificates: %w", err)
 	}
 	return nil
+}
+
+// localNames returns a function that lists the present names and addresses of this node.
+func (a *Appliance) localNames() func() []string {
+	peers := &config.PeerNames{Config: a.cfg, Lookup: net.DefaultResolver.LookupHost}
+	return func() []string {
+		machine := tls.LocalNames()
+		return tls.LocalNames(append(a.cfg.Addresses(machine), peers.Own(machine)...)...)
+	}
 }
 
 // reloadTLS reads the certificate files again, and retries the ACME server at once if it failed. An error does not fail

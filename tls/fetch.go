@@ -76,7 +76,13 @@ func FetchCA(ctx context.Context, base string) (caPEM []byte, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", req.URL, err)
 	}
-	if err := endsIn(resp.TLS, ca, u.Hostname()); err != nil {
+	switch err := endsIn(resp.TLS, ca, u.Hostname()); {
+	case errors.As(err, new(x509.HostnameError)):
+		return nil, fmt.Errorf("%s: the certificate lacks the name %s; add it to the setting name of the registry: %w",
+			base, u.Hostname(), err)
+	case errors.As(err, new(x509.CertificateInvalidError)):
+		return nil, fmt.Errorf("%s: the certificate is not valid: %w", base, err)
+	case err != nil:
 		return nil, fmt.Errorf("%s: the certificate is not signed by the registry's own CA: %w", base, err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: typeCert, Bytes: ca.Raw}), nil

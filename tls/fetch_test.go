@@ -54,7 +54,7 @@ func TestFetchedAuthorityIsThatOfTheServer(t *testing.T) {
 	}
 	for words, url := range map[string]string{
 		"not signed by the registry's own CA": handing(t, theirs, write(ours.pem), "127.0.0.1"),
-		"127.0.0.1":                           handing(t, ours, write(ours.pem), "other.example"),
+		"lacks the name 127.0.0.1":            handing(t, ours, write(ours.pem), "other.example"),
 		"302 Found":                           handing(t, ours, away, "127.0.0.1"),
 		"has no certificate":                  handing(t, ours, endless, "127.0.0.1"),
 		"404 Not Found":                       handing(t, ours, http.NotFound, "127.0.0.1"),

@@ -27,6 +27,7 @@ type Operator interface {
 	ObjectOperator
 	ReadyOperator
 	SitesOperator
+	UpstreamOperator
 
 	// Status returns the state of the registry.
 	Status(ctx context.Context) (Status, error)
@@ -107,6 +108,8 @@ type Status struct {
 	Conditions []Condition `json:"conditions"`
 	// Upstreams are the registries that this registry caches.
 	Upstreams []UpstreamStatus `json:"upstreams,omitempty"`
+	// RateWarnings describes the bandwidth limits that were probably meant as bits.
+	RateWarnings []string `json:"rateWarnings,omitempty"`
 	// Zones has the state of the line into each zone that has a Zone object.
 	Zones []LineStatus `json:"zones,omitempty"`
 	// Deltas is absent until this node has made a delta for another registry.

@@ -221,6 +221,7 @@ func TestOnlyAdministratorsOperate(t *testing.T) {
 		{"/console/upstreams/", []string{"plan"}},
 		{"/console/upstreams/import", []string{"import", "plan"}},
 		{"/console/upstreams/change", []string{"check", "apply"}},
+		{"/console/upstreams/connect", []string{"test", "save"}},
 		{"/console/upstreams/delete?name=quay.io", []string{""}},
 		{"/console/quotas/", nil},
 		{"/console/retention/change", []string{"check", "apply"}},

@@ -48,6 +48,8 @@ func (v *visit) upstreamsSection(rest string) error {
 	switch rest {
 	case "":
 		return v.upstreams()
+	case "connect":
+		return v.connectionForm()
 	case "import":
 		return v.importForm(importPageOf(v.r.URL.Query()))
 	}
@@ -185,6 +187,8 @@ func (v *visit) postUpstreams(rest string) error {
 	switch rest {
 	case "":
 		return v.start("Download estimate", crumb{"Upstreams", upstreamsRoot}, plan(api.MirrorPlanRequest{}))
+	case "connect":
+		return v.saveConnection()
 	case "import":
 		return v.importImages()
 	}

@@ -47,7 +47,7 @@ func (q request) isCatalog() bool { return strings.HasPrefix(q.what, CatalogName
 // url returns the target of q. The session chooses the real scheme.
 func (q request) url() string {
 	root := "https://" + q.at.RegistryStr() + "/v2/"
-	if q.isCatalog() {
+	if q.isCatalog() || q.isPing() {
 		return root + q.what
 	}
 	return root + q.at.RepositoryStr() + "/" + q.what
@@ -55,6 +55,9 @@ func (q request) url() string {
 
 // scope returns the permission that a token for q needs.
 func (q request) scope() string {
+	if q.isPing() {
+		return ""
+	}
 	if q.isCatalog() {
 		return q.at.Registry.Scope(transport.CatalogScope)
 	}

@@ -95,6 +95,9 @@ func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 	if s.Webhooks, err = p.Webhooks.Status(); err != nil {
 		return api.Status{}, err
 	}
+	if s.RateWarnings, err = p.Objects.RateWarnings(); err != nil {
+		s.Unknown = append(s.Unknown, "cannot read the bandwidth limits: "+text(err))
+	}
 	s.Disk = p.diskStatus(usage)
 	s.Disk.Ephemeral = datadir.Volatile(p.Dir.Origin)
 	s.Disk.Evicted = p.Cache.Evictor.Status()

@@ -55,6 +55,9 @@ func readQuantity(value any, path string) (any, error) {
 			return nil, fmt.Errorf("%q: in Kubernetes, m means a thousandth of a byte; write %sM or %[2]sMi", text, number)
 		}
 		n, err := plain.Size(text)
+		if meant := bitsAsBytes(text); err != nil && meant != "" && strings.HasSuffix(path, rateField) {
+			return nil, fmt.Errorf("%q: expected bytes per second, not bits; write %s", text, meant)
+		}
 		format := resource.DecimalSI
 		if strings.ContainsAny(text, "iI") {
 			format = resource.BinarySI

@@ -103,5 +103,6 @@ func Warnings(doc []byte) (lines []string, err error) {
 	if note := o.Annotations[notApplicableNote]; note != "" {
 		lines = append(lines, strings.Split(note, "\n")...)
 	}
-	return lines, nil
+	rates, err := RateWarnings(doc)
+	return append(lines, rates...), err
 }

@@ -62,7 +62,7 @@ func (UpstreamLink) SwaggerDoc() map[string]string {
 // SwaggerDoc explains the fields.
 func (LinkWindow) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"days":           "the days on which the window starts: Mon, Tue, Wed, Thu, Fri, Sat, Sun; every day by default",
+		"days":           "the days on which the window starts, such as Sat, Sunday or Mon-Fri; every day by default",
 		"from":           "the start time in UTC, such as 22:00",
 		"to":             "the end time, such as 06:00 or 24:00; a time that is not after from is on the next day",
 		"bytesPerSecond": "the bandwidth limit in bytes per second during this window; it overrides the limit of the link",
@@ -124,12 +124,16 @@ func ReadWindows(lines []string) ([]Window, error) {
 		words := strings.Fields(line)
 		last := max(0, len(words)-1)
 		from, to, _ := strings.Cut(strings.Join(words[last:], ""), "-")
+		var days []string
+		if last > 0 {
+			days = readDays(strings.Join(words[:last], " "))
+		}
 		_, err := parseTimeOfDay(from)
-		if _, wrong := parseTimeOfDay(to); err != nil || wrong != nil || slices.ContainsFunc(words[:last], notWeekday) {
+		if _, wrong := parseTimeOfDay(to); err != nil || wrong != nil || slices.ContainsFunc(days, notWeekday) {
 			return nil, fmt.Errorf("%q: expected times in UTC, such as 22:00-06:00, or days and times, "+
 				"such as Sat Sun 06:00-22:00", line)
 		}
-		l.Windows = append(l.Windows, LinkWindow{Days: words[:last], From: from, To: to})
+		l.Windows = append(l.Windows, LinkWindow{Days: days, From: from, To: to})
 	}
 	return l.limits().Windows, nil
 }
@@ -143,7 +147,7 @@ func amount(q *resource.Quantity) int64 {
 	return q.Value()
 }
 
-var clockPattern = regexp.MustCompile(`^(\d\d):(\d\d)$`)
+var clockPattern = regexp.MustCompile(`^(\d\d?):(\d\d)$`)
 
 // parseTimeOfDay parses a time of the day, and returns the minutes since midnight.
 func parseTimeOfDay(s string) (int, error) {

@@ -19,7 +19,7 @@ func TestWindowsHaveALineEach(t *testing.T) {
 		t.Errorf("windows %v, want %v; error %v", got, want, err)
 	}
 	for _, line := range []string{
-		"", "Sat", "22:00", "22:00-", "22-6", "22:00-25:00", "Sat,Sun 06:00-22:00", "sat 06:00-22:00",
+		"", "Sat", "22:00", "22:00-", "22-6", "22:00-25:00", "Sat- 06:00-22:00", "s 06:00-22:00",
 	} {
 		if _, err := resource.ReadWindows([]string{line}); err == nil {
 			t.Errorf("%q was accepted", line)

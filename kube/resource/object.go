@@ -119,10 +119,11 @@ func Decode(doc []byte) (Document, error) {
 		return Document{}, err
 	}
 	d := Document{Kind: k, object: k.empty(), text: doc}
-	var p problems
+	p := problems{rates: map[string]string{}}
 	if err := decode(doc, d.object, &p); err != nil {
 		return d, err
 	}
+	noteBits(d.object, p.rates)
 	d.Name, d.Version = d.object.GetName(), d.object.GetResourceVersion()
 	d.identity(&p)
 	if k.Namespaced {

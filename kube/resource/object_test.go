@@ -63,10 +63,10 @@ func TestAWrongObjectIsRefusedWithTheFieldsPath(t *testing.T) {
 	for _, doc := range []string{
 		upstreamHead + "metadata: {name: plant}",
 		upstreamHead + "metadata: {name: a.b}\n" +
-			"spec: {mirror: [{repository: 'A', semver: new, platforms: [arm64], every: 1m}]}",
+			"spec: {mirror: [{repository: 'A', semver: new, platforms: [linux], every: 1m}]}",
 		upstreamHead + "metadata: {name: a.b}\n" +
 			"spec: {link: {bytesPerSecond: -1M, monthlyBytes: 0, whenSpent: Stop, outsideWindows: All, " +
-			"windows: [{days: [Monday], from: '22', to: '24:01', bytesPerSecond: 20m}, {from: 22:00, to: 24:00}]}}",
+			"windows: [{days: [Montag], from: '22', to: '24:01', bytesPerSecond: 20m}, {from: 22:00, to: 24:00}]}}",
 		"apiVersion: skerry.dev/v1\nkind: Zone\nmetadata: {name: ship}\n" +
 			"spec: {link: {bytesPerSecond: 2, monthlyBytes: 1.5, whenSpent: Nothing, windows: [{from: 22:00, to: '7'}]}}",
 		upstreamHead + "metadata: {name: a.b}\nspec: {registry: 'https://a.b', freshFor: -1s}",

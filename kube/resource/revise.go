@@ -84,7 +84,8 @@ func (d Document) Revise(old []byte, stamp Stamp) ([]byte, []Change, error) {
 func clean(o metav1.Object, k Kind) {
 	annotations := map[string]string{}
 	for name, v := range o.GetAnnotations() {
-		if (!strings.HasPrefix(name, ownPrefix) || name == contactNote) && name != corev1.LastAppliedConfigAnnotation {
+		computed := strings.HasPrefix(name, ownPrefix) && name != contactNote && name != bitsNote
+		if !computed && name != corev1.LastAppliedConfigAnnotation {
 			annotations[name] = v
 		}
 	}

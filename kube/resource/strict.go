@@ -18,7 +18,8 @@ import (
 type problems struct {
 	found []error
 	count int
-	later *[]string // if not nil, gets the paths of unknown fields, which are then no errors
+	later *[]string         // if not nil, gets the paths of unknown fields, which are then no errors
+	rates map[string]string // if not nil, gets the text of each rate by its path
 }
 
 func (p *problems) add(path, format string, args ...any) {
@@ -98,6 +99,10 @@ func describeType(t reflect.Type) string {
 func unknown(tree any, t reflect.Type, path string, p *problems) (any, bool) {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
+	}
+	tree = respell(tree, path)
+	if p.rates != nil && strings.HasSuffix(path, rateField) && t == reflect.TypeFor[resource.Quantity]() {
+		p.rates[path] = strings.TrimSpace(wordOf(tree))
 	}
 	read, err := readValue(tree, t, path)
 	if err != nil {

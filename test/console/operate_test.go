@@ -38,6 +38,7 @@ func testOperate(t *testing.T, r *registry) {
 	admin.reads(t, "certificate")
 	admin.inspect(t, axe, "plan", admin.path(), false)
 	admin.inspect(t, axe, "import", "/console/upstreams/import", false)
+	admin.inspect(t, axe, "connection", "/console/upstreams/connect?name=far.example", false)
 	admin.inspect(t, axe, "upstream", "/console/upstreams/change?name=far.example", false)
 	admin.inspect(t, axe, "nodes-one", "/console/nodes/", false)
 	testSites(t, r, axe, admin)

@@ -70,6 +70,7 @@ func TestEachProblemIsAFinding(t *testing.T) {
 		"warning QuorumOnOneMachine": func(s *api.Status) {
 			s.Kubernetes.Pods.OneMachine = "x"
 		},
+		"warning RateInBits": func(s *api.Status) { s.RateWarnings = []string{"zone/a: 2Mb", "zone/b: 2Mb"} },
 		"warning UpstreamRefusesLogin": func(s *api.Status) {
 			s.Upstreams[0].State = api.LineRefused
 		},

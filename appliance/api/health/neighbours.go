@@ -9,6 +9,17 @@ import (
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
+func rates(warnings []string) []Finding {
+	if len(warnings) == 0 {
+		return nil
+	}
+	text := warnings[0] + "."
+	if len(warnings) > 1 {
+		text += fmt.Sprintf(" skerry status -o json lists all %d limits.", len(warnings))
+	}
+	return []Finding{{Warning, "RateInBits", "A bandwidth limit may be eight times too high.", text}}
+}
+
 func upstreams(upstreams []api.UpstreamStatus) (all []Finding) {
 	for _, u := range upstreams {
 		if u.State == api.LineFailing {

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -63,16 +62,18 @@ func (c *Cache) newClient(
 	return remote.New(remote.Config{
 		Transport: over, Ours: c.Objects.Ours, Agent: "skerry/" + c.Version,
 		Blocked: func(repository string) bool { return c.Objects.Sources().Block(repository) },
-		Refuses: c.Links.refuses, Link: c.Links.To, Trust: trustAdvice,
+		Refuses: c.Links.refuses, Link: c.Links.To, Trust: c.trustAdvice,
 		Name: fmt.Sprintf("skerry-%x", sha256.Sum256(append([]byte("via "), c.Secret...)))[:24],
 	})
 }
 
-// trustAdvice returns the commands by which this registry trusts the CA of the registry called host.
-func trustAdvice(host string) string {
-	return "to trust its CA, save the certificate as ca.crt and run: skerry create configmap upstream-ca --from-file " +
-		strings.Replace(host, ":", "..", 1) + "=ca.crt && " +
-		"skerry patch image.config -p 'spec: {additionalTrustedCA: {name: upstream-ca}}'"
+// trustAdvice returns the command by which this registry trusts the CA of the registry called host.
+func (c *Cache) trustAdvice(host string) string {
+	command := "create " + host
+	for name := range c.Objects.Effective().Upstreams.Of(host).All() {
+		command = "edit " + name
+	}
+	return "to trust its CA, save the certificate as ca.crt and run: skerry upstream " + command + " --upstream-ca ca.crt"
 }
 
 // Run evicts cached blobs from full disks, prefetches images, watches failing upstreams, and saves pull times and link

@@ -110,7 +110,11 @@ func (l credentials) transport(host string, insecure, sent bool) (http.RoundTrip
 	if err != nil {
 		return nil, err
 	}
-	ca = append(ca, l.centreCA(host)...)
+	return l.trusting(append(ca, l.centreCA(host)...), host, insecure, sent)
+}
+
+// trusting is [credentials.transport] with the given CA certificates.
+func (l credentials) trusting(ca []byte, host string, insecure, sent bool) (http.RoundTripper, error) {
 	key := transportKey{ca: string(ca), insecure: insecure}
 	if sent {
 		key.by = host

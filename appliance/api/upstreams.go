@@ -1,0 +1,70 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"skerry.dev/skerry/appliance/api/outcome"
+)
+
+// An UpstreamOperator sets up upstreams.
+type UpstreamOperator interface {
+	// SetUpUpstream tests the connection to an upstream, and stores its settings. A failed test is no error.
+	SetUpUpstream(ctx context.Context, q UpstreamSetup, actor string) (UpstreamReport, error)
+}
+
+// An UpstreamSetup creates an upstream, or changes how the registry connects to one. Absent settings stay as they are.
+type UpstreamSetup struct {
+	Name     string `json:"name"`               // with Create, it may be the address
+	Create   bool   `json:"create,omitempty"`   // otherwise the upstream must exist
+	Registry string `json:"registry,omitempty"` // with Create: the address, if Name is another name
+	Replace  bool   `json:"replace,omitempty"`  // with Create: the upstream may exist
+
+	Username  string `json:"username,omitempty"`
+	Password  string `json:"password,omitempty"`
+	Anonymous bool   `json:"anonymous,omitempty"` // removes the credentials
+	CA        string `json:"ca,omitempty"`        // certificates in PEM
+	Insecure  *bool  `json:"insecure,omitempty"`  // allows plain HTTP, and any certificate
+
+	SkipTest bool `json:"skipTest,omitempty"`
+	Force    bool `json:"force,omitempty"` // stores the settings even if the test fails
+	DryRun   bool `json:"dryRun,omitempty"`
+}
+
+// These are the settings that a failed connection test can ask for.
+const (
+	NeedsCA          = "ca"
+	NeedsPlainHTTP   = "insecure"
+	NeedsCredentials = "password"
+)
+
+// An UpstreamReport is the result of an [UpstreamSetup].
+type UpstreamReport struct {
+	Name    string    `json:"name"`
+	Passed  string    `json:"passed,omitempty"`  // what a successful test has shown
+	Problem string    `json:"problem,omitempty"` // why the test has failed
+	Needs   string    `json:"needs,omitempty"`   // the setting that would solve Problem, if it is known
+	Applied []Applied `json:"applied,omitempty"` // a new Upstream object comes first
+}
+
+const upstreamSetupPath = Prefix + "/upstreams/setup"
+
+func (h *handler) upstreamRoute() route {
+	return h.forAdmins("POST "+upstreamSetupPath, "Test and set up the connection to an upstream",
+		answer(func(r *http.Request, actor string, q UpstreamSetup) (UpstreamReport, error) {
+			report, err := h.Operator.SetUpUpstream(r.Context(), q, actor)
+			result := outcome.Of(r.Context())
+			result.DryRun = q.DryRun
+			if report.Problem != "" && !q.Force {
+				result.Err = errors.New(report.Problem)
+			}
+			return report, err
+		}))
+}
+
+// SetUpUpstream is [UpstreamOperator.SetUpUpstream].
+func (c *Client) SetUpUpstream(ctx context.Context, q UpstreamSetup) (r UpstreamReport, err error) {
+	err = c.call(ctx, http.MethodPost, upstreamSetupPath, q, &r)
+	return r, err
+}

@@ -1,0 +1,143 @@
+package console
+
+import (
+	"cmp"
+	"strings"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// A connectionPage is the form that adds an upstream, or changes the connection to one. It never shows a password.
+type connectionPage struct {
+	mistake
+
+	Existing            string // the name of the upstream; "" for a new one
+	Address, Name       string
+	Username, CA        string
+	Insecure, Anonymous bool
+}
+
+// Title returns the heading of the page.
+func (p connectionPage) Title() string {
+	if p.Existing == "" {
+		return "Add an upstream"
+	}
+	return "Connection to " + p.Existing
+}
+
+// Crumbs returns the path to the page.
+func (p connectionPage) Crumbs() []crumb {
+	return []crumb{{"Upstreams", upstreamsRoot}, {p.Title(), upstreamsRoot + "connect"}}
+}
+
+// Fields returns the text fields above the password.
+func (p connectionPage) Fields() []textField {
+	user := textField{Name: "username", Label: "User name", Value: p.Username, Hint: "Only for private images."}
+	if p.Existing != "" {
+		user.Hint = "If empty, the stored credentials are kept."
+		return []textField{user}
+	}
+	return []textField{
+		{
+			Name: "address", Label: "Address", Value: p.Address, Required: true,
+			Hint: "For example quay.io or registry.example:5000.",
+		},
+		{
+			Name: nameField, Label: "Name", Value: p.Name,
+			Hint: "The prefix of its repositories here. If empty, the address, as in quay.io/team/app.",
+		},
+		user,
+	}
+}
+
+// request returns the request for the input of the form.
+func (p connectionPage) request() api.UpstreamSetup {
+	q := api.UpstreamSetup{Create: p.Existing == "", Username: p.Username, Anonymous: p.Anonymous, CA: p.CA}
+	switch {
+	case !q.Create:
+		q.Name = p.Existing
+	case p.Name == "":
+		q.Name = p.Address
+	default:
+		q.Name = p.Name
+		q.Registry = p.Address
+	}
+	if p.Insecure || !q.Create {
+		q.Insecure = &p.Insecure
+	}
+	return q
+}
+
+func (v *visit) connectionForm() (err error) {
+	p := connectionPage{Existing: v.r.URL.Query().Get("name")}
+	if p.Existing != "" {
+		if p.Insecure, err = v.insecureUpstream(p.Existing); err != nil {
+			return err
+		}
+	}
+	return v.showConnection(p)
+}
+
+func (v *visit) showConnection(p connectionPage) error {
+	return v.show(p.status(), "connection.html", p.Title(), "upstreams", p)
+}
+
+// insecureUpstream reports whether image.config allows plain HTTP for an upstream.
+func (v *visit) insecureUpstream(name string) (bool, error) {
+	all, err := v.upstreamObjects()
+	if err != nil {
+		return false, err
+	}
+	u, ok := all[name]
+	if !ok {
+		return false, meta.ErrNotFound
+	}
+	kind, _ := resource.KindOf(resource.ImageKind) // this kind always exists
+	doc, err := v.control().Object(v.r.Context(), kind, resource.SingleName)
+	if err != nil {
+		return false, err
+	}
+	sources, err := resource.ReadSources(doc)
+	return sources.Insecure(cmp.Or(u.Spec.Registry, name) + "/" + remote.CatalogName), err
+}
+
+// saveConnection handles the form. After an error or a failed test, it shows the form again.
+func (v *visit) saveConnection() error {
+	field := func(name string) string { return strings.TrimSpace(v.r.PostForm.Get(name)) }
+	p := connectionPage{
+		Existing: v.r.URL.Query().Get("name"), Address: field("address"), Name: field(nameField),
+		Username: field("username"), CA: field("ca"), Insecure: field("insecure") != "", Anonymous: field("anonymous") != "",
+	}
+	q := p.request()
+	q.Password = v.r.PostForm.Get("password")
+	q.SkipTest = field("do") == "save"
+	r, err := v.control().SetUpUpstream(v.r.Context(), q)
+	if m, is := reasonOf(err); is {
+		p.mistake = m
+		return v.showConnection(p)
+	}
+	if err != nil {
+		return err
+	}
+	if r.Problem != "" {
+		p.Error = "Nothing was saved, because the connection test failed: " + r.Problem + "." + connectionRemedy(r.Needs)
+		return v.showConnection(p)
+	}
+	return v.done(upstreamsRoot, result{
+		Sign: "ok", Title: "upstream/" + r.Name + " is saved.",
+		Lines: []string{cmp.Or(r.Passed, "The connection was not tested.")},
+	})
+}
+
+func connectionRemedy(needs string) string {
+	switch needs {
+	case api.NeedsCA:
+		return " Paste the certificate of its CA below."
+	case api.NeedsPlainHTTP:
+		return " If you trust the network, allow plain HTTP below."
+	}
+	return ""
+}

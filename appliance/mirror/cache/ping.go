@@ -1,0 +1,20 @@
+package cache
+
+import (
+	"context"
+	"net/http"
+
+	"skerry.dev/skerry/appliance/remote"
+)
+
+// Ping is [remote.Client.Ping] for settings that need not be stored yet. ca has the additional CA certificates. A
+// failure neither delays pulls nor shows in the status.
+func (c *Cache) Ping(ctx context.Context, r remote.Repository, ca []byte) error {
+	client, err := c.newClient(func(host string, insecure, sent bool) (http.RoundTripper, error) {
+		return c.credentials.trusting(ca, host, insecure, sent)
+	})
+	if err != nil {
+		return err
+	}
+	return client.Ping(ctx, r)
+}

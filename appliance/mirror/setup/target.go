@@ -1,0 +1,54 @@
+package setup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"skerry.dev/skerry/appliance/remote"
+)
+
+// A Target is the name and the address of an upstream.
+type Target struct {
+	Name     string
+	Registry string // host[:port]; "" if it equals Name
+	Plain    bool   // the address began with http://
+}
+
+// ParseTarget reads what a user has typed. Without registry, name is the address. The name of an object has no colon,
+// so the upstream then gets the name that imports and bundles give to the registry.
+func ParseTarget(name, registry string) (Target, error) {
+	t := Target{Name: name}
+	address := cmp.Or(registry, name)
+	if strings.Contains(address, "@") {
+		return t, errors.New("the address of an upstream must not contain credentials; give them separately")
+	}
+	if registry == "" && !strings.ContainsAny(name, ":/") {
+		return t, nil
+	}
+	if scheme, rest, ok := strings.Cut(address, "://"); ok {
+		t.Plain = strings.EqualFold(scheme, "http")
+		if !t.Plain && !strings.EqualFold(scheme, "https") {
+			return t, fmt.Errorf("upstream %q: expected HOST[:PORT], optionally after https:// or http://", address)
+		}
+		address = rest
+	}
+	host, path, _ := strings.Cut(strings.TrimRight(address, "/"), "/")
+	t.Registry = host
+	switch {
+	case host == "":
+		return t, errors.New("the address of the upstream has no host")
+	case path != "" && path != "v2":
+		return t, fmt.Errorf("upstream %q: an upstream is an entire registry; run skerry upstream create %s", address, host)
+	case registry != "":
+		return t, nil
+	case strings.HasPrefix(host, "["):
+		return t, fmt.Errorf("upstream %q: an IPv6 address cannot start the name of a repository; "+
+			"run skerry upstream create NAME --registry '%s'", name, host)
+	}
+	t.Name = remote.Place(host)
+	return t, nil
+}
+
+func (t Target) host() string { return remote.Called(cmp.Or(t.Registry, t.Name)) }
