@@ -136,7 +136,7 @@ func unknownCommand(c *cli.Context) error {
 	word, group := c.Args().First(), ""
 	commands := c.App.Commands
 	if c.Command != nil && len(c.Lineage()) > 2 {
-		group = c.Command.FullName() + " "
+		group = strings.TrimPrefix(c.Command.HelpName, c.App.HelpName+" ") + " "
 		commands = c.Command.Subcommands
 	}
 	var names []string
@@ -146,6 +146,13 @@ func unknownCommand(c *cli.Context) error {
 		}
 	}
 	text := fmt.Sprintf("unknown command %q", group+word)
+	words := append(strings.Fields(group), word)
+	if typed := typedWords(c); len(typed) > 1 && typed[0] == word {
+		words = typed
+	}
+	if hint := guessHint(c.App.Commands, words); hint != "" {
+		return usagef("%s; %s", text, hint)
+	}
 	if near := setting.Near(word, names); len(near) > 0 {
 		text += "; did you mean " + strings.Join(near, " or ") + "?"
 	}

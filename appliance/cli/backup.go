@@ -18,53 +18,63 @@ import (
 
 func backupCommand() *cli.Command {
 	return &cli.Command{
-		Name:      "backup",
-		Usage:     "write all data of the registry to a backup directory or an archive",
-		ArgsUsage: "DIR/|FILE",
-		Description: "Makes a consistent copy while the registry runs and is used. A backup directory keeps several\n" +
-			"snapshots, and receives only the blobs that it lacks. Prepare it once with --init. Any other name\n" +
-			"is an archive with all blobs; - means standard output. If some blobs cannot be read, the command\n" +
-			"leaves them out, lists the affected images and exits with 3. Protect the backup: it contains the\n" +
-			"private key of the registry's CA. Examples:\n" +
-			"   skerry backup --init /mnt/backup/skerry/\n" +
-			"   skerry backup /mnt/backup/skerry/\n" +
-			"   skerry backup --check /mnt/backup/skerry/\n" +
-			"   skerry backup site.tar",
-		Flags: connectFlags(
-			&cli.BoolFlag{Name: "init", Usage: "prepare a new or empty directory for backups, and make no backup"},
-			&cli.IntFlag{
-				Name: "keep", Usage: "keep the last `N` snapshots in the directory",
-				DefaultText: "as in the last backup, initially 7",
+		Name: "backup", Usage: "create, list and check backups",
+		Description: "A backup directory keeps several snapshots, and receives only the blobs that it lacks:\n" +
+			"   skerry backup init /mnt/backup/skerry/\n" +
+			"   skerry backup create /mnt/backup/skerry/\n" +
+			"   skerry backup check /mnt/backup/skerry/\n" +
+			"To use a backup, run skerry restore.",
+		Subcommands: []*cli.Command{
+			{
+				Name: "create", Usage: "write all data of the registry to a backup directory or an archive", ArgsUsage: "DIR/|FILE",
+				Description: "Makes a consistent copy while the registry runs and is used. Prepare a directory once with\n" +
+					"skerry backup init. Any other name is an archive with all blobs; - means standard output. If some\n" +
+					"blobs cannot be read, the command leaves them out, lists the affected images and exits with 3.\n" +
+					"Protect the backup: it contains the private key of the registry's CA.",
+				Flags: connectFlags(keepFlag(), outputFlag()), Action: onBackup(createBackup),
 			},
-			&cli.BoolFlag{Name: "list", Usage: "list the snapshots in the directory, and make no backup"},
-			&cli.BoolFlag{Name: "check", Usage: "read and verify a directory or an archive, and make no backup"},
-			&cli.IntFlag{Name: "point", Usage: "with --check, verify only snapshot `N`", DefaultText: "all snapshots"},
-			outputFlag(),
-		),
-		Action: runBackup,
+			{
+				Name: "init", Usage: "prepare a new or empty directory for backups", ArgsUsage: "DIR/",
+				Flags: connectFlags(outputFlag()), Action: onBackup(initBackups),
+			},
+			{
+				Name: "list", Usage: "list the snapshots in a backup directory", ArgsUsage: "DIR/",
+				Flags: connectFlags(outputFlag()), Action: onBackup(listPoints),
+			},
+			{
+				Name: "check", Usage: "read and verify a backup directory or an archive", ArgsUsage: "DIR/|FILE",
+				Flags: connectFlags(pointFlag(), outputFlag()), Action: onBackup(checkBackup),
+			},
+		},
 	}
 }
 
-func runBackup(c *cli.Context) error {
-	if err := notAnAction(c); err != nil {
-		return err
+func keepFlag() cli.Flag {
+	return &cli.IntFlag{
+		Name: "keep", Usage: "keep the last `N` snapshots in the directory",
+		DefaultText: "as in the last backup, initially 7",
 	}
-	args, err := wantArgs(c, "DIR/ or FILE")
-	if err != nil {
-		return err
+}
+
+func pointFlag() cli.Flag {
+	return &cli.IntFlag{Name: "point", Usage: "check only snapshot `N`", DefaultText: "all snapshots"}
+}
+
+// onBackup returns an action that checks the command line, and calls do with the name of the backup.
+func onBackup(do func(c *cli.Context, target string) error) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		args, err := wantArgs(c, strings.ReplaceAll(c.Command.ArgsUsage, "|", " or "))
+		if err != nil {
+			return err
+		}
+		if err := backupFlags(c); err != nil {
+			return err
+		}
+		return do(c, args[0])
 	}
-	if err := backupFlags(c); err != nil {
-		return err
-	}
-	target := args[0]
-	switch {
-	case c.Bool("init"):
-		return initBackups(c, target)
-	case c.Bool("list"):
-		return listPoints(c, target)
-	case c.Bool("check"):
-		return checkBackup(c, target)
-	}
+}
+
+func createBackup(c *cli.Context, target string) error {
 	if err := notToTerminal(c, target); err != nil {
 		return err
 	}
@@ -76,35 +86,6 @@ func runBackup(c *cli.Context) error {
 		return addPoint(c, client, target)
 	}
 	return writeArchive(c, client, target)
-}
-
-// notAnAction returns a usage error if the first argument looks like a subcommand. Otherwise "skerry backup check"
-// would write an archive with that name, and seem to pass.
-func notAnAction(c *cli.Context) error {
-	word := c.Args().First()
-	if c.Bool("init") || c.Bool("list") || c.Bool("check") || namesDirectory(word) {
-		return nil
-	}
-	var command string
-	switch strings.ToLower(word) {
-	case "init":
-		command = "backup --init DIR/"
-	case "list", "ls", "show", "info", "points", "snapshots":
-		command = "backup --list DIR/"
-	case "check", "verify", "validate", "test":
-		command = "backup --check DIR/"
-	case "create", "add", "new", "run", "start", "now":
-		command = "backup DIR/"
-	case "prune", "forget", "delete", "remove", "rm", "keep":
-		command = "backup --keep N DIR/"
-	case "restore":
-		command = "restore DIR/"
-	case "status":
-		command = "status"
-	default:
-		return nil
-	}
-	return usagef("backup has no subcommand %q: run skerry %s; for an archive with this name, use ./%[1]s", word, command)
 }
 
 // backupFlags returns a usage error for invalid flags of backup and restore, before anything is written.

@@ -41,7 +41,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	stderr = screen.New(stderr)
 	app := newApp(stdout, stderr)
 	app.Metadata[metaArgs] = args
-	args = byName(args)
+	args = chooseBackupForm(app, byName(args))
 	if completes(args) {
 		completeFlags("", app.Commands)
 	}
@@ -104,6 +104,7 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 		Action:               noCommand,
 	}
 	addCommands(app)
+	addAliases(app.Commands)
 	applySharedHandling(app.Commands)
 	return app
 }
@@ -118,6 +119,7 @@ func applySharedHandling(commands []*cli.Command) {
 		action := c.Action
 		if len(c.Subcommands) > 0 {
 			c.Action = noCommand
+			sortVerbs(c.Subcommands)
 		} else if strings.TrimSpace(c.ArgsUsage) == "" {
 			c.Action = func(c *cli.Context) error {
 				if c.NArg() > 0 {
@@ -128,6 +130,7 @@ func applySharedHandling(commands []*cli.Command) {
 		}
 		if usesContext(c) {
 			c.Action = inContext(c.Action)
+			shortenHelp(c)
 		}
 		applySharedHandling(c.Subcommands)
 	}

@@ -42,7 +42,7 @@ func clusterCommand() *cli.Command {
 						Flags: connectFlags(outputFlag()), Action: clusterInvitations,
 					},
 					{
-						Name: "revoke", Usage: "revoke join tokens", ArgsUsage: "ID…",
+						Name: "delete", Usage: "revoke join tokens", ArgsUsage: "ID…",
 						Flags: connectFlags(), Action: clusterRevoke,
 					},
 				},

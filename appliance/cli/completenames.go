@@ -51,6 +51,13 @@ func completeObjects(more ...string) cli.BashCompleteFunc {
 			printWords(c, append(kinds(), more...))
 			return
 		}
+		completeKind(kind, before)(c)
+	}
+}
+
+// completeKind returns a completion function that prints the names of the objects of a kind, each after before.
+func completeKind(kind, before string) cli.BashCompleteFunc {
+	return func(c *cli.Context) {
 		k, err := resource.FindKind(kind)
 		if err != nil {
 			return

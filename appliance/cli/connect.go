@@ -36,7 +36,7 @@ func connectFlags(more ...cli.Flag) []cli.Flag {
 		dataFlag(),
 		&cli.StringFlag{
 			Name: "server", EnvVars: env("SERVER"),
-			Usage: "connect to the registry at `URL` instead of the local one, for example https://registry.example:5000",
+			Usage: "connect to the registry at this `URL` or HOST[:PORT] instead of the local one",
 		},
 		&cli.StringFlag{
 			Name: "ca", EnvVars: env("CA"), Usage: "trust the CA certificate in `FILE` for --server (default: the system's CAs)",
@@ -68,11 +68,6 @@ func connect(c *cli.Context) (*api.Client, error) {
 		}
 		return connectSocket(data), nil
 	}
-	if s := c.String("server"); !strings.Contains(s, "://") { // accept HOST[:PORT], as skerry login does
-		if err := c.Set("server", "https://"+s); err != nil {
-			return nil, err
-		}
-	}
 	server, err := url.Parse(c.String("server"))
 	if err != nil || server.Host == "" {
 		return nil, fmt.Errorf("--server %q: expected a URL, for example https://registry.example:5000", c.String("server"))
@@ -90,6 +85,27 @@ func connect(c *cli.Context) (*api.Client, error) {
 		Base: strings.TrimSuffix(c.String("server"), "/"),
 		User: name, Password: password,
 	}, nil
+}
+
+// cleanServer rewrites --server, if it is set, as [baseURL] does.
+func cleanServer(c *cli.Context) error {
+	if server := c.String("server"); server != "" {
+		return c.Set("server", baseURL(server))
+	}
+	return nil
+}
+
+// baseURL returns the URL of a registry that is given as HOST[:PORT], or as the URL of its root, API or console.
+func baseURL(address string) string {
+	scheme, rest, ok := strings.Cut(address, "://")
+	if !ok {
+		scheme, rest = "https", address
+	}
+	rest = strings.TrimRight(rest, "/")
+	if host, path, _ := strings.Cut(rest, "/"); path == "v2" || path == "console" {
+		rest = host
+	}
+	return strings.ToLower(scheme) + "://" + rest
 }
 
 // loginOf returns the name and the password for the registry at host. If the name is empty, the password is a token.
@@ -197,8 +213,8 @@ const localBase = api.Socket
 
 // notOwner returns the error for a user who may not read a data directory.
 func notOwner(data string, err error) error {
-	return fmt.Errorf("%s belongs to another user: run this as root, or specify the registry's address with --server: "+
-		"%w", data, err)
+	return fmt.Errorf("%s belongs to another user: run this as root (with sudo), or specify the registry's address "+
+		"with --server: %w", data, err)
 }
 
 // connectSocket returns a client for the Unix socket of the registry that serves a data directory.

@@ -130,6 +130,9 @@ func useContext(c *cli.Context) error {
 	if c.App.Metadata[metaRemote] != nil {
 		return nil
 	}
+	if err := cleanServer(c); err != nil {
+		return err
+	}
 	r, err := chosenContext(c)
 	if err != nil {
 		return err
@@ -182,6 +185,10 @@ func chosenContext(c *cli.Context) (savedLogin, error) {
 // onCommandLine reports whether flag is on the command line. Unlike IsSet, it ignores environment variables.
 func onCommandLine(c *cli.Context, flag string) bool {
 	args, _ := c.App.Metadata[metaArgs].([]string)
+	return hasFlag(args, flag)
+}
+
+func hasFlag(args []string, flag string) bool {
 	if i := slices.Index(args, "--"); i >= 0 {
 		args = args[:i]
 	}

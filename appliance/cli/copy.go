@@ -51,7 +51,7 @@ func copyCommand() *cli.Command {
 
 func tagAddCommand() *cli.Command {
 	return &cli.Command{
-		Name:      "add",
+		Name:      "create",
 		Usage:     "give an image another tag",
 		ArgsUsage: "IMAGE NEW…",
 		Description: "IMAGE is REPOSITORY:TAG or REPOSITORY@DIGEST. NEW is a tag for the same repository, or\n" +

@@ -15,47 +15,39 @@ const (
 	pullSecret = "kubernetes.io/dockerconfigjson" //nolint:gosec // the type of a Secret
 )
 
+// createCommand returns the parent of the aliases in the word order of kubectl.
 func createCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "create",
-		Usage: "create a configuration object without a file",
-		Subcommands: []*cli.Command{
-			{
-				Name: "configmap", Aliases: []string{"cm"}, Usage: "create a ConfigMap from files and values", ArgsUsage: "NAME",
-				Description: "A ConfigMap holds text that other objects need, such as a CA certificate or a policy:\n" +
-					"   skerry create configmap image-policy --from-file policy.json --from-file team.pub",
-				Flags: createFlags(dataFlags()...), Action: createObject("configmap", configMapFields),
-			},
-			createSecretCommand(),
-			createRolloutCommand(),
-			createLDAPCommand(),
-			{
-				Name: "upstream", Usage: "make this registry a cache of another one", ArgsUsage: "NAME",
-				Description: "NAME is the host of the other registry. Its images are then in repositories that start with NAME:\n" +
-					"   skerry create upstream quay.io\n" +
-					"   podman pull localhost:5000/quay.io/team/app:v1\n" +
-					"For a host with a port, such as r.example:5000, the repositories start with r.example-5000.",
-				Flags: createFlags(&cli.StringFlag{
-					Name: "registry", Usage: "the `HOST[:PORT]` of the other registry, if NAME is another name",
-				}), Action: createObject("upstream", upstreamFields),
-			},
-			{
-				Name: "quota", Aliases: []string{"resourcequota"}, Usage: "limit the resources of a namespace", ArgsUsage: "NAME",
-				Description: "A quota limits the bytes, tags and repositories of a namespace:\n" +
-					"   skerry create quota team --hard storage=10Gi,openshift.io/image-tags=100",
-				Flags: createFlags(
-					&cli.StringSliceFlag{Name: "hard", Usage: "set the limits `RESOURCE=QUANTITY` (repeatable)"},
-					&cli.StringFlag{Name: "namespace", Aliases: []string{"n"}, Usage: "limit `NAMESPACE` (default: NAME)"},
-					&cli.StringFlag{Name: "repository", Usage: "limit `REPOSITORY` instead of a namespace"},
-				), Action: createObject("resourcequota", quotaFields),
-			},
-		},
+		Name: "create", Usage: "create a configuration object without a file", Hidden: true,
+		Description: "Write the noun first, as in skerry upstream create. skerry --help lists the nouns.",
+	}
+}
+
+func createConfigMapCommand() *cli.Command {
+	return &cli.Command{
+		Name: "create", Usage: "create a ConfigMap from files and values", ArgsUsage: "NAME",
+		Description: "A ConfigMap holds text that other objects need, such as a CA certificate or a policy:\n" +
+			"   skerry create configmap image-policy --from-file policy.json --from-file team.pub",
+		Flags: createFlags(dataFlags()...), Action: createObject("configmap", configMapFields),
+	}
+}
+
+func createQuotaCommand() *cli.Command {
+	return &cli.Command{
+		Name: "create", Usage: "limit the resources of a namespace", ArgsUsage: "NAME",
+		Description: "A quota limits the bytes, tags and repositories of a namespace:\n" +
+			"   skerry create quota team --hard storage=10Gi,openshift.io/image-tags=100",
+		Flags: createFlags(
+			&cli.StringSliceFlag{Name: "hard", Usage: "set the limits `RESOURCE=QUANTITY` (repeatable)"},
+			&cli.StringFlag{Name: "namespace", Aliases: []string{"n"}, Usage: "limit `NAMESPACE` (default: NAME)"},
+			&cli.StringFlag{Name: "repository", Usage: "limit `REPOSITORY` instead of a namespace"},
+		), Action: createObject("resourcequota", quotaFields),
 	}
 }
 
 func createSecretCommand() *cli.Command {
 	return &cli.Command{
-		Name: "secret", Usage: "create a Secret",
+		Name: "create", Usage: "create a Secret",
 		Subcommands: []*cli.Command{
 			{
 				Name: "generic", Usage: "create a Secret from files and values", ArgsUsage: "NAME",
@@ -86,9 +78,8 @@ func createSecretCommand() *cli.Command {
 }
 
 func createFlags(more ...cli.Flag) []cli.Flag {
-	return append(connectFlags(
-		&cli.BoolFlag{Name: "replace", Usage: "replace an object with this name"}, dryRunFlag(), outputFlag(),
-	), more...)
+	return append(connectFlags(more...),
+		&cli.BoolFlag{Name: "replace", Usage: "replace an object with this name"}, dryRunFlag(), outputFlag())
 }
 
 func dataFlags() []cli.Flag {
@@ -104,7 +95,7 @@ func dataFlags() []cli.Flag {
 }
 
 // createObject returns the action that creates an object of a kind. fields must return all fields of the object except
-// apiVersion, kind and metadata. Its key "name" replaces the name that the user has given.
+// apiVersion, kind and metadata.
 func createObject(kind string, fields func(c *cli.Context, name string) (map[string]any, error)) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		args, err := wantArgs(c, "NAME")
@@ -126,10 +117,6 @@ func createNamed(
 	o, err := fields(c, name)
 	if err != nil {
 		return err
-	}
-	if other, is := o["name"].(string); is {
-		name = other
-		delete(o, "name")
 	}
 	o["apiVersion"] = k.APIVersion()
 	o["kind"] = k.Name

@@ -16,7 +16,6 @@ import (
 	"golang.org/x/term"
 
 	"skerry.dev/skerry/appliance/plain"
-	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/tls/certfile"
 )
 
@@ -37,24 +36,6 @@ func wholeTextsOf(c *cli.Context, flag string) []string {
 		return *t
 	}
 	return nil
-}
-
-// upstreamFields takes name for the address of the registry, unless --registry is given. The name of an object has no
-// colon, so the object then gets the name that imports and bundles give to the registry.
-func upstreamFields(c *cli.Context, name string) (map[string]any, error) {
-	registry := c.String("registry")
-	if registry != "" || !strings.ContainsAny(name, ":/") {
-		return map[string]any{"spec": map[string]string{"registry": registry}}, nil
-	}
-	registry = strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(name, "https://"), "http://"), "/")
-	if host, _, path := strings.Cut(registry, "/"); path {
-		return nil, usagef("upstream %q: an upstream is an entire registry; run skerry create upstream %s", name, host)
-	}
-	if strings.HasPrefix(registry, "[") {
-		return nil, usagef("upstream %q: an IPv6 address cannot start the name of a repository; "+
-			"run skerry create upstream NAME --registry '%s'", name, registry)
-	}
-	return map[string]any{"name": remote.Place(registry), "spec": map[string]string{"registry": registry}}, nil
 }
 
 func quotaFields(c *cli.Context, name string) (map[string]any, error) {

@@ -25,7 +25,7 @@ func acceptDisk(c *cli.Context) error {
 		return err
 	}
 	if _, err := os.Stat(filepath.Join(data, datadir.Meta)); errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("%s belongs to another user: run this as root: %w", data, err)
+		return fmt.Errorf("%s belongs to another user: run this as root (with sudo): %w", data, err)
 	} else if err != nil {
 		return fmt.Errorf("%s has no registry; specify its data directory with --data: %w", data, err)
 	}

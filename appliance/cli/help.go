@@ -25,12 +25,14 @@ func groups() []group {
 		}},
 		{"Work with files", []*cli.Command{uploadCommand(), downloadCommand()}},
 		{"Get images from other registries", []*cli.Command{
-			importCommand(), mirrorCommand(), bundleCommand(), readyCommand(),
+			upstreamCommand(), importCommand(), mirrorCommand(), bundleCommand(), readyCommand(),
 		}},
 		{"Send images to sites", []*cli.Command{siteCommand(), rolloutCommand()}},
-		{"Manage access", []*cli.Command{userCommand(), tokenCommand(), roleCommand(), whoAmICommand()}},
+		{"Manage access", []*cli.Command{userCommand(), tokenCommand(), roleCommand(), ldapCommand(), whoAmICommand()}},
+		{"Set rules for images", []*cli.Command{quotaCommand(), retentionCommand(), webhookCommand()}},
 		{"Manage configuration objects", []*cli.Command{
 			getCommand(), applyCommand(), createCommand(), editCommand(), patchCommand(), deleteCommand(), explainCommand(),
+			secretCommand(), configMapCommand(),
 		}},
 		{"Set up clients", []*cli.Command{
 			loginCommand(), logoutCommand(), contextCommand(), trustCommand(), nodeConfigCommand(), nodeSyncCommand(),
@@ -41,7 +43,7 @@ func groups() []group {
 		}},
 		{"Manage clusters", []*cli.Command{clusterCommand(), kubeCommand()}},
 		{"Find and repair problems", []*cli.Command{checkCommand(), scrubCommand(), clockCommand(), diagnoseCommand()}},
-		{"Other commands", []*cli.Command{completionCommand(), manCommand(), versionCommand()}},
+		{"Other commands", []*cli.Command{completionCommand(), manCommand(), optionsCommand(), versionCommand()}},
 	}
 }
 

@@ -26,7 +26,7 @@ func createLDAPCommand() *cli.Command {
 	text := func(name, usage string) cli.Flag { return &cli.StringFlag{Name: name, Usage: usage} }
 	flags := slices.DeleteFunc(createFlags(), func(f cli.Flag) bool { return slices.Contains(f.Names(), "ca") })
 	return &cli.Command{
-		Name: "ldap", Usage: "let the users of an LDAP directory or an Active Directory log in", ArgsUsage: "NAME",
+		Name: "create", Usage: "let the users of an LDAP directory or an Active Directory log in", ArgsUsage: "NAME",
 		Description: "The registry tries the directory first, and stores nothing if a step fails:\n" +
 			"   skerry create ldap corp --url ldaps://corp.example --ca corp-ca.crt \\\n" +
 			"      --bind-dn skerry@corp.example --bind-password-file secret --test dev1\n" +

@@ -135,10 +135,8 @@ func loginFailed(err error, host, name string, stored bool) error {
 
 // serverURL parses HOST[:PORT] or a URL. The default scheme is https.
 func serverURL(s string) (*url.URL, error) {
-	if !strings.Contains(s, "://") {
-		s = "https://" + s
-	}
-	u, err := url.Parse(strings.TrimRight(s, "/"))
+	s = baseURL(s)
+	u, err := url.Parse(s)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Path != "" || u.RawQuery != "" || u.User != nil ||
 		!hostPattern.MatchString(u.Host) {
 		return nil, usagef("registry %q: expected HOST or HOST:PORT", s)

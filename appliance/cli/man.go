@@ -55,7 +55,18 @@ func (m manual) page(app *cli.App, date string) {
 	m.line(`.I COMMAND`)
 	m.line(`[options] [arguments]`)
 	m.section("COMMANDS")
-	m.commands(app.Name, app.Commands)
+	walkCommands(app.Name, app.Commands, false, func(name string, c *cli.Command, hidden bool) {
+		if !hidden {
+			m.command(name, c)
+		}
+	})
+	m.section("ALIASES")
+	all := append([]*cli.Command{backupByFlagsCommand()}, app.Commands...)
+	walkCommands(app.Name, all, false, func(name string, c *cli.Command, hidden bool) {
+		if hidden {
+			m.command(name, &cli.Command{Usage: c.Usage, ArgsUsage: c.ArgsUsage, Flags: c.Flags})
+		}
+	})
 	m.section("ENVIRONMENT")
 	m.line("Options that name a variable take its value where they are not given.")
 	m.section("FILES")
@@ -69,16 +80,17 @@ func (m manual) page(app *cli.App, date string) {
 	m.entry("3", "partly done, or problems were found: see standard error or the table")
 }
 
-// commands explains commands and their subcommands under their full names.
-func (m manual) commands(above string, commands []*cli.Command) {
+// walkCommands visits each command that has no subcommands, with its full name. All commands below a hidden one are
+// hidden.
+func walkCommands(above string, commands []*cli.Command, hidden bool, visit func(string, *cli.Command, bool)) {
 	for _, c := range commands {
 		name := above + " " + c.Name
 		switch {
-		case c.Hidden, c.Name == "help":
+		case c.Name == "help":
 		case len(c.Subcommands) > 0:
-			m.commands(name, c.Subcommands)
+			walkCommands(name, c.Subcommands, hidden || c.Hidden, visit)
 		default:
-			m.command(name, c)
+			visit(name, c, hidden || c.Hidden)
 		}
 	}
 }

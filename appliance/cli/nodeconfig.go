@@ -271,7 +271,7 @@ func tellChanges(c *cli.Context, r nodeconfig.Runtime, changes []nodeconfig.Chan
 
 func refused(r nodeconfig.Runtime, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
-		err = fmt.Errorf("%w: run it as root", err)
+		err = fmt.Errorf("%w: run it as root (with sudo)", err)
 	}
 	return fmt.Errorf("node-config for %s: %w", r, err)
 }

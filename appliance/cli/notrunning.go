@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/config/service"
@@ -30,6 +31,9 @@ func notRunning(data string, running []string) error {
 		if len(running) == 0 {
 			advice += "\nTo create a new, empty registry there, run: " + howToStart(data)
 		}
+	}
+	if _, inPod := ownPod(); !inPod && len(running) == 0 && !strings.Contains(advice, "systemctl") {
+		advice += "\nIf Skerry is installed as a service, run: sudo systemctl start skerry"
 	}
 	for _, dir := range running[:min(len(running), runningMax)] {
 		advice += "\nA registry is running on this machine; to use it, add: " + plain.Command("--data", dir)

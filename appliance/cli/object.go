@@ -103,6 +103,13 @@ type object struct {
 // objectArgs reads KIND, KIND NAME…, KIND/NAME… or all. It returns the kinds, each once, and the named objects, if any.
 func objectArgs(c *cli.Context) (kinds []resource.Kind, named []object, err error) {
 	args := c.Args().Slice()
+	if kind, ok := c.App.Metadata[metaKind].(string); ok {
+		k, _ := resource.FindKind(kind) // the kind of a noun exists
+		args = []string{kind}
+		for _, name := range c.Args().Slice() {
+			args = append(args, strings.TrimPrefix(name, k.Short+"/")) // as lists print it
+		}
+	}
 	if len(args) == 1 && args[0] == "all" {
 		return resource.Kinds(), nil, nil
 	}
@@ -112,7 +119,7 @@ func objectArgs(c *cli.Context) (kinds []resource.Kind, named []object, err erro
 	if word, _, joined := strings.Cut(args[0], "/"); !joined {
 		k, err := resource.FindKind(word)
 		if err != nil {
-			return nil, nil, usageError{err}
+			return nil, nil, unknownKind(c, word, err)
 		}
 		kinds, args = append(kinds, k), args[1:]
 		for i, name := range args {
@@ -126,7 +133,7 @@ func objectArgs(c *cli.Context) (kinds []resource.Kind, named []object, err erro
 		}
 		k, err := resource.FindKind(word)
 		if err != nil {
-			return nil, nil, usageError{err}
+			return nil, nil, unknownKind(c, arg, err)
 		}
 		if k.Namespaced && !strings.Contains(name, "/") {
 			return nil, nil, usagef("specify the namespace, too, for example %s/team/%s", k.Short, name)

@@ -19,7 +19,7 @@ func howToStart(data string) string {
 		return owner.Start()
 	}
 	if _, err := os.Stat("/usr/lib/systemd/system/skerry.service"); err == nil && data == datadir.ServiceData {
-		return "systemctl start skerry"
+		return "sudo systemctl start skerry"
 	}
 	return plain.Command("skerry", "serve", "--data", data)
 }

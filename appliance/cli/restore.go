@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/daemon"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/storage/backup"
 )
@@ -36,6 +38,10 @@ func restore(c *cli.Context) error {
 	args, err := wantArgs(c, "DIR/ or FILE")
 	if err != nil {
 		return err
+	}
+	if namesImage(args[0]) {
+		return fmt.Errorf("there is no backup %s; to restore a deleted image, run: %s",
+			args[0], plain.Command("skerry", "undelete", args[0]))
 	}
 	if err := backupFlags(c); err != nil {
 		return err

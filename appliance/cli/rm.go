@@ -36,6 +36,23 @@ func rmCommand() *cli.Command {
 	}, "delete", wholeDigest, (*api.Client).DeleteImages)
 }
 
+// tagDeleteCommand returns skerry rm for tags only, so that a forgotten tag cannot delete an entire repository.
+func tagDeleteCommand() *cli.Command {
+	rm := rmCommand()
+	return &cli.Command{
+		Name: "delete", Usage: "delete tags, as skerry rm does", ArgsUsage: "REPOSITORY:TAG…",
+		Flags: rm.Flags, BashComplete: rm.BashComplete,
+		Action: func(c *cli.Context) error {
+			for _, name := range c.Args().Slice() {
+				if _, tag, d, err := remote.Cut(name); err != nil || tag == "" || d != "" {
+					return usagef("%q: expected REPOSITORY:TAG; skerry rm deletes digests and repositories", name)
+				}
+			}
+			return rm.Action(c)
+		},
+	}
+}
+
 func undeleteCommand() *cli.Command {
 	command := imagesCommand(cli.Command{
 		Name:  "undelete",

@@ -17,12 +17,20 @@ import (
 
 func rolloutCommand() *cli.Command {
 	return &cli.Command{
-		Name:        "rollout",
-		Usage:       "monitor and control rollouts",
-		Description: "To make a rollout, run skerry create rollout. To change one, run skerry edit rollout NAME.",
-		Subcommands: append([]*cli.Command{
+		Name:  "rollout",
+		Usage: "choose the images that sites get, and follow their progress",
+		Subcommands: noun{"rollout", "a rollout", "rollouts"}.verbs(append([]*cli.Command{
+			createRolloutCommand(),
 			{
-				Name: "status", Usage: "show all rollouts, or one with its images and sites", ArgsUsage: "[NAME]",
+				Name: "list", Usage: "list the rollouts with their progress", ArgsUsage: " ",
+				Flags: connectFlags(outputFlag()), Action: rolloutStatus,
+			},
+			{
+				Name: "show", Usage: "show a rollout with its images and sites", ArgsUsage: "NAME",
+				Flags: connectFlags(outputFlag()), Action: rolloutShow, BashComplete: completeKind("rollout", ""),
+			},
+			{
+				Name: "status", Usage: "the same as skerry rollout list, or skerry rollout show", ArgsUsage: "[NAME]", Hidden: true,
 				Flags: connectFlags(outputFlag()), Action: rolloutStatus,
 			},
 			{
@@ -43,13 +51,13 @@ func rolloutCommand() *cli.Command {
 				Flags:  connectFlags(&cli.BoolFlag{Name: "lift", Usage: "allow the image again"}, outputFlag()),
 				Action: rolloutWithdraw,
 			},
-		}, pinCommands()...),
+		}, pinCommands()...)...),
 	}
 }
 
 func createRolloutCommand() *cli.Command {
 	return &cli.Command{
-		Name: "rollout", Usage: "send images to sites", ArgsUsage: "NAME REPOSITORY[:TAG]…",
+		Name: "create", Usage: "send images to sites", ArgsUsage: "NAME REPOSITORY[:TAG]…",
 		Description: "The sites get all tags of the repositories, unless you select some:\n" +
 			"   skerry create rollout base --sites kind=ship --newest 2 --order version team/db team/pay\n" +
 			"'team/*' selects all repositories below team/.",
@@ -129,6 +137,13 @@ func showBriefs(c *cli.Context, v any, items []json.RawMessage) error {
 				o.Status.Problem)
 		}
 	})
+}
+
+func rolloutShow(c *cli.Context) error {
+	if _, err := wantArgs(c, "NAME"); err != nil {
+		return err
+	}
+	return rolloutStatus(c)
 }
 
 func rolloutStatus(c *cli.Context) error {

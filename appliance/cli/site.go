@@ -26,7 +26,8 @@ func siteCommand() *cli.Command {
 			"   centre# skerry site add ship-7\n" +
 			"   ship#   skerry site join https://centre.example:5000 TOKEN\n" +
 			"   centre# skerry create rollout base team/app",
-		Subcommands: slices.Concat(centreSiteCommands(), ownSiteCommands(), diskSiteCommands()),
+		Subcommands: noun{"site", "a site", "sites"}.verbs(
+			slices.Concat(centreSiteCommands(), ownSiteCommands(), diskSiteCommands())...),
 	}
 }
 
@@ -37,7 +38,7 @@ func centreSiteCommands() []*cli.Command {
 	}
 	return []*cli.Command{
 		{
-			Name: "add", Usage: "at the centre: add a site, and print its token", ArgsUsage: "NAME",
+			Name: "create", Usage: "at the centre: add a site, and print its token", ArgsUsage: "NAME",
 			Flags: connectFlags(
 				&cli.StringSliceFlag{Name: "label", Aliases: []string{"l"}, Usage: "give the site a `KEY=VALUE` (repeatable)"},
 				&cli.StringSliceFlag{

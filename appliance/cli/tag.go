@@ -23,7 +23,9 @@ func tagCommand() *cli.Command {
 		Usage: "set tags, show their history, and protect them from changes",
 		Subcommands: []*cli.Command{
 			tagListCommand(),
+			showCommand(),
 			tagAddCommand(),
+			tagDeleteCommand(),
 			tagRevertCommand(),
 			{
 				Name: "history", Usage: "list the images that a tag named, newest first", ArgsUsage: "REPOSITORY:TAG",

@@ -33,7 +33,7 @@ func trustCommand() *cli.Command {
 		Flags: []cli.Flag{
 			dataFlag(),
 			&cli.StringFlag{
-				Name: "server", EnvVars: env("SERVER"), Usage: "trust the registry at this https `URL` instead of the local one",
+				Name: "server", EnvVars: env("SERVER"), Usage: "trust the registry at this https `URL` or HOST[:PORT]",
 			},
 			&cli.StringSliceFlag{
 				Name: "host",
@@ -55,6 +55,9 @@ func trustCommand() *cli.Command {
 }
 
 func trust(c *cli.Context) error {
+	if err := cleanServer(c); err != nil {
+		return err
+	}
 	hosts, err := trustHosts(c)
 	if err != nil {
 		return err

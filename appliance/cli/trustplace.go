@@ -195,7 +195,7 @@ func (p places) each(
 			for _, f := range files {
 				done, err := do(f)
 				if errors.Is(err, fs.ErrPermission) {
-					err = fmt.Errorf("%w: run it as root", err)
+					err = fmt.Errorf("%w: run it as root (with sudo)", err)
 				}
 				if err != nil {
 					return fmt.Errorf("trust for %s: %w", client, err)

@@ -24,7 +24,7 @@ func userCommand() *cli.Command {
 		Usage: "manage users",
 		Subcommands: []*cli.Command{
 			{
-				Name: "add", Usage: "create a user", ArgsUsage: "NAME",
+				Name: "create", Usage: "create a user", ArgsUsage: "NAME",
 				Description: "Without a password flag, the command creates a password and prints it once. A new user has\n" +
 					"no permissions until you grant a role to it or to one of its groups (skerry role grant), or\n" +
 					"use --admin.",

@@ -20,7 +20,7 @@ func TestWhatACommandHasWrittenSurvivesAPowerCut(t *testing.T) {
 	s := skerry.Start(t, skerry.Options{})
 	ok(t, s.Push("app", "1", []byte("layer")))
 	for _, line := range []string{
-		"create upstream hub --registry registry.example",
+		"create upstream hub --registry registry.example --skip-test",
 		"role grant system:image-puller --group system:unauthenticated --on *",
 	} {
 		s.Must(strings.Fields(line + " --data " + s.Options.Data)...)

@@ -37,7 +37,7 @@ create configmap one --from-literal a=b
 create secret generic one --from-literal a=b
 create secret tls two --cert DATA/tls/ca.crt --key DATA/tls/ca.key
 create secret docker-registry three --docker-server registry.example --docker-username u --docker-password p
-create upstream hub --registry registry.example
+create upstream hub --registry registry.example --skip-test
 create quota small --namespace team --hard storage=1Gi
 apply -f WORK/objects.yaml
 get all
