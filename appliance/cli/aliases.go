@@ -38,8 +38,8 @@ func addAliases(commands []*cli.Command) {
 		last := len(words) - 1
 		command := aliasOf(commandAt(commands, strings.Fields(a.command)...), a.command)
 		command.Name = words[last]
-		command.Hidden = true
 		parent := commandAt(commands, words[:last]...)
+		command.Hidden = !parent.Hidden // the help of a hidden parent may list it
 		parent.Subcommands = append(parent.Subcommands, command)
 	}
 }

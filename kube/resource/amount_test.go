@@ -17,6 +17,21 @@ func ruleOf(rule string) string {
 	return retentionStart + "spec: {rules: [{repositories: [a/b], " + rule + "}]}"
 }
 
+func windowOf(days string) string {
+	return zoneStart + "spec: {link: {windows: [{days: " + days + ", from: 2:00, to: 6:30}]}}"
+}
+
+func TestEmptyDaysAndBitsAreRefused(t *testing.T) {
+	for doc, want := range map[string]string{
+		windowOf("['']"): "expected Sun",
+		zoneStart + "spec: {link: {bytesPerSecond: 10 Mbit/s}}": "write 1250k",
+	} {
+		if _, err := resource.Decode([]byte(doc)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", doc, err, want)
+		}
+	}
+}
+
 // Older nodes and Kubernetes read only the forms of Kubernetes.
 func TestAmountsAreStoredInTheFormsOfKubernetes(t *testing.T) {
 	for _, c := range [][2]string{
@@ -26,6 +41,9 @@ func TestAmountsAreStoredInTheFormsOfKubernetes(t *testing.T) {
 		{quotaOf("storage: 1.1Gi"), `"storage":"1181116007"`},
 		{quotaOf("storage: 1181116006400m"), `"storage":"1181116007"`},
 		{zoneStart + "spec: {link: {bytesPerSecond: 2 MB, monthlyBytes: 1TiB}}", `"2M","monthlyBytes":"1Ti"`},
+		{windowOf("Fri-mon"), `"days":["Fri","Sat","Sun","Mon"],"from":"02:00","to":"06:30"`},
+		{windowOf("[Sunday, sat, Tue - Wed]"), `"days":["Sun","Sat","Tue","Wed"]`},
+		{upstreamHead + "metadata: {name: a.b}\nspec: {mirror: [{repository: a, platforms: [arm64]}]}", `["linux/arm64"]`},
 		{configHead + "spec: {resources: {limits: {cpu: 100m, memory: 1 GiB}}}", `"cpu":"100m","memory":"1Gi"`},
 		{ruleOf("keep: {pushedWithin: 90d, pulledWithin: 6min}"), `"2160h0m0s","pulledWithin":"6m0s"`},
 		{registryHead + "kind: ImagePruner\nspec: {keepYoungerThanDuration: 2w}", `"336h0m0s"`},

@@ -70,7 +70,11 @@ func (s Setup) target(q api.UpstreamSetup) (Target, error) {
 		return t, fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
 	if q.Create {
-		return t, nil
+		cluster, err := s.Objects.ClusterObjects()
+		if q.Force && cluster.Owns(resource.ImageKind) {
+			t.Plain = false // only the Kubernetes cluster can allow it; the test shows whether it does
+		}
+		return t, err
 	}
 	stored, err := s.Objects.Get(kindOf(resource.UpstreamKind), t.Name)
 	if err != nil {
