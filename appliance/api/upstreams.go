@@ -56,6 +56,9 @@ func (h *handler) upstreamRoute() route {
 			report, err := h.Operator.SetUpUpstream(r.Context(), q, actor)
 			result := outcome.Of(r.Context())
 			result.DryRun = q.DryRun
+			if report.Name != "" {
+				result.Object = "upstream/" + report.Name
+			}
 			if report.Problem != "" && !q.Force {
 				result.Err = errors.New(report.Problem)
 			}

@@ -53,15 +53,15 @@ func (q request) url() string {
 	return root + q.at.RepositoryStr() + "/" + q.what
 }
 
-// scope returns the permission that a token for q needs.
-func (q request) scope() string {
-	if q.isPing() {
-		return ""
+// scopes returns the permissions that a token for q needs.
+func (q request) scopes() []string {
+	switch {
+	case q.isPing():
+		return nil
+	case q.isCatalog():
+		return []string{q.at.Registry.Scope(transport.CatalogScope)}
 	}
-	if q.isCatalog() {
-		return q.at.Registry.Scope(transport.CatalogScope)
-	}
-	return q.at.Scope(transport.PullScope)
+	return []string{q.at.Scope(transport.PullScope)}
 }
 
 // basicForCatalog repeats a request for the catalog with the password, if the registry rejects the token and asks for

@@ -140,7 +140,7 @@ func forStrangers(method string, answer *http.Response, err error) bool {
 
 // open logs in to the repository of q, and keeps the session for later requests.
 func (c *Client) open(ctx context.Context, q request, login Login) (session, *Error) {
-	s, err := c.logIn(ctx, q, login, q.scope())
+	s, err := c.logIn(ctx, q, login, q.scopes()...)
 	if err != nil {
 		e := asError(q.of.Name, err, login.secrets()...)
 		e.general = true
