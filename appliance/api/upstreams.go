@@ -55,10 +55,7 @@ func (h *handler) upstreamRoute() route {
 		answer(func(r *http.Request, actor string, q UpstreamSetup) (UpstreamReport, error) {
 			report, err := h.Operator.SetUpUpstream(r.Context(), q, actor)
 			result := outcome.Of(r.Context())
-			result.DryRun = q.DryRun
-			if report.Name != "" {
-				result.Object = "upstream/" + report.Name
-			}
+			result.Object = "upstream/" + report.Name // q.Name may be a URL with a password
 			if report.Problem != "" && !q.Force {
 				result.Err = errors.New(report.Problem)
 			}

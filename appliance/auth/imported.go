@@ -19,7 +19,7 @@ var bcryptForm = regexp.MustCompile(`^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$`)
 // ImportHash returns the hash to store for a bcrypt hash from an htpasswd file. Its error names the kind of any other
 // hash, and does not contain the hash.
 func ImportHash(hash string) (string, error) {
-	const remedy = "hash the password again with htpasswd -B -C 10, or create the account with skerry user add"
+	const remedy = "hash the password again with htpasswd -B -C 10, or create the account with skerry user create"
 	cost, err := bcrypt.Cost([]byte(hash))
 	switch {
 	case err != nil || !bcryptForm.MatchString(hash):

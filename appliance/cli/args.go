@@ -116,7 +116,7 @@ func flagBeforeCommand(commands []*cli.Command, args []string) error {
 	return nil
 }
 
-// commandOf returns the name of the command in a command line, such as skerry tag add.
+// commandOf returns the name of the command in a command line, such as skerry tag create.
 func commandOf(commands []*cli.Command, args []string) string {
 	name := "skerry"
 	for _, arg := range args[min(1, len(args)):] {

@@ -85,7 +85,7 @@ func initBackups(c *cli.Context, name string) error {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning:", warning)
 	}
 	return show(c, map[string]string{"directory": dir}, func(w io.Writer) {
-		row(w, fmt.Sprintf("prepared %s; set backup-dir, or run %s", dir, plain.Command("skerry", "backup", dir+"/")))
+		row(w, "prepared "+dir+"; set backup-dir, or run "+plain.Command("skerry", "backup", "create", dir+"/"))
 	})
 }
 

@@ -56,7 +56,7 @@ func tagAddCommand() *cli.Command {
 		ArgsUsage: "IMAGE NEW…",
 		Description: "IMAGE is REPOSITORY:TAG or REPOSITORY@DIGEST. NEW is a tag for the same repository, or\n" +
 			"REPOSITORY:TAG. If the tag exists, it points to the image afterwards:\n" +
-			"   skerry tag add team/app:1.0 stable",
+			"   skerry tag create team/app:1.0 stable",
 		Flags:        connectFlags(outputFlag()),
 		BashComplete: completeImages(repositoriesAndTags),
 		Action: func(c *cli.Context) error {

@@ -27,7 +27,7 @@ func createConfigMapCommand() *cli.Command {
 	return &cli.Command{
 		Name: "create", Usage: "create a ConfigMap from files and values", ArgsUsage: "NAME",
 		Description: "A ConfigMap holds text that other objects need, such as a CA certificate or a policy:\n" +
-			"   skerry create configmap image-policy --from-file policy.json --from-file team.pub",
+			"   skerry configmap create image-policy --from-file policy.json --from-file team.pub",
 		Flags: createFlags(dataFlags()...), Action: createObject("configmap", configMapFields),
 	}
 }
@@ -36,7 +36,7 @@ func createQuotaCommand() *cli.Command {
 	return &cli.Command{
 		Name: "create", Usage: "limit the resources of a namespace", ArgsUsage: "NAME",
 		Description: "A quota limits the bytes, tags and repositories of a namespace:\n" +
-			"   skerry create quota team --hard storage=10Gi,openshift.io/image-tags=100",
+			"   skerry quota create team --hard storage=10Gi,openshift.io/image-tags=100",
 		Flags: createFlags(
 			&cli.StringSliceFlag{Name: "hard", Usage: "set the limits `RESOURCE=QUANTITY` (repeatable)"},
 			&cli.StringFlag{Name: "namespace", Aliases: []string{"n"}, Usage: "limit `NAMESPACE` (default: NAME)"},
@@ -63,7 +63,7 @@ func createSecretCommand() *cli.Command {
 			{
 				Name: "docker-registry", Usage: "create a Secret with the credentials for another registry", ArgsUsage: "NAME",
 				Description: "To use the credentials of podman or docker, give their file instead:\n" +
-					"   skerry create secret docker-registry NAME --from-file ~/.docker/config.json",
+					"   skerry secret create docker-registry NAME --from-file ~/.docker/config.json",
 				Flags: createFlags(
 					&cli.StringFlag{Name: "docker-server", Usage: "the `HOST[:PORT]` of the registry"},
 					&cli.StringFlag{Name: "docker-username", Usage: "log in as `USER`"},

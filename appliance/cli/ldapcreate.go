@@ -28,7 +28,7 @@ func createLDAPCommand() *cli.Command {
 	return &cli.Command{
 		Name: "create", Usage: "let the users of an LDAP directory or an Active Directory log in", ArgsUsage: "NAME",
 		Description: "The registry tries the directory first, and stores nothing if a step fails:\n" +
-			"   skerry create ldap corp --url ldaps://corp.example --ca corp-ca.crt \\\n" +
+			"   skerry ldap create corp --url ldaps://corp.example --ca corp-ca.crt \\\n" +
 			"      --bind-dn skerry@corp.example --bind-password-file secret --test dev1\n" +
 			"Roles name its groups as NAME:GROUP. skerry explain ldap.spec shows all fields.",
 		Flags: append(flags,

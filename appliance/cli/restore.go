@@ -28,7 +28,7 @@ func restoreCommand() *cli.Command {
 			podSteps + " in the manual.",
 		Flags: []cli.Flag{
 			dataFlag(), outputFlag(),
-			&cli.IntFlag{Name: "point", Usage: "restore snapshot `N` (see skerry backup --list)", DefaultText: "the newest"},
+			&cli.IntFlag{Name: "point", Usage: "restore snapshot `N` (see skerry backup list)", DefaultText: "the newest"},
 		},
 		Action: restore,
 	}

@@ -113,7 +113,7 @@ func withoutAccount(name string, users []api.User) string {
 	if name == strings.ToLower(name) {
 		text += " A user of an LDAP directory with this name gets it, too."
 	}
-	return text + "\nTo create the user, run skerry user add " + plain.Command(name)
+	return text + "\nTo create the user, run skerry user create " + plain.Command(name)
 }
 
 func roleRevoke(c *cli.Context) error {

@@ -59,7 +59,7 @@ func createRolloutCommand() *cli.Command {
 	return &cli.Command{
 		Name: "create", Usage: "send images to sites", ArgsUsage: "NAME REPOSITORY[:TAG]…",
 		Description: "The sites get all tags of the repositories, unless you select some:\n" +
-			"   skerry create rollout base --sites kind=ship --newest 2 --order version team/db team/pay\n" +
+			"   skerry rollout create base --sites kind=ship --newest 2 --order version team/db team/pay\n" +
 			"'team/*' selects all repositories below team/.",
 		Flags: createFlags(
 			&cli.StringFlag{Name: "sites", Usage: "select sites by `LABELS`, such as kind=ship or '!canary' (default: all)"},

@@ -23,9 +23,9 @@ func siteCommand() *cli.Command {
 		Name:  "site",
 		Usage: "let other registries get their images from this one",
 		Description: "Add a site at the centre, join at the site, and choose at the centre which images the sites get:\n" +
-			"   centre# skerry site add ship-7\n" +
+			"   centre# skerry site create ship-7\n" +
 			"   ship#   skerry site join https://centre.example:5000 TOKEN\n" +
-			"   centre# skerry create rollout base team/app",
+			"   centre# skerry rollout create base team/app",
 		Subcommands: noun{"site", "a site", "sites"}.verbs(
 			slices.Concat(centreSiteCommands(), ownSiteCommands(), diskSiteCommands())...),
 	}
@@ -75,7 +75,7 @@ func ownSiteCommands() []*cli.Command {
 	return []*cli.Command{
 		{
 			Name: "join", Usage: "at a site: get images from a centre from now on", ArgsUsage: "URL TOKEN",
-			Description: "skerry site add prints the token at the centre. If TOKEN is -, it is read from standard input.",
+			Description: "skerry site create prints the token at the centre. If TOKEN is -, it is read from standard input.",
 			Flags: connectFlags(
 				&cli.BoolFlag{Name: "disk", Usage: "get the images by disk; URL is optional, and only for the image policy"},
 				outputFlag(),
@@ -100,7 +100,7 @@ func ownSiteCommands() []*cli.Command {
 			Flags: connectFlags(outputFlag()),
 			Action: func(c *cli.Context) error {
 				return changeCentre(c, api.CentreChange{Action: api.CentreLeave}, func(s api.CentreStatus) string {
-					return "Left the centre; all images are kept. At the centre, run: skerry delete site " + s.Name
+					return "Left the centre; all images are kept. At the centre, run: skerry site delete " + s.Name
 				})
 			},
 		},
@@ -242,7 +242,8 @@ func siteList(c *cli.Context) error {
 	return show(c, all, func(w io.Writer) {
 		siteTable(w, all, c.String("output") == "wide")
 		if len(all) == 0 && !c.IsSet("selector") && !c.IsSet("state") {
-			row(c.App.ErrWriter, "This registry has no sites. To add one, run skerry site add. At a site, run skerry site show.")
+			row(c.App.ErrWriter, "This registry has no sites. To add one, run skerry site create. "+
+				"At a site, run skerry site show.")
 		}
 	})
 }

@@ -137,7 +137,7 @@ func (c *Cluster) checkMetadataLost() error {
 }
 
 // DatabaseLost describes the problem that [Cluster.DatabaseUnlinked] finds, with its remedy.
-const DatabaseLost = "the database file is missing; run skerry backup now, then restart the node to repair it"
+const DatabaseLost = "the database file is missing; run skerry backup create now, then restart the node to repair it"
 
 // DatabaseUnlinked reports whether the open database has lost its file. A scan cannot see that, because it reads
 // through the descriptor.

@@ -158,7 +158,7 @@ func webhookKind() objectKind {
 			}},
 			{
 				name: "secret", label: "Secret that signs the events", path: "spec secretName",
-				hint: "The name from skerry create secret generic NAME --from-file secret=FILE. If empty, nothing is signed.",
+				hint: "The name from skerry secret create generic NAME --from-file secret=FILE. If empty, nothing is signed.",
 			},
 			{name: "suspend", label: "Suspended: events are queued", path: "spec suspend", is: flagValue},
 		},

@@ -58,7 +58,9 @@ func TestConcurrentUpstreamsKeepTheirEntries(t *testing.T) {
 	r := startRegistry(t)
 	var all sync.WaitGroup
 	for i := range n {
-		q := api.UpstreamSetup{Name: fmt.Sprintf("r%d.invalid", i), Create: true, SkipTest: true, Username: "u", Password: "p"}
+		q := api.UpstreamSetup{
+			Name: fmt.Sprintf("r%d.invalid", i), Create: true, SkipTest: true, Username: "u", Password: "p",
+		}
 		if i%2 == 0 {
 			q.CA = ca
 		} else {

@@ -50,7 +50,7 @@ func (o *Objects) rolloutWarnings(d resource.Document, old, shown []byte, dryRun
 	for n, entry := range r.Spec.Images {
 		if !o.hasRepositoryFor(entry) {
 			stops = append(stops, fmt.Sprintf("spec.images[%d] matches no tag: repository %s not found. This stops the "+
-				"entire rollout; push an image there, or run skerry edit rollout %s", n, entry.Repository, r.Name))
+				"entire rollout; push an image there, or run skerry rollout edit %s", n, entry.Repository, r.Name))
 		}
 	}
 	stalled := r.Status != nil && (r.Status.State == api.StateDegraded || r.Status.State == api.StateWaiting)

@@ -192,7 +192,7 @@ func judgeRollout(want Rollout, got RolloutReport, c count) api.SiteRollout {
 		one.State = api.StateFailed
 		one.Problems = got.Problems
 	case want.Revision == "":
-		one.Problems = []string{"the rollout " + want.Name + " has no images yet; run skerry rollout status at the centre"}
+		one.Problems = []string{"the rollout " + want.Name + " has no images yet; run skerry rollout list at the centre"}
 	case got.Waits == "" && got.Missing.Any():
 		one.State = api.StateLoading
 	case got.Waits != "" || got.Revision != want.Revision:

@@ -22,8 +22,8 @@ func (p *Parts) logProblems(add func(reason, message string)) {
 		"at most once an hour"
 	switch {
 	case len(p.Cluster.Others()) == 0:
-		remedy = "The latest changes may be lost. Run skerry backup, and restore that or an earlier backup into a new " +
-			"data directory"
+		remedy = "The latest changes may be lost. Run skerry backup create, and restore that or an earlier backup into " +
+			"a new data directory"
 	case errors.Is(damage, raft.ErrVoteLost):
 		remedy = "Remove the node, and let it join again with a new data directory"
 	}

@@ -54,8 +54,8 @@ func checkLocation(d *datadir.Dir, s config.Storage, empty bool) error {
 
 // movedElsewhere returns the error for settings that name another location than the data directory.
 func movedElsewhere(d *datadir.Dir, was, is string) error {
-	return fmt.Errorf("the blobs of %s are in %q, but the settings say %q: run skerry backup with the old settings, "+
-		"then skerry restore with the new ones into a new data directory; if you have copied the blobs already, "+
+	return fmt.Errorf("the blobs of %s are in %q, but the settings say %q: run skerry backup create with the old "+
+		"settings, then skerry restore with the new ones into a new data directory; if you have copied the blobs already, "+
 		"write the new place to %s", d.Path, was, is, d.Join(datadir.StorageLocation))
 }
 

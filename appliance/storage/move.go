@@ -101,8 +101,8 @@ func (s *Store) unmoved(want Location, lacks string) (*resource.Move, error) {
 	}
 	if stats.Blobs > 0 && want.Name != s.Location.Name {
 		return &resource.Move{Reason: resource.MoveHoldsBlobs, Text: fmt.Sprintf(
-			"spec.storage asks for blobs %s, and %d blobs are %s; move them with skerry backup, and skerry restore into a "+
-				"new data directory with the settings storage… of the new location, or change spec.storage back",
+			"spec.storage asks for blobs %s, and %d blobs are %s; move them with skerry backup create, and skerry restore "+
+				"into a new data directory with the settings storage… of the new location, or change spec.storage back",
 			want.where(), stats.Blobs, s.Location.where())}, nil
 	}
 	return &resource.Move{

@@ -35,8 +35,8 @@ func bitsAsBytes(text string) string {
 	return resource.NewQuantity(bits/8, resource.DecimalSI).String()
 }
 
-// noteBits sets the [bitsNote] of an object. written has the texts of its rates by their paths. An edit of another field
-// keeps the note, because the edited document has both the note and the stored form of the rate.
+// noteBits sets the [bitsNote] of an object. written has the texts of its rates by their paths. An edit of another
+// field keeps the note, because the edited document has both the note and the stored form of the rate.
 func noteBits(o metav1.Object, written map[string]string) {
 	annotations := o.GetAnnotations()
 	for line := range strings.SplitSeq(annotations[bitsNote], "\n") {

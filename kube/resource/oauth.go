@@ -74,9 +74,9 @@ func (p loginProvider) remedy() string {
 	case p.Type == "LDAP":
 		return ""
 	case p.Type == "HTPasswd":
-		return "has the type HTPasswd; create its accounts with skerry user import or skerry user add"
+		return "has the type HTPasswd; create its accounts with skerry user import or skerry user create"
 	}
-	return fmt.Sprintf("has the type %.40q; set oidc-issuer, or create accounts with skerry user add", p.Type)
+	return fmt.Sprintf("has the type %.40q; set oidc-issuer, or create accounts with skerry user create", p.Type)
 }
 
 // OtherLogin reports whether the part is a provider of an OAuth object that this registry cannot use. note has the

@@ -84,7 +84,7 @@ func (RolloutObject) SwaggerDoc() map[string]string {
 		"": "Rollout names images of this registry, and selects the sites that must have them. The images have the " +
 			"same names at the sites.",
 		"spec":   "which images go to which sites",
-		"status": "how far the sites are; skerry rollout status has the details",
+		"status": "how far the sites are; skerry rollout list has the details",
 	}
 }
 

@@ -79,7 +79,7 @@ func (SiteSpec) SwaggerDoc() map[string]string {
 // SwaggerDoc explains the fields.
 func (Brief) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"state":   "the state in one word, as in skerry site list and skerry rollout status",
+		"state":   "the state in one word, as in skerry site list and skerry rollout list",
 		"problem": "why the state is not Ready",
 	}
 }

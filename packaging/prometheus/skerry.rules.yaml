@@ -517,8 +517,8 @@ groups:
         annotations:
           summary: "{{ $value }} rollouts are degraded, so their sites get no new images."
           runbook: >-
-            Run skerry rollout status. It lists the entry that matches no tag, or the image that was deleted. Push the
-            image again, or run skerry edit rollout NAME. The sites keep their images.
+            Run skerry rollout list. It lists the entry that matches no tag, or the image that was deleted. Push the
+            image again, or run skerry rollout edit NAME. The sites keep their images.
 
       - alert: SkerrySitesHeld
         expr: max by (job) (skerry_sites{state="Held"} > 0 or skerry_rollouts{state="Held"} > 0)
@@ -527,7 +527,7 @@ groups:
         annotations:
           summary: "The centre was restored, and changes nothing at its sites."
           runbook: >-
-            Run skerry rollout status. It shows what the centre has lost. Push those images again, and repeat those withdrawals.
+            Run skerry rollout list. It shows what the centre has lost. Push those images again, and repeat those withdrawals.
             Then run skerry rollout resume --restored.
 
       - alert: SkerrySitesFailed

@@ -45,7 +45,7 @@ func (r *repair) backup(t *testing.T) {
 	if err == nil || !strings.Contains(shown, "without -t") || !strings.Contains(shown, "exit code 2") {
 		t.Errorf("backup through a terminal: %v, %.400q", err, shown)
 	}
-	r.m.Run(t, r.block(t, "skerry backup - > site.tar"))
+	r.m.Run(t, r.block(t, "skerry backup create - > site.tar"))
 	r.m.Run(t, r.Exec(0, "check"))
 	for _, command := range []string{"cluster recover", "restore - </dev/null"} {
 		out := r.m.Fail(t, r.Exec(0, command))

@@ -196,7 +196,7 @@ func TestATypoInAFilterKeepsTheImages(t *testing.T) {
 func TestTheFirstStepsNameTheirRemedies(t *testing.T) {
 	t.Parallel()
 	c, s := start(t, skerry.Options{}), start(t, skerry.Options{})
-	c.says(0, "To add one, run skerry site add", "site", "list")
+	c.says(0, "To add one, run skerry site create", "site", "list")
 	token := c.token("add", "ship")
 	c.says(1, "run skerry site join at the site", "site", "join", c.URL, token)
 	s.says(1, "give its address as "+c.URL, "site", "join", "http://"+c.Addr, token)

@@ -179,14 +179,14 @@ func (d *Directories) clientConfig(spec resource.LDAP, password string, ca []byt
 	if password == "" && spec.SecretName != "" {
 		stored, err := d.value(resource.SecretKind, spec.SecretName, resource.BindPasswordKey, resource.SecretData)
 		if err != nil {
-			return c, fmt.Errorf("spec.bindPassword: %w; run skerry create secret generic %s --from-file %s=FILE", err,
+			return c, fmt.Errorf("spec.bindPassword: %w; run skerry secret create generic %s --from-file %s=FILE", err,
 				spec.SecretName, resource.BindPasswordKey)
 		}
 		c.BindPassword = plain.Password(stored)
 	}
 	if len(ca) == 0 && spec.CAName != "" {
 		if c.CA, err = d.value(resource.ConfigMapKind, spec.CAName, resource.LDAPCAKey, resource.ConfigMapData); err != nil {
-			return c, fmt.Errorf("spec.ca: %w; run skerry create configmap %s --from-file %s=FILE", err, spec.CAName,
+			return c, fmt.Errorf("spec.ca: %w; run skerry configmap create %s --from-file %s=FILE", err, spec.CAName,
 				resource.LDAPCAKey)
 		}
 	}

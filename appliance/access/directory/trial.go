@@ -64,7 +64,7 @@ func (d *Directories) Test(ctx context.Context, q api.LDAPTest, doc *resource.Do
 	}
 	switch {
 	case len(candidates) == 0:
-		return r, fmt.Errorf("%w: there is no directory; create one with skerry create ldap", api.ErrConflict)
+		return r, fmt.Errorf("%w: there is no directory; create one with skerry ldap create", api.ErrConflict)
 	case q.User != "" && !isName(q.User):
 		return r, fmt.Errorf("%w: %.255q is not a name of a user", api.ErrInvalid, q.User)
 	}
@@ -231,7 +231,7 @@ func (t *trial) unclaimed() error {
 	}
 	if len(names) > 0 {
 		t.report.Warnings = append(t.report.Warnings, fmt.Sprintf("users of %s with these names get the roles that the "+
-			"names have already: %s; to keep a name for a certificate or an OIDC user, run skerry user add NAME",
+			"names have already: %s; to keep a name for a certificate or an OIDC user, run skerry user create NAME",
 			t.p.spec.Name, strings.Join(names, ", ")))
 	}
 	return err

@@ -70,7 +70,7 @@ func (d *Dir) CheckNodeID(id string) error {
 		return nil
 	}
 	return fmt.Errorf("%s has the ID %.300q, but TLS needs 1 to %d ASCII characters without spaces: start with "+
-		"--tls off, run skerry backup, and then skerry restore into a new data directory", d.Join(nodeID), id, idMax)
+		"--tls off, run skerry backup create, and then skerry restore into a new data directory", d.Join(nodeID), id, idMax)
 }
 
 func validID(id string) bool {

@@ -48,7 +48,7 @@ func TestAdviceFollowsTheValueAndItsEffect(t *testing.T) {
 		"storage: {s3: {secure: false}}":               "http:// in",
 		"http: {tls: {clientcas: [/ca.pem]}}":          "/ca.pem accepts client certificates, but does not require",
 		"http: {port: 1, tls: {cacert: /ca.pem}}":      "does not require",
-		"http: {port: 1, auth: {ldap: {port: 389}}}":   "skerry create ldap",
+		"http: {port: 1, auth: {ldap: {port: 389}}}":   "skerry ldap create",
 		"http: {}\nlog: {accesslog: {disabled: true}}": "turned off",
 	} {
 		if got := foreign.Read([]byte("version: 0.1\n" + text)).String(); !strings.Contains(got, want) {

@@ -49,8 +49,8 @@ func distribution() []rule {
 		{"http.headers", "-set other headers in a proxy"},
 		{"notifications", webhook + ", with format: Distribution"},
 		{"health", "/livez and /readyz are always there"},
-		{"proxy.remoteurl", "skerry create upstream HOST; the names of its images then start with HOST"},
-		{"proxy.username proxy.password", "skerry create secret docker-registry installation-pull-secrets"},
+		{"proxy.remoteurl", "skerry upstream create HOST; the names of its images then start with HOST"},
+		{"proxy.username proxy.password", "skerry secret create docker-registry installation-pull-secrets"},
 		{"proxy.ttl", "-a cache keeps images until the disk is full to disk-soft"},
 	}
 }
@@ -80,7 +80,7 @@ func zot() []rule {
 		{"http.tls.key", "tls-key: VALUE"},
 		{"http.tls.cacert", clientCA},
 		{"http.auth.htpasswd.path", htpasswd},
-		{"http.auth.ldap", "skerry create ldap; see ldap.md in the manual"},
+		{"http.auth.ldap", "skerry ldap create; see ldap.md in the manual"},
 		{"http.auth.openid", "oidc-issuer, oidc-audience and oidc-client-secret-file"},
 		{"http.auth.bearer", "-Skerry issues its own tokens; for an identity provider, see oidc-issuer"},
 		{"http.auth.apikey", "skerry token create"},

@@ -10,7 +10,7 @@ func backupSettings(b *config.Backup, maintenance *bool) setting.Table {
 	return setting.Table{
 		{
 			Key: "backup-dir", Value: setting.Path(&b.Dir), Default: "no scheduled backups", Live: true,
-			Meaning: "make scheduled backups into `DIR`; prepare the directory with skerry backup --init",
+			Meaning: "make scheduled backups into `DIR`; prepare the directory with skerry backup init",
 		},
 		{
 			Key: "backup-schedule", Value: setting.Text(&b.Schedule), Default: config.BackupSchedule, Live: true,

@@ -189,7 +189,7 @@ func (a *Agent) fetch(ctx context.Context, j *job, i sites.Image, platforms []st
 		return err
 	}
 	return cmp.Or(failed,
-		fmt.Errorf("the centre has not sent its part %s; run skerry rollout status %s there", s.Lacks, j.Name))
+		fmt.Errorf("the centre has not sent its part %s; run skerry rollout show %s there", s.Lacks, j.Name))
 }
 
 func (d *downloads) record(ref sites.Ref, err error) {

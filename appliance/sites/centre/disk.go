@@ -98,7 +98,7 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, al
 // the writer must learn that now.
 func addSurprises(d *api.SiteDisk, site string, rollouts []*rollout) {
 	if len(rollouts) == 0 {
-		d.Notes = append(d.Notes, "no rollout selects "+site+"; run skerry rollout status")
+		d.Notes = append(d.Notes, "no rollout selects "+site+"; run skerry rollout list")
 	}
 	for _, r := range rollouts {
 		switch {

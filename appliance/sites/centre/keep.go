@@ -20,7 +20,7 @@ func (c *Centre) Keepers() (all []deletion.Keeper, err error) {
 	for _, r := range v.rollouts {
 		set := new(sites.Set)
 		set.Add(r.banned.without(r.images))
-		remedy := "skerry edit rollout " + r.Name + " to leave it out"
+		remedy := "skerry rollout edit " + r.Name + " to leave it out"
 		if r.pinned() {
 			remedy = "skerry rollout pin " + r.Name + " with another revision"
 		}

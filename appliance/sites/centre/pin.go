@@ -53,7 +53,7 @@ func (c *Centre) PinRollout(ctx context.Context, q api.RolloutPin) (result api.R
 	}
 	after, err := c.resolved(ctx, q.Name)
 	if err != nil {
-		return result, fmt.Errorf("the pin was changed, but its effect is unknown; run skerry rollout status: %w", err)
+		return result, fmt.Errorf("the pin was changed, but its effect is unknown; run skerry rollout list: %w", err)
 	}
 	result.Change = cmp.Or(result.Change, describeChange(before.images, after.images))
 	result.Waits = cmp.Or(after.history.Problem, result.Waits)
@@ -158,7 +158,7 @@ func (r *rollout) presentRevision() (digest.Digest, error) {
 	if d := r.history.present(); d != "" {
 		return d, nil
 	}
-	return "", fmt.Errorf("%w: the rollout %s has no revision yet; run skerry rollout status %[2]s",
+	return "", fmt.Errorf("%w: the rollout %s has no revision yet; run skerry rollout show %[2]s",
 		api.ErrConflict, r.Name)
 }
 

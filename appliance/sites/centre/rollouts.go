@@ -16,7 +16,7 @@ import (
 )
 
 func noRollout(name string) error {
-	return fmt.Errorf("%w: there is no rollout %.100q; run skerry rollout status", meta.ErrNotFound, name)
+	return fmt.Errorf("%w: there is no rollout %.100q; run skerry rollout list", meta.ErrNotFound, name)
 }
 
 // Rollouts is [api.SitesOperator.Rollouts].

@@ -51,7 +51,7 @@ func (c *Centre) selection(r *rollout) (s selection, err error) {
 			tags.addTo(&s)
 		}
 		if len(s.images) == before {
-			return s, degraded("spec.images[%d] matches no tag of %s; push one, or run skerry edit rollout %s",
+			return s, degraded("spec.images[%d] matches no tag of %s; push one, or run skerry rollout edit %s",
 				n, spec.Repository, r.Name)
 		}
 	}

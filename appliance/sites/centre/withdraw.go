@@ -268,7 +268,7 @@ func lift(list, reported []api.Withdrawal, named api.Withdrawal) (all, lifted []
 		}
 	}
 	if len(lifted) == 0 {
-		return nil, nil, fmt.Errorf("%w: this image is not withdrawn; skerry rollout status lists the withdrawn images",
+		return nil, nil, fmt.Errorf("%w: this image is not withdrawn; skerry rollout list shows the withdrawn images",
 			meta.ErrNotFound)
 	}
 	return list, lifted, nil

@@ -68,7 +68,7 @@ func OpenDir(path string) (*Dir, error) {
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s is not a backup directory, it has no %s: mount its disk; if the disk is mounted and "+
-			"the directory is new, run %s", path, dirMark, plain.Command("skerry", "backup", "--init", path))
+			"the directory is new, run %s", path, dirMark, plain.Command("skerry", "backup", "init", path))
 	}
 	return nil, explain(path, err)
 }
@@ -113,7 +113,7 @@ func (d *Dir) readMark() error {
 	var mark struct{ Format int }
 	if err := readJSON(bytes.NewReader(text), headBytesMax, &mark); err != nil {
 		return fmt.Errorf("%s cannot be read: remove it, and run %s: %w", dirMark,
-			plain.Command("skerry", "backup", "--init", d.path), err)
+			plain.Command("skerry", "backup", "init", d.path), err)
 	}
 	if mark.Format != dirFormat {
 		return fmt.Errorf("it has format %d, but this version knows format %d: use a newer Skerry", mark.Format, dirFormat)

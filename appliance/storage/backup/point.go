@@ -210,7 +210,7 @@ func (d *Dir) choose(number int) ([]Point, error) {
 
 // listThem returns the advice to choose a point.
 func (d *Dir) listThem() string {
-	return "run " + plain.Command("skerry", "backup", "--list", d.path) + ", and choose a snapshot with --point"
+	return "run " + plain.Command("skerry", "backup", "list", d.path) + ", and choose a snapshot with --point"
 }
 
 // Restore is [Restore] for a point. The number 0 means the newest point.

@@ -45,7 +45,7 @@ func explainDisk(err error) error {
 			"ignorepponrename=true, or use a directory on one disk: %w", err)
 	case errors.Is(err, errors.ErrUnsupported):
 		return fmt.Errorf("its file system lacks a required operation: use another disk, or redirect the output of "+
-			"skerry backup - to a file: %w", err)
+			"skerry backup create - to a file: %w", err)
 	case disconnected(err):
 		return fmt.Errorf("its disk is unreachable: check the connection, and mount the disk again: %w", err)
 	}
