@@ -31,27 +31,33 @@ cluster members
 cluster digest
 cluster token create
 cluster token list
-1 cluster token revoke none => none
+1 cluster token delete none => none
 clock accept
-create configmap one --from-literal a=b
-create secret generic one --from-literal a=b
-create secret tls two --cert DATA/tls/ca.crt --key DATA/tls/ca.key
-create secret docker-registry three --docker-server registry.example --docker-username u --docker-password p
-create upstream hub --registry registry.example --skip-test
-create quota small --namespace team --hard storage=1Gi
+configmap create one --from-literal a=b
+secret create generic one --from-literal a=b
+secret create tls two --cert DATA/tls/ca.crt --key DATA/tls/ca.key
+secret create docker-registry three --docker-server registry.example --docker-username u --docker-password p
+upstream create hub --registry registry.example --skip-test
+quota create small --namespace team --hard storage=1Gi
 apply -f WORK/objects.yaml
 get all
 patch upstream hub -p {"spec":{"offline":true}}
 edit upstream hub
+1 upstream test hub => offline
+retention create old --repositories old/* --keep-newest 1
+webhook create ci --url http://SOURCE/hook --addresses Loopback --dry-run
 mirror status
 mirror plan
 import SOURCE/far:1 imported:1
 2 kubeconfig => cannot use the socket
-user add ann --password-file DATA/admin-password
+user create ann --password-file DATA/admin-password
 user passwd ann --password-file DATA/admin-password
 user import WORK/htpasswd
 user list
-1 create ldap corp --url ldaps://127.0.0.1:1 => no answer from corp
+user show ann
+user edit ann --admin
+whoami
+1 ldap create corp --url ldaps://127.0.0.1:1 => no answer from corp
 1 user test ann => there is no directory
 role grant system:image-puller --group system:unauthenticated --on *
 role list
@@ -60,8 +66,9 @@ role revoke system:image-puller --group system:unauthenticated --on *
 user delete ann
 token create ci
 token list
+token show ci
 token delete ci
-site add ship
+site create ship
 site token ship
 site list
 site show ship
@@ -71,8 +78,14 @@ site write WORK/for-ship ship
 1 site pause => not a site
 1 site resume => not a site
 1 site leave => not a site
-create rollout base app
-rollout status
+rollout create base app
+rollout list
+rollout show base
+rollout history base
+1 rollout pin none => none
+1 rollout unpin none => none
+1 rollout undo none => none
+1 rollout promote none base => none
 rollout pause base
 rollout resume base
 rollout withdraw app:1
@@ -81,8 +94,10 @@ trust --root WORK/node podman
 delete upstream hub
 ls
 show app:1
-tag add app:1 2
+tag create app:1 2
 tag list app
+tag show app:2
+tag delete app:2 --dry-run
 tag history app:1
 tag revert app:1
 tag protect app v*
@@ -109,8 +124,10 @@ diagnose WORK/running.tar.gz
 1 kube status => Kubernetes
 1 kube retry => Kubernetes
 backup WORK/site.tar
-backup WORK/points/
-backup --check WORK/points/`
+backup create WORK/points/
+backup init WORK/more/
+backup list WORK/points/
+backup check WORK/points/`
 
 	// withTwoNodes runs on the first node, after the node "second" has joined.
 	withTwoNodes = `
@@ -178,9 +195,12 @@ func (s site) run(t *testing.T, script string, words ...string) {
 func TestTheScriptsHaveEveryCommandWithData(t *testing.T) {
 	all := append(lines(whileServing, withTwoNodes, whileStopped, restores), "serve")
 	takesData := regexp.MustCompile(`\n\.B \\-\\-data\b`)
+	generic := regexp.MustCompile( // these run the code of skerry get, edit and delete
+		`^(configmap|ldap|quota|retention|rollout|secret|site|upstream|webhook) (list|show|edit|delete)\b`)
+	page, _, _ := strings.Cut(skerry.New(t, skerry.Options{}).Must("man"), "\n.SH ALIASES")
 	found := 0
-	for _, section := range strings.Split(skerry.New(t, skerry.Options{}).Must("man"), "\n.SS \"skerry ")[1:] {
-		if !takesData.MatchString(section) {
+	for _, section := range strings.Split(page, "\n.SS \"skerry ")[1:] {
+		if !takesData.MatchString(section) || generic.MatchString(section) {
 			continue
 		}
 		found++
