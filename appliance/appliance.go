@@ -104,6 +104,8 @@ type Appliance struct {
 	cause     error                               // for the next appliance; see prepareRepair
 	next      *storage.Location                   // for the next appliance; read after Run
 	kept      sockets                             // for the next appliance; closed by Close
+
+	editingUpstreams sync.Mutex // held while the objects that upstreams share are changed
 }
 
 // Version returns the version of this program.

@@ -52,7 +52,7 @@ func (a *Appliance) operator() operator {
 		SitesOperator:    a.sites,
 		ReadyOperator:    a.checker(),
 		StreamsOperator:  inCluster,
-		UpstreamOperator: setup.Setup{Objects: a.objects, Ping: a.cache.Ping},
+		UpstreamOperator: setup.Setup{Objects: a.objects, Ping: a.cache.Ping, Editing: &a.editingUpstreams},
 	}
 	o.DiagnoseOperator = a.collector(o)
 	return o

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -101,7 +100,7 @@ func (v *visit) insecureUpstream(name string) (bool, error) {
 		return false, err
 	}
 	sources, err := resource.ReadSources(doc)
-	return sources.Insecure(cmp.Or(u.Spec.Registry, name) + "/" + remote.CatalogName), err
+	return sources.Insecure(cmp.Or(u.Spec.Registry, name) + "/_"), err // no entry for a single repository covers _
 }
 
 // saveConnection handles the form. After an error or a failed test, it shows the form again.

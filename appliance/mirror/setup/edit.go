@@ -39,6 +39,8 @@ func kindOf(name string) resource.Kind {
 }
 
 func (s Setup) applyAll(ctx context.Context, edits []edit, dryRun bool, actor string) (all []api.Applied, err error) {
+	s.Editing.Lock()
+	defer s.Editing.Unlock()
 	for _, e := range edits {
 		var a api.Applied
 		for range editTries {

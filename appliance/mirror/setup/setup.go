@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
@@ -24,6 +25,8 @@ type Setup struct {
 	Objects *objects.Objects
 	// Ping tests the connection to a registry, and trusts the certificates in ca for that.
 	Ping func(ctx context.Context, r remote.Repository, ca []byte) error
+	// Editing must be the same for all Setups of a node. Versions guard changes of an object, but not its creation.
+	Editing *sync.Mutex
 }
 
 // SetUpUpstream implements [api.UpstreamOperator].

@@ -57,7 +57,7 @@ user list
 user show ann
 user edit ann --admin
 whoami
-1 ldap create corp --url ldaps://127.0.0.1:1 => no answer from corp
+1 ldap create corp --url ldaps://127.0.0.1:1 => no response from corp
 1 user test ann => there is no directory
 role grant system:image-puller --group system:unauthenticated --on *
 role list
@@ -74,7 +74,7 @@ site list
 site show ship
 site write WORK/for-ship ship
 1 site read WORK/for-ship => has no report
-1 site join https://127.0.0.1:1 sks1.cut => copy the whole token
+1 site join https://127.0.0.1:1 sks1.cut => copy the entire token
 1 site pause => not a site
 1 site resume => not a site
 1 site leave => not a site
