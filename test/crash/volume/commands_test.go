@@ -111,6 +111,7 @@ bundle create WORK/bundle other:1
 rm other:1
 deleted
 undelete other:1
+1 bundle attach WORK/none => none
 bundle diff WORK/bundle
 bundle load WORK/bundle --to carried
 3 ready 4.20.3 => release 4.20.3
