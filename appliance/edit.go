@@ -13,7 +13,8 @@ func (a *Appliance) editor() *edit.Editor {
 		Meta: a.meta, Log: a.log, Registry: registry.Own(a.server.WatchPushes(a.registry)), Auth: a.access.Registry(),
 		Audit: a.access.RecordRegistry, Confirm: a.cluster.Confirm, ReadOnly: a.objects.ReadOnly,
 		Now: a.cluster.Clock.Now, ClockWrong: a.cluster.Clock.Wrong, Keep: a.keep,
-		Grace: func() time.Duration { return a.live.Now().Grace },
-		Rules: a.objects.RetentionRules, Stream: a.kubernetes.CreateStream, Cache: a.cache,
+		Grace:      func() time.Duration { return a.live.Now().Grace },
+		DraftRules: a.objects.DraftRetentionRules,
+		Rules:      a.objects.RetentionRules, Stream: a.kubernetes.CreateStream, Cache: a.cache,
 	})
 }

@@ -83,6 +83,8 @@ type TagsQuery struct {
 	Repository meta.RepoName
 	// Untagged selects the images that have no tag and that no other image needs.
 	Untagged bool
+	// HideAttached leaves out the .sig, .att and .sbom tags of cosign. The HTTP API does not have it.
+	HideAttached bool
 	// Prefix is the beginning of the tags, for completion. If set, a page has names only.
 	Prefix string
 }

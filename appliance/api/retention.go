@@ -15,6 +15,8 @@ const retentionPath = Prefix + "/retention"
 // RetentionRequest asks for a run of the rules of the RetentionPolicy objects.
 type RetentionRequest struct {
 	DryRun bool `json:"dryRun"`
+	// Draft is a RetentionPolicy that a dry run uses as if it were applied.
+	Draft string `json:"draft,omitempty"`
 	// Scheduled is set if the registry has started the run on its schedule. Then suspended policies delete nothing.
 	Scheduled bool `json:"-"`
 }

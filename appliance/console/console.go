@@ -27,9 +27,10 @@ type Operator interface {
 	Streams(ctx context.Context) (api.Streams, error)
 	// Objects returns all objects of a kind. The caller must select those that the reader may see.
 	Objects(ctx context.Context, kind string) ([][]byte, error)
-	// Only the pages for administrators call these methods.
-	Users(ctx context.Context) ([]api.User, error)
+	// TagRules returns all rules. Readers other than administrators may only learn whether a tag is protected.
 	TagRules(ctx context.Context) ([]meta.TagRule, error)
+	// Users is only for the pages of administrators.
+	Users(ctx context.Context) ([]api.User, error)
 }
 
 // A Cluster forwards requests to the node that can answer them.
@@ -58,6 +59,8 @@ type Config struct {
 	Changeable func() error
 	// HasSites reports whether the registry has a site or a rollout. Without one, no page mentions them.
 	HasSites func() bool
+	// UpstreamOf returns the repository of another registry that repo is a cache of.
+	UpstreamOf func(repo meta.RepoName) (name string, cached bool)
 	// Activities returns the recent activities of all nodes, the newest first.
 	Activities func() ([]api.Activity, error)
 	// Now returns the time from which the expiry of new tokens is calculated. If nil, [time.Now] is used.

@@ -228,13 +228,7 @@ func retain(dryRun bool) func(context.Context, *api.Client, func(report)) (repor
 		if err != nil {
 			return out, err
 		}
-		out.Columns = []string{"Image", "Rule", "Reason"}
-		for _, t := range r.Images {
-			if t.Delete {
-				name := string(t.Repository) + ":" + string(t.Tag)
-				out.add(row{imagesRoot + name, name, []string{t.Rule, t.Reason}})
-			}
-		}
+		out = deletionsOf(r)
 		tags := many(r.Deleted, "tag", "tags")
 		switch {
 		case r.Deleted == 0:

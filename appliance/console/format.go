@@ -22,6 +22,9 @@ func many[N int | int64](n N, one, more string) string {
 // artifact is [api.ArtifactLabel] as the console spells it.
 func artifact(kind string, tag meta.Tag, artifactType string) string {
 	label := api.ArtifactLabel(kind, tag, artifactType)
+	if strings.HasPrefix(label, "unknown.") { // the types that skerry and oras give to plain files
+		return "Files"
+	}
 	if label == api.KindSignature || label == api.KindAttestation {
 		return strings.ToUpper(label[:1]) + label[1:]
 	}

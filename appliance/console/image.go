@@ -33,6 +33,8 @@ type imagePage struct {
 	Anonymous bool
 	MayDelete bool
 	MayPush   bool
+	Protected bool   // a rule protects the tag
+	Chart     *chart // nil for other content
 }
 
 // A command is a line to copy.
@@ -80,6 +82,12 @@ func (v *visit) image(repo meta.RepoName, reference string) error {
 	if p.MayPush, err = v.allowed(auth.Pull|auth.Push, repo); err != nil {
 		return err
 	}
+	rules, err := v.rulesOf(repo)
+	if err != nil {
+		return err
+	}
+	p.Protected = protects(rules, repo, i.Tag)
+	p.MayDelete = p.MayDelete && !p.Protected
 	if p.Chosen != nil {
 		detail, err := v.Catalog.Detail(v.r.Context(), v.viewer, repo, p.Chosen.Digest)
 		if err != nil {
@@ -88,6 +96,9 @@ func (v *visit) image(repo meta.RepoName, reference string) error {
 		p.Layers, p.Config = layers(*p.Chosen, detail), fields(p.Chosen.Config)
 		p.Files = v.fileList(i, name, *p.Chosen)
 		p.Documents = documents(detail)
+		if p.What() == api.KindChart {
+			p.Chart = v.chart(repo, p.Chosen.Digest)
+		}
 	}
 	return v.show(200, "image.html", name, "images", p)
 }

@@ -26,6 +26,7 @@ type imagesPage struct {
 	Repositories int                 // the number of repositories in Namespace, or in all
 	Groups       []group
 	Rows         int
+	Types        map[meta.RepoName]string
 	Found        []api.TaggedImage
 	FoundMore    bool
 	First        string // the URL of the first page; "" on the first page
@@ -80,6 +81,9 @@ func (v *visit) images(namespace string) error {
 		return err
 	}
 	p.Rows = len(list.Items)
+	if p.Types, err = v.types(list.Items); err != nil {
+		return err
+	}
 	if p.Groups, err = v.groups(list.Items, p.Sort == string(api.ByName), counts); err != nil {
 		return err
 	}
@@ -95,6 +99,22 @@ func (v *visit) images(namespace string) error {
 		title = namespace
 	}
 	return v.show(200, "images.html", title, "images", p)
+}
+
+// types returns what each repository holds, and whether it is a cache.
+func (v *visit) types(all []api.Repository) (map[meta.RepoName]string, error) {
+	types := map[meta.RepoName]string{}
+	for _, r := range all {
+		kinds, err := v.Catalog.Contents(v.r.Context(), v.viewer, r.Name)
+		if err != nil {
+			return nil, err
+		}
+		if _, cached := v.UpstreamOf(r.Name); cached {
+			kinds = append([]string{"Cache"}, kinds...)
+		}
+		types[r.Name] = strings.Join(kinds, ", ")
+	}
+	return types, nil
 }
 
 // searched returns the search term in text, without surrounding spaces and without this registry's host. It makes

@@ -26,6 +26,12 @@ const (
 // firstItem stands in a path for the first item of a list.
 const firstItem = "[0]"
 
+// itemIndex parses a step of a path such as [2]. It returns false for a key.
+func itemIndex(step string) (index int, is bool) {
+	index, err := strconv.Atoi(strings.Trim(step, "[]"))
+	return index, err == nil
+}
+
 // An objectField is a field of a form that stands for one value in the YAML of an object.
 type objectField struct {
 	name, label, hint string
@@ -33,11 +39,13 @@ type objectField struct {
 	is                valueType
 	choices           []option // if not nil, the field is a selection list, and "" is among the values
 	column            bool     // whether the list of the objects shows the value
+	joins             bool     // whether the list adds the value to the column before it
+	item              int      // the number of the list item in [objectKind.withItems], from 1; otherwise 0
 }
 
 // where returns the path of the field as messages of the control API write it.
 func (f objectField) where() string {
-	return strings.ReplaceAll(strings.ReplaceAll(f.path, " "+firstItem, firstItem), " ", ".")
+	return strings.ReplaceAll(strings.ReplaceAll(f.path, " [", "["), " ", ".")
 }
 
 // text returns the value of the field in an object, or "" if the object has none.
@@ -120,8 +128,8 @@ func overlay(doc string, fields []objectField, texts map[string]string) (string,
 
 // indexOf returns the index in n.Content of the value for a step of a path, or -1.
 func indexOf(n *yamlv3.Node, step string) int {
-	if step == firstItem && n.Kind == yamlv3.SequenceNode && len(n.Content) > 0 {
-		return 0
+	if i, is := itemIndex(step); is && n.Kind == yamlv3.SequenceNode && i < len(n.Content) {
+		return i
 	}
 	for i := 1; n.Kind == yamlv3.MappingNode && i < len(n.Content); i += 2 {
 		if n.Content[i-1].Value == step {
@@ -148,13 +156,14 @@ func put(n *yamlv3.Node, path []string, value any) error {
 	for _, step := range path {
 		kind := yamlv3.MappingNode
 		added := []*yamlv3.Node{{Kind: yamlv3.ScalarNode, Value: step}, {}}
-		if step == firstItem {
+		index, isItem := itemIndex(step)
+		if isItem {
 			kind, added = yamlv3.SequenceNode, added[1:]
 		}
 		if n.IsZero() || n.Tag == "!!null" || n.Kind == kind && len(n.Content) == 0 {
 			*n = yamlv3.Node{Kind: kind}
 		}
-		if n.Kind != kind {
+		if n.Kind != kind || index > len(n.Content) {
 			return errors.New("the YAML has a different structure there; change the value in the YAML")
 		}
 		if indexOf(n, step) < 0 {
@@ -170,14 +179,18 @@ func drop(object *yamlv3.Node, path []string) {
 	last := len(path) - 1
 	if parent := lookUp(object, path[:last]); parent != nil {
 		if i := indexOf(parent, path[last]); i >= 0 {
-			parent.Content = slices.Delete(parent.Content, max(0, i-1), i+1) // an item of a list has no key
+			from := i
+			if parent.Kind == yamlv3.MappingNode {
+				from-- // the key
+			}
+			parent.Content = slices.Delete(parent.Content, from, i+1)
 		}
 	}
 }
 
 // dropEmpty removes the mappings and lists along the paths that have become empty.
 func dropEmpty(object *yamlv3.Node, paths [][]string) {
-	for _, path := range paths {
+	for _, path := range slices.Backward(paths) { // later items first, so that the indexes remain right
 		for end := len(path) - 1; end > 0; end-- {
 			if n := lookUp(object, path[:end]); n != nil && n.Kind != yamlv3.ScalarNode && n.Alias == nil &&
 				len(n.Content) == 0 {

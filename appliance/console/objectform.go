@@ -25,7 +25,10 @@ type objectPage struct {
 	Back        string
 	Delete      string // the path of the page that deletes the object; "" for a new object
 	Inputs      []objectInput
-	Others      string // says that the fields show only the first item of a list, or ""
+	Items       []itemInputs
+	Signing     *signingInput // only for a webhook
+	Deletes     *report       // what a retention policy would delete, after a dry run
+	Others      string        // says that the fields show only the first item of a list, or ""
 	Document    string
 	Hint        string // shown below the YAML
 	Open        bool   // whether the YAML is visible at first
@@ -70,7 +73,7 @@ func (k objectKind) page(name string, form url.Values) objectPage {
 		p.Open = true
 	}
 	p.Crumbs = []crumb{{k.title, k.root()}, {p.Title, k.root() + "change"}}
-	for _, f := range k.fields {
+	for _, f := range k.fieldsOf(form) {
 		if f.name == nameField && name != "" {
 			continue
 		}
@@ -84,17 +87,17 @@ func (k objectKind) page(name string, form url.Values) objectPage {
 		if in.Options != nil && !slices.ContainsFunc(in.Options, func(o option) bool { return o.Chosen }) {
 			in.Options = append(in.Options, option{in.Value, in.Value, true})
 		}
-		p.Inputs = append(p.Inputs, in)
+		p.addInput(k, f, in)
 	}
 	if object, err := parseObject(p.Document); err == nil {
-		if list, n := k.longList(object); n > 1 {
+		if list, n := k.longList(object); n > 1 && k.item == "" {
 			p.Others = fmt.Sprintf("%s has %d entries. The fields show the first entry, and the YAML has all.", list, n)
 		}
 	}
 	return p
 }
 
-// longList returns the path and the length of the list of which the fields show only the first item.
+// longList returns the path and the length of the list whose items have fields.
 func (k objectKind) longList(object *yamlv3.Node) (path string, length int) {
 	for _, f := range k.fields {
 		if path, _, is := strings.Cut(f.path, " "+firstItem); is {
@@ -113,7 +116,8 @@ func (k objectKind) formOf(doc string) (url.Values, error) {
 		return nil, err
 	}
 	form := url.Values{"document": {doc}}
-	for _, f := range k.fields {
+	_, items := k.longList(object)
+	for _, f := range k.withItems(items + 1) {
 		// A browser removes line breaks from a field, which would then look changed.
 		text := strings.NewReplacer("\n", " ", "\r", " ").Replace(f.text(object))
 		form.Set(f.name, text)
@@ -125,20 +129,21 @@ func (k objectKind) formOf(doc string) (url.Values, error) {
 // documentOf returns the YAML of a form, with the values of the fields that the user has changed.
 func (k objectKind) documentOf(form url.Values) (string, error) {
 	changed := map[string]string{}
-	for _, f := range k.fields {
+	fields := k.fieldsOf(form)
+	for _, f := range fields {
 		if text := form.Get(f.name); text != form.Get(wasPrefix+f.name) {
 			changed[f.name] = strings.TrimSpace(text)
 		}
 	}
-	return overlay(form.Get("document"), k.fields, changed)
+	return overlay(form.Get("document"), fields, changed)
 }
 
 // labelled puts the label of a field before each line of a message that begins with the path of the field.
-func (k objectKind) labelled(message string) string {
+func (k objectKind) labelled(message string, form url.Values) string {
 	lines := strings.Split(message, "\n")
 	for i, line := range lines {
 		path, rest, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		for _, f := range k.fields {
+		for _, f := range k.fieldsOf(form) {
 			if strings.HasPrefix(strings.ToLower(path)+"[", strings.ToLower(f.where())+"[") {
 				lines[i] = f.label + " (" + f.where() + "): " + rest
 			}
@@ -166,6 +171,9 @@ func (v *visit) objectForm(k objectKind) error {
 }
 
 func (v *visit) showObject(k objectKind, p objectPage) error {
+	if k.kind == resource.WebhookKind {
+		p.Signing = v.signingInput()
+	}
 	return v.show(p.status(), "object.html", p.Title, k.key, p)
 }
 
@@ -212,7 +220,7 @@ func (v *visit) applyObject(k objectKind) error {
 	form := v.r.PostForm
 	again := func(m mistake) error {
 		p := k.page(name, form)
-		p.mistake = mistake{k.labelled(m.Error), m.code}
+		p.mistake = mistake{k.labelled(m.Error, form), m.code}
 		p.Open = true
 		return v.showObject(k, p)
 	}
@@ -221,7 +229,11 @@ func (v *visit) applyObject(k objectKind) error {
 		return again(mistake{Error: inWords(err)})
 	}
 	q := api.ApplyRequest{Document: doc, DryRun: form.Get("do") != "apply"}
-	a, err := v.applyOrCreate(q, name == "")
+	apply := v.applyOrCreate
+	if k.kind == resource.WebhookKind {
+		apply = v.applyWebhook
+	}
+	a, err := apply(q, name == "")
 	if m, is := reasonOf(err); is {
 		return again(m)
 	}
@@ -236,6 +248,9 @@ func (v *visit) applyObject(k objectKind) error {
 	}
 	p := k.page(name, form)
 	p.Checked = true
+	if k.kind == resource.RetentionKind {
+		p.Deletes = v.previewRetention(doc)
+	}
 	p.Changes = a.Changes
 	p.Warnings = a.Warnings
 	p.Open = true

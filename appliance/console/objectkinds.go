@@ -12,6 +12,7 @@ type objectKind struct {
 	help   string // shown above the form
 	more   string // what only the YAML can set
 	gone   string // what follows if an object is deleted
+	item   string // the name of a list item, if the form has fields for all items
 	fields []objectField
 	status []objectField // the values of the status that the list shows as problems
 }
@@ -90,11 +91,11 @@ func quotaKind() objectKind {
 
 func retentionKind() objectKind {
 	return objectKind{
-		kind: resource.RetentionKind, key: "retention", title: "Retention", one: "a retention policy",
-		about: "Rules for the tags that the registry deletes automatically. The Disk page shows what they would delete.",
-		help: "The registry deletes each matching tag that meets none of the conditions to keep it. " +
-			"Without a condition, all tags are kept.",
-		more: "more rules, and tags by version or regular expression",
+		kind: resource.RetentionKind, key: "retention", title: "Retention", one: "a retention policy", item: "Rule",
+		about: "The first rule that matches a tag decides whether the tag is deleted. A rule without a condition keeps all.",
+		help: "The first rule that matches a tag deletes it, unless the tag meets a condition to keep it. " +
+			"Without a condition, all tags are kept. To remove a rule, empty its fields.",
+		more: "the order of the rules",
 		gone: "Its rules no longer apply. The rules of other policies then decide about the tags that it has kept.",
 		fields: []objectField{
 			objectName("For example builds"),
@@ -106,6 +107,11 @@ func retentionKind() objectKind {
 				name: "tags", label: "Tags", path: "spec rules [0] tags", is: listValue, column: true,
 				hint: "Patterns, for example pr-*. If empty, all tags.",
 			},
+			{
+				name: "regex", label: "Regular expression", path: "spec rules [0] tagRegex", joins: true,
+				hint: `For tags, for example build-\d+`,
+			},
+			{name: "semver", label: "Versions", path: "spec rules [0] semver", joins: true, hint: "For example <2.0.0"},
 			{
 				name: "newest", label: "Keep the newest", path: "spec rules [0] keep mostRecentlyPushedCount",
 				is: numberValue, hint: "A number of tags in each repository, for example 10", column: true,
@@ -157,8 +163,8 @@ func webhookKind() objectKind {
 				{Value: resource.Distribution, Name: resource.Distribution},
 			}},
 			{
-				name: "secret", label: "Secret that signs the events", path: "spec secretName",
-				hint: "The name from skerry secret create generic NAME --from-file secret=FILE. If empty, nothing is signed.",
+				name: "secret", label: "Secret object", path: "spec secretName",
+				hint: "Stores the signing secret, and is filled in automatically. Empty it to stop signing.",
 			},
 			{name: "suspend", label: "Suspended: events are queued", path: "spec suspend", is: flagValue},
 		},

@@ -1,10 +1,11 @@
 package console
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"strings"
+
+	yamlv3 "go.yaml.in/yaml/v3"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
@@ -15,14 +16,21 @@ import (
 type objectsPage struct {
 	Title, About, One, Root string
 	Columns                 []string
+	Preview                 *offer // nil if the kind has none
 	Rows                    []objectRow
 }
 
 // An objectRow is an object in the list.
 type objectRow struct {
 	Name  string
-	Cells []fact
+	Lines []objectLine
 	Notes []string // what the columns do not show, such as why the object has no effect
+}
+
+// An objectLine has the columns for an object, or for one item of its list.
+type objectLine struct {
+	Item  string // such as "Rule 2", or ""
+	Cells []fact
 }
 
 // section returns the section for administrators that has the list and the forms of the kind.
@@ -58,6 +66,9 @@ func (v *visit) objects(k objectKind) error {
 			p.Columns = append(p.Columns, f.label)
 		}
 	}
+	if k.kind == resource.RetentionKind && len(docs) > 0 {
+		p.Preview = &offer{diskRoot, "retention", "Preview deletions", false}
+	}
 	for _, doc := range docs {
 		one, err := k.row(doc)
 		if err != nil {
@@ -90,16 +101,33 @@ func (k objectKind) row(doc []byte) (r objectRow, err error) {
 		switch value := f.text(object); {
 		case f.name == nameField:
 			r.Name = value
-		case f.column:
-			r.Cells = append(r.Cells, fact{Name: f.label, Text: cmp.Or(value, "–")})
 		case f.is == flagValue && value != "":
 			r.Notes = append(r.Notes, f.label)
 		}
 	}
-	if list, n := k.longList(object); n > 1 {
-		r.Notes = append(r.Notes, fmt.Sprintf("This is the first of %d %s.", n, strings.TrimPrefix(list, "spec.")))
+	_, items := k.longList(object)
+	for index := range max(items, 1) {
+		line := objectLine{Cells: k.cells(object, index)}
+		if items > 1 {
+			line.Item = fmt.Sprintf("%s %d", k.item, index+1)
+		}
+		r.Lines = append(r.Lines, line)
 	}
 	return r, nil
+}
+
+// cells returns the columns for an object, with the list item that has an index.
+func (k objectKind) cells(object *yamlv3.Node, index int) (all []fact) {
+	for _, f := range k.fields {
+		switch value := f.ofItem(index).text(object); {
+		case f.column:
+			all = append(all, fact{Name: f.label, Text: value})
+		case f.joins && value != "":
+			last := &all[len(all)-1]
+			last.Text = strings.TrimSpace(last.Text + " (" + strings.ToLower(f.label) + " " + value + ")")
+		}
+	}
+	return all
 }
 
 // deleteObject asks whether to delete the object in the query, and deletes it.

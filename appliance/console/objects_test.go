@@ -135,7 +135,7 @@ func TestFormsKeepWhatTheyDoNotShow(t *testing.T) {
 		{repositories: [web/*], tagRegex: 'v\d', keep: {pushedWithin: 1h}}, {repositories: [ops/*]}]}`)
 	const path = "/console/retention/change?name=builds"
 	_, page := root.get(path)
-	wantText(t, page, "spec.rules has 2 entries")
+	wantText(t, page, "Rule 2", `value="ops/*"`)
 	form := filled(t, page, "pushed", "", "newest", "3", "suspend", "")
 	form.Set("document", strings.Replace(form.Get("document"), "web/*", "shop/*", 1)) // its field is unchanged
 	form.Set("do", "check")

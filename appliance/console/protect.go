@@ -24,10 +24,14 @@ func (v *visit) rulesOf(repo meta.RepoName) ([]meta.TagRule, error) {
 	return slices.DeleteFunc(all, func(r meta.TagRule) bool { return !meta.MatchGlob(r.Repositories, string(repo)) }), err
 }
 
-// Protected reports whether a rule protects a tag. It is false for readers other than administrators, because only
-// administrators may see the rules.
-func (p repositoryPage) Protected(tag meta.Tag) bool {
-	return slices.ContainsFunc(p.Rules, func(r meta.TagRule) bool { return r.Protects(p.Name, tag) })
+// Protected reports whether a rule protects a tag.
+func (p repositoryPage) Protected(tag meta.Tag) bool { return protects(p.Rules, p.Name, tag) }
+
+// Protection returns the label of a protected tag.
+func (imagePage) Protection() label { return label{"", "lock", "Protected"} }
+
+func protects(rules []meta.TagRule, repo meta.RepoName, tag meta.Tag) bool {
+	return tag != "" && slices.ContainsFunc(rules, func(r meta.TagRule) bool { return r.Protects(repo, tag) })
 }
 
 // protect adds rules that protect the selected tags, or the tags that match a pattern.

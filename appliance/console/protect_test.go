@@ -2,6 +2,7 @@ package console_test
 
 import (
 	"net/url"
+	"strings"
 	"testing"
 )
 
@@ -14,6 +15,11 @@ func TestProtectedTagsStay(t *testing.T) {
 	const page = "/console/images/web/shop"
 	protect := url.Values{"tag": {"1"}, "to": {page}}
 	wantText(t, admin.leads(page+"/-/protect", protect, page), "Nobody can change or delete 1 now.", "protected")
+	for path, button := range map[string]string{page: `aria-label="Select 1"`, page + ":1": "Delete tag"} {
+		if _, text := mira.get(path); strings.Contains(text, button) || !strings.Contains(text, "rotected</span>") {
+			t.Errorf("%s offers to delete a protected tag, or has no lock", path)
+		}
+	}
 	text := mira.leads(page+"/-/delete", url.Values{"tag": {"1", "2"}, "to": {page}}, page)
 	wantText(t, text, "1 tag was deleted: 2.", "web/shop:1 is unchanged")
 

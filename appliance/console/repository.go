@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/images/catalog"
@@ -35,7 +37,12 @@ type repositoryPage struct {
 	Manages     bool        // the reader manages the team
 	Deleted     deletedList // only for users who may restore images
 	Admin       bool
-	Rules       []meta.TagRule // the rules that protect tags; only for administrators
+	Rules       []meta.TagRule // the rules that protect tags; only administrators see the list
+
+	Signed   map[digest.Digest]string
+	Commands []command // for each of Images, the command that pulls it
+	Folded   bool      // the tags of signatures are left out
+	Cached   bool
 }
 
 // A crumb is one link in the breadcrumbs of a page.
@@ -66,11 +73,10 @@ func (v *visit) repository(repo meta.RepoName) (err error) {
 	if err := v.listRepository(&p, repo); err != nil {
 		return err
 	}
-	if p.Admin {
-		if p.Rules, err = v.rulesOf(repo); err != nil {
-			return err
-		}
+	if p.Rules, err = v.rulesOf(repo); err != nil {
+		return err
 	}
+	_, p.Cached = v.UpstreamOf(repo)
 	audience, err := v.Authority.Audience(string(repo))
 	if err != nil {
 		return err
@@ -109,13 +115,23 @@ func (v *visit) listImages(p *repositoryPage) error {
 	if p.Query != "" && p.View == viewTags {
 		filter.Match = catalog.Containing(p.Query)
 	}
-	tags, err := v.Catalog.Tags(v.r.Context(), v.viewer, api.TagsQuery{
-		Filter: filter, Repository: p.Name, Untagged: p.View == viewUntagged,
-	})
+	q := api.TagsQuery{Filter: filter, Repository: p.Name, Untagged: p.View == viewUntagged}
+	q.HideAttached = p.View == viewTags && p.Query == ""
+	tags, err := v.Catalog.Tags(v.r.Context(), v.viewer, q)
+	if err == nil && q.HideAttached && len(tags.Items) == 0 { // a repository can have only signatures
+		q.HideAttached = false
+		tags, err = v.Catalog.Tags(v.r.Context(), v.viewer, q)
+	}
 	if err != nil {
 		return err
 	}
-	p.Images = tags.Items
+	p.Images, p.Folded = tags.Items, q.HideAttached && int64(len(tags.Items)) < p.Tags
+	if p.Signed, err = v.Catalog.Signed(v.r.Context(), v.viewer, p.Images); err != nil {
+		return err
+	}
+	for _, i := range p.Images {
+		p.Commands = append(p.Commands, v.pullCommand(i))
+	}
 	if p.First, p.Next = pages(v.r.URL, tags.Continue); filter.Match == "" || !p.MayDelete || p.First+p.Next == "" {
 		return nil
 	}
@@ -125,6 +141,16 @@ func (v *visit) listImages(p *repositoryPage) error {
 		p.Matching = "The first " + strconv.Itoa(len(all)) + " that match"
 	}
 	return err
+}
+
+// pullCommand returns the usual command that pulls an image of a list.
+func (v *visit) pullCommand(i api.TaggedImage) command {
+	name := string(i.Repository) + ":" + string(i.Tag)
+	if i.Tag == "" {
+		name = string(i.Repository) + "@" + i.Digest.String()
+	}
+	image := api.Image{Repository: i.Repository, Tag: i.Tag, Digest: i.Digest, Type: i.Type, Kind: i.Kind}
+	return command{"the pull command for " + name, v.pulls(image, name)[0].Text}
 }
 
 // usage returns the counts and sizes of a repository. It returns [meta.ErrNotFound] if the repository has no image.

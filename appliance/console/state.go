@@ -1,6 +1,7 @@
 package console
 
 import (
+	"strings"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
@@ -38,13 +39,34 @@ type notice struct {
 	Sign  string // bad, warn or dim
 	Title string
 	Text  string // the remedy, or details
+	Page  crumb  // where to look; zero if the console has no page for the problem
 }
 
 func noticesOf(findings []health.Finding) (all []notice) {
 	for _, f := range findings {
-		all = append(all, notice{signOf(f.Level), f.Title, f.Text})
+		all = append(all, notice{signOf(f.Level), f.Title, f.Text, pageOf(f.Reason)})
 	}
 	return all
+}
+
+// pageOf returns the page for a finding, by the first words of its reason.
+func pageOf(reason string) crumb {
+	topics := map[string]string{
+		"accounts":  "LDAP",
+		"disk":      "Disk Eviction Storage Bucket Data NoInodes",
+		"nodes":     "Node Blob Copies Files Clock Leader Members Quorum NoQuorum Zone Metadata NoSpare Pods Address",
+		"upstreams": "Upstream Mirrors Budget Centre",
+		sitesKey:    "Sites Rollout",
+		"webhooks":  "Webhook Events",
+	}
+	for _, s := range sections() {
+		for start := range strings.FieldsSeq(topics[s.key()]) {
+			if strings.HasPrefix(reason, start) {
+				return crumb{s.name, root + s.path}
+			}
+		}
+	}
+	return crumb{}
 }
 
 // lastBackup returns the age of the last good backup in words.
@@ -63,7 +85,7 @@ func tokenNotices(tokens []api.Token, now time.Time) (all []notice) {
 		if left := t.Expires.Sub(now); !t.Expires.IsZero() && left > 0 && left < tokenEndsSoon {
 			all = append(all, notice{
 				"dim", "The token " + t.Name + " expires " + inTime(left) + ".",
-				"Create a replacement before then, and update its clients.",
+				"Create a replacement before then, and update its clients.", crumb{"Tokens", robotsRoot},
 			})
 		}
 	}

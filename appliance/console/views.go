@@ -74,11 +74,11 @@ func (p imagesPage) Order() string { return orderText(p.Sort) }
 func (p imagesPage) Columns() int {
 	switch {
 	case p.Admin:
-		return 7
+		return 8
 	case p.Anonymous:
-		return 5
+		return 6
 	}
-	return 6
+	return 7
 }
 
 // Has returns the number of repositories in the namespace, on all pages, as text.
@@ -172,6 +172,9 @@ func (p repositoryPage) Choice(i api.TaggedImage) choice {
 
 // What returns the platforms of an image without the prefix linux/, or the type of an artifact.
 func (p repositoryPage) What(i api.TaggedImage) string {
+	if len(i.Platforms) == 0 && i.Type+i.Kind == "" {
+		return "Image"
+	}
 	if len(i.Platforms) == 0 {
 		return artifact(i.Kind, i.Tag, i.Type)
 	}
@@ -200,7 +203,7 @@ func (p imagePage) Happened(c api.TagChange) string {
 
 // MayPoint reports whether the reader can set the tag to an image that it had before.
 func (p imagePage) MayPoint(c api.TagChange) bool {
-	return p.MayPush && c.Digest != p.Digest && c.Change != meta.ChangeDelete
+	return p.MayPush && !p.Protected && c.Digest != p.Digest && c.Change != meta.ChangeDelete
 }
 
 // PlatformName returns the name of a platform. For an artifact without a platform, it returns the artifact's type.

@@ -82,6 +82,7 @@ func (w *world) restart() {
 		Activities: func() ([]api.Activity, error) { return w.activities, nil },
 		Control:    w.control(authority), Cluster: alone{}, Jobs: w.jobs(),
 		Live: settings(), HasSites: func() bool { return w.hasSites },
+		UpstreamOf: func(meta.RepoName) (string, bool) { return "", false },
 	}, http.NotFoundHandler())
 }
 

@@ -1,7 +1,9 @@
 package objects
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
@@ -17,7 +19,31 @@ func (o *Objects) RetentionRules() (all []resource.RetentionRule, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range stored {
+	return o.rulesOf(stored)
+}
+
+// DraftRetentionRules returns the rules that would be in force after the RetentionPolicy draft is applied.
+func (o *Objects) DraftRetentionRules(ctx context.Context, draft []byte) ([]resource.RetentionRule, error) {
+	about, err := resource.Identify(draft)
+	if err != nil || about.Kind != resource.RetentionKind {
+		return nil, fmt.Errorf("%w: the draft must be a %s", api.ErrInvalid, resource.RetentionKind)
+	}
+	tried, err := o.Apply(ctx, draft, true)
+	if err != nil {
+		return nil, err
+	}
+	all, err := o.Meta.Resources(resource.RetentionKind)
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(r meta.Resource) bool { return r.Name == about.Metadata.Name })
+	all = append(all, meta.Resource{Name: about.Metadata.Name, Doc: tried.Document})
+	slices.SortFunc(all, func(a, b meta.Resource) int { return strings.Compare(a.Name, b.Name) })
+	return o.rulesOf(all)
+}
+
+func (o *Objects) rulesOf(policies []meta.Resource) (all []resource.RetentionRule, err error) {
+	for _, r := range policies {
 		rules, err := resource.ReadRetention(r.Doc)
 		if err == nil {
 			err = o.checkNamespaces(rules)

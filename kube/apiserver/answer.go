@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -168,6 +170,7 @@ func (a answer) create(namespace string) error {
 	if m.GetName() == "" && m.GetGenerateName() != "" {
 		m.SetName(m.GetGenerateName() + rand.String(5))
 	}
+	outcome.Of(a.r.Context()).Object = path.Join(strings.ToLower(a.res.Kind), namespace, m.GetName())
 	if obj, err = a.res.Create(a.r.Context(), namespace, obj, o); err != nil {
 		return err
 	}

@@ -103,7 +103,8 @@ func (a *API) createImport(
 		*w.status = a.fetch(ctx, repo, w, store, apiserver.UserFrom(ctx).String())
 	}
 	sumUp(i.Status.Repository)
-	*outcome.Of(ctx) = outcome.Outcome{DryRun: !store, Err: firstFailure(i.Status)}
+	ended := outcome.Of(ctx)
+	ended.DryRun, ended.Err = !store, firstFailure(i.Status)
 	if store {
 		i.Status.Import, err = a.record(ctx, repo, all)
 	}

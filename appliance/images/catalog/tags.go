@@ -170,7 +170,8 @@ func (c *Catalog) addImages(ctx context.Context, q api.TagsQuery, p *page[found]
 	}
 	want := meta.Wanted{Bytes: q.Sort == api.BySize || q.Larger > 0, Pulls: !q.Idle.IsZero()}
 	return c.Meta.EachTag(q.Repository, startAfter(q.Filter, p.after, ""), want, func(u meta.ImageUse) bool {
-		if q.Match == "" || meta.MatchGlob(q.Match, string(u.Tag)) {
+		hidden := q.HideAttached && isAttached(u.Tag)
+		if !hidden && (q.Match == "" || meta.MatchGlob(q.Match, string(u.Tag))) {
 			add(u)
 		}
 		return !byName(q.Filter) || !p.full()

@@ -43,7 +43,7 @@ type retention struct {
 // stay. If the images of the cluster are unknown, Retain deletes nothing.
 func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (api.RetentionReport, error) {
 	report := api.RetentionReport{DryRun: q.DryRun, Images: []api.RetainedTag{}}
-	rules, err := e.Rules()
+	rules, err := e.rulesFor(r.Context(), q)
 	if err != nil || len(rules) == 0 {
 		return report, err
 	}
@@ -72,6 +72,17 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 	}
 	slices.SortStableFunc(report.Images, func(a, b api.RetainedTag) int { return cmp.Compare(a.Repository, b.Repository) })
 	return report, nil
+}
+
+// rulesFor returns the rules for a run. Only stored rules may delete tags (I11).
+func (e *Editor) rulesFor(ctx context.Context, q api.RetentionRequest) ([]resource.RetentionRule, error) {
+	switch {
+	case q.Draft == "":
+		return e.Rules()
+	case !q.DryRun:
+		return nil, fmt.Errorf("%w: a draft is only for a dry run; apply the policy first", api.ErrInvalid)
+	}
+	return e.DraftRules(ctx, []byte(q.Draft))
 }
 
 // dryRun decides about every tag without any change, and returns the repositories in which tags must be deleted. After

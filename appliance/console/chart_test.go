@@ -1,0 +1,86 @@
+package console_test
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/meta"
+)
+
+// pushChart pushes a Helm chart with an archive, and returns its digest.
+func (w *world) pushChart(tag meta.Tag, archive []byte) digest.Digest {
+	put := meta.PutManifest{Repo: "charts/shop", MediaType: "application/vnd.oci.image.manifest.v1+json"}
+	blob := func(kind string, content []byte) map[string]any {
+		d := digest.FromBytes(content)
+		w.blobs[d] = content
+		w.must(w.store.LinkBlob(w.Context(), put.Repo, d, int64(len(content)), "ann"))
+		put.Blobs = append(put.Blobs, d)
+		return map[string]any{"mediaType": "application/vnd.cncf.helm." + kind, "digest": d, "size": len(content)}
+	}
+	payload, err := json.Marshal(map[string]any{
+		"schemaVersion": 2, "layers": []any{blob("chart.content.v1.tar+gzip", archive)},
+		"config": blob("config.v1+json", []byte(`{"description": "<b>A shop", "appVersion": "2.14"}`)),
+	})
+	w.must(err)
+	put.Payload, put.Digest, put.Tags = payload, digest.FromBytes(payload), []meta.Tag{tag}
+	w.must(w.store.PutManifest(w.Context(), put))
+	return put.Digest
+}
+
+func TestAChartIsShownAsText(t *testing.T) {
+	w := newWorld(t)
+	var packed bytes.Buffer
+	zipped := gzip.NewWriter(&packed)
+	archive := tar.NewWriter(zipped)
+	for _, file := range [][2]string{
+		{"shop/charts/db/values.yaml", "of: a subchart"},
+		{"shop/values.yaml", "replicas: 3" + strings.Repeat(" ", 256<<10)},
+		{"shop/README.md", "<script>alert(1)</script>"},
+	} {
+		w.must(archive.WriteHeader(&tar.Header{Name: file[0], Size: int64(len(file[1]))}))
+		_, err := archive.Write([]byte(file[1]))
+		w.must(err)
+	}
+	w.must(errors.Join(archive.Close(), zipped.Close()))
+	w.pushChart("1.0.0", packed.Bytes())
+	w.pushChart("2.0.0", []byte("corrupt"))
+	b := w.browser().signIn("root", w.account("root", true))
+	_, page, _ := b.get("/console/images/charts/shop:1.0.0")
+	wantText(t, page, "&lt;b&gt;A shop", "2.14", "&lt;script&gt;alert(1)", "replicas: 3", "values.yaml (truncated)")
+	_, page, _ = b.get("/console/images/charts/shop:2.0.0")
+	wantText(t, page, "A shop", "A part of the chart is unavailable")
+}
+
+func TestListsShowTypesAndFoldSignatures(t *testing.T) {
+	w := newWorld(t)
+	signature := "sha256-" + w.pushChart("1.0.0", []byte("one")).Encoded() + ".sig"
+	w.pushChart("2.0.0", []byte("two"))
+	w.push("charts/shop", signature, "amd64")
+	w.push("web/shop", "1", "amd64")
+	b := w.browser().signIn("root", w.account("root", true))
+	_, page, _ := b.get("/console/images/")
+	if chart, image := cell(page, "charts/shop", 1), cell(page, "web/shop", 1); chart != "Helm chart" || image != "Image" {
+		t.Errorf("the types are %q and %q", chart, image)
+	}
+	_, page, _ = b.get("/console/images/charts/shop")
+	wantText(t, page, "helm pull oci://registry.test/charts/shop --version 1.0.0", " yes<", ">no<", `href="?q=sha256-"`)
+	if strings.Contains(page, signature) {
+		t.Error("the list has the tag of a signature")
+	}
+	_, page, _ = b.get("/console/images/charts/shop?q=sha256-")
+	wantText(t, page, signature)
+}
+
+func TestAProblemLinksToItsPage(t *testing.T) {
+	w := newWorld(t)
+	w.status.Disk.Pressure = "critical"
+	_, page, _ := w.browser().signIn("root", w.account("root", true)).get("/console/")
+	wantText(t, page, `<a href="/console/disk/">Open Disk</a>`)
+}

@@ -1,0 +1,66 @@
+package console_test
+
+import (
+	"encoding/base64"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/appliance/api"
+)
+
+func TestAllRetentionRulesAreShownEditedAndPreviewed(t *testing.T) {
+	t.Parallel()
+	r := startRegistry(t)
+	r.push("web/shop", "1", "one")
+	r.push("web/shop", "2", "two")
+	r.apply("RetentionPolicy", "{name: builds}", `{rules: [{repositories: [a/*]}, {repositories: [b/*], semver: <2.0.0},
+		{repositories: [c/*]}, {repositories: [web/*], keep: {mostRecentlyPushedCount: 5}}]}`)
+	root, before := r.visitor(r.admin.User, r.admin.Password), r.tags()
+	const list, path = "/console/retention/", "/console/retention/change?name=builds"
+	_, page := root.get(list)
+	wantText(t, page, "Rule 4", "web/*", "versions &lt;2.0.0")
+	form := root.form(path, "repositories-2", "", "semver-2", "", "repositories-3", "", "newest-4", "1",
+		"repositories-5", "e/*")
+	form.Set("do", "check")
+	_, page, _ = root.post(path, form)
+	wantText(t, page, "would delete 1 tag", "web/shop:1", "builds, rule 2")
+	form = filled(t, page)
+	_, err := r.admin.Retain(t.Context(), api.RetentionRequest{Draft: form.Get("document")})
+	if err == nil || r.tags() != before {
+		t.Errorf("a draft was run: %v, %s", err, r.tags())
+	}
+	root.leads(path, form, list)
+	wantText(t, r.stored("RetentionPolicy", "builds"), "[{'repositories':['a/*']},"+
+		"{'repositories':['web/*'],'keep':{'mostRecentlyPushedCount':1}},{'repositories':['e/*']}]")
+}
+
+func TestAWebhooksSecretIsStoredAndNeverShown(t *testing.T) {
+	t.Parallel()
+	r := startRegistry(t)
+	root := r.visitor(r.admin.User, r.admin.Password)
+	const list, path = "/console/webhooks/", "/console/webhooks/change"
+	wantStored := func(name, value string) {
+		t.Helper()
+		doc, err := r.admin.Reveal(t.Context(), api.ObjectName{Kind: "Secret", Name: name})
+		r.must(err)
+		wantText(t, string(doc), base64.StdEncoding.EncodeToString([]byte(value)))
+	}
+	form := root.form(path, "object", "ci", "url", r.url, "suspend", "true", "signing", secret)
+	form.Set("do", "check")
+	_, page, _ := root.post(path, form)
+	if strings.Contains(page, secret) {
+		t.Error("the preview shows the secret")
+	}
+	root.leads(path, filled(t, page), list)
+	wantText(t, r.stored("Webhook", "ci"), "'secretName':'webhook-ci'")
+	wantStored("webhook-ci", secret)
+
+	_, err := r.admin.ApplyObject(t.Context(), api.ApplyRequest{
+		Document: "{apiVersion: v1, kind: Secret, metadata: {name: own}, stringData: {header.X-Key: other}}",
+	})
+	r.must(err)
+	root.leads(path+"?name=ci", root.form(path+"?name=ci", "secret", "own", "signing", "012345"), list)
+	root.post(path+"?name=ci", root.form(path+"?name=ci", "url", "invalid", "signing", "rejected"))
+	wantStored("own", "012345")
+	wantStored("own", "other")
+}
