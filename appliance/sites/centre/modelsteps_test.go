@@ -293,6 +293,10 @@ func (m *model) fillDisk(s step) {
 	site, free := m.site(s.site), pick[int64](&s, 0, 10, 30, 60, sitestest.Plenty)
 	m.logf("%s: %d bytes are free", site.Name, free)
 	site.SetFree(free)
+	if pick(&s, true, true, false) {
+		s.image = pick(&s, 2, 4, 4) // few seeds have these, so they need space
+		m.release(s)
+	}
 }
 
 func (m *model) crashSite(s step) {

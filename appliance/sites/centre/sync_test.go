@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/sites/carrier"
 	"skerry.dev/skerry/appliance/sites/sitestest"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -36,6 +37,29 @@ func TestARollbackDoesNotReviveAReportThatALaterStateHasOvertaken(t *testing.T) 
 			if row, err := w.Centre.Site(w.T.Context(), "shop"); err != nil || row.State != c.want {
 				w.T.Errorf("step %d: the site is %s (%v), want %s", n, row.State, err, c.want)
 			}
+		}
+	})
+}
+
+func TestARepeatedDiskOutdatesAReportThatCameOverTheLink(t *testing.T) {
+	sitestest.Run(t, func(w *sitestest.World) {
+		plant := w.NewSite("plant", nil)
+		plant.Join(false)
+		w.Centre.EditRollout("all", func(spec *resource.RolloutSpec) {
+			spec.Images = []resource.RolloutImages{{Repository: "app"}}
+		})
+		for _, want := range []string{api.StateReady, api.StateWaiting} {
+			w.Must(w.Centre.Push("app", releases[1].Image, "stable"))
+			_, err := w.Centre.Write(carrier.Disk(w.Dir()), "plant")
+			w.Must(err)
+			w.Must(w.Centre.Push("app", releases[0].Image, "stable"))
+			w.Pass(time.Second)
+			plant.Restart()
+			w.Pass(time.Second)
+			if row, err := w.Centre.Site(w.T.Context(), "plant"); err != nil || row.State != want {
+				w.T.Errorf("the site is %s (%v), want %s", row.State, err, want)
+			}
+			plant.Messages.Store(0)
 		}
 	})
 }

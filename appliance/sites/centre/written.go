@@ -1,6 +1,7 @@
 package centre
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -21,6 +22,7 @@ type writtenState struct {
 	Hold      bool             `json:"hold,omitempty"`
 	Platforms []string         `json:"platforms,omitempty"`
 	Rollouts  []writtenRollout `json:"rollouts,omitempty"`
+	Reported  digest.Digest    `json:"reported,omitempty"` // the state in the last report at that time
 }
 
 type writtenRollout struct {
@@ -63,19 +65,31 @@ func (c *Centre) recordWritten(
 	defer c.changing.Unlock()
 	l, err := c.login(s)
 	salted = l.salted(state.State)
-	if n := len(l.Written); err != nil || n > 0 && l.Written[n-1].State == salted || !c.Meta.KnowsFleets() {
+	reported := cmp.Or(c.lastContact(s, l.SecretHash), &contact{}).Report.State
+	if err != nil || l.repeats(salted, reported) || !c.Meta.KnowsFleets() {
 		return salted, false, err
 	}
-	if last := c.lastContact(s, l.SecretHash); last == nil || last.Report.State != salted {
+	if reported != salted {
 		l.Serial++
 	}
-	w := writtenState{State: l.salted(state.State), Hold: state.Hold, Platforms: state.Spec.Platforms}
+	w := writtenState{State: l.salted(state.State), Hold: state.Hold, Platforms: state.Spec.Platforms, Reported: reported}
 	for _, r := range state.Rollouts {
 		w.Rollouts = append(w.Rollouts, writtenRollout{r.Revision, r.Attached})
 	}
 	l.UID = s.uid // the site may have no token yet
 	l.Written = append(l.Written[max(len(l.Written)-writtenMax, 0):], w)
 	return w.State, true, loginKind.PutCompressed(ctx, c.Meta, "", s.name, l)
+}
+
+// repeats reports whether a state is the last one that was written, and the site has reported no state since that came
+// over its link. The disk would replace such a state, so it must outdate that report.
+func (l login) repeats(state, reported digest.Digest) bool {
+	if len(l.Written) == 0 {
+		return false
+	}
+	last := l.Written[len(l.Written)-1]
+	return last.State == state && (last.Reported == reported ||
+		slices.ContainsFunc(l.Written, func(w writtenState) bool { return w.State == reported }))
 }
 
 // stock returns what a site has when a disk with this state arrives, whichever earlier disks it has read. It returns nil
