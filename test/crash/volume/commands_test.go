@@ -59,6 +59,7 @@ user edit ann --admin
 whoami
 1 ldap create corp --url ldaps://127.0.0.1:1 => no response from corp
 1 user test ann => there is no directory
+1 user confirm-left corp => corp
 role grant system:image-puller --group system:unauthenticated --on *
 role list
 node-config --root WORK/node --install containerd
