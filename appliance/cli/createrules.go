@@ -7,6 +7,7 @@ func createRetentionCommand() *cli.Command {
 		Name: "create", Usage: "create a retention policy with one rule", ArgsUsage: "NAME",
 		Description: "The registry deletes each matching tag that no --keep flag keeps:\n" +
 			"   skerry retention create builds --repositories 'team/*' --tags 'pr-*' --keep-newest 10\n" +
+			"It runs nightly by default. To see what it would delete, run skerry prune --retention --dry-run.\n" +
 			"To add rules, run skerry retention edit.",
 		Flags: createFlags(
 			&cli.StringSliceFlag{Name: "repositories", Usage: "apply to repositories that match `PATTERN` (repeatable)"},

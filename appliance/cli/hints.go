@@ -17,6 +17,9 @@ import (
 // the verb.
 func guessHint(commands []*cli.Command, words []string) string {
 	words = append(slices.Clone(words), "")
+	if advice := taskHint(words[0] + " " + words[1]); advice != "" {
+		return advice
+	}
 	subject, verb := words[0], commonVerb(words[1])
 	if first := commonVerb(words[0]); first != "" {
 		subject, verb = words[1], first
@@ -33,6 +36,25 @@ func guessHint(commands []*cli.Command, words []string) string {
 	}
 	if k, err := resource.FindKind(subject); err == nil && named(commands, subject) == nil {
 		return "run skerry get " + k.Short + " to list these objects, and skerry apply -f FILE to create one"
+	}
+	return ""
+}
+
+// taskHint returns advice for a noun and a verb whose task needs a flag or another noun, or "".
+func taskHint(guess string) string {
+	switch guess {
+	case "user disable", "user enable":
+		return "run skerry user edit NAME --" + strings.TrimPrefix(guess, "user ")
+	case "auth can-i", "auth whoami":
+		return "to list permissions, run skerry whoami, skerry user show NAME or skerry token show NAME"
+	case "token edit", "token update":
+		return "to change the roles of a token, run skerry role grant or skerry role revoke with --token NAME"
+	case "token rotate", "token refresh", "token renew":
+		return "run skerry token create with a new name, update the clients, and then run skerry token delete"
+	case "retention run", "retention preview", "retention test", "retention dry-run":
+		return "skerry prune --retention --dry-run shows what the policies would delete; without --dry-run, it deletes"
+	case "webhook test", "webhook ping":
+		return "push a tag, and then run skerry webhook list to see whether the delivery failed"
 	}
 	return ""
 }

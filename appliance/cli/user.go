@@ -184,8 +184,12 @@ func userDelete(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	users, _ := client.Users(c.Context) // only for a warning, which must not prevent the deletion
 	return eachArg(c, func(name string) error {
 		err := unknown(client.DeleteUser(c.Context, name), "user", name, "user list")
+		if err == nil && slices.ContainsFunc(users, func(u api.User) bool { return u.Name == name && u.LDAP != "" }) {
+			row(c.App.ErrWriter, "Warning: "+name+" can log in again if the directory allows it. Disable the user there.")
+		}
 		return succeeded(c, err, "Deleted the user %s.", name)
 	})
 }

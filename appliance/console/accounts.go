@@ -146,6 +146,14 @@ func (v *visit) deleteAccount(name string) error {
 		Label: "Type the name to confirm", Typed: strings.TrimSpace(v.r.PostForm.Get("typed")), Button: "Delete user",
 		Danger: true, Back: accountsRoot, Hidden: []hidden{{"name", name}},
 	}
+	users, err := v.Operator.Users(v.r.Context())
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(users, func(u api.User) bool { return u.Name == name && u.LDAP != "" }) {
+		q.Lines = append(q.Lines, "The user can log in again if the directory allows it. "+
+			"To prevent that, disable the user instead.")
+	}
 	if v.r.Method != http.MethodPost {
 		return v.ask("accounts", q)
 	}

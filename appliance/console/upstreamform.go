@@ -125,10 +125,17 @@ func (v *visit) saveConnection() error {
 		p.Error = "Nothing was saved, because the connection test failed: " + r.Problem + "." + connectionRemedy(r.Needs)
 		return v.showConnection(p)
 	}
-	return v.done(upstreamsRoot, result{
+	saved := result{
 		Sign: "ok", Title: "upstream/" + r.Name + " is saved.",
 		Lines: []string{cmp.Or(r.Passed, "The connection was not tested.")},
-	})
+	}
+	for _, a := range r.Applied {
+		for _, warning := range a.Warnings {
+			saved.Sign = "warn"
+			saved.Lines = append(saved.Lines, "Note: "+warning+".")
+		}
+	}
+	return v.done(upstreamsRoot, saved)
 }
 
 func connectionRemedy(needs string) string {

@@ -85,3 +85,20 @@ func TestConcurrentUpstreamsKeepTheirEntries(t *testing.T) {
 	wantText(t, string(doc), "r0.invalid", "r2.invalid", "r4.invalid")
 	wantText(t, r.stored(resource.ImageKind, "cluster"), "upstream-ca", "r1.invalid", "r3.invalid", "r5.invalid")
 }
+
+func TestASecondUpstreamOfARegistryKeepsTheCredentials(t *testing.T) {
+	const path, list = "/console/upstreams/connect", "/console/upstreams/"
+	host, ca := privateUpstream(t)
+	r := startRegistry(t)
+	for _, name := range []string{"one", "two"} { // the same credentials are no conflict
+		_, err := r.admin.SetUpUpstream(t.Context(), api.UpstreamSetup{
+			Name: name, Registry: host, Create: true, Username: "ann", Password: secret, CA: ca,
+		})
+		r.must(err)
+	}
+	root := r.visitor(r.admin.User, r.admin.Password)
+	_, page, _ := root.post(path, root.form(path, "address", host, "username", "bob", "password", secret))
+	wantText(t, page, "would replace those of upstream/one, upstream/two")
+	const edit = path + "?name=two"
+	wantText(t, root.leads(edit, root.form(edit, "anonymous", "true"), list), "also apply to upstream/one")
+}

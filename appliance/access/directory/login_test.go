@@ -127,3 +127,17 @@ func TestARejectedPasswordIsRetriedIfTheEntryShowsNoChanges(t *testing.T) {
 	w.put("ann", user{password: "new"})
 	w.tries("ann", "new", nil, 1)
 }
+
+func TestTheLoginTestKnowsADisabledAccount(t *testing.T) {
+	w := newWorld(t, "ann")
+	w.tries("ann", "right", nil, 1)
+	a, err := w.meta.Account("ann")
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.Groups = append(a.Groups, auth.GroupDisabled)
+	if err := w.meta.ReplaceAccount(t.Context(), a, a.Secret, "admin"); err != nil {
+		t.Fatal(err)
+	}
+	w.reports("ann", "skerry user edit ann --enable")
+}

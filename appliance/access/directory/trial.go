@@ -141,6 +141,10 @@ func (t *trial) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if auth.Disabled(account) {
+			return fmt.Errorf("%s is disabled in this registry; to undo that, run skerry user edit %[1]s --enable",
+				account.Name)
+		}
 		t.step = "groups"
 		return t.groups(s, e, account)
 	})

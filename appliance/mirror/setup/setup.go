@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
@@ -56,14 +57,30 @@ func (s Setup) SetUpUpstream(ctx context.Context, q api.UpstreamSetup, actor str
 	if r.Problem != "" && !q.Force {
 		return r, nil
 	}
+	if err := s.checkSharedLogin(q, t, applied); err != nil {
+		return r, err
+	}
 	if !q.DryRun {
 		if applied, err = s.applyAll(ctx, edits, false, actor); err != nil {
 			return r, err
 		}
 	}
 	slices.Reverse(applied)
+	s.noteShared(t, applied)
+	outcome.Of(ctx).Change = resultOf(q, applied)
 	r.Applied = applied
 	return r, nil
+}
+
+// resultOf returns what has happened to the upstream and its entries, for the audit log.
+func resultOf(q api.UpstreamSetup, applied []api.Applied) string {
+	switch {
+	case q.Create && applied[0].Result == "created":
+		return "created"
+	case slices.ContainsFunc(applied, changed):
+		return "configured"
+	}
+	return "unchanged"
 }
 
 // target returns the new or existing upstream that q names.
