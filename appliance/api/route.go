@@ -93,8 +93,9 @@ func (h *handler) admitted(serve serveFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		actor, err := h.Admit(r)
 		audited := errors.Is(err, ErrForbidden)
-		r = r.WithContext(outcome.Track(r.Context()))
-		outcome.Of(r.Context()).Object = objectInURL(r)
+		ctx := outcome.Track(r.Context())
+		r = r.WithContext(ctx)
+		outcome.Of(ctx).Object = objectInURL(r)
 		if err == nil {
 			err = serve(w, r, actor)
 			// An admission needs no record here, because the operator records the decision together with the image.

@@ -49,7 +49,7 @@ type attachedSignature struct {
 	Key     string `json:"key,omitempty"` // the fingerprint; "" if the signature is not verified
 }
 
-func (r attachReport) print(w io.Writer) {
+func (r attachReport) write(w io.Writer) {
 	for _, a := range r.Attached {
 		if a.Key == "" {
 			row(w, "Attached", a.Release, "not verified; the cluster verifies it")
@@ -91,7 +91,7 @@ func bundleAttach(c *cli.Context) error {
 			return fmt.Errorf("%s: %w", s.source, err)
 		}
 	}
-	if err := show(c, a.report, a.report.print); err != nil || len(a.report.Lacking) == 0 {
+	if err := show(c, a.report, a.report.write); err != nil || len(a.report.Lacking) == 0 {
 		return err
 	}
 	return errFound

@@ -100,11 +100,17 @@ func (j *Judge) Row(wanted *Wanted, state digest.Digest, r *Report, seen time.Ti
 	if current && r.ReadySeconds > 0 && row.State != api.StateFailed {
 		row.ReadyBy = seen.Add(time.Duration(r.ReadySeconds) * time.Second)
 	}
+	judgeSite(&row, wanted, r)
+	return row
+}
+
+// judgeSite adds what a report says about the site itself to a row.
+func judgeSite(row *api.SiteStatus, wanted *Wanted, r *Report) {
 	if r.Paused {
-		Worsen(&row, api.StatePaused, "paused at the site; run skerry site resume there")
+		Worsen(row, api.StatePaused, "paused at the site; run skerry site resume there")
 	}
 	if r.Held {
-		Worsen(&row, api.StateHeld, HeldProblem)
+		Worsen(row, api.StateHeld, HeldProblem)
 	}
 	if r.Problem != "" {
 		row.State = api.StateFailed
@@ -119,7 +125,6 @@ func (j *Judge) Row(wanted *Wanted, state digest.Digest, r *Report, seen time.Ti
 			row.Problem = cmp.Or(row.Problem, uncheckedSite)
 		}
 	}
-	return row
 }
 
 // OnlyWithdrawn describes a repository of which the rollouts of a site have only withdrawn images, or returns "".

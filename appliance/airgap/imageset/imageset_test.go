@@ -153,7 +153,8 @@ func TestWhatFilesAskFor(t *testing.T) {
 		"everything": {
 			operators + "    full: true\n    packages: [{name: logging}]\n",
 			[]string{
-				index, "r.test/logging:5.9.0", "r.test/logging:6.0.0", "r.test/logging:6.1.0", "r.test/logging:6.2.0-1", "r.test/vector:1",
+				index, "r.test/logging:5.9.0", "r.test/logging:6.0.0", "r.test/logging:6.1.0", "r.test/logging:6.2.0-1",
+				"r.test/vector:1",
 			},
 		},
 	} {

@@ -30,7 +30,7 @@ func (r *catalogs) image(tag string) (m, layer ocispec.Descriptor) {
 func (r *catalogs) create(dir, entry string, more ...string) (names []string, lacking string) {
 	r.t.Helper()
 	creator := bundle.Creator{From: r.from, Named: func(context.Context) (bundle.Wanted, error) {
-		return r.resolve(entryOf(entry), more...).Wanted, nil
+		return r.resolve(entryOf(entry), more...).Wanted, nil //nolint:contextcheck // it uses the test's context
 	}}
 	x, err := creator.Create(r.t.Context(), dir, bundle.Request{File: "x", PartSize: bundle.PartSizeDefault})
 	left := new(bundle.LackingError)

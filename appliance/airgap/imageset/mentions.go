@@ -54,8 +54,8 @@ func (m *manifests) mention(key, value string) {
 	}
 }
 
-// lookalike handles a full image name whose key does not speak of images, such as STRIMZI_DEFAULT_MAVEN_BUILDER. It adds
-// the image if a recent one has the same namespace. Otherwise it leaves a note.
+// lookalike handles a full image name whose key does not speak of images, such as STRIMZI_DEFAULT_MAVEN_BUILDER.
+// It adds the image if a recent one has the same namespace. Otherwise it leaves a note.
 func (m *manifests) lookalike(value string) {
 	const recent = 200 // keeps the search linear
 	if m.apiVersion == "" || !hasRegistry(value) || !hasVersion(value) || taint.MatchString(value) {

@@ -22,7 +22,8 @@ func operatorPackage(name string, channels ...string) string {
 			skips := strings.ReplaceAll(fmt.Sprintf("%q", parts[1:]), " ", ",")
 			entries = append(entries, fmt.Sprintf(`{"name":%q,"replaces":%q,"skips":%s}`, version, replaces, skips))
 			text += fmt.Sprintf(`{"schema":"olm.bundle","package":%q,"name":%q,"image":"r.test/%[1]s:%[3]s",
-				"properties":[{"type":"olm.package","value":{"version":%[2]q}}]}`, name, version, strings.ReplaceAll(version, "+", "_"))
+				"properties":[{"type":"olm.package","value":{"version":%[2]q}}]}`,
+				name, version, strings.ReplaceAll(version, "+", "_"))
 		}
 		if channel != "-" {
 			text += fmt.Sprintf(`{"schema":"olm.channel","package":%q,"name":%q,"entries":[%s]}`,

@@ -83,6 +83,11 @@ func (i *transfer) countPart(ctx context.Context, n graph.Node) error {
 			return err
 		}
 	}
+	if i.plan.blobs != nil {
+		for _, b := range blobs {
+			i.plan.blobs[b.Digest] = b.Size
+		}
+	}
 	return i.countMissingBlobs(blobs)
 }
 
@@ -91,9 +96,6 @@ func (i *transfer) countPart(ctx context.Context, n graph.Node) error {
 func (i *transfer) countMissingBlobs(all []ocispec.Descriptor) error {
 	for _, blob := range all {
 		d := blob.Digest
-		if i.plan.blobs != nil {
-			i.plan.blobs[d] = blob.Size
-		}
 		b, err := i.Meta.Blob(i.repo, d)
 		if err == nil && !b.Remote {
 			continue

@@ -25,7 +25,7 @@ func withRollout(t *testing.T, entries string, test func(w world)) {
 		w.Apply = func(_ context.Context, doc []byte) error {
 			var o resource.RolloutObject
 			err := json.Unmarshal(doc, &o)
-			w.put(resource.RolloutKind, o.Name, string(doc))
+			w.put(resource.RolloutKind, o.Name, string(doc)) //nolint:contextcheck // it uses the test's context
 			return err
 		}
 		w.setRollout("base", `"images":[`+entries+`]`)

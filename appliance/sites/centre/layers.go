@@ -47,8 +47,8 @@ func (s spareLayers) sorted() (all []digest.Digest) {
 	return all
 }
 
-// largeLayers returns the large layers that a site has if it has the image. It returns none if the image cannot be read,
-// so a disk carries them. It skips foreign layers, because a load cannot tell that one was left out.
+// largeLayers returns the large layers that a site has if it has the image. It returns none if the image cannot be
+// read, so a disk carries them. It skips foreign layers, because a load cannot tell that one was left out.
 func largeLayers(ctx context.Context, db *meta.DB, platforms []string, i sites.Image) (layers []digest.Digest) {
 	i.Attached = &api.Attachments{Manifests: i.Attachments()} // without a list, a site has checked only the extras
 	g, _ := i.Walk(ctx, graph.Stored{DB: db, Repo: i.Repository}, platforms)

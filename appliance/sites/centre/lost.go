@@ -22,7 +22,8 @@ type Held struct {
 	Revision []byte // if empty, only the credentials are checked
 }
 
-// Held stores a revision until the hold ends. It returns [api.ErrUnauthorized] for a wrong secret. Any node may call it.
+// Held stores a revision until the hold ends. It returns [api.ErrUnauthorized] for a wrong secret.
+// Any node may call it.
 func (c *Centre) Held(ctx context.Context, q Held) error {
 	if _, _, err := c.authenticate(q.Secret); err != nil || len(q.Revision) == 0 {
 		return err

@@ -45,10 +45,7 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 	if only != nil {
 		wanted.Rollouts = []sites.Rollout{only.told}
 	}
-	t.centre.mu.Lock()
-	k := t.centre.memory.contact(s)
-	away := k != nil && !k.Disk && t.centre.memory.away(s, k, t.now)
-	t.centre.mu.Unlock()
+	k, away := t.lastContact(s)
 	last := cmp.Or(k, &contact{})
 	row := t.judge.Row(wanted, l.salted(state), &last.Report, last.Seen)
 	if err != nil {
@@ -89,6 +86,14 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 		row.Problem = sites.HeldProblem
 	}
 	return row
+}
+
+// lastContact returns the last contact of a site, or nil. away reports whether the next one is overdue.
+func (t *table) lastContact(s *site) (k *contact, away bool) {
+	t.centre.mu.Lock()
+	defer t.centre.mu.Unlock()
+	k = t.centre.memory.contact(s)
+	return k, k != nil && !k.Disk && t.centre.memory.away(s, k, t.now)
 }
 
 // doubt lets a row wait if the site may have changed since its last report.

@@ -92,8 +92,8 @@ func (l login) repeats(state, reported digest.Digest) bool {
 		slices.ContainsFunc(l.Written, func(w writtenState) bool { return w.State == reported }))
 }
 
-// stock returns what a site has when a disk with this state arrives, whichever earlier disks it has read. It returns nil
-// if that is unknown.
+// stock returns what a site has when a disk with this state arrives, whichever earlier disks it has read.
+// It returns nil if that is unknown.
 func (c *Centre) stock(l login, last *contact, state sites.State) sites.Stock {
 	acknowledged := slices.IndexFunc(l.Written, func(w writtenState) bool { return w.State == last.Report.State })
 	if last.outdated(state.Epoch) || last.Restored || acknowledged < 0 && len(l.Written) > writtenMax {
