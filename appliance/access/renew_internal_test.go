@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/appliance/access/directory"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/meta"
 )
@@ -37,6 +38,11 @@ func TestARobotSurvivesItsNewSecret(t *testing.T) {
 	log, start := activityWorld(t)
 	a := start("one")
 	a.Cluster.Clock = cluster.NewClock(time.Now)
+	directories, err := directory.Open(directory.Config{Meta: a.Meta, Log: a.Log, Now: time.Now, Machine: time.Now})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.Directories = directories
 	grants := []meta.Binding{{Role: "registry-viewer", On: "team"}}
 	if err := a.Meta.CreateToken(t.Context(), meta.Token{Name: "ci", Secret: "old"}, grants); err != nil {
 		t.Fatal(err)
