@@ -100,16 +100,23 @@ type object struct {
 	name string
 }
 
+// argsWithKind returns the arguments. Below a noun such as webhook, they start with its kind.
+func argsWithKind(c *cli.Context) []string {
+	kind, ok := c.App.Metadata[metaKind].(string)
+	if !ok {
+		return c.Args().Slice()
+	}
+	k, _ := resource.FindKind(kind) // the kind of a noun exists
+	args := []string{kind}
+	for _, name := range c.Args().Slice() {
+		args = append(args, strings.TrimPrefix(name, k.Short+"/")) // as lists print it
+	}
+	return args
+}
+
 // objectArgs reads KIND, KIND NAME…, KIND/NAME… or all. It returns the kinds, each once, and the named objects, if any.
 func objectArgs(c *cli.Context) (kinds []resource.Kind, named []object, err error) {
-	args := c.Args().Slice()
-	if kind, ok := c.App.Metadata[metaKind].(string); ok {
-		k, _ := resource.FindKind(kind) // the kind of a noun exists
-		args = []string{kind}
-		for _, name := range c.Args().Slice() {
-			args = append(args, strings.TrimPrefix(name, k.Short+"/")) // as lists print it
-		}
-	}
+	args := argsWithKind(c)
 	if len(args) == 1 && args[0] == "all" {
 		return resource.Kinds(), nil, nil
 	}

@@ -85,7 +85,8 @@ func tokenNotices(tokens []api.Token, now time.Time) (all []notice) {
 		if left := t.Expires.Sub(now); !t.Expires.IsZero() && left > 0 && left < tokenEndsSoon {
 			all = append(all, notice{
 				"dim", "The token " + t.Name + " expires " + inTime(left) + ".",
-				"Create a replacement before then, and update its clients.", crumb{"Tokens", robotsRoot},
+				"Create a replacement before then, and update its clients.",
+				crumb{"Tokens", robotsRoot},
 			})
 		}
 	}
