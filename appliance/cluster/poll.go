@@ -137,7 +137,7 @@ func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 	c.seen[n.ID] = seen
 	c.mu.Unlock()
 	if before.cause != nil {
-		c.Log.InfoContext(ctx, "node answers again", "node", n.Name)
+		c.Log.InfoContext(ctx, "node responds again", "node", n.Name)
 	}
 }
 

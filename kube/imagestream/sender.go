@@ -322,7 +322,7 @@ func (t *sender) failedAgain(ctx context.Context, m meta.Message, err error) (pr
 
 // setAside logs that a message is set aside, and returns problem. The last attempt counts as a probe.
 func (t *sender) setAside(ctx context.Context, m meta.Message, problem string) string {
-	t.Log.WarnContext(ctx, "change refused by the image stream", "repo", m.Repo, "tag", m.Tag, "err", problem)
+	t.Log.WarnContext(ctx, "change rejected by the image stream", "repo", m.Repo, "tag", m.Tag, "err", problem)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.probes[scopeOf(m.Repo, problem)] = 0

@@ -66,7 +66,7 @@ func (k *check) checkNamed(ctx context.Context, q api.NeededReleases) error {
 		}
 	}
 	if r == nil {
-		k.absent(q.Release, cmp.Or(f.why, "the image is no release of OpenShift"), w)
+		k.absent(q.Release, cmp.Or(f.why, "the image is not an OpenShift release"), w)
 		return nil
 	}
 	w.architecture = r.Architecture

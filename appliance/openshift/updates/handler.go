@@ -95,7 +95,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Service) route(h http.Header, r *http.Request) (mediaType string, body []byte, err error) {
 	if wait := s.cfg.Admit(r); wait > 0 {
 		h.Set("Retry-After", strconv.Itoa(wait))
-		return "", nil, &failure{http.StatusTooManyRequests, "too_many_requests", "too many requests without a login"}
+		return "", nil, &failure{http.StatusTooManyRequests, "too_many_requests", "too many requests without credentials"}
 	}
 	ctx := r.Context()
 	path := strings.TrimPrefix(r.URL.Path, Prefix)

@@ -212,7 +212,7 @@ func (a *Agent) useToken(ctx context.Context, l *Login, token sites.Token) error
 	defer c.http.CloseIdleConnections()
 	answer, err := c.ask(ctx, api.SitePath(l.Site, api.SiteJoin), token.Join(l.Secret, []byte(l.PublicKey)), askMax)
 	if f, is := errors.AsType[*api.Failure](err); is && f.Code == http.StatusUnauthorized {
-		return fmt.Errorf("%w: the centre answers 401: %s", api.ErrInvalid, f.Message)
+		return fmt.Errorf("%w: the centre returned 401: %s", api.ErrInvalid, f.Message)
 	}
 	if err != nil && l.Plain() && strings.Contains(err.Error(), "HTTPS") { // Skerry and most proxies answer so
 		return fmt.Errorf("%w: the centre uses TLS: give its address as https://%s", api.ErrInvalid, l.Host())

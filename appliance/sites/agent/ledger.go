@@ -167,7 +167,7 @@ func (a *Agent) storeState(ctx context.Context, name string, s sites.State, docs
 		a.term.contact.Sub(l.Contact).Abs() > contactEvery
 	switch {
 	case refused != nil:
-		refused = refusal{fmt.Errorf("the state of the centre is refused, because %w", refused)}
+		refused = refusal{fmt.Errorf("the state of the centre is rejected, because %w", refused)}
 	case s.Wanted == nil:
 	case s.Site != name:
 		refused = refusal{fmt.Errorf("the state is for the site %.100q, and this is %s", s.Site, name)}

@@ -80,7 +80,8 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 		row.ReadyBy = time.Time{}
 	case !k.twice.IsZero() && time.Since(k.twice) < s.awayTimeout():
 		row.State = api.StateDuplicateLogin
-		row.Problem = "two registries use this login; run skerry site token --replace " + s.name + ", and join one again"
+		row.Problem = "two registries use these credentials; run skerry site token --replace " + s.name +
+			", and join one again"
 	case t.held:
 		row.State = api.StateHeld
 		row.Problem = sites.HeldProblem
