@@ -109,7 +109,8 @@ func TestALinkIsAsFastAsItMayBe(t *testing.T) {
 		t.Errorf("an image of %d bytes is planned as %s (%v)", img.bytes, out, err)
 	}
 	took := o.pull("app:1", img)
-	if !within(took, lasts, 0.15) || !within(plan.Seconds, int64(lasts.Seconds()), 0.2) {
+	// A busy machine adds seconds to the client. Package remote tests the exact rate, in fake time.
+	if took < lasts*85/100 || took > lasts*3/2 || !within(plan.Seconds, int64(lasts.Seconds()), 0.2) {
 		t.Errorf("what should take %v took %v, and was planned to take %d s", lasts, took, plan.Seconds)
 	}
 	if again := o.pull("app:1", img); again > lasts/2 {
