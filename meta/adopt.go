@@ -11,7 +11,7 @@ import (
 )
 
 // adoptableSecret names the time of [Store.MarkAdoptable], in Unix milliseconds. A step of the clock moves it together
-// with the times of the tags (I13). It exists only from level 12 on, so nodes of two versions cannot differ about it.
+// with the times of the tags (I13).
 const adoptableSecret = "adoptable"
 
 // An Adoption is a tag with the manifest that it must have.

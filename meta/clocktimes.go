@@ -14,6 +14,10 @@ type timeMap struct {
 	grace func(t int64) int64                // the end of a grace or of a lease
 	lock  func(t int64) int64                // the end of a lock
 	token func(expires, created int64) int64 // the end of a token
+
+	// adoptable means that [adoptableSecret] is a time. Only the level of Fleets makes it one, so a log of earlier
+	// commands has the same result in every version (I10).
+	adoptable bool
 }
 
 // A timedBucket is a bucket whose records have times. mapped returns a record with other times.
@@ -100,7 +104,7 @@ func (m timeMap) pulls(_, v []byte) ([]byte, error) {
 }
 
 func (m timeMap) secret(k, v []byte) ([]byte, error) {
-	isTime := string(k) == upgradedSecret || string(k) == adoptableSecret
+	isTime := string(k) == upgradedSecret || m.adoptable && string(k) == adoptableSecret
 	if t, err := strconv.ParseInt(string(v), 10, 64); err == nil && isTime {
 		v = strconv.AppendInt(nil, m.past(t), 10)
 	}
@@ -129,7 +133,13 @@ func (c *change) moveTimes(step stepRecord, before clockRecord, grace int64) err
 	if n := len(before.Steps); n > 0 {
 		last = before.Steps[n-1]
 	}
-	for _, b := range step.timeMap(last, grace).buckets() {
+	cluster, err := getCluster(c.tx)
+	if err != nil {
+		return err
+	}
+	m := step.timeMap(last, grace)
+	m.adoptable = cluster.level >= fleetsLevel
+	for _, b := range m.buckets() {
 		var changed [][2][]byte
 		for k, v := range under(bucket(c.tx, b.name), nil) {
 			// A damaged record stays as it is, so that it does not stop the log. Check reports it.

@@ -2,6 +2,9 @@ package meta
 
 import "context"
 
+// fleetsLevel is the level of the command Fleets.
+const fleetsLevel = 12
+
 // fleets is the command behind [Store.RequireFleets]. It only raises the level of the cluster.
 type fleets struct{ stamp }
 
