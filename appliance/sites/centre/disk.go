@@ -225,6 +225,9 @@ func (c *Centre) noteDisk(s *site, r *sites.DiskReport, epoch string) error {
 	defer c.mu.Unlock()
 	before := c.memory.contact(s)
 	if before != nil && before.Login == next.Login {
+		if before.restartedSince(r) {
+			return sites.ErrOlder
+		}
 		next.Peer = before.Peer
 	}
 	if err := next.Peer.Accept(r.Order); err != nil { // only a peer of before refuses
@@ -241,6 +244,14 @@ func (c *Centre) noteDisk(s *site, r *sites.DiskReport, epoch string) error {
 	next.Written = r.Written
 	c.memory.note(s, next)
 	return nil
+}
+
+// restartedSince reports whether r is from an earlier run of the site. Its counter does not show that if the site has
+// changed nothing in between, so the return of the run would look like a second registry.
+func (k *contact) restartedSince(r *sites.DiskReport) bool {
+	sameCounter := r.Epoch == k.Peer.Epoch && r.Counter == k.Peer.Counter
+	earlierRun := r.Run != k.Report.Run && slices.Contains(k.Runs, r.Run)
+	return sameCounter && earlierRun && !r.Written.After(k.Written)
 }
 
 // byDisk gives a site without a line its state. It is Ready, or it waits for the next disk, unless it has a problem.

@@ -60,6 +60,13 @@ func TestModel(t *testing.T) {
 	}
 }
 
+// With this seed, the centre reads a report from before a restart of the site, with the counter of the last one.
+func TestAnOldDiskIsNoSecondRegistry(t *testing.T) {
+	if report := trySeed(t, 11185); report != "" {
+		t.Error(report)
+	}
+}
+
 // trySeed describes the violation that a seed leads to, or returns "".
 func trySeed(t *testing.T, seed uint64) string {
 	repeat := fmt.Sprintf("make sites-model SEED=%d SEEDS=1", seed)
