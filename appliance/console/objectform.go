@@ -28,7 +28,7 @@ type objectPage struct {
 	Items       []itemInputs
 	Signing     *signingInput // only for a webhook
 	Deletes     *report       // what a retention policy would delete, after a dry run
-	Others      string        // says that the fields show only the first item of a list, or ""
+	Others      string        // a warning that the form shows only the first item of a list; may be empty
 	Document    string
 	Hint        string // shown below the YAML
 	Open        bool   // whether the YAML is visible at first

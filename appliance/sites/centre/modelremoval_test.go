@@ -19,7 +19,7 @@ type owners struct {
 	named       map[naming]bool
 }
 
-// A naming says that a revision of a rollout has had an image.
+// A naming records that an image was in a revision of a rollout.
 type naming struct {
 	rollout string // its ID
 	image   sites.Ref

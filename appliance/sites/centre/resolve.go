@@ -140,7 +140,7 @@ func (c *Centre) deleted(r *rollout) stall {
 	return stall{}
 }
 
-// advance gives h the revision that the rollout asks for now. It returns a stall if it must not.
+// advance updates h to the revision that the rollout selects. It returns a stall if the update must wait.
 func (c *Centre) advance(ctx context.Context, r *rollout, h *history, accepted digest.Digest) error {
 	s, err := c.selection(r)
 	if err != nil {
