@@ -105,7 +105,7 @@ STANDINS = $$(packaging/tools/install test/kube/servers)
 SMALLER  = disable_grpc_modules
 # The program, the tests, the go commands that tests run and lint all have the same flags, so each package is compiled
 # only once.
-SAME     = CGO_ENABLED=0 GOFLAGS="$$GOFLAGS $$(grep -v '^\#' $(CURDIR)/packaging/goflags)"
+SAME     = CGO_ENABLED=0 GOFIPS140=$(file < packaging/gofips140) GOFLAGS="$$GOFLAGS $$(grep -v '^\#' $(CURDIR)/packaging/goflags)"
 # The go command, the compiler and the tests need less CPU if they collect their garbage less often.
 HEAP     = GOGC=400 GOMEMLIMIT=1GiB
 THRIFTY  = -toolexec $(CURDIR)/packaging/tools/thrifty

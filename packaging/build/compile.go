@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -26,6 +27,10 @@ func (j job) compile(ctx context.Context) error {
 		return err
 	}
 	flags := regexp.MustCompile(`(?m)^#.*`).ReplaceAllString(string(text), "")
+	module, err := os.ReadFile(j.source("packaging/gofips140"))
+	if err != nil {
+		return err
+	}
 	const linked = " -X skerry.dev/skerry/appliance/build."
 	ldflags := "-ldflags=-s -w" + linked + "stamp=" + j.stamp(ctx)
 	if j.time.Before(time.Now()) { // with a future build date, the program would take a correct clock for a wrong one
@@ -38,7 +43,8 @@ func (j job) compile(ctx context.Context) error {
 		}
 		cmd := exec.CommandContext(ctx, "go", "build", ldflags, "-o", out, ".")
 		cmd.Dir = j.root
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch, "GOFLAGS="+flags, "GOAMD64=v1")
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch, "GOFLAGS="+flags, "GOAMD64=v1",
+			"GOFIPS140="+strings.TrimSpace(string(module)))
 		cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
 		if err := cmd.Run(); err != nil {
 			return fmt.Errorf("build for %s: %w", arch, err)
