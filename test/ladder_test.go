@@ -21,7 +21,7 @@ const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash," +
 // import its own wing, the wings below it, and the packages beside appliance.
 var wings = []string{
 	"cli", "daemon", "",
-	"console", "status", "server", "diagnose", "sites", "files", "nodeconfig", "airgap", "openshift", "mirror",
+	"console", "status", "server", "diagnose", "scans", "sites", "files", "nodeconfig", "airgap", "openshift", "mirror",
 	"kubernetes", "images", "access",
 	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "oci", "trace", "plain",
 	"wait", "lru", "build",

@@ -1,0 +1,23 @@
+package scan
+
+import (
+	"slices"
+	"strings"
+
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+)
+
+// Applicable reports whether the manifest is a container image, and not a chart, a signature or another artifact. Only
+// the layers of such an image need an inventory.
+func (i Image) Applicable() bool {
+	if i.ConfigType != ocispec.MediaTypeImageConfig && i.ConfigType != "application/vnd.docker.container.image.v1+json" {
+		return false
+	}
+	// Signatures and attestations have the config of an image, but JSON in their layers.
+	return len(i.Layers) == 0 || slices.ContainsFunc(i.Layers, func(l Layer) bool {
+		return !strings.HasSuffix(l.MediaType, "json")
+	})
+}
+
+// Encrypted reports whether the layer is encrypted. It then needs no inventory.
+func (l Layer) Encrypted() bool { return strings.HasSuffix(l.MediaType, "+encrypted") }
