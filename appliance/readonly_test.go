@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"skerry.dev/skerry/appliance"
@@ -31,7 +32,7 @@ func TestAFileSystemThatTurnsReadOnlyIsServed(t *testing.T) {
 	run(t, "mkfs.ext4", "-q", image)
 	mount := func() { run(t, "mount", "-o", "loop,errors=remount-ro", image, dir) }
 	mount()
-	t.Cleanup(func() { run(t, "umount", dir) })
+	t.Cleanup(func() { run(t, "umount", "--lazy", dir) })
 	data, small, content := filepath.Join(dir, "data"), []byte("small"), layer(5, 1<<20)
 	cfg := appliance.Config{Data: data, LogSegmentBytes: mib, AuditLog: filepath.Join(dir, "audit.log")}
 	n := start(t, cfg)
@@ -79,7 +80,9 @@ func TestAFileSystemThatTurnsReadOnlyIsServed(t *testing.T) {
 
 	// While another process has the old file system in its mount namespace, a new mount is still read-only.
 	eventually(t, "it can be written again", func() bool {
-		run(t, "umount", dir)
+		if errors.Is(syscall.Unmount(dir, 0), syscall.EBUSY) {
+			return false // a child process of another test has copies of our descriptors until its exec
+		}
 		mount()
 		return os.WriteFile(filepath.Join(dir, "probe"), nil, 0o600) == nil
 	})
@@ -97,7 +100,7 @@ func TestANodeOfAStoppedClusterStartsReadOnly(t *testing.T) {
 	run(t, "truncate", "-s", "1G", image)
 	run(t, "mkfs.ext4", "-q", image)
 	run(t, "mount", "-o", "loop", image, dir)
-	t.Cleanup(func() { run(t, "umount", dir) })
+	t.Cleanup(func() { run(t, "umount", "--lazy", dir) })
 	content := layer(6, 1<<20)
 	cfgs := make([]appliance.Config, 3)
 	var client *http.Client

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"skerry.dev/skerry/raft"
@@ -47,7 +48,9 @@ func (d failingDisk) fail()  { run(d.tb, "mount", "-o", "remount,abort", d.dir) 
 // namespace, a new mount is still read-only, so mend tries again.
 func (d failingDisk) mend() {
 	eventually(d.tb, "the disk can be written", func() bool {
-		run(d.tb, "umount", d.dir)
+		if errors.Is(syscall.Unmount(d.dir, 0), syscall.EBUSY) {
+			return false // a child process of another test has copies of our descriptors until its exec
+		}
 		d.mount()
 		return os.WriteFile(filepath.Join(d.dir, "probe"), nil, 0o600) == nil
 	})

@@ -24,7 +24,7 @@ func smallDisk(tb testing.TB, h home, size string) {
 		tb.Fatalf("mount a small tmpfs (this test needs to be root): %v", err)
 	}
 	tb.Cleanup(func() {
-		if err := syscall.Unmount(h.cfg.Dir, 0); err != nil {
+		if err := syscall.Unmount(h.cfg.Dir, syscall.MNT_DETACH); err != nil {
 			tb.Error(err)
 		}
 	})

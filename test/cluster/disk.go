@@ -36,7 +36,7 @@ func (d *disk) discard() {
 	if d.image == "" {
 		return
 	}
-	d.run("umount", d.dir)
+	d.run("umount", "--lazy", d.dir)
 	// Truncate the image first, because namespaces that were created meanwhile keep it mounted until their nodes end.
 	if err := errors.Join(os.Truncate(d.image, 0), os.Remove(d.image)); err != nil {
 		d.t.Error(err)
