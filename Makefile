@@ -149,7 +149,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
 .DEFAULT_GOAL := check
-.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-catalog bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-model sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
+.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-start bench-catalog bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-model sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -259,6 +259,10 @@ load-distribution: build ## the test of bundle load --registry with Debian's Dis
 	@packaging/tools/packages $(DEBIAN)
 	bin=$(CRANE) && regctl=$(REGCTL) && far=$$(packaging/tools/debian-registry) && PATH="$$bin:$$regctl:$$far:$$PATH" \
 	$(TAGGED),clients -run LoadsIntoDistribution ./test/clients
+
+bench-start: build ## the CPU and memory to start a command or a delta worker (BEFORE: the path of an earlier program)
+	@packaging/tools/packages /usr/bin/time=time
+	$(TAGGED),bench -run '^$$' -bench CommandStart -benchtime 100x ./test/bench
 
 bench-catalog: build ## the CPU and memory for filtering an operator catalog of 250 MiB
 	@packaging/tools/packages /usr/bin/time=time

@@ -40,7 +40,6 @@ func TestScripts(t *testing.T) {
 		},
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("GORACE", os.Getenv("GORACE"))
-			e.Setenv("GOGC", "400") // a command then ends before its first collection, with a quarter less CPU
 			return nil
 		},
 		RequireExplicitExec: true,

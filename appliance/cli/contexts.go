@@ -305,6 +305,7 @@ func contextDelete(c *cli.Context) error {
 // usesContext reports whether a command connects to a registry.
 func usesContext(c *cli.Command) bool {
 	return c.Name != "login" && slices.ContainsFunc(c.Flags, func(f cli.Flag) bool {
-		return slices.Contains(f.Names(), "context")
+		text, ok := f.(*cli.StringFlag) // f.Names would run a regular expression for each flag, at each start
+		return ok && text.Name == "context"
 	})
 }

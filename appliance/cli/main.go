@@ -7,15 +7,12 @@ import (
 	"syscall"
 
 	"skerry.dev/skerry/appliance/airgap/imageset/chart"
-	"skerry.dev/skerry/appliance/mirror/delta/child"
+	_ "skerry.dev/skerry/appliance/cli/early" // runs the delta worker
 )
 
 // Main runs the command line of this process, and returns its exit code. The first SIGTERM or interrupt cancels the
 // command, and the second kills the process at once. Like a power cut, that loses no acknowledged write.
 func Main() int {
-	if len(os.Args) > 1 && os.Args[1] == child.Command {
-		return child.Main(os.Args[2:])
-	}
 	if len(os.Args) == 2 && os.Args[1] == chart.Command {
 		return chart.Main(os.Stdin, os.Stdout)
 	}

@@ -99,6 +99,9 @@ func materials(info *debug.BuildInfo, version string, at time.Time) bom {
 		if m.Replace != nil {
 			m = m.Replace
 		}
+		if strings.HasPrefix(m.Path, "./") {
+			continue // a directory of the program's own source
+		}
 		b.Components = append(b.Components, module(m.Path, m.Version, m.Sum))
 	}
 	b.Components = append(b.Components, embedded()...)
