@@ -49,6 +49,21 @@ func (s *Store) claimBucket(ctx context.Context) error {
 	return nil
 }
 
+// bucketChecked reports whether the first check of the bucket has ended. Just after the start, it waits for the check.
+func (s *Store) bucketChecked() bool {
+	select {
+	case <-s.checked:
+		return true
+	default:
+	}
+	select {
+	case <-s.checked:
+		return true
+	case <-time.After(time.Until(s.opened.Add(statusTimeout))):
+		return false
+	}
+}
+
 // reachLoop checks whether the object store answers, until ctx ends. The status and the probes report the result. If
 // the object store fails, uploads are refused before clients send their bytes. It also tests a redirect URL.
 func (s *Store) reachLoop(ctx context.Context) error {
@@ -63,6 +78,9 @@ func (s *Store) reachLoop(ctx context.Context) error {
 			s.Log.ErrorContext(ctx, "object store is not usable", "location", s.Location.Name, "err", err)
 		case err == nil && before != nil:
 			s.Log.InfoContext(ctx, "object store is usable again", "location", s.Location.Name)
+		}
+		if pause == 0 {
+			close(s.checked)
 		}
 		if err == nil && s.redirects() {
 			s.Bucket.ProbeRedirect(ctx)

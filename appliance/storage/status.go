@@ -10,7 +10,7 @@ func (s *Store) BucketFacts() *resource.Bucket {
 	if s.Bucket == nil {
 		return nil
 	}
-	b := &resource.Bucket{Location: s.Location.Name, Storage: s.Location.applied()}
+	b := &resource.Bucket{Location: s.Location.Name, Storage: s.Location.applied(), Untested: !s.bucketChecked()}
 	if s.Location.BySettings {
 		b.By = "this machine's settings (storage)"
 	}

@@ -56,6 +56,8 @@ type Store struct {
 	Copies   *replicate.Replicator // nil if Offline
 	Comparer *comparer             // nil if Offline
 
+	checked chan struct{} // closed when the first check of the bucket has ended
+
 	credentials [2]string // see credentialFiles; as of New
 
 	presence presence
@@ -81,6 +83,7 @@ func New(cfg Config) (*Store, error) {
 	s := &Store{
 		credentials: credentialFiles(cfg.Settings.Storage),
 		Config:      cfg, opened: time.Now(), reconsider: make(chan struct{}, 1),
+		checked: make(chan struct{}),
 		Pending: pendingLinks{some: make(chan struct{}, 1)},
 	}
 	s.notes.machine = thisMachine()

@@ -91,6 +91,9 @@ func TestConfigStatus(t *testing.T) {
 			f.Bucket = &resource.Bucket{Storage: f.Storage, Location: "s3 images", Trouble: "it does not respond"}
 			f.Writes = "it does not respond"
 		},
+		"s3-untested": func(f *resource.ConfigFacts) {
+			f.Bucket = &resource.Bucket{Storage: f.Storage, Location: "s3 images", Untested: true}
+		},
 		"s3-tried": func(f *resource.ConfigFacts) {
 			f.Move = &resource.Move{Reason: resource.MoveUnderWay, Text: "s3 images is being tried", UnderWay: true}
 		},

@@ -14,7 +14,11 @@ type Bucket struct {
 	Location string  // the name for messages
 	By       string  // the source of the choice, for messages; "" means spec.storage
 	Trouble  string  // why the object store cannot be used; "" if it can
+	Untested bool    // the first check since the start has not ended
 }
+
+// BucketUntested is the reason of the condition StorageExists while the bucket is [Bucket].Untested.
+const BucketUntested = "BucketUntested"
 
 // A Move is the state of a spec.storage that differs from the storage in use.
 type Move struct {
@@ -58,6 +62,11 @@ func (m Move) exists(s Storage) operatorv1.OperatorCondition {
 func (b Bucket) exists() operatorv1.OperatorCondition {
 	if b.Trouble != "" {
 		return condition("StorageExists", false, MoveUnreachable, b.Location+": "+b.Trouble)
+	}
+	if b.Untested {
+		c := condition("StorageExists", false, BucketUntested, b.Location+" has not responded since the start")
+		c.Status = operatorv1.ConditionUnknown
+		return c
 	}
 	text := b.Location
 	if b.By != "" {

@@ -23,6 +23,7 @@ func chartValues(t *testing.T, packaging string) {
 		{"machines.enabled=true", "serviceAccountName: images-machines"},
 		{"service.clusterIP=10.96.0.50", "clusterIP: 10.96.0.50"},
 		{"service.nodePort=30500", "also set service.type"},
+		{`podLabels.skerry\.dev/hold=all`, "remove this label"},
 		{`podLabels.app\.kubernetes\.io/name=other`, "remove this label"},
 		{"extraVolumes[0].name=data", "choose another name"},
 		{"extraVolumeMounts[0].name=typo,extraVolumeMounts[0].mountPath=/a", "add it to extraVolumes"},

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube/resource"
 )
 
 // A Level is the seriousness of a finding, or of the state as a whole.
@@ -111,6 +112,8 @@ func levelAndTitle(c api.Condition) (level Level, title string) {
 	switch is := c.Status == "True"; {
 	case is && strings.HasSuffix(c.Type, "Degraded"):
 		return Warning, "The registry is degraded."
+	case c.Reason == resource.BucketUntested:
+		return Warning, "The object store is not checked yet."
 	case !is && c.Type == "StorageExists":
 		return Warning, "The storage does not match the Config."
 	case is && c.Type == "Progressing":

@@ -101,7 +101,7 @@ func TestTheAdviceForAWithdrawnPinWorks(t *testing.T) {
 	})
 }
 
-func TestAnUndoAtARestoredCentreSaysThatSitesWait(t *testing.T) {
+func TestUndoAndResumeAtARestoredCentreSayThatSitesWait(t *testing.T) {
 	withRollout(t, newestOne, func(w world) {
 		ctx := w.t.Context()
 		w.release("1.0 1.1")
@@ -111,6 +111,10 @@ func TestAnUndoAtARestoredCentreSaysThatSitesWait(t *testing.T) {
 		got, err := w.PinRollout(ctx, api.RolloutPin{Name: "base", Action: api.PinUndo})
 		if err != nil || got.Waits != sites.HeldProblem {
 			w.t.Errorf("the undo returns %+v, %v", got, err)
+		}
+		resumed, err := w.ChangeRollout(ctx, api.RolloutChange{Name: "base"})
+		if err != nil || resumed.Waits != sites.HeldProblem {
+			w.t.Errorf("the resume returns %+v, %v", resumed, err)
 		}
 		w.must(w.endHold(ctx))
 		w.sends("1.0")

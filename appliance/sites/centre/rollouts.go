@@ -225,7 +225,11 @@ func (c *Centre) accept(ctx context.Context, before *rollout) (result api.Rollou
 		result.Accepted = strings.TrimSuffix(before.history.Problem, resumeAdvice+r.Name)
 	}
 	result.Waits = r.history.Problem
-	return result, nil
+	held, err := c.held()
+	if held {
+		result.Waits = sites.HeldProblem
+	}
+	return result, err
 }
 
 // endHold lets a restored centre change its sites again.

@@ -30,6 +30,9 @@
 {{- $_ := set $metadata.annotations $key (kindIs "string" $value | ternary $value (toJson $value)) -}}
 {{- end -}}
 {{- range $key, $value := .values.podLabels -}}
+{{- if eq $key "skerry.dev/hold" -}}
+{{- fail "podLabels: the registry sets skerry.dev/hold itself; remove this label" -}}
+{{- end -}}
 {{- if and (hasKey $metadata.labels $key) (ne (get $metadata.labels $key) (toString $value)) -}}
 {{- fail (printf "podLabels: the StatefulSet selects its pods by %s; remove this label" $key) -}}
 {{- end -}}
