@@ -26,8 +26,9 @@
 //	registry/    the protocol for clients       deletion
 //	remote/      the client for registries      source
 //	auth/        credentials and roles          ldap
-//	trust/       signatures
+//	trust/       signatures                     encryption
 //	oci/         the parsers of all ways in     manifest · naming · payload · fileset · graph · olm
+//	fips/        the FIPS mode, its exceptions  fipstest
 //	trace/ · plain/ · wait/ · lru/ · build/     spans, text as people write it, pauses, small caches, the version
 //	                                            in plain: human · screen
 //
@@ -35,7 +36,7 @@
 // the foundations blobstore, meta, raft and tls. If a part needs a higher one at run time, it gets a function.
 //
 // A few small packages are below all of that, so kube and the foundations may import them, too: those of the last row,
-// api/outcome, and the parsers manifest, naming and fileset. They import only each other.
+// fips, api/outcome, and the parsers manifest, naming and fileset. They import only each other.
 // test/ladder_test.go holds the order, and checks that this map is complete.
 //
 // # A push

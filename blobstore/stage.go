@@ -6,6 +6,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/fips"
 )
 
 // stagedVersion is the UUID version of ids that are derived from a digest. Other ids are random.
@@ -19,7 +21,9 @@ func (s *Store) Stage(scope string, d digest.Digest, size int64) (*Upload, error
 	if err := d.Validate(); err != nil {
 		return nil, fmt.Errorf("stage blob: %w", err)
 	}
-	key, _ := parseUploadKey(scope, uuid.NewSHA1(uuid.Nil, []byte(d)).String()) // the UUID always has the required form
+	var id uuid.UUID
+	fips.Identifiers.Run(func() { id = uuid.NewSHA1(uuid.Nil, []byte(d)) })
+	key, _ := parseUploadKey(scope, id.String()) // the UUID always has the required form
 	u, err := s.Resume(scope, key.id())
 	if err == nil && u.Size() <= size {
 		if err = u.Expect(size - u.Size()); err == nil {

@@ -13,6 +13,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 	authenticationv1 "k8s.io/api/authentication/v1"
+
+	"skerry.dev/skerry/appliance/fips"
 )
 
 // clockSkew is how much the clocks of this machine and the cluster may differ.
@@ -37,6 +39,14 @@ type keys struct {
 // algorithms returns the algorithms with which Kubernetes signs tokens.
 func algorithms() []jose.SignatureAlgorithm {
 	return []jose.SignatureAlgorithm{jose.RS256, jose.ES256, jose.ES384, jose.ES512}
+}
+
+// parseToken parses a token without verifying it.
+func parseToken(raw string) (*jwt.JSONWebToken, error) {
+	if err := fips.CheckJWT(raw); err != nil {
+		return nil, err
+	}
+	return jwt.ParseSigned(raw, algorithms())
 }
 
 // fetchKeys reads the current keys.
@@ -68,7 +78,9 @@ func (c *Cluster) fetchKeys(ctx context.Context) error {
 func signingKeys(published []json.RawMessage) (set jose.JSONWebKeySet) {
 	for _, raw := range published {
 		var k jose.JSONWebKey
-		if json.Unmarshal(raw, &k) == nil && k.IsPublic() && (k.Use == "" || k.Use == "sig") &&
+		var err error
+		fips.Identifiers.Run(func() { err = json.Unmarshal(raw, &k) }) // computes the thumbprint of a certificate
+		if err == nil && k.IsPublic() && (k.Use == "" || k.Use == "sig") &&
 			(k.Algorithm == "" || slices.Contains(algorithms(), jose.SignatureAlgorithm(k.Algorithm))) {
 			set.Keys = append(set.Keys, k)
 		}
@@ -93,7 +105,7 @@ func (k *keys) verify(raw string, accepted []string, now time.Time) (User, error
 	if k == nil {
 		return User{}, errNoKeys
 	}
-	token, err := jwt.ParseSigned(raw, algorithms())
+	token, err := parseToken(raw)
 	if err != nil {
 		return User{}, errors.New("this is not a token of a service account")
 	}
@@ -129,7 +141,7 @@ func (k *keys) signed(raw string) bool {
 	if k == nil {
 		return false
 	}
-	token, err := jwt.ParseSigned(raw, algorithms())
+	token, err := parseToken(raw)
 	return err == nil && token.Claims(k.set, &jwt.Claims{}) == nil
 }
 
@@ -192,7 +204,7 @@ func wantedFor(raw string) []string {
 // unverified returns the claims of a token without verifying them. They are empty if it is no token of a service
 // account.
 func unverified(raw string) (c jwt.Claims) {
-	token, err := jwt.ParseSigned(raw, algorithms())
+	token, err := parseToken(raw)
 	if err != nil || token.UnsafeClaimsWithoutVerification(&c) != nil {
 		return jwt.Claims{}
 	}

@@ -26,27 +26,34 @@ func (s *Store) ReplaceAccount(ctx context.Context, a Account, was, actor string
 }
 
 func (c *change) replaceAccount(cmd *replaceAccount) (any, error) {
-	if !within(cmd.Name, 1, accountNameMax) {
-		return nil, ErrName
-	}
-	b := bucket(c.tx, bucketAccounts)
-	var old accountRecord
-	if v := b.Get([]byte(cmd.Name)); v != nil {
-		if err := decode(v, &old); err != nil {
-			return nil, err
-		}
-	}
-	if old.Secret != cmd.Was {
-		return nil, ErrConflict
+	if err := c.wantSecret(cmd.Name, cmd.Was); err != nil {
+		return nil, err
 	}
 	if cmd.Was == "" {
-		for name := range under(b, nil) {
+		for name := range under(bucket(c.tx, bucketAccounts), nil) {
 			if sameLetters(name, cmd.Name) {
 				return nil, ErrConflict
 			}
 		}
 	}
 	return c.putAccount(&putAccount{cmd.stamp, cmd.Name, cmd.Secret, cmd.Admin, cmd.Groups, putAnyway})
+}
+
+// wantSecret returns ErrConflict unless an account has this secret. An account that does not exist has the secret "".
+func (c *change) wantSecret(name, secret string) error {
+	if !within(name, 1, accountNameMax) {
+		return ErrName
+	}
+	var old accountRecord
+	if v := bucket(c.tx, bucketAccounts).Get([]byte(name)); v != nil {
+		if err := decode(v, &old); err != nil {
+			return err
+		}
+	}
+	if old.Secret != secret {
+		return ErrConflict
+	}
+	return nil
 }
 
 // sameLetters reports whether two names differ at most in the case of the letters A to Z. It does not use the tables of

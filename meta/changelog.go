@@ -102,6 +102,8 @@ func granteeOf(cmd stamped) (any, bool) {
 		return Grantee{SubjectUser, c.Name}, true
 	case *replaceAccount:
 		return Grantee{SubjectUser, c.Name}, true
+	case *replaceHash:
+		return Grantee{SubjectUser, c.Name}, true
 	case *deleteAccount:
 		return Grantee{SubjectUser, c.Name}, true
 	case *createToken:

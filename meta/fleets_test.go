@@ -16,6 +16,8 @@ import (
 func (w *world) everyFleetCommand() {
 	ctx := w.t.Context()
 	w.must(w.RequireFleets(ctx))
+	w.must(w.PutAccount(ctx, meta.Account{Name: "rehashed", Secret: "x$1"}))
+	w.must(w.ReplaceHash(ctx, "rehashed", "x$2", "x$1"))
 	quotas, err := w.Quotas()
 	w.must(err)
 	w.must(w.SetQuotas(ctx, []meta.Quota{{Name: "q", Repository: "fleet", Bytes: 1}}, "root"))

@@ -24,7 +24,7 @@ var wings = []string{
 	"console", "status", "server", "diagnose", "scans", "sites", "files", "nodeconfig", "airgap", "openshift", "mirror",
 	"kubernetes", "images", "access",
 	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "oci", "trace", "plain",
-	"wait", "lru", "build",
+	"wait", "lru", "build", "fips",
 }
 
 // everywhere is what any package of ours may import. These packages import only each other.
@@ -32,6 +32,7 @@ var everywhere = []string{
 	"appliance/api/outcome", "appliance/build", "appliance/lru", "appliance/oci/fileset", "appliance/oci/manifest",
 	"appliance/oci/naming", "appliance/plain", "appliance/trace", "appliance/wait", "blobstore/durable",
 	"blobstore/stall", "test/crash/point", "tls/certfile", "appliance/plain/human", "appliance/plain/screen",
+	"appliance/fips",
 }
 
 // ladder says which packages of ours a package may import. Each package outside appliance needs a row. A package inside
@@ -130,6 +131,7 @@ var doors = map[string][]string{
 		"tls", "test/skerry", "test/bench", "test/conformance", "test/crash", "test/clients", "test/packaging",
 		"test/kubelet/machine",
 	},
+	"filippo.io/age":                         {"appliance/trust/encryption"},
 	"github.com/BurntSushi/toml":             {"appliance/nodeconfig"},
 	"github.com/KimMachineGun/automemlimit/": {"appliance/daemon"},
 	"github.com/Masterminds/semver/":         {"appliance/airgap/imageset", "kube/imageapi", "kube/resource"},

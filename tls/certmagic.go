@@ -18,6 +18,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 	"go.uber.org/zap"
 
+	"skerry.dev/skerry/appliance/fips"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/tls/certfile"
 )
@@ -59,8 +60,12 @@ func (c ACME) credentials() (read credentials, err error) {
 	}
 	// Authorities hand out the key in both alphabets of base64, with and without padding.
 	read.eabKey = strings.NewReplacer("+", "-", "/", "_", "=", "").Replace(plain.Secret(text))
-	if key, err := base64.RawURLEncoding.DecodeString(read.eabKey); err != nil || len(key) == 0 {
+	key, err := base64.RawURLEncoding.DecodeString(read.eabKey)
+	if err != nil || len(key) == 0 {
 		return read, fmt.Errorf("%s must have only the HMAC key of the external account, in base64", c.EABKeyFile)
+	}
+	if err := fips.CheckHMACKey("an ACME external account key", len(key)); err != nil {
+		return read, fmt.Errorf("%s has %w", c.EABKeyFile, err)
 	}
 	return read, nil
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"skerry.dev/skerry/appliance/fips"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -45,7 +46,18 @@ func readTSIGKey(path string) (key tsigKey, err error) {
 	if key.hash == nil {
 		return key, fmt.Errorf("%s: the algorithm of the TSIG key is not supported; create a key with hmac-sha256", path)
 	}
+	if err := key.checkFIPS(); err != nil {
+		return key, fmt.Errorf("%s has %w", path, err)
+	}
 	return key, nil
+}
+
+// checkFIPS returns an error if the FIPS mode does not allow the key.
+func (k tsigKey) checkFIPS() error {
+	if k.hash().Size() <= sha1.Size {
+		return fips.Feature("a TSIG key with MD5 or SHA-1").Check("create a key with hmac-sha256")
+	}
+	return fips.CheckHMACKey("a TSIG key", len(k.secret))
 }
 
 // Generate implements [dns.TsigProvider].

@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"crypto/fips140"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -78,7 +79,7 @@ func (a *Control) Open(ctx context.Context) (err error) {
 		Source: a.Meta.DB, Key: key, OIDC: a.oidc, Failed: a.Audit.loginFailed, Log: a.Log,
 		Now:        a.Cluster.Clock.Latest,
 		Kubernetes: a.Kubernetes, Front: a.Settings.Front(), TokenPath: a.tokenPath, Proofs: a.readProofs(ctx),
-		Records: a.Meta, Directories: a.Directories,
+		Records: a.Meta, Directories: a.Directories, FIPS: fips140.Enabled(),
 	}
 	a.Authority, err = auth.New(cfg)
 	return err
@@ -114,6 +115,7 @@ func (a *Control) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return a.proofsLoop(ctx) })
 	g.Go(func() error { return a.activityLoop(ctx) })
+	g.Go(func() error { return a.rehashLoop(ctx) })
 	g.Go(func() error { return a.signOutLoop(ctx) })
 	g.Go(func() error { return a.Directories.Run(ctx) })
 	if a.oidc != nil {

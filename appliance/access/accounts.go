@@ -62,7 +62,7 @@ func (o accounts) AddUser(ctx context.Context, name string, q api.UserRequest, a
 			return "", invalid(err)
 		}
 	}
-	made, hash, err := o.firstSecret(q)
+	made, hash, err := o.firstSecret(ctx, q)
 	if err != nil {
 		return "", err
 	}
@@ -77,7 +77,7 @@ func (o accounts) AddUser(ctx context.Context, name string, q api.UserRequest, a
 func (o accounts) SetPassword(
 	ctx context.Context, name string, q api.PasswordRequest, actor string,
 ) (string, error) {
-	made, hash, err := o.secretFor(q.Password)
+	made, hash, err := o.secretFor(ctx, q.Password)
 	if err != nil {
 		return "", err
 	}
@@ -85,9 +85,9 @@ func (o accounts) SetPassword(
 }
 
 // firstSecret is [accounts.secretFor] for a new account, which may bring the hash of its password.
-func (o accounts) firstSecret(q api.UserRequest) (made, hash string, err error) {
+func (o accounts) firstSecret(ctx context.Context, q api.UserRequest) (made, hash string, err error) {
 	if q.PasswordHash == "" {
-		return o.secretFor(q.Password)
+		return o.secretFor(ctx, q.Password)
 	}
 	if q.Password != "" {
 		return "", "", invalid(errors.New("give either password or passwordHash"))
@@ -99,7 +99,7 @@ func (o accounts) firstSecret(q api.UserRequest) (made, hash string, err error) 
 }
 
 // secretFor returns the hash of a chosen password. If chosen is empty, it makes a password and returns that, too.
-func (o accounts) secretFor(chosen string) (made, hash string, err error) {
+func (o accounts) secretFor(ctx context.Context, chosen string) (made, hash string, err error) {
 	if chosen == "" {
 		made, hash = auth.NewSecret()
 		return made, hash, nil
@@ -107,10 +107,8 @@ func (o accounts) secretFor(chosen string) (made, hash string, err error) {
 	if least := o.access.Live.Now().MinPasswordLength; utf8.RuneCountInString(chosen) < least {
 		return "", "", invalid(fmt.Errorf("the password is too short: this registry requires at least %d characters", least))
 	}
-	if hash, err = auth.HashPassword(chosen); err != nil {
-		return "", "", invalid(err)
-	}
-	return "", hash, nil
+	hash, err = o.access.hashPassword(ctx, chosen)
+	return "", hash, err
 }
 
 // DeleteUser implements api.AccessOperator.

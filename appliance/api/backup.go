@@ -43,6 +43,10 @@ type BackupStatus struct {
 	Schedule  string    `json:"schedule,omitempty"`
 	Next      time.Time `json:"next,omitzero"`
 	Running   bool      `json:"running,omitempty"` // a scheduled backup runs now
+	// Recipients are the public keys to which this node encrypts every backup.
+	Recipients []string `json:"recipients,omitempty"`
+	// UnencryptedOn lists the nodes that ignore Recipients, because their version is too old.
+	UnencryptedOn []string `json:"unencryptedOn,omitempty"`
 	// Problems has a sentence with cause and remedy for each backup that has failed or is overdue.
 	Problems []string `json:"problems,omitempty"`
 	// Directories are the targets of the last good backups that this node has made. They may be on other machines.

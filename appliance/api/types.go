@@ -98,6 +98,8 @@ type Status struct {
 	Pruning PruningStatus `json:"pruning"`
 	// Clock describes a jump or a correction of the time of the registry. It is absent if there was no such event.
 	Clock string `json:"clock,omitempty"`
+	// FIPS is absent on older versions, and in a partial status.
+	FIPS *FIPSStatus `json:"fips,omitempty"`
 	// Backup is absent on older versions.
 	Backup *BackupStatus `json:"backup,omitempty"`
 	// Integrity has the corruption and the read errors that this node and the other nodes have found.

@@ -62,6 +62,8 @@ type Config struct {
 	TokenPath func() string
 	// Proofs is the result of [Authority.Proofs] in an earlier process. It may be nil.
 	Proofs []byte
+	// FIPS replaces bcrypt hashes at the next login; see [Authority.SaveHashes].
+	FIPS bool
 	// Log gets the messages for operators. If nil, nothing is logged.
 	Log *slog.Logger
 	// Now returns the current time. If nil, it is [time.Now].
@@ -81,6 +83,7 @@ type Authority struct {
 	cfg     Config
 	key     [32]byte // random, so that the keys of verified are useless outside this process; immutable
 	nobody  string   // a slow hash to compare with if an account has no such hash; immutable
+	rounds  int      // of PBKDF2; immutable
 	hashers chan struct{}
 	// reserved is one more hasher, for passwords that were right before.
 	reserved chan struct{}
@@ -107,6 +110,8 @@ type Authority struct {
 	sent      *recent[seen, struct{}]   // like proven, for the passwords of directories; never saved
 	codes     *recent[string, struct{}] // that this node has exchanged
 	proofs    chan struct{}             // gets a value when proven has a new entry
+	rehashes  map[string]rehash         // by the name of the account
+	rehashed  chan struct{}             // gets a value when rehashes has a new entry
 }
 
 // A login is a proof that was verified. It is immutable.
@@ -136,7 +141,7 @@ func New(cfg Config) (*Authority, error) {
 	}
 	a := &Authority{
 		cfg: cfg, nobody: nobodys, hashers: make(chan struct{}, hashersMax()), limits: newLimiter(cfg.Now),
-		refusals: newRefusals(),
+		refusals: newRefusals(), rounds: pbkdf2Rounds, rehashes: map[string]rehash{}, rehashed: make(chan struct{}, 1),
 		reserved: make(chan struct{}, 1), proofs: make(chan struct{}, 1),
 		verified:  newRecent[[32]byte, *login](verifiedMax),
 		passwords: newRecent[[32]byte, *login](passwordsMax),

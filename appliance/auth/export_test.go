@@ -27,7 +27,10 @@ const Nobodys = nobodys
 
 // Cheapen makes a wrong login as fast as a comparison with a hash of Cheap. At the real cost, one comparison takes a
 // second under the race detector.
-func (a *Authority) Cheapen() { a.nobody = strings.TrimPrefix(Cheap("nobody's"), schemeBcrypt) }
+func (a *Authority) Cheapen() {
+	a.nobody = strings.TrimPrefix(Cheap("nobody's"), schemeBcrypt)
+	a.rounds = 10
+}
 
 // Cheap is like HashPassword, with the lowest cost of bcrypt.
 func Cheap(plain string) string {

@@ -15,6 +15,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
+	"skerry.dev/skerry/appliance/fips"
 	"skerry.dev/skerry/meta"
 )
 
@@ -50,6 +51,9 @@ func newKeys(key []byte) (keys, error) {
 // fingerprint returns a keyed hash of the stored hash of a secret. It binds a token to the secret without revealing the
 // stored hash.
 func (k keys) fingerprint(hash string) string {
+	if key, ok := parseDerived(hash); ok && key.inherited != "" {
+		return key.inherited
+	}
 	mac := hmac.New(sha256.New, k.key)
 	mac.Write([]byte("bound to "))
 	mac.Write([]byte(hash))
@@ -106,6 +110,9 @@ func (a *Authority) issue(who *Principal, use, audience string, life time.Durati
 // [ErrExpired] if the token has expired. open accepts any audience, because proxies and clients use different names,
 // and a registry can be renamed. That is safe, since no other registry has the key.
 func (a *Authority) open(raw string, uses ...string) (c claims, err error) {
+	if err := fips.CheckJWT(raw); err != nil {
+		return c, fmt.Errorf("%w: %w", ErrBadCredentials, err)
+	}
 	token, err := jwt.ParseSigned(raw, []jose.SignatureAlgorithm{jose.HS256})
 	if err != nil {
 		return c, fmt.Errorf("%w: %w", ErrBadCredentials, err)

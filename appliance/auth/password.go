@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 )
 
 var (
@@ -20,7 +19,7 @@ type flight struct {
 	proven bool
 }
 
-// password compares a password with the bcrypt hash of its account. A wrong password takes the time of one bcrypt hash,
+// password compares a password with the slow hash of its account. A wrong password takes the time of a slow hash,
 // even if the account has a fast hash or does not exist. Equal logins share that hash, and its result is cached. So
 // clients that repeat an outdated password use up neither CPU nor the attempts of other clients.
 //
@@ -89,14 +88,41 @@ func (a *Authority) hash(ctx context.Context, c proof, proven bool) (*login, err
 		return l, err
 	}
 	hash := p.accounts[c.name].Secret
-	if !matchesSlow(hash, c.secret, a.nobody) {
+	if !a.matchesSlow(p, hash, c.secret) {
 		a.noteWrong(c.id, hash)
 		return nil, ErrBadCredentials
 	}
 	if l, err = a.cacheLogin(p, c, hash); err == nil {
 		a.prove(c)
+		a.prepareRehash(ctx, c, hash)
 	}
 	return l, err
+}
+
+// matchesSlow reports whether hash is a slow hash of plain. A wrong password costs one hash of each scheme in use, so
+// the time reveals neither whether the account exists, nor its scheme.
+func (a *Authority) matchesSlow(p *policy, hash, plain string) bool {
+	key, derived := parseDerived(hash)
+	if derived && key.matches(plain) {
+		return true
+	}
+	if (!a.cfg.FIPS || p.hasSecret(IsBcrypt)) && matchesBcrypt(hash, plain, a.nobody) {
+		return true
+	}
+	if !derived && (a.cfg.FIPS || p.hasSecret(isPBKDF2)) {
+		_, _ = derive(plain, a.rounds, "") // only spends the time
+	}
+	return false
+}
+
+// hasSecret reports whether any account has a secret of a kind.
+func (p *policy) hasSecret(is func(hash string) bool) bool {
+	for _, account := range p.accounts {
+		if is(account.Secret) {
+			return true
+		}
+	}
+	return false
 }
 
 // recheckPassword looks at a password again after a wait. Meanwhile, other attempts may have exceeded the limits or
@@ -136,17 +162,18 @@ func (a *Authority) noteWrong(id [32]byte, hash string) {
 
 // cacheLogin caches and returns the login for a password that matches hash.
 func (a *Authority) cacheLogin(p *policy, c proof, hash string) (*login, error) {
+	bound := a.signing.fingerprint(hash)
 	l, err := a.accept(p, func(p *policy) *Principal {
 		account, ok := p.accounts[c.name]
-		if !ok || account.Secret != hash || Disabled(account) {
+		if !ok || a.signing.fingerprint(account.Secret) != bound || Disabled(account) {
 			return nil // the account was deleted or disabled, or its password was changed
 		}
 		who := p.account(account, nil, MethodPassword)
-		who.bound = a.signing.fingerprint(hash)
+		who.bound = bound
 		return who
 	})
 	if err == nil {
-		l.chosen = strings.HasPrefix(hash, schemeBcrypt)
+		l.chosen = IsBcrypt(hash) || isPBKDF2(hash)
 		a.remember(c.id, l)
 	}
 	return l, err

@@ -46,23 +46,34 @@ func NewSecret() (plain, hash string) {
 // of CPU. It refuses a password of more than 72 bytes, because bcrypt would ignore the rest. It also refuses an empty
 // password, and one that a login would mistake for a token.
 func HashPassword(plain string) (string, error) {
-	if plain == "" {
-		return "", errors.New("password is empty: choose one")
-	}
-	for _, prefix := range []string{TokenPrefix, openshiftToken} {
-		if strings.HasPrefix(plain, prefix) {
-			return "", fmt.Errorf("password starts with %s, as tokens do: choose another one", prefix)
-		}
+	if err := checkPassword(plain); err != nil {
+		return "", err
 	}
 	h, err := bcrypt.GenerateFromPassword([]byte(plain), bcrypt.DefaultCost)
-	if errors.Is(err, bcrypt.ErrPasswordTooLong) {
-		return "", errors.New("password is longer than 72 bytes: choose a shorter one")
-	}
 	if err != nil {
 		return "", fmt.Errorf("hash password: %w", err)
 	}
 	return schemeBcrypt + string(h), nil // bcrypt's own form begins with "$"
 }
+
+// checkPassword returns an error for a password that cannot be chosen.
+func checkPassword(plain string) error {
+	if plain == "" {
+		return errors.New("password is empty: choose one")
+	}
+	for _, prefix := range []string{TokenPrefix, openshiftToken} {
+		if strings.HasPrefix(plain, prefix) {
+			return fmt.Errorf("password starts with %s, as tokens do: choose another one", prefix)
+		}
+	}
+	if len(plain) > bcryptMax {
+		return errors.New("password is longer than 72 bytes: choose a shorter one")
+	}
+	return nil
+}
+
+// IsBcrypt reports whether the secret of an account is a bcrypt hash.
+func IsBcrypt(hash string) bool { return strings.HasPrefix(hash, schemeBcrypt) }
 
 // shortPassword is the number of characters below which a new password gets a warning.
 const shortPassword = 8
@@ -83,9 +94,9 @@ func matchesFast(hash, plain string) bool {
 	return ok && parts && err == nil && subtle.ConstantTimeCompare([]byte(hash), []byte(sha256Hash(salt, plain))) == 1
 }
 
-// matchesSlow reports whether hash is a bcrypt hash of plain. If hash has another form, matchesSlow compares with the
-// dummy hash nobody and returns false. So the time does not reveal whether an account exists.
-func matchesSlow(hash, plain, nobody string) bool {
+// matchesBcrypt reports whether hash is a bcrypt hash of plain. If hash has another form, matchesBcrypt compares with
+// the dummy hash nobody and returns false. So the time does not reveal whether an account exists.
+func matchesBcrypt(hash, plain, nobody string) bool {
 	compared, ok := strings.CutPrefix(hash, schemeBcrypt)
 	if !ok {
 		compared = nobody

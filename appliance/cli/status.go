@@ -74,6 +74,7 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 	for _, c := range s.TLS.Certificates {
 		row(w, "Certificate", strings.Join(c.Names, " "), c.From, until(c.NotAfter), c.Error)
 	}
+	fipsRows(w, s.FIPS)
 	if s.Storage.Kind != string(config.StorageLocal) {
 		row(w, "Blobs in", s.Storage.Location, s.Storage.Error)
 	}
@@ -100,6 +101,20 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 		conditionRows(w, s.Conditions)
 	}
 	findingRows(w, verdict.Findings)
+}
+
+// fipsRows shows the FIPS mode. f is nil if the registry is too old to report it.
+func fipsRows(w io.Writer, f *api.FIPSStatus) {
+	switch {
+	case f == nil:
+	case f.Mode == "off":
+		row(w, "FIPS mode", f.Mode)
+	default:
+		row(w, "FIPS mode", f.Mode+", with Go Cryptographic Module "+f.Module)
+		for _, feature := range f.Outside {
+			row(w, "Outside FIPS", feature)
+		}
+	}
 }
 
 func contentRows(w io.Writer, s api.Status) {

@@ -4,15 +4,17 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
+	"skerry.dev/skerry/appliance/trust/encryption"
 	"skerry.dev/skerry/kube/resource"
 )
 
 // BackupSchedule is the default of [Backup.Schedule]: every night at 02:00.
 const BackupSchedule = "0 2 * * *"
 
-// Backup has the settings of the scheduled backups of a node.
+// Backup has the settings of the backups of a node.
 type Backup struct {
 	// Dir is the backup directory, an absolute path. If empty, the node makes no backups by itself.
 	Dir string
@@ -20,6 +22,14 @@ type Backup struct {
 	Schedule string
 	// Keep is the number of points that the directory keeps. 0 means the number that the last backup used.
 	Keep int
+	// Recipients are the public age keys to which the metadata and the keys in every backup are encrypted.
+	Recipients []string
+}
+
+// Equal reports whether b and other have the same settings.
+func (b Backup) Equal(other Backup) bool {
+	return b.Dir == other.Dir && b.Schedule == other.Schedule && b.Keep == other.Keep &&
+		slices.Equal(b.Recipients, other.Recipients)
 }
 
 // Next returns the first time of the schedule after a given time. It returns the zero time if the schedule is invalid.
@@ -41,6 +51,9 @@ func (b Backup) Conflicts() (found []Conflict) {
 		add("backup-schedule", "%v; %s", err, example)
 	} else if b.Next(time.Unix(0, 0)).IsZero() { // any date will do, because Next looks at five years
 		add("backup-schedule", "%q: this day does not exist; %s", b.Schedule, example)
+	}
+	if _, err := encryption.ParseRecipients(b.Recipients); err != nil {
+		add("backup-recipients", "%v", err)
 	}
 	if b.Keep < 0 {
 		add("backup-keep", "%d: must not be negative", b.Keep)

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"skerry.dev/skerry/appliance/fips"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
 )
@@ -128,7 +129,9 @@ func merge(known imagev1.NamedTagEventList, tag string, items []imagev1.TagEvent
 // uid returns the UID of a stream without an object. It is the same on all nodes.
 func uid(s meta.Stream) types.UID {
 	name := fmt.Sprintf("%s %d", s.Repo, s.Created.UnixMilli())
-	return types.UID(uuid.NewSHA1(uuid.NameSpaceURL, []byte(name)).String())
+	var id uuid.UUID
+	fips.Identifiers.Run(func() { id = uuid.NewSHA1(uuid.NameSpaceURL, []byte(name)) })
+	return types.UID(id.String())
 }
 
 // specTag returns a tag in the spec of a stream, or nil. The tags are sorted by name.

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"skerry.dev/skerry/appliance/fips"
 )
 
 // chainMax limits the certificates of a pair, because the work of ordering them grows with the square of their number.
@@ -98,9 +100,18 @@ func best(certs []*x509.Certificate, now time.Time, fits func(*x509.Certificate)
 }
 
 // signed reports whether the key of issuer signed c. It does not ask whether issuer was allowed to.
-func signed(c, issuer *x509.Certificate) bool {
-	return bytes.Equal(c.RawIssuer, issuer.RawSubject) &&
-		issuer.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
+func signed(c, issuer *x509.Certificate) (valid bool) {
+	if !bytes.Equal(c.RawIssuer, issuer.RawSubject) {
+		return false
+	}
+	verify := func() { valid = issuer.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil }
+	switch c.SignatureAlgorithm {
+	case x509.SHA1WithRSA, x509.ECDSAWithSHA1, x509.DSAWithSHA1: // many old roots have signed themselves so
+		fips.Feature("SHA-1 signatures in a certificate file").Run(verify)
+	default:
+		verify()
+	}
+	return valid
 }
 
 func selfSigned(c *x509.Certificate) bool { return signed(c, c) }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode"
 
+	"skerry.dev/skerry/appliance/fips"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -51,6 +52,9 @@ func authenticate(h http.Header, body []byte, data map[string][]byte) (secrets [
 			resource.SigningKey, resource.HeaderPrefix)
 	}
 	if len(key) > 0 {
+		if err := fips.CheckHMACKey("a webhook key", len(key)); err != nil {
+			return nil, fmt.Errorf("has %w", err)
+		}
 		mac := hmac.New(sha256.New, key)
 		_, _ = mac.Write(body) // never fails
 		signature := "sha256=" + hex.EncodeToString(mac.Sum(nil))

@@ -15,6 +15,7 @@ import (
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/fips"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/trust"
 )
@@ -24,6 +25,9 @@ const (
 	// statementBytesMax limits the signed text, which may be compressed.
 	statementBytesMax = 64 << 10
 )
+
+// openPGP computes fingerprints with SHA-1, and has its own code for some signatures.
+const openPGP fips.Feature = "OpenPGP signatures of OpenShift releases"
 
 // ErrOldSignature is returned for a signature in version 3 of the OpenPGP format. The vendor used it until 2023.
 // Clusters can check it, but the library here cannot.
@@ -41,7 +45,8 @@ func ParseKeys(armored ...string) (k Keys, err error) {
 			return Keys{}, errors.New("it is not a public GPG key: expected a text that begins with " + keyBegins)
 		}
 		for _, block := range blocks {
-			ring, err := openpgp.ReadArmoredKeyRing(strings.NewReader(keyBegins + block))
+			var ring openpgp.EntityList
+			openPGP.Run(func() { ring, err = openpgp.ReadArmoredKeyRing(strings.NewReader(keyBegins + block)) })
 			if err == nil && len(ring) == 0 {
 				err = errors.New("the block is empty")
 			}
@@ -69,7 +74,12 @@ func fingerprint(e *openpgp.Entity) string { return fmt.Sprintf("%X", e.PrimaryK
 // Verify returns the fingerprint of the key that has signed the release image d, or an error if the signature is not
 // valid. As for a cluster, now counts only if the signature has an end of its own. So a clock that is behind, or a key
 // that has expired since, refuses no release.
-func (k Keys) Verify(signature []byte, d digest.Digest, now time.Time) (string, error) {
+func (k Keys) Verify(signature []byte, d digest.Digest, now time.Time) (signer string, err error) {
+	openPGP.Run(func() { signer, err = k.verify(signature, d, now) })
+	return signer, err
+}
+
+func (k Keys) verify(signature []byte, d digest.Digest, now time.Time) (string, error) {
 	if isVersion3(signature) {
 		return "", ErrOldSignature
 	}
@@ -131,7 +141,8 @@ const signatureTag, literalTag = 2, 11
 // findPacket returns the first packet of a type in a message, or nil.
 func findPacket(message []byte, tag uint8) *packet.OpaquePacket {
 	var packets io.Reader = bytes.NewReader(message)
-	first, _ := packet.Read(bytes.NewReader(message)) // the caller reports a message that cannot be read
+	var first packet.Packet
+	openPGP.Run(func() { first, _ = packet.Read(bytes.NewReader(message)) }) // the caller reports an unreadable message
 	if packed, is := first.(*packet.Compressed); is {
 		packets = packed.Body
 	}

@@ -37,7 +37,7 @@ type round struct {
 func (k *Keeper) Run(ctx context.Context) error {
 	var r round
 	for {
-		if b := k.cfg.Live.Now().Backup; b != r.settings {
+		if b := k.cfg.Live.Now().Backup; !b.Equal(r.settings) {
 			r = round{settings: b, since: time.Now(), next: time.Now(), waitsForTime: true}
 		}
 		r.waitsForTime = r.waitsForTime && k.node.doubt() != nil && time.Since(r.since) < doubtWait
@@ -49,7 +49,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		k.publish(r)
 		k.redate(ctx)
 		waited := k.cfg.Live.Wait(ctx, func(c config.Config) time.Duration {
-			if c.Backup != r.settings {
+			if !c.Backup.Equal(r.settings) {
 				return 0
 			}
 			return pause

@@ -31,6 +31,9 @@ const (
 )
 
 func open(ctx context.Context, cfg backend.Settings) (backend.Client, error) {
+	if err := checkFIPS(cfg); err != nil {
+		return backend.Client{}, err
+	}
 	if id := cfg.Identity; id.TokenFile == "" && id.Subscription != "" && id.ResourceGroup != "" {
 		return openWithListedKey(cfg)
 	}

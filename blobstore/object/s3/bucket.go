@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/distribution/distribution/v3/registry/storage/driver"
 
+	"skerry.dev/skerry/appliance/fips"
 	"skerry.dev/skerry/blobstore/object/backend"
 )
 
@@ -64,9 +65,12 @@ func (b bucket) PutContent(ctx context.Context, path string, content []byte) err
 	return err
 }
 
+const checksums fips.Feature = "MD5 checksums of uploads to S3"
+
 // contentMD5 returns the header Content-MD5 for a body. A bucket with Object Lock requires it.
 func contentMD5(body []byte) *string {
-	sum := md5.Sum(body) //nolint:gosec // see the import
+	var sum [md5.Size]byte
+	checksums.Run(func() { sum = md5.Sum(body) }) //nolint:gosec // see the import
 	return aws.String(base64.StdEncoding.EncodeToString(sum[:]))
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go/logging"
 
+	"skerry.dev/skerry/appliance/fips"
 	"skerry.dev/skerry/blobstore/object/backend"
 )
 
@@ -85,6 +86,9 @@ type login struct{ source aws.CredentialsProvider }
 // Retrieve implements [aws.CredentialsProvider].
 func (l login) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	c, err := l.source.Retrieve(ctx)
+	if err == nil {
+		err = fips.CheckHMACKey("an S3 secret key", len("AWS4"+c.SecretAccessKey)) // the first key of a signature
+	}
 	if err != nil && ctx.Err() == nil {
 		err = loginError{err}
 	}

@@ -45,6 +45,7 @@ func open(ctx context.Context, cfg backend.Settings) (backend.Client, error) {
 	if err != nil {
 		return backend.Client{}, err
 	}
+	checksums.Note()
 	b := bucket{
 		Failing: backend.Failing{Err: errors.ErrUnsupported},
 		name:    &cfg.Bucket, root: cfg.Root(), chunkBytes: int(cfg.ChunkBytes()),

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"skerry.dev/skerry/appliance/fips"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -72,7 +73,7 @@ func (q Request) within(ctx context.Context, duration time.Duration, memoryBytes
 	var out bytes.Buffer
 	var log tail
 	cmd := exec.CommandContext(ctx, program, Command)
-	cmd.Env = []string{"GOMEMLIMIT=" + strconv.Itoa(memoryBytes/2), "GOTRACEBACK=none"}
+	cmd.Env = []string{"GOMEMLIMIT=" + strconv.Itoa(memoryBytes/2), "GOTRACEBACK=none", fips.WorkerVariable()}
 	cmd.Stdin = bytes.NewReader(in)
 	cmd.Stdout = &out
 	cmd.Stderr = &log
