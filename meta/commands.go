@@ -75,6 +75,7 @@ var theCommands = sync.OnceValue(func() *commandIndex {
 		{161, "AdoptTags", 12, changesImages, by((*change).adoptTags)},
 		{162, "ExpireEarly", 12, 0, by((*change).expireEarly)},
 		{163, "PutUnlimited", 12, changesImages, by((*change).putUnlimited)},
+		{164, "PutIf", 12, changesImages, by((*change).putIf)},
 		{170, "ReplaceHash", 12, changesAccess, by((*change).replaceHash)},
 	})
 })

@@ -81,7 +81,8 @@ type DB struct {
 	clock     atomic.Pointer[ClockState]    // see Clock
 	waiting   atomic.Pointer[chan struct{}] // see Changed; nil while nobody waits
 
-	verifier verifier // of manifests
+	verifier verifier     // of manifests
+	mapped   atomic.Int64 // see countMapped
 	findings *findings
 	start    *startGate // nil if OpenDB has scanned everything
 	recent   totalsLog

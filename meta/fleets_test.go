@@ -27,6 +27,8 @@ func (w *world) everyFleetCommand() {
 	}
 	p.Unlimited = true
 	w.must(w.PutManifest(ctx, p))
+	p.Was = &p.Digest
+	w.must(w.PutManifest(ctx, p))
 	w.must(w.SetQuotas(ctx, quotas, "root"))
 	w.pass(time.Second)
 	w.must(w.MarkAdoptable(ctx))

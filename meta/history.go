@@ -61,13 +61,21 @@ type eventRecord struct {
 // History returns the last changes of a tag, newest first, at most 100. It includes tags that were deleted within the
 // grace. It returns [ErrNotFound] if the tag has no history, and [ErrRepositoryUnknown] if the repository does not
 // exist.
-func (db *DB) History(repo RepoName, tag Tag) (events []TagEvent, err error) {
+func (db *DB) History(repo RepoName, tag Tag) ([]TagEvent, error) {
+	return db.RecentHistory(repo, tag, historyMax)
+}
+
+// RecentHistory is like [DB.History], but returns at most n changes.
+func (db *DB) RecentHistory(repo RepoName, tag Tag, n int) (events []TagEvent, err error) {
 	err = db.view(func(tx *txn) error {
 		r, err := findRepo(tx, repo)
 		if err != nil {
 			return err
 		}
 		for generation, v := range history(tx, r, tag) {
+			if len(events) == n {
+				break
+			}
 			var rec eventRecord
 			if err := decode(v, &rec); err != nil {
 				return err

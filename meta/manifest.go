@@ -210,6 +210,7 @@ func (db *DB) loadManifest(tx *txn, key manifestKey, v []byte, withPayload bool)
 // [ErrRepositoryUnknown] if there is no such repository. It returns [ErrManifestCorrupt] instead of a wrong payload.
 func (db *DB) Manifest(repo RepoName, d digest.Digest) (Manifest, error) {
 	m, _, err := db.manifest(repo, d, true)
+	db.countMapped(len(m.Payload))
 	return m, err
 }
 

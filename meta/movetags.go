@@ -92,18 +92,10 @@ func (c *change) checkMove(m tagMove) error {
 	if len(m.Was) > 0 && !validPacked(m.Was) || len(m.To) > 0 && !validPacked(m.To) {
 		return ErrName
 	}
-	var has []byte
+	if err := c.expectTag(RepoName(m.Repo), Tag(m.Tag), m.Was); err != nil {
+		return err
+	}
 	r, unknown := findRepo(c.tx, RepoName(m.Repo))
-	if v := getTag(c.tx, r, Tag(m.Tag)); unknown == nil && v != nil {
-		rec, _, err := unpackManifestHead(getManifest(c.tx, r, unpackTagID(v)))
-		if err != nil {
-			return err
-		}
-		has = rec.packed
-	}
-	if !bytes.Equal(has, m.Was) {
-		return ErrConflict
-	}
 	if len(m.To) > 0 {
 		if _, _, found := findManifest(c.tx, r, m.To); unknown != nil || !found {
 			return ErrNotFound

@@ -18,6 +18,8 @@ type PutManifest struct {
 	Tags      []Tag
 	Actor     string
 	Unlimited bool // quotas do not refuse the push, unless the cluster has an older node
+	// Was, if not nil, is the manifest that each of the tags must have now; "" if the tags must not exist.
+	Was *digest.Digest
 
 	// What the payload says, parsed by the caller (package manifest):
 	Blobs        []digest.Digest // config and layers that must be linked in Repo
@@ -75,23 +77,31 @@ func (p PutManifest) command(s stamp) (c putManifest, err error) {
 //
 // [*MissingError] names every blob that Repo does not link, [*ImmutableError] a
 // tag that may not move, [ErrName] what is out of grammar or limits, or a Digest
-// that is not Payload's.
+// that is not Payload's. It returns [ErrConflict] if a tag does not match Was.
 func (s *Store) PutManifest(ctx context.Context, c PutManifest) error {
 	cmd, err := c.command(s.stamp(c.Actor))
-	if err == nil {
-		t := typeOf(cmd)
-		if s.repeats(cmd) {
-			t = s.preferRevised(ctx, t)
-		}
-		err = s.proposeTagChange(ctx, t, cmd)
-	}
-	if _, refused := errors.AsType[*QuotaError](err); refused && c.Unlimited && s.KnowsFleets() {
-		err = s.propose(ctx, putUnlimited(cmd), nil) // only now, because no node can be downgraded afterwards
+	if err == nil && c.Was != nil {
+		err = s.putIf(ctx, cmd, *c.Was, c.Unlimited)
+	} else if err == nil {
+		err = s.put(ctx, cmd, c.Unlimited)
 	}
 	if err != nil {
 		return fmt.Errorf("put manifest %s in %s: %w", c.Digest, c.Repo, err)
 	}
 	return nil
+}
+
+// put proposes a push without a condition.
+func (s *Store) put(ctx context.Context, cmd putManifest, unlimited bool) error {
+	t := typeOf(cmd)
+	if s.repeats(cmd) {
+		t = s.preferRevised(ctx, t)
+	}
+	err := s.proposeTagChange(ctx, t, cmd)
+	if _, refused := errors.AsType[*QuotaError](err); refused && unlimited && s.KnowsFleets() {
+		return s.propose(ctx, putUnlimited(cmd), nil) // only now, because no node can be downgraded afterwards
+	}
+	return err
 }
 
 // valid checks what the state machine relies on, whoever proposed it.

@@ -4,5 +4,8 @@
 // [Of] returns the files of a manifest as a [Set]. [Parse] reads an [Address], which names a file or a directory in a
 // URL or in a command. Any client can push any name, so all ways out use only the names that [Clean] accepts.
 //
+// A large directory is an index whose [Parts] each have a range of names. A [Table] finds a file in a manifest without
+// parsing the manifest again.
+//
 // The package knows no network and no disk.
 package fileset

@@ -19,6 +19,8 @@ const (
 	nameBytesMax = 1000
 	// modelPath is the annotation with the name of a file in the format ModelPack.
 	modelPath = "org.cncf.model.filepath"
+	// unpack is the annotation with which ORAS marks the archive of a directory.
+	unpack = "io.deis.oras.content.unpack"
 )
 
 // NameRule says which names [Clean] accepts.
@@ -34,6 +36,7 @@ type File struct {
 	Digest  digest.Digest
 	Size    int64
 	Created time.Time // zero if neither the layer nor its manifest has a time
+	Packed  bool      // the layer is the archive of a directory with this name
 }
 
 // A Set has files in the order of their names, and each name once.
@@ -62,6 +65,9 @@ func Name(layer ocispec.Descriptor) string {
 	return name
 }
 
+// Packed reports whether a layer is the archive of a directory, which ORAS unpacks.
+func Packed(layer ocispec.Descriptor) bool { return layer.Annotations[unpack] == "true" }
+
 // Of returns the files of m, and the titles that are no valid names. Of two layers with one name, the first one counts.
 func Of(m manifest.Manifest) (files Set, refused []string) {
 	for _, l := range slices.Concat(m.Layers, m.Blobs) {
@@ -74,7 +80,7 @@ func Of(m manifest.Manifest) (files Set, refused []string) {
 		}
 		said := cmp.Or(l.Annotations[ocispec.AnnotationCreated], m.Annotations[ocispec.AnnotationCreated])
 		created, _ := time.Parse(time.RFC3339, said) // zero if it is no time
-		files = append(files, File{Name: name, Digest: l.Digest, Size: l.Size, Created: created})
+		files = append(files, File{Name: name, Digest: l.Digest, Size: l.Size, Created: created, Packed: Packed(l)})
 	}
 	return Join(files), refused
 }
@@ -100,7 +106,7 @@ func (s Set) Below(dir string) Set {
 		return s
 	}
 	from, _ := s.search(dir + "/")
-	to, _ := s.search(dir + "0") // the character after the slash
+	to, _ := s.search(after(dir))
 	return s[from:to]
 }
 
