@@ -51,9 +51,7 @@ func (o *Objects) Init(ctx context.Context, public *tls.Public) error {
 	o.recallTransitions(ctx)
 	o.loading.Lock()
 	defer o.loading.Unlock()
-	if o.load(ctx) {
-		o.updateStatus(ctx)
-	}
+	o.load(ctx) // Run renders the status, because that waits for the first check of a bucket
 	return nil
 }
 
