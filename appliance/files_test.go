@@ -27,7 +27,8 @@ import (
 
 const fileTime = "Tue, 02 Jan 2024 03:04:05 GMT"
 
-// putFiles pushes an artifact as ORAS does. Names and contents alternate.
+// putFiles pushes an artifact as ORAS does. Names and contents alternate. A name that ends with a slash is a packed
+// directory.
 func (n *node) putFiles(repo, tag string, files ...string) ocispec.Descriptor {
 	n.t.Helper()
 	m := ocispec.Manifest{
@@ -38,9 +39,10 @@ func (n *node) putFiles(repo, tag string, files ...string) ocispec.Descriptor {
 	n.putBlob(repo, []byte("{}"))
 	for i := 0; i < len(files); i += 2 {
 		n.putBlob(repo, []byte(files[i+1]))
+		title, packed := strings.CutSuffix(files[i], "/")
 		m.Layers = append(m.Layers, ocispec.Descriptor{
 			MediaType: "text/html", Digest: digest.FromString(files[i+1]), Size: int64(len(files[i+1])),
-			Annotations: map[string]string{ocispec.AnnotationTitle: files[i]},
+			Annotations: map[string]string{ocispec.AnnotationTitle: title, "io.deis.oras.content.unpack": fmt.Sprint(packed)},
 		})
 	}
 	payload, err := json.Marshal(m)
@@ -210,11 +212,23 @@ func TestFilesNeedTheRightToPull(t *testing.T) {
 	signIn := "/console/signin?to=" + url.QueryEscape(at)
 	for _, browser := range [][]string{
 		{"Sec-Fetch-Mode", "no-cors"},
-		{"Accept", "text/html,*/*"},
+		{"Sec-Fetch-Mode", "cors", "Sec-Fetch-Site", "same-origin"},
+		{"User-Agent", "Mozilla/5.0", "Accept", "text/html,*/*"},
 		{"User-Agent", "Mozilla/5.0", "Accept-Language", "de"},
 		{"Sec-Fetch-Mode", "navigate", "Cookie", "skerry=ended", "Authorization", basicLogin("admin", "wrong")},
 	} {
-		n.askFile(303, at, browser...).has(t, "*", "Www-Authenticate", "", "Location", signIn)
+		page := n.askFile(401, at, browser...)
+		page.has(t, "*", "Www-Authenticate", "", "Location", "")
+		if !strings.Contains(page.body, `href="`+signIn+`"`) {
+			t.Errorf("%q: no link in %s", browser, page.body)
+		}
+	}
+	for _, program := range [][]string{
+		{"User-Agent", "Java/17.0.15", "Accept", "text/html, image/gif, image/jpeg, */*; q=0.2"},
+		{"User-Agent", "node", "Accept-Language", "*", "Sec-Fetch-Mode", "cors"},
+		{"User-Agent", "Mozilla/5.0 (Windows NT 10.0) PowerShell/7.4.0"},
+	} {
+		n.askFile(401, at, program...).has(t, "*", "Www-Authenticate", `Basic realm="Skerry", charset="UTF-8"`)
 	}
 	cookie, next := n.signInFor(at)
 	if next != at {

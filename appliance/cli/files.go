@@ -249,6 +249,7 @@ func showFiles(c *cli.Context, result any, report files.Report, rows func(w io.W
 		rows(w)
 		skippedRows(w, report)
 	})
+	printNotes(c, report.Notes)
 	if err == nil && len(report.Skipped) > 0 {
 		return errFound
 	}

@@ -32,6 +32,9 @@ func (v *visit) fileList(i api.Image, name string, p api.Platform) (list fileLis
 	}
 	list.Path = fileset.Path(name, "")
 	for _, l := range p.Layers {
+		if l.File == "index.html" { // it would be shown in the place of the list
+			list.Path = fileset.Path(name, "") + "?list"
+		}
 		switch {
 		case l.File == "":
 		case len(list.Rows) == fileRowsMax:

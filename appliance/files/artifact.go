@@ -22,9 +22,6 @@ const (
 	layerType     = "application/octet-stream"
 )
 
-// manifestBytesMax is the size of the largest manifest that registries accept.
-const manifestBytesMax = 4 << 20
-
 // newArtifact returns a manifest without files.
 func newArtifact() ocispec.Manifest {
 	return ocispec.Manifest{
@@ -56,40 +53,61 @@ func readArtifact(payload []byte) (m ocispec.Manifest, other string) {
 	return m, ""
 }
 
-// withFiles returns the manifest m with the files, and without its other layers if replace is true.
-func withFiles(m ocispec.Manifest, files fileset.Set, replace bool) ([]byte, error) {
+// A layer is a descriptor, with what is needed to sort it into a part.
+type layer struct {
+	ocispec.Descriptor
+	name  string // "" if the title is no valid name
+	bytes int    // in a manifest
+}
+
+func newLayer(d ocispec.Descriptor) layer {
+	return layer{d, fileset.Name(d), len(encode(d)) + len(",")}
+}
+
+func layersOf(m ocispec.Manifest) []layer {
+	all := make([]layer, len(m.Layers))
+	for i, d := range m.Layers {
+		all[i] = newLayer(d)
+	}
+	return all
+}
+
+// encode returns the JSON of a descriptor, a manifest or an index.
+func encode(v any) []byte {
+	text, _ := json.Marshal(v) // cannot fail for these types
+	return text
+}
+
+// encodeWith returns the JSON of m with these layers.
+func encodeWith(m ocispec.Manifest, layers []layer) []byte {
+	m.Layers = make([]ocispec.Descriptor, len(layers))
+	for i, l := range layers {
+		m.Layers[i] = l.Descriptor
+	}
+	return encode(m)
+}
+
+// withFiles returns the layers of the files, and the other layers of before unless replace is true. They are sorted.
+func withFiles(before []layer, files fileset.Set, replace bool) (layers []layer) {
 	old := map[string]ocispec.Descriptor{}
-	var layers []ocispec.Descriptor
-	for _, l := range m.Layers {
-		name := fileset.Name(l)
-		if _, again := files.Find(name); !again && !replace {
+	for _, l := range before {
+		if _, again := files.Find(l.name); !again && !replace {
 			layers = append(layers, l)
-		} else if _, known := old[name]; !known {
-			old[name] = l
+		} else if _, known := old[l.name]; !known {
+			old[l.name] = l.Descriptor
 		}
 	}
 	for _, f := range files {
-		layers = append(layers, layerOf(f, old[f.Name]))
+		layers = append(layers, newLayer(layerOf(f, old[f.Name])))
 	}
-	slices.SortStableFunc(layers, func(a, b ocispec.Descriptor) int {
-		return strings.Compare(fileset.Title(a), fileset.Title(b))
-	})
-	if err := checkDirectories(layers); err != nil {
-		return nil, err
-	}
-	m.Layers = layers
-	payload, err := json.Marshal(m)
-	if err == nil && len(payload) > manifestBytesMax {
-		err = fmt.Errorf("%d files do not fit into one tag, which has room for about %d with such names; "+
-			"upload them to several tags", len(layers), len(layers)*manifestBytesMax/len(payload))
-	}
-	return payload, err
+	slices.SortStableFunc(layers, func(a, b layer) int { return strings.Compare(a.name, b.name) })
+	return layers
 }
 
 // layerOf returns the layer of f. old is the layer that had its name so far, or the zero value. Programs such as apt
 // recognize a change only by the time. So the time stays with equal bytes, and grows with other bytes.
 func layerOf(f fileset.File, old ocispec.Descriptor) ocispec.Descriptor {
-	if old.Digest == f.Digest {
+	if old.Digest == f.Digest && !fileset.Packed(old) {
 		return old
 	}
 	created := f.Created.Truncate(time.Second)
@@ -103,17 +121,20 @@ func layerOf(f fileset.File, old ocispec.Descriptor) ocispec.Descriptor {
 }
 
 // checkDirectories returns an error if a name is a file and also a directory, because no disk can hold both.
-func checkDirectories(layers []ocispec.Descriptor) error {
-	names := map[string]bool{}
+func checkDirectories(layers []layer) error {
+	packed := map[string]bool{}
 	for _, l := range layers {
-		names[fileset.Name(l)] = true
+		packed[l.name] = fileset.Packed(l.Descriptor)
 	}
 	for _, l := range layers {
-		name := fileset.Name(l)
-		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
-			if names[dir] {
+		for dir := path.Dir(l.name); dir != "."; dir = path.Dir(dir) {
+			switch archive, taken := packed[dir]; {
+			case archive:
+				return fmt.Errorf("%s cannot be added, because the directory %s is an archive of ORAS; "+
+					"download the tag, and upload all files with --replace", l.name, dir)
+			case taken:
 				return fmt.Errorf("%s would be a file, and also the directory of %s; "+
-					"rename one, or upload all files with --replace", dir, name)
+					"rename one, or upload all files with --replace", dir, l.name)
 			}
 		}
 	}

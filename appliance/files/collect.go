@@ -14,11 +14,12 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/oci/fileset"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // visitsMax limits the names that one selection looks at. Links can multiply a directory, and a tag has room for far
 // fewer files.
-const visitsMax = 200_000
+const visitsMax = 1_000_000
 
 // A Skip is a file that was left out.
 type Skip struct {
@@ -29,6 +30,7 @@ type Skip struct {
 // A Selection has files on this machine, with the names that they get.
 type Selection struct {
 	Skipped []Skip
+	Notes   []string
 	files   []source
 	temp    string // the directory with the files of an image; "" for other files
 }
@@ -43,6 +45,7 @@ type source struct {
 type entry struct {
 	path     string
 	mode     fs.FileMode
+	program  bool // a new copy of the file is executable
 	size     int64
 	modified time.Time
 }
@@ -109,7 +112,7 @@ func (w *walker) walk(ctx context.Context, prefix string, dirs []string) error {
 		return err
 	}
 	if w.visits += len(names); w.visits > visitsMax {
-		return fmt.Errorf("%s has more than %d names, but a tag has room for about 16000 files; "+
+		return fmt.Errorf("%s has more than %d names, but a tag has room for about 200000 files; "+
 			"upload its subdirectories to several tags", dirs[0], visitsMax)
 	}
 	for _, last := range names {
@@ -142,9 +145,17 @@ func (w *walker) walk(ctx context.Context, prefix string, dirs []string) error {
 func (w *walker) add(name string, e entry) {
 	if clean, valid := fileset.Clean(name); valid {
 		w.files = append(w.files, source{clean, e})
+		if clean != name {
+			w.Notes = append(w.Notes, renamed(clean))
+		}
 	} else {
 		w.skip(name, fileset.NameRule)
 	}
+}
+
+// renamed returns the note for a name that [fileset.Clean] has changed.
+func renamed(name string) string {
+	return plain.Visible(name) + " was renamed to the Unicode form NFC; the name looks the same, but has other bytes"
 }
 
 func (w *walker) skip(name, why string) { w.Skipped = append(w.Skipped, Skip{name, why}) }

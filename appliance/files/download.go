@@ -6,18 +6,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"os"
 	"path"
 	"syscall"
 	"time"
 
-	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/fileset"
-	"skerry.dev/skerry/appliance/oci/manifest"
-	"skerry.dev/skerry/appliance/remote"
 )
 
 // A Registry gives manifests and blobs, as [skerry.dev/skerry/appliance/airgap/bundle.Registries] does.
@@ -36,90 +32,67 @@ type Downloader struct {
 
 // Download writes the file that at names into dir, or the files below at if that is a directory. It replaces files with
 // other content. After an interruption, the next call continues.
-func (d Downloader) Download(ctx context.Context, at fileset.Address, dir string) (report Report, err error) {
-	image := "/" + at.Image() // of this registry, even if the name begins with a host
-	var all fileset.Set
-	var refused []string
-	if report.Digest, all, refused, err = d.list(ctx, at); err != nil {
+func (d Downloader) Download(ctx context.Context, at fileset.Address, dir string) (Report, error) {
+	l, err := d.list(ctx, at)
+	report := l.Report
+	if err != nil {
 		return report, err
 	}
-	files, top := all.Below(at.Name), at.Name
-	if f, is := all.Find(at.Name); is {
-		files = fileset.Set{f}
-		top = path.Dir("/" + at.Name)[1:]
-	}
-	if at.Name == "" {
-		for _, title := range refused {
-			report.Skipped = append(report.Skipped, Skip{title, fileset.NameRule})
-		}
-	}
-	switch {
-	case len(files) == 0 && at.Name != "":
-		return report, fmt.Errorf("%s has no file %s; skerry show lists its files", at.Image(), at.Name)
-	case len(files)+len(report.Skipped) == 0:
-		return report, fmt.Errorf("%s has no files; to take files out of a container image, use --from", at.Image())
-	}
-	named := make(fileset.Set, len(files))
-	for i, f := range files {
-		named[i] = f
-		named[i].Name = f.In(top)
-	}
-	err = writeAll(ctx, dir, named, d.Progress, &report, func(i int, from int64, into func([]byte) error) error {
-		return d.From.Stream(ctx, image, ocispec.Descriptor{Digest: files[i].Digest, Size: files[i].Size}, from, into)
-	})
-	return report, err
-}
-
-// list returns the files of a tag, in the same way as /files/ finds them, and the titles that are no valid names.
-func (d Downloader) list(
-	ctx context.Context, at fileset.Address,
-) (top digest.Digest, files fileset.Set, refused []string, err error) {
-	queue := []string{at.Image()}
-	for i := 0; i < len(queue) && i <= fileset.PartsMax; i++ {
-		found, payload, err := d.From.Manifest(ctx, "/"+queue[i])
-		if e, is := errors.AsType[*remote.Error](err); is && e.Status == http.StatusNotFound {
-			if i > 0 { // the registry holds only some platforms
-				continue
-			}
-			return "", nil, nil, fmt.Errorf("%s does not exist; skerry ls lists the repositories and their tags", at.Image())
-		}
-		if err != nil {
-			return "", nil, nil, err
-		}
-		if i == 0 {
-			top = found.Digest
-		}
-		m := manifest.Stored(payload)
-		more, wrong := fileset.Of(m)
-		files = fileset.Join(files, more)
-		refused = append(refused, wrong...)
-		for _, part := range m.Manifests[:min(len(m.Manifests), fileset.PartsMax)] {
-			queue = append(queue, at.Repository+"@"+part.Digest.String())
-		}
-	}
-	return top, files, refused, nil
-}
-
-// Save writes the selected files into dir, as [Downloader.Download] does.
-func (s *Selection) Save(ctx context.Context, dir string) (report Report, err error) {
-	report.Skipped = s.Skipped
-	files := make(fileset.Set, len(s.files))
-	for i, f := range s.files {
-		files[i] = fileset.File{Name: f.name, Size: f.size, Created: f.modified}
-		if files[i].Digest, err = hashFile(ctx, f.entry, newTally(nil, 0)); err != nil {
+	for _, archive := range l.packed {
+		if err := d.unpack(ctx, at, archive, dir, &report); err != nil {
 			return report, err
 		}
 	}
-	err = writeAll(ctx, dir, files, nil, &report, func(i int, from int64, into func([]byte) error) error {
-		f, err := openAt(ctx, s.files[i].entry, from, &share{of: newTally(nil, 0)})
+	all := fileset.Join(l.files)
+	files := all.Below(at.Name)
+	if f, is := all.Find(at.Name); is {
+		files = fileset.Set{f}
+	}
+	switch {
+	case len(files)+report.Files+len(report.Skipped) > 0:
+	case at.Name != "":
+		return report, fmt.Errorf("%s has no file %s; skerry show lists its files", at.Image(), at.Name)
+	default:
+		return report, fmt.Errorf("%s has no files; to take files out of a container image, use --from", at.Image())
+	}
+	image := "/" + at.Image() // of this registry, even if the name begins with a host
+	writers := make([]writer, len(files))
+	for i, f := range files {
+		f.Name = nameAt(at, f.Name)
+		writers[i] = writer{file: f, get: func(from int64, into func([]byte) error) error {
+			return d.From.Stream(ctx, image, ocispec.Descriptor{Digest: f.Digest, Size: f.Size}, from, into)
+		}}
+	}
+	err = writeAll(ctx, dir, writers, d.Progress, &report)
+	return report, err
+}
+
+// Save writes the selected files into dir, as [Downloader.Download] does.
+func (s *Selection) Save(ctx context.Context, dir string) (Report, error) {
+	report := Report{Skipped: s.Skipped, Notes: s.Notes}
+	err := s.save(ctx, dir, &report)
+	return report, err
+}
+
+func (s *Selection) save(ctx context.Context, dir string, report *Report) error {
+	writers := make([]writer, len(s.files))
+	for i, f := range s.files {
+		d, err := hashFile(ctx, f.entry, newTally(nil, 0))
 		if err != nil {
 			return err
 		}
-		defer f.Close()
-		_, err = io.Copy(writerFunc(into), f)
-		return err
-	})
-	return report, err
+		file := fileset.File{Name: f.name, Digest: d, Size: f.size, Created: f.modified}
+		writers[i] = writer{file: file, program: f.program, get: func(from int64, into func([]byte) error) error {
+			content, err := openAt(ctx, f.entry, from, &share{of: newTally(nil, 0)})
+			if err != nil {
+				return err
+			}
+			defer content.Close()
+			_, err = io.Copy(writerFunc(into), content)
+			return err
+		}}
+	}
+	return writeAll(ctx, dir, writers, nil, report)
 }
 
 // A writerFunc is a function as an [io.Writer].
@@ -136,11 +109,8 @@ func (f writerFunc) Write(p []byte) (int, error) {
 // A fetch passes the bytes of a file to into, starting at the offset from.
 type fetch func(from int64, into func([]byte) error) error
 
-// writeAll writes files into dir, and adds them to the report. get fetches the file with the index i.
-func writeAll(
-	ctx context.Context, dir string, files fileset.Set, show Progress, report *Report,
-	get func(i int, from int64, into func([]byte) error) error,
-) error {
+// writeAll writes files into dir, and adds them to the report.
+func writeAll(ctx context.Context, dir string, writers []writer, show Progress, report *Report) error {
 	if err := os.MkdirAll(dir, 0o777); err != nil { //nolint:gosec // the umask decides, as for cp
 		return err
 	}
@@ -150,22 +120,22 @@ func writeAll(
 	}
 	defer root.Close()
 	done := newTally(show, 0)
-	for _, f := range files {
-		done.total += f.Size
+	for _, w := range writers {
+		done.total += w.file.Size
 	}
-	for i, f := range files {
-		part := &share{of: done}
+	for _, w := range writers {
+		f := w.file
+		w.root, w.part = root, &share{of: done}
 		if why := obstacle(root, f.Name); why != "" {
 			report.Skipped = append(report.Skipped, Skip{f.Name, why})
 		} else {
-			w := writer{root, f, part, func(from int64, into func([]byte) error) error { return get(i, from, into) }}
 			if err := w.write(ctx); err != nil {
 				return fmt.Errorf("download %s: %w", f.Name, err)
 			}
 			report.Files = report.Files + 1
 			report.Bytes = report.Bytes + f.Size
 		}
-		part.reach(f.Size)
+		w.part.reach(f.Size)
 	}
 	return nil
 }
@@ -191,10 +161,13 @@ func obstacle(root *os.Root, name string) string {
 
 // A writer writes one file.
 type writer struct {
+	file    fileset.File
+	program bool // see [entry]
+	get     fetch
+
+	// writeAll sets these.
 	root *os.Root
-	file fileset.File
 	part *share
-	get  fetch
 }
 
 // errWrong is returned for bytes that do not match their digest.
@@ -240,7 +213,14 @@ func (w writer) there() bool {
 
 // fill completes the file temp, and returns how many bytes it had before. It removes a file with wrong bytes.
 func (w writer) fill(temp string) (kept int64, err error) {
-	f, err := w.root.OpenFile(temp, os.O_RDWR|os.O_CREATE, 0o666)
+	mode := fs.FileMode(0o666)
+	old, absent := w.root.Stat(w.file.Name)
+	if absent == nil {
+		mode = 0o600 // the file may be a secret
+	} else if w.program {
+		mode = 0o777
+	}
+	f, err := w.root.OpenFile(temp, os.O_RDWR|os.O_CREATE, mode)
 	if err != nil {
 		return 0, err
 	}
@@ -258,8 +238,23 @@ func (w writer) fill(temp string) (kept int64, err error) {
 	if err == nil && !check.Verified() {
 		return kept, errors.Join(errWrong, f.Close(), w.root.Remove(temp))
 	}
+	if err == nil && absent == nil {
+		err = inherit(f, old)
+	}
 	if err == nil {
 		err = f.Sync()
 	}
 	return kept, errors.Join(err, f.Close())
+}
+
+// inherit gives f the permissions of the file that it replaces, and its owner and group as far as this user may.
+func inherit(f *os.File, old fs.FileInfo) error {
+	if was, known := old.Sys().(*syscall.Stat_t); known && f.Chown(int(was.Uid), int(was.Gid)) != nil {
+		_ = f.Chown(-1, int(was.Gid)) // only root can give a file away
+	}
+	now, err := f.Stat()
+	if err != nil || now.Mode().Perm() == old.Mode().Perm() { // FAT has one mode for all files, and rejects a change
+		return err
+	}
+	return f.Chmod(old.Mode().Perm())
 }

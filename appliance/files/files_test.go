@@ -27,6 +27,7 @@ import (
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/files"
 	"skerry.dev/skerry/appliance/oci/fileset"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 func must(t *testing.T, err error) {
@@ -44,11 +45,20 @@ type registry struct {
 	cutAt    int64   // where the next Stream breaks; 0 for nowhere
 	asked    []int64 // the offsets of Stream
 	pushing  func()  // called for each pushed blob
+	tagging  func()  // if not nil, called once before the tag is changed
+	old      bool    // it ignores conditions
+	written  int     // bytes of manifests
 }
 
 func newRegistry() *registry { return &registry{blobs: map[digest.Digest][]byte{}, pushing: func() {}} }
 
-func (r *registry) Manifest(context.Context, string) (ocispec.Descriptor, []byte, error) {
+func (r *registry) Manifest(_ context.Context, image string) (ocispec.Descriptor, []byte, error) {
+	if _, d, isPart := strings.Cut(image, "@"); isPart {
+		if payload := r.blobs[digest.Digest(d)]; payload != nil {
+			return ocispec.Descriptor{}, payload, nil
+		}
+		return ocispec.Descriptor{}, nil, &remote.Error{Status: http.StatusNotFound}
+	}
 	return ocispec.Descriptor{Digest: digest.FromBytes(r.manifest)}, r.manifest, nil
 }
 
@@ -69,20 +79,45 @@ func (r *registry) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.Body != nil {
 		body, _ = io.ReadAll(req.Body)
 	}
-	switch {
+	switch last := digest.Digest(path.Base(req.URL.Path)); {
 	case req.Method == http.MethodPost:
 		r.add(string(body))
 		r.pushing()
 		w.WriteHeader(http.StatusCreated)
 	case req.Method == http.MethodPut:
-		r.manifest = body
-		w.WriteHeader(http.StatusCreated)
-	case req.Method == http.MethodGet && r.manifest != nil:
+		r.put(w, req, body)
+	case r.manifest != nil && (last == "1" || last == digest.FromBytes(r.manifest)):
 		_, _ = w.Write(r.manifest)
-	case r.blobs[digest.Digest(path.Base(req.URL.Path))] == nil:
+	case r.blobs[last] != nil:
+		_, _ = w.Write(r.blobs[last])
+	default:
 		w.WriteHeader(http.StatusNotFound)
 	}
 	return w.Result(), nil
+}
+
+// put stores a manifest. Those without the tag are among the blobs.
+func (r *registry) put(w http.ResponseWriter, req *http.Request, body []byte) {
+	r.written += len(body)
+	if path.Base(req.URL.Path) != "1" {
+		r.add(string(body))
+		w.WriteHeader(http.StatusCreated)
+		return
+	}
+	if r.tagging != nil {
+		r.tagging()
+		r.tagging = nil
+	}
+	if !r.old {
+		w.Header().Set(remote.HeaderCondition, "checked")
+		was := strings.Trim(req.Header.Get("If-Match")+req.Header.Get("If-None-Match"), `"`)
+		if was != "" && r.manifest != nil && was != digest.FromBytes(r.manifest).String() {
+			w.WriteHeader(http.StatusPreconditionFailed)
+			return
+		}
+	}
+	r.manifest = body
+	w.WriteHeader(http.StatusCreated)
 }
 
 func (r *registry) add(content string) ocispec.Descriptor {
@@ -182,6 +217,9 @@ func TestADirectoryStandsForTheFilesBelowIt(t *testing.T) {
 		"out": "out of", "self": "circle", "a/up": "circle", "b/up": "circle", "loop": "circle", "gone": "nothing",
 		"new\nline": "control",
 	})
+	if len(report.Notes) != 2 || !strings.Contains(report.Notes[0], "a/ü was renamed") {
+		t.Errorf("notes %q", report.Notes)
+	}
 	_, err = r.download(t, "", to)
 	must(t, err)
 	wantFiles(t, to, ".treeinfo=t", "a/ü=u", "b/ü=u", "empty=")
@@ -222,14 +260,6 @@ func TestUploadAddsAndReplaces(t *testing.T) {
 
 func TestUploadRefusesBeforeItSends(t *testing.T) {
 	empty, _ := json.Marshal(ocispec.DescriptorEmptyJSON)
-	full := newRegistry()
-	var titles, more []string
-	for i := range 3700 {
-		titles = append(titles, fmt.Sprintf("%0950d", i))
-	}
-	for i := range 200 {
-		more = append(more, fmt.Sprintf("%0250d=", i))
-	}
 	for manifest, want := range map[string]string{
 		`{"config":{"mediaType":"application/vnd.oci.image.config.v1+json"}}`:       "is a container image",
 		`{"config":{"mediaType":"application/vnd.docker.container.image.v1+json"}}`: "is a container image",
@@ -244,9 +274,13 @@ func TestUploadRefusesBeforeItSends(t *testing.T) {
 			t.Errorf("%s: the registry was changed", want)
 		}
 	}
-	full.tag(titles...).pushing = func() { t.Error("a blob was sent") }
-	_, err := full.upload(t, false, directory(t, more...))
-	wantError(t, err, "3900 files do not fit into one tag")
+	full := newRegistry()
+	full.manifest = fmt.Appendf(nil, `{"manifests":[{"digest":%q,"size":99,"annotations":{%[2]q:"a"}},`+
+		`{"digest":%[1]q,"size":%[3]d,"annotations":{%[2]q:"z"}}]}`,
+		full.add(string(full.tag("a").manifest)).Digest, fileset.FirstName, fileset.ManifestBytesMax)
+	full.pushing = func() { t.Error("a blob was sent") }
+	_, err := full.upload(t, false, directory(t, "x=1"))
+	wantError(t, err, "do not fit into one tag")
 	_, err = newRegistry().tag("x").upload(t, false, directory(t, "x/y=1"))
 	wantError(t, err, "x would be a file, and also the directory of x/y")
 	_, err = newRegistry().upload(t, false, directory(t, "ü=1"), directory(t, "u\u0308=2"))
@@ -304,7 +338,7 @@ func (r *registry) layer(t *testing.T, entries ...string) ocispec.Descriptor {
 		switch e[at] {
 		case '=':
 			content = e[at+1:]
-			head = &tar.Header{Name: e[:at], Size: int64(len(content))}
+			head = &tar.Header{Name: e[:at], Size: int64(len(content)), Mode: 0o755}
 		case '>':
 			head.Typeflag = tar.TypeSymlink
 		}

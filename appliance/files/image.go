@@ -23,6 +23,8 @@ type Image struct {
 	Name     string
 	Layers   []ocispec.Descriptor // the lowest first
 	Progress Progress             // of the download of the layers; may be nil
+
+	packed string // see [overlay]
 }
 
 // Extract selects files as a container of the image would see them, by the rules of [Collect]. Links may lead anywhere
@@ -46,12 +48,16 @@ func (i Image) Extract(ctx context.Context, paths []string) (s *Selection, err e
 func (i Image) extract(ctx context.Context, temp string, paths []string) (*Selection, error) {
 	came := newTally(i.Progress, 0)
 	view := newOverlay()
+	view.packed = i.packed
 	for _, l := range i.Layers {
 		came.total += l.Size
 	}
 	saved := func(layer int) string { return filepath.Join(temp, "layer-"+strconv.Itoa(layer)) }
 	for n, l := range i.Layers {
 		err := i.fetch(ctx, l, saved(n), &share{of: came})
+		if err == nil && i.packed != "" {
+			err = checkArchive(l, saved(n))
+		}
 		if err == nil {
 			err = readLayer(ctx, saved(n), func(at int, head *tar.Header, _ io.Reader) error {
 				return view.add(place{n, at}, head)

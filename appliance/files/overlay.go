@@ -2,6 +2,7 @@ package files
 
 import (
 	"archive/tar"
+	"fmt"
 	"io/fs"
 	"maps"
 	"path"
@@ -32,6 +33,7 @@ type node struct {
 	mode     fs.FileMode
 	layer    int   // the highest that has this name
 	bytes    place // of a regular file
+	program  bool
 	size     int64
 	modified time.Time
 	link     string           // of a symbolic link
@@ -42,6 +44,8 @@ type node struct {
 type overlay struct {
 	root  *node
 	bytes int
+	// packed is the name of the directory if the only layer is an archive of ORAS, which has no whiteouts.
+	packed string
 }
 
 func newOverlay() *overlay { return &overlay{root: newDirectory()} }
@@ -59,12 +63,15 @@ func (o *overlay) add(at place, head *tar.Header) error {
 	if name == "" || head.Typeflag == tar.TypeXGlobalHeader {
 		return nil
 	}
+	if o.packed != "" && !within(o.packed, path.Clean(head.Name)) {
+		return fmt.Errorf("the archive has the name %q, which is outside of its directory", head.Name)
+	}
 	dir := o.directory(dirName, at.layer)
-	if name == whiteoutAll {
+	if name == whiteoutAll && o.packed == "" {
 		dir.dropBelow(at.layer)
 		return nil
 	}
-	if gone, is := strings.CutPrefix(name, whiteout); is {
+	if gone, is := strings.CutPrefix(name, whiteout); is && o.packed == "" {
 		if old := dir.children[gone]; old != nil && old.layer < at.layer {
 			delete(dir.children, gone)
 		}
@@ -84,7 +91,7 @@ func (o *overlay) node(at place, head *tar.Header, old *node) *node {
 		}
 		return newDirectory()
 	case tar.TypeReg, tar.TypeGNUSparse:
-		return &node{bytes: at, size: head.Size, modified: head.ModTime}
+		return &node{bytes: at, size: head.Size, modified: head.ModTime, program: o.packed != "" && head.Mode&0o100 != 0}
 	case tar.TypeSymlink:
 		return &node{mode: fs.ModeSymlink, link: head.Linkname}
 	case tar.TypeLink:
@@ -161,7 +168,7 @@ func (o *overlay) find(name string) (entry, error) {
 	if err != nil {
 		return entry{}, err
 	}
-	return entry{path: found, mode: n.mode, size: n.size, modified: n.modified}, nil
+	return entry{path: found, mode: n.mode, size: n.size, modified: n.modified, program: n.program}, nil
 }
 
 func (o *overlay) list(dir string) ([]string, error) {

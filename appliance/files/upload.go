@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	mathrand "math/rand/v2"
 	"net/http"
 	"os"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -17,6 +19,7 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/oci/fileset"
+	"skerry.dev/skerry/appliance/wait"
 )
 
 // atOnce is how many files are read or sent at the same time. Small files mostly wait for the disk of the registry.
@@ -31,6 +34,7 @@ type Report struct {
 	Files   int           `json:"files"`
 	Bytes   int64         `json:"bytes"`
 	Skipped []Skip        `json:"skipped"`
+	Notes   []string      `json:"notes,omitempty"` // for the user; they are no failures
 }
 
 // An Uploader puts files into a tag.
@@ -44,9 +48,9 @@ type Uploader struct {
 }
 
 // Upload sends the files that the registry lacks, and then changes the tag in one step. After an error, the tag is as
-// it was. Upload refuses a tag that has anything but files. If two uploads to one tag end at once, the last one wins.
+// it was. Upload refuses a tag that has anything but files. Concurrent uploads keep each other's files.
 func (u Uploader) Upload(ctx context.Context, s *Selection) (Report, error) {
-	report := Report{Skipped: s.Skipped, Files: len(s.files)}
+	report := Report{Skipped: s.Skipped, Notes: s.Notes, Files: len(s.files)}
 	if len(s.files) == 0 {
 		return report, errors.New("there are no files to upload; name a file, or a directory with files")
 	}
@@ -55,7 +59,8 @@ func (u Uploader) Upload(ctx context.Context, s *Selection) (Report, error) {
 		files[i] = fileset.File{Name: f.name, Size: f.size, Created: f.modified, Digest: digest.FromString(f.name)}
 		report.Bytes += f.size
 	}
-	if _, err := u.manifest(ctx, files); err != nil {
+	m := merger{u, map[digest.Digest][]layer{}}
+	if _, err := m.merge(ctx, files); err != nil {
 		return report, err
 	}
 	read := newTally(u.Reading, report.Bytes)
@@ -69,30 +74,41 @@ func (u Uploader) Upload(ctx context.Context, s *Selection) (Report, error) {
 	if err != nil {
 		return report, err
 	}
-	payload, err := u.manifest(ctx, files) // again, because another upload may have ended in the meantime
-	if err != nil {
-		return report, err
-	}
-	report.Digest = digest.FromBytes(payload)
-	return report, u.To.PushManifest(ctx, u.Repository, u.Tag, payload)
+	err = m.commit(ctx, files, &report)
+	return report, err
 }
 
-// manifest returns the manifest that the tag must get.
-func (u Uploader) manifest(ctx context.Context, files fileset.Set) (payload []byte, err error) {
-	if u.Tag != "" {
-		if payload, err = u.To.Tagged(ctx, u.Repository, u.Tag); err != nil {
-			return nil, err
+const (
+	// racesMax is how often an upload merges again. Each lost race means that another client has succeeded.
+	racesMax = 200
+	// The random pause after a lost race doubles within these limits.
+	pauseMin, pauseMax = 20 * time.Millisecond, 2 * time.Second
+)
+
+// commit adds the files to the tag. If another client changes the tag in between, it merges again.
+func (m merger) commit(ctx context.Context, files fileset.Set, report *Report) error {
+	pause := pauseMin
+	for range racesMax {
+		r, err := m.merge(ctx, files)
+		if err != nil {
+			return err
 		}
+		checked, err := m.push(ctx, r)
+		if err == nil && !checked {
+			report.Notes = append(report.Notes, "the registry did not check for concurrent uploads to this tag, "+
+				"which can lose files; upgrade all its nodes to 1.2.0, or run one upload at a time")
+		}
+		if !bundle.TagChanged(err) {
+			report.Digest = digest.FromBytes(r.top)
+			return err
+		}
+		if !wait.For(ctx, mathrand.N(pause)) {
+			return ctx.Err()
+		}
+		pause = min(2*pause, pauseMax)
 	}
-	m, other := newArtifact(), ""
-	if payload != nil {
-		m, other = readArtifact(payload)
-	}
-	if other != "" {
-		return nil, fmt.Errorf("%s:%s is %s, so nothing was changed; upload the files to another tag, "+
-			"or delete this one first with skerry rm", u.Repository, u.Tag, other)
-	}
-	return withFiles(m, files, u.Replace)
+	return fmt.Errorf("other clients keep changing %s:%s, so the files were not added; run the command again",
+		m.Repository, m.Tag)
 }
 
 // send pushes the empty configuration and the files. Equal files are sent once.

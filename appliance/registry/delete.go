@@ -23,7 +23,10 @@ func (h *front) deleteManifest(w http.ResponseWriter, r *http.Request, t target)
 	case t.digest != "":
 		err = h.deleteImage(w, r, repo, t.digest)
 	case t.tag != "":
-		err = repo.deleteTag(r.Context(), t.tag)
+		var was *digest.Digest
+		if was, err = h.condition(w, r, t.repo, t.tag); err == nil {
+			err = repo.deleteTag(r.Context(), t.tag, was)
+		}
 	default:
 		err = unknown(t)
 	}
@@ -81,10 +84,10 @@ func (r repository) deleteManifest(ctx context.Context, d digest.Digest) error {
 	return nil
 }
 
-// deleteTag deletes a tag, but not its manifest.
-func (r repository) deleteTag(ctx context.Context, tag meta.Tag) error {
-	if err := r.meta.DeleteTag(ctx, r.name, tag, r.actor); err != nil {
-		return fmt.Errorf("delete tag %s:%s: %w", r.name, tag, err)
+// deleteTag deletes a tag, but not its manifest. If was is not nil, the tag must have that manifest.
+func (r repository) deleteTag(ctx context.Context, tag meta.Tag, was *digest.Digest) error {
+	if err := deletion.Tag(ctx, r.meta, r.name, tag, was, r.actor); err != nil {
+		return fmt.Errorf("delete tag %s:%s: %w", r.name, tag, tagChanged(err))
 	}
 	r.metrics.tagDeleted.Inc()
 	r.log.InfoContext(ctx, "tag deleted", "repo", r.name, "tag", tag, "actor", r.actor)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"html"
 	"io"
 	"net/http"
 	"net/url"
@@ -93,26 +94,56 @@ func (h *front) getFile(w http.ResponseWriter, r *http.Request, q *fileRequest) 
 		return err
 	}
 	q.found = m.Digest
-	var below []fileset.Set
-	for files, err := range h.fileSets(w, r, q.repo, m.Digest) {
-		if err != nil {
-			return err
-		}
-		if f, found := files.Find(q.at.Name); found {
-			return h.sendFile(w, r, q, f)
-		}
-		below = append(below, files.Below(q.at.Name))
-	}
-	files := fileset.Join(below...)
+	f, found, err := h.findFile(w, r, q, q.at.Name)
 	switch {
-	case len(files) > 0:
-		h.auditFile(r, q, http.StatusOK)
-		sendList(w, r, q.at, files)
-		return nil
-	case q.at.Name == "":
+	case err != nil:
+		return err
+	case !found:
+		return h.getDirectory(w, r, q)
+	case f.Packed && strings.HasSuffix(r.URL.Path, "/"):
+		return packedFault(q, f)
+	}
+	return h.sendFile(w, r, q, f)
+}
+
+// findFile returns a file of the manifest that q has found, with the time for Last-Modified.
+func (h *front) findFile(
+	w http.ResponseWriter, r *http.Request, q *fileRequest, name string,
+) (f fileset.File, found bool, err error) {
+	s := h.search(w, r, q.repo, name, oneFile)
+	files, err := s.in(q.found)
+	if err != nil || len(files) == 0 {
+		return f, false, err
+	}
+	f = files[0]
+	f.Created, err = s.lastModified(q, f)
+	return f, true, err
+}
+
+// packedDepthMax is down to which depth a 404 looks for a packed directory, for a better message.
+const packedDepthMax = 3
+
+// noFile returns the error for a path that is neither a file nor a directory.
+func (h *front) noFile(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
+	if q.at.Name == "" {
 		return &fault{status: http.StatusNotFound, message: q.at.Image() + " has no files; only layers with a name are files"}
 	}
+	elements := strings.SplitN(q.at.Name, "/", packedDepthMax+1)
+	for n := 1; n < len(elements); n++ {
+		files, err := h.search(w, r, q.repo, strings.Join(elements[:n], "/"), oneFile).in(q.found)
+		if err == nil && len(files) > 0 && files[0].Packed {
+			return packedFault(q, files[0])
+		}
+	}
 	return &fault{status: http.StatusNotFound, message: q.at.Image() + " has no file " + q.at.Name}
+}
+
+func packedFault(q *fileRequest, dir fileset.File) *fault {
+	return &fault{
+		status: http.StatusNotFound,
+		message: q.at.Image() + " has the directory " + dir.Name + " only as an archive of ORAS; " +
+			"unpack it with skerry download, and serve its files with skerry upload --replace",
+	}
 }
 
 // countFile records that a client gets a file. The download is a pull, unless it is a range after the first byte.
@@ -177,14 +208,24 @@ func (h *front) failFile(w http.ResponseWriter, r *http.Request, q *fileRequest,
 
 // Refuse answers a request for a file with one line of text.
 func Refuse(w http.ResponseWriter, status int, message string) {
-	line := plain.Line(message) + "\n"
+	refuse(w, status, typeText, plain.Line(message)+"\n")
+}
+
+// AskToSignIn answers a request for a file with 401, and with a page that has a link to the path signIn.
+func AskToSignIn(w http.ResponseWriter, signIn string) {
+	refuse(w, http.StatusUnauthorized, typeHTML, pageStart("Authentication required")+
+		`<p><a href="`+html.EscapeString(signIn)+`">Sign in</a> to get this file. `+
+		"A program must send a valid user name and password.</main>\n")
+}
+
+func refuse(w http.ResponseWriter, status int, kind, body string) {
 	head := w.Header()
 	guardFile(head)
 	head.Set("Cache-Control", "no-store")
-	head.Set("Content-Type", typeText)
-	head.Set("Content-Length", strconv.Itoa(len(line)))
+	head.Set("Content-Type", kind)
+	head.Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
-	_, _ = io.WriteString(w, line) // if this fails, the client has gone
+	_, _ = io.WriteString(w, body) // if this fails, the client has gone
 }
 
 // guardFile sets the headers that keep a browser from running what it gets.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"mime"
 	"net/http"
 	"path"
 	"strconv"
@@ -20,7 +21,10 @@ import (
 	"skerry.dev/skerry/tls"
 )
 
-const typeText = "text/plain; charset=utf-8"
+const (
+	typeText = "text/plain; charset=utf-8"
+	typeHTML = "text/html; charset=utf-8"
+)
 
 // A heldOpener is a [Blobs] with blobs on other nodes.
 type heldOpener interface {
@@ -59,7 +63,8 @@ func (h *front) sendFile(w http.ResponseWriter, r *http.Request, q *fileRequest,
 	}
 	defer func() { _ = body.Close() }() // nothing was written
 	h.countFile(r, q)
-	h.fileHeaders(w.Header(), q, f)
+	typeHeaders(w.Header(), r, f)
+	h.cacheHeaders(w.Header(), q, f)
 	http.ServeContent(tls.BulkWriter(w, r), r, "", f.Created, repo.logged(ctx, b, body))
 	return nil
 }
@@ -162,14 +167,33 @@ type unclosed struct{ io.ReadSeeker }
 // Close implements [io.Closer].
 func (unclosed) Close() error { return nil }
 
-// fileHeaders sets the headers of an answer with a file.
-func (h *front) fileHeaders(head http.Header, q *fileRequest, f fileset.File) {
+// typeHeaders sets the headers that tell a client what to do with a file.
+func typeHeaders(head http.Header, r *http.Request, f fileset.File) {
 	guardFile(head)
-	kind := fileType(f.Name)
-	head.Set("Content-Type", kind)
-	if kind != typeText {
-		head.Set("Content-Disposition", "attachment")
+	name, kind, disposition := path.Base(f.Name), fileType(f.Name), "attachment"
+	switch ending := strings.ToLower(path.Ext(name)); {
+	case f.Packed:
+		kind = "application/gzip"
+		disposition = mime.FormatMediaType(disposition, map[string]string{"filename": name + ".tar.gz"})
+	case name == indexPage:
+		kind, disposition = typeHTML, ""
+		head.Set("Content-Security-Policy", listPolicy)
+	case ending == ".html" || ending == ".htm": // pip and Wget read links only from this type; a browser saves the file
+		head.Set("Vary", "Accept, User-Agent")
+		if wantsPage(r) || fromWget(r) {
+			kind = typeHTML
+		}
+	case kind == typeText:
+		disposition = ""
 	}
+	head.Set("Content-Type", kind)
+	if disposition != "" {
+		head.Set("Content-Disposition", disposition)
+	}
+}
+
+// cacheHeaders sets the headers that tell caches how long they may keep a file.
+func (h *front) cacheHeaders(head http.Header, q *fileRequest, f fileset.File) {
 	head.Set("Etag", `"`+f.Digest.String()+`"`)
 	keep := "no-cache"
 	if q.digest != "" {

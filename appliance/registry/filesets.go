@@ -1,11 +1,10 @@
 package registry
 
 import (
-	"iter"
-	"net/http"
 	"sync"
 
 	"github.com/opencontainers/go-digest"
+	"golang.org/x/sync/singleflight"
 
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/oci/fileset"
@@ -13,97 +12,84 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// These limit the manifests whose files are remembered. The files take less memory than the manifest.
-const contentsMax, contentsBytesMax = 1024, 32 << 20
+const (
+	// These limit the manifests whose contents are remembered. They have room for 2.7 million files.
+	contentsMax, contentsBytesMax = 16_384, 32 << 20
+	// entryBytes is about the memory for an entry of an index, without its name.
+	entryBytes = 128
+	// parsingMax is how many manifests are in memory at once to be parsed.
+	parsingMax = 4
+)
 
 // A content is what /files/ needs of one manifest. It is immutable.
 type content struct {
-	files fileset.Set
-	parts []digest.Digest // of an index
-	bytes int             // of the manifest
+	files   fileset.Table
+	entries []digest.Digest // of an index; at most one more than are searched
+	parts   fileset.Parts   // the same entries, if the index is a split directory
+	bytes   int             // in memory
 }
 
-// contents remembers parsed manifests, because an installer asks for thousands of files of a manifest of megabytes. It
-// is safe for concurrent use.
+func newContent(payload []byte) *content {
+	skimmed := manifest.Skim(payload)
+	in := &content{files: fileset.NewTable(skimmed)}
+	if skimmed.IsIndex() {
+		m := manifest.Stored(payload)
+		in.parts = fileset.PartsOf(m)
+		for _, entry := range m.Manifests[:min(len(m.Manifests), fileset.PartsMax+1)] {
+			in.entries = append(in.entries, entry.Digest)
+		}
+	}
+	in.bytes = in.files.Bytes() + len(in.entries)*entryBytes
+	for _, p := range in.parts {
+		in.bytes += len(p.First)
+	}
+	return in
+}
+
+// contents remembers where manifests have their files, because an installer asks for thousands of files of a manifest
+// of megabytes. It is safe for concurrent use.
 type contents struct {
-	mu    sync.Mutex // guards known and bytes
 	known lru.Cache[digest.Digest, *content]
+	mu    sync.Mutex // guards bytes; held while entries of known are added or removed
 	bytes int
 
-	parsing sync.Mutex // held while a manifest is read and parsed, so that a rack that starts at once parses it once
+	once    singleflight.Group // a rack that starts at once parses a manifest once
+	parsing chan struct{}      // has a value for each manifest that is being parsed
 }
 
 func newContents() *contents {
-	c := &contents{}
+	c := &contents{parsing: make(chan struct{}, parsingMax)}
 	c.known = lru.NewWithEvict(contentsMax, func(_ digest.Digest, old *content) { c.bytes -= old.bytes })
 	return c
 }
 
 // of returns the content of a manifest. The caller must have checked that repo has the manifest.
 func (c *contents) of(store *meta.Store, repo meta.RepoName, d digest.Digest) (*content, error) {
-	if in, known := c.get(d); known {
+	if in, known := c.known.Get(d); known {
 		return in, nil
 	}
-	c.parsing.Lock()
-	defer c.parsing.Unlock()
-	if in, known := c.get(d); known {
+	parsed, err, _ := c.once.Do(string(repo)+"@"+d.String(), func() (any, error) {
+		c.parsing <- struct{}{}
+		defer func() { <-c.parsing }()
+		stored, err := store.Manifest(repo, d)
+		if err != nil {
+			return nil, err
+		}
+		in := newContent(stored.Payload)
+		c.add(d, in)
 		return in, nil
-	}
-	stored, err := store.Manifest(repo, d)
-	if err != nil {
-		return nil, err
-	}
-	m := manifest.Stored(stored.Payload)
-	in := &content{bytes: len(stored.Payload)}
-	in.files, _ = fileset.Of(m)
-	for _, part := range m.Manifests[:min(len(m.Manifests), fileset.PartsMax)] {
-		in.parts = append(in.parts, part.Digest)
-	}
+	})
+	in, _ := parsed.(*content) // nil after an error
+	return in, err
+}
+
+func (c *contents) add(d digest.Digest, in *content) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.known.Add(d, in)
+	if _, known, _ := c.known.PeekOrAdd(d, in); known {
+		return
+	}
 	for c.bytes += in.bytes; c.bytes > contentsBytesMax; {
 		c.known.RemoveOldest()
-	}
-	return in, nil
-}
-
-func (c *contents) get(d digest.Digest) (*content, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.known.Get(d)
-}
-
-// fileSets yields the files of manifest d, or those of each manifest below an index. It skips manifests that neither
-// the repository nor its upstream has.
-func (h *front) fileSets(
-	w http.ResponseWriter, r *http.Request, repo meta.RepoName, d digest.Digest,
-) iter.Seq2[fileset.Set, error] {
-	return func(yield func(fileset.Set, error) bool) {
-		queue := []digest.Digest{d}
-		for i := 0; i < len(queue) && i <= fileset.PartsMax; i++ {
-			t := target{kind: kindManifest, repo: repo, ref: queue[i].String(), digest: queue[i]}
-			var err error
-			if i > 0 {
-				_, _, err = h.lookUp(w, r, t, true)
-			}
-			if err != nil && translate(t, err).status == http.StatusNotFound {
-				continue
-			}
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			in, err := h.contents.of(h.meta, repo, t.digest)
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			h.pulled(repo, t.digest)
-			if !yield(in.files, nil) {
-				return
-			}
-			queue = append(queue, in.parts...)
-		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"github.com/opencontainers/go-digest"
 
@@ -38,7 +37,7 @@ func (h *front) getManifest(w http.ResponseWriter, r *http.Request, t target) er
 	head["Content-Type"] = values[0:1:1]
 	head[headDigest] = values[1:2:2]
 	head["Etag"] = values[2:3:3]
-	if notModified(r, values[2]) {
+	if matchesETag(r.Header["If-None-Match"], m.Digest) {
 		w.WriteHeader(http.StatusNotModified)
 		return nil
 	}
@@ -93,19 +92,6 @@ func (h *front) findManifest(t target, stat bool) (m meta.Manifest, size int64, 
 	return m, int64(len(m.Payload)), err
 }
 
-// notModified reports whether the client has the manifest already. It takes lists and weak ETags (RFC 9110 §13.1.2),
-// which compressing proxies make. Some clients leave out the quotes.
-func notModified(r *http.Request, etag string) bool {
-	for _, list := range r.Header["If-None-Match"] {
-		for v := range strings.SplitSeq(list, ",") {
-			if v = strings.TrimPrefix(strings.TrimSpace(v), "W/"); v == etag || v == "*" || v == etag[1:len(etag)-1] {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // putManifest stores a manifest by tag, by digest, or by digest with tags.
 func (h *front) putManifest(w http.ResponseWriter, r *http.Request, t target) error {
 	actor, err := h.allowPush(w, r, t.repo)
@@ -138,10 +124,8 @@ func (h *front) putManifest(w http.ResponseWriter, r *http.Request, t target) er
 	if p.digest, err = digestOf(t.digest, p.payload); err != nil {
 		return err
 	}
-	if h.mayTag != nil && len(p.tags) > 0 {
-		if err := h.mayTag(r, t.repo, p.tags, p.digest, p.payload); err != nil {
-			return err
-		}
+	if p.was, err = h.checkTags(w, r, t.repo, p); err != nil {
+		return err
 	}
 	m, err := h.repository(t.repo, actor).push(r.Context(), p)
 	if err != nil {
@@ -162,6 +146,16 @@ func (h *front) putManifest(w http.ResponseWriter, r *http.Request, t target) er
 	head["Content-Length"] = valueZero
 	w.WriteHeader(http.StatusCreated)
 	return nil
+}
+
+// checkTags returns an error if a push must not set its tags. Otherwise it returns the condition of the push.
+func (h *front) checkTags(w http.ResponseWriter, r *http.Request, repo meta.RepoName, p push) (*digest.Digest, error) {
+	if h.mayTag != nil && len(p.tags) > 0 {
+		if err := h.mayTag(r, repo, p.tags, p.digest, p.payload); err != nil {
+			return nil, err
+		}
+	}
+	return h.condition(w, r, repo, p.tags...)
 }
 
 // tagParams returns the tag parameters of a request. There may be none.

@@ -61,6 +61,7 @@ type push struct {
 	mediaType string
 	payload   []byte
 	tags      []meta.Tag
+	was       *digest.Digest // see [meta.PutManifest]
 }
 
 // push stores a manifest and sets its tags, with one command in the log. The command checks that everything referenced
@@ -72,13 +73,13 @@ func (r repository) push(ctx context.Context, p push) (Manifest, error) {
 	}
 	c := meta.PutManifest{
 		Repo: r.name, Digest: p.digest, MediaType: m.MediaType, Payload: p.payload, Tags: p.tags, Actor: r.actor,
-		Blobs: m.Blobs, Manifests: m.Manifests, Unlimited: r.unlimited(),
+		Blobs: m.Blobs, Manifests: m.Manifests, Unlimited: r.unlimited(), Was: p.was,
 		Subject: m.Subject, ArtifactType: m.ArtifactType, Annotations: m.Annotations,
 	}
 	if err := r.sort(ctx, m, &c); err != nil {
 		return m, err
 	}
-	err = r.putWhenReplicated(ctx, c.Blobs, func() error { return r.meta.PutManifest(ctx, c) })
+	err = r.putWhenReplicated(ctx, c.Blobs, func() error { return tagChanged(r.meta.PutManifest(ctx, c)) })
 	if errors.Is(err, ErrCopies) {
 		err = r.orClaimed(c.Blobs, err)
 	}

@@ -197,7 +197,7 @@ func (s tagService) Untag(ctx context.Context, tag string) error {
 	if t.tag == "" {
 		return distribution.ErrTagUnknown{Tag: tag}
 	}
-	return asDistribution(t, s.deleteTag(ctx, t.tag))
+	return asDistribution(t, s.deleteTag(ctx, t.tag, nil))
 }
 
 // All implements distribution.TagService.

@@ -39,15 +39,16 @@ func (s *Server) Files(h http.Handler, sessions Sessions) http.Handler {
 			r.Header.Del("Cookie")
 			stranger = refusePlain
 		case !fromBrowser(r):
+			if r.Header["Cookie"] != nil && r.Header["Authorization"] == nil && !s.Settings.ConsoleOff {
+				r = sessions.Resume(r)
+			}
 			stranger = challenge
 		case s.Settings.ConsoleOff:
 			stranger = refuseBrowser
 		default:
 			r = sessions.Resume(r)
-			stranger = func(w http.ResponseWriter, r *http.Request) {
-				w.Header().Set("Location", sessions.SignIn(r))
-				registry.Refuse(w, http.StatusSeeOther, "the file requires authentication; sign in at the console")
-			}
+			// A program that looks like a browser would follow a redirect, and save the sign-in page as the file.
+			stranger = func(w http.ResponseWriter, r *http.Request) { registry.AskToSignIn(w, sessions.SignIn(r)) }
 		}
 		limited.ServeHTTP(w, r.WithContext(registry.WithStrangers(r.Context(), stranger)))
 	})
@@ -55,10 +56,15 @@ func (s *Server) Files(h http.Handler, sessions Sessions) http.Handler {
 
 // fromBrowser reports whether a browser has sent r. A browser must never get the challenge Basic, because it would
 // remember the login, and send it with every request to the origin of the console. Over plain HTTP, browsers send no
-// Sec-Fetch-Mode, and the requests of a page do not ask for HTML. Only the User-Agent shows them then.
+// Sec-Fetch-Mode, and only the User-Agent shows them. Programs send some of the same headers: Java and pip ask for
+// HTML, Node.js sends the mode cors, and PowerShell calls itself Mozilla.
 func fromBrowser(r *http.Request) bool {
-	return r.Header["Sec-Fetch-Mode"] != nil || registry.WantsPage(r) ||
-		r.TLS == nil && strings.HasPrefix(r.UserAgent(), "Mozilla/") && r.Header["Accept-Language"] != nil
+	mode := r.Header.Get("Sec-Fetch-Mode")
+	if r.Header["Sec-Fetch-Site"] != nil || mode != "" && mode != "cors" {
+		return true
+	}
+	page := strings.Contains(r.Header.Get("Accept"), "text/html")
+	return strings.HasPrefix(r.UserAgent(), "Mozilla/") && (page || r.TLS == nil && r.Header["Accept-Language"] != nil)
 }
 
 // challenge asks a program for a login. The scheme is Basic, because curl, wget, apt and dnf know no tokens.

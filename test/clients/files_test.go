@@ -114,7 +114,7 @@ func TestFilesComeOutOfAnImage(t *testing.T) {
 	}
 }
 
-func TestOfTwoUploadsAtOnceOneIsComplete(t *testing.T) {
+func TestTwoUploadsAtOnceKeepAllFiles(t *testing.T) {
 	t.Parallel()
 	b := newBox(t)
 	var uploads sync.WaitGroup
@@ -130,8 +130,8 @@ func TestOfTwoUploadsAtOnceOneIsComplete(t *testing.T) {
 	}
 	uploads.Wait()
 	list := b.curlFile("a/b:1/")
-	if a, other := strings.Count(list, "  a"), strings.Count(list, "  b"); a%20 != 0 || other%20 != 0 || a+other == 0 {
-		t.Errorf("the tag has a part of an upload:\n%s", list)
+	if strings.Count(list, "\n") != 40 {
+		t.Errorf("the tag lacks files:\n%s", list)
 	}
 }
 
@@ -147,6 +147,22 @@ func TestCurlAndWgetContinueAFile(t *testing.T) {
 		b.URL+"/files/a/b:1/disk.iso")
 	resumed := kept + content[len(kept):]
 	b.sameFiles(".", map[string]string{"curl/disk.iso": resumed, "wget/disk.iso": resumed})
+}
+
+func TestWgetCopiesADirectory(t *testing.T) {
+	t.Parallel()
+	b := newBox(t)
+	files := map[string]string{
+		"index.html": `<a href="a/">a</a>`, "a/index.html": "page", "a/b/c/d/e/f/g": "1", "<!-- #&%20": "2", "z": "3",
+	}
+	for name, content := range files {
+		b.write("up/"+name, content)
+	}
+	b.own("upload", "a/b:1", "up")
+	wget := []string{"-q", "--ca-certificate", b.CA, "--user", b.User, "--password", b.Password, b.URL + "/files/a/b:1/"}
+	b.run("wget", append(wget, "-r", "-np", "-nH", "--cut-dirs=3", "-P", "got")...)
+	b.sameFiles("got", files)
+	b.input(b.run("wget", append(wget, "-O-")...), "env", "-C", "got", "sha256sum", "--strict", "-c")
 }
 
 // withAndWithoutLogin uploads the directory repo twice. It calls install for the copy that everybody may read, and for

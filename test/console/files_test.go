@@ -36,6 +36,10 @@ func startWithFiles(t *testing.T) *registry {
 	t.Helper()
 	r, dir, all := &registry{Server: skerry.Start(t, skerry.Options{}), t: t}, t.TempDir(), uploads()
 	all["page.txt"], all["code.txt"], all["<img src=x onerror=alert(1)>"] = all["page.html"], script, "a name"
+	all["site/index.html"] = all["page.html"] + "<p>shown"
+	if err := os.Mkdir(filepath.Join(dir, "site"), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	for name, content := range all {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
@@ -64,6 +68,7 @@ func TestABrowserSignsInForAFileAndRunsNoUpload(t *testing.T) {
 	text := func(js string) string { return get(b, js, chromedp.Evaluate[string](js)) }
 
 	b.visit(top + "page.txt") // a challenge would end the navigation with an error
+	b.click("main a")
 	if !strings.HasPrefix(b.path(), "/console/signin?") {
 		t.Fatalf("a private file leads to %s, want the sign-in page", b.path())
 	}
@@ -75,6 +80,11 @@ func TestABrowserSignsInForAFileAndRunsNoUpload(t *testing.T) {
 	}
 	if origin := text("origin"); origin != "null" {
 		t.Errorf("the file has the origin %s, want a sandbox", origin)
+	}
+
+	b.visit(top + "site/")
+	if got := text("origin + ' ' + document.body.innerText"); got != "null shown" {
+		t.Errorf("the origin and the text of an index page are %q, want a page in a sandbox", got)
 	}
 
 	for name := range uploads() {

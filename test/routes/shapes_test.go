@@ -53,6 +53,17 @@ var shapes = map[string]func(r *repository, tag string){
 		r.index(tag, inner)
 		r.refer(inner)
 	},
+	"split-directory": func(r *repository, tag string) {
+		var parts []ocispec.Descriptor
+		for _, name := range []string{"a", "b"} {
+			file := r.blob("application/octet-stream")
+			file.Annotations = map[string]string{ocispec.AnnotationTitle: name}
+			part := r.put("", ocispec.MediaTypeImageManifest, fields{"config": r.blob("a/b"), "layers": []any{file}})
+			part.Annotations = map[string]string{"dev.skerry.files.first": name}
+			parts = append(parts, part)
+		}
+		r.index(tag, parts...)
+	},
 	"build-cache": func(r *repository, tag string) {
 		r.index(tag, r.blob(ocispec.MediaTypeImageLayerGzip), r.blob("application/vnd.buildkit.cacheconfig.v0"))
 	},

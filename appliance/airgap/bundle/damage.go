@@ -153,7 +153,7 @@ func (o *loading) place(ctx context.Context, s *shelf, w *waiting) error {
 		}
 	}
 	if w.why == "" {
-		err := o.put(ctx, s.name, w)
+		err := o.repeatIfRaced(func() error { return o.put(ctx, s.name, w) })
 		if err == nil {
 			err = o.noteReferrer(s, w)
 		}

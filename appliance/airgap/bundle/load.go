@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -398,95 +397,4 @@ func (s *shelf) arrived(d digest.Digest, was presence) {
 		w.push = w.push || was != kept
 	}
 	delete(s.waiting, d)
-}
-
-// tagsToSet returns the tags of m that do not point to m yet. It leaves out the tags that a newer bundle has set, and
-// reports them as kept. The caller must hold mu.
-func (o *loading) tagsToSet(ctx context.Context, repository string, m Manifest) (tags []string, err error) {
-	for _, tag := range m.Tags {
-		named, err := o.To.resolveTag(ctx, repository, tag)
-		if err != nil {
-			return nil, err
-		}
-		if named == m.Digest {
-			continue
-		}
-		later := false
-		if named != "" {
-			if later, err = o.To.loadedLater(ctx, repository, tag, o.from.Made()); err != nil {
-				return nil, err
-			}
-		}
-		if later {
-			o.report.Kept = append(o.report.Kept, repository+":"+tag)
-		} else {
-			tags = append(tags, tag)
-		}
-	}
-	return tags, nil
-}
-
-// tagsMax is how many tags one request sets, because the registry limits their number.
-const tagsMax = 40
-
-// put pushes a manifest with the tags that must be set. It does nothing if the registry already has the manifest and
-// its tags, unless w.push is set. The caller must hold mu.
-func (o *loading) put(ctx context.Context, repository string, w *waiting) error {
-	m := w.Manifest
-	if o.To.foreign != nil && len(m.Tags) == 0 { // even a child, because a collector may not follow indexes
-		m.Tags = []string{keepTag(m.Digest)}
-	}
-	tags, err := o.tagsToSet(ctx, repository, m)
-	if err != nil {
-		return err
-	}
-	if len(tags) == 0 && o.To.foreign != nil {
-		return nil
-	}
-	if len(tags) == 0 && !w.push {
-		if there, err := o.To.has(ctx, repository, m.Digest); there || err != nil {
-			return err
-		}
-	}
-	payload, err := o.from.Document(m.Digest)
-	if err != nil {
-		return flawError{err}
-	}
-	for rest := tags; ; {
-		n := min(len(rest), tagsMax)
-		if err := o.name(ctx, repository, m, payload, rest[:n]); err != nil {
-			return err
-		}
-		if rest = rest[n:]; len(rest) == 0 {
-			break
-		}
-	}
-	o.report.Manifests++
-	return nil
-}
-
-// name pushes a manifest with tags. If the registry forbids a tag, name pushes the manifest without this tag and
-// reports it as untagged. The caller must hold mu.
-func (o *loading) name(ctx context.Context, repository string, m Manifest, payload []byte, tags []string) error {
-	err := o.To.put(ctx, repository, m, payload, tags, o.from.Made())
-	var refused *RefusedError
-	switch {
-	case err == nil:
-		o.report.Tags += len(tags)
-		return nil
-	case len(tags) == 0 || !errors.As(err, &refused) || refused.Status != http.StatusForbidden && !o.To.rejects(err):
-		return err
-	case len(tags) > 1: // the registry may allow some of the tags
-		for i := range tags {
-			if err := o.name(ctx, repository, m, payload, tags[i:i+1]); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	if o.To.put(ctx, repository, m, payload, nil, o.from.Made()) != nil {
-		return err // the registry refuses the manifest, not only the tag
-	}
-	o.report.Untagged = append(o.report.Untagged, Refusal{Name: repository + ":" + tags[0], Why: refused.Words})
-	return nil
 }

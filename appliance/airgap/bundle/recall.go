@@ -36,11 +36,7 @@ func (o *loading) recall(ctx context.Context) error {
 		if o.To.foreign != nil && n.Tag == string(graph.FallbackTag(n.Digest)) { // see withoutFallbackTags
 			n.Tag = keepTag(n.Digest)
 		}
-		tags, err := o.tagsToSet(ctx, into, Manifest{Digest: n.Digest, Tags: []string{n.Tag}})
-		if err == nil && len(tags) > 0 {
-			err = o.tag(ctx, n, into)
-		}
-		if err != nil {
+		if err := o.repeatIfRaced(func() error { return o.tag(ctx, n, into) }); err != nil {
 			return err
 		}
 	}
@@ -50,6 +46,10 @@ func (o *loading) recall(ctx context.Context) error {
 // tag adds a tag to an image in the registry, if Admit allows it. If the registry lacks the image, tag reports it as
 // lacking. The caller must hold mu.
 func (o *loading) tag(ctx context.Context, n Named, into string) error {
+	tags, err := o.tagsToSet(ctx, into, Manifest{Digest: n.Digest, Tags: []string{n.Tag}})
+	if err != nil || len(tags) == 0 {
+		return err
+	}
 	payload, mediaType, err := o.To.read(ctx, into, "manifests/"+n.Digest.String())
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (o *loading) tag(ctx context.Context, n Named, into string) error {
 	if in, err := o.readmit(ctx, n, into); err != nil || !in {
 		return err
 	}
-	return o.name(ctx, into, Manifest{Digest: n.Digest, MediaType: mediaType}, payload, []string{n.Tag})
+	return o.name(ctx, into, Manifest{Digest: n.Digest, MediaType: mediaType}, payload, tags[0])
 }
 
 // readmit reports whether Admit allows a new tag for an image that the registry already has. It takes the signatures

@@ -14,6 +14,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // The methods in this file move single blobs and manifests, for callers that have no bundle.
@@ -92,18 +93,54 @@ func (t Target) PushBlob(
 	return t.push(ctx, repository, Blob{Digest: blob.Digest, Size: blob.Size}, open)
 }
 
-// PushManifest pushes an OCI image manifest. If tag is empty, the manifest has only its digest.
+// PushManifest pushes an OCI image manifest or index. If tag is empty, the manifest has only its digest.
 func (t Target) PushManifest(ctx context.Context, repository, tag string, payload []byte) error {
-	reference := cmp.Or(tag, digest.FromBytes(payload).String())
-	head := http.Header{"Content-Type": {ocispec.MediaTypeImageManifest}}
+	_, err := t.pushManifest(ctx, repository, cmp.Or(tag, digest.FromBytes(payload).String()), payload, http.Header{})
+	return err
+}
+
+// ReadTag is like [Target.Tagged], and also returns the digest for [Target.ReplaceTag].
+func (t Target) ReadTag(ctx context.Context, repository, tag string) (digest.Digest, []byte, error) {
+	d, err := t.resolveTag(ctx, repository, tag)
+	if err != nil || d == "" {
+		return "", nil, err
+	}
+	payload, err := t.Tagged(ctx, repository, d.String())
+	if err == nil && payload == nil {
+		err = fmt.Errorf("%s:%s was deleted while it was read; run the command again", repository, tag)
+	}
+	return d, payload, err
+}
+
+// ReplaceTag pushes a manifest if the tag still has the manifest was, or if was is empty and the tag does not exist.
+// Otherwise [TagChanged] is true for the error. checked is false if the registry has ignored the condition.
+func (t Target) ReplaceTag(
+	ctx context.Context, repository, tag string, was digest.Digest, payload []byte,
+) (checked bool, err error) {
+	head := http.Header{}
+	remote.SetCondition(head, was)
+	got, err := t.pushManifest(ctx, repository, tag, payload, head)
+	return got.Get(remote.HeaderCondition) != "", err
+}
+
+// TagChanged reports whether a push has failed because another client has changed the tag.
+func TagChanged(err error) bool { return statusOf(err) == http.StatusPreconditionFailed }
+
+func (t Target) pushManifest(
+	ctx context.Context, repository, reference string, payload []byte, head http.Header,
+) (http.Header, error) {
+	head.Set("Content-Type", ocispec.MediaTypeImageManifest)
+	if manifest.Skim(payload).IsIndex() {
+		head.Set("Content-Type", ocispec.MediaTypeImageIndex)
+	}
 	answer, err := t.do(
 		ctx, http.MethodPut, repository, "manifests/"+reference, bytes.NewReader(payload), int64(len(payload)), head)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusCreated {
-		return refusal(fmt.Sprintf("push manifest %s to %s", reference, repository), answer)
+		return nil, refusal(fmt.Sprintf("push manifest %s to %s", reference, repository), answer)
 	}
-	return nil
+	return answer.Header, nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // A Target is the registry into which images are loaded. A load uses the ordinary push API, so all rules for pushes
@@ -202,8 +203,9 @@ func closeSent(body io.Closer) error {
 
 // put pushes a manifest and points the tags to it. made is the creation time of the source, or zero if it is unknown.
 func (t Target) put(
-	ctx context.Context, repository string, m Manifest, payload []byte, tags []string, made time.Time,
+	ctx context.Context, repository string, m Manifest, payload []byte, set tagging, made time.Time,
 ) error {
+	tags := set.tags
 	if t.foreign != nil {
 		return t.putEach(ctx, repository, m, payload, tags)
 	}
@@ -212,6 +214,9 @@ func (t Target) put(
 		what += "?" + url.Values{"tag": tags}.Encode()
 	}
 	head := http.Header{"Content-Type": {m.MediaType}}
+	if set.conditional {
+		remote.SetCondition(head, set.was)
+	}
 	if !made.IsZero() {
 		head[auth.HeaderWhy] = []string{auth.WhyBundle(made)}
 	} else if len(tags) == 0 {

@@ -72,6 +72,9 @@ func (c *Catalog) contentOf(repo meta.RepoName, tag meta.Tag) (string, error) {
 		return "Image", nil
 	}
 	other := "Artifact"
+	if fileset.PartsOf(in) != nil {
+		other = "Files"
+	}
 	for _, layer := range in.Layers {
 		if fileset.Name(layer) != "" {
 			other = "Files"

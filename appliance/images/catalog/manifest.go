@@ -88,6 +88,10 @@ func (c *Catalog) add(
 	in := manifest.Stored(m.Payload)
 	o.partsBytes += len(m.Payload)
 	o.manifests = append(o.manifests, m.Digest)
+	if parts := fileset.PartsOf(in); parts != nil && in.ArtifactType != "" && depth == nestedMax {
+		o.kind = cut(in.ArtifactType)
+		return c.addDirectory(o, repo, m.Digest, parts)
+	}
 	if in.Manifests != nil {
 		return c.addIndex(ctx, o, repo, in.Manifests, depth)
 	}

@@ -57,25 +57,22 @@ func (e *Editor) CopyImage(r *http.Request, q api.CopyRequest) (i api.CopiedImag
 	if target.tag == "" {
 		return i, nil
 	}
-	i.Was, err = e.setTag(r, to, i.Tag, m)
-	return i, err
+	if at, err := e.Meta.ResolveTag(to, i.Tag); err == nil {
+		i.Was = at.Digest
+	}
+	return i, e.setTag(r, to, i.Tag, m, nil)
 }
 
-// setTag pushes a manifest, which the repository has already, with a tag. It returns to which image the tag pointed.
-func (e *Editor) setTag(
-	r *http.Request, repo meta.RepoName, t meta.Tag, m meta.Manifest,
-) (was digest.Digest, err error) {
-	if at, err := e.Meta.ResolveTag(repo, t); err == nil {
-		was = at.Digest
-	}
-	_, err = e.ask(r, question{
+// setTag pushes a manifest, which the repository has already, with a tag. was is the condition, or nil.
+func (e *Editor) setTag(r *http.Request, repo meta.RepoName, t meta.Tag, m meta.Manifest, was *digest.Digest) error {
+	_, err := e.ask(r, question{
 		method: http.MethodPut, path: string(repo) + "/manifests/" + m.Digest.String(), query: url.Values{"tag": {string(t)}},
-		kind: m.MediaType, body: m.Payload,
+		kind: m.MediaType, body: m.Payload, was: was,
 	})
 	if err != nil {
-		return was, fmt.Errorf("set tag %s:%s: %w", repo, t, err)
+		return fmt.Errorf("set tag %s:%s: %w", repo, t, err)
 	}
-	return was, nil
+	return nil
 }
 
 // A copying copies an image from one repository to another.
@@ -204,17 +201,21 @@ func (e *Editor) RevertTag(r *http.Request, q api.RevertRequest) (i api.CopiedIm
 	if err != nil {
 		return i, err
 	}
-	i = api.CopiedImage{Repository: repo, Tag: t, Digest: d}
-	i.Was, err = e.setTag(r, repo, t, m)
-	return i, err
+	i = api.CopiedImage{Repository: repo, Tag: t, Digest: d, Was: presentImage(history)}
+	return i, e.setTag(r, repo, t, m, &i.Was)
+}
+
+// presentImage returns to which image a tag points, or "" if the tag is deleted.
+func presentImage(history []meta.TagEvent) digest.Digest {
+	if history[0].Change == meta.ChangeDelete {
+		return ""
+	}
+	return history[0].Digest
 }
 
 // imageAtRevision returns to which image a tag pointed at a revision; with 0, before it got its present image.
 func imageAtRevision(history []meta.TagEvent, revision int64) (digest.Digest, error) {
-	now := history[0].Digest
-	if history[0].Change == meta.ChangeDelete {
-		now = ""
-	}
+	now := presentImage(history)
 	for _, at := range history {
 		switch {
 		case at.Change == meta.ChangeDelete:

@@ -150,8 +150,8 @@ func (e *Editor) delete(
 		return err
 	}
 	run := deletion.Run{Meta: e.Meta, Actor: who.Name, DryRun: report.DryRun}
-	run.Via = func(ctx context.Context, repo meta.RepoName, reference string) error {
-		q := question{method: http.MethodDelete, path: string(repo) + "/manifests/" + reference}
+	run.Via = func(ctx context.Context, repo meta.RepoName, reference string, was *digest.Digest) error {
+		q := question{method: http.MethodDelete, path: string(repo) + "/manifests/" + reference, was: was}
 		_, err := e.ask(r.WithContext(ctx), q)
 		return err
 	}

@@ -161,6 +161,7 @@ type question struct {
 	query        url.Values
 	kind         string // Content-Type of body
 	body         []byte
+	was          *digest.Digest // if not nil, the condition; see [remote.SetCondition]
 }
 
 // ask sends a request to the registry as the caller of r. It returns an error for every status that is not 2xx.
@@ -173,12 +174,15 @@ func (e *Editor) ask(r *http.Request, q question) (*answer, error) {
 	own.ContentLength = int64(len(q.body))
 	own.TransferEncoding = nil
 	for _, name := range []string{
-		"Accept", "Accept-Encoding", "Content-Type", "Content-Length", "Range", "If-None-Match",
+		"Accept", "Accept-Encoding", "Content-Type", "Content-Length", "Range", "If-Match", "If-None-Match",
 	} {
 		own.Header.Del(name)
 	}
 	if q.kind != "" {
 		own.Header.Set("Content-Type", q.kind)
+	}
+	if q.was != nil {
+		remote.SetCondition(own.Header, *q.was)
 	}
 	a := new(answer)
 	e.Registry.ServeHTTP(a, own)
@@ -208,7 +212,7 @@ func (a *answer) err() error {
 		kind = api.ErrInvalid
 	case http.StatusInsufficientStorage:
 		kind = meta.ErrFull
-	case http.StatusConflict, http.StatusMethodNotAllowed:
+	case http.StatusConflict, http.StatusMethodNotAllowed, http.StatusPreconditionFailed:
 		kind = api.ErrConflict
 	}
 	return fmt.Errorf("%w: %s", kind, text)

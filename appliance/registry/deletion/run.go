@@ -27,7 +27,8 @@ type Run struct {
 	Actor  string
 	DryRun bool // report each result, but change nothing
 	// Via, if not nil, deletes a tag, or a manifest, in the place of Meta. It must check what [Manifest] checks.
-	Via func(ctx context.Context, repo meta.RepoName, reference string) error
+	// If was is not nil, the tag must still have that manifest.
+	Via func(ctx context.Context, repo meta.RepoName, reference string, was *digest.Digest) error
 	// Done is called for each item that was to change, for one at a time.
 	Done func(Result)
 
@@ -106,7 +107,7 @@ func (r *Run) deleteOne(ctx context.Context, repo meta.RepoName, i *Item) (remov
 		return nil, err
 	}
 	if i.Gone = i.Gone && slices.Equal(now, i.Tags); i.Gone {
-		if err := r.delete(ctx, repo, "", i.Digest); err != nil {
+		if err := r.deleteManifest(ctx, repo, i.Digest); err != nil {
 			return nil, err
 		}
 		return i.Tags, nil
@@ -114,7 +115,7 @@ func (r *Run) deleteOne(ctx context.Context, repo meta.RepoName, i *Item) (remov
 	for _, t := range i.Remove {
 		err := errChanged
 		if _, found := slices.BinarySearch(now, t); found {
-			err = r.delete(ctx, repo, t, "")
+			err = r.deleteTag(ctx, repo, t, i.Digest)
 		}
 		if err != nil {
 			return removed, fmt.Errorf("%w (tag %s)", err, t)
@@ -124,17 +125,44 @@ func (r *Run) deleteOne(ctx context.Context, repo meta.RepoName, i *Item) (remov
 	return removed, nil
 }
 
-// delete deletes tag t, or manifest d if t is empty.
-func (r *Run) delete(ctx context.Context, repo meta.RepoName, t meta.Tag, d digest.Digest) error {
+func (r *Run) deleteManifest(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
 	switch {
 	case r.DryRun:
 		return nil
 	case r.Via != nil:
-		return r.Via(ctx, repo, string(t)+string(d))
-	case t != "":
-		return r.Meta.DeleteTag(ctx, repo, t, r.Actor)
+		return r.Via(ctx, repo, d.String(), nil)
 	}
 	return Manifest(ctx, r.Meta, repo, d, r.Actor)
+}
+
+// deleteTag deletes a tag, unless a push has moved it away from d.
+func (r *Run) deleteTag(ctx context.Context, repo meta.RepoName, t meta.Tag, d digest.Digest) error {
+	if r.DryRun {
+		return nil
+	}
+	var was *digest.Digest
+	if r.Meta.MayMoveTags(ctx) {
+		was = &d
+	}
+	if r.Via != nil {
+		return r.Via(ctx, repo, string(t), was)
+	}
+	err := Tag(ctx, r.Meta, repo, t, was, r.Actor)
+	if errors.Is(err, meta.ErrConflict) {
+		return errChanged
+	}
+	return err
+}
+
+// Tag deletes a tag. If was is not nil, and the tag has another manifest, it returns [meta.ErrConflict].
+func Tag(ctx context.Context, s *meta.Store, repo meta.RepoName, t meta.Tag, was *digest.Digest, actor string) error {
+	switch {
+	case was == nil:
+		return s.DeleteTag(ctx, repo, t, actor)
+	case *was == "":
+		return meta.ErrNotFound
+	}
+	return s.MoveTags(ctx, []meta.TagMove{{Repo: repo, Tag: t, Was: *was}}, actor)
 }
 
 // deleteLoose deletes manifests without a tag, many in one command. That command checks again that nothing needs them.

@@ -1,0 +1,140 @@
+package bundle
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/opencontainers/go-digest"
+)
+
+const (
+	// tagsMax is how many tags one request sets, because the registry limits their number.
+	tagsMax = 40
+	// racesMax is how often a load reads the tags of a manifest again because another client has changed one.
+	racesMax = 10
+)
+
+// A tagging has the tags that one request sets.
+type tagging struct {
+	tags        []string
+	conditional bool          // whether the tags must still have the manifest was
+	was         digest.Digest // empty for new tags
+}
+
+// tagsToSet returns the tags of m that do not point to m yet. It leaves out the tags that a newer bundle has set, and
+// reports them as kept. The caller must hold mu.
+func (o *loading) tagsToSet(ctx context.Context, repository string, m Manifest) (all []tagging, err error) {
+	for _, tag := range m.Tags {
+		named, err := o.To.resolveTag(ctx, repository, tag)
+		if err != nil {
+			return nil, err
+		}
+		if named == m.Digest {
+			continue
+		}
+		later := false
+		if named != "" {
+			if later, err = o.To.loadedLater(ctx, repository, tag, o.from.Made()); err != nil {
+				return nil, err
+			}
+		}
+		if !later {
+			all = o.addTag(all, tag, named)
+		} else if name := repository + ":" + tag; !slices.Contains(o.report.Kept, name) {
+			o.report.Kept = append(o.report.Kept, name)
+		}
+	}
+	return all, nil
+}
+
+// addTag adds a tag that has the manifest was to a request with the same condition. The condition protects the tags
+// that a newer bundle sets at the same time. Attached tags have none, because during an upgrade only an unconditional
+// push is exempt from the rules for immutable tags.
+func (o *loading) addTag(all []tagging, tag string, was digest.Digest) []tagging {
+	one := tagging{tags: []string{tag}}
+	if o.To.Changer != nil && !o.from.Made().IsZero() && !isAttached(tag) {
+		one.conditional, one.was = true, was
+	}
+	for i, t := range all {
+		if t.conditional == one.conditional && t.was == one.was && len(t.tags) < tagsMax {
+			all[i].tags = append(t.tags, tag)
+			return all
+		}
+	}
+	return append(all, one)
+}
+
+// repeatIfRaced calls set, which reads and sets tags, until no other client has changed them in between.
+func (o *loading) repeatIfRaced(set func() error) (err error) {
+	for range racesMax {
+		if err = set(); o.To.foreign != nil || !TagChanged(err) {
+			break
+		}
+	}
+	return err
+}
+
+// put pushes a manifest with the tags that must be set. It does nothing if the registry already has the manifest and
+// its tags, unless w.push is set. The caller must hold mu.
+func (o *loading) put(ctx context.Context, repository string, w *waiting) error {
+	m := w.Manifest
+	if o.To.foreign != nil && len(m.Tags) == 0 { // even a child, because a collector may not follow indexes
+		m.Tags = []string{keepTag(m.Digest)}
+	}
+	tags, err := o.tagsToSet(ctx, repository, m)
+	if err != nil {
+		return err
+	}
+	if len(tags) == 0 && o.To.foreign != nil {
+		return nil
+	}
+	if len(tags) == 0 && !w.push {
+		if there, err := o.To.has(ctx, repository, m.Digest); there || err != nil {
+			return err
+		}
+	}
+	payload, err := o.from.Document(m.Digest)
+	if err != nil {
+		return flawError{err}
+	}
+	if len(tags) == 0 {
+		tags = []tagging{{}}
+	}
+	for _, t := range tags {
+		if err := o.name(ctx, repository, m, payload, t); err != nil {
+			return err
+		}
+	}
+	o.report.Manifests++
+	return nil
+}
+
+// name pushes a manifest with tags. If the registry forbids a tag, name pushes the manifest without this tag and
+// reports it as untagged. The caller must hold mu.
+func (o *loading) name(ctx context.Context, repository string, m Manifest, payload []byte, t tagging) error {
+	tags := t.tags
+	err := o.To.put(ctx, repository, m, payload, t, o.from.Made())
+	var refused *RefusedError
+	switch {
+	case err == nil:
+		o.report.Tags += len(tags)
+		return nil
+	case len(tags) == 0 || !errors.As(err, &refused) || refused.Status != http.StatusForbidden && !o.To.rejects(err):
+		return err
+	case len(tags) > 1: // the registry may allow some of the tags
+		for i := range tags {
+			t.tags = tags[i : i+1]
+			if err := o.name(ctx, repository, m, payload, t); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if o.To.put(ctx, repository, m, payload, tagging{}, o.from.Made()) != nil {
+		return err // the registry refuses the manifest, not only the tag
+	}
+	o.report.Untagged = append(o.report.Untagged, Refusal{Name: repository + ":" + tags[0], Why: refused.Words})
+	return nil
+}
