@@ -25,5 +25,5 @@ func (a *Appliance) releaseVerifier() (func([]byte, digest.Digest) bool, error) 
 
 // checkObject returns an error if a part cannot use an object that a user applies.
 func (a *Appliance) checkObject(d resource.Document) error {
-	return cmp.Or(admission.Check(d), updates.CheckObject(d), a.access.CheckDirectory(d))
+	return cmp.Or(admission.Check(a.meta, d), updates.CheckObject(d), a.access.CheckDirectory(d))
 }

@@ -2,6 +2,7 @@ package trust
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
 	"encoding/asn1"
 	"encoding/pem"
@@ -29,6 +30,10 @@ type fulcioDocument struct {
 	Data   []byte `json:"caData"`
 	Issuer string `json:"oidcIssuer"`
 	Email  string `json:"subjectEmail"`
+
+	// Podman does not know these fields.
+	URI       string `json:"subjectURI"`
+	URIRegexp string `json:"subjectURIRegexp"`
 }
 
 // An authority determines which certificates are accepted, and for whom.
@@ -36,7 +41,8 @@ type authority struct {
 	roots, between  []*x509.Certificate
 	stampers        []*x509.Certificate // of timestamp authorities; only for Fulcio
 	email, hostname string
-	issuer          string // the OIDC issuer with which the owner logged in; empty if the authority is not Fulcio
+	uri             *uriRule // only for Fulcio, instead of email
+	issuer          string   // the OIDC issuer with which the owner logged in; empty if the authority is not Fulcio
 }
 
 // parse returns the authority that the document describes.
@@ -58,10 +64,13 @@ func (d pkiDocument) parse(file File) (*authority, error) {
 
 // parse returns the authority that the document describes.
 func (d fulcioDocument) parse(file File) (a *authority, err error) {
-	if d.Issuer == "" || d.Email == "" {
-		return nil, errors.New("oidcIssuer: oidcIssuer and subjectEmail are both required")
+	if d.Issuer == "" {
+		return nil, errors.New("oidcIssuer: missing; give the URL of the issuer at which the signer logs in")
 	}
 	a = &authority{email: d.Email, issuer: d.Issuer}
+	if a.uri, err = d.uriRule(); err != nil {
+		return nil, err
+	}
 	if a.roots, err = certificates(file, "ca", d.Path, d.Data); err == nil && len(a.roots) == 0 {
 		err = errors.New("caData: missing; give caData or caPath")
 	}
@@ -102,30 +111,34 @@ func parseCertificates(text []byte) (all []*x509.Certificate, err error) {
 	return all, nil
 }
 
-// subject returns for whom certificates are accepted, for messages.
-func (a *authority) subject() string {
-	if a.email != "" {
-		return a.email
+// subject returns the name in the certificate that the policy requires, or an error if the certificate lacks it.
+func (a *authority) subject(leaf *x509.Certificate) (string, error) {
+	if a.uri != nil {
+		return a.uri.find(leaf)
 	}
-	return a.hostname
+	if a.email != "" && !slices.Contains(leaf.EmailAddresses, a.email) {
+		why := reasonf("Required email %q not found (got %q)", a.email, leaf.EmailAddresses)
+		if a.issuer != "" && len(leaf.URIs) > 0 {
+			why += reasonf("; the signer is %q, which needs subjectURI", leaf.URIs[0])
+		}
+		return "", why
+	}
+	if a.hostname != "" {
+		if err := leaf.VerifyHostname(a.hostname); err != nil {
+			return "", reasonf("Unexpected subject hostname: %v", err)
+		}
+	}
+	return cmp.Or(a.email, a.hostname), nil
 }
 
-// verifyCertificate returns an error unless the authority has issued the certificate, the certificate is valid at the
-// given time, and its subject is the one that the policy names.
+// verifyCertificate returns an error unless the authority has issued the certificate, and the certificate is valid at
+// the given time.
 func (a *authority) verifyCertificate(leaf *x509.Certificate, chain [][]byte, at time.Time) error {
 	roots := poolOf(a.roots)
 	between := poolOf(a.between)
 	for _, der := range chain {
 		if c, err := x509.ParseCertificate(der); err == nil { // if it is needed, the verification below fails
 			between.AddCert(c)
-		}
-	}
-	if a.email != "" && !slices.Contains(leaf.EmailAddresses, a.email) {
-		return reasonf("Required email %q not found (got %q)", a.email, leaf.EmailAddresses)
-	}
-	if a.hostname != "" {
-		if err := leaf.VerifyHostname(a.hostname); err != nil {
-			return reasonf("Unexpected subject hostname: %v", err)
 		}
 	}
 	if a.issuer != "" {
@@ -179,20 +192,25 @@ type Certificate struct {
 // Certificates returns the trusted certificates of all scopes. After one has expired, no image that relies on it is
 // admitted.
 func (p *Policy) Certificates() (all []Certificate) {
+	for scope, a := range p.authorities {
+		for _, c := range slices.Concat(a.roots, a.between) {
+			all = append(all, Certificate{scope, c.Subject.String(), c.NotAfter})
+		}
+	}
+	return all
+}
+
+// authorities yields each authority of the policy, with its scope.
+func (p *Policy) authorities(yield func(scope string, a *authority) bool) {
 	scopes := []rules{p.otherwise}
 	for _, name := range slices.Sorted(maps.Keys(p.scopes)) {
 		scopes = append(scopes, p.scopes[name])
 	}
 	for _, r := range scopes {
 		for _, one := range r.all {
-			s, is := one.(signed)
-			if !is || s.authority == nil {
-				continue
-			}
-			for _, c := range slices.Concat(s.authority.roots, s.authority.between) {
-				all = append(all, Certificate{r.scope, c.Subject.String(), c.NotAfter})
+			if s, is := one.(signed); is && s.authority != nil && !yield(r.scope, s.authority) {
+				return
 			}
 		}
 	}
-	return all
 }

@@ -194,7 +194,10 @@ func (r signed) accept(s subject, one Signature, now time.Time) (by string, err 
 		if leaf, err = one.leaf(); err != nil {
 			return "", err
 		}
-		signers = []key{{leaf.PublicKey, leaf.Raw, r.authority.subject()}}
+		if by, err = r.authority.subject(leaf); err != nil {
+			return "", err
+		}
+		signers = []key{{leaf.PublicKey, leaf.Raw, by}}
 	}
 	signer, err := one.signer(signers)
 	if err != nil {
