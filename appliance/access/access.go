@@ -44,7 +44,7 @@ type Control struct {
 	editing sync.Mutex // held while an account is read and then changed or deleted
 
 	// Open sets these fields.
-	oidc        *auth.OIDC // nil without an issuer
+	oidc        auth.Issuers
 	Audit       *auditLog
 	Authority   *auth.Authority
 	Directories *directory.Directories
@@ -110,7 +110,7 @@ func (a *Control) Close() error {
 	return a.Audit.close()
 }
 
-// Run follows the OIDC issuer and the directories, and saves verified logins, activities and sign-outs, until ctx ends.
+// Run follows the OIDC issuers and directories, and saves verified logins, activities and sign-outs, until ctx ends.
 func (a *Control) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return a.proofsLoop(ctx) })
@@ -118,8 +118,8 @@ func (a *Control) Run(ctx context.Context) error {
 	g.Go(func() error { return a.rehashLoop(ctx) })
 	g.Go(func() error { return a.signOutLoop(ctx) })
 	g.Go(func() error { return a.Directories.Run(ctx) })
-	if a.oidc != nil {
-		g.Go(func() error { return a.oidc.Run(ctx) })
+	for _, issuer := range a.oidc {
+		g.Go(func() error { return issuer.Run(ctx) })
 	}
 	return g.Wait()
 }

@@ -47,8 +47,8 @@ type Config struct {
 	Records Records
 	// Key signs the tokens of /token. It must have at least 32 bytes, and must be the same on every node.
 	Key []byte
-	// OIDC verifies the tokens of another issuer. If nil, such tokens are refused.
-	OIDC *OIDC
+	// OIDC verifies the tokens of other issuers. If it is empty, such tokens are refused.
+	OIDC Issuers
 	// Kubernetes authenticates the users of a Kubernetes cluster. It is nil if there is no cluster.
 	Kubernetes Kubernetes
 	// Directories checks the passwords of names that no local account has. It may be nil.

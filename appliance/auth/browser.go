@@ -82,28 +82,29 @@ func (a *Authority) FinishSignIn(r *http.Request, server, sealed string) (sessio
 	if err != nil {
 		return "", t.To, err
 	}
-	if server == serverOIDC {
+	if o := a.cfg.OIDC.byKey(server); o != nil {
 		id, _ := token.Extra("id_token").(string)
-		session, err = a.signInIssued(r, id, t.Nonce)
+		session, err = a.signInIssued(r, o, id, t.Nonce)
 	} else {
 		session, err = a.signInOpenShift(r, token.AccessToken)
 	}
 	return session, t.To, err
 }
 
-// signInIssued returns a session for the user in an ID token that the OIDC issuer has given to this registry. The
+// signInIssued returns a session for the user in an ID token that the issuer o has given to this registry. The
 // session outlives that token, because ID tokens are often valid for only a few minutes.
-func (a *Authority) signInIssued(r *http.Request, token, nonce string) (string, error) {
+func (a *Authority) signInIssued(r *http.Request, o *OIDC, token, nonce string) (string, error) {
 	p, err := a.currentPolicy()
 	if err != nil {
 		return "", err
 	}
 	l, err := a.try(r, proof{method: MethodOIDC}, func(ctx context.Context, _ proof) (*login, error) {
-		u, err := a.cfg.OIDC.verify(ctx, token, a.cfg.Now)
+		u, err := a.cfg.OIDC.verify(ctx, o, token, a.cfg.Now)
 		switch {
 		case errors.Is(err, ErrUnavailable):
 			return nil, err
 		case err != nil:
+			a.cfg.Log.WarnContext(ctx, "token of the OIDC issuer rejected", "err", err)
 			return nil, errors.Join(ErrBadCredentials, err)
 		case u.nonce != nonce:
 			return nil, fmt.Errorf("%w: the token belongs to another sign-in", ErrBadCredentials)

@@ -206,20 +206,21 @@ func (a *Authority) holder(p *policy, c claims) *Principal {
 }
 
 // issuedByRegistry reports whether a signed token names this registry as its issuer. It verifies nothing.
-func issuedByRegistry(raw string) bool {
-	_, rest, _ := strings.Cut(raw, ".")
-	payload, _, _ := strings.Cut(rest, ".")
-	return claimedIssuer(payload) == issuer
+func issuedByRegistry(raw string) bool { return unverified(raw).Issuer == issuer }
+
+// unverifiedClaims are the claims that decide who verifies a token.
+type unverifiedClaims struct {
+	Issuer   string          `json:"iss"`
+	Audience json.RawMessage `json:"aud"`
 }
 
-// claimedIssuer returns the unverified issuer in the payload of a token, or "".
-func claimedIssuer(payload string) string {
-	var c struct {
-		Issuer string `json:"iss"`
-	}
+// unverified returns the claims of a signed token, or the zero value if the token is malformed.
+func unverified(raw string) (c unverifiedClaims) {
+	_, rest, _ := strings.Cut(raw, ".")
+	payload, _, _ := strings.Cut(rest, ".")
 	b, err := base64.RawURLEncoding.DecodeString(payload)
 	if err != nil || json.Unmarshal(b, &c) != nil {
-		return ""
+		return unverifiedClaims{}
 	}
-	return c.Issuer
+	return c
 }

@@ -85,7 +85,7 @@ const (
 // foreign reports whether c is a token that the cluster must verify. The password of a Basic login must have the form
 // of a token, because the cluster must never see a password that a person has typed.
 func (a *Authority) foreign(c proof, bearer bool) bool {
-	if a.cfg.Kubernetes == nil || strings.HasPrefix(c.secret, TokenPrefix) || a.cfg.OIDC.issued(c.secret) ||
+	if a.cfg.Kubernetes == nil || strings.HasPrefix(c.secret, TokenPrefix) || a.cfg.OIDC.of(c.secret) != nil ||
 		looksSigned(c.secret) && issuedByRegistry(c.secret) {
 		return false
 	}

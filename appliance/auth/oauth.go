@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,7 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// The keys of the servers in [Authority.SignInServers].
+// The kinds of the servers in [Authority.SignInServers].
 const (
 	serverOIDC      = "oidc"
 	serverOpenShift = "openshift"
@@ -24,18 +25,21 @@ const (
 
 // A SignInServer is another server at which people sign in to this registry with their browser.
 type SignInServer struct {
+	Kind string
 	Key  string // identifies the server in URLs
 	Name string // shown to users
 }
 
 // SignInServers returns the servers at which people can sign in now.
 func (a *Authority) SignInServers() (all []SignInServer) {
-	if o := a.cfg.OIDC; o != nil {
-		issuer, _ := url.Parse(o.cfg.Issuer) // NewOIDC has parsed it before
-		all = append(all, SignInServer{serverOIDC, issuer.Host})
+	for _, o := range a.cfg.OIDC {
+		if o.cfg.Name == "" || o.cfg.Console {
+			issuer, _ := url.Parse(o.cfg.Issuer) // NewOIDC has parsed it before
+			all = append(all, SignInServer{serverOIDC, o.cfg.key(), cmp.Or(o.cfg.Name, issuer.Host)})
+		}
 	}
 	if k := a.cfg.Kubernetes; k != nil && k.HasSignIn() {
-		all = append(all, SignInServer{serverOpenShift, "OpenShift"})
+		all = append(all, SignInServer{serverOpenShift, serverOpenShift, "OpenShift"})
 	}
 	return all
 }
@@ -56,10 +60,10 @@ func (a *Authority) client(ctx context.Context, server string) (c OAuthClient, e
 	switch {
 	case !slices.ContainsFunc(a.SignInServers(), func(s SignInServer) bool { return s.Key == server }):
 		return c, meta.ErrNotFound
-	case server == serverOIDC:
-		return a.cfg.OIDC.client(ctx)
+	case server == serverOpenShift:
+		return a.cfg.Kubernetes.SignInClient(ctx)
 	}
-	return a.cfg.Kubernetes.SignInClient(ctx)
+	return a.cfg.OIDC.byKey(server).client(ctx)
 }
 
 // config converts c for package oauth2. back is the URL to which the server redirects the browser.

@@ -45,8 +45,16 @@ type OIDCConfig struct {
 	// SecretFile is the file with the client secret of this registry, for sign-ins with a browser. If it is empty, no
 	// secret is sent.
 	SecretFile string
-	Client     *http.Client // trusts the issuer's certificate
-	Log        *slog.Logger
+
+	// Name, if set, gives all users and groups the prefix "oidc/NAME:" instead of the prefixes above.
+	Name string
+	// Console lets people sign in at a named issuer with a browser. The issuer without a name always allows that.
+	Console bool
+	// RequiredClaims has the accepted values of each claim that a token must have.
+	RequiredClaims map[string][]string
+
+	Client *http.Client // trusts the issuer's certificate
+	Log    *slog.Logger
 }
 
 // OIDC verifies the tokens of one issuer with cached keys. The caller must call [OIDC.Run], which fetches the keys. An
@@ -90,6 +98,12 @@ func NewOIDC(cfg OIDCConfig) (*OIDC, error) {
 		cfg.UsernameClaim = "sub"
 	}
 	switch {
+	case cfg.Name != "":
+		if err := cfg.checkNamed(u); err != nil {
+			return nil, err
+		}
+		cfg.UsernamePrefix = cfg.key() + ":"
+		cfg.GroupsPrefix = cfg.UsernamePrefix
 	case cfg.UsernamePrefix == "-":
 		cfg.UsernamePrefix = ""
 	case cfg.UsernamePrefix == "" && cfg.UsernameClaim != "email":
@@ -342,16 +356,9 @@ func (o *OIDC) hasIssuerURL(name string) bool {
 	return bare(name) == bare(o.cfg.Issuer)
 }
 
-// issued reports whether a token names this issuer. It verifies nothing. It returns false if o is nil.
-func (o *OIDC) issued(raw string) bool {
-	return o != nil && looksSigned(raw) && o.hasIssuerURL(claimedIssuer(strings.Split(raw, ".")[1]))
-}
-
 // verify checks a token and returns its user.
 func (o *OIDC) verify(ctx context.Context, raw string, now func() time.Time) (user, error) {
-	_, rest, _ := strings.Cut(raw, ".")
-	payload, _, _ := strings.Cut(rest, ".")
-	got := claimedIssuer(payload)
+	got := unverified(raw).Issuer
 	if !o.hasIssuerURL(got) { // check this first, so that a token of another issuer causes no fetch
 		return user{}, fmt.Errorf("token is issued by %.200q, not by %q", got, o.cfg.Issuer)
 	}
@@ -366,6 +373,9 @@ func (o *OIDC) verify(ctx context.Context, raw string, now func() time.Time) (us
 	var c map[string]json.RawMessage
 	if err := token.Claims(&c); err != nil {
 		return user{}, fmt.Errorf("read claims: %w", err)
+	}
+	if err := o.cfg.checkRequired(c); err != nil {
+		return user{}, err
 	}
 	u, err := o.user(c)
 	u.until, u.nonce = token.Expiry, token.Nonce

@@ -142,7 +142,7 @@ func (i *issuer) trusting(run bool, change ...func(*auth.OIDCConfig)) *world {
 		i.t.Fatal(err)
 	}
 	i.trusted = o
-	w := newWorld(i.t, func(c *auth.Config) { c.OIDC = o })
+	w := newWorld(i.t, func(c *auth.Config) { c.OIDC = auth.Issuers{o} })
 	if !run {
 		return w
 	}
@@ -384,7 +384,7 @@ func TestAnIssuersNewKeyIsFetchedWhenItIsMet(t *testing.T) {
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- o.Run(ctx) }() // ended by cancel
-	w := newWorld(t, func(c *auth.Config) { c.OIDC = o })
+	w := newWorld(t, func(c *auth.Config) { c.OIDC = auth.Issuers{o} })
 	for range 500 {
 		if o.Ready() {
 			break

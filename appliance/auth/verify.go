@@ -153,7 +153,7 @@ func (a *Authority) methodOf(c proof, bearer bool) Method {
 		return MethodKubernetes
 	case strings.HasPrefix(c.secret, TokenPrefix):
 		return MethodToken
-	case looksSigned(c.secret) && (c.name == "" || a.cfg.OIDC != nil || issuedByRegistry(c.secret)):
+	case looksSigned(c.secret) && (c.name == "" || len(a.cfg.OIDC) > 0 || issuedByRegistry(c.secret)):
 		return MethodOIDC // also for the signed tokens of this registry
 	}
 	return MethodPassword
@@ -228,13 +228,13 @@ func (a *Authority) robot(p *policy, c proof) (*login, error) {
 	})
 }
 
-// verifyOIDCToken verifies a token of the OIDC issuer. The user of the token never acts as an account, even if an
+// verifyOIDCToken verifies a token of an OIDC issuer. The user of the token never acts as an account, even if an
 // account has the same name.
 func (a *Authority) verifyOIDCToken(ctx context.Context, p *policy, c proof) (*login, error) {
-	if a.cfg.OIDC == nil {
+	if len(a.cfg.OIDC) == 0 {
 		return nil, ErrBadCredentials
 	}
-	user, err := a.cfg.OIDC.verify(ctx, c.secret, a.cfg.Now)
+	user, err := a.cfg.OIDC.verify(ctx, a.cfg.OIDC.of(c.secret), c.secret, a.cfg.Now)
 	if errors.Is(err, ErrUnavailable) {
 		return nil, err
 	}

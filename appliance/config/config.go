@@ -90,7 +90,7 @@ type Config struct {
 	AuditPulls bool
 	// MinPasswordLength is the least number of characters of a password that a person chooses. Default: no minimum.
 	MinPasswordLength int
-	// OIDC is the issuer whose tokens are accepted. Default none.
+	// OIDC has the issuers whose tokens are accepted. Default none.
 	OIDC OIDC
 	// Kubeconfig is the file for access to the Kubernetes cluster whose users may log in. Default: the cluster in which
 	// this process is a pod, if there is one.
@@ -264,11 +264,7 @@ func (c Config) Conflicts() []Conflict {
 			[]string{"log-snapshot-every"}, fmt.Sprintf("%s: expected at least %s", every, shortestSnapshotEvery),
 		})
 	}
-	if _, err := c.OIDC.Open(nil); err != nil {
-		found = append(found, Conflict{
-			[]string{"oidc-issuer", "oidc-audience", "oidc-client-secret-file", "oidc-ca"}, err.Error(),
-		})
-	}
+	found = append(found, c.OIDC.conflicts()...)
 	if c.Kubeconfig != "" {
 		if _, err := kube.Find(kube.Config{Kubeconfig: c.Kubeconfig}); err != nil {
 			found = append(found, Conflict{[]string{"kubeconfig"}, err.Error()})

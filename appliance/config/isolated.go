@@ -19,6 +19,7 @@ func (c Config) isolationConflicts() (found []Conflict) {
 		{"peers", len(c.Peers.Addresses) > 0},
 		{"tls", c.TLS == TLSACME},
 		{"oidc-issuer", c.OIDC.Issuer != ""},
+		{"oidc-issuer-files", len(c.OIDC.IssuerFiles) > 0},
 		{"kubeconfig", c.Kubeconfig != ""},
 		{"storage", c.Storage.Kind != StorageLocal},
 		{"backup-dir", c.Backup.Dir != ""},

@@ -27,36 +27,48 @@ type OIDC struct {
 	ClientSecretFile string
 	// CAFile is a PEM file with the CA of the issuer's server. Default: the CAs of the system.
 	CAFile string
+
+	// IssuerFiles each describe one further issuer, which has a name. The fields above do not apply to them.
+	IssuerFiles []string
 }
 
-// Open returns a verifier for the tokens of the issuer, or nil if no issuer is configured.
-func (c OIDC) Open(log *slog.Logger) (*auth.OIDC, error) {
+// openUnnamed returns the verifier for Issuer, if that is set.
+func (c OIDC) openUnnamed(log *slog.Logger) (auth.Issuers, error) {
 	switch {
 	case c.Issuer == "" && c.Audience != "":
 		return nil, errors.New("an audience needs an issuer; set oidc-issuer")
 	case c.Issuer == "":
 		return nil, nil
 	}
-	if c.ClientSecretFile != "" {
-		if _, err := plain.ReadFile(c.ClientSecretFile); err != nil {
+	o, err := openIssuer(auth.OIDCConfig{
+		Issuer: c.Issuer, Audience: c.Audience, UsernameClaim: c.UsernameClaim, GroupsClaim: c.GroupsClaim,
+		UsernamePrefix: c.UsernamePrefix, GroupsPrefix: c.GroupsPrefix, SecretFile: c.ClientSecretFile, Log: log,
+	}, c.CAFile)
+	if err != nil {
+		return nil, err
+	}
+	return auth.Issuers{o}, nil
+}
+
+// openIssuer returns a verifier that trusts the CA in caFile, or the system's CAs if caFile is "".
+func openIssuer(cfg auth.OIDCConfig, caFile string) (*auth.OIDC, error) {
+	if cfg.SecretFile != "" {
+		if _, err := plain.ReadFile(cfg.SecretFile); err != nil {
 			return nil, fmt.Errorf("read the secret for the OIDC issuer: %w", err)
 		}
 	}
-	transport, err := c.transport()
+	transport, err := issuerTransport(caFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the OIDC issuer's CA: %w", err)
 	}
-	return auth.NewOIDC(auth.OIDCConfig{
-		Issuer: c.Issuer, Audience: c.Audience, UsernameClaim: c.UsernameClaim, GroupsClaim: c.GroupsClaim,
-		UsernamePrefix: c.UsernamePrefix, GroupsPrefix: c.GroupsPrefix, SecretFile: c.ClientSecretFile,
-		Client: &http.Client{Transport: transport}, Log: log,
-	})
+	cfg.Client = &http.Client{Transport: transport}
+	return auth.NewOIDC(cfg)
 }
 
-// transport returns the transport to the issuer. It follows changes of CAFile.
-func (c OIDC) transport() (http.RoundTripper, error) {
-	if c.CAFile == "" {
+// issuerTransport returns the transport to an issuer. It follows changes of caFile.
+func issuerTransport(caFile string) (http.RoundTripper, error) {
+	if caFile == "" {
 		return tls.HTTPTransport(nil)
 	}
-	return tls.FileTransport(c.CAFile)
+	return tls.FileTransport(caFile)
 }

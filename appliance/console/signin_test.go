@@ -36,14 +36,15 @@ func (w *world) withIssuer() *issuer {
 	w.Cleanup(func() { _ = m.Shutdown() })
 	secret := filepath.Join(w.TempDir(), "secret")
 	w.must(os.WriteFile(secret, []byte(m.ClientSecret+"\n"), 0o600))
-	w.oidc, err = auth.NewOIDC(auth.OIDCConfig{
+	o, err := auth.NewOIDC(auth.OIDCConfig{
 		Issuer: m.Issuer(), Audience: m.ClientID, UsernameClaim: "email", GroupsClaim: "groups", SecretFile: secret,
 		Client: certified.Client(),
 	})
 	w.must(err)
+	w.oidc = auth.Issuers{o}
 	ctx, stop := context.WithCancel(context.WithoutCancel(w.Context()))
 	ended := make(chan error, 1)
-	go func() { ended <- w.oidc.Run(ctx) }() // ended by stop
+	go func() { ended <- o.Run(ctx) }() // ended by stop
 	w.Cleanup(func() {
 		stop()
 		w.must(<-ended)

@@ -37,7 +37,7 @@ type world struct {
 	hasSites   bool
 	stuck      error // the error that Changeable returns
 	activities []api.Activity
-	oidc       *auth.OIDC // nil without an issuer
+	oidc       auth.Issuers
 }
 
 const host = "registry.test"

@@ -51,6 +51,10 @@ func (conf *Configuration) pathConflicts(unit service.Unit, except ...string) (f
 		case value == "", slices.Contains(except, s.Key):
 		case s.IsPath():
 			err = conf.checkPath(unit, s.Key, value)
+		case s.Key == "oidc-issuer-files":
+			for _, path := range conf.Values.OIDC.IssuerPaths() {
+				err = errors.Join(err, conf.checkPath(unit, s.Key, path))
+			}
 		case slices.Contains([]string{"listen", "peer-listen", "metrics-listen", "files-http", "acme-http"}, s.Key):
 			err = unit.CheckListen(value)
 		}

@@ -152,6 +152,10 @@ func accessSettings(c *config.Config) setting.Table {
 			Meaning: "trust the CA certificate in `FILE` for the connection to the OIDC issuer",
 		},
 		{
+			Key: "oidc-issuer-files", Value: setting.List(&c.OIDC.IssuerFiles),
+			Meaning: "also accept tokens of the OIDC issuer that `FILE` describes; give one file for each issuer",
+		},
+		{
 			Key: "kubeconfig", Value: setting.Path(&c.Kubeconfig), Default: "in a pod, the cluster of the pod",
 			Meaning: "accept the users and roles of the Kubernetes cluster that the kubeconfig `FILE` names",
 		},

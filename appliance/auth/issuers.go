@@ -1,0 +1,130 @@
+package auth
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Issuers are the OIDC issuers whose tokens the registry accepts. At most one of them has no name.
+type Issuers []*OIDC
+
+var issuerName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`)
+
+// checkNamed returns an error if c is not valid for an issuer with a name. at is its URL.
+func (c OIDCConfig) checkNamed(at *url.URL) error {
+	if !issuerName.MatchString(c.Name) {
+		return fmt.Errorf("name %q: expected up to 32 lowercase letters, digits and hyphens, such as github", c.Name)
+	}
+	public := []string{"token.actions.githubusercontent.com", "gitlab.com", "accounts.google.com"}
+	if len(c.RequiredClaims) == 0 && slices.Contains(public, strings.ToLower(at.Hostname())) {
+		return fmt.Errorf("anybody can get a token from %s: set required-claims to accept only your organization", at.Host)
+	}
+	return nil
+}
+
+// key identifies the issuer in URLs. With a colon, it is the prefix of a named issuer's users and groups. No account
+// has a colon in its name, and no directory has a slash, so neither can be mistaken for them (ADR 126).
+func (c OIDCConfig) key() string {
+	if c.Name == "" {
+		return serverOIDC
+	}
+	return serverOIDC + "/" + c.Name
+}
+
+// checkRequired returns an error unless each required claim has one of its accepted values.
+func (c OIDCConfig) checkRequired(claims map[string]json.RawMessage) error {
+	for _, name := range slices.Sorted(maps.Keys(c.RequiredClaims)) {
+		accepted := c.RequiredClaims[name]
+		got := claimValues(claims[name])
+		if !slices.ContainsFunc(got, func(v string) bool { return slices.Contains(accepted, v) }) {
+			return fmt.Errorf("claim %q is %.100q, but %s requires one of %q", name, got, c.key(), accepted)
+		}
+	}
+	return nil
+}
+
+// claimValues returns the strings in a claim. A number or a boolean is returned as the token spells it.
+func claimValues(raw json.RawMessage) []string {
+	var list []string
+	var one string
+	switch {
+	case len(raw) == 0, json.Unmarshal(raw, &list) == nil:
+		return list
+	case json.Unmarshal(raw, &one) == nil:
+		return []string{one}
+	}
+	return []string{string(raw)}
+}
+
+// With returns the issuers and o. It returns an error if o cannot be told apart from one of them.
+func (all Issuers) With(o *OIDC) (Issuers, error) {
+	for _, other := range all {
+		if other.cfg.Name == o.cfg.Name {
+			return nil, fmt.Errorf("two issuers have the name %q: rename one", o.cfg.Name)
+		}
+		if other.hasIssuerURL(o.cfg.Issuer) && other.cfg.Audience == o.cfg.Audience {
+			return nil, fmt.Errorf("%s is configured twice with the audience %q: remove one, or use another audience",
+				o.cfg.Issuer, o.cfg.Audience)
+		}
+	}
+	return append(all, o), nil
+}
+
+// of returns the issuer that a token names, or nil. It verifies nothing. Among issuers with the same URL, the audience
+// decides.
+func (all Issuers) of(raw string) (found *OIDC) {
+	if len(all) == 0 || !looksSigned(raw) {
+		return nil
+	}
+	c := unverified(raw)
+	for _, o := range all {
+		if !o.hasIssuerURL(c.Issuer) {
+			continue
+		}
+		if slices.Contains(claimValues(c.Audience), o.cfg.Audience) {
+			return o
+		}
+		found = cmp.Or(found, o)
+	}
+	return found
+}
+
+// byKey returns the issuer of a [SignInServer], or nil.
+func (all Issuers) byKey(key string) *OIDC {
+	for _, o := range all {
+		if o.cfg.key() == key {
+			return o
+		}
+	}
+	return nil
+}
+
+// verify checks a token with the issuer o, which may be nil, and returns its user. The issuer without a name may have
+// no prefixes, so verify keeps it out of the names and groups of the others.
+func (all Issuers) verify(ctx context.Context, o *OIDC, raw string, now func() time.Time) (user, error) {
+	if o == nil {
+		return user{}, fmt.Errorf("token is issued by %.200q, which is not a configured issuer", unverified(raw).Issuer)
+	}
+	u, err := o.verify(ctx, raw, now)
+	if err != nil {
+		return user{}, err
+	}
+	ofAnother := func(name string) bool {
+		return slices.ContainsFunc(all, func(other *OIDC) bool {
+			return other != o && other.cfg.Name != "" && strings.HasPrefix(name, other.cfg.UsernamePrefix)
+		})
+	}
+	if ofAnother(u.name) {
+		return user{}, fmt.Errorf("user %q: the name has the prefix of another issuer", u.name)
+	}
+	u.groups = slices.DeleteFunc(u.groups, ofAnother)
+	return u, nil
+}
