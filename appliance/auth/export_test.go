@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"context"
 	"strings"
 
 	"github.com/go-jose/go-jose/v4/jwt"
@@ -74,6 +75,9 @@ func sign(k keys, c map[string]any) (string, error) {
 
 // Ready reports whether the keys of the issuer have been fetched.
 func (o *OIDC) Ready() bool { return o.keys.Load() != nil }
+
+// Fetch fetches the keys once.
+func (o *OIDC) Fetch(ctx context.Context) error { return o.fetch(ctx) }
 
 // Age backdates the last fetch, so that a token with an unknown key causes a new fetch.
 func (o *OIDC) Age() {

@@ -163,16 +163,38 @@ func (k *keyless) entry(payload, message, value []byte) object {
 	return e
 }
 
-// check signs the image, and returns the verdict of the policy.
-func (k *keyless) check() error {
-	k.t.Helper()
-	const kind = "application/vnd.in-toto+json"
-	payload := k.json(object{
+const inToto = "application/vnd.in-toto+json"
+
+// statement returns a statement about the image, the message that is signed for it, and the signature.
+func (k *keyless) statement() (payload, message, value []byte) {
+	payload = k.json(object{
 		"predicateType": "https://sigstore.dev/cosign/sign/v1",
 		"subject":       []any{object{"digest": object{"sha256": image.Encoded()}}},
 	})
-	message := fmt.Appendf(nil, "DSSEv1 %d %s %d %s", len(kind), kind, len(payload), payload)
-	value := k.by.over(message)
+	message = fmt.Appendf(nil, "DSSEv1 %d %s %d %s", len(inToto), inToto, len(payload), payload)
+	return payload, message, k.by.over(message)
+}
+
+func envelopeOf(payload, value []byte) object {
+	return object{"payloadType": inToto, "payload": payload, "signatures": []any{object{"sig": value}}}
+}
+
+// read returns the signature in a bundle.
+func (k *keyless) read(bundle []byte) []trust.Signature {
+	k.t.Helper()
+	all, err := trust.Read(k.json(ocispec.Manifest{Layers: []ocispec.Descriptor{
+		{MediaType: "application/vnd.dev.sigstore.bundle.v0.3+json", Digest: image},
+	}}), func(ocispec.Descriptor) ([]byte, error) { return bundle, nil })
+	if err != nil {
+		k.t.Fatal(err)
+	}
+	return all
+}
+
+// check signs the image, and returns the verdict of the policy.
+func (k *keyless) check() error {
+	k.t.Helper()
+	payload, message, value := k.statement()
 	stamp := k.timestamp(value)
 	if k.otherStamped {
 		stamp = k.timestamp(k.by.over(message))
@@ -182,15 +204,7 @@ func (k *keyless) check() error {
 		"timestampVerificationData": object{"rfc3161Timestamps": []any{object{"signedTimestamp": stamp}}},
 	}
 	delete(material, k.omit)
-	bundle := k.json(object{"verificationMaterial": material, "dsseEnvelope": object{
-		"payloadType": kind, "payload": payload, "signatures": []any{object{"sig": value}},
-	}})
-	all, err := trust.Read(k.json(ocispec.Manifest{Layers: []ocispec.Descriptor{
-		{MediaType: "application/vnd.dev.sigstore.bundle.v0.3+json", Digest: image},
-	}}), func(ocispec.Descriptor) ([]byte, error) { return bundle, nil })
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	all := k.read(k.json(object{"verificationMaterial": material, "dsseEnvelope": envelopeOf(payload, value)}))
 	p, _ := trust.Parse(fmt.Appendf(nil, `{"default": [{"type": "sigstoreSigned", "rekorPublicKeyData": %q,
 		"fulcio": {"caData": %q, "oidcIssuer": "https://login.example", "subjectEmail": "alice@example.org"},
 		"signedIdentity": {"type": "matchRepository"}}]}`, encoded(k.logKey), encoded(k.fulcio.pem())),
@@ -200,7 +214,7 @@ func (k *keyless) check() error {
 			}
 			return []byte(k.timestampCA), nil
 		})
-	_, err = p.Check(trust.Image{Repository: "quay.io/team/app", Digest: image}, all, now())
+	_, err := p.Check(trust.Image{Repository: "quay.io/team/app", Digest: image}, all, now())
 	return err
 }
 
