@@ -20,7 +20,7 @@ func TestAPolicyWithURIsWaitsForOlderNodes(t *testing.T) {
 	}
 	store := metatest.Open(t)
 	for _, c := range []struct {
-		level   uint64
+		level   uint16
 		subject string
 		want    error
 	}{
