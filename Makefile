@@ -149,7 +149,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
 .DEFAULT_GOAL := check
-.PHONY: help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-start bench-catalog bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-model sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
+.PHONY: identities help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-start bench-catalog bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-model sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -327,6 +327,12 @@ directories: build ## logins by OpenLDAP and by Samba as a domain controller, on
 	@packaging/tools/packages $(DIRECTORIES) $(DEBIAN) $(DOCKER)
 	oc=$(OC) && export PATH="$$oc:$$PATH" && \
 	$(TAGGED),directories $(AMONGROOT) -timeout 20m -parallel 4 ./test/directories
+
+identities: build ## the manual's OIDC examples with Dex and podman, and keyless signatures beside cosign; not in test-all
+	@packaging/tools/packages podman=podman curl=curl jq=jq
+	bin=$(CRANE) && dex=$$(packaging/tools/install test/identities/dex) && export PATH="$$bin:$$dex:$$PATH" && \
+	DEX_WEB=$$($(GO) list -C test/identities/dex -m -f '{{.Dir}}' github.com/dexidp/dex)/web \
+	$(TAGGED),identities ./test/identities ./appliance/trust
 
 sites: build ## a centre and its sites: rollouts, crashes, withdrawals, restores and logins
 	$(HEAP) $(TAGGED),sites -timeout 10m -parallel 4 ./test/sites

@@ -14,7 +14,7 @@ import (
 const module = "skerry.dev/skerry"
 
 // tags turns on every file that is only built for a special test.
-const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash," +
+const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash,identities," +
 	"directories,drains,bench,kube,kubelet,packaging,sites,storage,system,vm"
 
 // wings are the folders of appliance, from top to bottom; "" is the root package, which joins the parts. A package may
@@ -107,6 +107,7 @@ var ladder = map[string][]string{
 	"test/crash/point":     {},
 	"test/crash/powerloss": {"test/crash/ledger", "test/skerry"},
 	"test/directories":     {"test/skerry"},
+	"test/identities":      {"test/kubelet/machine", "test/skerry"},
 	"test/kube":            {"test/kube/plane", "test/skerry"},
 	"test/kube/plane":      {},
 	"test/kubelet":         {"test/kubelet/machine", "test/skerry"},
