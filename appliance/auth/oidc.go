@@ -20,6 +20,8 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/go-jose/go-jose/v4"
+
+	"skerry.dev/skerry/appliance/fips"
 )
 
 const (
@@ -361,6 +363,9 @@ func (o *OIDC) verify(ctx context.Context, raw string, now func() time.Time) (us
 	got := unverified(raw).Issuer
 	if !o.hasIssuerURL(got) { // check this first, so that a token of another issuer causes no fetch
 		return user{}, fmt.Errorf("token is issued by %.200q, not by %q", got, o.cfg.Issuer)
+	}
+	if err := fips.CheckJWT(raw); err != nil {
+		return user{}, err
 	}
 	signed := &signature{OIDC: o}
 	verifier := oidc.NewVerifier(got, signed, &oidc.Config{

@@ -66,7 +66,8 @@ func mockIssuer(t *testing.T, s *skerry.Server, name string, job claims) issuer 
 	must(t, err)
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		self := "https://" + r.Host // one document serves for the discovery and as the key set
-		_ = json.NewEncoder(w).Encode(claims{"issuer": self, "jwks_uri": self, "keys": []jose.JSONWebKey{{Key: key.Public()}}})
+		keys := []jose.JSONWebKey{{Key: key.Public()}}
+		_ = json.NewEncoder(w).Encode(claims{"issuer": self, "jwks_uri": self, "keys": keys})
 	}))
 	t.Cleanup(server.Close)
 	dir := t.TempDir()
