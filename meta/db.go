@@ -260,7 +260,7 @@ func (db *DB) Apply(indexes []uint64, commands [][]byte, position []byte) (resul
 	db.setApplied(next)
 	db.nodes.Store(nodes)
 	db.clock.Store(clock)
-	db.streams.add(sums.streams, next.index)
+	db.streams.add(sums.streams, next.index, sums.stepped || sums.pruned)
 	db.access.note(commands, changesAccess, granteeOf)
 	db.resources.note(commands, changesResources, resourceOf)
 	db.changed()

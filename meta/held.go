@@ -17,6 +17,7 @@ type HeldManifest struct {
 	Children  []digest.Digest // the manifests that an index lists; the repository may lack some of them
 	Subject   digest.Digest   // "" without
 	Put       time.Time       // the last push
+	Actor     string          // of the first push
 	Deleted   bool            // it can still be undeleted
 	DeletedAt time.Time       // zero unless it is Deleted
 	Loose     bool            // it was deleted because nothing needed it, by the pruner or by [Store.DeleteLoose]
@@ -109,7 +110,7 @@ func heldManifest(v []byte) (m HeldManifest, err error) {
 	}
 	m = HeldManifest{
 		Digest: unpackDigest(rec.packed), MediaType: rec.mediaType, Subject: unpackDigest(rec.subject),
-		Put: time.UnixMilli(rec.put),
+		Put: time.UnixMilli(rec.put), Actor: rec.actor,
 	}
 	for _, child := range rec.children {
 		m.Children = append(m.Children, unpackDigest(child))

@@ -125,7 +125,7 @@ func (c *change) addEvent(r repoID, t Tag, generation int64, rec eventRecord) er
 	if err := c.addToOutbox(r, t, generation, rec); err != nil {
 		return err
 	}
-	if err := c.changeStreamOf(r); err != nil {
+	if err := c.changeStreamTag(r, t); err != nil {
 		return err
 	}
 	events := bucket(c.tx, bucketHistory)

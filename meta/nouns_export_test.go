@@ -33,7 +33,7 @@ func allBut(guard string) guards {
 const StreamChangesMax = streamChangesMax
 
 // AddStreamChange notes a change of an image stream that is not in the log.
-func (db *DB) AddStreamChange(c StreamChange) { db.streams.add([]StreamChange{c}, c.Index) }
+func (db *DB) AddStreamChange(c StreamChange) { db.streams.add([]StreamChange{c}, c.Index, false) }
 
 // Allows says whether a command of a level to come may be proposed.
 func (s *Store) Allows() error { return s.allowed(&commandType{level: Level + 1}, stamp{}) }

@@ -234,6 +234,9 @@ func (c *change) pruneTag(cmd *pruneTag) (any, error) {
 	if err != nil {
 		return nil, nil // the repository and its history were removed
 	}
+	if c.sums != nil {
+		c.sums.pruned = true
+	}
 	last := c.lastGeneration(r, Tag(cmd.Tag))
 	for _, generation := range cmd.Generations {
 		if generation >= last {

@@ -81,7 +81,7 @@ func (c *change) list(r repoID) error {
 	if err != nil {
 		return err
 	}
-	c.changeStream(RepoName(rec.Name), object.Version == 0)
+	c.changeStream(StreamChange{Repo: RepoName(rec.Name), New: object.Version == 0})
 	return bucket(c.tx, bucketListed).Put([]byte(rec.Name), keyRepo(r))
 }
 
@@ -95,7 +95,7 @@ func (c *change) unlist(r repoID) error {
 	}
 	c.state.Repositories--
 	c.countRepo(r, (*sums).dropRepo)
-	c.changeStream(RepoName(rec.Name), false)
+	c.changeStream(StreamChange{Repo: RepoName(rec.Name)})
 	return bucket(c.tx, bucketListed).Delete([]byte(rec.Name))
 }
 
@@ -141,11 +141,15 @@ func (db *DB) Repositories(last string, n int) (names []RepoName, more bool, err
 }
 
 // page returns up to n keys under prefix that follow last, both without the prefix. It reports whether others follow.
-// All names share one allocation.
 func page[T ~string](b table, prefix, last []byte, n int) (names []T, more bool) {
+	return firstKeys[T](following(b, prefix, last), n)
+}
+
+// firstKeys returns up to n keys, which share one allocation. It reports whether others follow.
+func firstKeys[T ~string](records func(yield func(k, v []byte) bool), n int) (names []T, more bool) {
 	var all []byte
 	var ends []int
-	for k := range following(b, prefix, last) {
+	for k := range records {
 		if more = len(ends) >= n; more {
 			break
 		}

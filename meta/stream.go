@@ -1,7 +1,6 @@
 package meta
 
 import (
-	"bytes"
 	"errors"
 	"slices"
 	"strings"
@@ -24,6 +23,26 @@ type Stream struct {
 	// Version is the log index of the last change. If this process does not know that change, Version is the index from
 	// which on it knows all changes. Tags and Object may be newer than Version, but never older.
 	Version uint64
+	// Next is the first tag that the limit of a [TagSelection] has left out, or "".
+	Next Tag
+
+	selection TagSelection
+}
+
+// A TagSelection selects tags of a stream. The zero value selects all.
+type TagSelection struct {
+	From  Tag   // the first name; no tag needs to have it
+	Limit int   // 0 means no limit
+	Only  []Tag // sorted, without duplicates; if it is not nil, the other fields must be zero
+}
+
+// Covers reports whether s.Tags would have a tag of this name if the repository had one.
+func (s Stream) Covers(t Tag) bool {
+	if s.selection.Only != nil {
+		_, selected := slices.BinarySearch(s.selection.Only, t)
+		return selected
+	}
+	return t >= s.selection.From && (s.Next == "" || t < s.Next)
 }
 
 // A StreamTag is a tag with its history.
@@ -34,11 +53,15 @@ type StreamTag struct {
 }
 
 // Stream returns an image stream, or [ErrNotFound].
-func (db *DB) Stream(repo RepoName) (s Stream, err error) {
+func (db *DB) Stream(repo RepoName) (Stream, error) { return db.StreamPart(repo, TagSelection{}) }
+
+// StreamPart is [DB.Stream] with some tags. The cost does not depend on the other tags.
+func (db *DB) StreamPart(repo RepoName, tags TagSelection) (s Stream, err error) {
 	if !inStreams(repo) {
 		return s, ErrNotFound
 	}
-	s = Stream{Repo: repo, Version: db.streams.version(repo)} // before the content, which must not be older
+	s = Stream{Repo: repo, selection: tags}
+	s.Version = db.streams.version(repo) // before the content, which must not be older
 	err = db.view(func(tx *txn) error {
 		if s.Object, err = streamObject(tx, repo); err != nil {
 			return err
@@ -55,7 +78,9 @@ func (db *DB) Stream(repo RepoName) (s Stream, err error) {
 			return err
 		}
 		s.Created = time.UnixMilli(rec.Created)
-		s.Tags, err = streamTags(tx, r)
+		var names []Tag
+		names, s.Next = tags.in(tx, r)
+		s.Tags, err = streamTags(tx, r, names)
 		return err
 	})
 	return s, err
@@ -72,10 +97,28 @@ func streamObject(tx *txn, repo RepoName) (Resource, error) {
 	return Resource{Kind: StreamKind, Name: string(repo), Version: rec.Version, Doc: rec.Doc}, err
 }
 
-// streamTags returns the tags of a repository, sorted bytewise.
-func streamTags(tx *txn, r repoID) (tags []StreamTag, err error) {
-	for k := range under(bucket(tx, bucketTags), keyRepo(r)) {
-		t := StreamTag{Tag: Tag(bytes.Clone(k))}
+// in returns the selected tags of a repository, sorted bytewise, and [Stream.Next].
+func (s TagSelection) in(tx *txn, r repoID) (names []Tag, next Tag) {
+	if s.Only != nil {
+		return slices.DeleteFunc(slices.Clone(s.Only), func(t Tag) bool { return getTag(tx, r, t) == nil }), ""
+	}
+	if getTag(tx, r, s.From) != nil {
+		names = append(names, s.From)
+	}
+	for k := range following(bucket(tx, bucketTags), keyRepo(r), []byte(s.From)) {
+		if s.Limit > 0 && len(names) == s.Limit {
+			return names, Tag(k)
+		}
+		names = append(names, Tag(k))
+	}
+	return names, ""
+}
+
+// streamTags returns tags of a repository with their histories.
+func streamTags(tx *txn, r repoID, names []Tag) (tags []StreamTag, err error) {
+	tags = slices.Grow(tags, len(names))
+	for _, name := range names {
+		t := StreamTag{Tag: name}
 		undeleted := false // the deletion before does not count
 		for generation, v := range history(tx, r, t.Tag) {
 			var rec eventRecord

@@ -14,6 +14,7 @@ type StreamChange struct {
 	Repo  RepoName
 	Index uint64 // of the entry in the log
 	New   bool   // the stream did not exist before
+	Tag   Tag    // "" unless one tag has changed
 }
 
 // streamChanges remembers the changes of image streams since this process opened the database. They come from the log,
@@ -25,6 +26,9 @@ type streamChanges struct {
 	last    map[RepoName]uint64 // the last change of each stream that has changed
 	recent  []StreamChange      // the newest changes, in their order
 	dropped uint64              // all changes after this index are in recent
+	// rewritten is the index of the last transaction that has pruned histories or corrected their times. These are no
+	// changes for watchers.
+	rewritten uint64
 }
 
 // reset forgets all changes, because the state at an index was loaded.
@@ -34,15 +38,19 @@ func (s *streamChanges) reset(index uint64) {
 	s.begin = index
 	s.applied = index
 	s.dropped = index
+	s.rewritten = index
 	s.last = map[RepoName]uint64{}
 	s.recent = nil
 }
 
 // add notes the changes of a transaction that was committed. applied is the index of its last entry.
-func (s *streamChanges) add(changes []StreamChange, applied uint64) {
+func (s *streamChanges) add(changes []StreamChange, applied uint64, rewritten bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.applied = applied
+	if rewritten {
+		s.rewritten = applied
+	}
 	for _, c := range changes {
 		s.last[c.Repo] = c.Index
 	}
@@ -78,32 +86,61 @@ func (db *DB) StreamChanges(after uint64) (changes []StreamChange, last uint64, 
 	if after < s.dropped {
 		return nil, s.applied, ErrExpired
 	}
+	return slices.Clone(s.sinceLocked(after)), s.applied, nil
+}
+
+// sinceLocked returns the recent changes after a log index.
+func (s *streamChanges) sinceLocked(after uint64) []StreamChange {
 	at, _ := slices.BinarySearchFunc(s.recent, after+1, func(c StreamChange, index uint64) int {
 		return int(c.Index) - int(index)
 	})
-	return slices.Clone(s.recent[at:]), s.applied, nil
+	return s.recent[at:]
 }
 
-// changeStream notes a change of the image stream that belongs to a repository.
-func (c *change) changeStream(repo RepoName, isNew bool) {
-	if c.sums != nil && inStreams(repo) {
-		c.sums.streams = append(c.sums.streams, StreamChange{repo, c.entry, isNew})
+// ChangedTags returns the tags of a stream whose histories have changed after a log index, perhaps with duplicates. If
+// known is false, any tag may have changed.
+func (db *DB) ChangedTags(repo RepoName, after uint64) (tags []Tag, known bool) {
+	s := &db.streams
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case after < s.rewritten:
+		return nil, false
+	case s.last[repo] <= after:
+		return nil, true
+	case after < s.dropped:
+		return nil, false
+	}
+	for _, c := range s.sinceLocked(after) {
+		if c.Repo == repo && c.Tag != "" {
+			tags = append(tags, c.Tag)
+		}
+	}
+	return tags, true
+}
+
+// changeStream notes a change of the image stream that belongs to a repository. It sets the index.
+func (c *change) changeStream(s StreamChange) {
+	if c.sums != nil && inStreams(s.Repo) {
+		s.Index = c.entry
+		c.sums.streams = append(c.sums.streams, s)
 	}
 }
 
-// changeStreamOf is changeStream for the tags of a repository that exists.
-func (c *change) changeStreamOf(r repoID) error {
+// changeStreamTag is changeStream for a tag of a repository that exists.
+func (c *change) changeStreamTag(r repoID, t Tag) error {
 	if c.sums == nil {
 		return nil
 	}
 	rec, err := getRepo(c.tx, r)
-	c.changeStream(RepoName(rec.Name), false)
+	c.changeStream(StreamChange{Repo: RepoName(rec.Name), Tag: t})
 	return err
 }
 
 // changeStreamObject is changeStream for an object that is written or deleted. isNew reports whether there was none.
 func (c *change) changeStreamObject(kind, name string, isNew bool) {
 	if kind == StreamKind {
-		c.changeStream(RepoName(name), isNew && bucket(c.tx, bucketListed).Get([]byte(name)) == nil)
+		listed := bucket(c.tx, bucketListed).Get([]byte(name)) != nil
+		c.changeStream(StreamChange{Repo: RepoName(name), New: isNew && !listed})
 	}
 }

@@ -103,6 +103,11 @@ func tagInfo(tx *txn, repo RepoName, tag Tag) (TagInfo, error) {
 	if err != nil {
 		return TagInfo{}, err
 	}
+	return unpackTagInfo(tag, v, manifest)
+}
+
+// unpackTagInfo decodes the record of a tag and the record of its manifest.
+func unpackTagInfo(tag Tag, v, manifest []byte) (TagInfo, error) {
 	rec, err := unpackTag(v)
 	if err != nil {
 		return TagInfo{}, err
