@@ -96,20 +96,29 @@ func measureJSON(text []byte) (e extent, fields int) {
 		case ']', '}':
 			depth--
 		case '"':
-			i = stringEnd(text, i)
+			i = StringEnd(text, i)
 		}
 	}
 	return e, fields
 }
 
-// stringEnd returns the place of the quote that ends the string whose first quote is at i.
-func stringEnd(text []byte, i int) int {
-	for i++; i < len(text) && text[i] != '"'; i++ {
-		if text[i] == '\\' {
-			i++
+// StringEnd returns the place of the quote that ends the JSON string whose first quote is at i. It returns len(text) if
+// the string has no end.
+func StringEnd(text []byte, i int) int {
+	for {
+		n := bytes.IndexByte(text[i+1:], '"')
+		if n < 0 {
+			return len(text)
+		}
+		i += 1 + n
+		backslashes := 0
+		for text[i-1-backslashes] == '\\' {
+			backslashes++
+		}
+		if backslashes%2 == 0 {
+			return i
 		}
 	}
-	return i
 }
 
 // YAML is [CheckYAML] for one more text.

@@ -7,6 +7,7 @@ import (
 	_ "crypto/sha512"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
@@ -43,7 +44,7 @@ func Read(data []byte) (Manifest, error) {
 // Stored returns the valid parts of a manifest that was accepted before, perhaps by other rules. These are the parts
 // that its push has taken for references.
 func Stored(data []byte) Manifest {
-	p, _ := read(data) // then it has no parts
+	p, _ := readParts(data) // then it has no parts
 	return p.Manifest
 }
 
@@ -72,7 +73,20 @@ type fields struct {
 }
 
 // read parses a manifest. It fails only if data is no JSON object.
-func read(data []byte) (p payload, err error) {
+func read(data []byte) (payload, error) {
+	p, err := readParts(data)
+	if err != nil || p.unclear != nil {
+		return p, err
+	}
+	p.unclear = checkKeys(bytes.TrimSpace(data), top)
+	if p.unclear == nil && len(p.Manifests) > 0 && (p.Config != nil || len(p.Layers)+len(p.Blobs) > 0) {
+		p.unclear = unclear("it is both an index and an image; remove either manifests, or config, layers and blobs")
+	}
+	return p, nil
+}
+
+// readParts is read without the checks for text that other parsers could understand differently.
+func readParts(data []byte) (p payload, err error) {
 	if !json.Valid(data) {
 		return p, invalid("not a JSON object: %v", json.Unmarshal(data, &struct{}{}))
 	}
@@ -84,8 +98,6 @@ func read(data []byte) (p payload, err error) {
 	}
 	if err := plain.CheckJSON(data); err != nil {
 		p.crowded, p.unclear = true, unclear("%v", err)
-	} else {
-		p.unclear = checkKeys(data, top)
 	}
 	f := fieldsOf(data)
 	p.fields = f
@@ -98,9 +110,6 @@ func read(data []byte) (p payload, err error) {
 	p.Subject = p.one("subject", f.subject)
 	if !p.crowded {
 		p.decode("annotations", f.annotations, &p.Annotations)
-	}
-	if p.unclear == nil && len(p.Manifests) > 0 && (p.Config != nil || len(p.Layers)+len(p.Blobs) > 0) {
-		p.unclear = unclear("it is both an index and an image; remove either manifests, or config, layers and blobs")
 	}
 	return p, nil
 }
@@ -177,13 +186,19 @@ func (p *payload) list(field string, value []byte) []ocispec.Descriptor {
 		}
 	default:
 		all = slices.Grow(all, min(bytes.Count(value, []byte("{")), plain.EntriesMax))
-		p.decode(field, value, &all)
+		for item := range items(value) {
+			all = append(all, ocispec.Descriptor{})
+			p.descriptor(field, item, &all[len(all)-1])
+		}
 	}
 	return slices.DeleteFunc(all, func(d ocispec.Descriptor) bool { return !p.valid(field, d) })
 }
 
 // descriptor decodes one descriptor into d.
 func (p *payload) descriptor(field string, value []byte, d *ocispec.Descriptor) {
+	if decodeBare(value, d) {
+		return
+	}
 	if !p.crowded {
 		p.decode(field, value, d)
 		return
@@ -193,6 +208,30 @@ func (p *payload) descriptor(field string, value []byte, d *ocispec.Descriptor) 
 		Digest    *digest.Digest
 		Size      *int64
 	}{&d.MediaType, &d.Digest, &d.Size})
+}
+
+// decodeBare decodes the usual descriptor, which has only a type, a digest and a size, several times faster than
+// encoding/json. For any other value it returns false, and leaves d unchanged.
+func decodeBare(object []byte, d *ocispec.Descriptor) bool {
+	var mediaType, name, size []byte
+	for key, value := range members(object) {
+		switch {
+		case string(key) == "mediaType" && value[0] == '"':
+			mediaType = unquote(value)
+		case string(key) == "digest" && value[0] == '"':
+			name = unquote(value)
+		case string(key) == "size" && size == nil:
+			size = value
+		default:
+			return false
+		}
+	}
+	n, err := strconv.ParseInt(string(size), 10, 64)
+	if err != nil {
+		return false
+	}
+	*d = ocispec.Descriptor{MediaType: string(mediaType), Digest: digest.Digest(name), Size: n}
+	return true
 }
 
 // valid reports whether a descriptor is valid, and records why the first one is not.
@@ -216,6 +255,5 @@ const digestLenMin = len("sha256:") + 64
 func validDigest(d digest.Digest) bool {
 	algorithm, hash, _ := strings.Cut(string(d), ":")
 	size := digest.Algorithm(algorithm).Size() // 0 if it is unknown
-	return size > 0 && len(hash) == 2*size &&
-		!strings.ContainsFunc(hash, func(c rune) bool { return (c < '0' || c > '9') && (c < 'a' || c > 'f') })
+	return size > 0 && len(hash) == 2*size && strings.TrimLeft(hash, "0123456789abcdef") == ""
 }

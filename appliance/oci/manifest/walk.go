@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"iter"
 	"unicode/utf8"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // The functions of this file take valid JSON apart without decoding it. encoding/json cannot be used for that, because
@@ -58,22 +60,7 @@ func cut(text []byte) (value, rest []byte) {
 }
 
 // stringLen returns the length of the string at the beginning of text, with its quotes.
-func stringLen(text []byte) int {
-	for n := 1; ; n++ {
-		next := bytes.IndexByte(text[n:], '"')
-		if next < 0 {
-			return len(text)
-		}
-		n += next
-		backslashes := 0
-		for text[n-1-backslashes] == '\\' {
-			backslashes++
-		}
-		if backslashes%2 == 0 {
-			return n + 1
-		}
-	}
-}
+func stringLen(text []byte) int { return min(plain.StringEnd(text, 0)+1, len(text)) }
 
 // nestedLen returns the length of the list or object at the beginning of text.
 func nestedLen(text []byte) int {
