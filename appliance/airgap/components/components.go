@@ -127,13 +127,7 @@ func (f *Finder) candidates(repo meta.RepoName, all bool) (digests []digest.Dige
 	for _, m := range manifests {
 		if all || slices.ContainsFunc(m.Tags, func(t meta.Tag) bool { return usualTag.MatchString(string(t)) }) {
 			digests = append(append(digests, m.Digest), m.Children...)
-			continue
-		}
-		stored, _, err := f.meta.StatManifest(repo, m.Digest)
-		if err != nil && !meta.Absent(err) {
-			return nil, err
-		}
-		if gc.IsImportActor(stored.Actor) {
+		} else if gc.IsImportActor(m.Actor) {
 			digests = append(digests, m.Digest)
 		}
 	}

@@ -3,7 +3,6 @@ package gc
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
@@ -87,12 +86,12 @@ func (g *Collector) forgetImported(ctx context.Context) error {
 		if _, _, err := g.Meta.StatManifest(repo, d); !meta.Absent(err) {
 			continue
 		}
-		deleted, err := g.Meta.DeletedManifests(repo)
-		if err != nil && !meta.Absent(err) {
-			return err
-		}
-		if slices.ContainsFunc(deleted, func(m meta.Deleted) bool { return m.Digest == d }) {
+		_, err := g.Meta.DeletedManifest(repo, d)
+		if err == nil {
 			continue
+		}
+		if !meta.Absent(err) {
+			return err
 		}
 		if err := heldKind.Delete(ctx, g.Meta, r.Namespace, r.Name); err != nil {
 			return err
