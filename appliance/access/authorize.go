@@ -102,7 +102,7 @@ func (a registryAuth) Authorize(_ http.ResponseWriter, r *http.Request, access .
 	if limited := a.rates.admit(r, p); limited != nil {
 		return registry.Caller{}, limited
 	}
-	caller := registry.Caller{Name: p.String(), How: string(p.Method)}
+	caller := registry.Caller{Name: p.String(), How: string(p.Method), Lister: p}
 	switch {
 	case err == nil && auth.Why(r) == auth.WhyRollout && p.Allow(r.Context(), auth.Administer, "") != nil:
 		return caller, nil // this reason lets a centre move the tag and remove the image, so it needs an administrator

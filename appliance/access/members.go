@@ -90,15 +90,13 @@ func (o accounts) createAccount(ctx context.Context, a meta.Account, actor strin
 		return err
 	}
 	directories := o.access.Directories.Names()
-	all, err := o.access.Meta.Accounts()
+	other, err := o.access.Authority.OtherSpelling(a.Name)
 	if err != nil {
 		return err
 	}
-	for _, other := range all {
-		if other.Name != a.Name && strings.ToLower(other.Name) == strings.ToLower(a.Name) { //nolint:staticcheck // as logins
-			return fmt.Errorf("%w: the account %s already exists, and names must differ in more than letter case; "+
-				"choose another name", api.ErrConflict, other.Name)
-		}
+	if other != "" {
+		return fmt.Errorf("%w: the account %s already exists, and names must differ in more than letter case; "+
+			"choose another name", api.ErrConflict, other)
 	}
 	// A first login can take the name at any time. Without one, the older command keeps the way back to an older version.
 	if len(directories) > 0 {

@@ -21,7 +21,7 @@ func (p *policy) certificate(chains [][]*x509.Certificate) *Principal {
 	if checkPrintable(subject.CommonName) != nil || isRecordOfAnother(subject.CommonName) {
 		return nil
 	}
-	if account, ok := p.accounts[subject.CommonName]; ok {
+	if account, ok := p.accounts.get(subject.CommonName); ok {
 		return p.account(account, subject.Organization, MethodCertificate)
 	}
 	return p.principal(meta.SubjectUser, subject.CommonName, subject.Organization, MethodCertificate)

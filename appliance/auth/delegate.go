@@ -53,7 +53,7 @@ func (p *policy) robot(t meta.Token, method Method) *Principal {
 	if owner == "" {
 		return who
 	}
-	account, ok := p.accounts[owner]
+	account, ok := p.accounts.get(owner)
 	if !ok || t.Created.Before(account.Created) {
 		return nil
 	}

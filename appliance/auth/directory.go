@@ -121,7 +121,7 @@ func (a *Authority) verifyWithDirectories(ctx context.Context, c proof) (*login,
 	name := c.name
 	bound := a.signing.fingerprint(accepted.Binding)
 	l, err := a.accept(p, func(p *policy) *Principal {
-		account, ok := p.accounts[accepted.Account]
+		account, ok := p.accounts.get(accepted.Account)
 		if !ok || p.bindingOf(account) != accepted.Binding || p.isLocal(name) || p.isLocal(account.Name) {
 			return nil
 		}

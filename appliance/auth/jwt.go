@@ -183,7 +183,7 @@ func (a *Authority) holder(p *policy, c claims) *Principal {
 		}
 		who.until = t.Expires
 	case c.Method == MethodPassword:
-		account, ok := p.accounts[c.Subject]
+		account, ok := p.accounts.get(c.Subject)
 		if !ok {
 			return nil
 		}
@@ -191,7 +191,7 @@ func (a *Authority) holder(p *policy, c claims) *Principal {
 			return nil
 		}
 	case c.Method == MethodCertificate:
-		if account, ok := p.accounts[c.Subject]; ok {
+		if account, ok := p.accounts.get(c.Subject); ok {
 			return p.account(account, c.Groups, c.Method)
 		}
 		fallthrough

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"skerry.dev/skerry/meta"
@@ -104,31 +103,18 @@ func (p *policy) withoutDirectoryGroups(groups []string, own string) []string {
 	})
 }
 
-// spellings finds accounts by their names in lower case. It is filled at its first use.
-type spellings struct {
-	once  sync.Once
-	names map[string]string
-}
-
 // named returns the account that a login with this name means. The letter case does not matter, unless the names of
 // several accounts differ only in it. Then the exact name counts, or else the local account that sorts first.
 func (p *policy) named(name string) (meta.Account, bool) {
-	if a, ok := p.accounts[name]; ok && !isMember(a) {
+	if a, ok := p.accounts.get(name); ok && !isMember(a) {
 		return a, true
 	}
-	s := &p.spellings
-	s.once.Do(func() {
-		s.names = make(map[string]string, len(p.accounts))
-		for name, a := range p.accounts {
-			lower := strings.ToLower(name)
-			other, taken := s.names[lower]
-			if !taken || !isMember(a) && (isMember(p.accounts[other]) || name < other) {
-				s.names[lower] = name
-			}
-		}
-	})
-	a, ok := p.accounts[s.names[strings.ToLower(name)]]
-	return a, ok
+	all := p.accounts.spelled(name)
+	if len(all) == 0 {
+		return meta.Account{}, false
+	}
+	local := slices.IndexFunc(all, func(a meta.Account) bool { return !isMember(a) })
+	return all[max(local, 0)], true
 }
 
 // isLocal reports whether a local account has this name, in any letter case.

@@ -87,7 +87,7 @@ func (a *Authority) hash(ctx context.Context, c proof, proven bool) (*login, err
 	if !errors.Is(err, errGuess) {
 		return l, err
 	}
-	hash := p.accounts[c.name].Secret
+	hash := p.accounts.secret(c.name)
 	if !a.matchesSlow(p, hash, c.secret) {
 		a.noteWrong(c.id, hash)
 		return nil, ErrBadCredentials
@@ -117,7 +117,7 @@ func (a *Authority) matchesSlow(p *policy, hash, plain string) bool {
 
 // hasSecret reports whether any account has a secret of a kind.
 func (p *policy) hasSecret(is func(hash string) bool) bool {
-	for _, account := range p.accounts {
+	for account := range p.accounts.all {
 		if is(account.Secret) {
 			return true
 		}
@@ -140,7 +140,7 @@ func (a *Authority) recheckPassword(c proof) (*login, *policy, error) {
 		a.prove(c)
 		return l, p, nil
 	}
-	if a.knownWrong(c.id, p.accounts[c.name].Secret) {
+	if a.knownWrong(c.id, p.accounts.secret(c.name)) {
 		return nil, p, errRepeated
 	}
 	return nil, p, errGuess
@@ -164,7 +164,7 @@ func (a *Authority) noteWrong(id [32]byte, hash string) {
 func (a *Authority) cacheLogin(p *policy, c proof, hash string) (*login, error) {
 	bound := a.signing.fingerprint(hash)
 	l, err := a.accept(p, func(p *policy) *Principal {
-		account, ok := p.accounts[c.name]
+		account, ok := p.accounts.get(c.name)
 		if !ok || a.signing.fingerprint(account.Secret) != bound || Disabled(account) {
 			return nil // the account was deleted or disabled, or its password was changed
 		}

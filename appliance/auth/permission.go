@@ -59,7 +59,7 @@ func (a *Authority) PrincipalOf(kind meta.SubjectKind, name string) (who *Princi
 	if err != nil {
 		return nil, false, err
 	}
-	if account, is := p.accounts[name]; is && kind == meta.SubjectUser {
+	if account, is := p.accounts.get(name); is && kind == meta.SubjectUser {
 		who = p.account(account, nil, MethodPassword)
 	}
 	if t, is := p.tokens[name]; is && kind == meta.SubjectToken && (t.Expires.IsZero() || a.cfg.Now().Before(t.Expires)) {
@@ -88,6 +88,21 @@ func (p *Principal) Permissions() (all []Permission) {
 			cmp.Compare(a.Actions, b.Actions))
 	})
 	return slices.Compact(all)
+}
+
+// Listable returns ranges that have all repositories for which [Principal.Allow] can allow [Catalog]. They may have
+// others, so the caller must still ask about each name.
+func (p *Principal) Listable() (all []meta.NameRange) {
+	if p.may != nil { // a Kubernetes cluster answers only for single names
+		return []meta.NameRange{meta.GlobRange("*")}
+	}
+	for _, permission := range p.Permissions() {
+		all = append(all, meta.GlobRange(permission.On))
+		if !strings.Contains(permission.On, "/") {
+			all = append(all, meta.GlobRange(permission.On+"/*"))
+		}
+	}
+	return all
 }
 
 // Throughout returns the actions that the principal may perform on all repositories that a pattern matches.

@@ -14,14 +14,13 @@ import (
 // A policy has all accounts, tokens and role bindings of one generation, indexed for requests. It is immutable.
 type policy struct {
 	generation uint64
-	accounts   map[string]meta.Account
+	accounts   *accountIndex
 	tokens     map[string]meta.Token
 	secrets    map[[32]byte]string // SHA-256 of a token's secret → its name
 	grants     map[subject]*grants
 	anonymous  *Principal     // for requests without credentials
 	anyone     KubernetesUser // the anonymous user of the Kubernetes cluster
-	spellings  spellings
-	members    sync.Map // the name of an account → *parsedMember; filled at each first use
+	members    sync.Map       // the name of an account → *parsedMember; filled at each first use
 
 	// Authority.currentPolicy sets these fields.
 	serial      uint64 // differs from that of all earlier policies
@@ -38,14 +37,11 @@ type subject struct {
 func compile(generation uint64, a meta.Access, anyone KubernetesUser) *policy {
 	p := &policy{
 		generation: generation,
-		accounts:   make(map[string]meta.Account, len(a.Accounts)),
+		accounts:   new(accountIndex).replaced(nil, a.Accounts),
 		tokens:     make(map[string]meta.Token, len(a.Tokens)),
 		secrets:    make(map[[32]byte]string, len(a.Tokens)),
 		grants:     map[subject]*grants{},
 		anyone:     anyone,
-	}
-	for _, account := range a.Accounts {
-		p.accounts[account.Name] = account
 	}
 	for _, t := range a.Tokens {
 		p.tokens[t.Name] = t
@@ -78,7 +74,7 @@ func (p *policy) updated(generation uint64, changed []meta.Grantee, part meta.Ac
 		}
 	}
 	next := compile(generation, part, p.anyone)
-	next.accounts = replaced(p.accounts, names[meta.SubjectUser], next.accounts)
+	next.accounts = p.accounts.replaced(names[meta.SubjectUser], part.Accounts)
 	next.tokens = replaced(p.tokens, names[meta.SubjectToken], next.tokens)
 	next.secrets = replaced(p.secrets, slices.AppendSeq(sums, maps.Keys(next.secrets)), next.secrets)
 	next.grants = replaced(p.grants, subjects, next.grants)

@@ -42,10 +42,14 @@ func (k keys) sum(parts ...string) uint64 {
 // is unknown or belongs to a directory.
 func (a *Authority) secretOf(c proof) string {
 	p, err := a.currentPolicy()
-	if err != nil || c.method != MethodPassword || isMember(p.accounts[c.name]) {
+	if err != nil || c.method != MethodPassword {
 		return ""
 	}
-	return p.accounts[c.name].Secret
+	account, _ := p.accounts.get(c.name)
+	if isMember(account) {
+		return ""
+	}
+	return account.Secret
 }
 
 // provenAt reports whether address has sent the right password c before. For one in 256 wrong passwords, it returns

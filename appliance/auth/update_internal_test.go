@@ -14,7 +14,10 @@ func (a *Authority) Compiled(all meta.Access) bool {
 	}
 	want := compile(p.generation, all, KubernetesUser{})
 	want.serial = p.serial
-	p.named("") // fills the spellings
-	want.named("")
+	for i, part := range p.accounts {
+		if len(part)+len(want.accounts[i]) == 0 { // an empty map is as good as none
+			want.accounts[i] = part
+		}
+	}
 	return reflect.DeepEqual(p, want)
 }

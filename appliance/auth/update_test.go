@@ -92,7 +92,7 @@ func TestAnUpdatedPolicyEqualsACompiledOne(t *testing.T) {
 	pick := func(all ...string) string { return all[random.IntN(len(all))] }
 	for round := range 300 {
 		for range 1 + random.IntN(3) {
-			name := pick("a", "b", auth.GroupUnauthenticated)
+			name := pick("a", "A", "b", auth.GroupUnauthenticated)
 			_, hash := auth.NewToken()
 			b := meta.Binding{
 				Role: pick("registry-viewer", "registry-editor"), On: pick("*", "team", "team/app", "t*"),

@@ -176,7 +176,7 @@ func (a *Authority) check(ctx context.Context, p *policy, c proof) (*login, erro
 	case c.name == "":
 		return nil, ErrBadCredentials // a bearer token of an unknown form
 	}
-	hash := p.accounts[c.name].Secret
+	hash := p.accounts.secret(c.name)
 	switch {
 	case matchesFast(hash, c.secret):
 		return a.cacheLogin(p, c, hash)

@@ -42,8 +42,16 @@ func (h *front) visible(r *http.Request, p page) (names []meta.RepoName, more bo
 	if h.auth == nil {
 		return h.meta.Repositories(p.last, p.n)
 	}
+	caller, err := h.auth.Authorize(discard{}, r, Access{"", Catalog})
+	if err != nil {
+		return nil, false, err
+	}
+	ranges := []meta.NameRange{meta.GlobRange("*")}
+	if caller.Lister != nil {
+		ranges = caller.Lister.Listable()
+	}
 	for last, n := p.last, p.n+1; ; n = pageMax { // in most cases all names are visible, so the first page suffices
-		all, rest, err := h.meta.Repositories(last, n)
+		all, rest, err := h.meta.RepositoriesIn(ranges, last, n)
 		if err != nil {
 			return nil, false, err
 		}

@@ -64,6 +64,13 @@ type Authorizer interface {
 type Caller struct {
 	Name string // the actor in the records of its changes
 	How  string // how it has logged in, for the audit log
+	// Lister, if not nil, narrows the search for the catalog.
+	Lister Lister
+}
+
+// A Lister knows where the repositories are that a caller may see. It grants nothing.
+type Lister interface {
+	Listable() []meta.NameRange
 }
 
 // A LimitError means that the caller must wait: 429.
