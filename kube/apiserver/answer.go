@@ -63,7 +63,11 @@ func (a answer) send(code int, obj runtime.Object) error {
 }
 
 func (a answer) get(k Key) error {
-	obj, err := a.res.Get(a.r.Context(), k)
+	get := a.res.Get
+	if a.format.onlyRows() && a.res.GetRow != nil {
+		get = a.res.GetRow
+	}
+	obj, err := get(a.r.Context(), k)
 	if err != nil {
 		return err
 	}
@@ -75,7 +79,11 @@ func (a answer) list(namespace string) error {
 	if err != nil {
 		return err
 	}
-	list, err := a.res.List(a.r.Context(), namespace, o)
+	read := a.res.List
+	if a.format.onlyRows() && a.res.ListRows != nil {
+		read = a.res.ListRows
+	}
+	list, err := read(a.r.Context(), namespace, o)
 	if err != nil {
 		return err
 	}

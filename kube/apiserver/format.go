@@ -116,6 +116,17 @@ func listMeta(obj runtime.Object) metav1.ListMeta {
 	return metav1.ListMeta{}
 }
 
+// onlyRows reports whether a [Row] has all that the client wants.
+func (f format) onlyRows() bool { return f.as == asTable && f.include != metav1.IncludeObject }
+
+// cells returns the cells of an object or of a [Row].
+func cells(res *Resource, obj runtime.Object) []any {
+	if row, is := obj.(*Row); is {
+		return row.Cells
+	}
+	return res.Row(obj)
+}
+
 // table returns a table with a row for each object.
 func (f format) table(res *Resource, obj runtime.Object) (runtime.Object, error) {
 	t := &metav1.Table{
@@ -123,7 +134,7 @@ func (f format) table(res *Resource, obj runtime.Object) (runtime.Object, error)
 		ColumnDefinitions: res.Columns, Rows: []metav1.TableRow{},
 	}
 	add := func(item runtime.Object) error {
-		row := metav1.TableRow{Cells: res.Row(item)}
+		row := metav1.TableRow{Cells: cells(res, item)}
 		switch f.include {
 		case metav1.IncludeNone:
 		case metav1.IncludeObject:

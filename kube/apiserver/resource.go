@@ -29,6 +29,10 @@ type Resource struct {
 	// wide tables. Row returns the cells of an object.
 	Columns []metav1.TableColumnDefinition
 	Row     func(runtime.Object) []any
+	// GetRow and ListRows, if not nil, replace Get and List for tables that do not include the objects. They return a
+	// [*Row], and a [*metav1.List] of such rows.
+	GetRow   func(ctx context.Context, k Key) (runtime.Object, error)
+	ListRows func(ctx context.Context, namespace string, o ListOptions) (runtime.Object, error)
 
 	// Permit, if not nil, is asked before the body of a request is decoded. It returns an error if the user may not use
 	// the verb on the object. If the name is empty, the question is about all objects of the namespace. The functions
@@ -67,6 +71,12 @@ func (r *Resource) GroupResource() schema.GroupResource {
 
 func (r *Resource) groupVersion() schema.GroupVersion {
 	return schema.GroupVersion{Group: r.Group, Version: r.Version}
+}
+
+// A Row has all that a table shows of an object.
+type Row struct {
+	metav1.PartialObjectMetadata
+	Cells []any
 }
 
 // A Key names an object. Namespace is empty for resources without namespaces.

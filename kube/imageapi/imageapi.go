@@ -13,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/kube/apiserver"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
@@ -54,6 +55,9 @@ type API struct {
 	Config
 	hub  *hub
 	name atomic.Pointer[hostName]
+
+	objects  lru.Cache[meta.RepoName, *decoded]
+	rankings lru.Cache[meta.RepoName, *ranking]
 }
 
 // A hostName is the result of Host, which reads configuration objects.
@@ -74,7 +78,12 @@ func (a *API) host() string {
 }
 
 // New returns an API.
-func New(cfg Config) *API { return &API{Config: cfg, hub: newHub()} }
+func New(cfg Config) *API {
+	return &API{
+		Config: cfg, hub: newHub(),
+		objects: lru.New[meta.RepoName, *decoded](objectsMax), rankings: lru.New[meta.RepoName, *ranking](rankingsMax),
+	}
+}
 
 // Run does the work behind the resources until ctx ends. Every node must run it.
 func (a *API) Run(ctx context.Context) error {
@@ -108,17 +117,16 @@ func split(repo meta.RepoName) (namespace, name string) {
 	return namespace, name
 }
 
-// stream returns the stream with the given name, if the user may do what verb says. r and k describe the object for
-// errors.
+// stream is [API.read] for the given name, if the user may do what verb says. r and k describe the object for errors.
 func (a *API) stream(
-	ctx context.Context, verb apiserver.Verb, r schema.GroupResource, k apiserver.Key, name string,
+	ctx context.Context, verb apiserver.Verb, r schema.GroupResource, k apiserver.Key, name string, tags meta.TagSelection,
 ) (*imagev1.ImageStream, error) {
 	repo := repository(k.Namespace, name)
 	if err := apiserver.Authorize(ctx, verb, string(repo), r, k); err != nil {
 		return nil, err
 	}
 	a.confirm(ctx)
-	s, err := a.read(repo)
+	s, err := a.read(repo, tags)
 	if errors.Is(err, meta.ErrNotFound) {
 		return nil, apierrors.NewNotFound(r, k.Name)
 	}

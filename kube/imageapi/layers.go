@@ -23,7 +23,7 @@ func (a *API) layers() apiserver.Resource {
 }
 
 func (a *API) getLayers(ctx context.Context, k apiserver.Key) (runtime.Object, error) {
-	s, err := a.stream(ctx, apiserver.VerbGet, resource("imagestreams/layers"), k, k.Name)
+	s, err := a.stream(ctx, apiserver.VerbGet, resource("imagestreams/layers"), k, k.Name, allTags())
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	imagev1 "github.com/openshift/api/image/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -40,10 +39,10 @@ func (p *page[T]) add(token string, o metav1.Object, item T) bool {
 	return true
 }
 
-// list returns a page with the objects that add makes of each stream.
+// list returns a page with the objects that add makes of each stream. add may return [meta.ErrNotFound].
 func list[T any](
 	ctx context.Context, a *API, namespace string, o apiserver.ListOptions,
-	add func(p *page[T], s *imagev1.ImageStream) bool,
+	add func(p *page[T], repo meta.RepoName) error,
 ) (items []T, m metav1.ListMeta, err error) {
 	if err := checkFields(o); err != nil {
 		return nil, m, err
@@ -52,7 +51,10 @@ func list[T any](
 	_, version := a.Meta.StreamVersions() // before the streams, so that a watch from this version misses nothing
 	m.ResourceVersion = strconv.FormatUint(version, 10)
 	p := &page[T]{options: o, items: []T{}}
-	err = a.each(ctx, namespace, o, func(s *imagev1.ImageStream) bool { return add(p, s) })
+	err = a.each(ctx, namespace, o, func(repo meta.RepoName) (goOn bool, err error) {
+		err = add(p, repo)
+		return !p.more, err
+	})
 	if p.more {
 		m.Continue = p.last
 	}
@@ -66,21 +68,20 @@ func checkFields(o apiserver.ListOptions) error {
 	return apierrors.NewBadRequest("field selectors of images support only metadata.name and metadata.namespace")
 }
 
-// each calls f for the streams that the user may see, sorted by name, until f returns false. It begins with the stream
-// of the continue token. If the client wants one object only, each calls f for its stream only.
+// each calls f for the streams that the user may see, sorted by name, until f returns false or an error other than
+// [meta.ErrNotFound]. It begins with the stream of the continue token. If the client wants one object only, each calls
+// f for its stream only.
 func (a *API) each(
-	ctx context.Context, namespace string, o apiserver.ListOptions, f func(*imagev1.ImageStream) bool,
+	ctx context.Context, namespace string, o apiserver.ListOptions, f func(meta.RepoName) (goOn bool, err error),
 ) error {
-	epoch, err := a.epoch()
-	if err != nil {
-		return err
-	}
 	one := func(repo meta.RepoName) (goOn bool, err error) {
-		s, err := a.visible(ctx, repo, epoch)
+		if err = checkVisible(ctx, repo); err == nil {
+			goOn, err = f(repo)
+		}
 		if errors.Is(err, meta.ErrNotFound) {
 			return true, nil
 		}
-		return err == nil && f(s), err
+		return goOn, err
 	}
 	if name, _, _ := strings.Cut(o.Name, ":"); name != "" && namespace != "" {
 		_, err := one(repository(namespace, name))
@@ -122,19 +123,15 @@ func (a *API) eachName(
 	return nil
 }
 
-// visible returns the stream for a repository. It returns [meta.ErrNotFound] if there is none that the user may see.
-func (a *API) visible(ctx context.Context, repo meta.RepoName, epoch uint64) (*imagev1.ImageStream, error) {
+// checkVisible returns [meta.ErrNotFound] if a repository cannot be a stream that the user may see.
+func checkVisible(ctx context.Context, repo meta.RepoName) error {
 	if !imagestream.CanBe(repo) {
-		return nil, meta.ErrNotFound
+		return meta.ErrNotFound
 	}
 	if may, err := mayPull(ctx, repo); !may || err != nil {
-		return nil, cmp.Or(err, meta.ErrNotFound)
+		return cmp.Or(err, meta.ErrNotFound)
 	}
-	s, err := a.Meta.Stream(repo)
-	if err != nil {
-		return nil, err
-	}
-	return a.view(s, max(s.Version, epoch))
+	return nil
 }
 
 // mayPull reports whether the user may pull from a repository.

@@ -32,7 +32,7 @@ func (a *API) createMapping(
 	m := obj.(*imagev1.ImageStreamMapping)
 	r := resource("imagestreammappings")
 	k := apiserver.Key{Namespace: namespace, Name: m.Name}
-	s, err := a.stream(ctx, apiserver.VerbUpdate, r, k, m.Name)
+	s, err := a.stream(ctx, apiserver.VerbUpdate, r, k, m.Name, noTags())
 	if err != nil {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ func (a *API) podImages() apiserver.Resource {
 // podImage implements [podimages.Resolver].
 func (a *API) podImage(ctx context.Context, t podimages.Tag) (string, error) {
 	k := apiserver.Key{Namespace: t.Namespace, Name: t.Stream}
-	s, err := a.stream(ctx, apiserver.VerbGet, resource("imagestreams"), k, t.Stream)
+	s, err := a.stream(ctx, apiserver.VerbGet, resource("imagestreams"), k, t.Stream, oneTag(t.Tag))
 	if apierrors.IsNotFound(err) || err == nil && !t.Always && !s.Spec.LookupPolicy.Local {
 		return "", nil
 	}

@@ -42,7 +42,7 @@ func (a *API) record(ctx context.Context, repo meta.RepoName, all []*imported) (
 		metav1.SetMetaDataAnnotation(&s.ObjectMeta,
 			imagev1.DockerImageRepositoryCheckAnnotation, now.UTC().Format(time.RFC3339))
 		if err = a.store(ctx, repo, s, version); err == nil {
-			return a.read(repo)
+			return a.read(repo, allTags())
 		}
 		if !errors.Is(err, meta.ErrConflict) {
 			return nil, err

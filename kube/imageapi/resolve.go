@@ -94,17 +94,22 @@ func sourceOf(s *imagev1.ImageStream, t *imagev1.TagReference) (repo meta.RepoNa
 // source returns the full name of an image of a stream. name is a tag, a digest, or the beginning of a digest. If the
 // user may not pull from the repository, the answer is the same as if there were no such image.
 func (a *API) source(ctx context.Context, repo meta.RepoName, name string) (string, error) {
-	s, err := a.visible(ctx, repo, 0)
+	if err := checkVisible(ctx, repo); err != nil {
+		return "", err
+	}
+	s, err := a.read(repo, oneTag(name))
 	if err != nil {
 		return "", err
 	}
-	e := latest(s, name)
-	if e == nil {
-		found, err := imageEvent(s, name)
-		if err != nil {
-			return "", err
-		}
-		e = &found
+	if e := latest(s, name); e != nil {
+		return string(repo) + "@" + e.Image, nil
+	}
+	if s, err = a.read(repo, allTags()); err != nil {
+		return "", err
+	}
+	e, err := imageEvent(s, name)
+	if err != nil {
+		return "", err
 	}
 	return string(repo) + "@" + e.Image, nil
 }

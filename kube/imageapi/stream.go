@@ -1,7 +1,6 @@
 package imageapi
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -18,34 +17,47 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// read returns the stream for a repository, or [meta.ErrNotFound].
-func (a *API) read(repo meta.RepoName) (*imagev1.ImageStream, error) {
+// allTags selects the entire stream.
+func allTags() meta.TagSelection { return meta.TagSelection{} }
+
+// noTags selects only the metadata of a stream.
+func noTags() meta.TagSelection { return meta.TagSelection{Only: []meta.Tag{}} }
+
+// oneTag selects one tag of a stream.
+func oneTag(name string) meta.TagSelection {
+	return meta.TagSelection{Only: []meta.Tag{meta.Tag(name)}}
+}
+
+// read returns the stream for a repository, or [meta.ErrNotFound]. Its spec and its status have only the selected tags,
+// so it must not be stored.
+func (a *API) read(repo meta.RepoName, tags meta.TagSelection) (*imagev1.ImageStream, error) {
+	s, _, err := a.load(repo, tags)
+	return s, err
+}
+
+// load is read, and also returns the metadata of which the stream is made.
+func (a *API) load(repo meta.RepoName, tags meta.TagSelection) (s *imagev1.ImageStream, known meta.Stream, err error) {
 	if !imagestream.CanBe(repo) {
-		return nil, meta.ErrNotFound
+		return nil, known, meta.ErrNotFound
 	}
-	s, err := a.Meta.Stream(repo)
-	if err != nil {
-		return nil, err
+	if known, err = a.Meta.StreamPart(repo, tags); err != nil {
+		return nil, known, err
 	}
 	epoch, err := a.epoch()
 	if err != nil {
-		return nil, err
+		return nil, known, err
 	}
-	return a.view(s, max(s.Version, epoch))
+	s, err = a.view(known, max(known.Version, epoch))
+	return s, known, err
 }
 
 // view returns the stream for what the metadata has.
 func (a *API) view(s meta.Stream, version uint64) (*imagev1.ImageStream, error) {
-	out := new(imagev1.ImageStream)
-	if s.Object.Version != 0 {
-		if err := json.Unmarshal(s.Object.Doc, out); err != nil {
-			return nil, fmt.Errorf("read image stream %s: %w", s.Repo, err)
-		}
-	} else {
-		out.UID = uid(s)
-		out.CreationTimestamp = metav1.NewTime(s.Created)
-		out.Generation = 1
+	object, err := a.object(s)
+	if err != nil {
+		return nil, err
 	}
+	out := withTags(object, s.Covers)
 	out.Namespace, out.Name = split(s.Repo)
 	out.ResourceVersion = strconv.FormatUint(version, 10)
 	own := a.own(s.Repo)

@@ -32,7 +32,7 @@ func (a *API) getStreamImage(ctx context.Context, k apiserver.Key) (runtime.Obje
 	if name == "" || id == "" || strings.Contains(id, "@") {
 		return nil, apierrors.NewBadRequest("the name of an image must have the form <image stream>@<digest>")
 	}
-	s, err := a.stream(ctx, apiserver.VerbGet, r, k, name)
+	s, err := a.stream(ctx, apiserver.VerbGet, r, k, name, allTags())
 	if err != nil {
 		return nil, err
 	}

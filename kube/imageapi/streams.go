@@ -17,19 +17,23 @@ func (a *API) streams() apiserver.Resource {
 		Name: "imagestreams", Singular: "imagestream", Kind: "ImageStream", ShortNames: []string{"is"},
 		Categories: []string{"all"}, Namespaced: true,
 		New:     func() runtime.Object { return new(imagev1.ImageStream) },
-		Columns: streamColumns(), Row: streamRow,
+		Columns: streamColumns(), Row: streamRow, GetRow: a.getStreamRow, ListRows: a.listStreamRows,
 		Get: a.getStream, List: a.listStreams, Watch: a.watchStreams,
 		Create: a.createStream, Update: a.updateStream, Delete: a.deleteStream,
 	}
 }
 
 func (a *API) getStream(ctx context.Context, k apiserver.Key) (runtime.Object, error) {
-	return a.stream(ctx, apiserver.VerbGet, resource("imagestreams"), k, k.Name)
+	return a.stream(ctx, apiserver.VerbGet, resource("imagestreams"), k, k.Name, allTags())
 }
 
 func (a *API) listStreams(ctx context.Context, namespace string, o apiserver.ListOptions) (runtime.Object, error) {
-	items, m, err := list(ctx, a, namespace, o, func(p *page[imagev1.ImageStream], s *imagev1.ImageStream) bool {
-		return p.add(string(repository(s.Namespace, s.Name)), s, *s)
+	items, m, err := list(ctx, a, namespace, o, func(p *page[imagev1.ImageStream], repo meta.RepoName) error {
+		s, err := a.read(repo, allTags())
+		if err == nil {
+			p.add(string(repo), s, *s)
+		}
+		return err
 	})
 	return &imagev1.ImageStreamList{ListMeta: m, Items: items}, err
 }
@@ -73,7 +77,7 @@ func (a *API) updateStream(
 // deleteStream deletes the repository, as skerry rm does, and the object of the stream.
 func (a *API) deleteStream(ctx context.Context, k apiserver.Key, o apiserver.WriteOptions) (runtime.Object, error) {
 	r := resource("imagestreams")
-	s, err := a.stream(ctx, apiserver.VerbDelete, r, k, k.Name)
+	s, err := a.stream(ctx, apiserver.VerbDelete, r, k, k.Name, allTags())
 	if err != nil {
 		return nil, err
 	}

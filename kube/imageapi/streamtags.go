@@ -3,14 +3,18 @@ package imageapi
 import (
 	"context"
 	"maps"
+	"math"
+	"slices"
 	"strings"
 
 	imagev1 "github.com/openshift/api/image/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"skerry.dev/skerry/kube/apiserver"
+	"skerry.dev/skerry/meta"
 )
 
 // streamTags returns the resource imagestreamtags: a tag of a stream with the image that it has now.
@@ -31,7 +35,7 @@ func (a *API) getStreamTag(ctx context.Context, k apiserver.Key) (runtime.Object
 	if err != nil {
 		return nil, err
 	}
-	s, err := a.stream(ctx, apiserver.VerbGet, r, k, name)
+	s, err := a.stream(ctx, apiserver.VerbGet, r, k, name, oneTag(tag))
 	if err != nil {
 		return nil, err
 	}
@@ -43,8 +47,8 @@ func (a *API) getStreamTag(ctx context.Context, k apiserver.Key) (runtime.Object
 }
 
 func (a *API) listStreamTags(ctx context.Context, namespace string, o apiserver.ListOptions) (runtime.Object, error) {
-	items, m, err := list(ctx, a, namespace, o, func(p *page[imagev1.ImageStreamTag], s *imagev1.ImageStream) bool {
-		return eachTag(s, statusTags(s), o, func(tag, token string) bool {
+	items, m, err := list(ctx, a, namespace, o, func(p *page[imagev1.ImageStreamTag], repo meta.RepoName) error {
+		return a.eachTag(repo, o, func(s *imagev1.ImageStream, tag, token string) bool {
 			if latest(s, tag) == nil {
 				return true
 			}
@@ -55,30 +59,59 @@ func (a *API) listStreamTags(ctx context.Context, namespace string, o apiserver.
 	return &imagev1.ImageStreamTagList{ListMeta: m, Items: items}, err
 }
 
-// eachTag calls f for the tags of a stream that come after the continue token, until f returns false. The tags must be
-// sorted.
-func eachTag(
-	s *imagev1.ImageStream, tags []string, o apiserver.ListOptions, f func(tag, token string) bool,
-) (goOn bool) {
-	stream := string(repository(s.Namespace, s.Name)) + ":"
+// eachTag calls f for the tags of a stream that come after the continue token, until f returns false. It reads the
+// stream in parts of about a page, and f gets the part that has the tag.
+func (a *API) eachTag(
+	repo meta.RepoName, o apiserver.ListOptions, f func(s *imagev1.ImageStream, tag, token string) bool,
+) error {
+	stream := string(repo) + ":"
 	after, inStream := strings.CutPrefix(o.Continue, stream)
-	for _, tag := range tags {
-		if inStream && tag <= after {
-			continue
-		}
-		if !f(tag, stream+tag) {
-			return false
-		}
+	if !inStream {
+		after = ""
 	}
-	return true
+	for part := firstPart(o, after); ; {
+		s, known, err := a.load(repo, part)
+		if err != nil {
+			return err
+		}
+		if o.Labels != nil && !o.Labels.Matches(labels.Set(s.Labels)) { // tags have the labels of their stream
+			return nil
+		}
+		for _, tag := range namesOfTags(s) {
+			if tag > after && !f(s, tag, stream+tag) {
+				return nil
+			}
+		}
+		if known.Next == "" {
+			return nil
+		}
+		part.From = known.Next
+	}
 }
 
-// statusTags returns the names of the tags in the status of a stream.
-func statusTags(s *imagev1.ImageStream) (all []string) {
+// firstPart selects the tags that usually fill a page that begins after a tag.
+func firstPart(o apiserver.ListOptions, after string) meta.TagSelection {
+	if o.Name != "" {
+		_, tag, _ := strings.Cut(o.Name, ":")
+		return oneTag(tag)
+	}
+	part := meta.TagSelection{From: meta.Tag(after)}
+	if o.Limit > 0 {
+		part.Limit = int(min(o.Limit, math.MaxInt16)) + 2 // with the tags before and after the page
+	}
+	return part
+}
+
+// namesOfTags returns the names of the tags in the spec and in the status of a stream, sorted.
+func namesOfTags(s *imagev1.ImageStream) (all []string) {
 	for _, h := range s.Status.Tags {
 		all = append(all, h.Tag)
 	}
-	return all
+	for _, t := range s.Spec.Tags {
+		all = append(all, t.Name)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // splitTag returns the stream and the tag in the name of an ImageStreamTag or an ImageTag.

@@ -20,7 +20,7 @@ func (a *API) secrets() apiserver.Resource {
 		Name: "imagestreams/secrets", Kind: "SecretList", Namespaced: true,
 		New: func() runtime.Object { return new(imagev1.SecretList) },
 		Get: func(ctx context.Context, k apiserver.Key) (runtime.Object, error) {
-			_, err := a.stream(ctx, apiserver.VerbGet, resource("imagestreams/secrets"), k, k.Name)
+			_, err := a.stream(ctx, apiserver.VerbGet, resource("imagestreams/secrets"), k, k.Name, noTags())
 			return new(imagev1.SecretList), err
 		},
 	}
@@ -45,7 +45,7 @@ func (a *API) updateStatus(
 	ctx context.Context, k apiserver.Key, change func(runtime.Object) (runtime.Object, error), _ apiserver.WriteOptions,
 ) (runtime.Object, bool, error) {
 	r := resource("imagestreams/status")
-	s, err := a.stream(ctx, apiserver.VerbUpdate, r, k, k.Name)
+	s, err := a.stream(ctx, apiserver.VerbUpdate, r, k, k.Name, allTags())
 	if err != nil {
 		return nil, false, err
 	}

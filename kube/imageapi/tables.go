@@ -42,15 +42,31 @@ func streamColumns() []metav1.TableColumnDefinition {
 
 func streamRow(o runtime.Object) []any {
 	s := o.(*imagev1.ImageStream)
+	return streamCells(s, slices.SortedFunc(slices.Values(s.Status.Tags), newestFirst), len(s.Status.Tags))
+}
+
+// streamCells returns the cells of a stream that has count tags. newest are the first in the order of [newestFirst].
+func streamCells(s *imagev1.ImageStream, newest []imagev1.NamedTagEventList, count int) []any {
 	var last time.Time
-	for _, h := range s.Status.Tags {
-		if len(h.Items) > 0 && h.Items[0].Created.After(last) {
-			last = h.Items[0].Created.Time
-		}
+	if len(newest) > 0 {
+		last = updated(newest[0])
 	}
 	repository := cmp.Or(
 		s.Status.PublicDockerImageRepository, s.Spec.DockerImageRepository, s.Status.DockerImageRepository)
-	return []any{s.Name, repository, tagNames(s.Status.Tags), ago(last)}
+	return []any{s.Name, repository, tagNames(newest, count), ago(last)}
+}
+
+// updated returns when a tag got its image, in whole seconds as clients see it.
+func updated(h imagev1.NamedTagEventList) time.Time {
+	if len(h.Items) == 0 {
+		return time.Time{}
+	}
+	return h.Items[0].Created.Truncate(time.Second)
+}
+
+// newestFirst is the order of the tags in a row.
+func newestFirst(a, b imagev1.NamedTagEventList) int {
+	return cmp.Or(updated(b).Compare(updated(a)), cmp.Compare(a.Tag, b.Tag))
 }
 
 func streamTagColumns() []metav1.TableColumnDefinition {
@@ -143,19 +159,9 @@ const tagsWidth = 40
 
 // tagNames returns as many names of tags as fit, the newest first, and how many there are more. A name may exceed the
 // width by a quarter, if more than a quarter would be empty otherwise.
-func tagNames(all []imagev1.NamedTagEventList) string {
-	created := func(h imagev1.NamedTagEventList) time.Time {
-		if len(h.Items) == 0 {
-			return time.Time{}
-		}
-		return h.Items[0].Created.Truncate(time.Second)
-	}
-	all = slices.Clone(all)
-	slices.SortFunc(all, func(a, b imagev1.NamedTagEventList) int {
-		return cmp.Or(created(b).Compare(created(a)), cmp.Compare(a.Tag, b.Tag))
-	})
+func tagNames(newest []imagev1.NamedTagEventList, count int) string {
 	names, left := []string{}, tagsWidth
-	for _, h := range all {
+	for _, h := range newest {
 		before := left
 		left -= len(h.Tag) + 1
 		if left < 0 && len(names) > 0 && (before-1 <= tagsWidth/4 || -left > tagsWidth/4) {
@@ -164,7 +170,7 @@ func tagNames(all []imagev1.NamedTagEventList) string {
 		names = append(names, h.Tag)
 	}
 	text := strings.Join(names, ",")
-	if more := len(all) - len(names); more > 0 {
+	if more := count - len(names); more > 0 {
 		text += fmt.Sprintf(" + %d more...", more)
 	}
 	return text

@@ -2,13 +2,13 @@ package imageapi
 
 import (
 	"context"
-	"slices"
 
 	imagev1 "github.com/openshift/api/image/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"skerry.dev/skerry/kube/apiserver"
+	"skerry.dev/skerry/meta"
 )
 
 // tags returns the resource imagetags: a tag with its spec and its history. Clients change tags as imagestreamtags.
@@ -27,7 +27,7 @@ func (a *API) getTag(ctx context.Context, k apiserver.Key) (runtime.Object, erro
 	if err != nil {
 		return nil, err
 	}
-	s, err := a.stream(ctx, apiserver.VerbGet, r, k, name)
+	s, err := a.stream(ctx, apiserver.VerbGet, r, k, name, oneTag(tag))
 	if err != nil {
 		return nil, err
 	}
@@ -43,13 +43,8 @@ func (a *API) getTag(ctx context.Context, k apiserver.Key) (runtime.Object, erro
 }
 
 func (a *API) listTags(ctx context.Context, namespace string, o apiserver.ListOptions) (runtime.Object, error) {
-	items, m, err := list(ctx, a, namespace, o, func(p *page[imagev1.ImageTag], s *imagev1.ImageStream) bool {
-		tags := statusTags(s)
-		for _, t := range s.Spec.Tags {
-			tags = append(tags, t.Name)
-		}
-		slices.Sort(tags)
-		return eachTag(s, slices.Compact(tags), o, func(tag, token string) bool {
+	items, m, err := list(ctx, a, namespace, o, func(p *page[imagev1.ImageTag], repo meta.RepoName) error {
+		return a.eachTag(repo, o, func(s *imagev1.ImageStream, tag, token string) bool {
 			t := newTag(s, tag)
 			return p.add(token, t, *t)
 		})

@@ -107,7 +107,7 @@ func (a *API) deleteTag(
 		if err != nil {
 			return nil, err
 		}
-		s, err := a.stream(ctx, apiserver.VerbDelete, r, k, name)
+		s, err := a.stream(ctx, apiserver.VerbDelete, r, k, name, oneTag(tag))
 		if err != nil {
 			return nil, err
 		}

@@ -84,13 +84,16 @@ func (w *watcher) begin(ctx context.Context, version uint64) (missed []event, er
 	}
 	if version == 0 || w.options.Labels != nil {
 		o := apiserver.ListOptions{Name: w.options.Name}
-		err = w.api.each(ctx, w.namespace, o, func(s *imagev1.ImageStream) bool {
-			if version == 0 {
+		err = w.api.each(ctx, w.namespace, o, func(repo meta.RepoName) (goOn bool, err error) {
+			s, err := w.api.read(repo, allTags())
+			switch {
+			case err != nil:
+			case version == 0:
 				missed = append(missed, event{kind: watch.Added, stream: s})
-			} else if w.options.Matches(s) {
-				w.known[s.Namespace+"/"+s.Name] = true
+			case w.options.Matches(s):
+				w.known[string(repo)] = true
 			}
-			return true
+			return true, err
 		})
 	}
 	if version == 0 || err != nil {

@@ -90,7 +90,7 @@ func (a *API) replace(
 	if err := a.store(ctx, repo, next, version); err != nil {
 		return nil, err
 	}
-	return a.read(repo)
+	return a.read(repo, allTags())
 }
 
 // current returns the stream for a repository, and the version of its object. It returns nil if there is no stream.
