@@ -35,7 +35,7 @@ type Config struct {
 // A Catalog implements [api.ImagesOperator]. It is safe for concurrent use.
 type Catalog struct {
 	Config
-	platforms lru.Cache[digest.Digest, string] // by the digest of the image configuration
+	platforms platformCache
 	kinds     lru.Cache[digest.Digest, string] // of Sigstore bundles, by the digest of the manifest
 	scans     chan struct{}                    // holds a token for each running request that reads all names
 }
@@ -43,17 +43,16 @@ type Catalog struct {
 var _ api.ImagesOperator = (*Catalog)(nil)
 
 const (
-	// platformsMax is the number of platforms, and of kinds, that are cached.
-	platformsMax = 8192
+	// kindsMax is the number of kinds that are cached.
+	kindsMax = 8192
 	// scansMax is the number of requests that may read all names at the same time. Other requests wait.
 	scansMax = 2
 )
 
 // New returns a Catalog.
 func New(cfg Config) *Catalog {
-	platforms := lru.New[digest.Digest, string](platformsMax)
-	kinds := lru.New[digest.Digest, string](platformsMax)
-	return &Catalog{Config: cfg, platforms: platforms, kinds: kinds, scans: make(chan struct{}, scansMax)}
+	kinds := lru.New[digest.Digest, string](kindsMax)
+	return &Catalog{Config: cfg, kinds: kinds, scans: make(chan struct{}, scansMax)}
 }
 
 // scan waits until the caller may read all names. The caller must call done at the end.

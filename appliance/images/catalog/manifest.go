@@ -95,7 +95,7 @@ func (c *Catalog) add(
 	if in.Manifests != nil {
 		return c.addIndex(ctx, o, repo, in.Manifests, depth)
 	}
-	p := api.Platform{Digest: m.Digest, Layers: []api.Layer{}}
+	p := api.Platform{Digest: m.Digest, Layers: make([]api.Layer, 0, len(in.Layers)+len(in.Blobs))}
 	describe(&p, listed)
 	count := func(d ocispec.Descriptor) {
 		if _, known := o.blobs[d.Digest]; !known {
@@ -207,7 +207,7 @@ func (c *Catalog) platformOf(ctx context.Context, repo meta.RepoName, config dig
 	if b, err := c.Meta.Blob(repo, config); err != nil || b.Remote { // first, because all repositories share the cache
 		return ""
 	}
-	if known, ok := c.platforms.Get(config); ok || ctx.Err() != nil {
+	if known, ok := c.platforms.get(config); ok || ctx.Err() != nil {
 		return known
 	}
 	image, _, err := c.readConfig(ctx, repo, config)
@@ -216,7 +216,7 @@ func (c *Catalog) platformOf(ctx context.Context, repo meta.RepoName, config dig
 		return ""
 	}
 	name := platformText(&image.Platform)
-	c.platforms.Add(config, name)
+	c.platforms.add(config, name)
 	return name
 }
 

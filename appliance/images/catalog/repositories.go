@@ -91,10 +91,11 @@ func (c *Catalog) eachUsage(
 		n = min(n, limit(q.Filter)+1)
 	}
 	last := meta.Usage{Name: from.name, Bytes: from.value}
+	prefix := cmp.Or(q.Within, meta.GlobRange(q.Match).First)
 	bySize := q.Sort == api.BySize
 	next := func() ([]meta.Usage, bool, error) { return c.Meta.RepositoriesBySize(last, n) }
 	if !bySize {
-		last.Name = startAfter(q.Filter, from, q.Within)
+		last.Name = startAfter(q.Filter, from, prefix)
 		next = func() ([]meta.Usage, bool, error) { return c.Meta.RepositoriesByName(last.Name, n) }
 	}
 	for more := true; more; {
@@ -105,7 +106,7 @@ func (c *Catalog) eachUsage(
 		}
 		for _, u := range all {
 			last = u
-			if !bySize && beyondPrefix(u.Name, q.Within) {
+			if !bySize && beyondPrefix(u.Name, prefix) {
 				return ctx.Err()
 			}
 			if goOn, err := f(u); err != nil || !goOn {

@@ -6,10 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
@@ -50,7 +51,7 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 	all, next := p.result()
 	answer := api.TagPage{Items: make([]api.TaggedImage, 0, len(all)), Continue: next}
 	platforms := make([][]platform, 0, len(all))
-	d := describer{Catalog: c, pulls: c.Meta.PullsIn(q.Repository), known: map[digest.Digest]summary{}}
+	d := c.newDescriber(q.Repository, len(all))
 	uncounted := c.uncounted()
 	for _, f := range all {
 		i := api.TaggedImage{Repository: q.Repository, Tag: f.tag, Digest: f.digest, Pushed: f.pushed, Platforms: []string{}}
@@ -76,9 +77,34 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 // A describer describes the images on one page. It reads each image once, however many tags it has.
 type describer struct {
 	*Catalog
+	tags  func(meta.Tag) (meta.ListedTag, error)
 	pulls func(meta.Tag, digest.Digest) (meta.Pulls, error)
 	known map[digest.Digest]summary
 	read  int // bytes of manifests
+}
+
+func (c *Catalog) newDescriber(repo meta.RepoName, images int) *describer {
+	d := &describer{Catalog: c, pulls: c.Meta.PullsIn(repo), known: make(map[digest.Digest]summary, images)}
+	d.tags = c.Meta.TagsIn(repo, d.wants)
+	return d
+}
+
+// wants reports whether the manifest of an image must be read.
+func (d *describer) wants(image digest.Digest) bool {
+	_, known := d.known[image]
+	return !known && d.read < pageBytesMax
+}
+
+// lookUp reads the metadata of a tag, or of an image without a tag.
+func (d *describer) lookUp(i *api.TaggedImage) (t meta.ListedTag, err error) {
+	if i.Tag != "" {
+		return d.tags(i.Tag)
+	}
+	t.Digest, t.Time = i.Digest, i.Pushed
+	if t.Pulls, err = d.pulls("", i.Digest); err == nil && d.wants(i.Digest) {
+		t.Manifest, err = d.Meta.Manifest(i.Repository, i.Digest)
+	}
+	return t, err
 }
 
 // A summary is the part of an outline that a list shows.
@@ -90,36 +116,28 @@ type summary struct {
 
 // describe adds what a list shows of an image, except the platforms, which it returns for addPlatforms.
 func (d *describer) describe(ctx context.Context, i *api.TaggedImage) ([]platform, error) {
-	if i.Tag != "" {
-		info, err := d.Meta.ResolveTag(i.Repository, i.Tag)
-		if err != nil {
-			return nil, err
-		}
-		i.Digest = info.Digest
-		i.Pushed = info.Time
-		i.PushedBy = info.Actor
+	t, err := d.lookUp(i)
+	if err != nil {
+		return nil, err
 	}
-	s, known := d.known[i.Digest]
-	if !known && d.read < pageBytesMax {
-		m, err := d.Meta.Manifest(i.Repository, i.Digest)
+	if d.wants(t.Digest) {
+		o, err := d.outline(ctx, i.Repository, t.Manifest)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("read image %s in %s: %w", t.Digest, i.Repository, err)
 		}
-		o, err := d.outline(ctx, i.Repository, m)
-		if err != nil {
-			return nil, fmt.Errorf("read image %s in %s: %w", m.Digest, i.Repository, err)
-		}
-		s = summary{o.kind, o.label, m.Actor, o.bytes(), o.brief()}
-		d.known[i.Digest], d.read = s, d.read+o.partsBytes
+		d.known[t.Digest] = summary{o.kind, o.label, t.Manifest.Actor, o.bytes(), o.brief()}
+		d.read += o.partsBytes
 	}
-	p, err := d.pulls(i.Tag, i.Digest)
+	s := d.known[t.Digest]
+	i.Digest = t.Digest
 	i.Type = s.kind
 	i.Bytes = s.bytes
-	i.LastPulled = p.Last
-	i.Pulls = p.Count
+	i.LastPulled = t.Pulls.Last
+	i.Pulls = t.Pulls.Count
 	i.Kind = cmp.Or(s.label, api.ArtifactKind(i.Tag, "", nil))
-	i.PushedBy = cmp.Or(i.PushedBy, s.actor)
-	return s.platforms, err
+	i.Pushed = t.Time
+	i.PushedBy = cmp.Or(t.Actor, s.actor)
+	return s.platforms, nil
 }
 
 // addPlatforms adds the platforms of the images on a page. The configuration of an image may be on another node, so
@@ -127,15 +145,16 @@ func (d *describer) describe(ctx context.Context, i *api.TaggedImage) ([]platfor
 func (c *Catalog) addPlatforms(ctx context.Context, items []api.TaggedImage, platforms [][]platform) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	var reads errgroup.Group
-	reads.SetLimit(readsMax)
-	for i := range items {
-		reads.Go(func() error {
-			items[i].Platforms = c.names(ctx, items[i].Repository, platforms[i])
-			return nil
+	var readers sync.WaitGroup
+	var taken atomic.Int64
+	for range min(readsMax, len(items)) {
+		readers.Go(func() {
+			for i := taken.Add(1) - 1; i < int64(len(items)); i = taken.Add(1) - 1 {
+				items[i].Platforms = c.names(ctx, items[i].Repository, platforms[i])
+			}
 		})
 	}
-	_ = reads.Wait() // no read returns an error
+	readers.Wait()
 }
 
 // A found image is on a page, and everything else about it is still to be read.
