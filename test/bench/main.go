@@ -30,6 +30,7 @@ type Options struct {
 	Cache        bool  // both as caches of a third one
 	Bundle       bool  // images from a disk
 	Logins       bool  // a user of a directory beside a local account
+	Growth       bool  // a registry beside one of a tenth of its size
 	Crowd        []int // numbers of machines that pull at once
 	HTTP2        bool
 	Htpasswd     bool
@@ -78,6 +79,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		err = benchCrowd(ctx, opts, stdout, stderr)
 	case opts.Logins:
 		err = benchLogins(ctx, opts, stdout, stderr)
+	case opts.Growth:
+		err = benchGrowth(ctx, opts, stdout, stderr)
 	case opts.Bundle:
 		err = benchBundle(ctx, opts, stdout, stderr)
 	default:
@@ -118,6 +121,7 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	f.BoolVar(&o.Cache, "cache", false, "both as pull-through caches of a third registry, over a fast and a slow line")
 	f.BoolVar(&o.Bundle, "bundle", false, "loading images from a disk, beside skopeo and the disk's own speed")
 	f.BoolVar(&o.Logins, "logins", false, "a user of an LDAP directory beside a local account; needs slapd")
+	f.BoolVar(&o.Growth, "growth", false, "lists, pruning and imports of users, at two sizes")
 	f.Func("crowd", "so many machines pull at once, from Skerry, nginx and distribution; `N`, repeatable", o.addCrowd)
 	f.BoolVar(&o.HTTP2, "http2", false, "let the TLS rows negotiate HTTP/2")
 	f.BoolVar(&o.Htpasswd, "htpasswd", false, "let distribution check passwords too (bcrypt, cost 5)")

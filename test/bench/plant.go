@@ -54,6 +54,39 @@ func plantImages(
 	})
 }
 
+// distinctImage returns image i of a series that shares one layer. Each has its own manifest and configuration.
+func distinctImage(i int) Image {
+	image := Image{Config: newImage(7, i).Config, Layer: []byte("a layer")}
+	image.Manifest = manifest(image.Config, image.Layer, fmt.Sprint(i))
+	return image
+}
+
+// plantDistinct is plantImages for n distinct images, with the files of their configurations.
+func plantDistinct(ctx context.Context, s *Server, n int, in func(int) (repo, tag string)) error {
+	repo, tag := in(0)
+	if err := pushImage(ctx, s, repo, tag, distinctImage(0)); err != nil {
+		return s.explain(err)
+	}
+	return s.plant(ctx, func(ctx context.Context, m *meta.Store) error {
+		return together(ctx, plantersMax, n-1, func(ctx context.Context, i int) error {
+			image := distinctImage(i + 1)
+			repo, tag := in(i + 1)
+			return errors.Join(s.plantFile(image.Config), plantBlob(ctx, m, repo, image.Config),
+				plantBlob(ctx, m, repo, image.Layer), plantImage(ctx, m, repo, tag, image))
+		})
+	})
+}
+
+// plantFile writes the bytes of a blob.
+func (s *Server) plantFile(blob []byte) error {
+	name := digest.FromBytes(blob).Encoded()
+	dir := filepath.Join(filepath.Dir(s.logPath), "data", "storage", "blobs", "sha256", name[:2])
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, name), blob, 0o600)
+}
+
 // plantersMax is how many commands are applied in one transaction at most.
 const plantersMax = 256
 
