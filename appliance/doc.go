@@ -27,6 +27,7 @@
 //	remote/      the client for registries      source
 //	auth/        credentials and roles          ldap
 //	trust/       signatures                     encryption
+//	process/     limited processes for hostile input
 //	oci/         the parsers of all ways in     manifest · naming · payload · fileset · graph · olm
 //	fips/        the FIPS mode, its exceptions  fipstest
 //	trace/ · plain/ · wait/ · lru/ · build/     spans, text as people write it, pauses, small caches, the version

@@ -13,9 +13,9 @@ import (
 	"skerry.dev/skerry/appliance/images/webhook"
 	kubeapi "skerry.dev/skerry/appliance/kubernetes/api"
 	"skerry.dev/skerry/appliance/mirror/cache"
-	"skerry.dev/skerry/appliance/mirror/delta/child"
 	"skerry.dev/skerry/appliance/mirror/delta/exchange"
 	"skerry.dev/skerry/appliance/mirror/importer"
+	"skerry.dev/skerry/appliance/process"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/storage/replicate"
 	"skerry.dev/skerry/blobstore"
@@ -139,7 +139,7 @@ func (c registryCluster) Forward(w http.ResponseWriter, r *http.Request, node st
 func (a *Appliance) openDeltas() {
 	cfg := exchange.Config{
 		Log: a.log, Meta: a.meta, Uploads: a.storage.Bytes(), Open: a.storage.OpenOnce, ReadBlob: a.storage.ReadBlob,
-		Compare: a.storage.Comparer.Compare, Usage: a.storage.Usage, Fits: child.Fits,
+		Compare: a.storage.Comparer.Compare, Usage: a.storage.Usage, Fits: process.Fits,
 	}
 	a.sender = exchange.NewSender(cfg)
 	a.receiver = exchange.NewReceiver(cfg)

@@ -23,8 +23,8 @@ var wings = []string{
 	"cli", "daemon", "",
 	"console", "status", "server", "diagnose", "scans", "sites", "files", "nodeconfig", "airgap", "openshift", "mirror",
 	"kubernetes", "images", "access",
-	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "oci", "trace", "plain",
-	"wait", "lru", "build", "fips",
+	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "process", "oci",
+	"trace", "plain", "wait", "lru", "build", "fips",
 }
 
 // everywhere is what any package of ours may import. These packages import only each other.
@@ -38,7 +38,7 @@ var everywhere = []string{
 // ladder says which packages of ours a package may import. Each package outside appliance needs a row. A package inside
 // has one if it must know less than its wing allows.
 var ladder = map[string][]string{
-	"": {"appliance/cli"},
+	"": {"appliance/cli", "appliance/scans/scan", "appliance/scans/worker"},
 
 	"appliance/auth":              {"meta"},
 	"appliance/auth/ldap":         {"tls"},                    // the protocol, without accounts
@@ -118,6 +118,7 @@ var ladder = map[string][]string{
 	"test/packaging":       {"test/skerry"},
 	"test/clock":           {},
 	"test/promises":        {},
+	"test/scans":           {},
 	"test/sites":           {},
 	"test/skerry":          {"test/clock"},
 	"test/storage":         {"blobstore", "blobstore/blobstoretest", "blobstore/object", "test/skerry"},
@@ -137,6 +138,9 @@ var doors = map[string][]string{
 	"github.com/KimMachineGun/automemlimit/": {"appliance/daemon"},
 	"github.com/Masterminds/semver/":         {"appliance/airgap/imageset", "kube/imageapi", "kube/resource"},
 	"github.com/ProtonMail/":                 {"appliance/openshift/release", "appliance/openshift/release/releasetest"},
+	"github.com/aquasecurity/":               {"appliance/scans/inventory", "appliance/scans/match"},
+	"github.com/knqyf263/":                   {"appliance/scans/match"},
+	module + "/appliance/scans/worker":       {""}, // it links Trivy
 	"github.com/chromedp/":                   {"test/console"},
 	"github.com/coreos/go-oidc/":             {"appliance/auth"},
 	"github.com/go-asn1-ber/":                {"appliance/auth/ldap"},
@@ -163,7 +167,7 @@ var doors = map[string][]string{
 	},
 	"github.com/pires/go-proxyproto": {"appliance/server"},
 	"github.com/urfave/cli/":         {"appliance/cli"},
-	"go.etcd.io/bbolt":               {"meta"},
+	"go.etcd.io/bbolt":               {"meta", "appliance/scans/match", "appliance/scans/scantest"},
 	"go.opentelemetry.io/":           {"appliance/trace"},
 	"go.uber.org/zap":                {"tls"},
 	"golang.org/x/oauth2":            {"appliance/auth"},

@@ -102,5 +102,5 @@ type Image struct {
 type Layer struct {
 	Digest    digest.Digest
 	MediaType string
-	Absent    bool // the registry does not have it, so a missing inventory is [Incomplete] and not [Pending]
+	Absent    bool // the repository does not have it, so the image is [Incomplete], even with an inventory (I7)
 }

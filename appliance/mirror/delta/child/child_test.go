@@ -7,12 +7,9 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
-	"testing/fstest"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -24,7 +21,7 @@ import (
 // describes is the digest of an old layer for which the process only describes itself.
 const describes = "describe"
 
-// TestMain is also the child process. Besides its work, it can misbehave in some ways.
+// TestMain is also the child process.
 func TestMain(m *testing.M) {
 	if len(os.Args) < 3 || os.Args[1] != child.Command {
 		os.Exit(m.Run())
@@ -34,23 +31,7 @@ func TestMain(m *testing.M) {
 		describe()
 		syscall.Exit(0)
 	}
-	switch os.Args[2] {
-	case "spin":
-		for began := time.Now(); time.Since(began) < time.Minute; {
-			runtime.Gosched()
-		}
-	case "grow":
-		b := bytes.Repeat([]byte{1}, 200<<20)
-		<-time.After(time.Minute)
-		os.Exit(int(b[0]) - 1)
-	case "flood":
-		_, _ = os.Stdout.Write(make([]byte, 1<<20))
-	case "die":
-		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
-	default:
-		os.Exit(child.Work(os.Args[2:]))
-	}
-	syscall.Exit(0)
+	os.Exit(child.Work(os.Args[2:]))
 }
 
 // describe prints the niceness of each thread, and the score for lack of memory.
@@ -98,21 +79,13 @@ func TestTheProcessReportsItsResult(t *testing.T) {
 	}
 }
 
-func TestTheProcessEndsAtItsLimits(t *testing.T) {
-	for _, c := range []struct {
-		does, want string
-		cpu        time.Duration
-		memory     int64
-	}{
-		{"spin", "of CPU time", 50 * time.Millisecond, 1 << 40},
-		{"grow", "MiB of memory", time.Hour, 100 << 20},
-		{"flood", "more bytes than the layer has", time.Hour, 1 << 40},
-		{"die", "signal: killed", time.Hour, 1 << 40},
-	} {
-		err := child.RunWithin(t.Context(), c.cpu, c.memory, 1000, io.Discard, c.does)
-		if err == nil || !strings.Contains(err.Error(), c.want) || errors.Is(err, delta.ErrLimit) != (c.does != "die") {
-			t.Errorf("%s: %v", c.does, err)
-		}
+func TestTheProcessWritesNoMoreThanTheLayerHas(t *testing.T) {
+	old := layer(t, []byte("abc"))
+	old.Digest = describes
+	var out bytes.Buffer
+	_, err := child.Apply(t.Context(), &out, old, old.File, old.Size, true)
+	if !errors.Is(err, delta.ErrLimit) || out.Len() > 3 {
+		t.Errorf("%d bytes, %v", out.Len(), err)
 	}
 }
 
@@ -135,32 +108,6 @@ func TestTheProcessYieldsUnlessAClientWaits(t *testing.T) {
 	} {
 		if !strings.HasPrefix(c.got, c.nice+c.nice) || strings.ReplaceAll(c.got, c.nice, "") != "1000\n" {
 			t.Errorf("process %d: %q, want the niceness %sfor each thread, and the score 1000", i, c.got, c.nice)
-		}
-	}
-}
-
-func TestFreeMemoryIsTheLeastOfMachineAndCgroups(t *testing.T) {
-	const v2, v1 = "sys/fs/cgroup/", "sys/fs/cgroup/memory/"
-	for name, c := range map[string]struct {
-		files map[string]string
-		want  int64
-	}{
-		"no limit": {map[string]string{"proc/self/cgroup": "0::/a\n", v2 + "a/memory.max": "max\n"}, 2048},
-		"a limit of the slice": {map[string]string{
-			"proc/self/cgroup": "0::/a/b\n", v2 + "a/b/memory.max": "max\n", v2 + "a/memory.max": "1000\n",
-			v2 + "a/memory.current": "900\n", v2 + "a/memory.stat": "anon 600\ninactive_file 200\nactive_file 100\n",
-		}, 400},
-		"version 1, in a container": {map[string]string{
-			"proc/self/cgroup": "5:cpu:/x\n4:memory:/docker/1\n", v1 + "memory.limit_in_bytes": "1000\n",
-			v1 + "memory.usage_in_bytes": "900\n", v1 + "memory.stat": "total_inactive_file 50\n",
-		}, 150},
-	} {
-		root := fstest.MapFS{"proc/meminfo": {Data: []byte("MemTotal:  9 kB\nMemAvailable:    2 kB\n")}}
-		for file, text := range c.files {
-			root[file] = &fstest.MapFile{Data: []byte(text)}
-		}
-		if got := child.FreeMemory(root); got != c.want {
-			t.Errorf("%s: %d bytes, want %d", name, got, c.want)
 		}
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"syscall"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/mirror/delta"
+	"skerry.dev/skerry/appliance/process"
 )
 
 // Command is the first argument of the process. The program must call [Main] with the other arguments.
@@ -37,15 +37,7 @@ const (
 
 // Main is the process that [Make] and [Apply] start. It returns the exit code.
 func Main(args []string) int {
-	// The process is a group of its own, and the priority of a group is that of all its threads. If the system forbids
-	// these changes, the other limits still hold.
-	if len(args) == 0 || args[0] != taskAwaited {
-		_ = syscall.Setpriority(syscall.PRIO_PGRP, os.Getpid(), 19)
-	}
-	if f, err := os.OpenFile("/proc/self/oom_score_adj", os.O_WRONLY, 0); err == nil {
-		_, _ = f.WriteString("1000")
-		_ = f.Close()
-	}
+	process.Demote(len(args) > 0 && args[0] == taskAwaited)
 	return Work(args)
 }
 

@@ -38,7 +38,7 @@ type Config struct {
 	Compare func(ctx context.Context, d digest.Digest)
 	// Usage returns the usage of this node's disk.
 	Usage func() (blobstore.Usage, error)
-	// Fits reports whether there is memory for a child process, as [child.Fits] does.
+	// Fits reports whether there is memory for a child process, as process.Fits does.
 	Fits func() bool
 }
 

@@ -1,4 +1,4 @@
-package child
+package process
 
 import (
 	"io/fs"
@@ -11,7 +11,7 @@ import (
 
 // Fits reports whether a process may reach its limit of memory without harm to the registry. It considers the machine,
 // and each cgroup that the registry is in.
-func Fits() bool { return freeMemory(os.DirFS("/")) >= memoryMax }
+func Fits() bool { return freeMemory(os.DirFS("/")) >= MemoryMax }
 
 // A controller has the names of the files of one version of cgroups.
 type controller struct{ dir, limit, usage, prefix string }

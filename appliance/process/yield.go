@@ -1,4 +1,4 @@
-package child
+package process
 
 import (
 	"context"
@@ -40,10 +40,8 @@ func ownLoad() func() float64 {
 	var used time.Duration
 	var at time.Time
 	load := func() float64 {
-		var u syscall.Rusage
-		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // fails only for wrong arguments
 		before, since := used, at
-		used = time.Duration(u.Utime.Nano() + u.Stime.Nano())
+		used = OwnCPU()
 		at = time.Now()
 		return float64(used-before) / float64(at.Sub(since)) / float64(runtime.GOMAXPROCS(0))
 	}

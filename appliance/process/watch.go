@@ -1,0 +1,53 @@
+package process
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/wait"
+)
+
+const watchEvery = 25 * time.Millisecond
+
+// watch returns an error as soon as a process is over a limit, or when ctx ends. The kernel's limits do not fit: Go
+// reserves far more addresses than it uses, and the systemd unit forbids setrlimit.
+func (j Job) watch(ctx context.Context, pid int) error {
+	for wait.For(ctx, watchEvery) {
+		switch cpu, memory := usage(pid); {
+		case memory > j.Memory:
+			return plain.Limitf("more than %d MiB of memory", j.Memory>>20)
+		case cpu > j.CPU:
+			return plain.Limitf("more than %v of CPU time", j.CPU.Round(time.Second))
+		}
+	}
+	return ctx.Err()
+}
+
+// usage returns the CPU time and the anonymous memory of a process, or zeros if it has ended.
+func usage(pid int) (cpu time.Duration, memory int64) {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
+	field := func(number int) (n int64) { // as in proc_pid_stat(5)
+		if number-3 < len(fields) {
+			n, _ = strconv.ParseInt(fields[number-3], 10, 64)
+		}
+		return n
+	}
+	var size, resident, ofFiles int64
+	text, _ = os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
+	_, _ = fmt.Sscan(string(text), &size, &resident, &ofFiles)
+	return time.Duration(field(14)+field(15)) * 10 * time.Millisecond, (resident - ofFiles) * int64(os.Getpagesize())
+}
+
+// OwnCPU returns the CPU time that the calling process has used.
+func OwnCPU() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // fails only for wrong arguments
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}

@@ -1,0 +1,159 @@
+package inventory
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	mathrand "math/rand/v2"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/klauspost/compress/zstd"
+
+	"skerry.dev/skerry/appliance/scans/scan"
+	"skerry.dev/skerry/appliance/scans/scantest"
+)
+
+// list reads a layer with a small budget, which lower may reduce.
+func list(t *testing.T, layer []byte, lower func(*walker)) *Inventory {
+	var links scan.Links
+	for range 2 {
+		w := newWalker(scan.ReadJob{}, links)
+		w.left.bytes = 20 << 20
+		w.buffers[0] = sharedBuffer
+		if lower != nil {
+			lower(w)
+		}
+		v, wanted, err := w.read(t.Context(), bytes.NewReader(layer))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if links = wanted; links == nil {
+			return v
+		}
+	}
+	t.Fatal("the layer needs a third read")
+	return nil
+}
+
+var sharedBuffer = make([]byte, inMemoryMax)
+
+func TestALayerEndsAtItsLimits(t *testing.T) {
+	bomb := scantest.Zip(t, "a.jar", scantest.Text("b.jar", strings.Repeat("0", 1<<20)), scantest.Text("c", ""))
+	for want, lower := range map[string]func(*walker){
+		"too many bytes":    func(w *walker) { w.left.bytes = 100_000 },
+		"too many files":    func(w *walker) { w.left.entries = 2 },
+		"too many packages": func(w *walker) { w.left.weight = 100 },
+	} {
+		gap := list(t, scantest.Tar(t, bomb), lower).Gap
+		if gap == nil || gap.Reason != scan.OverLimit || !strings.Contains(gap.Message, want) {
+			t.Errorf("%v, want %s", gap, want)
+		}
+	}
+	for range nestingMax {
+		bomb = scantest.Zip(t, "a.jar", bomb)
+	}
+	if gap := list(t, scantest.Tar(t, bomb), nil).Files[0].Gap; gap == nil || gap.Reason != scan.OverLimit {
+		t.Errorf("nested jars: %v", gap)
+	}
+}
+
+func TestALargeFileLeavesNothingOnTheDisk(t *testing.T) {
+	program, dir := scantest.GoProgram(t, "../../run"), t.TempDir()
+	program.Content += strings.Repeat("0", inMemoryMax)
+	v := list(t, zstd.EncodeTo(nil, scantest.Tar(t, program)), func(w *walker) { w.dir = dir })
+	left, _ := os.ReadDir(dir)
+	if len(left) > 0 || len(v.Files) != 1 || v.Files[0].Path != "run" || v.Files[0].Kind != Go {
+		t.Errorf("%+v; files: %v", v, left)
+	}
+}
+
+func TestTheNameOfAJarIsSplit(t *testing.T) {
+	for _, want := range [][2]string{
+		{"log4j-1.2-api", "2.17.1"}, {"zstd-jni", "1.5.5-1"}, {"json", "20231013"}, {"guava", "31.1-jre"},
+	} {
+		if artifact, version := splitJarName(want[0] + "-" + want[1] + ".jar"); [2]string{artifact, version} != want {
+			t.Errorf("%s %s, want %s", artifact, version, want)
+		}
+	}
+}
+
+// The model is a map of paths, from which a layer first removes, and to which it then adds.
+func TestMergeAgreesWithAModel(t *testing.T) {
+	random := mathrand.New(mathrand.NewPCG(1, 2))
+	dirs := []string{"a", "ab", "a/b", "a/b/c", "ab/c"}
+	var layers []*Inventory
+	model := map[string]string{}
+	for n := range 200 {
+		dir, version := dirs[random.IntN(len(dirs))], fmt.Sprint(n)
+		added := scantest.Text(dirs[random.IntN(len(dirs))]+"/package.json", scantest.Node("a", version).Content)
+		var removal scantest.File
+		switch random.IntN(7) {
+		case 0:
+			dir, removal.Name = "", ".wh..wh..opq"
+		case 1, 2:
+			removal.Name = dir + "/.wh..wh..opq"
+		case 3, 4:
+			removal.Name = path.Dir(dir) + "/.wh." + path.Base(dir)
+		default:
+			removal = scantest.File{Name: dir, Symlink: "elsewhere"}
+		}
+		maps.DeleteFunc(model, func(name, _ string) bool { return dir == "" || strings.HasPrefix(name, dir+"/") })
+		model[added.Name] = version
+		layers = append(layers, list(t, scantest.Tar(t, added, removal), nil))
+		got, files := map[string]string{}, Merge(layers)
+		for _, f := range files {
+			got[f.Path] = f.Packages[0].Version
+		}
+		if !maps.Equal(got, model) || len(files) != len(model) {
+			t.Fatalf("layer %d: %v, want %v", n, got, model)
+		}
+	}
+}
+
+// samples has a file for each reader, except for those of programs, which are Trivy's.
+func samples(f *testing.F) []scantest.File {
+	text := scantest.Text
+	all := slices.Concat(scantest.Debian(), scantest.Alpine("3.23"), scantest.Languages(f), []scantest.File{
+		scantest.RPMs(scantest.RPM("a", "1", "SUSE", "/a")), scantest.ContentSet("a"), scantest.Spring4Shell(f),
+		text("var/lib/dpkg/info/a.md5sums", "0  a\n"), text(lsbRelease, "DISTRIB_ID=Ubuntu\nDISTRIB_RELEASE=24.04"),
+		text(redHatRelease, "CentOS release 6.10"), text(apkRepositories, "/alpine/v3.23/main"),
+		text(ubuntuPro, `{"services":[{"name":"esm-infra"}]}`),
+		text("root/buildinfo/Dockerfile-a-1-1", `com.redhat.component="a" architecture=${b}c`),
+		text("var/lib/rpmmanifest/container-manifest-2", "a\t1-1\t0\t0\tv\t(none)\t0\tnoarch\t0\ta-1-1.src.rpm\n"),
+	})
+	return slices.DeleteFunc(all, func(file scantest.File) bool { return file.Mode != 0 })
+}
+
+func FuzzReaders(f *testing.F) {
+	files := samples(f)
+	for i, file := range files {
+		f.Add(uint8(i), file.Content)
+	}
+	f.Fuzz(func(t *testing.T, i uint8, content string) {
+		v := list(t, scantest.Tar(t, scantest.Text(files[int(i)%len(files)].Name, content)), nil)
+		if v.Gap != nil && v.Gap.Reason != scan.OverLimit {
+			t.Errorf("one file has ended the layer: %v", v.Gap)
+		}
+		for _, file := range v.Files {
+			if slices.ContainsFunc(file.Packages, func(p Package) bool { return p.Name == "" || len(p.Name) > fieldMax }) {
+				t.Errorf("%+v", file)
+			}
+		}
+	})
+}
+
+func FuzzLayer(f *testing.F) {
+	f.Add(scantest.Layer(f, scantest.Debian()...))
+	f.Add(scantest.Tar(f, scantest.Text("a/.wh.b", ""), scantest.Text("b", "{}"),
+		scantest.File{Name: "package.json", HardLink: "b"}, scantest.File{Name: "c", Symlink: "b"}))
+	f.Fuzz(func(t *testing.T, layer []byte) {
+		v := list(t, layer, nil)
+		if files := Merge([]*Inventory{v, v}); len(files) != len(v.Files) {
+			t.Errorf("a layer over itself has %d files, not %d", len(files), len(v.Files))
+		}
+	})
+}

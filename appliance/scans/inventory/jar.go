@@ -1,0 +1,140 @@
+package inventory
+
+import (
+	"archive/zip"
+	"errors"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/plain"
+)
+
+func isJar(name string) bool {
+	return slices.Contains([]string{".jar", ".war", ".ear", ".par"}, strings.ToLower(path.Ext(name)))
+}
+
+// A jar is a Java archive, which may be inside others.
+type jar struct {
+	*walker
+	file  *File  // of the outermost archive; it collects the packages
+	base  string // its own file name
+	inner string // its path in file
+	depth int
+}
+
+func (w *walker) readJar(name string, content *io.SectionReader) (*File, error) {
+	j := jar{walker: w, file: &File{Kind: Jar}, base: path.Base(name)}
+	return j.file, j.tolerate(j.list(content))
+}
+
+func (j jar) add(p Package) {
+	p.Inner = j.inner
+	j.file.Packages = append(j.file.Packages, p)
+}
+
+// tolerate records a damaged archive as unassessed. It returns other errors.
+func (j jar) tolerate(err error) error {
+	if err == nil || Local(err) || errors.Is(err, plain.ErrLimit) {
+		return err
+	}
+	j.add(Package{Name: j.base, Unassessed: "unreadable jar"})
+	return nil
+}
+
+// list adds the packages of the archive. A damaged entry does not hide the others.
+func (j jar) list(content *io.SectionReader) error {
+	archive, err := zip.NewReader(content, content.Size())
+	if err != nil {
+		return err
+	}
+	j.left.entries -= len(archive.File)
+	first := len(j.file.Packages)
+	for _, entry := range archive.File {
+		switch base := path.Base(entry.Name); {
+		case base == "pom.properties":
+			err = j.tolerate(j.readPOM(entry))
+		case isJar(entry.Name):
+			nested := jar{j.walker, j.file, base, clip(path.Join(j.inner, clean(entry.Name))), j.depth + 1}
+			err = nested.tolerate(nested.open(entry))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	j.identify(j.file.Packages[first:])
+	return nil
+}
+
+func (j jar) open(entry *zip.File) error {
+	if j.depth > nestingMax {
+		return plain.Limitf("jars are nested more than %d deep", nestingMax)
+	}
+	r, err := entry.Open()
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return j.hold(metered{r, &j.left}, int64(entry.UncompressedSize64), j.depth, j.list)
+}
+
+func (j jar) readPOM(entry *zip.File) error {
+	text, err := j.unzip(entry)
+	if values := fields(text, "="); values["groupId"] != "" && values["artifactId"] != "" {
+		j.add(Package{Name: values["groupId"] + ":" + values["artifactId"], Version: values["version"]})
+	}
+	return err
+}
+
+// identify adds the archive itself by its file name, unless one of the packages found in it stands for it.
+func (j jar) identify(found []Package) {
+	artifact, version := splitJarName(j.base)
+	described := slices.ContainsFunc(found, func(p Package) bool {
+		return p.Inner == j.inner && p.Version != "" && (artifact == "" || endsIn(p.Name, ":"+artifact))
+	})
+	switch {
+	case described:
+	case artifact != "":
+		j.add(Package{Name: artifact, Version: version, Probable: true})
+	default:
+		j.add(Package{Name: j.base, Unassessed: "unidentified jar"})
+	}
+}
+
+// splitJarName splits a file name at the last hyphen before a version, as in log4j-1.2-api-2.17.1.jar. A number without
+// a dot is the version only if there is no other, unlike in zstd-jni-1.5.5-1.jar.
+func splitJarName(base string) (artifact, version string) {
+	name := strings.TrimSuffix(base, path.Ext(base))
+	for i := len(name) - 2; i > 0 && !strings.Contains(version, "."); i-- {
+		if name[i] == '-' && name[i+1] >= '0' && name[i+1] <= '9' {
+			artifact, version = name[:i], name[i+1:]
+		}
+	}
+	return artifact, version
+}
+
+// readEgg reads a zipped package of Python.
+func (w *walker) readEgg(name string, content *io.SectionReader) (*File, error) {
+	archive, err := zip.NewReader(content, content.Size())
+	if err != nil {
+		return single(Python, name, Package{}), nil
+	}
+	var text string
+	if i := slices.IndexFunc(archive.File, func(f *zip.File) bool { return f.Name == "EGG-INFO/PKG-INFO" }); i >= 0 {
+		if text, err = w.unzip(archive.File[i]); err != nil {
+			return nil, err
+		}
+	}
+	return readPython(name, text)
+}
+
+func (w *walker) unzip(entry *zip.File) (string, error) {
+	r, err := entry.Open()
+	if err != nil {
+		return "", err
+	}
+	defer r.Close()
+	text, err := plain.ReadAll(metered{r, &w.left}, path.Base(entry.Name), inMemoryMax)
+	return string(text), err
+}

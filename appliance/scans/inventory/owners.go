@@ -1,0 +1,63 @@
+package inventory
+
+import (
+	"hash/maphash"
+	"path"
+	"strings"
+)
+
+// owners knows which files belong to packages of the operating system. It keeps only hashes of their many paths.
+type owners struct {
+	seed    maphash.Seed
+	vendors map[uint64]string
+	debs    map[string][]uint64 // by package; another file has the vendors
+}
+
+func newOwners() owners {
+	return owners{maphash.MakeSeed(), map[uint64]string{}, map[string][]uint64{}}
+}
+
+// key is the same for /bin/sh and /usr/bin/sh, because packages name the one and layers have the other.
+func (o owners) key(name string) uint64 {
+	return maphash.String(o.seed, strings.TrimPrefix(strings.TrimPrefix(name, "/"), "usr/"))
+}
+
+func (o owners) add(name, vendor string) { o.vendors[o.key(name)] = vendor }
+
+// readSums reads the list of the files of a Debian package, NAME[:ARCH].md5sums.
+func (o owners) readSums(name, text string) (*File, error) {
+	owner, _, _ := strings.Cut(strings.TrimSuffix(path.Base(name), ".md5sums"), ":")
+	for line := range strings.SplitSeq(text, "\n") {
+		if _, file, found := strings.Cut(line, "  "); found {
+			o.debs[owner] = append(o.debs[owner], o.key(file))
+		}
+	}
+	return nil, nil
+}
+
+func (o owners) addDebs(packages []Package) {
+	for _, p := range packages {
+		for _, key := range o.debs[p.Name] {
+			o.vendors[key] = p.Vendor
+		}
+	}
+}
+
+// markOwned sets the owner of each file. The target of a hard link has the owner of the link, as in ostree's store.
+func (w *walker) markOwned() {
+	for _, f := range w.files {
+		if f != nil && f.Kind == Dpkg {
+			w.owners.addDebs(f.Packages)
+		}
+	}
+	for link, target := range w.targets {
+		if vendor, owned := w.owners.vendors[w.owners.key(link)]; owned {
+			w.owners.add(target, vendor)
+		}
+	}
+	for name, f := range w.files {
+		if f != nil && f.Kind != "" && !f.Kind.System() {
+			f.Vendor, f.Owned = w.owners.vendors[w.owners.key(name)]
+		}
+	}
+}

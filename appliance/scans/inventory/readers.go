@@ -1,0 +1,137 @@
+package inventory
+
+import (
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/scans/scan"
+)
+
+// A reader reads one kind of file. It returns nil if the file says nothing. With an error, it may return a part.
+type reader func(name string, content *io.SectionReader) (*File, error)
+
+// file calls the reader, and turns a fault of the file into a gap.
+func (read reader) file(name string, content *io.SectionReader) (*File, error) {
+	f, err := read(name, io.NewSectionReader(content, 0, content.Size()))
+	if err == nil || Local(err) {
+		return f, err
+	}
+	if f == nil {
+		f = &File{}
+	}
+	f.Gap = gapOf(err, scan.DamagedList)
+	return f, nil
+}
+
+// ofText returns a reader for a file of text.
+func ofText(read func(name, text string) (*File, error)) reader {
+	return func(name string, content *io.SectionReader) (*File, error) {
+		text, err := plain.ReadAll(content, "the file", textMax)
+		if err != nil {
+			return nil, err
+		}
+		return read(name, string(text))
+	}
+}
+
+// readerFor returns the reader for a path, or nil.
+func (w *walker) readerFor(name string) reader {
+	dir, base := path.Split(name)
+	if read := w.systemReader(dir, base); read != nil {
+		return read
+	}
+	switch {
+	case factsReader(name) != nil:
+		return ofText(readFacts)
+	case base == "package.json":
+		return ofText(readNode)
+	case endsIn(name, ".dist-info/METADATA", ".egg-info/METADATA", ".egg-info/PKG-INFO", ".egg-info", "EGG-INFO/PKG-INFO"):
+		return ofText(readPython)
+	case endsIn(name, ".egg"):
+		return w.readEgg
+	case endsIn(name, ".gemspec") && strings.Contains(name, "/specifications/"):
+		return ofText(readRuby)
+	case isJar(name):
+		return w.readJar
+	case unreadEcosystem(dir, base) != "":
+		return noReader
+	}
+	return nil
+}
+
+func (w *walker) systemReader(dir, base string) reader {
+	switch dir {
+	case "var/lib/dpkg/", "var/lib/dpkg/info/", "var/lib/dpkg/status.d/":
+		if endsIn(base, ".md5sums") {
+			return ofText(w.owners.readSums)
+		}
+		if base == "status" || endsIn(dir, "/status.d/") {
+			return ofText(readDpkg)
+		}
+	case "lib/apk/db/", "usr/lib/apk/db/":
+		if base == "installed" {
+			return ofText(w.readApk)
+		}
+	case "var/lib/rpm/", "usr/lib/sysimage/rpm/", "usr/share/rpm/":
+		return map[string]reader{
+			"Packages": w.readRPM, "Packages.db": w.readRPM, "rpmdb.sqlite": w.readRPM, "rpmdb.sqlite-wal": readRPMLog,
+		}[base]
+	case "var/lib/rpmmanifest/":
+		if base == "container-manifest-2" {
+			return ofText(readRPMManifest)
+		}
+	case "root/buildinfo/content_manifests/", "usr/share/buildinfo/":
+		if endsIn(base, ".json") {
+			return ofText(w.build.readContentSets)
+		}
+	case "root/buildinfo/":
+		if strings.HasPrefix(base, "Dockerfile-") {
+			return ofText(w.build.readDockerfile)
+		}
+	}
+	return nil
+}
+
+// unreadEcosystem returns the ecosystem that a file belongs to, if there is no reader for it.
+func unreadEcosystem(dir, base string) string {
+	switch {
+	case endsIn(base, ".deps.json") || base == "packages.config" || base == "packages.lock.json":
+		return ".NET"
+	case base == "installed.json" && endsIn(dir, "composer/"),
+		base == "composer.lock" && !strings.Contains(dir, "node_modules/"):
+		return "Composer"
+	case endsIn(dir, "conda-meta/") && endsIn(base, ".json"):
+		return "conda"
+	case strings.HasPrefix(dir, "opt/bitnami/") && (strings.Contains(base, ".spdx") || base == ".bitnami_components.json"):
+		return "Bitnami"
+	case strings.HasPrefix(dir, "nix/store/") && base == "libc.so.6":
+		return "Nix"
+	case dir == "Files/Windows/System32/" && base == "ntdll.dll":
+		return "Windows"
+	}
+	return ""
+}
+
+func noReader(name string, _ *io.SectionReader) (*File, error) {
+	ecosystem := unreadEcosystem(path.Split(name))
+	gap := scan.Gap{Reason: scan.NoReader, Message: "Skerry cannot read the packages of " + ecosystem}
+	return &File{Kind: Kind(ecosystem), Gap: &gap}, nil
+}
+
+func endsIn(name string, suffixes ...string) bool {
+	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
+}
+
+// fields reads lines with a key, a separator and a value, which may have quotes. The last line for a key counts.
+func fields(text, separator string) map[string]string {
+	values := map[string]string{}
+	for line := range strings.Lines(text) {
+		if key, value, found := strings.Cut(line, separator); found {
+			values[strings.TrimSpace(key)] = strings.Trim(strings.TrimSpace(value), `"'`)
+		}
+	}
+	return values
+}

@@ -1,0 +1,171 @@
+package match
+
+import (
+	"context"
+	"fmt"
+	"hash/maphash"
+	"path"
+	"slices"
+	"time"
+
+	"skerry.dev/skerry/appliance/process"
+	"skerry.dev/skerry/appliance/scans/inventory"
+	"skerry.dev/skerry/appliance/scans/scan"
+)
+
+// These limits of one image keep it from ending the process that matches all images.
+const (
+	layersMax   = 1000
+	weightMax   = 2 * inventory.WeightMax
+	systemMax   = 20_000 // packages of the operating system
+	findingsMax = 200_000
+	cpuMax      = time.Minute
+	gapsMax     = 50
+)
+
+// An image is the work on one result.
+type image struct {
+	*Matcher
+	layers   []*inventory.Inventory
+	result   scan.Result
+	gaps     map[scan.Gap]bool // without their places
+	assessed bool              // at least one package was
+	findings int
+	deadline time.Duration // in CPU time
+}
+
+func newImage(m *Matcher) *image {
+	return &image{Matcher: m, gaps: map[scan.Gap]bool{}, deadline: process.OwnCPU() + cpuMax}
+}
+
+func (i *image) gap(reason scan.Reason, format string, args ...any) {
+	i.gapAt("", &scan.Gap{Reason: reason, Message: fmt.Sprintf(format, args...)})
+}
+
+// gapAt records a gap with the first place that has it.
+func (i *image) gapAt(place string, gap *scan.Gap) {
+	if gap != nil && !i.gaps[*gap] && len(i.gaps) < gapsMax {
+		i.gaps[*gap] = true
+		i.result.Gaps = append(i.result.Gaps, scan.Gap{Reason: gap.Reason, Message: place + gap.Message})
+	}
+}
+
+// load loads the inventories. It returns fs.ErrNotExist if a layer is still to be read.
+func (i *image) load(layers []scan.Layer) error {
+	weight := 0
+	for _, layer := range layers {
+		name := fmt.Sprintf("layer %.19s", layer.Digest)
+		switch v, err := i.inventory(layer.Digest); {
+		case layer.Encrypted():
+			i.gap(scan.LayerEncrypted, "%s is encrypted", name)
+		case layer.Absent:
+			i.gap(scan.LayerAbsent, "%s is not stored in this repository", name)
+		case err != nil:
+			return err
+		case weight+v.Weight > weightMax || len(i.layers) == layersMax:
+			i.gap(scan.OverLimit, "the image has too many layers or packages")
+			return nil
+		default:
+			i.gapAt(name+" cannot be read: ", v.Gap)
+			i.layers, weight = append(i.layers, v), weight+v.Weight
+		}
+	}
+	return nil
+}
+
+func (i *image) assess(ctx context.Context) scan.Result {
+	if i.job.Database == "" {
+		i.gap(scan.NoDatabase, "there is no vulnerability database")
+	}
+	files := inventory.Merge(i.layers)
+	release := inventory.ReleaseOf(files)
+	covered := i.assessSystem(ctx, release, files)
+	for _, f := range files {
+		if f.Owned && covered && madeBy(release.Family, f.Vendor) {
+			continue // the advisories of the distribution speak for it
+		}
+		if f.Gap != nil {
+			i.gapAt("/"+f.Path+": ", f.Gap)
+		}
+		if !f.Kind.System() {
+			i.assessLibraries(ctx, f)
+		}
+	}
+	if !i.assessed && len(i.gaps) == 0 {
+		i.gap(scan.NoPackages, "the image has no packages that can be checked")
+	}
+	i.result.Coverage = scan.Covered
+	if len(i.gaps) > 0 {
+		i.result.Coverage = scan.Incomplete
+	}
+	slices.Sort(i.result.Packages)
+	i.result.Packages = slices.Compact(i.result.Packages)
+	return i.result
+}
+
+// An item is a package with all that decides its record.
+type item struct {
+	inventory.Package
+	kind   inventory.Kind
+	file   string
+	system system
+}
+
+// numbered is what remains of an item after its record is written.
+type numbered struct {
+	number, findings uint32
+	assessed         bool
+}
+
+// add adds a package to the result. It matches it, unless an earlier image had it.
+func (i *image) add(ctx context.Context, it item) {
+	key := [2]uint64{maphash.Comparable(i.seeds[0], it), maphash.Comparable(i.seeds[1], it)}
+	n, known := i.packages[key]
+	if i.findings > findingsMax || !known && process.OwnCPU() > i.deadline {
+		i.gap(scan.OverLimit, "the image has too many packages or findings")
+		return
+	}
+	if !known {
+		p, err := i.describe(ctx, it)
+		if err != nil {
+			i.gapAt(it.Name+" cannot be matched: ", &scan.Gap{Reason: scan.ReaderCrashed, Message: clip(err.Error())})
+			return
+		}
+		n = numbered{uint32(len(i.packages)), uint32(len(p.Findings)), p.Unassessed == ""}
+		i.packages[key] = n
+		i.write(scan.Record{Package: &p})
+	}
+	i.result.Packages = append(i.result.Packages, n.number)
+	i.findings += int(n.findings)
+	i.assessed = i.assessed || n.assessed
+}
+
+// describe returns the record of an item.
+func (m *Matcher) describe(ctx context.Context, it item) (p scan.Package, err error) {
+	defer func() { // versions come from layers, and their parsers were not written for that
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("%v", cause)
+		}
+	}()
+	p = scan.Package{Type: string(it.kind), Name: it.Name, Version: it.Version, Probable: it.Probable}
+	if it.Source != it.Name {
+		p.Source = it.Source
+	}
+	if it.system.Family != "" {
+		p.Type = it.system.Family
+	}
+	if it.file != "" {
+		p.Path = path.Join("/", it.file, it.Inner)
+	}
+	switch {
+	case m.job.Database == "" || it.Unassessed != "" || it.Version == "":
+	case it.kind.System():
+		p.Findings, err = m.matchSystem(ctx, it)
+	default:
+		p.Findings, err = m.matchLibrary(ctx, it)
+	}
+	if len(p.Findings) == 0 {
+		p.Unassessed = it.doubt()
+	}
+	return p, err
+}

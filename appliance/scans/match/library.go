@@ -1,0 +1,69 @@
+package match
+
+import (
+	"context"
+	"strings"
+
+	"github.com/aquasecurity/trivy-db/pkg/db"
+	"github.com/aquasecurity/trivy/pkg/detector/library"
+	fanal "github.com/aquasecurity/trivy/pkg/fanal/types"
+	"go.etcd.io/bbolt"
+
+	"skerry.dev/skerry/appliance/scans/inventory"
+	"skerry.dev/skerry/appliance/scans/scan"
+)
+
+// findLanguages looks at the buckets with names such as "npm::GitHub Security Advisory npm".
+func (m *Matcher) findLanguages() error {
+	visit := func(name []byte, b *bbolt.Bucket) error {
+		language, _, found := strings.Cut(string(name), "::")
+		if first, _ := b.Cursor().First(); found && first != nil {
+			m.languages[language] = true
+		}
+		if language != "maven" {
+			return nil
+		}
+		return b.ForEachBucket(func(key []byte) error {
+			full := string(key)
+			_, artifact, _ := strings.Cut(strings.ToLower(full), ":")
+			m.groups[artifact] = append(m.groups[artifact], full)
+			return nil
+		})
+	}
+	return db.Config{}.Connection().View(func(tx *bbolt.Tx) error { return tx.ForEach(visit) })
+}
+
+// assessLibraries adds the packages of a language that one file has.
+func (i *image) assessLibraries(ctx context.Context, f *inventory.File) {
+	for _, p := range f.Packages {
+		if p.Unassessed == "" && i.job.Database != "" {
+			if driver, _ := library.NewDriver(fanal.LangType(f.Kind)); !i.languages[driver.Type()] {
+				i.gap(scan.NoAdvisories, "the database has no advisories for %s packages", driver.Type())
+				p.Unassessed = "no advisories for this language"
+			}
+		}
+		i.add(ctx, item{Package: p, kind: f.Kind, file: f.Path})
+	}
+}
+
+func (m *Matcher) matchLibrary(ctx context.Context, it item) ([]scan.Finding, error) {
+	it.file, it.Inner = "", ""
+	if findings, cached := m.libraries.Get(it); cached {
+		return findings, nil
+	}
+	names := []string{it.Name}
+	if it.Probable {
+		names = m.groups[strings.ToLower(it.Name)]
+	}
+	var packages []fanal.Package
+	for _, name := range names {
+		packages = append(packages, fanal.Package{Name: name, Version: it.Version})
+	}
+	found, err := library.Detect(ctx, fanal.LangType(it.kind), packages)
+	if err != nil {
+		return nil, err
+	}
+	findings := m.findingsOf(found)
+	m.libraries.Add(it, findings)
+	return findings, nil
+}

@@ -1,0 +1,121 @@
+// Package match finds the vulnerabilities of images, and decides how much of each was checked. It is the door of
+// Trivy's detectors and of its database.
+//
+// Trivy reports nothing for much that it cannot check. Here each such case is a gap or an unassessed package (I15).
+package match
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"hash/maphash"
+	"io/fs"
+	"os"
+
+	"github.com/aquasecurity/trivy-db/pkg/db"
+	"github.com/aquasecurity/trivy/pkg/clock"
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/lru"
+	"skerry.dev/skerry/appliance/scans/inventory"
+	"skerry.dev/skerry/appliance/scans/scan"
+)
+
+// cachedWeightMax limits the inventories in memory.
+const cachedWeightMax = 2 * inventory.WeightMax
+
+// A Matcher matches each distinct package once, however many images have it. A process has one at a time.
+type Matcher struct {
+	job    scan.MatchJob
+	out    func(scan.Record) error
+	failed error // of out
+
+	inventories lru.Cache[digest.Digest, *inventory.Inventory]
+	weight      int // of inventories
+
+	seeds           [2]maphash.Seed
+	packages        map[[2]uint64]numbered // by hashes, because there may be millions
+	libraries       lru.Cache[item, []scan.Finding]
+	vulnerabilities map[string]uint32
+	ratings         map[rated]scan.Finding
+	verdicts        map[probe]scan.Reason
+	languages       map[string]bool     // those with advisories
+	groups          map[string][]string // the full names of each artifact of Maven
+}
+
+// Open returns a matcher that gives its records to out.
+func Open(job scan.MatchJob, out func(scan.Record) error) (*Matcher, error) {
+	m := &Matcher{
+		job: job, out: out, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
+		packages: map[[2]uint64]numbered{}, libraries: lru.New[item, []scan.Finding](20_000),
+		vulnerabilities: map[string]uint32{}, ratings: map[rated]scan.Finding{}, verdicts: map[probe]scan.Reason{},
+		languages: map[string]bool{}, groups: map[string][]string{},
+	}
+	m.inventories = lru.NewWithEvict(4096, func(_ digest.Digest, v *inventory.Inventory) { m.weight -= v.Weight })
+	if job.Database == "" {
+		return m, nil
+	}
+	if err := open(job.Database); err != nil {
+		return nil, err
+	}
+	return m, m.findLanguages()
+}
+
+// Close closes the database.
+func (m *Matcher) Close() {
+	if m.job.Database != "" {
+		_ = db.Close() // it was only read
+	}
+}
+
+// Match writes the result of an image, after the packages and vulnerabilities that no earlier image had.
+func (m *Matcher) Match(ctx context.Context, manifest scan.Image) error {
+	if !m.job.Now.IsZero() {
+		ctx = clock.With(ctx, m.job.Now)
+	}
+	result := scan.Result{Coverage: scan.NotApplicable}
+	if manifest.Applicable() {
+		i := newImage(m)
+		switch err := i.load(manifest.Layers); {
+		case errors.Is(err, fs.ErrNotExist):
+			result.Coverage = scan.Pending
+		case err != nil:
+			return err
+		default:
+			result = i.assess(ctx)
+		}
+	}
+	result.Digest = manifest.Digest
+	m.write(scan.Record{Result: &result})
+	return m.failed
+}
+
+func (m *Matcher) write(r scan.Record) {
+	if m.failed == nil {
+		m.failed = m.out(r)
+	}
+}
+
+// inventory returns the inventory of a layer, or [fs.ErrNotExist]. It removes a damaged one, so that the layer is read
+// again.
+func (m *Matcher) inventory(layer digest.Digest) (*inventory.Inventory, error) {
+	if v, cached := m.inventories.Get(layer); cached {
+		return v, nil
+	}
+	if layer.Validate() != nil {
+		return &inventory.Inventory{Gap: &scan.Gap{Reason: scan.LayerAbsent, Message: "its digest is not valid"}}, nil
+	}
+	file := scan.InventoryFile(m.job.Inventories, layer)
+	v, err := inventory.Load(file)
+	if errors.Is(err, inventory.ErrDamaged) {
+		err = cmp.Or(os.Remove(file), fs.ErrNotExist)
+	}
+	if err != nil {
+		return nil, err
+	}
+	m.inventories.Add(layer, v)
+	for m.weight += v.Weight; m.weight > cachedWeightMax; {
+		m.inventories.RemoveOldest()
+	}
+	return v, nil
+}
