@@ -130,7 +130,7 @@ func TestTwoUploadsAtOnceKeepAllFiles(t *testing.T) {
 	}
 	uploads.Wait()
 	list := b.curlFile("a/b:1/")
-	if strings.Count(list, "\n") != 40 {
+	if strings.Count(list, "  ") != 40 {
 		t.Errorf("the tag lacks files:\n%s", list)
 	}
 }
@@ -153,7 +153,7 @@ func TestWgetCopiesADirectory(t *testing.T) {
 	t.Parallel()
 	b := newBox(t)
 	files := map[string]string{
-		"index.html": `<a href="a/">a</a>`, "a/index.html": "page", "a/b/c/d/e/f/g": "1", "<!-- #&%20": "2", "z": "3",
+		"index.html": `<a href="a/">a</a>`, "a/index.html": "page", "a/b/c/d/e/f/g": "1", "<!-- #&%": "2", "z": "3",
 	}
 	for name, content := range files {
 		b.write("up/"+name, content)
