@@ -89,6 +89,9 @@ const (
 // Run puts changes of other nodes into force, and records when conditions change, until ctx ends. It renders the
 // status only if [Facts].Key has changed, because that check is cheap.
 func (o *Objects) Run(ctx context.Context) error {
+	o.loading.Lock()
+	o.updateStatus(ctx)
+	o.loading.Unlock()
 	var following sync.WaitGroup
 	defer following.Wait()
 	following.Go(func() { o.follow(ctx) }) // ends with ctx
