@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/plain/screen"
 	"skerry.dev/skerry/appliance/storage/backup"
+	"skerry.dev/skerry/appliance/trust/encryption"
 )
 
 func backupCommand() *cli.Command {
@@ -30,8 +31,8 @@ func backupCommand() *cli.Command {
 				Description: "Makes a consistent copy while the registry runs and is used. Prepare a directory once with\n" +
 					"skerry backup init. Any other name is an archive with all blobs; - means standard output. If some\n" +
 					"blobs cannot be read, the command leaves them out, lists the affected images and exits with 3.\n" +
-					"Protect the backup: it contains the private key of the registry's CA.",
-				Flags: connectFlags(keepFlag(), outputFlag()), Action: onBackup(createBackup),
+					"Protect the backup, or encrypt it: it contains the private key of the registry's CA.",
+				Flags: connectFlags(keepFlag(), recipientFlag(), outputFlag()), Action: onBackup(createBackup),
 			},
 			{
 				Name: "init", Usage: "prepare a new or empty directory for backups", ArgsUsage: "DIR/",
@@ -43,7 +44,7 @@ func backupCommand() *cli.Command {
 			},
 			{
 				Name: "check", Usage: "read and verify a backup directory or an archive", ArgsUsage: "DIR/|FILE",
-				Flags: connectFlags(pointFlag(), outputFlag()), Action: onBackup(checkBackup),
+				Flags: connectFlags(pointFlag(), identityFlag(), outputFlag()), Action: onBackup(checkBackup),
 			},
 		},
 	}
@@ -82,10 +83,14 @@ func createBackup(c *cli.Context, target string) error {
 	if err != nil {
 		return err
 	}
-	if namesDirectory(target) || target != "-" && (c.IsSet("keep") || wasDirectory(c, client, target)) {
-		return addPoint(c, client, target)
+	to, err := backupRecipients(c)
+	if err != nil {
+		return err
 	}
-	return writeArchive(c, client, target)
+	if namesDirectory(target) || target != "-" && (c.IsSet("keep") || wasDirectory(c, client, target)) {
+		return addPoint(c, client, to, target)
+	}
+	return writeArchive(c, client, to, target)
 }
 
 // backupFlags returns a usage error for invalid flags of backup and restore, before anything is written.
@@ -104,6 +109,12 @@ func backupFlags(c *cli.Context) error {
 			return usagef("--%s %d: expected 1 or more", name, c.Int(name))
 		}
 	}
+	if c.IsSet("recipient") && (c.Bool("init") || c.Bool("list") || c.Bool("check")) {
+		return usagef("--recipient is only for skerry backup create")
+	}
+	if c.IsSet("identity") && c.Command.Name == "backup" && !c.Bool("check") {
+		return usagef("--identity needs --check; to encrypt a backup, give --recipient")
+	}
 	if c.IsSet("point") && c.Command.Name == "backup" && !c.Bool("check") {
 		return usagef("--point needs --check")
 	}
@@ -114,13 +125,13 @@ func backupFlags(c *cli.Context) error {
 }
 
 // writeArchive writes an archive to a file, or to standard output.
-func writeArchive(c *cli.Context, client *api.Client, file string) (err error) {
+func writeArchive(c *cli.Context, client *api.Client, to encryption.Recipients, file string) (err error) {
 	began := time.Now()
 	var r *backup.Report
 	if file == "-" {
-		r, err = takeBackup(c, client, screen.Raw(c.App.Writer))
+		r, err = takeBackup(c, client, to, screen.Raw(c.App.Writer))
 	} else {
-		r, err = archiveFile(c, client, file)
+		r, err = archiveFile(c, client, to, file)
 	}
 	if err != nil {
 		return err
@@ -132,23 +143,28 @@ func writeArchive(c *cli.Context, client *api.Client, file string) (err error) {
 }
 
 // archiveFile writes an archive to a regular file.
-func archiveFile(c *cli.Context, client *api.Client, file string) (*backup.Report, error) {
+func archiveFile(c *cli.Context, client *api.Client, to encryption.Recipients, file string) (*backup.Report, error) {
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() || strings.HasPrefix(file, "/dev/std") {
 		return nil, usagef("backup %s: the archive would replace this device or pipe; give - and redirect the output", file)
 	}
 	var r *backup.Report
 	written, err := backup.SaveArchive(file, func(w io.Writer) (err error) {
-		r, err = takeBackup(c, client, io.MultiWriter(w, bar(c.App.ErrWriter, "backup", -1)))
+		r, err = takeBackup(c, client, to, io.MultiWriter(w, bar(c.App.ErrWriter, "backup", -1)))
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return r, show(c, r, func(w io.Writer) { row(w, "wrote "+file+", "+human.Size(written)) })
+	return r, show(c, r, func(w io.Writer) {
+		row(w, "wrote "+file+", "+human.Size(written))
+		encryptionRow(w, *r)
+	})
 }
 
 // takeBackup writes an archive to w, and returns the report from the end of the archive.
-func takeBackup(c *cli.Context, client *api.Client, w io.Writer) (r *backup.Report, err error) {
+func takeBackup(
+	c *cli.Context, client *api.Client, recipients encryption.Recipients, w io.Writer,
+) (r *backup.Report, err error) {
 	from, to := io.Pipe()
 	inspected := make(chan error, 1)
 	go func() { // ends with the archive
@@ -157,7 +173,7 @@ func takeBackup(c *cli.Context, client *api.Client, w io.Writer) (r *backup.Repo
 		_, _ = io.Copy(io.Discard, from) // the padding of the last block
 		inspected <- err
 	}()
-	err = client.Backup(c.Context, io.MultiWriter(w, to))
+	err = backup.Encrypt(c.Context, io.MultiWriter(w, to), recipients, client.Backup)
 	_ = to.CloseWithError(err) // never fails
 	if failed := <-inspected; err == nil || errors.Is(failed, backup.ErrIncomplete) {
 		err = failed // the registry breaks the connection after an incomplete archive

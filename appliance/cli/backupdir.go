@@ -22,6 +22,7 @@ import (
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/storage/backup"
+	"skerry.dev/skerry/appliance/trust/encryption"
 )
 
 // namesDirectory reports whether an argument means a backup directory, and not an archive.
@@ -96,11 +97,11 @@ func sameDisk(a, b string) bool {
 }
 
 // addPoint makes a backup into a directory.
-func addPoint(c *cli.Context, client *api.Client, name string) error {
+func addPoint(c *cli.Context, client *api.Client, to encryption.Recipients, name string) error {
 	began := time.Now()
 	var added *backup.Added
 	err := withBackups(c, name, "backup", func(d *backup.Dir) (err error) {
-		added, err = d.Add(c.Context, client.BackupChanges, c.Int("keep"))
+		added, err = d.Add(c.Context, backup.Fetch(client.BackupChanges).Encrypted(to), c.Int("keep"))
 		return err
 	})
 	if c.Err() == nil && !errors.Is(err, backup.ErrBusy) {
@@ -116,9 +117,14 @@ func addPoint(c *cli.Context, client *api.Client, name string) error {
 		if len(added.Removed) > 0 || added.FreedBytes > 0 {
 			row(w, "Removed", count(len(added.Removed), "snapshot"), human.Size(added.FreedBytes))
 		}
+		encryptionRow(w, added.Report)
 	})
 	if err != nil {
 		return err
+	}
+	if n := len(added.Unencrypted); n > 0 {
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "warning: the directory still has %s with keys in clear text; "+
+			"use a new disk for backups that leave the site\n", count(n, "earlier snapshot"))
 	}
 	err = reportMissingBlobs(c, &added.Report)
 	if added.NotFreed != "" {
@@ -161,6 +167,9 @@ func listPoints(c *cli.Context, name string) error {
 			if p.Missing > 0 {
 				state = "lacks " + count(p.Missing, "blob")
 			}
+			if p.Encrypted() {
+				state += ", encrypted"
+			}
 			if p.ClockInDoubt {
 				state += "; the time may be wrong"
 			}
@@ -171,13 +180,17 @@ func listPoints(c *cli.Context, name string) error {
 
 // checkBackup verifies a backup directory or an archive.
 func checkBackup(c *cli.Context, name string) error {
+	identities, err := backupIdentities(c)
+	if err != nil {
+		return err
+	}
 	log := daemon.NewLogger(c.App.ErrWriter, "text", slog.LevelWarn)
 	var all []backup.Verdict
 	failed := readBackup(c, name, "check", func(d *backup.Dir) (err error) {
-		all, err = d.Check(c.Context, c.Int("point"), log)
+		all, err = d.Check(c.Context, c.Int("point"), log, identities...)
 		return err
 	}, func(archive io.Reader) error {
-		v, err := backup.CheckArchive(c.Context, archive, log)
+		v, err := backup.CheckArchive(c.Context, archive, log, identities...)
 		if err == nil {
 			all = append(all, v)
 		}
@@ -186,7 +199,12 @@ func checkBackup(c *cli.Context, name string) error {
 	if len(all) == 0 {
 		return failed
 	}
-	err := show(c, all, func(w io.Writer) {
+	for _, v := range all {
+		if len(v.Problems) == 0 {
+			warnUnencrypted(c, v.Report)
+		}
+	}
+	err = show(c, all, func(w io.Writer) {
 		for _, v := range all {
 			verdictRows(w, v)
 		}
@@ -236,6 +254,7 @@ func backupRows(w io.Writer, b *api.BackupStatus) {
 		row(w, "Backup", humanize.Time(time.Now().Add(-time.Duration(*last.AgeSeconds)*time.Second)),
 			last.Target+" from "+last.Node)
 	}
+	recipientsRow(w, b)
 	switch {
 	case b.Running:
 		row(w, "Next backup", "running", b.Directory)

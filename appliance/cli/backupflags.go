@@ -16,7 +16,7 @@ func backupByFlagsCommand() *cli.Command {
 			&cli.BoolFlag{Name: "init", Usage: "the same as skerry backup init"},
 			&cli.BoolFlag{Name: "list", Usage: "the same as skerry backup list"},
 			&cli.BoolFlag{Name: "check", Usage: "the same as skerry backup check"},
-			keepFlag(), pointFlag(), outputFlag(),
+			keepFlag(), pointFlag(), recipientFlag(), identityFlag(), outputFlag(),
 		),
 		Action: func(c *cli.Context) error {
 			switch {

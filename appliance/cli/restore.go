@@ -27,7 +27,7 @@ func restoreCommand() *cli.Command {
 			"of the backup. If the restore is interrupted, repeat it. - means standard input. For pods, see\n" +
 			podSteps + " in the manual.",
 		Flags: []cli.Flag{
-			dataFlag(), outputFlag(),
+			dataFlag(), identityFlag(), outputFlag(),
 			&cli.IntFlag{Name: "point", Usage: "restore snapshot `N` (see skerry backup list)", DefaultText: "the newest"},
 		},
 		Action: restore,
@@ -54,18 +54,23 @@ func restore(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	identities, err := backupIdentities(c)
+	if err != nil {
+		return err
+	}
 	log := daemon.NewLogger(c.App.ErrWriter, "text", slog.LevelWarn)
 	var r *backup.Report
 	err = readBackup(c, args[0], "restore", func(d *backup.Dir) (err error) {
-		r, err = d.Restore(c.Context, c.Int("point"), data, to, log)
+		r, err = d.Restore(c.Context, c.Int("point"), data, to, log, identities...)
 		return err
 	}, func(archive io.Reader) (err error) {
-		r, err = backup.Restore(c.Context, data, to, archive, log)
+		r, err = backup.Restore(c.Context, data, to, archive, log, identities...)
 		return err
 	})
 	if err != nil {
 		return adviseInPod(err)
 	}
+	warnUnencrypted(c, *r)
 	err = show(c, r, func(w io.Writer) {
 		if r.Point != 0 {
 			row(w, "Snapshot", r.Point)

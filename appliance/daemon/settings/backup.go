@@ -5,7 +5,7 @@ import (
 	"skerry.dev/skerry/appliance/config/setting"
 )
 
-// backupSettings returns the settings for scheduled backups, and for restores.
+// backupSettings returns the settings for backups, and for restores.
 func backupSettings(b *config.Backup, maintenance *bool) setting.Table {
 	return setting.Table{
 		{
@@ -19,6 +19,10 @@ func backupSettings(b *config.Backup, maintenance *bool) setting.Table {
 		{
 			Key: "backup-keep", Value: setting.Number(&b.Keep), Default: "as in the last backup, initially 7", Live: true,
 			Meaning: "keep the last `N` snapshots in backup-dir",
+		},
+		{
+			Key: "backup-recipients", Value: setting.List(&b.Recipients), Default: "no encryption", Live: true,
+			Meaning: "encrypt the metadata and the keys in every backup to this public age `KEY`",
 		},
 		{
 			Key: "maintenance", Value: setting.OnOff(maintenance),

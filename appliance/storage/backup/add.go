@@ -41,6 +41,8 @@ type Added struct {
 	FreedBytes int64 `json:"freedBytes"` // of blobs
 	// NotFreed is why the old points are still there, with the remedy.
 	NotFreed string `json:"notFreed,omitempty"`
+	// Unencrypted has the earlier points in clear text, if the new point is encrypted.
+	Unencrypted []int `json:"unencryptedPoints,omitempty"`
 }
 
 // An addition is one backup into a directory.
@@ -75,6 +77,7 @@ func (d *Dir) Add(ctx context.Context, fetch Fetch, keep int) (*Added, error) {
 	if err := a.free(ctx); err != nil {
 		a.NotFreed = "old snapshots are not removed: " + explain(d.path, err).Error()
 	}
+	a.Unencrypted = a.clearPoints()
 	return &a.Added, nil
 }
 
@@ -148,21 +151,19 @@ func (e brokenError) Error() string {
 	return "no snapshot was added: " + cmp.Or(e.cause, io.ErrUnexpectedEOF).Error()
 }
 
-// attempt fetches and stores a point. After an error it removes the incomplete point, which may fill the disk.
-func (a *addition) attempt(ctx context.Context, fetch Fetch) error {
-	var have []byte
-	for d, size := range a.good {
-		have = appendLine(have, d, size)
-	}
+// pipeArchive lets read consume the archive that write produces. If write ends too early, it returns a [brokenError].
+func pipeArchive(
+	ctx context.Context, write func(context.Context, io.Writer) error, read func(*tar.Reader) error,
+) error {
 	fetching, cancel := context.WithCancel(ctx)
 	defer cancel()
 	from, to := io.Pipe()
 	fetched := make(chan struct{})
 	go func() { // ends at the latest when from is closed and fetching is canceled
 		defer close(fetched)
-		_ = to.CloseWithError(brokenError{fetch(fetching, bytes.NewReader(have), to)}) // never fails
+		_ = to.CloseWithError(brokenError{write(fetching, to)}) // never fails
 	}()
-	tail, err := a.receive(ctx, tar.NewReader(from))
+	err := read(tar.NewReader(from))
 	if broken := new(brokenError); errors.As(err, broken) {
 		err = *broken
 	} else if err == nil {
@@ -171,6 +172,21 @@ func (a *addition) attempt(ctx context.Context, fetch Fetch) error {
 	cancel()
 	_ = from.Close() // never fails
 	<-fetched
+	return err
+}
+
+// attempt fetches and stores a point. After an error it removes the incomplete point, which may fill the disk.
+func (a *addition) attempt(ctx context.Context, fetch Fetch) error {
+	var have []byte
+	for d, size := range a.good {
+		have = appendLine(have, d, size)
+	}
+	var tail archiveInfo
+	write := func(ctx context.Context, w io.Writer) error { return fetch(ctx, bytes.NewReader(have), w) }
+	err := pipeArchive(ctx, write, func(tr *tar.Reader) (err error) {
+		tail, err = a.receive(ctx, tr)
+		return err
+	})
 	if err == nil {
 		err = a.commit(ctx, tail)
 	}
@@ -190,6 +206,9 @@ func (a *addition) receive(ctx context.Context, tr *tar.Reader) (tail archiveInf
 			return tail, fmt.Errorf("it has the backups of another registry, last of the node %s: use another directory; "+
 				"if this registry has lost its data, run skerry restore", a.before[len(a.before)-1].Node)
 		}
+	}
+	if err := a.keepEncrypted(); err != nil {
+		return tail, err
 	}
 	a.blobs, a.sums = nil, map[string]digest.Digest{}
 	return readMembers(ctx, tr, func(h *tar.Header) error {

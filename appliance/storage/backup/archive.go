@@ -14,6 +14,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/trust/encryption"
 )
 
 // ErrIncomplete is returned for an archive that the registry could not complete. The error has the reason.
@@ -72,7 +73,9 @@ func readReason(member io.Reader) error {
 
 // report returns the report about an archive with this tail.
 func (i archiveInfo) report() *Report {
-	return &Report{Index: i.Index, Blobs: i.Blobs, Bytes: i.Bytes, Damaged: i.Damaged, Lacking: i.Lacking}
+	return &Report{
+		Index: i.Index, Blobs: i.Blobs, Bytes: i.Bytes, Damaged: i.Damaged, Lacking: i.Lacking, Encrypted: i.encrypted(),
+	}
 }
 
 // readHead reads the first member of an archive.
@@ -92,9 +95,9 @@ func readHead(tr *tar.Reader) (head archiveInfo, err error) {
 
 // readable returns an error if this version does not know the format.
 func (i archiveInfo) readable() error {
-	if i.Format != archiveFormat {
-		return fmt.Errorf("the backup has format %d, but this version reads format %d: use Skerry %s",
-			i.Format, archiveFormat, i.Version)
+	if i.Format != archiveFormat && !i.encrypted() {
+		return fmt.Errorf("the backup has format %d, but this version reads up to format %d: use Skerry %s",
+			i.Format, encryptedFormat, i.Version)
 	}
 	return nil
 }
@@ -140,15 +143,31 @@ func blobOf(name string) (digest.Digest, error) {
 }
 
 // isMetadata reports whether a member is the database or a file of the CA.
-func isMetadata(name string) bool { return name == archiveDB || strings.HasPrefix(name, archiveTLS) }
+func isMetadata(name string) bool {
+	return strings.TrimSuffix(name, encryptedSuffix) == archiveDB || strings.HasPrefix(name, archiveTLS)
+}
 
-// unpack reads an archive from its head to its tail.
-func (r *restorer) unpack(ctx context.Context, archive io.Reader) error {
+// openArchive reads the head of an archive, and returns a function that gives the rest to a restorer.
+func openArchive(
+	ctx context.Context, archive io.Reader, identities []encryption.Identity,
+) (fill func(*restorer) error, err error) {
 	tr := tar.NewReader(archive)
 	head, err := readHead(tr)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	identity, err := head.identityAmong(identities)
+	if err != nil {
+		return nil, err
+	}
+	return func(r *restorer) error {
+		r.identity = identity
+		return r.unpack(ctx, head, tr)
+	}, nil
+}
+
+// unpack reads an archive from behind its head to its tail.
+func (r *restorer) unpack(ctx context.Context, head archiveInfo, tr *tar.Reader) error {
 	if err := r.begin(head); err != nil {
 		return err
 	}

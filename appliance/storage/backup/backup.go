@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/storage"
+	"skerry.dev/skerry/appliance/trust/encryption"
 	"skerry.dev/skerry/meta"
 )
 
@@ -60,6 +61,8 @@ type archiveInfo struct {
 	// ClockInDoubt is set if Created may be wrong. Keep is the number of points to keep. Only points have these fields.
 	ClockInDoubt bool `json:"clockInDoubt,omitempty"`
 	Keep         int  `json:"keep,omitempty"`
+	// Recipients are the public keys to which the database and the files of the CA are encrypted.
+	Recipients []string `json:"recipients,omitempty"`
 
 	Blobs   int64           `json:"blobs,omitempty"`
 	Bytes   int64           `json:"bytes,omitempty"`
@@ -76,6 +79,8 @@ type Source struct {
 	Cluster *cluster.Cluster
 	Storage *storage.Store
 	Meta    *meta.Store
+
+	recipients func() (encryption.Recipients, error) // set by NewKeeper
 }
 
 // archivedBlob is a blob that belongs into the archive.
@@ -97,6 +102,7 @@ type archiver struct {
 	tw      *tar.Writer
 	created time.Time
 	skip    blobList // the blobs that the receiver has; nil for an archive
+	to      encryption.Recipients
 	buffer  []byte
 }
 
@@ -147,7 +153,12 @@ func (s Source) write(ctx context.Context, w io.Writer, skip blobList) error {
 		return err
 	}
 	info.StorageOwner = owner // may be empty on a full disk; such an archive cannot be restored to a bucket
-	ar := &archiver{tw: tar.NewWriter(w), created: info.Created, skip: skip, buffer: make([]byte, bufferBytes)}
+	to, err := s.recipients()
+	if err != nil {
+		return err
+	}
+	info = info.encryptedTo(to)
+	ar := &archiver{tw: tar.NewWriter(w), created: info.Created, skip: skip, to: to, buffer: make([]byte, bufferBytes)}
 	blobs, err := s.backupMetadata(ctx, ar, &info)
 	if err != nil {
 		return err
@@ -283,8 +294,14 @@ func (p *padded) Read(b []byte) (n int, _ error) {
 	return n, nil
 }
 
-// add writes a member of the given size.
-func (ar *archiver) add(name string, size int64, content io.WriterTo) error {
+// add writes a member of the given size. If there are recipients, it encrypts the database and the files of the CA.
+func (ar *archiver) add(name string, size int64, content io.WriterTo) (err error) {
+	if isMetadata(name) && !ar.to.Empty() {
+		name += encryptedSuffix
+		if size, content, err = ar.to.Encrypt(size, content); err != nil {
+			return err
+		}
+	}
 	h := &tar.Header{Name: name, Size: size, Mode: 0o600, ModTime: ar.created, Format: tar.FormatPAX}
 	if err := ar.tw.WriteHeader(h); err != nil {
 		return fmt.Errorf("write archive: %w", err)

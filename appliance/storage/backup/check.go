@@ -9,11 +9,13 @@ import (
 	"log/slog"
 	"os"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/trust/encryption"
 	"skerry.dev/skerry/meta"
 )
 
@@ -32,43 +34,53 @@ func (v Verdict) Good() bool { return len(v.Damaged) == 0 && len(v.Problems) == 
 
 // CheckArchive reads an archive as [Restore] does, but stores no blob. It also checks the invariants of the metadata,
 // in a temporary copy. It returns an error only if it cannot complete the check.
-func CheckArchive(ctx context.Context, archive io.Reader, log *slog.Logger) (Verdict, error) {
+func CheckArchive(
+	ctx context.Context, archive io.Reader, log *slog.Logger, identities ...encryption.Identity,
+) (Verdict, error) {
 	scratch, err := scratchDir(sharedMemory)
 	if err != nil {
 		return Verdict{}, err
 	}
-	return check(ctx, scratch, log, func(r *restorer) error { return r.unpack(ctx, archive) })
+	return check(ctx, scratch, log, func(r *restorer) error {
+		fill, err := openArchive(ctx, archive, identities)
+		if err != nil {
+			return err
+		}
+		return fill(r)
+	})
 }
 
 // Check is [CheckArchive] for a point. The number 0 means all points; each blob is read once. Check marks damaged
 // blobs, so that the next backup writes them again. It removes none, because an error of the disk may pass. If it
 // cannot write the marks, it returns the verdicts and an error.
-func (d *Dir) Check(ctx context.Context, number int, log *slog.Logger) (all []Verdict, err error) {
+func (d *Dir) Check(
+	ctx context.Context, number int, log *slog.Logger, identities ...encryption.Identity,
+) (all []Verdict, err error) {
 	points, err := d.choose(number)
 	if err != nil {
 		return nil, err
+	}
+	for _, p := range points { // first, because the blobs of one point can take hours
+		if _, err := p.identityAmong(identities); err != nil {
+			return nil, err
+		}
 	}
 	top, err := d.root.Open(".")
 	if err != nil {
 		return nil, explain(d.path, err)
 	}
 	defer top.Close()
-	scratch, err := scratchDir(path.Join(datadir.PinnedPath(top), dirIncoming), sharedMemory) // a pod cannot write /tmp
+	spares := []string{path.Join(datadir.PinnedPath(top), dirIncoming), sharedMemory} // a pod cannot write /tmp
+	if slices.ContainsFunc(points, Point.Encrypted) {
+		spares = []string{sharedMemory} // decrypted keys must never reach the backup disk
+	}
+	scratch, err := scratchDir(spares...)
 	if err != nil {
 		return nil, err
 	}
 	seen := map[digest.Digest]bool{}
 	for _, p := range points {
-		v, err := check(ctx, scratch, log, func(r *restorer) error {
-			blobs, err := d.open(p, r.file)
-			if inaccessible(err) {
-				return explain(d.path, err)
-			}
-			if err != nil {
-				return err
-			}
-			return d.copyBlobs(ctx, r, p, blobs, seen)
-		})
+		v, err := check(ctx, scratch, log, func(r *restorer) error { return d.checkPoint(ctx, r, p, identities, seen) })
 		if err != nil {
 			return nil, datadir.NamedError(err)
 		}
@@ -79,6 +91,23 @@ func (d *Dir) Check(ctx context.Context, number int, log *slog.Logger) (all []Ve
 		return all, fmt.Errorf("the next backup cannot know of the corrupt blobs: %w", explain(d.path, err))
 	}
 	return all, nil
+}
+
+// checkPoint gives the files of a point to a restorer, and the blobs that are not in seen.
+func (d *Dir) checkPoint(
+	ctx context.Context, r *restorer, p Point, identities []encryption.Identity, seen map[digest.Digest]bool,
+) (err error) {
+	if r.identity, err = p.identityAmong(identities); err != nil {
+		return err
+	}
+	blobs, err := d.open(p, r.file)
+	if inaccessible(err) {
+		return explain(d.path, err)
+	}
+	if err != nil {
+		return err
+	}
+	return d.copyBlobs(ctx, r, p, blobs, seen)
 }
 
 // check checks the backup that fill gives to the restorer. It copies the metadata to the directory scratch.
@@ -98,7 +127,7 @@ func check(ctx context.Context, scratch string, log *slog.Logger, fill func(*res
 		return v, ctx.Err()
 	case full(err):
 		return v, scratchError{err}
-	case inaccessible(err):
+	case inaccessible(err), errors.Is(err, ErrIdentity):
 		return v, err
 	case err != nil:
 		v.Problems = append(v.Problems, datadir.Named(err.Error()))

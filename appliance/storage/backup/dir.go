@@ -29,6 +29,9 @@ const (
 	dirIncoming = "incoming"
 )
 
+// markForm is the content of the mark, for a format.
+const markForm = "{\"format\": %d}\n"
+
 // A Dir is an open backup directory. It stays on the disk where it was opened, even if that disk is unmounted, and
 // follows no link to the outside. It is not safe for concurrent use.
 type Dir struct {
@@ -39,6 +42,7 @@ type Dir struct {
 	root   *os.Root
 	owner  Owner // of new files
 	mount  mount
+	format int // in the mark
 	buffer []byte
 
 	locked    *os.File // nil until lock
@@ -115,9 +119,11 @@ func (d *Dir) readMark() error {
 		return fmt.Errorf("%s cannot be read: remove it, and run %s: %w", dirMark,
 			plain.Command("skerry", "backup", "init", d.path), err)
 	}
-	if mark.Format != dirFormat {
-		return fmt.Errorf("it has format %d, but this version knows format %d: use a newer Skerry", mark.Format, dirFormat)
+	if mark.Format != dirFormat && mark.Format != encryptedFormat {
+		return fmt.Errorf("it has format %d, but this version knows up to format %d: use a newer Skerry",
+			mark.Format, encryptedFormat)
 	}
+	d.format = mark.Format
 	return nil
 }
 

@@ -7,6 +7,8 @@
 //	Source.Write         → archive                                        → Restore, CheckArchive
 //	Source.WriteChanges  → archive without the blobs that a Dir has       → Dir.Add → Dir.Restore, Dir.Check
 //
+// With recipients, the metadata and the keys are encrypted: by the Source, or by [Encrypt] on the way (ADR 125).
+//
 // The [Keeper] of a node answers the requests for backups, makes the scheduled ones, and knows how the last ones ended.
 // The skerry command and the schedule use the same [Dir.Add].
 package backup

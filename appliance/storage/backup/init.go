@@ -73,7 +73,7 @@ func (d *Dir) prepare(ctx context.Context) error {
 		return err
 	}
 	temp := dirIncoming + "/" + dirMark
-	mark := fmt.Sprintf("{\"format\": %d}\n", dirFormat)
+	mark := fmt.Sprintf(markForm, dirFormat)
 	if _, err := d.create(temp, digest.SHA256, strings.NewReader(mark)); err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/meta"
 )
 
 const (
@@ -63,6 +64,7 @@ type node struct {
 	fetch    Fetch
 	share    func(ctx context.Context, name string, value []byte) error
 	shared   func(name string) ([]byte, error)
+	others   func() []meta.Node
 }
 
 // A history has the results of the last backups of a node.
@@ -96,8 +98,9 @@ type record struct {
 func NewKeeper(cfg Config) *Keeper {
 	k := newKeeper(cfg, node{
 		now: cfg.Cluster.Clock.Now, doubt: cfg.Cluster.Clock.Doubt, registry: cfg.Storage.StorageOwner,
-		share: cfg.Meta.PutSecret, shared: cfg.Meta.Secret,
+		share: cfg.Meta.PutSecret, shared: cfg.Meta.Secret, others: cfg.Cluster.Others,
 	})
+	k.cfg.recipients = k.recipients
 	k.node.fetch = k.BackupChanges
 	return k
 }

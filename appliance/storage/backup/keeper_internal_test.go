@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/meta"
 )
 
 const day = 24 * time.Hour
@@ -55,7 +56,7 @@ func (b *box) set(change func()) {
 func (b *box) restart() {
 	b.stop()
 	live := new(config.Live)
-	live.Set(config.Config{Backup: config.Backup{Dir: b.path, Schedule: "TZ=UTC 0 2 * * *"}})
+	live.Set(config.Config{Backup: config.Backup{Dir: b.path, Schedule: "TZ=UTC 0 2 * * *", Recipients: b.to.Names()}})
 	k := newKeeper(Config{Source: Source{Node: "n1", Dir: b.data, Log: quiet()}, Live: live}, node{
 		now: b.site.now,
 		doubt: func() error {
@@ -73,10 +74,11 @@ func (b *box) restart() {
 			if hangs {
 				<-ctx.Done()
 			}
-			return b.fetch(ctx, have, w)
+			return Fetch(b.fetch).Encrypted(b.to)(ctx, have, w)
 		},
 		share:  func(context.Context, string, []byte) error { return errors.New("no majority") },
 		shared: func(string) ([]byte, error) { return nil, fs.ErrNotExist },
+		others: func() []meta.Node { return nil },
 	})
 	ctx, cancel := context.WithCancel(b.t.Context())
 	var running sync.WaitGroup

@@ -57,7 +57,7 @@ func (d *Dir) lockFile(name string, write bool) error {
 // unlock releases the lock, if there is one.
 func (d *Dir) unlock() {
 	if d.locked != nil {
-		_ = durable.Unlock(d.locked) // nothing was written; rclone reports exactly that as an error
+		_ = durable.Unlock(d.locked) // writes are synced; rclone reports an error if there was none
 	}
 	d.locked = nil
 	d.exclusive = false

@@ -19,6 +19,7 @@ import (
 
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/trust/encryption"
 )
 
 // The files of a point, beside the database and the files of the CA.
@@ -40,6 +41,8 @@ type Point struct {
 	Bytes        int64     `json:"bytes"`
 	Missing      int       `json:"missing"`         // blobs of this point that the directory lacks
 	Error        string    `json:"error,omitempty"` // why the point cannot be read
+	// Recipients are the public keys to which the point is encrypted.
+	Recipients []string `json:"recipients,omitempty"`
 
 	info archiveInfo
 	sums map[string]digest.Digest // of its files
@@ -129,6 +132,7 @@ func (d *Dir) describe(p *Point) error {
 	p.Created = i.Created
 	p.ClockInDoubt = i.ClockInDoubt
 	p.Node = i.Node
+	p.Recipients = i.Recipients
 	p.Version = i.Version
 	p.Blobs, p.Bytes = i.Blobs, i.Bytes
 	return i.readable()
@@ -166,8 +170,8 @@ func (d *Dir) open(p Point, use func(name string, content io.Reader) error) (blo
 	if p.Error != "" {
 		return nil, errors.New(p.Error)
 	}
-	if p.sums[archiveDB] == "" {
-		return nil, fmt.Errorf("%s: %w", archiveDB, errChecksum)
+	if name := p.info.database(); p.sums[name] == "" {
+		return nil, fmt.Errorf("%s: %w", name, errChecksum)
 	}
 	for name := range p.sums {
 		err := d.read(p, name, func(r io.Reader) error {
@@ -215,14 +219,19 @@ func (d *Dir) listThem() string {
 
 // Restore is [Restore] for a point. The number 0 means the newest point.
 func (d *Dir) Restore(
-	ctx context.Context, number int, data string, to config.Storage, log *slog.Logger,
+	ctx context.Context, number int, data string, to config.Storage, log *slog.Logger, identities ...encryption.Identity,
 ) (*Report, error) {
 	points, err := d.choose(number)
 	if err != nil {
 		return nil, err
 	}
 	p := points[len(points)-1]
+	identity, err := p.identityAmong(identities)
+	if err != nil {
+		return nil, err
+	}
 	return restore(ctx, data, to, log, func(r *restorer) error {
+		r.identity = identity
 		blobs, err := d.open(p, r.file)
 		if disconnected(err) {
 			return explain(d.path, err)

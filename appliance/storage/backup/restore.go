@@ -18,6 +18,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/storage"
+	"skerry.dev/skerry/appliance/trust/encryption"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/durable"
 	"skerry.dev/skerry/blobstore/object"
@@ -33,6 +34,8 @@ type Report struct {
 	Bytes   int64           `json:"bytes"`
 	Damaged []digest.Digest `json:"damaged,omitempty"` // not in the backup, or damaged there; push these blobs again
 	Lacking []api.Lack      `json:"lacking,omitempty"` // the images that need the damaged blobs; absent in old archives
+	// Encrypted is set if the metadata and the keys are encrypted.
+	Encrypted bool `json:"encrypted,omitempty"`
 }
 
 // errNoRoom is returned if the disk is smaller than the content of the archive.
@@ -46,6 +49,8 @@ type restorer struct {
 	bucket *object.Store      // nil if the blobs go into the directory
 	report Report
 	spoilt map[digest.Digest]int64 // the sizes of the blobs in the backup that do not match their digests
+
+	identity *encryption.Identity // nil if the backup is not encrypted
 }
 
 // Restore creates the data directory data from an archive. The node that starts with it is the only node of a new
@@ -53,11 +58,16 @@ type restorer struct {
 // be in use by another registry, because each of the two would remove blobs of the other.
 //
 // Restore writes only into the directory. No registry starts with it until it is complete. After an interruption, the
-// next restore begins anew.
+// next restore begins anew. Restore returns [ErrIdentity] if none of the identities can decrypt the archive.
 func Restore(
 	ctx context.Context, data string, to config.Storage, archive io.Reader, log *slog.Logger,
+	identities ...encryption.Identity,
 ) (*Report, error) {
-	return restore(ctx, data, to, log, func(r *restorer) error { return r.unpack(ctx, archive) })
+	fill, err := openArchive(ctx, archive, identities)
+	if err != nil {
+		return nil, err
+	}
+	return restore(ctx, data, to, log, fill)
 }
 
 // restore creates a data directory from the files and blobs that fill gives to the restorer.
@@ -109,6 +119,7 @@ func (r *restorer) run(
 // begin starts with the description of a backup.
 func (r *restorer) begin(head archiveInfo) error {
 	r.report.Index = head.Index
+	r.report.Encrypted = head.encrypted()
 	if r.bucket == nil {
 		return nil
 	}
@@ -122,6 +133,10 @@ func (r *restorer) begin(head archiveInfo) error {
 
 // file writes the database or a file of the CA. name is its name in the backup.
 func (r *restorer) file(name string, content io.Reader) error {
+	name, content, err := r.decrypt(name, content)
+	if err != nil {
+		return err
+	}
 	parent := datadir.TLS
 	if name == archiveDB {
 		parent = datadir.Meta

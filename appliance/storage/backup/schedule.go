@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
@@ -16,6 +17,8 @@ const (
 	// that has failed. Neither delays the next time of the schedule.
 	lookAgain  = time.Minute
 	retryAfter = 30 * time.Minute
+	// shareAgain is the pause after the other nodes could not be told of new recipients.
+	shareAgain = 5 * time.Second
 	// doubtWait is how long the first backup waits for a clock that may be wrong. Without a right clock, the node cannot
 	// know whether the backup is due, and would make one at every start.
 	doubtWait = 10 * time.Minute
@@ -42,6 +45,9 @@ func (k *Keeper) Run(ctx context.Context) error {
 		}
 		r.waitsForTime = r.waitsForTime && k.node.doubt() != nil && time.Since(r.since) < doubtWait
 		pause := lookAgain
+		if k.shareRecipients(ctx, r.settings.Recipients) != nil {
+			pause = shareAgain
+		}
 		if r.settings.Dir != "" && !r.waitsForTime {
 			k.runDue(ctx, &r)
 			pause = min(pause, time.Until(r.next))
@@ -117,6 +123,9 @@ func (k *Keeper) scheduled(ctx context.Context, b config.Backup) (retry time.Dur
 	n := added.Note(d.path, time.Since(began).Seconds(), nil)
 	k.cfg.Log.InfoContext(ctx, "scheduled backup made", "dir", d.path, "point", added.Point, "new_blobs", added.NewBlobs,
 		"new_bytes", added.NewBytes, "freed_bytes", added.FreedBytes, "damaged", len(added.Damaged))
+	if len(added.Unencrypted) > 0 {
+		k.cfg.Log.WarnContext(ctx, "earlier snapshots are not encrypted", "dir", d.path, "points", added.Unencrypted)
+	}
 	k.note(ctx, n, true)
 	return retryAfter, nil
 }
@@ -134,6 +143,9 @@ func (k *Keeper) adopt(ctx context.Context, d *Dir, b config.Backup) bool {
 		return false
 	}
 	if registry, err := k.node.registry(ctx); err != nil || registry != p.info.StorageOwner {
+		return false
+	}
+	if to, err := k.recipients(); err != nil || !slices.Equal(to.Names(), p.Recipients) {
 		return false
 	}
 	// The directory may be an incomplete copy, which a backup repairs.

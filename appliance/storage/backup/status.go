@@ -36,6 +36,12 @@ func (k *Keeper) Status() *api.BackupStatus {
 			s.Next = k.now().Add(time.Until(r.next)).Round(time.Second)
 		}
 	}
+	if to, err := k.recipients(); err != nil {
+		s.Problems = append(s.Problems, "no backup can be made: "+err.Error())
+	} else if !to.Empty() {
+		s.Recipients = to.Names()
+		s.UnencryptedOn = k.olderNodes()
+	}
 	for _, p := range k.Problems() {
 		s.Problems = append(s.Problems, p.Message)
 	}

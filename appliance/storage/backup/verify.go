@@ -20,9 +20,10 @@ const sharedMemory = "/dev/shm"
 // errReadBack is returned if a file that was just written cannot be read, or has other content.
 var errReadBack = errors.New("the disk does not return what was written: check the disk")
 
-// verifyMetadata reads the database of the new point back from the disk, and verifies its structure.
+// verifyMetadata reads the database of the new point back from the disk, and verifies its structure unless it is
+// encrypted. The registry has verified it before the encryption.
 func (a *addition) verifyMetadata() error {
-	name := path.Join(newPoint, archiveDB)
+	name := path.Join(newPoint, a.head.database())
 	f, err := a.root.Open(name)
 	if err != nil {
 		return err
@@ -33,10 +34,10 @@ func (a *addition) verifyMetadata() error {
 	if err != nil {
 		return err
 	}
-	if sum != a.sums[archiveDB] {
+	if sum != a.sums[a.head.database()] {
 		return fmt.Errorf("%w: %s: %w", errReadBack, name, errChecksum)
 	}
-	if meta.CheckOpenFile(f) == nil {
+	if a.head.encrypted() || meta.CheckOpenFile(f) == nil {
 		return nil
 	}
 	return a.verifyElsewhere(name) // the file system may be unable to map or lock the file

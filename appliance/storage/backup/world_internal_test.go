@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/trust/encryption"
 )
 
 func must[T any](v T, err error) T {
@@ -59,6 +61,7 @@ type site struct {
 	garbled string // a blob that changes on its way
 	now     func() time.Time
 	doubt   bool
+	to      encryption.Recipients
 	step    func(op, name string) error
 
 	index uint64
@@ -112,7 +115,7 @@ func (s *site) try(keep int, blobs ...string) (*Added, error) {
 	}
 	defer d.Close()
 	s.blobs, d.step = blobs, s.step
-	return d.Add(s.t.Context(), s.fetch, keep)
+	return d.Add(s.t.Context(), Fetch(s.fetch).Encrypted(s.to), keep)
 }
 
 func (s *site) add(keep int, blobs ...string) *Added {
