@@ -179,7 +179,7 @@ machine: ## what this machine lacks for make test-all
 
 packages: ## the Debian packages that tests need, if they are missing
 	@packaging/tools/packages $(RACE) $(DEBIAN) $(DOCKER) $(SYSTEMCA) $(FUSE) $(ACME) $(NETNS) $(NODE) $(BROWSER) $(PACKAGE) \
-	  $(PROXIES) $(UMOCI) $(READERS) $(RACK) $(PODS) $(DIRECTORIES) openssl=openssl
+	  $(PROXIES) $(UMOCI) $(READERS) $(RACK) $(PODS) $(DIRECTORIES) openssl=openssl age=age
 
 tools: ## the pinned programs that tests run, installed or built once and kept in ~/.cache/skerry-tools
 	@bin=$(LINTER) && bin=$(CRANE) && bin=$(PLANE) && bin=$(COREDNS) && bin=$(TRAEFIK) && bin=$(OC) && bin=$(PROMTOOL)
@@ -191,7 +191,7 @@ unit: build ## the tests without a tag: units, commands, old data, ladder and ti
 	$(HEAP) $(TEST) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
 
 system: build ## unit tests that need root, git or openssl: full and failing disks, other users, the last release
-	@packaging/tools/packages $(EXT4) openssl=openssl
+	@packaging/tools/packages $(EXT4) openssl=openssl age=age
 	$(TAGGED),system,sites $(AMONGROOT) -shuffle=on -timeout 15m -run "^($$($(SYSTEMS)))\$$" $$(ls $(SYSTEM) | $(FOLDERS))
 
 # In Go 1.26, all timers of a synctest bubble share one context of the race detector, which crashes if two threads fire

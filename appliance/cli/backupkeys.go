@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,8 @@ import (
 	"skerry.dev/skerry/appliance/storage/backup"
 	"skerry.dev/skerry/appliance/trust/encryption"
 )
+
+const privateKeyPrefix = "AGE-SECRET-KEY-"
 
 func recipientFlag() cli.Flag {
 	return &cli.StringSliceFlag{
@@ -60,10 +63,10 @@ func backupIdentities(c *cli.Context) (all []encryption.Identity, err error) {
 	for _, name := range c.StringSlice("identity") {
 		var text []byte
 		switch {
-		case strings.Contains(name, "AGE-SECRET-KEY-"):
+		case strings.Contains(name, privateKeyPrefix):
 			return nil, usagef("--identity needs the name of a file, not the key itself")
 		case name == "-" && c.Args().First() == "-":
-			return nil, usagef("the archive and the identity cannot both come from standard input: give a file for one")
+			text, err = leadingIdentity(c.App.Reader)
 		case name == "-":
 			text, err = plain.ReadAll(c.App.Reader, "standard input", plain.FileBytesMax)
 		default:
@@ -79,6 +82,22 @@ func backupIdentities(c *cli.Context) (all []encryption.Identity, err error) {
 		all = append(all, identities...)
 	}
 	return all, nil
+}
+
+// leadingIdentity reads up to the end of the first private key. A pod gets the key and then the archive on standard
+// input, so it reads single bytes.
+func leadingIdentity(in io.Reader) ([]byte, error) {
+	const bytesMax = 8 << 10
+	var text bytes.Buffer
+	for text.Len() < bytesMax {
+		if _, err := io.CopyN(&text, in, 1); err != nil {
+			break
+		}
+		if b := text.Bytes(); bytes.HasSuffix(b, []byte("\n")) && bytes.Contains(b, []byte(privateKeyPrefix)) {
+			return b, nil
+		}
+	}
+	return nil, errors.New("standard input must have one private key and then the archive, as from cat KEY ARCHIVE")
 }
 
 // encryptionRow says what is encrypted in a new backup.

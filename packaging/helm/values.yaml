@@ -82,6 +82,8 @@ affinity: {}
 priorityClassName: system-cluster-critical
 podAnnotations: {}
 podLabels: {}
+# Run all pods in FIPS 140-3 mode (appliance/doc/fips.md).
+fips: false
 # More volumes for the registry's pods, such as a certificate or a backup directory.
 extraVolumes: []
 extraVolumeMounts: []

@@ -326,7 +326,7 @@ func (a *addition) commit(ctx context.Context, tail archiveInfo) error {
 		return err
 	}
 	return a.mount.readBack(ctx, func() error {
-		_, err := a.verify(Point{Number: number, sums: a.sums})
+		_, err := a.verify(Point{Number: number, info: tail, sums: a.sums})
 		return err
 	})
 }

@@ -17,6 +17,7 @@ After helm upgrade --reuse-values, a value that the earlier chart did not have i
 {{- if .storage.class }}{{ $_ := set $claim.spec "storageClassName" .storage.class }}{{ end -}}
 {{- include "skerry.image" $ -}}
 {{- include "skerry.priority" $ -}}
+{{- include "skerry.fips" $ -}}
 {{- include "skerry.podMetadata" $ -}}
 {{- include "skerry.extraVolumes" $ -}}
 {{- if .resources }}{{ $_ := set $node "resources" .resources }}{{ else }}{{ $_ := unset $node "resources" }}{{ end -}}
@@ -73,6 +74,7 @@ After helm upgrade --reuse-values, a value that the earlier chart did not have i
 {{- define "skerry.DaemonSet" -}}
 {{- include "skerry.image" . -}}
 {{- include "skerry.priority" . -}}
+{{- include "skerry.fips" . -}}
 {{- $pod := .object.spec.template.spec -}}
 {{- $container := first $pod.containers -}}
 {{- with .values.machines -}}

@@ -22,6 +22,13 @@
 {{- end -}}
 {{- end -}}
 
+{{- define "skerry.fips" -}}
+{{- if .values.fips -}}
+{{- $container := first .object.spec.template.spec.containers -}}
+{{- $_ := set $container "env" (append $container.env (dict "name" "GODEBUG" "value" "fips140=on")) -}}
+{{- end -}}
+{{- end -}}
+
 {{- /* --set makes numbers and booleans of some texts, but Kubernetes accepts only strings here. */ -}}
 {{- define "skerry.podMetadata" -}}
 {{- $metadata := .object.spec.template.metadata -}}
