@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -41,8 +42,8 @@ func backupRecipients(c *cli.Context) (to encryption.Recipients, err error) {
 		}
 		return to, nil
 	}
-	if c.String("server") != "" {
-		return to, nil
+	if c.String("server") != "" && os.Getenv("SKERRY_BACKUP_RECIPIENTS") == "" {
+		return to, nil // the file on this machine may belong to another registry
 	}
 	conf, err := machineConfig(c)
 	mistakes, parsed := errors.AsType[setting.Mistakes](err)
