@@ -11,8 +11,9 @@
 // requests need no transaction. The Authority caches the result of expensive checks, such as of a password or a
 // signature. The permissions always come from the current policy.
 //
-// Passwords that people choose are stored as bcrypt hashes. Secrets that Skerry generates have 130 random bits, so a
-// fast hash is safe for them (ADR 8). A wrong password takes the same time whether its account exists or not.
+// Passwords that people choose are stored as bcrypt hashes, or as PBKDF2 in FIPS mode. Secrets that Skerry generates
+// have 130 random bits, so a fast hash is safe for them (ADR 8).
+// A wrong password takes the same time whether its account exists or not.
 //
 // Failed logins of other clients do not lock out a client with the right credentials. Generated secrets and signatures
 // are cheap to check, so they are checked before any limit applies. The limits count guesses by address and by account.

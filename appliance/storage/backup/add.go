@@ -190,7 +190,7 @@ func (a *addition) attempt(ctx context.Context, fetch Fetch) error {
 	if err == nil {
 		err = a.commit(ctx, tail)
 	}
-	if err != nil {
+	if err != nil && a.exclusive { // replaceMark can lose the lock
 		_ = a.tidy() // the next backup does it, too
 	}
 	return err

@@ -2,12 +2,16 @@ package backup
 
 import (
 	"archive/tar"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"slices"
+
+	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/trust/encryption"
 )
@@ -116,18 +120,31 @@ func (a *addition) keepEncrypted() error {
 // the mark in place, because a new file would not have the lock.
 func (d *Dir) markEncrypted() error {
 	mark := fmt.Appendf(nil, markForm, encryptedFormat)
-	err := d.change("sync", dirMark, func() error {
-		if _, err := d.locked.WriteAt(mark, 0); full(err) {
-			return err
-		} else if err != nil {
-			return d.root.WriteFile(dirMark, mark, 0o600) // a mounted object store can only replace a file
-		}
-		return d.locked.Sync()
+	err := d.change("overwrite", dirMark, func() error {
+		_, err := d.locked.WriteAt(mark, 0)
+		return err
 	})
-	if err == nil {
-		d.format = encryptedFormat
+	if err != nil {
+		return d.replaceMark(mark)
 	}
-	return err
+	d.format = encryptedFormat
+	return d.change("sync", dirMark, d.locked.Sync)
+}
+
+// replaceMark replaces the mark on a file system that cannot change files, such as rclone's, and locks the new one.
+func (d *Dir) replaceMark(mark []byte) error {
+	temp := path.Join(dirIncoming, dirMark)
+	if _, err := d.create(temp, digest.SHA256, bytes.NewReader(mark)); err != nil {
+		return err
+	}
+	if err := d.rename(temp, dirMark); err != nil {
+		return err
+	}
+	d.unlock()
+	if err := d.lock(true); err != nil {
+		return err
+	}
+	return d.sync(".")
 }
 
 // clearPoints returns the points in clear text that remain beside a new encrypted one.

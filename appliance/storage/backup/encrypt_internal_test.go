@@ -88,6 +88,26 @@ func TestAnEncryptedDirectoryAcceptsNoClearText(t *testing.T) {
 	s.want("a", 1, 2)
 }
 
+func TestAMarkThatCannotBeChangedIsReplacedAndLocked(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.to, _ = newKey()
+	s.step = func(op, name string) error {
+		if op == "overwrite" {
+			return fs.ErrPermission
+		}
+		if name == pointPath(1) {
+			other := must(OpenDir(s.path))
+			defer other.Close()
+			if err := other.lock(true); !errors.Is(err, ErrBusy) || other.format != encryptedFormat {
+				t.Errorf("format %d, second lock: %v", other.format, err)
+			}
+		}
+		return nil
+	}
+	s.add(0, "a")
+}
+
 // encryptedArchive encrypts an archive on its way.
 func encryptedArchive(t *testing.T, archive []byte, to encryption.Recipients) ([]byte, error) {
 	var out bytes.Buffer
