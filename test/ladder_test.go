@@ -24,7 +24,7 @@ var wings = []string{
 	"console", "status", "server", "diagnose", "scans", "sites", "files", "nodeconfig", "airgap", "openshift", "mirror",
 	"kubernetes", "images", "access",
 	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "process", "oci",
-	"trace", "plain", "wait", "lru", "build", "fips",
+	"fips", "trace", "plain", "wait", "lru", "build",
 }
 
 // everywhere is what any package of ours may import. These packages import only each other.
