@@ -45,10 +45,7 @@ func (b *bulkBuffer) giveBack() {
 // them during large transfers, which saves a third of the CPU on both sides. It needs buffers only during a transfer.
 type bulkConn struct {
 	net.Conn
-
-	full bool        // the last read filled its buffer, so there is probably more
-	in   *bulkBuffer // nil if rest is empty
-	rest []byte      // the unread part of in
+	intake
 
 	gathering sync.Mutex  // held during gather
 	flushing  atomic.Bool // whether gather or room waits for Conn
@@ -56,37 +53,6 @@ type bulkConn struct {
 
 	mu  sync.Mutex // guards out, and the order of writes
 	out []byte     // records that wait for the end of gather; nil if they are written at once
-}
-
-// Read implements [net.Conn].
-func (c *bulkConn) Read(p []byte) (int, error) {
-	if len(c.rest) == 0 {
-		if c.full {
-			c.in = borrow()
-		}
-		if c.in == nil {
-			n, err := c.Conn.Read(p)
-			c.full = n == len(p) && n >= bulkLeast
-			return n, err
-		}
-		c.full = false // so that no buffer is held while nothing comes
-		n, err := c.Conn.Read(c.in[:])
-		c.rest = c.in[:n]
-		if err != nil || n == 0 {
-			c.release()
-			return 0, err
-		}
-	}
-	n := copy(p, c.rest)
-	if c.rest = c.rest[n:]; len(c.rest) == 0 {
-		c.release()
-	}
-	return n, nil
-}
-
-func (c *bulkConn) release() {
-	c.in.giveBack()
-	c.in, c.rest = nil, nil
 }
 
 // Write implements [net.Conn].

@@ -24,6 +24,8 @@ type tallied struct {
 	sticks, close sync.Once
 }
 
+func (c *tallied) Raw() net.Conn { return c.Conn }
+
 func (c *tallied) Close() error {
 	c.close.Do(func() { close(c.closed) })
 	return c.Conn.Close()
@@ -74,7 +76,8 @@ func bulkPair(t *testing.T) (from, to *cryptotls.Conn, sender, receiver *tallied
 	if err != nil {
 		t.Fatal(err)
 	}
-	sender, receiver = &tallied{Conn: accepted, closed: make(chan struct{})}, &tallied{Conn: raw}
+	sender = &tallied{Conn: accepted, closed: make(chan struct{})}
+	receiver = &tallied{Conn: raw, closed: make(chan struct{})}
 	from = cryptotls.Server(&bulkConn{Conn: sender}, &cryptotls.Config{Certificates: []cryptotls.Certificate{pair}})
 	to = cryptotls.Client(&bulkConn{Conn: receiver}, &cryptotls.Config{InsecureSkipVerify: true})
 	shaken := make(chan error, 1)
@@ -82,7 +85,7 @@ func bulkPair(t *testing.T) (from, to *cryptotls.Conn, sender, receiver *tallied
 	if err := errors.Join(to.Handshake(), <-shaken); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = errors.Join(accepted.Close(), raw.Close()) })
+	t.Cleanup(func() { _ = errors.Join(from.NetConn().Close(), to.NetConn().Close()) })
 	return from, to, sender, receiver
 }
 

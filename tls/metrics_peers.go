@@ -84,7 +84,7 @@ type counted struct {
 
 // Read implements net.Conn.
 func (c *counted) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
+	n, err := read(c.Conn, b)
 	c.traffic.received.Add(float64(n))
 	return n, err
 }

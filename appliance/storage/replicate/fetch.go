@@ -340,7 +340,8 @@ func (r *Replicator) copy(ctx context.Context, tr *transfer, u *blobstore.Upload
 	buf := chunks.Get().(*[chunk]byte)
 	defer chunks.Put(buf)
 	for {
-		got, readErr := tr.fill(buf[:], b)
+		// Pieces end at multiples of chunk, because the kernel caches aligned writes in larger pages.
+		got, readErr := tr.fill(buf[:chunk-u.Size()%chunk], b)
 		if errors.Is(readErr, errLie) {
 			return n, readErr
 		}
