@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,35 +18,102 @@ import (
 // largeRepository has all large blobs.
 const largeRepository = "bench/large"
 
-// large measures a large blob in, with the wait for its copies, and out, at a node that
-// holds it and at one that does not.
-func (b *clusterBench) large(ctx context.Context) error {
-	return b.with(ctx, func(one *Server, three *Trio) error {
-		alone, in, err := b.largeIn(ctx, []*Server{one}, one, one)
-		if err != nil {
-			return err
-		}
-		const bound = "the disk; for each copy a hash, a pass through the page cache, and TLS on both sides"
-		t, d, err := b.largeIn(ctx, three.nodes, three.nodes[0], three.nodes[0])
-		if err != nil {
-			return err
-		}
-		what := "push " + size(float64(b.opts.Sizes.Large)) + " and its manifest, through "
-		b.row(what+"a node that keeps it", alone.single(), three.kept(t, d), bound)
-		if t, d, err = b.largeIn(ctx, three.nodes, three.nodes[0], three.nodes[1]); err != nil {
-			return err
-		}
-		b.row(what+"one that passes it on", "", three.kept(t, d), "the same, and TLS once more")
-		if alone, err = b.largeOut(ctx, []*Server{one}, one, in); err != nil {
-			return err
-		}
-		return b.largeAway(ctx, three, alone, d)
-	})
+// The steps of a round with large blobs.
+const (
+	pushAlone = iota
+	pushKept
+	pushPassed
+	pullAlone
+	pullHeld
+	pullFirst
+	pullAgain
+	largeSteps
+)
+
+// A largeRound has the cost of each step.
+type largeRound [largeSteps]largeStep
+
+type largeStep struct {
+	turn
+	note string // where the bytes went
 }
 
-// kept is a push, with how many nodes have the blob.
-func (t *Trio) kept(push turn, d digest.Digest) string {
-	return fmt.Sprintf("%s, %d copies", push.single(), len(t.holders(d.Encoded())))
+// large measures a large blob in, with the wait for its copies, and out, at a node that holds it and at one that does
+// not. Each round has new servers. An earlier version takes turns with this one.
+func (b *clusterBench) large(ctx context.Context) error {
+	programs := []string{b.program}
+	if b.opts.Before != "" {
+		programs = append(programs, b.opts.Before)
+	}
+	rounds := make([][]largeRound, len(programs))
+	for range b.opts.Rounds {
+		for i, program := range programs {
+			var r largeRound
+			err := b.withProgram(ctx, program, func(one *Server, three *Trio) error {
+				return b.largeRound(ctx, one, three, &r)
+			})
+			if err != nil {
+				return err
+			}
+			rounds[i] = append(rounds[i], r)
+		}
+	}
+	for i, all := range rounds {
+		b.largeRows(medianRound(all), []string{"", ", before"}[i])
+	}
+	return nil
+}
+
+// medianRound takes each step from the round in which its CPU time is the median.
+func medianRound(all []largeRound) (r largeRound) {
+	for step := range r {
+		slices.SortFunc(all, func(a, b largeRound) int { return cmp.Compare(a[step].cpu, b[step].cpu) })
+		r[step] = all[len(all)/2][step]
+	}
+	return r
+}
+
+func (b *clusterBench) largeRows(r largeRound, suffix string) {
+	push := "push " + size(float64(b.opts.Sizes.Large)) + " and its manifest, through "
+	for _, row := range []struct {
+		what       string
+		one, three int
+		bound      string
+	}{
+		{push + "a node that keeps it", pushAlone, pushKept, "TLS three times; for each copy a hash and the disk"},
+		{push + "one that passes it on", pushAlone, pushPassed, "the same, and TLS twice more"},
+		{"pull it from a node that has it", pullAlone, pullHeld, "TLS"},
+		{"pull it from the node without it", pullAlone, pullFirst, "TLS three times, a hash, and the disk"},
+		{"the same once more", pullAlone, pullAgain, "TLS, and a hash because the same client asks again"},
+	} {
+		one, three := r[row.one], r[row.three]
+		figures := fmt.Sprintf("%s (%.1f times), %s", three.single(), three.cost()/one.cost(), three.note)
+		b.row(row.what+suffix, one.single(), figures, row.bound)
+	}
+}
+
+// largeRound measures each step once.
+func (b *clusterBench) largeRound(ctx context.Context, one *Server, three *Trio, r *largeRound) (err error) {
+	var d digest.Digest
+	if r[pushAlone].turn, d, err = b.largeIn(ctx, []*Server{one}, one, one); err != nil {
+		return err
+	}
+	if r[pullAlone].turn, err = b.largeOut(ctx, []*Server{one}, one, d); err != nil {
+		return err
+	}
+	push := func(step int, through *Server) (err error) {
+		if r[step].turn, d, err = b.largeIn(ctx, three.nodes, three.nodes[0], through); err == nil {
+			r[step].note = fmt.Sprintf("%d copies", len(three.holders(d.Encoded())))
+		}
+		return err
+	}
+	if err := push(pushKept, three.nodes[0]); err != nil {
+		return err
+	}
+	if err := b.largeAway(ctx, three, d, r); err != nil {
+		return err
+	}
+	return push(pushPassed, three.nodes[1]) // last, because on a slow machine it starts a third copy
 }
 
 // largeIn pushes a new blob through a server, into an upload that another one may have.
@@ -72,7 +140,7 @@ func (b *clusterBench) largeOut(ctx context.Context, all []*Server, from *Server
 
 // largeAway pulls d from a node that has it, and from one that has not, twice. Should all
 // have it, another blob is pushed.
-func (b *clusterBench) largeAway(ctx context.Context, three *Trio, alone turn, d digest.Digest) (err error) {
+func (b *clusterBench) largeAway(ctx context.Context, three *Trio, d digest.Digest, r *largeRound) (err error) {
 	holders := three.holders(d.Encoded())
 	for tries := 0; len(holders) == len(three.nodes); holders = three.holders(d.Encoded()) {
 		if tries++; tries > 6 {
@@ -89,17 +157,12 @@ func (b *clusterBench) largeAway(ctx context.Context, three *Trio, alone turn, d
 	for slices.Contains(holders, without) {
 		without++
 	}
-	for _, pull := range []struct {
-		what, one string
-		from      int
-		bound     string
-	}{
-		{"pull it from a node that has it", alone.single(), holders[0], "TLS"},
-		{"pull it from the node without it", "", without, "TLS three times, a hash, and the disk: it is kept on the way"},
-		{"the same once more", "", without, "TLS; what was fetched stays for an hour at least"},
-	} {
+	for _, pull := range []struct{ step, from int }{{pullHeld, holders[0]}, {pullFirst, without}, {pullAgain, without}} {
 		from := three.nodes[pull.from]
 		before, err := fetched(ctx, from)
+		if err == nil && pull.step == pullFirst {
+			err = warm(b.dir, b.opts.Sizes.Large)
+		}
 		if err != nil {
 			return err
 		}
@@ -111,8 +174,7 @@ func (b *clusterBench) largeAway(ctx context.Context, three *Trio, alone turn, d
 		if err != nil {
 			return err
 		}
-		crossed := fmt.Sprintf("%s, **%d MiB from another zone**", t.single(), (after-before)>>20)
-		b.row(pull.what, pull.one, crossed, pull.bound)
+		r[pull.step] = largeStep{t, fmt.Sprintf("%d MiB from another zone", (after-before)>>20)}
 	}
 	return nil
 }

@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -45,14 +47,19 @@ func (b *clusterBench) table(w io.Writer) error {
 
 // with runs f with one node, which is alone, and three, over empty directories.
 func (b *clusterBench) with(ctx context.Context, f func(one *Server, three *Trio) error) error {
+	return b.withProgram(ctx, b.program, f)
+}
+
+func (b *clusterBench) withProgram(ctx context.Context, program string, f func(*Server, *Trio) error) (err error) {
 	b.trios++
 	dir := filepath.Join(b.dir, fmt.Sprint(b.trios))
-	one, err := start(ctx, skerryKind(b.program), filepath.Join(dir, "one"), clientOptions{TLS: true, Large: true})
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	one, err := start(ctx, skerryKind(program), filepath.Join(dir, "one"), clientOptions{TLS: true, Large: true})
 	if err != nil {
 		return err
 	}
 	defer one.kill()
-	three, err := startTrio(ctx, b.program, dir)
+	three, err := startTrio(ctx, program, dir)
 	if err != nil {
 		return err
 	}
