@@ -25,9 +25,11 @@ import (
 	"skerry.dev/skerry/tls"
 )
 
-// startTail is how long the work of the start continues after the registry begins to serve. Afterwards,
-// returnProgramPages runs.
-const startTail = time.Second
+// returnProgramPages runs twice after the registry begins to serve.
+const (
+	startRush = 100 * time.Millisecond // before the clients that have waited for the start take their memory
+	startTail = time.Second            // when the work of the start has ended
+)
 
 // Config has what [Serve] needs. All fields are required.
 type Config struct {
@@ -92,8 +94,8 @@ func serveUnder(ctx context.Context, cfg Config, supervisor *supervisor) (err er
 		serving = append(serving, "ca", fingerprint) // the journal does not get the greeting
 	}
 	p.log.InfoContext(ctx, "serving", serving...)
-	started := time.AfterFunc(startTail, returnProgramPages)
-	defer started.Stop()
+	defer time.AfterFunc(startRush, returnProgramPages).Stop()
+	defer time.AfterFunc(startTail, returnProgramPages).Stop()
 	if err = p.runAppliance(ctx); err == nil {
 		p.log.InfoContext(ctx, "stopped") // after a crash, the log lacks this line
 	}
