@@ -1,9 +1,10 @@
 package registry
 
 import (
-	"bytes"
+	"bufio"
 	"fmt"
 	"html"
+	"io"
 	"net/http"
 	"path"
 	"slices"
@@ -54,90 +55,127 @@ func (h *front) getDirectory(w http.ResponseWriter, r *http.Request, q *fileRequ
 			return nil
 		}
 	}
-	wanted := wholeTree
+	return h.sendList(w, r, q)
+}
+
+// sendList answers with the files below a directory: as a page, or as lines for sha256sum -c. A list can have many
+// megabytes, so it is not kept in memory. It is made once for its length, and once for the client.
+func (h *front) sendList(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
+	l := &list{q: q, search: h.search(w, r, q.repo, q.at.Name, wholeTree)}
+	write, kind, policy := l.checksums, typeText, filePolicy
 	if wantsPage(r) {
-		wanted = oneDirectory
+		l.search.scope = oneDirectory
+		write, kind, policy = l.page, typeHTML, listPolicy
+	} else if fromWget(r) {
+		write, kind = l.linksAndChecksums, typeHTML
 	}
-	files, err := h.search(w, r, q.repo, q.at.Name, wanted).in(q.found)
-	if err != nil {
+	var size byteCount
+	if err := write(&size); err != nil {
 		return err
 	}
-	if len(files) == 0 {
+	if !l.found {
 		return h.noFile(w, r, q)
 	}
 	h.auditFile(r, q, http.StatusOK)
-	sendList(w, r, q.at, files)
+	head := w.Header()
+	guardFile(head)
+	head.Set("Content-Type", kind)
+	head.Set("Content-Security-Policy", policy)
+	head.Set("Cache-Control", "private, no-cache")
+	head.Set("Content-Length", strconv.Itoa(int(size)))
+	if r.Method != http.MethodHead {
+		out := bufio.NewWriterSize(w, 32<<10)
+		_ = write(out) // after a failure, the client sees that the body is too short
+		_ = out.Flush()
+	}
 	return nil
 }
 
-// sendList answers with the files below a directory: as a page, or as lines for sha256sum -c.
-func sendList(w http.ResponseWriter, r *http.Request, dir fileset.Address, files fileset.Set) {
-	var b bytes.Buffer
-	head := w.Header()
-	guardFile(head)
-	head.Set("Content-Type", typeHTML)
-	switch {
-	case wantsPage(r):
-		head.Set("Content-Security-Policy", listPolicy)
-		listPage(&b, dir, files)
-	case fromWget(r): // wget -r sends the same request as wget -O- | sha256sum -c
-		listLinks(&b, dir, files) // first, because a name in the other lines can look like the start of an HTML comment
-		listChecksums(&b, dir, files)
-	default:
-		head.Set("Content-Type", typeText)
-		listChecksums(&b, dir, files)
-	}
-	head.Set("Cache-Control", "private, no-cache")
-	head.Set("Content-Length", strconv.Itoa(b.Len()))
-	_, _ = w.Write(b.Bytes()) // if this fails, the client has gone
+// A byteCount counts the bytes that are written to it.
+type byteCount int
+
+// Write implements [io.Writer].
+func (n *byteCount) Write(p []byte) (int, error) {
+	*n += byteCount(len(p))
+	return len(p), nil
 }
 
-func listChecksums(b *bytes.Buffer, dir fileset.Address, files fileset.Set) {
-	for _, f := range files {
-		name := f.In(dir.Name)
+// A list writes the files of a directory.
+type list struct {
+	q      *fileRequest
+	search fileSearch
+	found  bool // a file was written
+}
+
+// lines writes the result of line for each file.
+func (l *list) lines(w io.Writer, line func(fileset.File) string) error {
+	return l.search.each(l.q.found, func(f fileset.File) error {
+		l.found = true
+		_, err := io.WriteString(w, line(f))
+		return err
+	})
+}
+
+func (l *list) checksums(w io.Writer) error {
+	return l.lines(w, func(f fileset.File) string {
+		name := f.In(l.q.at.Name)
 		if name == "-" { // sha256sum would read its standard input
 			name = "./-"
 		}
-		fmt.Fprintf(b, "%s  %s\n", f.Digest.Encoded(), name)
-	}
+		return f.Digest.Encoded() + "  " + name + "\n"
+	})
 }
 
-// listLinks writes a link to each file, in lines that are comments for sha256sum.
-func listLinks(b *bytes.Buffer, dir fileset.Address, files fileset.Set) {
-	for _, f := range files {
-		fmt.Fprintf(b, "# <a href=\"%s\"></a>\n", html.EscapeString(fileset.Path(dir.Image(), f.Name)))
+// linksAndChecksums is for wget -r and for wget -O- | sha256sum -c, which send the same request. The links are comments
+// for sha256sum. They come first, because a name in the other lines can look like the start of an HTML comment.
+func (l *list) linksAndChecksums(w io.Writer) error {
+	if err := l.lines(w, func(f fileset.File) string { return "# " + l.link(f.Name, "") + "\n" }); err != nil {
+		return err
 	}
+	return l.checksums(w)
 }
+
+// link returns a link with a whole path, because the address of a directory need not end with a slash.
+func (l *list) link(to, text string) string {
+	return `<a href="` + html.EscapeString(fileset.Path(l.q.at.Image(), to)) + `">` + htmlText(text) + "</a>"
+}
+
+// page writes a page with the files and the subdirectories.
+func (l *list) page(w io.Writer) error {
+	dir := l.q.at.Name
+	row := func(name, to, size, sum string) string {
+		return fmt.Sprintf("<tr><td>%s<td align=right>%s<td><code>%s</code>\n", l.link(to, name), size, sum)
+	}
+	start := pageStart(htmlText(path.Join(l.q.at.Image(), dir)+"/")) +
+		"<table cellpadding=4><tr><th align=left>File<th align=right>Bytes<th align=left>Digest\n"
+	if dir != "" {
+		parent, _ := path.Split(dir)
+		start += row("../", parent, "", "")
+	}
+	if _, err := io.WriteString(w, start); err != nil {
+		return err
+	}
+	last := "" // the files of a subdirectory follow each other
+	err := l.lines(w, func(f fileset.File) string {
+		switch name, _, deeper := strings.Cut(f.In(dir), "/"); {
+		case !deeper:
+			return row(name, f.Name, strconv.FormatInt(f.Size, 10), f.Digest.String())
+		case name != last:
+			last = name
+			return row(name+"/", path.Join(dir, name)+"/", "", "")
+		}
+		return ""
+	})
+	if err == nil {
+		_, err = io.WriteString(w, "</table></main>\n")
+	}
+	return err
+}
+
+func htmlText(s string) string { return html.EscapeString(plain.Visible(s)) }
 
 // pageStart returns the beginning of a page, up to its heading. title must be escaped.
 func pageStart(title string) string {
 	return `<!doctype html><html lang=en><meta name=viewport content="width=device-width">` +
 		`<meta name=color-scheme content="light dark"><title>` + title + "</title><main><h1>" + title + "</h1>\n"
-}
-
-// listPage writes a page with the files and the subdirectories of dir. Its links have whole paths, because the address
-// of a directory need not end with a slash.
-func listPage(b *bytes.Buffer, dir fileset.Address, files fileset.Set) {
-	text := func(s string) string { return html.EscapeString(plain.Visible(s)) }
-	row := func(name, to, size, sum string) {
-		fmt.Fprintf(b, "<tr><td><a href=\"%s\">%s</a><td align=right>%s<td><code>%s</code>\n",
-			html.EscapeString(fileset.Path(dir.Image(), to)), text(name), size, sum)
-	}
-	b.WriteString(pageStart(text(path.Join(dir.Image(), dir.Name) + "/")))
-	b.WriteString("<table cellpadding=4><tr><th align=left>File<th align=right>Bytes<th align=left>Digest\n")
-	if dir.Name != "" {
-		parent, _ := path.Split(dir.Name)
-		row("../", parent, "", "")
-	}
-	last := "" // the files of a subdirectory follow each other
-	for _, f := range files {
-		switch name, _, deeper := strings.Cut(f.In(dir.Name), "/"); {
-		case !deeper:
-			row(name, f.Name, strconv.FormatInt(f.Size, 10), f.Digest.String())
-		case name != last:
-			last = name
-			row(name+"/", path.Join(dir.Name, name)+"/", "", "")
-		}
-	}
-	b.WriteString("</table></main>\n")
 }

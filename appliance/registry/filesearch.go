@@ -49,12 +49,15 @@ func (h *front) search(w http.ResponseWriter, r *http.Request, repo meta.RepoNam
 type searchStep struct {
 	digest   digest.Digest
 	optional bool // a registry may have only some platforms of an image
+	part     bool // of a split directory; it has only files
 }
 
 // in searches the manifest top, and the manifests below it if it is an index.
-func (s fileSearch) in(top digest.Digest) (fileset.Set, error) {
+func (s fileSearch) in(top digest.Digest) (fileset.Set, error) { return s.from(searchStep{digest: top}) }
+
+func (s fileSearch) from(first searchStep) (fileset.Set, error) {
 	var found []fileset.Set
-	queue := []searchStep{{digest: top}}
+	queue := []searchStep{first}
 	for i := 0; i < len(queue); i++ {
 		if i > fileset.PartsMax {
 			return nil, &fault{status: http.StatusNotImplemented, message: fileset.ErrTooManyParts.Error()}
@@ -68,9 +71,36 @@ func (s fileSearch) in(top digest.Digest) (fileset.Set, error) {
 			return files, err
 		}
 		found = append(found, files)
-		queue = append(queue, s.below(in)...)
+		if !queue[i].part {
+			queue = append(queue, s.below(in)...)
+		}
 	}
 	return fileset.Join(found...), nil
+}
+
+// each calls visit for the results of [fileSearch.in]. Of a split directory, only one part is in memory at a time.
+func (s fileSearch) each(top digest.Digest, visit func(fileset.File) error) error {
+	steps := []searchStep{{digest: top}}
+	in, err := s.open(steps[0])
+	if err != nil {
+		return err
+	}
+	if in.parts != nil {
+		steps = s.below(in)
+	}
+	for _, step := range steps {
+		if len(steps) > 1 {
+			clear(s.seen)
+		}
+		files, err := s.from(step)
+		for i := 0; i < len(files) && err == nil; i++ {
+			err = visit(files[i])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // open returns the content of a manifest. The content of a missing platform is empty.
@@ -102,7 +132,7 @@ func (s fileSearch) below(in *content) (steps []searchStep) {
 		entries = entries[from:to]
 	}
 	for _, d := range entries {
-		steps = append(steps, searchStep{digest: d, optional: in.parts == nil})
+		steps = append(steps, searchStep{digest: d, optional: in.parts == nil, part: in.parts != nil})
 	}
 	return steps
 }

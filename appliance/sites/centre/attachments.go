@@ -56,7 +56,8 @@ func (c *Centre) relist(ctx context.Context, h *history) error {
 func (c *Centre) attachments(ctx context.Context, i sites.Image) (*api.Attachments, error) {
 	// The walk is local. If an impatient caller could end it, a large rollout would seem to be degraded.
 	ctx = context.WithoutCancel(ctx)
-	g, err := graph.Walk(ctx, graph.Stored{DB: c.Meta.DB, Repo: i.Repository}, i.Digest, graph.Options{})
+	from := withoutFiles{graph.Stored{DB: c.Meta.DB, Repo: i.Repository}, c.directories}
+	g, err := graph.Walk(ctx, from, i.Digest, graph.Options{})
 	if errors.Is(err, graph.ErrAbsent) {
 		return i.Attached, nil
 	}

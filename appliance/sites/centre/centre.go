@@ -10,8 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
@@ -64,6 +67,8 @@ type Centre struct {
 	lost      *sites.Revisions     // that sites have sent during a hold
 	viewed    atomic.Pointer[view] // the last one; nil before the first
 
+	directories lru.Cache[digest.Digest, struct{}] // see [withoutFiles]
+
 	changing sync.Mutex // held while a login, a history or the withdrawals are changed; guards resolver
 	resolver resolver
 
@@ -80,6 +85,7 @@ func New(cfg Config) *Centre {
 	return &Centre{
 		Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind),
 		lost: sites.NewRevisions(cfg.Meta, lostKind), scopes: newScopes(),
+		directories: lru.New[digest.Digest, struct{}](directoriesMax),
 	}
 }
 
