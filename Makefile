@@ -273,9 +273,9 @@ bench-kube: build ## what a Kubernetes cluster with image streams costs the regi
 	plane=$(PLANE) && own=$(STANDINS) && export PATH="$$plane:$$own:$$PATH" && \
 	$(TAGGED),kube -run '^$$' -bench Cluster -benchtime 1x -timeout 30m ./test/kube
 
-bench-files: build ## the server's CPU for a file beside the same blob at /v2/, and 20 clients in a file of 8 GB; wants 20 GB of disk
+bench-files: build ## the server's CPU for a file beside the same blob at /v2/ and among 1.2 million, and 20 clients in a file of 8 GB; wants 20 GB of disk
 	@packaging/tools/packages curl=curl
-	FILE_BYTES=8000000000 $(TAGGED),clients -v -run PiecesOfAFile -bench FileBesideItsBlob -benchtime 20x -timeout 30m ./test/clients
+	FILE_BYTES=8000000000 $(TAGGED),clients -v -run PiecesOfAFile -bench 'FileBesideItsBlob|FileAmongMany' -benchtime 20x -timeout 30m ./test/clients
 
 bench-logins: build ## the server's CPU for the requests of a user of a directory, beside those of a local account
 	@packaging/tools/packages /usr/sbin/slapd=slapd
