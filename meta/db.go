@@ -103,6 +103,8 @@ type DB struct {
 	sums keptSums
 
 	streams streamChanges
+
+	besidePruning atomic.Uint64 // see [DB.GenerationBesidePruning]
 }
 
 // A seam is what the engine calls of the state machine proper and of the system, and what its tests
@@ -260,7 +262,10 @@ func (db *DB) Apply(indexes []uint64, commands [][]byte, position []byte) (resul
 	db.setApplied(next)
 	db.nodes.Store(nodes)
 	db.clock.Store(clock)
-	db.streams.add(sums.streams, next.index, sums.stepped || sums.pruned)
+	db.streams.add(sums.streams, next.index, sums.stepped || sums.prunes > 0)
+	if sums.prunes < len(commands) {
+		db.besidePruning.Add(1)
+	}
 	db.access.note(commands, changesAccess, granteeOf)
 	db.resources.note(commands, changesResources, resourceOf)
 	db.changed()

@@ -97,6 +97,7 @@ func (db *DB) replace(h *handle, c current, m logPosition, nodes []Node, clock *
 	db.current.Store(h)
 	db.dropSums()
 	db.streams.reset(m.index)
+	db.besidePruning.Add(1)
 	db.access.reset()
 	db.resources.reset()
 	db.nodes.Store(&nodes)

@@ -221,6 +221,17 @@ func (s *Store) pruneManifests(
 	return nil
 }
 
+// GenerationBesidePruning returns a number that rises with every change, except for pruned revisions and manifests.
+// Data that is read after the generation is at least as new.
+func (db *DB) GenerationBesidePruning() uint64 { return db.besidePruning.Load() }
+
+// countPrune notes that the command only prunes.
+func (c *change) countPrune() {
+	if c.sums != nil {
+		c.sums.prunes++
+	}
+}
+
 // pruneTag removes events from a tag's history.
 type pruneTag struct {
 	stamp
@@ -234,9 +245,7 @@ func (c *change) pruneTag(cmd *pruneTag) (any, error) {
 	if err != nil {
 		return nil, nil // the repository and its history were removed
 	}
-	if c.sums != nil {
-		c.sums.pruned = true
-	}
+	c.countPrune()
 	last := c.lastGeneration(r, Tag(cmd.Tag))
 	for _, generation := range cmd.Generations {
 		if generation >= last {
@@ -275,6 +284,7 @@ func (c *change) pruneManifests(cmd *pruneManifests) (any, error) {
 	if err != nil {
 		return reply, nil
 	}
+	c.countPrune()
 	for at, m := range cmd.Manifests {
 		i, v, found := findManifest(c.tx, r, m.Digest)
 		if !found {

@@ -337,3 +337,17 @@ func TestPruneTellsWhatWillBeOld(t *testing.T) {
 		t.Errorf("would prune later: %+v", r)
 	}
 }
+
+func TestOnlyPruningKeepsTheGeneration(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.push(manifest("team/app", "old", []meta.Tag{"v1"}))
+	before := w.GenerationBesidePruning()
+	w.push(manifest("team/app", "new", []meta.Tag{"v1"}))
+	pushed := w.GenerationBesidePruning()
+	report, err := w.Prune(t.Context(), meta.Prune{})
+	w.must(err)
+	if pruned := w.GenerationBesidePruning(); pushed == before || pruned != pushed || len(report.Manifests) != 1 {
+		t.Errorf("generation %d, after a push %d, after pruning %d: %+v", before, pushed, pruned, report)
+	}
+}

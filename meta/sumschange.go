@@ -16,7 +16,7 @@ type sumBook struct {
 	streams []StreamChange // what the transaction changes of image streams
 	clock   int64          // the time of its last command
 	stepped bool           // it has a [Step]
-	pruned  bool           // it has pruned the history of a tag
+	prunes  int            // how many of its commands prune
 }
 
 // count has f change the sums, if somebody keeps them. f must not use memory of the transaction.

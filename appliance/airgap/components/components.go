@@ -50,22 +50,22 @@ func New(db *meta.DB, open Open) *Finder {
 }
 
 // Guard returns the components for one job. The Guard fails if a release or a catalog cannot be read (I15). It searches
-// again after changes, because a release may arrive during the job.
+// again after changes, because a release may arrive during the job. Pruning adds no components.
 func (f *Finder) Guard(s keep.Search) keep.Guard {
 	var known meta.InUse
-	var index uint64
+	var generation uint64
 	var until time.Time
 	return func(ctx context.Context) (meta.InUse, error) {
 		began := time.Now()
-		current, _ := f.meta.Position()
-		if !until.IsZero() && (current == index || began.Before(until)) {
+		current := f.meta.GenerationBesidePruning()
+		if !until.IsZero() && (current == generation || began.Before(until)) {
 			return known, nil
 		}
 		found, err := f.search(ctx, s)
 		if err != nil {
 			return nil, err
 		}
-		known, index = found, current
+		known, generation = found, current
 		until = time.Now().Add(reuse * time.Since(began))
 		return known, nil
 	}
