@@ -3,56 +3,47 @@ package catalog
 import (
 	"crypto/sha256"
 	"sync"
-	"unique"
 
 	"github.com/opencontainers/go-digest"
 )
 
-const (
-	// platformsMax is the number of image configurations whose platforms are cached. They take about 4 MB.
-	platformsMax = 110_000
-	// platformBytesMax is the length of the longest cached name. Real names are shorter, and images share them.
-	platformBytesMax = 32
-)
+// cachedMax is the number of entries in a digestCache.
+const cachedMax = 100_000
 
-// A platformCache has the platforms of image configurations. It is safe for concurrent use. If it is full, it forgets
-// an arbitrary entry. Forgetting the least recently used one would make a longer list miss every time.
-type platformCache struct {
-	mu    sync.Mutex // guards names
-	names map[platformKey]unique.Handle[string]
+// A digestCache has small facts about content. It is safe for concurrent use. If it is full, it forgets an arbitrary
+// entry. Forgetting the least recently used one would make a longer list miss every time.
+type digestCache[V any] struct {
+	mu    sync.Mutex // guards facts
+	facts map[cacheKey]V
 }
 
-// A platformKey stands for the digest of a configuration, in a sixth of the memory.
-type platformKey [16]byte
+// A cacheKey stands for a digest, in a sixth of the memory.
+type cacheKey [16]byte
 
-func platformKeyOf(config digest.Digest) platformKey {
-	sum := sha256.Sum256([]byte(config))
-	return platformKey(sum[:])
+func cacheKeyOf(d digest.Digest) cacheKey {
+	sum := sha256.Sum256([]byte(d))
+	return cacheKey(sum[:])
 }
 
-func (c *platformCache) get(config digest.Digest) (name string, known bool) {
+func (c *digestCache[V]) get(d digest.Digest) (fact V, known bool) {
+	key := cacheKeyOf(d)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if name, known := c.names[platformKeyOf(config)]; known {
-		return name.Value(), true
-	}
-	return "", false
+	fact, known = c.facts[key]
+	return fact, known
 }
 
-func (c *platformCache) add(config digest.Digest, name string) {
-	if len(name) > platformBytesMax {
-		return
-	}
+func (c *digestCache[V]) add(d digest.Digest, fact V) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.names == nil {
-		c.names = map[platformKey]unique.Handle[string]{}
+	if c.facts == nil {
+		c.facts = map[cacheKey]V{}
 	}
-	if len(c.names) >= platformsMax {
-		for key := range c.names {
-			delete(c.names, key)
+	if len(c.facts) >= cachedMax {
+		for key := range c.facts {
+			delete(c.facts, key)
 			break
 		}
 	}
-	c.names[platformKeyOf(config)] = unique.Make(name)
+	c.facts[cacheKeyOf(d)] = fact
 }

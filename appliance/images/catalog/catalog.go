@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"unique"
 
 	"github.com/opencontainers/go-digest"
 
@@ -35,9 +36,10 @@ type Config struct {
 // A Catalog implements [api.ImagesOperator]. It is safe for concurrent use.
 type Catalog struct {
 	Config
-	platforms platformCache
-	kinds     lru.Cache[digest.Digest, string] // of Sigstore bundles, by the digest of the manifest
-	scans     chan struct{}                    // holds a token for each running request that reads all names
+	platforms digestCache[unique.Handle[string]] // by the digest of the image configuration
+	images    digestCache[plainImage]            // by the digest of the manifest
+	kinds     lru.Cache[digest.Digest, string]   // of Sigstore bundles, by the digest of the manifest
+	scans     chan struct{}                      // holds a token for each running request that reads all names
 }
 
 var _ api.ImagesOperator = (*Catalog)(nil)

@@ -138,6 +138,8 @@ func TestRepositoriesInEveryOrderAndPageSize(t *testing.T) {
 		{ann, api.RepositoriesQuery{Filter: api.Filter{Sort: api.BySize}}, "b bb c-d/e a b/one b/two"},
 		{ann, api.RepositoriesQuery{Filter: api.Filter{Larger: 3500}}, "b bb c-d/e"},
 		{ann, api.RepositoriesQuery{Untagged: true}, ""},
+		{ann, api.RepositoriesQuery{Filter: api.Filter{Match: "b"}}, "b"},
+		{ann, api.RepositoriesQuery{Filter: api.Filter{Match: "b/*", Sort: api.ByPushed}}, "b/one b/two"},
 	} {
 		for limit := 1; limit < 9; limit++ {
 			c.q.Limit = limit

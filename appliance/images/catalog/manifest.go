@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unique"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -27,6 +28,8 @@ const (
 	briefMax = 100
 	// nameMax is the length at which the name of a platform or of a type is cut, in bytes.
 	nameMax = 255
+	// cachedNameMax is the length of the longest cached platform. Real names are shorter, and images share them.
+	cachedNameMax = 32
 	// featuresMax is how many features of the operating system are shown for a platform.
 	featuresMax = 8
 	// osUnknown is the operating system of attestations in an index, which are no images.
@@ -207,8 +210,11 @@ func (c *Catalog) platformOf(ctx context.Context, repo meta.RepoName, config dig
 	if b, err := c.Meta.Blob(repo, config); err != nil || b.Remote { // first, because all repositories share the cache
 		return ""
 	}
-	if known, ok := c.platforms.get(config); ok || ctx.Err() != nil {
-		return known
+	if known, ok := c.platforms.get(config); ok {
+		return known.Value()
+	}
+	if ctx.Err() != nil {
+		return ""
 	}
 	image, _, err := c.readConfig(ctx, repo, config)
 	if err != nil {
@@ -216,7 +222,9 @@ func (c *Catalog) platformOf(ctx context.Context, repo meta.RepoName, config dig
 		return ""
 	}
 	name := platformText(&image.Platform)
-	c.platforms.add(config, name)
+	if len(name) <= cachedNameMax {
+		c.platforms.add(config, unique.Make(name))
+	}
 	return name
 }
 

@@ -3,6 +3,8 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"strings"
@@ -121,12 +123,9 @@ func (d *describer) describe(ctx context.Context, i *api.TaggedImage) ([]platfor
 		return nil, err
 	}
 	if d.wants(t.Digest) {
-		o, err := d.outline(ctx, i.Repository, t.Manifest)
-		if err != nil {
+		if d.known[t.Digest], err = d.summarize(ctx, i.Repository, t.Manifest); err != nil {
 			return nil, fmt.Errorf("read image %s in %s: %w", t.Digest, i.Repository, err)
 		}
-		d.known[t.Digest] = summary{o.kind, o.label, t.Manifest.Actor, o.bytes(), o.brief()}
-		d.read += o.partsBytes
 	}
 	s := d.known[t.Digest]
 	i.Digest = t.Digest
@@ -138,6 +137,32 @@ func (d *describer) describe(ctx context.Context, i *api.TaggedImage) ([]platfor
 	i.Pushed = t.Time
 	i.PushedBy = cmp.Or(t.Actor, s.actor)
 	return s.platforms, nil
+}
+
+// A plainImage is the summary of a manifest that is neither an index nor an artifact, so it never changes.
+type plainImage struct {
+	bytes  int64
+	config [sha256.Size]byte
+}
+
+// summarize returns the summary of a manifest. It parses a plain image only once.
+func (d *describer) summarize(ctx context.Context, repo meta.RepoName, m meta.Manifest) (summary, error) {
+	if image, known := d.images.get(m.Digest); known {
+		d.read += len(m.Payload)
+		config := digest.Digest("sha256:" + hex.EncodeToString(image.config[:]))
+		return summary{actor: m.Actor, bytes: image.bytes, platforms: []platform{{config: config}}}, ctx.Err()
+	}
+	o, err := d.outline(ctx, repo, m)
+	if err != nil {
+		return summary{}, err
+	}
+	d.read += o.partsBytes
+	s := summary{o.kind, o.label, m.Actor, o.bytes(), o.brief()}
+	if o.parts == 0 && len(o.configs) == 1 && strings.HasPrefix(o.configs[0].String(), "sha256:") {
+		config, _ := hex.DecodeString(o.configs[0].Encoded()) // the parser has checked the digest
+		d.images.add(m.Digest, plainImage{s.bytes, [sha256.Size]byte(config)})
+	}
+	return s, nil
 }
 
 // addPlatforms adds the platforms of the images on a page. The configuration of an image may be on another node, so
