@@ -4,7 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
 	"reflect"
 	"slices"
 	"strings"
@@ -110,6 +113,40 @@ func TestARowEqualsThatOfTheEntireStream(t *testing.T) {
 				w.must(err)
 			}
 			w.checkRow(fmt.Sprint("step ", step))
+		}
+	})
+}
+
+func TestTablesOfRowsEqualTablesOfStreams(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		for _, repo := range []meta.RepoName{"team/app", "team/other", "secret/app"} {
+			w.fill(repo, 70)
+		}
+		table := func(r apiserver.Resource, path string) string {
+			request := httptest.NewRequest(http.MethodGet, "/apis/image.openshift.io/v1/"+path, nil)
+			request.Header.Set("Accept", "application/json;as=Table;v=v1;g=meta.k8s.io")
+			response := httptest.NewRecorder()
+			apiserver.Handler(apiserver.Config{
+				Resources: []apiserver.Resource{r}, Log: slog.New(slog.DiscardHandler),
+				User: func(*http.Request) (apiserver.User, error) { return user("team/"), nil },
+			}).ServeHTTP(response, request)
+			return response.Body.String()
+		}
+		withoutRows := w.by["imagestreams"]
+		withoutRows.GetRow, withoutRows.ListRows = nil, nil
+		for path, has := range map[string]string{
+			"imagestreams":                       "more...",
+			"imagestreams?limit=1":               `"continue"`,
+			"imagestreams?includeObject=Object":  "dockerImageReference",
+			"namespaces/team/imagestreams/app":   "more...",
+			"namespaces/team/imagestreams/none":  "NotFound",
+			"namespaces/secret/imagestreams/app": "Failure",
+		} {
+			got, want := table(w.by["imagestreams"], path), table(withoutRows, path)
+			if got != want || !strings.Contains(got, has) {
+				t.Errorf("%s: %s, want %s with %s", path, got, want, has)
+			}
 		}
 	})
 }
