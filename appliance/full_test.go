@@ -124,7 +124,11 @@ func TestAFullDiskIsEmptiedOfManyImages(t *testing.T) {
 	fill(t, hog)
 	eventually(t, "the reserve is given up", func() bool { return strings.Contains(n.status(), `"reserveBytes":0`) })
 	if freeBytes(t, data) < 4*mib { // it was, while the disk was being filled, and went with it
-		if err := os.Truncate(hog, 0); err != nil {
+		info, err := os.Stat(hog)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Truncate(hog, info.Size()-6*mib); err != nil { // with more room, the node would take its reserve back
 			t.Fatal(err)
 		}
 	}

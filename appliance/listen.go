@@ -186,6 +186,7 @@ func (a *Appliance) serve(ctx context.Context) error {
 }
 
 func (a *Appliance) httpServer(h http.Handler) *http.Server {
+	h = a.storage.Awake(h)
 	return &http.Server{
 		Handler: a.cfg.Traces.Handler(h, server.Route), ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: headerBytesMax, ErrorLog: slog.NewLogLogger(a.log.Handler(), slog.LevelDebug),

@@ -38,6 +38,9 @@ func (a *Appliance) Health(ctx context.Context) (health.Verdict, error) {
 	return health.Judge(s, time.Now()), nil
 }
 
+// Activity returns a channel that is closed within a second while the node has requests, changes, peers or trouble.
+func (a *Appliance) Activity() <-chan struct{} { return a.cluster.Activity.Next() }
+
 // HealthKey returns a text that changes with most problems of the node. It reads only memory.
 func (a *Appliance) HealthKey() string { return a.parts().ProblemsKey() }
 

@@ -79,6 +79,13 @@ func (s *Store) prepare() error {
 	return nil
 }
 
+// prepared reports whether the directories of the store exist. Unlike prepare, it needs no sync.
+func (s *Store) prepared() bool {
+	return !slices.ContainsFunc([]string{blobsDir, uploadsDir, quarantineDir}, func(dir string) bool {
+		return s.watches.read(func() error { return unix.Access(s.os.path(dir), unix.F_OK) }) != nil
+	})
+}
+
 // Detach makes the store refuse all changes with [ErrDisk] and why, until Attach. Blobs that are found can still be
 // read. If size is not 0, it is the size of the disk for [Store.Usage].
 func (s *Store) Detach(why error, size int64) {
@@ -119,10 +126,13 @@ func (s *Store) Check(write bool) error {
 	switch {
 	case s.watches.suspect():
 		err = s.probe()
-	case s.doubted.Swap(false) || suspect != nil || write:
+	case s.doubted.Swap(false) || suspect != nil || write && !s.prepared():
 		if err = s.prepare(); err == nil {
 			err = s.probe()
 		}
+	case write:
+		s.shards.forget()
+		err = s.probe()
 	case errors.Is(unix.Access(s.os.dir, unix.W_OK), unix.EROFS):
 		err = &os.PathError{Op: "write", Path: s.os.dir, Err: unix.EROFS}
 	}

@@ -100,6 +100,7 @@ func (s *Store) readFailed(b blobName, offset int64, cause error) error {
 	if !damaged(cause) {
 		return s.readError(cause)
 	}
+	s.doubted.Store(true)                 // so that the check also syncs the directory
 	if err := s.Check(true); err != nil { // the entire disk has failed
 		s.doubted.Store(true)
 		return err

@@ -15,6 +15,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/blobstore/durable"
 	"skerry.dev/skerry/test/crash/point"
 )
@@ -75,11 +76,11 @@ type DB struct {
 	due     chan struct{}
 	dirty   atomic.Int64 // bytes written since the last checkpoint
 
-	access    changeLog                     // see AccessGeneration
-	resources changeLog                     // see ResourceGeneration
-	nodes     atomic.Pointer[[]Node]        // see Nodes; the list is never changed
-	clock     atomic.Pointer[ClockState]    // see Clock
-	waiting   atomic.Pointer[chan struct{}] // see Changed; nil while nobody waits
+	access    changeLog                  // see AccessGeneration
+	resources changeLog                  // see ResourceGeneration
+	nodes     atomic.Pointer[[]Node]     // see Nodes; the list is never changed
+	clock     atomic.Pointer[ClockState] // see Clock
+	waiting   wait.Signal                // see Changed
 
 	verifier verifier     // of manifests
 	mapped   atomic.Int64 // see countMapped
@@ -353,6 +354,7 @@ func (db *DB) Run(ctx context.Context) error {
 		case <-due:
 			tick.Reset(db.cfg.CheckpointEvery)
 		}
+		changed := db.Changed()
 		err := db.Checkpoint(0, nil)
 		switch {
 		case errors.Is(err, ErrClosed), errors.Is(err, ErrStale) && !readOnly(db.cfg.Dir):
@@ -368,6 +370,9 @@ func (db *DB) Run(ctx context.Context) error {
 			failing = false
 		default:
 			idle.checkpointed(db)
+			if idle.quiet >= quietCheckpoints && wait.Rest(ctx, changed) {
+				tick.Reset(db.cfg.CheckpointEvery) // so that one checkpoint covers the changes that follow
+			}
 		}
 	}
 }

@@ -52,11 +52,15 @@ type running interface {
 
 // A heartbeat is the last one that a node answered without reporting a later term.
 type heartbeat struct {
-	term  uint64
-	sent  time.Time
-	first time.Time // time of the first answered heartbeat since the last silence
-	index uint64    // last index in the log of that node
+	term   uint64
+	sent   time.Time
+	first  time.Time // time of the first answered heartbeat since the last silence
+	index  uint64    // last index in the log of that node
+	steady time.Time // since when all answers were prompt, successful and the same
 }
+
+// steadySilences times heartbeatTransport.silence is how long a follower must be steady to get fewer heartbeats.
+const steadySilences = 5
 
 // AppendEntries implements hraft.Transport. A heartbeat is a request without entries.
 func (c *heartbeatTransport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
@@ -98,33 +102,54 @@ func (c *heartbeatTransport) AppendEntries(id hraft.ServerID, target hraft.Serve
 		return err
 	}
 	if resp.Term <= req.Term {
-		h := heartbeat{term: req.Term, sent: sent, first: sent, index: resp.LastLog}
-		if was := c.last[id]; sent.Sub(was.sent) <= c.silence {
-			h.first = was.first
-		}
-		c.last[id] = h
+		c.last[id] = c.answered(c.last[id], req.Term, sent, resp)
 	}
 	return nil
+}
+
+// answered returns the successor of was, for an answer that has just arrived.
+func (c *heartbeatTransport) answered(
+	was heartbeat, term uint64, sent time.Time, resp *hraft.AppendEntriesResponse,
+) heartbeat {
+	h := heartbeat{term: term, sent: sent, first: sent, index: resp.LastLog, steady: sent}
+	if sent.Sub(was.sent) <= c.silence {
+		h.first = was.first
+	}
+	prompt := time.Since(was.sent) <= c.silence/3
+	if prompt && resp.Success && h.term == was.term && h.index == was.index {
+		h.steady = was.steady
+	}
+	return h
 }
 
 // waitForHeartbeat holds back a heartbeat while the last answer of the node is recent. hashicorp/raft sends a heartbeat
 // every 50 to 100 ms, while a follower waits at least 500 ms for one. Any other message has the same effect. A read
 // needs new answers, so nothing is held back while VerifyLeader waits.
+//
+// A steady follower gets five messages a second instead of nine. One of them is that of pushEvery.
 func (c *heartbeatTransport) waitForHeartbeat(id hraft.ServerID, term uint64) {
 	asked := c.asked.rising()
-	c.mu.Lock()
-	last := c.last[id]
-	c.mu.Unlock()
-	pause := c.silence/8 - time.Since(last.sent)
-	if pause <= 0 || last.term != term || c.asking.Load() > 0 {
-		return
-	}
-	due := time.NewTimer(pause)
-	defer due.Stop()
-	select {
-	case <-due.C:
-	case <-asked:
-	case <-c.closing:
+	for range 2 { // another message may replace one heartbeat, but LiveLeader and pingMainLoop need the next
+		last, _ := c.contact(string(id))
+		steady := !last.steady.IsZero() && last.sent.Sub(last.steady) >= steadySilences*c.silence
+		interval := c.silence / 8
+		if steady {
+			interval = c.silence * 21 / 100
+		}
+		pause := interval - time.Since(last.sent)
+		if pause <= 0 || last.term != term || c.asking.Load() > 0 {
+			return
+		}
+		select {
+		case <-time.After(pause):
+		case <-asked:
+			return
+		case <-c.closing:
+			return
+		}
+		if !steady {
+			return
+		}
 	}
 }
 

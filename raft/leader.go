@@ -58,8 +58,7 @@ func (l *leader) readyIn(term uint64) bool {
 func (n *Node) Leadership() (now Leadership, changed <-chan struct{}) { return n.leader.state() }
 
 // watch follows changes of the leader. It also helps a single node to recover after its disk was full, and runs
-// autopilot on a leader. Only screen, verifyLoop, watch, the goroutines that they start, and those of the libraries run
-// as long as the node. It begins in Start and ends in Close.
+// autopilot on a leader. It begins in Start and ends in Close.
 func (n *Node) watch(changes <-chan hraft.Observation, care func()) {
 	defer n.watching.Done()
 	n.noteLeader() // changes before the observer was registered
@@ -130,6 +129,8 @@ func (n *Node) recoverLeadership() {
 // cutLog makes raft take a checkpoint and truncate its log. Right after a change of the configuration, raft refuses
 // that. The next attempt follows soon.
 func (n *Node) cutLog() {
+	n.mainLoop.begin()
+	defer n.mainLoop.end()
 	if err := n.raft.Snapshot().Error(); err != nil {
 		n.cfg.Log.Debug("cannot truncate log", "err", err)
 	}

@@ -19,6 +19,12 @@ type Status struct {
 	Err          error // why commands are refused, such as ErrFull or a stall; nil if they are accepted
 }
 
+// Trouble returns a channel that is closed as soon as commands are refused; see Status.Err.
+func (n *Node) Trouble() <-chan struct{} {
+	trouble, _ := n.gate.enter()
+	return trouble
+}
+
 // Status returns the current state of the node.
 func (n *Node) Status() Status {
 	s := Status{

@@ -28,7 +28,7 @@ const (
 type peerConn struct {
 	net.Conn
 	identity                 // empty with ProtocolJoin
-	secure   *cryptotls.Conn // the TLS connection itself, without the byte counter
+	secure   *cryptotls.Conn // the TLS connection itself, without the byte counter and the frames
 	protocol string
 	peers    *Peers
 	once     sync.Once
@@ -56,7 +56,7 @@ func (c *peerConn) greet(reason string) error {
 	reason = reason[:min(len(reason), 255)]
 	err := c.SetWriteDeadline(time.Now().Add(greetMax))
 	if err == nil {
-		_, err = c.Write(append([]byte{byte(len(reason))}, reason...))
+		_, err = c.secure.Write(append([]byte{byte(len(reason))}, reason...))
 	}
 	return errors.Join(err, c.SetWriteDeadline(time.Time{}))
 }

@@ -59,7 +59,7 @@ func (p *Peers) Dial(ctx context.Context, protocol, address, server string) (net
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", address, err)
 	}
-	return &counted{c, p.metrics.traffic(protocol)}, nil
+	return withDedup(&counted{c, p.metrics.traffic(protocol)}, protocol, c.ConnectionState().PeerCertificates), nil
 }
 
 // clientConfig returns the configuration for a handshake with a member. If server is empty, any member will do.

@@ -157,6 +157,7 @@ func (d *muxListener) receive(a *pendingConn) {
 		}
 		if chain := c.ConnectionState().PeerCertificates; len(chain) > 0 {
 			p.identity, _ = identityOf(chain[0]) // the handshake has verified it
+			p.Conn = withDedup(p.Conn, a.protocol, chain)
 		}
 		d.peers.arrive(p)
 	}

@@ -71,7 +71,7 @@ func issueNodeCert(ca *authority, who identity) (*cryptotls.Certificate, error) 
 	}
 	der, err := sign(&x509.Certificate{
 		SerialNumber: serial,
-		Subject:      pkix.Name{CommonName: who.server},
+		Subject:      pkix.Name{CommonName: who.server, OrganizationalUnit: []string{featureDedup}},
 		URIs:         []*url.URL{who.uri()},
 		NotBefore:    time.Date(1960, time.January, 1, 0, 0, 0, 0, time.UTC),
 		NotAfter:     time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC), // no end, by RFC 5280

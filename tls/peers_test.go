@@ -372,8 +372,8 @@ func TestConnectionsBetweenNodesAreCounted(t *testing.T) {
 			t.Errorf("%v dials for %s are %s, want %v", got, c.protocol, c.outcome, c.want)
 		}
 	}
-	const question, answer = 3.0, 25.0 // with their line breaks; a sends a greeting, too
-	for n, want := range map[*node][2]float64{a: {question, answer + 1}, b: {answer, question}} {
+	const question, answer = 3.0, 25.0 // with their line breaks
+	for n, want := range map[*node][2]float64{a: {question, answer}, b: {answer, question}} {
 		for i, direction := range []string{"received", "sent"} {
 			got := 0.0
 			for try := 0; got != want[i] && try < 1000; try++ { // b may have read what a has not counted yet

@@ -171,7 +171,7 @@ const signOutAgain = 10 * time.Second
 
 // signOutLoop saves such sign-outs until ctx ends.
 func (a *Control) signOutLoop(ctx context.Context) error {
-	for wait.For(ctx, signOutAgain) {
+	for ok := wait.For(ctx, signOutAgain); ok; ok = wait.Tick(ctx, signOutAgain) {
 		if err := a.Authority.SaveSignOuts(ctx); err != nil {
 			a.Log.DebugContext(ctx, "sign-outs not saved yet", "err", err)
 		}

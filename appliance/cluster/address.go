@@ -70,7 +70,8 @@ func (c *Cluster) addressLoop(ctx context.Context) error {
 		return nil
 	}
 	var tried time.Time
-	for pause := time.Duration(0); wait.For(ctx, pause) && !c.Removed.Load(); pause = addressEvery {
+	pacer := wait.NewPacer(addressEvery, c.db.Changed)
+	for next := ctx.Err() == nil; next && !c.Removed.Load(); next = pacer.Next(ctx, c.SingleNode()) {
 		v, others := c.verdict.Load(), c.Others()
 		again := pollEvery
 		if v.address != "" {

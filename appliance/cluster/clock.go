@@ -92,7 +92,8 @@ func (c *Cluster) setClock(ctx context.Context) {
 // keepTime records the steps of the clock while this node leads, and logs what happens to the time, until ctx ends.
 func (c *Cluster) keepTime(ctx context.Context) error {
 	var told clock.Status
-	for pause := time.Duration(0); wait.For(ctx, pause); pause = time.Second {
+	pacer := wait.NewPacer(time.Second, c.Activity.Next)
+	for next := ctx.Err() == nil; next; next = pacer.Next(ctx, c.SingleNode() && told.Reason == "") {
 		c.setClock(ctx)
 		if c.Leading() {
 			_ = c.recordSteps(ctx) // the status says that a step is not recorded

@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/meta"
@@ -74,6 +75,7 @@ type Cluster struct {
 	Removed   atomic.Bool             // another node refused this one, because it was removed from the cluster
 	known     atomic.Pointer[meta.DB] // db, for connections that arrive before db is open; nil until then
 	Inbound   remote.Link             // limits the traffic into this zone, from other zones and other registries
+	Activity  wait.Signal             // notified every second while this node has requests, changes or trouble
 
 	routes     *routes                    // where the other nodes answer
 	names      names                      // how they are found without DNS

@@ -179,7 +179,7 @@ const catchUpMax = time.Second
 // the log and repeats the failed step. A command of a newer version would fail again, so in that case the process keeps
 // running and serves pulls until it is upgraded.
 func (c *Cluster) logLoop(ctx context.Context) error {
-	for wait.For(ctx, time.Second) {
+	for pacer := wait.NewPacer(time.Second, c.Node.Trouble); pacer.Next(ctx, true); {
 		if err := c.Node.Status().Err; errors.Is(err, raft.ErrStopped) && !errors.Is(err, meta.ErrCommand) {
 			return c.withCorruption(ctx, fmt.Errorf("the metadata log has stopped; restart the registry: %w", err))
 		}

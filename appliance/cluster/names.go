@@ -115,7 +115,8 @@ func (c *Cluster) saveAddresses(ctx context.Context) {
 // nameLoop saves the last addresses and checks DNS, until ctx ends.
 func (c *Cluster) nameLoop(ctx context.Context) error {
 	var checked time.Time
-	for c.Client != nil && wait.For(ctx, addressEvery) {
+	pacer := wait.NewPacer(addressEvery, c.db.Changed)
+	for c.Client != nil && pacer.Next(ctx, c.SingleNode()) {
 		c.saveAddresses(ctx)
 		c.savePeerList()
 		if time.Since(checked) >= pollEvery {

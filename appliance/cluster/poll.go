@@ -8,6 +8,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster/peer"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
 )
 
@@ -69,10 +70,14 @@ func (c *Cluster) pollLoop(ctx context.Context) error {
 		c.guardDeletion(ctx)
 		c.setClock(ctx)
 		c.Polled()
+		pause := pollEvery
+		if c.SingleNode() { // the nodes of a cluster should not all poll at the same instant
+			pause = wait.UntilTick(pollEvery)
+		}
 		select {
 		case <-ctx.Done():
 		case <-c.pollNow:
-		case <-time.After(pollEvery):
+		case <-time.After(pause):
 		}
 	}
 	return nil

@@ -112,7 +112,8 @@ func (c *Cluster) adopt(info peer.SnapshotInfo, install func() error) error {
 func (c *Cluster) haltedLogLoop(ctx context.Context) error {
 	leader := source{restore: c.replaceLog, pauseMax: pollEvery}
 	var logged string
-	for pause := time.Duration(0); !c.Dir.ReadOnly() && wait.For(ctx, pause); pause = time.Second {
+	pacer := wait.NewPacer(time.Second, c.Node.Trouble)
+	for next := !c.Dir.ReadOnly() && ctx.Err() == nil; next; next = pacer.Next(ctx, true) {
 		switch damage := c.Node.Damage(); {
 		case damage == nil:
 		case c.Node.Restartable():

@@ -30,15 +30,17 @@ type routes struct {
 
 	mu      sync.Mutex // guards the fields below
 	to      map[string]route
-	missed  map[string]string // servers to search for, with the address that the caller of the failed dial gave
-	failed  map[string]error  // the error of the last dial, if it failed
-	changed chan struct{}     // closed and replaced when a route gets another address
+	missed  map[string]string    // servers to search for, with the address that the caller of the failed dial gave
+	failed  map[string]error     // the error of the last dial, if it failed
+	dialed  map[string]time.Time // when the last dial ended
+	changed chan struct{}        // closed and replaced when a route gets another address
 }
 
 func newRoutes() *routes {
 	return &routes{
 		wanted: make(chan struct{}, 1), changed: make(chan struct{}),
 		to: map[string]route{}, missed: map[string]string{}, failed: map[string]error{},
+		dialed: map[string]time.Time{},
 	}
 }
 
@@ -63,6 +65,18 @@ func (r *routes) failure(server string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.failed[server]
+}
+
+func (r *routes) noteDial(server string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.dialed[server] = time.Now()
+}
+
+func (r *routes) lastDial(server string) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.dialed[server]
 }
 
 // takeMissed returns the servers to search for, and forgets them.
@@ -180,6 +194,7 @@ func (c *Cluster) dialRoute(ctx context.Context, protocol, given, server string)
 	})
 	defer slow.Stop()
 	conn, err := c.Peers.Dial(ctx, protocol, address, server)
+	c.routes.noteDial(server)
 	switch {
 	case err == nil:
 		c.setRoute(server, address)

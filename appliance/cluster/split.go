@@ -73,11 +73,13 @@ func (c *Cluster) splitCheckLoop(ctx context.Context) error {
 		return nil
 	}
 	foreign := map[string]foreignPeer{} // by name
-	for next := true; next; next = wait.For(ctx, pollEvery) {
-		hellos, own := c.meetPeers(ctx), c.origin()
+	var hellos []meeting
+	for next := true; next; next = wait.Tick(ctx, pollEvery) {
+		hellos = c.meetPeers(ctx, hellos)
+		own := c.origin()
 		maps.DeleteFunc(foreign, func(name string, r foreignPeer) bool {
 			return time.Since(r.seen) > foreignMemory ||
-				slices.ContainsFunc(hellos, func(h peer.Hello) bool { return h.Name == name })
+				slices.ContainsFunc(hellos, func(h meeting) bool { return h.Name == name })
 		})
 		for _, h := range hellos {
 			if h.Origin.Differs(own) {
@@ -87,18 +89,6 @@ func (c *Cluster) splitCheckLoop(ctx context.Context) error {
 		c.setSplitCheck(ctx, c.checkSplit(own, foreign))
 	}
 	return nil
-}
-
-// meetPeers returns the answers of the peers in the settings.
-func (c *Cluster) meetPeers(ctx context.Context) []peer.Hello {
-	addresses := slices.Compact(slices.Sorted(slices.Values(c.configured(ctx))))
-	hellos := make([]peer.Hello, len(addresses))
-	concurrently(ctx, addresses, func(ctx context.Context, i int, address string) {
-		if h, err := peer.Meet(ctx, dialBound(address), c.Secret, PeerErrors()...); err == nil {
-			hellos[i] = h // the poll reports members that do not answer
-		}
-	})
-	return slices.DeleteFunc(hellos, func(h peer.Hello) bool { return h.Server == "" })
 }
 
 // checkSplit decides whether this node yields.

@@ -129,8 +129,7 @@ func (p *process) run(ctx context.Context) error {
 func (p *process) supervise(ctx context.Context, stop <-chan struct{}) {
 	told := p.status()
 	p.supervisor.ready(told)
-	status := time.NewTicker(statusEvery)
-	defer status.Stop()
+	status := p.statusTicks(ctx)
 	var alive <-chan time.Time
 	if p.supervisor.watchdog > 0 {
 		t := time.NewTicker(p.supervisor.watchdog / 2)
@@ -160,7 +159,7 @@ func (p *process) supervise(ctx context.Context, stop <-chan struct{}) {
 			_, _ = p.reload(ctx) // reload logs the result
 		case <-alive:
 			p.sendKeepAlive(ctx)
-		case <-status.C:
+		case <-status:
 			if now := p.status(); now != told {
 				told = now
 				p.supervisor.status(told)

@@ -32,6 +32,24 @@ func (p *process) status() string {
 	return "reads and writes are served; disk pressure " + s.Pressure
 }
 
+// statusTicks returns a channel that gets a value whenever the supervisor may need a new status line, until ctx ends.
+func (p *process) statusTicks(ctx context.Context) <-chan struct{} {
+	if p.supervisor.conn == nil {
+		return nil
+	}
+	ticks := make(chan struct{}, 1)
+	pacer := wait.NewPacer(statusEvery, p.appliance.Activity)
+	go func() { // ends with ctx
+		for pacer.Next(ctx, p.finding.Load() == nil) {
+			select {
+			case ticks <- struct{}{}:
+			default:
+			}
+		}
+	}()
+	return ticks
+}
+
 // watchHealth keeps p.finding up to date until ctx ends. It is apart from supervise, because the status may wait for a
 // disk or an object store.
 func (p *process) watchHealth(ctx context.Context) {
@@ -40,7 +58,7 @@ func (p *process) watchHealth(ctx context.Context) {
 	}
 	var judged time.Time
 	var known string
-	for wait.For(ctx, statusEvery) {
+	for pacer := wait.NewPacer(statusEvery, p.appliance.Activity); pacer.Next(ctx, true); {
 		now := p.appliance.HealthKey()
 		if now == known && time.Since(judged) < healthEvery {
 			continue

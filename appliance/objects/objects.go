@@ -96,7 +96,7 @@ func (o *Objects) Run(ctx context.Context) error {
 	defer following.Wait()
 	following.Go(func() { o.follow(ctx) }) // ends with ctx
 	var seen any
-	for wait.For(ctx, reconcileEvery) {
+	for ok := wait.For(ctx, reconcileEvery); ok; ok = wait.Tick(ctx, reconcileEvery) {
 		o.loading.Lock()
 		o.quotas.enforced = false // another node may have led since the last check
 		o.enforceQuotas(ctx)

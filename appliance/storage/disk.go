@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/config/datadir"
-	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -49,17 +48,20 @@ func (s *Store) warnEphemeral() {
 // roomEvery is how often a node that was started on a copy of its metadata looks for room on its disk.
 const roomEvery = 5 * time.Second
 
-// diskLoop checks the disk every second until ctx ends. It also removes idle uploads while the disk is full. It returns
+// diskLoop checks the disk periodically until ctx ends. It also removes idle uploads while the disk is full. It returns
 // [ErrReopen] if the node can leave the copy of its metadata. It returns [datadir.ErrReplaced] if another directory has
 // taken the place of the data directory, because only a new process can open the registry in that one.
 func (s *Store) diskLoop(ctx context.Context) error {
 	var purged time.Time
 	tried := time.Now()
+	var position uint64
+	defer s.pacer.checked()
 	for {
 		if err := s.dirWatch.Time(s.Dir.Check); errors.Is(err, datadir.ErrReplaced) {
 			return fmt.Errorf("%w; this process stops, and the next start uses what is there now", err)
 		}
 		s.watchDisk()
+		s.pacer.checked()
 		s.dirWatch.followCheckpoint(s.Meta.Checkpointing(), s.testMetadataDisk)
 		full := s.LastPressure() >= blobstore.High
 		if now := time.Now(); full && now.Sub(purged) > purgeIdleEvery {
@@ -72,10 +74,18 @@ func (s *Store) diskLoop(ctx context.Context) error {
 				return ErrReopen
 			}
 		}
-		if !wait.For(ctx, time.Second) {
+		before := position
+		position, _ = s.Meta.Position()
+		if !s.pacer.next(ctx, position != before || s.needsWatching(), &s.Cluster.Activity) {
 			return nil
 		}
 	}
+}
+
+// needsWatching reports whether the disk must be checked every second even without requests and changes.
+func (s *Store) needsWatching() bool {
+	return !s.Cluster.SingleNode() || s.LastPressure() >= blobstore.High || len(s.diskProblems()) > 0 ||
+		cmp.Or(s.DiskError(), s.Stalled(), s.Dir.Unwritable()) != nil || !s.dirWatch.checkpoint.IsZero()
 }
 
 // watchDisk is WatchDisk for callers that go on after an error.

@@ -100,7 +100,8 @@ func (n *notes) of(id meta.NodeID) (machine string, noDisk time.Time) {
 
 // noteLoop writes the note of this node whenever it has changed, until ctx ends. A single node needs none.
 func (s *Store) noteLoop(ctx context.Context) error {
-	for pause := time.Duration(0); wait.For(ctx, pause); pause = noteEvery {
+	pacer := wait.NewPacer(noteEvery, s.Meta.Changed)
+	for next := ctx.Err() == nil; next; next = pacer.Next(ctx, s.Cluster.SingleNode()) {
 		if s.Bucket != nil || len(s.Cluster.Others()) == 0 {
 			continue
 		}

@@ -27,8 +27,13 @@ const (
 	reasonFiles   = "NoFileDescriptors"
 )
 
-// thoroughEvery is how often the disk is tested by a write, and its blobs are compared with the metadata.
-const thoroughEvery = time.Minute
+const (
+	// thoroughEvery is how often the blobs on the disk are compared with the metadata. In a cluster, the disk is also
+	// tested by a write then, so that the other nodes can take over.
+	thoroughEvery = time.Minute
+	// singleTestEvery is the least time between the test writes of a single node, because they wear out flash memory.
+	singleTestEvery = 5*time.Minute + thoroughEvery/2
+)
 
 // errUndecided is the state of a directory without a known mark until the metadata is open.
 var errUndecided = errors.New("it has not been compared with the metadata yet")
@@ -47,8 +52,9 @@ type missingError struct{ error }
 
 // presence is what a node knows about the directory of its blobs (ADR 58).
 type presence struct {
-	mu       sync.Mutex // held during a check; guards the next two
+	mu       sync.Mutex // held during a check; guards the next three
 	thorough time.Time  // of the last thorough check
+	tested   time.Time  // of the last periodic test write
 	logged   string     // the last problem in the log; "" after the disk is back
 
 	trouble       atomic.Pointer[resource.Problem] // nil if the last check found nothing
@@ -94,7 +100,8 @@ func (s *Store) checkDisk() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	thorough := time.Since(p.thorough) >= thoroughEvery
-	attached, err := s.attachDisk(thorough)
+	write := thorough && (time.Since(p.tested) >= singleTestEvery || s.Meta == nil || !s.Cluster.SingleNode())
+	attached, err := s.attachDisk(write)
 	exhausted := datadir.NoDescriptors(err)
 	if before := p.noDescriptors.Swap(exhausted); exhausted && !before {
 		s.Log.Error("no free file descriptors", "err", err)
@@ -105,6 +112,9 @@ func (s *Store) checkDisk() {
 	if err != nil {
 		s.loseDiskLocked(err)
 		return
+	}
+	if write {
+		p.tested = time.Now()
 	}
 	if p.logged != "" {
 		s.Log.Info("the disk for blobs is in use again", "dir", s.blobsDir())
@@ -121,14 +131,14 @@ func (s *Store) checkDisk() {
 }
 
 // attachDisk checks the disk, and attaches the blob store anew if the check fails. It reports whether it did.
-func (s *Store) attachDisk(thorough bool) (attached bool, err error) {
+func (s *Store) attachDisk(write bool) (attached bool, err error) {
 	s.dirWatch.Begin()
 	disk, err := s.findDisk()
 	s.dirWatch.End()
 	if err != nil {
 		return false, err
 	}
-	if err := s.local.Check(thorough); err == nil || inconclusive(err) {
+	if err := s.local.Check(write); err == nil || inconclusive(err) {
 		return false, err
 	}
 	return true, s.local.Attach(disk.Info)

@@ -62,6 +62,7 @@ type Store struct {
 
 	presence presence
 	notes    notes
+	pacer    diskPacer
 	dirWatch dirWatch
 
 	// Inquiries runs the parts of the status and of the metrics that read the disk.
@@ -86,6 +87,7 @@ func New(cfg Config) (*Store, error) {
 		checked: make(chan struct{}),
 		Pending: pendingLinks{some: make(chan struct{}, 1)},
 	}
+	s.pacer.request = make(chan struct{}, 1)
 	s.notes.machine = thisMachine()
 	s.dirWatch.Changed = s.logStall
 	s.warnEphemeral()

@@ -96,7 +96,7 @@ func (t *Trio) add(ctx context.Context) error {
 func (t *Trio) place(number int) string { return filepath.Join(t.dir, fmt.Sprint("n", number)) }
 
 // restart starts a killed node again, at the address that it had.
-func (t *Trio) restart(ctx context.Context, i int) error {
+func (t *Trio) restart(ctx context.Context, i int, flags ...string) error {
 	old := t.nodes[i]
 	kind := skerryKind(t.program)
 	kind.addr = strings.TrimPrefix(old.client.base, "https://")
@@ -104,6 +104,7 @@ func (t *Trio) restart(ctx context.Context, i int) error {
 	base := kind.arguments
 	kind.arguments = func(dir, addr string, tls bool) ([]string, error) {
 		args, err := base(dir, addr, tls)
+		args = append(args, flags...)
 		return append(args, "--node", fmt.Sprint("n", i+1), "--zone", fmt.Sprint("z", i+1)), err
 	}
 	s, err := start(ctx, kind, t.place(i+1), clientOptions{TLS: true, Large: true})

@@ -31,6 +31,7 @@ type Options struct {
 	Bundle       bool  // images from a disk
 	Logins       bool  // a user of a directory beside a local account
 	Growth       bool  // a registry beside one of a tenth of its size
+	Idle         bool  // servers without clients
 	Crowd        []int // numbers of machines that pull at once
 	HTTP2        bool
 	Htpasswd     bool
@@ -77,6 +78,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		err = benchCache(ctx, opts, stdout, stderr)
 	case opts.Crowd != nil:
 		err = benchCrowd(ctx, opts, stdout, stderr)
+	case opts.Idle:
+		err = benchIdle(ctx, opts, stdout, stderr)
 	case opts.Logins:
 		err = benchLogins(ctx, opts, stdout, stderr)
 	case opts.Growth:
@@ -122,6 +125,7 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	f.BoolVar(&o.Bundle, "bundle", false, "loading images from a disk, beside skopeo and the disk's own speed")
 	f.BoolVar(&o.Logins, "logins", false, "a user of an LDAP directory beside a local account; needs slapd")
 	f.BoolVar(&o.Growth, "growth", false, "lists, pruning and imports of users, at two sizes")
+	f.BoolVar(&o.Idle, "idle", false, "servers without clients; -rows of single, traffic; needs strace")
 	f.Func("crowd", "so many machines pull at once, from Skerry, nginx and distribution; `N`, repeatable", o.addCrowd)
 	f.BoolVar(&o.HTTP2, "http2", false, "let the TLS rows negotiate HTTP/2")
 	f.BoolVar(&o.Htpasswd, "htpasswd", false, "let distribution check passwords too (bcrypt, cost 5)")
@@ -143,7 +147,7 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 		return Options{}, fmt.Errorf("unknown format %q: table, markdown or json", o.Format)
 	}
 	o.Sizes = Sizes{Tags: 10_000, Repositories: 5_000, Large: 1 << 30, Manifests: 500_000}
-	if o.Before != "" {
+	if o.Before != "" && !o.Idle {
 		o.Distribution = o.Before
 		o.Sizes.Listed = 2_000_000
 		o.Sizes.Referrers = 10_000

@@ -93,7 +93,7 @@ func (m *Manager) LeadLoop(ctx context.Context) error {
 	if m.Alone {
 		return nil
 	}
-	for wait.For(ctx, leadEvery) {
+	for pacer := wait.NewPacer(leadEvery, m.Meta.Changed); pacer.Next(ctx, len(m.Meta.Nodes()) < 2); {
 		if len(m.Meta.Nodes()) < 2 {
 			continue
 		}

@@ -46,6 +46,7 @@ func (h *handler) readIndex(w http.ResponseWriter, r *http.Request) error {
 
 // status answers with the state of this node.
 func (h *handler) status(w http.ResponseWriter, r *http.Request) error {
+	w.Header()["Date"] = nil // the status has the time
 	return writeJSON(w, h.cfg.Status(r.Context()))
 }
 

@@ -62,6 +62,7 @@ func (c *Client) Status(ctx context.Context, to Node) (s Status, err error) {
 	if err != nil {
 		return s, err
 	}
+	req.Header.Set("User-Agent", "") // polls are a third of the traffic of an idle cluster
 	_, b, err := c.ask(req, to, smallMax)
 	if err != nil {
 		return s, err

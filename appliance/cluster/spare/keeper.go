@@ -100,7 +100,7 @@ func (k *Keeper) Missing() error {
 
 // Run makes, verifies, renews and drops the copy until ctx ends.
 func (k *Keeper) Run(ctx context.Context, log Entries) {
-	for pause := time.Duration(0); wait.For(ctx, pause); pause = checkEvery {
+	for pause := time.Duration(0); wait.For(ctx, pause); pause = wait.UntilTick(checkEvery) {
 		if state := k.cfg.DB.Integrity(); state.Corrupt == nil && state.Unknown == nil && !state.Verified.IsZero() {
 			err := datadir.NamedError(k.check(ctx, log))
 			k.missing.Store(&err)

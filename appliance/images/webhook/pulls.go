@@ -128,7 +128,8 @@ func clientText(s string) string { return strings.ToValidUTF8(s[:min(len(s), cli
 
 // storePulls stores the noted events every few seconds, and when ctx ends.
 func (s *Sender) storePulls(ctx context.Context) {
-	for wait.For(ctx, pullsEvery) {
+	pacer := wait.NewPacer(pullsEvery, s.Meta.Changed)
+	for pacer.Next(ctx, s.Objects.Effective().Webhooks.Len() == 0) {
 		s.storeNotes(ctx)
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), pullsLast)

@@ -66,7 +66,8 @@ func (s *Sender) lead(ctx context.Context) error {
 	defer running.Wait()
 	workers := map[string]*worker{} // by UID
 	health := watch{conditions: s.Objects.Conditions, settles: s.Settings.HealthTime}
-	for first := true; first || wait.For(ctx, min(lookEvery, health.settles)); first = false {
+	pacer := wait.NewPacer(min(lookEvery, health.settles), s.Meta.Changed)
+	for first := true; first || pacer.Next(ctx, len(workers) == 0); first = false {
 		ended := s.follow(ctx, workers, &running) || first
 		if len(workers) > 0 {
 			s.spreadHealth(ctx, &health, workers)

@@ -260,6 +260,10 @@ func (c *Cache) prefetchLoop(ctx context.Context) error {
 	defer again.Stop()
 	var later []claimed // at most restMax
 	for {
+		var due <-chan time.Time // nil on an idle node, so that the ticker does not wake it
+		if len(later) > 0 {
+			due = again.C
+		}
 		select {
 		case <-ctx.Done():
 			return nil
@@ -267,7 +271,7 @@ func (c *Cache) prefetchLoop(ctx context.Context) error {
 			if !c.prefetch(ctx, read) && len(later) < restMax && !slices.Contains(later, read) {
 				later = append(later, read)
 			}
-		case <-again.C:
+		case <-due:
 			later = slices.DeleteFunc(later, func(read claimed) bool { return c.prefetch(ctx, read) })
 		}
 	}

@@ -101,6 +101,8 @@ type Storage interface {
 	Usage() (blobstore.Usage, error)
 	// WatchDisk lets this node notice at once that its disk has room again.
 	WatchDisk() error
+	// Activity returns a channel that is closed within a second, unless this is an idle single node.
+	Activity() <-chan struct{}
 	// CopyPolicy returns how many copies blobs must have, and in which zones.
 	CopyPolicy() replicate.Policy
 }

@@ -68,8 +68,16 @@ func newEvictor(from *Cache) *Evictor {
 // concurrently would count blobs twice, and would evict too much.
 func (v *Evictor) loop(ctx context.Context) error {
 	begun := false
-	for pause := evictLook; wait.For(ctx, pause); {
-		pause = evictLook
+	pacer := wait.NewPacer(evictLook, v.cfg.Storage.Activity)
+	var pause time.Duration // after an eviction
+	next := func() bool {
+		if pause > 0 {
+			return wait.For(ctx, pause)
+		}
+		return pacer.Next(ctx, true)
+	}
+	for next() {
+		pause = 0
 		if v.cfg.Objects.Effective().Upstreams.Len() == 0 || v.cfg.Bucket {
 			v.recordShortage(nil)
 			continue

@@ -342,6 +342,7 @@ type disk struct {
 	used   inUse
 }
 
+func (*disk) Activity() <-chan struct{}      { return nil } // a Pacer never slows down without a channel
 func (*disk) WatchDisk() error               { return nil }
 func (*disk) CopyPolicy() replicate.Policy   { return replicate.DefaultPolicy() }
 func (*disk) Rescan()                        {}

@@ -29,7 +29,7 @@ type turn struct {
 // mirrorLoop updates the mirrored repositories that are due, until ctx ends.
 func (im *Importer) mirrorLoop(ctx context.Context) error {
 	turns := map[meta.RepoName]turn{}
-	for wait.For(ctx, mirrorLook) {
+	for ok := wait.For(ctx, mirrorLook); ok; ok = wait.Tick(ctx, mirrorLook) {
 		for name, u := range im.Objects.Effective().Upstreams.All() {
 			for _, m := range u.Mirror {
 				repo := meta.RepoName(name + "/" + m.Repository)

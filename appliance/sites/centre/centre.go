@@ -72,6 +72,8 @@ type Centre struct {
 	changing sync.Mutex // held while a login, a history or the withdrawals are changed; guards resolver
 	resolver resolver
 
+	reported wait.Signal // notified by each report of a site
+
 	mu     sync.Mutex // guards memory; never held while the log is written
 	memory memory
 	saving sync.Mutex // held while a page is saved, so that an older copy cannot overtake a newer one
@@ -94,7 +96,7 @@ func (c *Centre) Lead(ctx context.Context) error {
 	var saver sync.WaitGroup
 	defer saver.Wait()
 	saver.Go(func() { // ends with ctx
-		for wait.For(ctx, saveEvery) {
+		for pacer := wait.NewPacer(saveEvery, c.reported.Next); pacer.Next(ctx, c.allSaved()); {
 			if err := c.saveNext(ctx); err != nil && ctx.Err() == nil {
 				c.Log.WarnContext(ctx, "cannot save the reports of sites", "err", err)
 			}

@@ -135,6 +135,13 @@ func (m *memory) turn(r *rollout, s *site, wants bool) bool {
 	return true
 }
 
+// allSaved reports whether no page has changed.
+func (c *Centre) allSaved() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !slices.Contains(c.memory.dirty[:], true)
+}
+
 // saveNext saves the next page that has changed.
 func (c *Centre) saveNext(ctx context.Context) error {
 	c.mu.Lock()

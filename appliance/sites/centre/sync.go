@@ -62,6 +62,7 @@ func (c *Centre) Sync(ctx context.Context, q Sync) (state sites.State, err error
 	state.Order = next.Peer.Order(state.Epoch, state.Counter)
 	c.mu.Lock()
 	urgent := c.memory.note(s, next)
+	c.reported.Notify()
 	state.Turns = c.memory.giveTurns(s, rollouts, r)
 	c.mu.Unlock()
 	if urgent { // the next leader must not show the site as ready

@@ -1,0 +1,50 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"skerry.dev/skerry/appliance/cluster/peer"
+)
+
+// meetEvery is how often a member is asked for its origin although it stays connected. Each question takes a handshake.
+const meetEvery = 5 * time.Minute
+
+// A meeting is the answer of the peer at an address in the settings.
+type meeting struct {
+	peer.Hello
+	address string
+	asked   time.Time
+}
+
+// meetPeers returns the answers of the peers in the settings. It reuses the earlier answers that still hold.
+func (c *Cluster) meetPeers(ctx context.Context, earlier []meeting) []meeting {
+	addresses := slices.Compact(slices.Sorted(slices.Values(c.configured(ctx))))
+	all := make([]meeting, len(addresses))
+	concurrently(ctx, addresses, func(ctx context.Context, i int, address string) {
+		at := slices.IndexFunc(earlier, func(m meeting) bool { return m.address == address })
+		if at >= 0 && c.stillHolds(earlier[at]) {
+			all[i] = earlier[at]
+			return
+		}
+		asked := time.Now()
+		if h, err := peer.Meet(ctx, dialBound(address), c.Secret, PeerErrors()...); err == nil {
+			all[i] = meeting{h, address, asked} // the poll reports members that do not answer
+		}
+	})
+	return slices.DeleteFunc(all, func(m meeting) bool { return m.Server == "" })
+}
+
+// stillHolds reports whether an answer came from a process of this registry that still runs. After a restart or a move
+// of that node, the next poll fails or needs a new connection.
+func (c *Cluster) stillHolds(m meeting) bool {
+	if time.Since(m.asked) >= meetEvery || m.Origin.Differs(c.origin()) {
+		return false
+	}
+	if m.Server == c.Server {
+		return true
+	}
+	seen := c.statusOf(m.Server)
+	return seen.cause == nil && time.Since(seen.At) < seenWithin && c.routes.lastDial(m.Server).Before(m.asked)
+}

@@ -1,0 +1,82 @@
+package storage
+
+import (
+	"context"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"skerry.dev/skerry/appliance/wait"
+)
+
+// wakeMax is how long a request waits for the check of a disk, which may hang.
+const wakeMax = 250 * time.Millisecond
+
+// A diskPacer times the checks of the disk. They are rarer on an idle node. A request then waits for a new check, so
+// that its response does not depend on an old one (I15).
+type diskPacer struct {
+	running atomic.Int64                  // requests
+	request chan struct{}                 // has a value if a request has begun since the last pause; immutable
+	check   atomic.Pointer[chan struct{}] // closed after the next check; nil unless the node is idle
+}
+
+// Awake serves h. While requests arrive or run, the disk is checked every second.
+func (s *Store) Awake(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s.pacer.running.Add(1)
+		defer s.pacer.running.Add(-1)
+		s.pacer.wake()
+		h.ServeHTTP(w, r)
+	})
+}
+
+// Activity returns a channel that is closed within a second, unless this is an idle single node.
+func (s *Store) Activity() <-chan struct{} { return s.Cluster.Activity.Next() }
+
+// wake ends the pause of an idle node, and waits for the check.
+func (p *diskPacer) wake() {
+	check := p.check.Load()
+	p.noteRequest()
+	if check == nil {
+		return
+	}
+	select {
+	case <-*check:
+	case <-time.After(wakeMax):
+		p.check.CompareAndSwap(check, nil) // later requests do not wait for a hung disk
+	}
+}
+
+func (p *diskPacer) noteRequest() {
+	select {
+	case p.request <- struct{}{}:
+	default:
+	}
+}
+
+// checked releases the requests that wait for a check.
+func (p *diskPacer) checked() {
+	if check := p.check.Swap(nil); check != nil {
+		close(*check)
+	}
+}
+
+// next waits until the next check is due. It returns false if ctx ends first. It notifies activity if the node is busy
+// or has requests.
+func (p *diskPacer) next(ctx context.Context, busy bool, activity *wait.Signal) bool {
+	select {
+	case <-p.request:
+		busy = true
+	default:
+	}
+	if busy || p.running.Load() > 0 {
+		activity.Notify()
+		return wait.Tick(ctx, time.Second)
+	}
+	p.check.Store(new(make(chan struct{})))
+	if wait.Rest(ctx, p.request) {
+		activity.Notify()
+		p.noteRequest() // more requests are likely to follow
+	}
+	return ctx.Err() == nil
+}

@@ -1,0 +1,77 @@
+package storage
+
+import (
+	"math/rand/v2"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"skerry.dev/skerry/appliance/wait"
+)
+
+// pacedStore runs a loop that calls check, and returns a function that serves one request.
+func pacedStore(t *testing.T, check func()) (serve func(handle func())) {
+	t.Helper()
+	s := &Store{}
+	s.pacer.request = make(chan struct{}, 1)
+	go func() { // ends with the test
+		for next := true; next; next = s.pacer.next(t.Context(), false, new(wait.Signal)) {
+			check()
+			s.pacer.checked()
+		}
+	}()
+	return func(handle func()) {
+		synctest.Wait()
+		s.Awake(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { handle() })).ServeHTTP(nil, nil)
+	}
+}
+
+func TestRequestsNeverSeeAnOldCheckOfTheDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var checks atomic.Int64
+		var last atomic.Pointer[time.Time]
+		serve := pacedStore(t, func() {
+			checks.Add(1)
+			last.Store(new(time.Now()))
+		})
+		wait.For(t.Context(), 59*time.Second)
+		if n := checks.Load(); n != 12 {
+			t.Errorf("%d checks in an idle minute, want 12", n)
+		}
+		random := rand.New(rand.NewPCG(1, 2))
+		pause := func() { wait.For(t.Context(), time.Duration(random.IntN(8000))*time.Millisecond) }
+		fresh := func() {
+			if age := time.Since(*last.Load()); age > time.Second {
+				t.Fatalf("the last check is %v old", age)
+			}
+		}
+		for range 200 {
+			pause()
+			serve(func() {
+				fresh()
+				pause()
+				fresh()
+			})
+		}
+	})
+}
+
+func TestOnlyTheFirstRequestWaitsForAHungCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var checks atomic.Int64
+		serve := pacedStore(t, func() {
+			if checks.Add(1) > 1 {
+				<-t.Context().Done()
+			}
+		})
+		began := time.Now()
+		for range 3 {
+			serve(func() {})
+		}
+		if took := time.Since(began); took != wakeMax {
+			t.Errorf("three requests took %v, want %v", took, wakeMax)
+		}
+	})
+}
