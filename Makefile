@@ -149,7 +149,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
 .DEFAULT_GOAL := check
-.PHONY: identities help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-start bench-catalog bench-kube bench-sites bench-files bench-logins boot boot-all conformance clients bundles acme sites sites-model sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
+.PHONY: identities help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-start bench-catalog bench-kube bench-sites bench-files bench-logins bench-idle boot boot-all conformance clients bundles acme sites sites-model sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -280,6 +280,10 @@ bench-files: build ## the server's CPU for a file beside the same blob at /v2/ a
 bench-logins: build ## the server's CPU for the requests of a user of a directory, beside those of a local account
 	@packaging/tools/packages /usr/sbin/slapd=slapd
 	$(GO) run -buildvcs=false ./test/bench -logins -rounds 30 -slice 200ms -json '' $(BENCH)
+
+bench-idle: build ## CPU, wake-ups and writes of an idle node beside distribution, and the traffic of three (BENCH='-before OLD')
+	@packaging/tools/packages strace=strace
+	$(GO) run -buildvcs=false ./test/bench -idle $(BENCH)
 
 bench-sites: build ## what 10,000 simulated sites cost a centre; then kills, cuts, restores and old disks (BENCH='-rounds 100')
 	$(TAGGED),sites,bench -v -run TestLongRun -timeout 0 ./test/sites -args $(BENCH)
