@@ -1,7 +1,7 @@
 version: "2"
 run:
   build-tags: [acme, alerts, boot, bundle, clients, cluster, conformance, console, crash, bench, kube, kubelet, packaging, storage,
-    sites, older, system, directories, drains, vm, disable_grpc_modules]
+    sites, older, identities, system, directories, drains, scans, vm, disable_grpc_modules]
 linters:
   default: none
   enable:
@@ -51,7 +51,7 @@ linters:
           deny:
             - {pkg: github.com/hashicorp/raft, desc: only raft opens this door}
         bolt:
-          files: ["!**/meta/**", "!**/test/clients/trivy_test.go"] # whose database it is
+          files: ["!**/meta/**", "!**/appliance/scans/**", "!**/test/clients/trivy_test.go"] # Trivy's database is one, too
           deny:
             - {pkg: go.etcd.io/bbolt, desc: only meta opens this door}
         pgp:
@@ -100,6 +100,15 @@ linters:
         - {pkg: github.com/ProtonMail/go-crypto/openpgp/errors, alias: pgperrors}
         - {pkg: github.com/go-ldap/ldap/v3, alias: goldap}
         - {pkg: github.com/go-asn1-ber/asn1-ber, alias: ber}
+        - {pkg: github.com/aquasecurity/trivy/pkg/dependency/parser/golang/binary, alias: gobinary}
+        - {pkg: github.com/aquasecurity/trivy/pkg/dependency/parser/rust/binary, alias: rustbinary}
+        - {pkg: github.com/aquasecurity/trivy/pkg/fanal/types, alias: fanal}
+        - {pkg: github.com/aquasecurity/trivy-db/pkg/types, alias: dbtypes}
+        - {pkg: github.com/aquasecurity/go-gem-version, alias: gem}
+        - {pkg: github.com/aquasecurity/go-npm-version/pkg, alias: npm}
+        - {pkg: github.com/aquasecurity/go-pep440-version, alias: pep440}
+        - {pkg: github.com/knqyf263/go-apk-version, alias: apk}
+        - {pkg: github.com/knqyf263/go-deb-version, alias: deb}
         - {pkg: go.yaml.in/yaml/v3, alias: yamlv3}
         - {pkg: github.com/distribution/distribution/v3/registry/middleware/registry, alias: registrymw}
         - {pkg: github.com/aws/aws-sdk-go-v2/aws/signer/v4, alias: v4}
