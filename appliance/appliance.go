@@ -31,6 +31,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/importer"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/openshift/updates"
+	"skerry.dev/skerry/appliance/scans"
 	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/appliance/sites/node"
 	"skerry.dev/skerry/appliance/status"
@@ -82,6 +83,7 @@ type Appliance struct {
 	webhooks   *webhook.Sender
 	updates    *updates.Service
 	catalog    *catalog.Catalog
+	scans      *scans.Service
 	jobs       *console.Jobs
 
 	registry   http.Handler
@@ -250,7 +252,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	})
 	a.openSites()
 	a.keep = &keep.List{
-		Kubernetes: a.kubernetes, Rollouts: a.sites, GraphData: a.objects.GraphData,
+		Kubernetes: a.kubernetes, Rollouts: a.sites, GraphData: a.objects.GraphData, ScanDatabase: a.objects.ScanDatabase,
 		Components: components.New(a.meta.DB, a.storage.OpenOnce).Guard,
 	}
 	a.gc = gc.New(gc.Config{
@@ -278,6 +280,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 		Warn: a.kube.WarnPod, Drain: a.server.RefuseNew,
 	})
 	a.catalog = a.newCatalog()
+	a.scans = a.newScans()
 	if err := a.access.InitAdmin(ctx); err != nil {
 		return err
 	}
@@ -328,6 +331,7 @@ func (a *Appliance) nodesPolled() {
 // objectsChanged applies changed configuration objects to every part.
 func (a *Appliance) objectsChanged(before, now *objects.Effective) {
 	a.server.ObjectsChanged(before, now)
+	a.scans.ObjectsChanged()
 	if a.cache != nil {
 		a.cache.ObjectsChanged()
 	}
@@ -409,6 +413,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	}
 	g.Go(func() error { return a.kubernetes.Run(ctx) })
 	g.Go(func() error { return a.jobs.Run(ctx) })
+	g.Go(func() error { return a.scans.Run(ctx) })
 	g.Go(func() error { return a.kubeAPI.Run(ctx) })
 	err := g.Wait()
 	if a.cause == nil {
@@ -431,6 +436,9 @@ func (a *Appliance) Close() error {
 		}
 	}
 	errs = append(errs, a.kept.close())
+	if a.scans != nil {
+		a.scans.Close()
+	}
 	if a.access != nil {
 		errs = append(errs, a.access.Close())
 	}

@@ -47,7 +47,7 @@ func (a *Appliance) publicHandler() http.Handler {
 		Authority: a.access.Authority, View: a.access.Views, Pushable: a.server.Pushable,
 		Changeable: a.server.UnderLeader, Control: a.server.Audited(control), Now: a.cluster.Clock.Latest,
 		Cluster: registryCluster{a}, Jobs: a.jobs, Live: &a.live, Activities: a.access.Activities,
-		HasSites: a.sites.IsCentre, UpstreamOf: a.cache.UpstreamOf,
+		HasSites: a.sites.IsCentre, UpstreamOf: a.cache.UpstreamOf, Scans: a.scans,
 	}, http.HandlerFunc(a.server.ServeProbe))
 	files := a.files()
 	graph := a.server.Limited(a.updates)

@@ -43,7 +43,7 @@ func (a *Appliance) openMetrics() error {
 	}
 	for _, part := range []interface{ Collectors() []prometheus.Collector }{
 		m.registry, a.meta.DB, a.cluster, a.cluster.Node, a.storage.Blobs, a.kubernetes, a.gc, a.access, a.server,
-		a.policy, a.cache, a.sender, a.receiver, a.importer, a.webhooks, a.updates, a.backups, a.sites,
+		a.policy, a.cache, a.sender, a.receiver, a.importer, a.webhooks, a.updates, a.backups, a.sites, a.scans,
 	} {
 		all = append(all, part.Collectors()...)
 	}

@@ -59,6 +59,7 @@ func exported(t *testing.T) map[string]*dto.MetricFamily {
 		"spec: {offline: true, link: {monthlyBytes: 1G}}\n")
 	n.zone("monthlyBytes: 1G")
 	n.offerUpdate()
+	n.apply(idleScanner)
 	n.quota("{storage: 1Gi, openshift.io/image-tags: 100, openshift.io/imagestreams: 10}")
 	n.apply("apiVersion: skerry.dev/v1\nkind: Webhook\nmetadata: {name: ci}\n" +
 		"spec: {url: 'https://ci.test', suspend: true}\n")

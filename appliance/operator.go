@@ -27,6 +27,7 @@ type operator struct {
 	api.ImportOperator
 	api.MirrorOperator
 	api.ObjectOperator
+	api.ScansOperator
 	api.SitesOperator
 	api.ReadyOperator
 	api.StreamsOperator
@@ -49,6 +50,7 @@ func (a *Appliance) operator() operator {
 		ImportOperator:   a.importer,
 		MirrorOperator:   a.importer,
 		ObjectOperator:   a.objects.Operator(),
+		ScansOperator:    a.scans,
 		SitesOperator:    a.sites,
 		ReadyOperator:    a.checker(),
 		StreamsOperator:  inCluster,
@@ -67,6 +69,7 @@ func (o operator) Status(ctx context.Context) (api.Status, error) {
 	}
 	s.Pruning = o.a.gc.PruningStatus(ctx)
 	s.Sites = o.a.sites.Summary(ctx)
+	s.Scans = o.a.scans.Status(ctx)
 	lost := slices.Concat(o.a.storage.LostBlobs(), s.Quarantined, s.Missing)
 	if err != nil || len(lost) == 0 {
 		return s, err

@@ -87,7 +87,7 @@ func (h *handler) routes() []route {
 			h.importRoute(), h.mirrorPlanRoute(), h.admitRoute(), h.retentionRoute(), h.catalogsRoute(),
 			h.catalogSetupRoute(),
 			h.releasesRoute(), h.updateSetupRoute(), h.diagnoseRoute(), h.openAPIRoute(),
-			h.readyRoute(), h.upstreamRoute(),
+			h.readyRoute(), h.upstreamRoute(), h.scanRoute(),
 		},
 	)
 }

@@ -26,6 +26,7 @@ type Operator interface {
 	MirrorOperator
 	ObjectOperator
 	ReadyOperator
+	ScansOperator
 	SitesOperator
 	UpstreamOperator
 
@@ -124,6 +125,8 @@ type Status struct {
 	Webhooks []WebhookStatus `json:"webhooks,omitempty"`
 	// Updates is the state of the update service for OpenShift. It is absent without an UpdateGraph.
 	Updates *UpdatesStatus `json:"updates,omitempty"`
+	// Scans is absent without a Scanner.
+	Scans *ScansStatus `json:"scans,omitempty"`
 	// Sites is absent unless the registry is a site or a centre.
 	Sites *SitesSummary `json:"sites,omitempty"`
 	// Quarantined lists blobs whose bytes were found damaged.

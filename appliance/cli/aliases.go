@@ -19,6 +19,7 @@ func aliases() []alias {
 		{"create quota", "quota create"},
 		{"create resourcequota", "quota create"},
 		{"create rollout", "rollout create"},
+		{"create scanner", "scanner create"},
 		{"create secret", "secret create"},
 		{"create upstream", "upstream create"},
 		{"cluster list", "cluster members"},

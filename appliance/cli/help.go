@@ -23,6 +23,7 @@ func groups() []group {
 			lsCommand(), repoCommand(), showCommand(), tagCommand(), copyCommand(), rmCommand(), deletedCommand(),
 			undeleteCommand(),
 		}},
+		{"Find vulnerabilities", []*cli.Command{scanCommand(), scannerCommand()}},
 		{"Work with files", []*cli.Command{uploadCommand(), downloadCommand()}},
 		{"Get images from other registries", []*cli.Command{
 			upstreamCommand(), importCommand(), mirrorCommand(), bundleCommand(), readyCommand(),

@@ -4,11 +4,16 @@ import (
 	"slices"
 
 	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/kube/resource"
 )
 
 // metaKind is the key of the kind that the command implies, such as site for skerry site delete, in the metadata of the
 // app.
 const metaKind = "kind"
+
+// metaName is the key of the name that the command implies if it has no arguments.
+const metaName = "name"
 
 // commonVerbs returns the verbs that all nouns share, in the order of the help.
 func commonVerbs() []string { return []string{"list", "show", "create", "edit", "delete"} }
@@ -61,13 +66,24 @@ func (n noun) adapt(generic *cli.Command, usage, arguments string) *cli.Command 
 	return &cli.Command{
 		Name: generic.Name, Usage: usage, ArgsUsage: arguments, Flags: generic.Flags, BashComplete: completeKind(n.kind, ""),
 		Action: func(c *cli.Context) error {
-			if c.NArg() == 0 {
+			if c.NArg() == 0 && c.App.Metadata[metaName] == nil {
 				return usagef("%s needs the name of %s", c.Command.Name, n.one)
 			}
 			c.App.Metadata[metaKind] = n.kind
 			return generic.Action(c)
 		},
 	}
+}
+
+// single makes the name optional in a verb of a noun that has only one object.
+func single(verb *cli.Command) *cli.Command {
+	action := verb.Action
+	verb.ArgsUsage = "[NAME]"
+	verb.Action = func(c *cli.Context) error {
+		c.App.Metadata[metaName] = resource.SingleName
+		return action(c)
+	}
+	return verb
 }
 
 // sortVerbs moves the common verbs to the front.

@@ -72,12 +72,8 @@ func get(c *cli.Context) error {
 	case len(named) == 1:
 		return table(c, items[0], items)
 	case len(named) == 0:
-		for _, k := range kinds {
-			docs, err := client.Objects(c.Context, k)
-			if err != nil {
-				return err
-			}
-			items = append(items, docs...)
+		if items, err = getAll(c, client, kinds); err != nil {
+			return err
 		}
 		if len(kinds) == 1 && kinds[0].Single() {
 			return showObjects(c, items[0], items)
@@ -85,6 +81,19 @@ func get(c *cli.Context) error {
 	}
 	list := map[string]any{"apiVersion": "v1", "kind": "List", "items": items}
 	return errors.Join(append(missing, table(c, list, items))...)
+}
+
+// getAll returns the objects of some kinds. Of several kinds, it skips those that an older registry lacks.
+func getAll(c *cli.Context, client *api.Client, kinds []resource.Kind) ([]json.RawMessage, error) {
+	items := []json.RawMessage{}
+	for n, k := range kinds {
+		docs, err := client.Objects(c.Context, k)
+		if err != nil && (n == 0 || !isAbsent(err)) {
+			return nil, err
+		}
+		items = append(items, docs...)
+	}
+	return items, nil
 }
 
 func getOne(c *cli.Context, client *api.Client, o object) (json.RawMessage, error) {
@@ -108,6 +117,9 @@ func argsWithKind(c *cli.Context) []string {
 	}
 	k, _ := resource.FindKind(kind) // the kind of a noun exists
 	args := []string{kind}
+	if name, implied := c.App.Metadata[metaName].(string); implied && c.NArg() == 0 {
+		return append(args, name)
+	}
 	for _, name := range c.Args().Slice() {
 		args = append(args, strings.TrimPrefix(name, k.Short+"/")) // as lists print it
 	}

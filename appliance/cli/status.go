@@ -88,6 +88,7 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 	ldapRows(w, s.LDAP)
 	deltaRow(w, s.Deltas)
 	contentRows(w, s)
+	scansRow(w, s.Scans)
 	pruningRows(w, s.Pruning)
 	backupRows(w, s.Backup)
 	clockRows(w, s.Clock)

@@ -52,6 +52,7 @@ type Config struct {
 	Control   http.Handler // the control API, which makes all changes
 	Cluster   Cluster
 	Jobs      *Jobs
+	Scans     Scans                                     // may be nil
 	Live      *config.Live                              // the current settings, which some pages explain
 	View      func(r *http.Request) (api.Viewer, error) // returns the same viewer as the control API uses
 	Pushable  func() error                              // returns an error while pushes are refused

@@ -33,8 +33,9 @@ type imagePage struct {
 	Anonymous bool
 	MayDelete bool
 	MayPush   bool
-	Protected bool   // a rule protects the tag
-	Chart     *chart // nil for other content
+	Protected bool      // a rule protects the tag
+	Chart     *chart    // nil for other content
+	Scan      *scanView // of Chosen; nil while scans are off
 }
 
 // A command is a line to copy.
@@ -96,6 +97,7 @@ func (v *visit) image(repo meta.RepoName, reference string) error {
 		p.Layers, p.Config = layers(*p.Chosen, detail), fields(p.Chosen.Config)
 		p.Files = v.fileList(i, name, *p.Chosen)
 		p.Documents = documents(detail)
+		p.Scan = v.scanOfPlatform(repo, p.Chosen.Digest)
 		if p.What() == api.KindChart {
 			p.Chart = v.chart(repo, p.Chosen.Digest)
 		}

@@ -43,6 +43,7 @@ type repositoryPage struct {
 	Commands []command // for each of Images, the command that pulls it
 	Folded   bool      // the tags of signatures are left out
 	Cached   bool
+	Scan     *scanView // nil while scans are off
 }
 
 // A crumb is one link in the breadcrumbs of a page.
@@ -129,6 +130,7 @@ func (v *visit) listImages(p *repositoryPage) error {
 	if p.Signed, err = v.Catalog.Signed(v.r.Context(), v.viewer, p.Images); err != nil {
 		return err
 	}
+	p.Scan = v.scansOfList(p.Images)
 	for _, i := range p.Images {
 		p.Commands = append(p.Commands, v.pullCommand(i))
 	}

@@ -35,6 +35,7 @@ type world struct {
 	did        operations // the calls of the control API
 	off        bool
 	hasSites   bool
+	scans      console.Scans
 	stuck      error // the error that Changeable returns
 	activities []api.Activity
 	oidc       auth.Issuers
@@ -80,7 +81,7 @@ func (w *world) restart() {
 		}),
 		View:       func(r *http.Request) (api.Viewer, error) { return view(authority, r) },
 		Activities: func() ([]api.Activity, error) { return w.activities, nil },
-		Control:    w.control(authority), Cluster: alone{}, Jobs: w.jobs(),
+		Control:    w.control(authority), Cluster: alone{}, Jobs: w.jobs(), Scans: w.scans,
 		Live: settings(), HasSites: func() bool { return w.hasSites },
 		UpstreamOf: func(meta.RepoName) (string, bool) { return "", false },
 	}, http.NotFoundHandler())

@@ -141,7 +141,7 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 		return applied, fmt.Errorf("%w: %s has resourceVersion %s now, the document has %s; get the object again, "+
 			"or remove metadata.resourceVersion to overwrite it", meta.ErrConflict, applied.Object, have, d.Version)
 	}
-	next, changes, err := d.Revise(old.Doc, resource.Stamp{UID: newUID(), Now: o.Now()})
+	next, changes, err := o.revise(d, old.Doc)
 	if err != nil {
 		return applied, fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
@@ -186,6 +186,8 @@ func (o *Objects) prepare(ctx context.Context, k resource.Kind, old, next []byte
 		return o.prepareSite(ctx, next)
 	case resource.RolloutKind:
 		return o.prepareRollout(ctx, next)
+	case resource.ScannerKind: // an older leader would evict the database; the kind has the level of fleets
+		return o.Meta.RequireFleets(ctx)
 	}
 	return o.keepInForce(ctx, k, old, next)
 }

@@ -108,6 +108,14 @@ func (s *Store) OpenOnce(ctx context.Context, d digest.Digest) (io.ReadSeekClose
 	return s.Copies.Store().OpenOnce(ctx, d)
 }
 
+// OpenStored is like [Store.OpenOnce], but never contacts an upstream.
+func (s *Store) OpenStored(ctx context.Context, d digest.Digest) (io.ReadSeekCloser, error) {
+	if s.Copies == nil {
+		return s.Blobs.Open(ctx, d)
+	}
+	return s.Copies.Store().OpenStored(ctx, d)
+}
+
 // Away reports whether err only means that the storage of a blob does not answer, so that the blob may exist.
 func Away(err error) bool {
 	return errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrRefused)

@@ -52,6 +52,7 @@ var kinds = sync.OnceValue(func() []Kind {
 		siteKind(),
 		rolloutKind(),
 		updateGraphKind(),
+		scannerKind(),
 	}
 })
 

@@ -446,6 +446,25 @@ groups:
             Only tokens and cached logins work, and users removed from the directory keep their tokens. skerry status
             has the reason. Enable the bind account in the directory, or put its new password into the Secret.
 
+      - alert: SkerryScanDatabaseStale
+        expr: max by (job) (skerry_scan_database_stale) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The vulnerability database is stale or missing, so new vulnerabilities are not found.
+          runbook: >-
+            Run skerry status. Import a new database, or repair the mirror or the rollout that delivers it.
+
+      - alert: SkerryCriticalImagesInUse
+        expr: max by (job) (skerry_scan_critical_images_in_use) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} images in use have a critical vulnerability that has a fix."
+          runbook: >-
+            Run skerry scan, and then skerry scan IMAGE. Rebuild the images, or accept the findings with
+            skerry scanner edit.
+
       - alert: SkerryWebhookDeadLetters
         expr: max by (job, webhook) (skerry_webhook_dead_letters) > 0
         for: 5m

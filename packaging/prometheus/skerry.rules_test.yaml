@@ -683,3 +683,18 @@ tests:
         eval_time: 25h
         exp_samples:
           - {labels: '{alertname="SkerryImagesNotReady", job="skerry"}', value: 1}
+
+  - name: a stale vulnerability database and a critical finding, until both are fixed
+    interval: 5m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x24}
+      - {series: 'skerry_scan_database_stale{job="skerry", instance="a"}', values: 1x16 0x7}
+      - {series: 'skerry_scan_critical_images_in_use{job="skerry", instance="a"}', values: 2x16 0x7}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 10m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="SkerryScanDatabaseStale"}', value: 1}
+          - {labels: '{alertname="SkerryCriticalImagesInUse"}', value: 1}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 100m, exp_samples: []}

@@ -60,6 +60,8 @@ type Config struct {
 
 	// Sites answers a question about sites or rollouts, if this node leads. The answer is sent as JSON. It may be nil.
 	Sites func(ctx context.Context, question []byte) (any, error)
+	// Scans answers a question about vulnerabilities. It may be nil.
+	Scans func(ctx context.Context, question []byte) (any, error)
 	// InUse returns which images a Kubernetes cluster uses, if this node leads.
 	InUse func(InUseQuestion) (InUse, error)
 
@@ -225,6 +227,8 @@ func (h *handler) route(path string) (call func(http.ResponseWriter, *http.Reque
 		call, method = h.inUse, http.MethodPost
 	case path == pathSites:
 		call, method = h.sites, http.MethodPost
+	case path == pathScans:
+		call, method = h.scans, http.MethodPost
 	case path == pathPulled:
 		call, method = h.pulled, http.MethodPost
 	case path == pathDiagnose:

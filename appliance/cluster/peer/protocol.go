@@ -26,6 +26,7 @@ const (
 	pathYield     = "/peer/v1/yield"
 	pathInUse     = "/peer/v1/in-use"
 	pathSites     = "/peer/v1/sites"
+	pathScans     = "/peer/v1/scans"
 	pathPulled    = "/peer/v1/pulled"
 	pathDiagnose  = "/peer/v1/diagnose"
 	pathTry       = "/peer/v1/try"

@@ -30,6 +30,7 @@ const (
 	Spare           = "spare"            // the data of package spare
 	Pulls           = "pulls"            // the times of the last pulls of cached blobs
 	Logins          = "logins"           // keyed hashes of the passwords that were verified
+	Scans           = "scans"            // the data of package scans
 	Scrub           = "scrub"            // the progress of the scrub
 	Socket          = "skerry.sock"      // the socket of the control API, for the owner of the directory
 	Storage         = "storage"          // the data of package blobstore

@@ -94,7 +94,7 @@ func zot() []rule {
 		{"extensions.metrics", "metrics-listen: ADDRESS, or /metrics with credentials"},
 		{"extensions.ui", "the console is at /console/"},
 		{"extensions.search.enable", "skerry ls, and the console"},
-		{"extensions.search.cve", "-Skerry does not scan images; a Webhook can start a scanner"},
+		{"extensions.search.cve", "import Trivy's database, and run skerry scanner create"},
 		{"extensions.trust", "an image policy in the ConfigMap image-policy"},
 		{"extensions.events", webhook},
 	}

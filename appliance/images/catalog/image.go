@@ -35,19 +35,9 @@ const (
 
 // Image implements [api.ImagesOperator]. Without a reference, it describes the tag latest.
 func (c *Catalog) Image(ctx context.Context, v api.Viewer, repo meta.RepoName, reference string) (api.Image, error) {
-	if err := checkVisible(ctx, v, repo); err != nil {
-		return api.Image{}, err
-	}
 	i := api.Image{Repository: repo}
-	m, err := c.find(ctx, &i, reference)
-	switch {
-	case errors.Is(err, meta.ErrRepositoryUnknown):
-		return i, unknown(v, repo)
-	case errors.Is(err, meta.ErrNotFound) && reference == "":
-		return i, fmt.Errorf("%w: repository %s has no tag latest: name one of its tags", meta.ErrNotFound, repo)
-	case errors.Is(err, meta.ErrNotFound):
-		return i, fmt.Errorf(notHere, meta.ErrNotFound, reference, repo)
-	case err != nil:
+	m, err := c.findVisible(ctx, v, &i, reference)
+	if err != nil {
 		return i, err
 	}
 	o, err := c.outline(ctx, repo, m)

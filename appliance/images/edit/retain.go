@@ -159,7 +159,7 @@ func (n *retention) plan(ctx context.Context, name meta.RepoName) (*deletion.Pla
 			p := deletion.NewPlan(name, held, protected, used)
 			var all []api.RetainedTag
 			if all, err = n.applyRules(p, pushes); err == nil {
-				err = n.keepGraphData(all)
+				err = errors.Join(keepNamed(all, "UpdateGraph", n.Keep.GraphData), keepNamed(all, "Scanner", n.Keep.ScanDatabase))
 			}
 			if err == nil {
 				return p, decide(p, all, rollouts), nil
@@ -172,13 +172,13 @@ func (n *retention) plan(ctx context.Context, name meta.RepoName) (*deletion.Pla
 	return nil, nil, err
 }
 
-// keepGraphData keeps the tags of the graph data, because the update service is off without them.
-func (n *retention) keepGraphData(all []api.RetainedTag) error {
-	repo, d, err := n.Keep.GraphData()
+// keepNamed keeps the tags of the image that the object of a kind needs.
+func keepNamed(all []api.RetainedTag, kind string, named func() (meta.RepoName, digest.Digest, error)) error {
+	repo, d, err := named()
 	for at, t := range all {
 		if t.Delete && t.Repository == repo && t.Digest == d {
 			all[at].Delete = false
-			all[at].Reason = "the UpdateGraph names the image"
+			all[at].Reason = "the " + kind + " names the image"
 		}
 	}
 	return err

@@ -30,6 +30,21 @@ func (c *Centre) Keepers() (all []deletion.Keeper, err error) {
 	return all, nil
 }
 
+// Sent returns the images that each rollout sends now. Any node may call it.
+func (c *Centre) Sent() (map[string]meta.InUse, error) {
+	v, err := c.view()
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]meta.InUse{}
+	for _, r := range v.rollouts {
+		set := new(sites.Set)
+		set.Add(r.banned.without(r.images))
+		all[r.Name] = set
+	}
+	return all, nil
+}
+
 // Protect adds the images of the present, previous and pinned revisions to a set. Any node may call it.
 func (c *Centre) Protect(set *sites.Set) error {
 	v, err := c.view()

@@ -64,9 +64,10 @@ func startNode(t *testing.T) *node {
 	c.Follow(n.store.DB, false)
 	log := slog.New(slog.DiscardHandler)
 	o := objects.New(objects.Config{Meta: n.store, Kubernetes: true})
-	kept := &keep.List{Kubernetes: n, Rollouts: n, GraphData: o.GraphData, Components: func(keep.Search) keep.Guard {
+	kept := &keep.List{Kubernetes: n, Rollouts: n, GraphData: o.GraphData, ScanDatabase: o.ScanDatabase}
+	kept.Components = func(keep.Search) keep.Guard {
 		return func(context.Context) (meta.InUse, error) { return nil, nil }
-	}}
+	}
 	editor := edit.New(edit.Config{
 		Meta: n.store, Log: log, Now: c.Now, ClockWrong: c.Wrong, Rules: o.RetentionRules,
 		Keep:     kept,

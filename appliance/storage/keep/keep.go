@@ -8,7 +8,8 @@
 //	delete by operator    kept, as last known     kept at a centre  -                   -
 //	delete by client      kept, as last known     -                 -                   -
 //
-// Components are the images that an OpenShift release or an operator catalog in this registry lists.
+// Components are the images that an OpenShift release or an operator catalog in this registry lists. The database of
+// the Scanner is kept like the graph data.
 //
 // If a source fails, the result is an error, and never a shorter list. A nil [meta.InUse] names no image.
 //
@@ -32,6 +33,8 @@ type List struct {
 	Rollouts   Rollouts
 	// GraphData returns the image that the UpdateGraph names. The results may be empty.
 	GraphData func() (meta.RepoName, digest.Digest, error)
+	// ScanDatabase returns the image that the Scanner names. The results may be empty.
+	ScanDatabase func() (meta.RepoName, digest.Digest, error)
 	// Components returns the Guard for the components of releases and catalogs.
 	Components func(Search) Guard
 }
@@ -74,7 +77,7 @@ func (l *List) FromPruning(young time.Duration) Guard {
 		if err != nil {
 			return nil, err
 		}
-		return extend(used, l.Rollouts.OfRollouts, l.graphImage)
+		return extend(used, l.Rollouts.OfRollouts, one(l.GraphData), one(l.ScanDatabase))
 	}
 }
 
@@ -84,10 +87,11 @@ func (l *List) FromEviction(ctx context.Context) (meta.InUse, error) {
 	if err := errors.Join(err, stale); err != nil {
 		return nil, err
 	}
-	return extend(used, l.Rollouts.OfRollouts, l.graphImage)
+	return extend(used, l.Rollouts.OfRollouts, one(l.GraphData), one(l.ScanDatabase))
 }
 
-// FromRetention returns the Guard for one run of the retention rules. The caller must also keep the tags of GraphData.
+// FromRetention returns the Guard for one run of the retention rules. The caller must also keep the tags of GraphData
+// and ScanDatabase.
 func (l *List) FromRetention(young time.Duration) Guard {
 	guard := l.WithComponents(l.Kubernetes.RetentionGuard(young), Search{})
 	return func(ctx context.Context) (meta.InUse, error) {
@@ -115,12 +119,15 @@ func (l *List) FromDeletion(ctx context.Context) (meta.InUse, error) {
 	return used, err
 }
 
-func (l *List) graphImage() (meta.InUse, error) {
-	repo, d, err := l.GraphData()
-	if err != nil || repo == "" {
-		return nil, err
+// one returns a source with the image that an object names.
+func one(named func() (meta.RepoName, digest.Digest, error)) func() (meta.InUse, error) {
+	return func() (meta.InUse, error) {
+		repo, d, err := named()
+		if err != nil || repo == "" {
+			return nil, err
+		}
+		return image{repo, d}, nil
 	}
-	return image{repo, d}, nil
 }
 
 // WithComponents adds the components of releases and catalogs to a Guard.

@@ -47,11 +47,12 @@ func (s sources) OfRollouts() (meta.InUse, error) {
 }
 
 func TestWhatEachDeletionKeeps(t *testing.T) {
-	for _, fault := range []string{"none", "cluster", "stale", "rollout", "graph", "part"} {
+	for _, fault := range []string{"none", "cluster", "stale", "rollout", "graph", "scan", "part"} {
 		s := sources{faults: map[string]error{fault: errors.New(fault)}}
 		l := keep.List{Kubernetes: s, Rollouts: s, GraphData: func() (meta.RepoName, digest.Digest, error) {
 			return "graph", "d", s.faults["graph"]
 		}}
+		l.ScanDatabase = func() (meta.RepoName, digest.Digest, error) { return "scan", "d", s.faults["scan"] }
 		l.Components = func(keep.Search) keep.Guard {
 			return func(context.Context) (meta.InUse, error) { return repository("part"), s.faults["part"] }
 		}
@@ -60,8 +61,8 @@ func TestWhatEachDeletionKeeps(t *testing.T) {
 			guard            keep.Guard
 			keeps, stoppedBy string
 		}{
-			"pruning":    {pruning, "used rollout graph part", "cluster stale rollout graph part"},
-			"eviction":   {l.FromEviction, "used rollout graph", "cluster stale rollout graph"},
+			"pruning":    {pruning, "used rollout graph scan part", "cluster stale rollout graph scan part"},
+			"eviction":   {l.FromEviction, "used rollout graph scan", "cluster stale rollout graph scan"},
 			"retention":  {l.FromRetention(0), "needed rollout part", "cluster stale rollout part"},
 			"collection": {l.FromCollection, "used rollout", "cluster rollout"},
 			"deletion":   {l.FromDeletion, "needed", "cluster"},
@@ -70,7 +71,7 @@ func TestWhatEachDeletionKeeps(t *testing.T) {
 			if (err != nil) != strings.Contains(c.stoppedBy, fault) {
 				t.Errorf("%s with fault %s: error %v", name, fault, err)
 			}
-			for _, repo := range []meta.RepoName{"used", "needed", "rollout", "graph", "part", "other"} {
+			for _, repo := range []meta.RepoName{"used", "needed", "rollout", "graph", "scan", "part", "other"} {
 				if want := strings.Contains(c.keeps, string(repo)); err == nil && kept.Manifest(repo, "d") != want {
 					t.Errorf("%s with fault %s: keeps %s is not %t", name, fault, repo, want)
 				}

@@ -46,6 +46,9 @@ edit upstream hub
 1 upstream test hub => offline
 retention create old --repositories old/* --keep-newest 1
 webhook create ci --url http://SOURCE/hook --addresses Loopback --dry-run
+scanner create --database none:2
+scan app:1 => Coverage
+scanner delete
 mirror status
 mirror plan
 import SOURCE/far:1 imported:1
@@ -198,7 +201,7 @@ func TestTheScriptsHaveEveryCommandWithData(t *testing.T) {
 	all := append(lines(whileServing, withTwoNodes, whileStopped, restores), "serve")
 	takesData := regexp.MustCompile(`\n\.B \\-\\-data\b`)
 	generic := regexp.MustCompile( // these run the code of skerry get, edit and delete
-		`^(configmap|ldap|quota|retention|rollout|secret|site|upstream|webhook) (list|show|edit|delete)\b`)
+		`^(configmap|ldap|quota|retention|rollout|scanner|secret|site|upstream|webhook) (list|show|edit|delete)\b`)
 	page, _, _ := strings.Cut(skerry.New(t, skerry.Options{}).Must("man"), "\n.SH ALIASES")
 	found := 0
 	for _, section := range strings.Split(page, "\n.SS \"skerry ")[1:] {

@@ -1,0 +1,100 @@
+package api
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"reflect"
+
+	"skerry.dev/skerry/meta"
+)
+
+// ErrNoScanner means that there is no Scanner object.
+var ErrNoScanner = fmt.Errorf("%w: vulnerability scans are off; to turn them on, see skerry scanner create --help",
+	ErrConflict)
+
+// A ScansOperator reports vulnerabilities. It must hide repositories as an [ImagesOperator] does, including in counts.
+type ScansOperator interface {
+	// Scan returns the present results, and does not wait for missing ones.
+	Scan(ctx context.Context, v Viewer, q ScanQuery) (ScanReport, error)
+}
+
+// A ScanQuery selects results. The zero value lists all images.
+type ScanQuery struct {
+	// Repository and Reference select one image, as in [ImagesOperator.Image]. If it is pending, it is scanned next.
+	Repository meta.RepoName
+	Reference  string
+	ID         string // only images with this vulnerability
+	Package    string // only images with this package
+}
+
+const scanPath = Prefix + "/scan"
+
+func (h *handler) scanRoute() route {
+	return route{
+		pattern: "GET " + scanPath, summary: "List the vulnerabilities of images",
+		query: []parameter{
+			{"repository", "the repository of one image"},
+			{"reference", "a tag, or a digest or its prefix"},
+			{"id", "only images with this vulnerability"},
+			{"package", "only images with this package"},
+		},
+		messages: messages{out: reflect.TypeFor[ScanReport](), content: contentJSON},
+		handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if err := h.scan(w, r); err != nil {
+				h.fail(w, r, err)
+			}
+		}),
+	}
+}
+
+func (h *handler) scan(w http.ResponseWriter, r *http.Request) error {
+	v, err := h.View(r)
+	if err != nil {
+		return err
+	}
+	values := r.URL.Query()
+	q := ScanQuery{Reference: values.Get("reference"), ID: values.Get("id"), Package: values.Get("package")}
+	if name := values.Get("repository"); name != "" || q.Reference != "" {
+		if q.Repository, err = meta.ParseRepoName(name); err != nil {
+			return err
+		}
+	}
+	report, err := h.Operator.Scan(r.Context(), v, q)
+	if err != nil {
+		return err
+	}
+	return writeScanReport(w, report)
+}
+
+// writeScanReport encodes one item at a time, because the text of all items would take megabytes of memory.
+func writeScanReport(w http.ResponseWriter, report ScanReport) error {
+	items := report.Items
+	report.Items = nil
+	head, err := json.Marshal(report)
+	if err != nil {
+		return fmt.Errorf("encode the report: %w", err)
+	}
+	w.Header().Set("Content-Type", contentJSON)
+	out := bufio.NewWriterSize(w, 64<<10) // writes fail only if the client has disconnected
+	_, _ = fmt.Fprintf(out, `%s,"items":[`, head[:len(head)-1])
+	enc := json.NewEncoder(out)
+	for i := range items {
+		if i > 0 {
+			_ = out.WriteByte(',')
+		}
+		_ = enc.Encode(items[i])
+	}
+	_, _ = out.WriteString("]}\n")
+	_ = out.Flush()
+	return nil
+}
+
+// Scan is [ScansOperator.Scan].
+func (c *Client) Scan(ctx context.Context, q ScanQuery) (r ScanReport, err error) {
+	v := url.Values{"repository": {string(q.Repository)}, "reference": {q.Reference}, "id": {q.ID}, "package": {q.Package}}
+	return r, c.call(ctx, http.MethodGet, scanPath+"?"+v.Encode(), nil, &r)
+}

@@ -1,0 +1,111 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize/english"
+
+	"skerry.dev/skerry/appliance/plain/human"
+)
+
+// Age describes the database, as in "built 12 days ago, stale".
+func (s ScanState) Age(now time.Time) string {
+	var text string
+	switch d := s.Database; {
+	case d == nil:
+		text = "none, so no vulnerability can be found"
+	case d.Stale && d.Built.After(now):
+		text = "dated " + d.Built.UTC().Format(time.RFC3339) + ", in the future, so it counts as stale"
+	case d.Stale:
+		text = "built " + human.Ago(now.Sub(d.Built)) + ", stale"
+	default:
+		text = "built " + human.Ago(now.Sub(d.Built))
+	}
+	if s.Updating {
+		text += "; a new one is being matched"
+	}
+	return text
+}
+
+// String returns a text such as "409 of 412 images, 1 pending".
+func (c ScanCoverage) String() string {
+	text := fmt.Sprintf("%d of %s", c.Covered, english.Plural(c.Covered+c.Incomplete+c.Pending, "image", ""))
+	if c.Pending > 0 {
+		text += fmt.Sprintf(", %d pending", c.Pending)
+	}
+	if c.ExcludedRepositories > 0 {
+		text += ", " + english.Plural(c.ExcludedRepositories, "repository", "") + " not selected"
+	}
+	return text
+}
+
+// String returns a text such as "1 critical, 4 low", or "" without findings.
+func (s Severities) String() string {
+	var parts []string
+	add := func(n int32, severity string) {
+		if n > 0 {
+			parts = append(parts, fmt.Sprint(n, " ", severity))
+		}
+	}
+	add(s.Critical, "critical")
+	add(s.High, "high")
+	add(s.Unrated, "unrated")
+	add(s.Medium, "medium")
+	add(s.Low, "low")
+	return strings.Join(parts, ", ")
+}
+
+// Summary describes the findings. It says "no known vulnerabilities" only of a platform that is covered.
+func (p ScannedPlatform) Summary() string {
+	packages := english.Plural(p.Packages, "package", "")
+	text := p.Counts.String()
+	switch {
+	case p.Coverage == Pending:
+		return "not scanned yet"
+	case p.Coverage == NotApplicable:
+		return "not a container image, so there is nothing to scan"
+	case text != "":
+		text += " in " + packages
+	case p.Coverage != Covered:
+		text = "unknown, because the scan is incomplete; " + packages + " found"
+	case p.Ignored > 0:
+		text = "only ignored vulnerabilities in " + packages
+	default:
+		text = "no known vulnerabilities in " + packages
+	}
+	if p.Ignored > 0 {
+		text += fmt.Sprintf("; %d ignored", p.Ignored)
+	}
+	if len(p.Unassessed) > 0 {
+		text += "; " + english.Plural(len(p.Unassessed), "item", "") + " not assessed"
+	}
+	return text
+}
+
+// Summary describes the findings in a list. It says "none known" only of an image that is covered.
+func (i *ScannedImage) Summary() string {
+	text := i.Counts.String()
+	switch {
+	case text == "" && i.Coverage != Covered:
+		return "unknown"
+	case i.Ignored > 0:
+		return strings.TrimPrefix(fmt.Sprintf("%s, %d ignored", text, i.Ignored), ", ")
+	case text == "":
+		return "none known"
+	}
+	return text
+}
+
+// Label identifies the package in its image.
+func (p ScanPackage) Label() string {
+	name := strings.TrimSpace(p.Package + " " + p.Version)
+	switch {
+	case p.Path == "":
+		return name
+	case strings.HasSuffix(p.Path, name):
+		return p.Path
+	}
+	return name + " in " + p.Path
+}

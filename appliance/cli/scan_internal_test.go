@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"skerry.dev/skerry/appliance/api"
+)
+
+func runScan(t *testing.T, args string, respond http.HandlerFunc) (output string, code int) {
+	server := httptest.NewServer(respond)
+	defer server.Close()
+	var out strings.Builder
+	code = Run(t.Context(), strings.Fields("skerry scan --token t --server "+server.URL+" "+args), &out, &out)
+	return out.String(), code
+}
+
+func TestTheExitCodesOfAScan(t *testing.T) {
+	const (
+		fresh   = `"database":{}`
+		stale   = `"database":{"stale":true}`
+		gaps    = `"images":{"incomplete":1}`
+		pending = fresh + `,"images":{"pending":1}`
+		unrated = fresh + `,"items":[{"counts":{"unrated":1,"low":1},"fixable":{"low":1},"ignored":5}]`
+	)
+	for _, c := range []struct {
+		args, report string
+		code         int
+	}{
+		{"a:1", unrated, exitOK},
+		{"a:1 --fail-on high", unrated, exitFound},
+		{"a:1 --fail-on CRITICAL", unrated, exitOK},
+		{"a:1 --fail-on medium --fixable", unrated, exitOK},
+		{"a:1 --fail-on low --fixable", unrated, exitFound},
+		{"a:1 --fail-on low --allow stale", fresh + "," + gaps, exitFound},
+		{"a:1 --fail-on low --allow incomplete", stale, exitFound},
+		{"a:1 --fail-on low --allow incomplete,stale", stale + "," + gaps, exitOK},
+		{"a:1 --fail-on low --allow incomplete,stale", gaps, exitFail},
+		{"a:1 --fail-on low --allow incomplete,stale", pending, exitFail},
+		{"a:1 --fail-on low", fresh + `,"updating":true`, exitFail},
+		{"a:1", pending, exitFail},
+		{"--fail-on low", fresh, exitFail},
+		{"", pending, exitOK},
+		{"--id CVE-1", pending, exitFail},
+		{"--id CVE-1", fresh + `,"unknownID":true`, exitFound},
+		{"--id CVE-1", gaps, exitFound},
+		{"--package zlib", gaps, exitOK},
+		{"--package zlib --fail-on low", fresh, exitUsage},
+		{"a:1 --fail-on=", fresh, exitUsage},
+		{"a:1 --fail-on low --allow all", fresh, exitUsage},
+		{"--id=", fresh, exitUsage},
+	} {
+		out, code := runScan(t, "--timeout 0s "+c.args, func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = io.WriteString(w, "{"+c.report+"}")
+		})
+		if code != c.code {
+			t.Errorf("%s with %s: exit code %d, want %d\n%s", c.args, c.report, code, c.code, out)
+		}
+	}
+}
+
+func TestAGateWaitsForTheFirstDigestOfATag(t *testing.T) {
+	var calls atomic.Int32
+	out, code := runScan(t, "a:1 --fail-on low", func(w http.ResponseWriter, r *http.Request) {
+		pending := 2 - calls.Add(1)
+		if pending == 0 && r.FormValue("reference") != "sha256:1" {
+			t.Errorf("the second query is %s", r.URL)
+		}
+		_, _ = fmt.Fprintf(w, `{"database":{},"images":{"pending":%d},"items":[{"digest":"sha256:1"}]}`, pending)
+	})
+	if code != exitOK || !strings.Contains(out, "@sha256:1") {
+		t.Errorf("exit code %d\n%s", code, out)
+	}
+}
+
+func TestPackageNamesStayTextInTerminals(t *testing.T) {
+	const evil = "\x1b[2J\u009b\nforged"
+	p := api.ScanPackage{Package: evil, Version: evil, Path: evil, Unassessed: evil}
+	f := api.ScanFinding{ID: evil, ScanPackage: p, FixedIn: evil, Title: evil}
+	report := api.ScanReport{Items: []*api.ScannedImage{{
+		Matches: []*api.ScanFinding{&f}, AbsentPlatforms: []string{evil},
+		Platforms: []api.ScannedPlatform{{
+			OS: evil, Gaps: []api.ScanGap{{Message: evil}}, Findings: []api.ScanFinding{f}, Unassessed: []api.ScanPackage{p},
+		}},
+	}}}
+	for _, args := range []string{"a:1 -o wide", "--package p -o wide", "a:1 -o json"} {
+		out, _ := runScan(t, args, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(report) })
+		if !strings.Contains(out, "forged") || strings.ContainsAny(out, "\x1b\u009b") || strings.Contains(out, "\nforged") {
+			t.Errorf("%s: %q", args, out)
+		}
+	}
+}

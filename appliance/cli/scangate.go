@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/api"
+)
+
+// A scanGate decides the exit code of skerry scan.
+type scanGate struct {
+	severity string // "" without --fail-on
+	fixable  bool
+	allow    []string
+}
+
+func scanGateOf(c *cli.Context) (scanGate, error) {
+	g := scanGate{strings.ToLower(c.String("fail-on")), c.Bool("fixable"), c.StringSlice("allow")}
+	switch {
+	case !c.IsSet("fail-on"):
+		if g.fixable || len(g.allow) > 0 {
+			return g, usagef("--fixable and --allow need --fail-on")
+		}
+	case !slices.Contains([]string{"low", "medium", "high", "critical"}, g.severity):
+		return g, usagef("--fail-on %q: expected low, medium, high or critical", c.String("fail-on"))
+	case c.IsSet("package") && !c.IsSet("id"):
+		return g, usagef("--package lists no findings, so it cannot be used with --fail-on")
+	}
+	for _, state := range g.allow {
+		if state != "incomplete" && state != "stale" {
+			return g, usagef("--allow %q: expected incomplete or stale", state)
+		}
+	}
+	return g, nil
+}
+
+// waits reports whether the command needs a later report. A gate never judges by a database that is being replaced.
+func (g scanGate) waits(q api.ScanQuery, r api.ScanReport) bool {
+	if g.severity != "" {
+		return r.Updating || r.Images.Pending > 0
+	}
+	return q.Repository != "" && (r.Images.Pending > 0 || r.Updating && r.Database == nil)
+}
+
+// judge returns the reasons for exit code 3, or an error if there is no result.
+func (g scanGate) judge(q api.ScanQuery, r api.ScanReport) ([]string, error) {
+	switch {
+	case g.waits(q, r):
+		return nil, errors.New("the scan has not finished; try again, or raise --timeout")
+	case r.Database == nil && g.severity != "":
+		return nil, errors.New("there is no result without a vulnerability database; see skerry status")
+	case r.Database == nil && q.ID != "":
+		return []string{"there is no database to look up " + q.ID + "; --package works without one"}, nil
+	case r.UnknownID:
+		return []string{"the database lacks " + q.ID + "; check the ID, import a newer database, or use --package"}, nil
+	case g.severity != "" && q.Repository == "" && r.Images.Covered+r.Images.Incomplete == 0:
+		return nil, errors.New("there is no scanned image that you can pull; check the credentials and the scanner")
+	case g.severity != "":
+		return g.failures(r), nil
+	case q.ID+q.Package != "" && len(r.Items) == 0 && r.Images.Pending > 0:
+		return nil, errors.New("no match so far, but the scan has not finished; try again later")
+	}
+	return nil, nil
+}
+
+func (g scanGate) failures(r api.ScanReport) (all []string) {
+	affected := 0
+	for _, i := range r.Items {
+		if g.stops(i.ScanCounts) {
+			affected++
+		}
+	}
+	if affected > 0 {
+		all = append(all, fmt.Sprintf("findings of severity %s or above in %s", g.severity, count(affected, "image")))
+	}
+	if n := r.Images.Incomplete; n > 0 && !slices.Contains(g.allow, "incomplete") {
+		all = append(all, "the scan of "+count(n, "image")+" is incomplete; to accept that, add --allow incomplete")
+	}
+	if r.Database.Stale && !slices.Contains(g.allow, "stale") {
+		all = append(all, "the database is stale; import a new one, or add --allow stale")
+	}
+	return all
+}
+
+func (g scanGate) stops(counts api.ScanCounts) bool {
+	s := counts.Counts
+	if g.fixable {
+		s = counts.Fixable
+	}
+	high := s.Critical + s.High + s.Unrated
+	return map[string]int32{
+		"critical": s.Critical, "high": high, "medium": high + s.Medium, "low": high + s.Medium + s.Low,
+	}[g.severity] > 0
+}

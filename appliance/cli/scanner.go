@@ -1,0 +1,96 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/kube/resource"
+)
+
+func scannerCommand() *cli.Command {
+	n := noun{"scanner", "the scanner", "the scanner"}
+	return &cli.Command{
+		Name: "scanner", Usage: "set up vulnerability scans",
+		Subcommands: n.verbs(createScannerCommand(), single(n.show()), single(n.edit()), single(n.delete())),
+	}
+}
+
+func createScannerCommand() *cli.Command {
+	return &cli.Command{
+		Name: "create", Usage: "turn on vulnerability scans",
+		Description: "Scans need Trivy's database, which is an ordinary tag in this registry:\n" +
+			"   skerry import ghcr.io/aquasecurity/trivy-db:2 aquasecurity/trivy-db\n" +
+			"   skerry scanner create --database aquasecurity/trivy-db:2\n" +
+			"skerry scan shows the results. For the allowlist, see skerry explain scanner.spec.ignore.",
+		Flags: createFlags(
+			&cli.StringFlag{Name: "database", Usage: "use the database in `REPOSITORY:TAG`"},
+			&cli.StringFlag{Name: "node", Usage: "scan on `NODE` (default: the node that gets this command)"},
+			&cli.StringSliceFlag{Name: "repositories", Usage: "scan only repositories that match `PATTERN` (repeatable)"},
+			&cli.StringFlag{Name: "stale-after", Usage: "treat a database as stale after `TIME` (default: 7d)"},
+		), Action: createScanner,
+	}
+}
+
+func createScanner(c *cli.Context) error {
+	if err := createNamed(c, "scanner", resource.SingleName, scannerFields); err != nil {
+		return err
+	}
+	client, err := connect(c)
+	if err != nil {
+		return err
+	}
+	s, err := client.Status(c.Context)
+	if err != nil {
+		return fmt.Errorf("the scanner was accepted, but its state is unknown: %w", err)
+	}
+	_, _ = fmt.Fprintf(c.App.ErrWriter, "The first scan reads each layer once, at most %s. "+
+		"skerry scan shows the progress.\n", human.Size(s.Contents.BlobBytes))
+	if s.Scans != nil && !c.Bool("dry-run") {
+		warnOfScans(c, s.Scans.Problems)
+	}
+	return nil
+}
+
+func scannerFields(c *cli.Context, _ string) (map[string]any, error) {
+	if c.String("database") == "" {
+		return nil, usagef("give the tag of the database, for example --database aquasecurity/trivy-db:2")
+	}
+	spec := map[string]any{
+		"database": withoutHost(c, c.String("database")), "node": c.String("node"),
+		"repositories": c.StringSlice("repositories"),
+	}
+	if c.IsSet("stale-after") {
+		age, err := ageFlag(c, "stale-after")
+		if err != nil {
+			return nil, err
+		}
+		spec["staleAfter"] = age.String()
+	}
+	return map[string]any{"spec": spec}, nil
+}
+
+func warnOfScans(c *cli.Context, problems []api.ScanProblem) {
+	for _, p := range problems {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning:", plain.Line(p.Message))
+		if p.Detail != "" {
+			_, _ = fmt.Fprintln(c.App.ErrWriter, " ", plain.Line(p.Detail))
+		}
+	}
+}
+
+// scansRow writes the row of skerry status.
+func scansRow(w io.Writer, s *api.ScansStatus) {
+	switch {
+	case s == nil:
+	case s.Error != "":
+		row(w, "Scans", "on "+s.Node+": unknown")
+	default:
+		row(w, "Scans", fmt.Sprintf("on %s; covered: %s; database: %s", s.Node, s.Images, s.Age(time.Now())))
+	}
+}

@@ -1,0 +1,138 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/meta"
+)
+
+// Scans reports vulnerabilities. Both methods return [api.ErrNoScanner] while scans are off.
+type Scans interface {
+	api.ScansOperator
+	// Summaries returns the counts of some images. The caller must have checked that the viewer may pull from repo.
+	Summaries(ctx context.Context, v api.Viewer, repo meta.RepoName, images []digest.Digest) (api.ScanReport, error)
+}
+
+const (
+	// scanTime is how long a page waits for the scanning node.
+	scanTime = 3 * time.Second
+	// scanRowsMax is how many findings, and how many unassessed items, a page lists.
+	scanRowsMax = 200
+)
+
+// A scanView is the part of a page about vulnerabilities. A failure of scans does not fail the page.
+type scanView struct {
+	api.ScanReport
+	Error string
+}
+
+// scanView runs a query. It returns nil while scans are off.
+func (v *visit) scanView(query func(context.Context) (api.ScanReport, error)) *scanView {
+	if v.Scans == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(v.r.Context(), scanTime)
+	defer cancel()
+	report, err := query(ctx)
+	switch {
+	case errors.Is(err, api.ErrNoScanner):
+		return nil
+	case errors.Is(err, api.ErrConflict) || report.Images.ExcludedRepositories > 0:
+		return &scanView{Error: "This repository is not scanned."}
+	case err != nil:
+		return &scanView{Error: "Scan results are unavailable: " + err.Error()}
+	}
+	return &scanView{ScanReport: report}
+}
+
+// scansOfList returns the counts for the images on a page of one repository.
+func (v *visit) scansOfList(images []api.TaggedImage) *scanView {
+	if len(images) == 0 {
+		return nil
+	}
+	var digests []digest.Digest
+	for _, i := range images {
+		digests = append(digests, i.Digest)
+	}
+	return v.scanView(func(ctx context.Context) (api.ScanReport, error) {
+		return v.Scans.Summaries(ctx, v.viewer, images[0].Repository, digests)
+	})
+}
+
+// scanOfPlatform returns the findings of a platform, or nil for an artifact.
+func (v *visit) scanOfPlatform(repo meta.RepoName, d digest.Digest) *scanView {
+	s := v.scanView(func(ctx context.Context) (api.ScanReport, error) {
+		return v.Scans.Scan(ctx, v.viewer, api.ScanQuery{Repository: repo, Reference: d.String()})
+	})
+	if s != nil && len(s.Items) > 0 && s.Items[0].Coverage == api.NotApplicable {
+		return nil
+	}
+	return s
+}
+
+// DatabaseAge describes the database.
+func (s *scanView) DatabaseAge() string { return s.Age(time.Now()) }
+
+// A scanCell is the result of an image in a list.
+type scanCell struct {
+	State string // the colour of its sign; "" for none
+	Text  string
+}
+
+// Cell returns the result of an image.
+func (s *scanView) Cell(d digest.Digest) scanCell {
+	for _, i := range s.Items {
+		if i.Digest == d {
+			return cellOf(i)
+		}
+	}
+	return scanCell{Text: "unknown"}
+}
+
+func cellOf(i *api.ScannedImage) scanCell {
+	c := scanCell{Text: i.Summary()}
+	switch i.Coverage {
+	case api.NotApplicable:
+		c.Text = "–"
+	case api.Incomplete, api.Pending:
+		c = scanCell{"warn", c.Text + " (" + strings.ToLower(i.Coverage) + ")"}
+	}
+	if i.Counts.Critical+i.Counts.High+i.Counts.Unrated > 0 {
+		c.State = "bad"
+	}
+	return c
+}
+
+// A scannedPlatform has the first rows of each list.
+type scannedPlatform struct {
+	api.ScannedPlatform
+	Text string // of all rows
+}
+
+// Platform returns the results on the page of an image, or nil.
+func (s *scanView) Platform() *scannedPlatform {
+	if len(s.Items) == 0 || len(s.Items[0].Platforms) == 0 {
+		return nil
+	}
+	p := s.Items[0].Platforms[0]
+	text := p.Summary()
+	p.Truncated = p.Truncated || max(len(p.Findings), len(p.Unassessed)) > scanRowsMax
+	p.Findings = p.Findings[:min(len(p.Findings), scanRowsMax)]
+	p.Unassessed = p.Unassessed[:min(len(p.Unassessed), scanRowsMax)]
+	return &scannedPlatform{p, strings.ToUpper(text[:1]) + text[1:]}
+}
+
+// Severity returns the label of a finding.
+func (*scannedPlatform) Severity(f api.ScanFinding) label {
+	color := map[string]string{"critical": "pf-m-red", "high": "pf-m-orange", "unrated": "pf-m-orange"}[f.Severity]
+	if f.Ignored != "" {
+		color = ""
+	}
+	return label{color, "warning", f.Severity}
+}

@@ -1,0 +1,75 @@
+package objects
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// Scanner returns the settings of vulnerability scans, or [api.ErrNoScanner].
+func (o *Objects) Scanner() (resource.ScannerSpec, error) {
+	r, err := o.Meta.Resource(resource.ScannerKind, "", resource.SingleName)
+	if errors.Is(err, meta.ErrNotFound) {
+		err = api.ErrNoScanner
+	}
+	if err != nil {
+		return resource.ScannerSpec{}, err
+	}
+	return resource.ReadScanner(r.Doc)
+}
+
+// ScanDatabase returns the image that has the database of the Scanner. Both results are empty if there is none.
+func (o *Objects) ScanDatabase() (meta.RepoName, digest.Digest, error) {
+	spec, err := o.Scanner()
+	if errors.Is(err, api.ErrNoScanner) {
+		return "", "", nil
+	}
+	if err != nil {
+		return "", "", err
+	}
+	repo, tag := spec.DatabaseTag()
+	info, err := o.Meta.ResolveTag(repo, tag)
+	if meta.Absent(err) {
+		return "", "", nil
+	}
+	return repo, info.Digest, err
+}
+
+// revise is [resource.Document.Revise] with the defaults that depend on this node.
+func (o *Objects) revise(d resource.Document, old []byte) ([]byte, []resource.Change, error) {
+	if d.Kind.Name == resource.ScannerKind {
+		if err := o.placeScanner(d, old); err != nil {
+			return nil, nil, err
+		}
+	}
+	return d.Revise(old, resource.Stamp{UID: newUID(), Now: o.Now()})
+}
+
+// placeScanner sets and checks the node of a Scanner. A document without a node keeps the stored one, because a move
+// reads all layers again.
+func (o *Objects) placeScanner(d resource.Document, old []byte) error {
+	if stored, err := resource.ReadScanner(old); err == nil && d.ScanOn(stored.Node) == stored.Node && old != nil {
+		return nil
+	}
+	var able []string
+	for _, n := range o.Meta.Nodes() {
+		if !n.Gone() && n.Role != meta.RoleWitness {
+			able = append(able, n.Name)
+		}
+	}
+	if len(able) == 0 { // a single node need not be registered
+		able = []string{o.Settings.Node}
+	}
+	if node := d.ScanOn(o.Settings.Node); !slices.Contains(able, node) {
+		return fmt.Errorf("spec.node: %.100q is not a node that stores images; choose from %s",
+			node, strings.Join(able, ", "))
+	}
+	return nil
+}

@@ -1,0 +1,78 @@
+package scans_test
+
+import (
+	"flag"
+	"fmt"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/scans/scan"
+	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/kube/resource"
+)
+
+var benchImages = flag.Int("images", 10_000, "the number of images in the benchmark")
+
+// BenchmarkQueries has images with 310 packages and 310 findings. 10,000 images have 130,000 distinct packages.
+func BenchmarkQueries(b *testing.B) {
+	images := *benchImages
+	w := newWorld(b)
+	layer := func(first, count, version int) string {
+		var text strings.Builder
+		for n := range count {
+			fmt.Fprintf(&text, "p%d@%d ", first+n, version)
+		}
+		return text.String()
+	}
+	var all []advisory
+	for n := range 1300 {
+		all = append(all, advisory{fmt.Sprint("CVE-", n), fmt.Sprint("p", n), scan.Severity(n % 5), "2"})
+	}
+	w.pushDatabase(time.Now(), all...)
+	for n := range images {
+		w.push(fmt.Sprintf("team/app%d:%d", n/50, n), layer(0, 300, n%100), layer(300+n%100*10, 10, n))
+	}
+	before := liveHeap()
+	w.configure(resource.ScannerSpec{Ignore: []resource.ScanIgnore{
+		{ID: "CVE-1", Repositories: []string{"team/*"}, Reason: "unused", Expires: "9999-01-01"},
+	}})
+	for end := time.Now().Add(10 * time.Minute); w.report(everything).Images.Covered < images; {
+		if !wait.For(b.Context(), time.Second) || time.Now().After(end) {
+			b.Fatal("the scan has not finished")
+		}
+	}
+	w.worker.done()
+	for name, q := range map[string]api.ScanQuery{
+		"list": everything, "id-in-100": {ID: "CVE-300"}, "id-in-all": {ID: "CVE-4"}, "package-in-all": {Package: "p4"},
+		"image": one("team/app0:7"),
+	} {
+		b.Run(name, func(b *testing.B) {
+			var r api.ScanReport
+			start := cpuTime()
+			for b.Loop() {
+				r = w.report(q)
+			}
+			b.ReportMetric((cpuTime()-start).Seconds()*1000/float64(b.N), "cpu-ms/op")
+			b.ReportMetric(liveHeap()-before, "MiB-with-response")
+			runtime.KeepAlive(r)
+		})
+	}
+}
+
+func liveHeap() float64 {
+	runtime.GC()
+	runtime.GC() // empties the pools
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return float64(m.HeapAlloc) / (1 << 20)
+}
+
+func cpuTime() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // the arguments are valid
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}

@@ -1,0 +1,200 @@
+package scans
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"skerry.dev/skerry/appliance/scans/results"
+	"skerry.dev/skerry/appliance/scans/scan"
+	"skerry.dev/skerry/meta"
+)
+
+// mergeMax is the size from which a segment is not matched again while a client waits.
+const mergeMax = 64
+
+var (
+	errResults   = errors.New("the worker has not sent one result for each image")
+	errInventory = errors.New("a stored list of packages is missing or corrupt, so its layer will be read again")
+)
+
+// matchAll replaces all results, and removes the files that no image needs. It reads no layer.
+func (r *round) matchAll(ctx context.Context, d database) error {
+	all, err := r.platforms(ctx, func(image) bool { return true })
+	if err != nil {
+		return err
+	}
+	b := &batch{service: r.Service, images: all}
+	err = r.match(ctx, b, &edition{Database: d, Version: r.Version, Matched: r.Now()}, len(r.urgent) > 0)
+	if errors.Is(err, scan.ErrDatabase) && d.Layer != r.edition.Database.Layer {
+		r.failures.note(d.task(), err)
+		return nil // the previous database still serves new images
+	}
+	if err != nil {
+		return err
+	}
+	r.store.keepOnly(d)
+	slices.Sort(b.files)
+	r.store.sweep(layersDir, func(name string) bool {
+		_, needed := slices.BinarySearch(b.files, nameHash(name))
+		return needed
+	})
+	r.Log.InfoContext(ctx, "images matched", "images", r.edition.segments[0].Len(), "database", d.Layer)
+	return nil
+}
+
+// matchNew adds results. It includes the images of the newest segments unless these are much larger, so the number of
+// segments, and of matches for each image, grows only with the logarithm of the number of images.
+func (r *round) matchNew(ctx context.Context, ready []image) error {
+	urgent := slices.Contains(r.urgent, ready[0])
+	next := *r.edition
+	kept := len(next.segments)
+	for size := len(ready); kept > 0; kept-- {
+		last := next.segments[kept-1].Len()
+		if last > 2*size || urgent && last >= mergeMax {
+			break
+		}
+		size += last
+	}
+	next.segments = slices.Clone(next.segments[:kept])
+	isReady := map[image]bool{}
+	for _, i := range ready {
+		isReady[i] = true
+	}
+	all, err := r.platforms(ctx, func(i image) bool {
+		_, at := r.edition.lookUp(i)
+		return isReady[i] || at >= kept
+	})
+	if err != nil {
+		return err
+	}
+	b := &batch{service: r.Service, images: all}
+	if err := r.match(ctx, b, &next, urgent); err != nil {
+		return err
+	}
+	if r.edition.segments[kept].Len() < len(b.sent) {
+		return errInventory
+	}
+	return nil
+}
+
+// match adds a segment with the images of b to next, and publishes it.
+func (r *round) match(ctx context.Context, b *batch, next *edition, urgent bool) error {
+	d := next.Database
+	if d.Layer != "" && !r.store.has(d) {
+		if err := r.unpack(ctx, d); err != nil {
+			return err
+		}
+	}
+	room, err := r.room()
+	if err != nil {
+		return err
+	}
+	segment, err := results.Write(r.store.path(resultsDir), room, func(w *results.Writer) error {
+		return b.run(ctx, w, scan.MatchJob{
+			Database: r.store.pathOf(d, ""), Inventories: r.store.path(layersDir), Now: r.Now(), Awaited: urgent,
+		})
+	})
+	if errors.Is(err, scan.ErrDatabase) { // the file may have been damaged here
+		r.store.drop(d)
+	}
+	if err != nil {
+		return fmt.Errorf("match images: %w", err)
+	}
+	next.segments = append(next.segments, segment)
+	if err := r.store.publish(next); err != nil {
+		segment.Close()
+		return errors.Join(err, os.RemoveAll(segment.Dir))
+	}
+	r.edition = next
+	return nil
+}
+
+// A batch sends images to the worker, and assigns the results to them.
+type batch struct {
+	service *Service
+	images  []image
+
+	mu       sync.Mutex // guards the rest, because the worker takes the images in another goroutine
+	sent     []sent
+	received int
+	files    []uint32 // the nameHash of each file that the images need
+	err      error
+}
+
+type sent struct {
+	*image
+	variant uint32
+}
+
+// nameHash stands for the name of a file. If two names have the same hash, a file is only kept too long.
+func nameHash(file string) uint32 { return crc32.ChecksumIEEE([]byte(filepath.Base(file))) }
+
+func (b *batch) run(ctx context.Context, w *results.Writer, job scan.MatchJob) error {
+	if len(b.images) == 0 {
+		return nil
+	}
+	job.Images = func(yield func(scan.Image) bool) {
+		for at := range b.images {
+			if c, ok := b.send(&b.images[at]); ok && !yield(c) {
+				return
+			}
+		}
+	}
+	err := b.service.Worker.Match(ctx, job, func(record scan.Record) error {
+		switch {
+		case record.Vulnerability != nil:
+			return w.Vulnerability(record.Vulnerability)
+		case record.Package != nil:
+			return w.Package(record.Package)
+		}
+		return b.receive(w, record.Result)
+	})
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if err == nil && b.received != len(b.sent) {
+		err = errResults
+	}
+	return cmp.Or(b.err, err)
+}
+
+// send prepares an image for the worker. It returns false after an error, or if the image was deleted meanwhile.
+func (b *batch) send(i *image) (scan.Image, bool) {
+	c, err := b.service.contentOf(*i)
+	if err == nil {
+		err = c.prove()
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if err != nil {
+		if !meta.Absent(err) {
+			b.err = err
+		}
+		return c.Image, false
+	}
+	b.sent = append(b.sent, sent{i, c.variant})
+	for _, l := range c.Layers {
+		b.files = append(b.files, nameHash(b.service.store.inventory(l.Digest)))
+	}
+	for _, file := range c.proofs {
+		b.files = append(b.files, nameHash(file))
+	}
+	return c.Image, true
+}
+
+func (b *batch) receive(w *results.Writer, result *scan.Result) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if result == nil || b.received == len(b.sent) || b.sent[b.received].digest != result.Digest {
+		return errResults
+	}
+	to := b.sent[b.received]
+	b.received++
+	return w.Result(to.key(), to.variant, result)
+}

@@ -1,0 +1,157 @@
+package scans
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// A question is a query after the access check. The node that the client has contacted selects the repositories, so the
+// scanning node never looks into a hidden one.
+type question struct {
+	Repositories []meta.RepoName `json:"repositories"`
+	Digests      []digest.Digest `json:"digests,omitempty"` // if set, only these images of the only repository
+	ID           string          `json:"id,omitempty"`
+	Package      string          `json:"package,omitempty"`
+	Details      bool            `json:"details,omitempty"` // a client waits for the findings of Digests
+	Totals       bool            `json:"totals,omitempty"`  // no items are needed
+	Admin        bool            `json:"admin,omitempty"`
+}
+
+func (q question) isSearch() bool { return q.ID != "" || q.Package != "" }
+
+type answer struct {
+	api.ScanReport
+	CriticalInUse int `json:"criticalInUse"`
+}
+
+// Scan implements [api.ScansOperator].
+func (s *Service) Scan(ctx context.Context, v api.Viewer, query api.ScanQuery) (api.ScanReport, error) {
+	q := question{ID: strings.TrimSpace(query.ID), Package: query.Package, Admin: v.Admin}
+	spec, err := s.confirmedSpec(ctx)
+	if err != nil {
+		return api.ScanReport{}, err
+	}
+	if query.Repository == "" {
+		q.Repositories, err = s.visible(ctx, v)
+	} else {
+		err = s.selectImage(ctx, v, query, &q)
+		if err == nil && !spec.Scans(query.Repository) {
+			err = fmt.Errorf("%w: repository %s is not scanned; add it with skerry scanner edit",
+				api.ErrConflict, query.Repository)
+		}
+	}
+	if err != nil {
+		return api.ScanReport{}, err
+	}
+	a, err := s.ask(ctx, q)
+	return a.ScanReport, err
+}
+
+// Summaries returns the counts of some images, without their findings. The caller must have checked that the viewer may
+// pull from repo. The report has no items if the repository is not scanned.
+func (s *Service) Summaries(
+	ctx context.Context, v api.Viewer, repo meta.RepoName, images []digest.Digest,
+) (api.ScanReport, error) {
+	a, err := s.ask(ctx, question{Repositories: []meta.RepoName{repo}, Digests: images, Admin: v.Admin})
+	return a.ScanReport, err
+}
+
+// confirmedSpec returns the Scanner once this node has all committed changes. Otherwise a gate could judge the previous
+// image of a tag.
+func (s *Service) confirmedSpec(ctx context.Context) (resource.ScannerSpec, error) {
+	stale, unconfirmed := s.Confirm(ctx)
+	spec, err := s.Spec()
+	if err == nil && (stale || unconfirmed != nil) {
+		err = fmt.Errorf("%w: the node may lack the latest changes; see skerry status", meta.ErrUnavailable)
+	}
+	return spec, err
+}
+
+func (s *Service) selectImage(ctx context.Context, v api.Viewer, query api.ScanQuery, q *question) error {
+	d, err := s.Resolve(ctx, v, query.Repository, query.Reference)
+	q.Repositories = []meta.RepoName{query.Repository}
+	q.Digests = []digest.Digest{d}
+	q.Details = true
+	return err
+}
+
+// visible returns the repositories from which the viewer may pull.
+func (s *Service) visible(ctx context.Context, v api.Viewer) ([]meta.RepoName, error) {
+	all, err := s.repositories()
+	if err != nil || v.MayPull == nil {
+		return all, err
+	}
+	var shown []meta.RepoName
+	for _, repo := range all {
+		may, err := v.MayPull(ctx, repo)
+		if err != nil {
+			return nil, err
+		}
+		if may {
+			shown = append(shown, repo)
+		}
+	}
+	return shown, nil
+}
+
+// ask lets the scanning node respond.
+func (s *Service) ask(ctx context.Context, q question) (a answer, err error) {
+	spec, here, err := s.duty()
+	if err != nil {
+		return a, err
+	}
+	if here {
+		return s.answer(ctx, spec, q)
+	}
+	if a, err = s.forward(ctx, spec.Node, q); err == nil {
+		return a, nil
+	}
+	cause := ""
+	if q.Admin { // it can have addresses
+		cause = " (" + err.Error() + ")"
+	}
+	return answer{}, fmt.Errorf("%w: no results from the scanning node %s%s; start it, or select another node with "+
+		"skerry scanner edit", meta.ErrUnavailable, spec.Node, cause)
+}
+
+func (s *Service) forward(ctx context.Context, node string, q question) (a answer, err error) {
+	nodes := s.Meta.Nodes()
+	at := slices.IndexFunc(nodes, func(n meta.Node) bool { return n.Name == node && !n.Gone() })
+	if at < 0 {
+		return a, errors.New("it is not a member of the cluster")
+	}
+	text, err := json.Marshal(q)
+	if err == nil {
+		text, err = s.Forward(ctx, nodes[at], text)
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &a)
+	}
+	return a, err
+}
+
+// AnswerNode responds to the question of another node.
+func (s *Service) AnswerNode(ctx context.Context, text []byte) (any, error) {
+	var q question
+	if err := json.Unmarshal(text, &q); err != nil {
+		return nil, fmt.Errorf("read the query: %w", err)
+	}
+	if _, err := s.confirmedSpec(ctx); err != nil {
+		return nil, err
+	}
+	spec, here, err := s.duty()
+	if !here {
+		return nil, errors.Join(fmt.Errorf("node %s does not scan", s.Node), err)
+	}
+	return s.answer(ctx, spec, q)
+}

@@ -1,0 +1,175 @@
+package scans_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/scans"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+var member = api.Viewer{MayPull: func(_ context.Context, repo meta.RepoName) (bool, error) {
+	return repo.Namespace() == "team", nil
+}}
+
+// seenBy returns the responses to all kinds of queries.
+func (w *world) seenBy(s *scans.Service, v api.Viewer) (all []string) {
+	for _, q := range []api.ScanQuery{
+		{}, {ID: spring.ID}, {Package: "spring"}, {Package: "secret"}, one("team/pay:1"), one("hidden/a:1"), one("out:1"),
+	} {
+		r, err := s.Scan(w.Context(), v, q)
+		text, _ := json.Marshal(r)
+		all = append(all, fmt.Sprintln(string(text), err))
+	}
+	return all
+}
+
+func TestHiddenRepositoriesChangeNoResponse(t *testing.T) {
+	scanned(t, func(w *world) {
+		w.configure(resource.ScannerSpec{Repositories: []string{"*/*"}})
+		before := w.seenBy(w.service, member)
+		w.cfg.InRollouts = func() (map[string]meta.InUse, error) {
+			return map[string]meta.InUse{"ships": repository("team/pay")}, nil
+		}
+		w.restart()
+		w.worker.fail("read broken", errors.New("input/output error"))
+		w.push("hidden/a:1", "spring", "secret")
+		w.push("hidden/b:1", "broken")
+		w.push("out:1", "spring")
+		w.settle()
+		w.equal(w.seenBy(w.service, member), before)
+		w.equal(w.report(everything).Images, "2 of 3 images, 1 pending, 2 repositories not selected")
+		w.equal(w.report(one("team/pay:1")).Items[0].Use.Rollouts, "[ships]")
+		w.equal(w.service.Status(w.Context()).CriticalInUse, 1)
+		_, err := w.service.Scan(w.Context(), admin, one("out:1"))
+		w.equal(errors.Is(err, api.ErrConflict), true)
+	})
+}
+
+func TestAClaimedLayerRevealsNoPackagesButAnEvictedOneKeepsThem(t *testing.T) {
+	scanned(t, func(w *world) {
+		claim := func(name, layer string) digest.Digest {
+			m := w.image(name, layer)
+			w.must(w.store.Import(w.Context(), meta.Import{
+				Repo: m.Repo, Tag: m.Tags[0], Digest: m.Digest, MediaType: m.MediaType, Payload: m.Payload,
+				Blobs: []meta.ImportedBlob{{Digest: m.Blobs[0], Size: 1}}, Origin: meta.Origin{Name: "upstream.test/app"},
+			}))
+			return m.Blobs[0]
+		}
+		w.must(w.store.BeginEvictions(w.Context()))
+		claim("cache:1", "spring")
+		d := claim("cache:2", "spring zlib")
+		w.settle()
+		w.want(everything, "cache[1] Incomplete unknown", "cache[2] Incomplete unknown", pay)
+		w.must(w.store.FetchedBlob(w.Context(), "cache", d, 1))
+		w.settle()
+		copies, err := w.store.Copies(d)
+		w.must(err)
+		evicted, _, err := w.store.Evict(w.Context(), []uint64{copies[0].ID})
+		w.must(err)
+		w.equal(evicted, 1)
+		w.pass(50 * time.Hour) // two sweeps
+		w.want(everything, "cache[1] Incomplete unknown", "cache[2] Covered 1 critical", pay)
+	})
+}
+
+func TestAnIndexHasTheWorstStateOfItsPlatforms(t *testing.T) {
+	scanned(t, func(w *world) {
+		absent := digest.FromString("absent")
+		chart := w.put(w.manifest("a:chart", "application/vnd.cncf.helm.config.v1+json", "chart", "chart"))
+		both := w.pushIndex("a:both", w.push("a", "spring"), w.push("a", "spring", "bash"), absent, chart)
+		w.pushIndex("a:none", absent, chart)
+		w.worker.fail("read slow", context.DeadlineExceeded)
+		w.pushIndex("a:outer", both, w.push("a", "slow"))
+		w.settle()
+		w.want(everything, "a[both] Covered 1 critical", "a[none] Incomplete unknown", "a[outer] Pending 1 critical", pay,
+			"ScanLayersUnread")
+		i := w.report(one("a:both")).Items[0]
+		w.equal(i.AbsentPlatforms, "[linux/cpu2]")
+		w.equal(i.Platforms[1].Platform+": "+i.Platforms[1].Summary(), "linux/cpu1: 1 critical in 2 packages")
+		w.equal(len(w.report(api.ScanQuery{ID: spring.ID}).Items[0].Matches), 1)
+		w.equal(w.report(one("a:chart")).Items[0].Coverage, api.NotApplicable)
+	})
+}
+
+func TestTheAllowlistHasAScopeAndExpires(t *testing.T) {
+	scanned(t, func(w *world) {
+		w.push("other:1", "spring")
+		tomorrow := time.Now().UTC().AddDate(0, 0, 1).Format(time.DateOnly)
+		w.configure(resource.ScannerSpec{Ignore: []resource.ScanIgnore{
+			{ID: "ALIAS-CVE-1", Repositories: []string{"team/*"}, Package: "spring", Reason: "unused", Expires: tomorrow},
+			{ID: "CVE-1", Repositories: []string{"*"}, Package: "bash", Reason: "another package", Expires: tomorrow},
+		}})
+		w.settle()
+		for _, q := range []api.ScanQuery{everything, {ID: spring.ID}} {
+			w.want(q, "other[1] Covered 1 critical", "team/pay[1] Covered 1 ignored")
+		}
+		w.equal(w.report(one("team/pay:1")).Items[0].Platforms[0].Findings[0].Ignored, "unused")
+		w.pass(24 * time.Hour)
+		w.want(one("team/pay:1"), pay)
+	})
+}
+
+func TestNamesWithTheSameHashAreToldApart(t *testing.T) {
+	scanned(t, func(w *world) {
+		w.push("a:1", "plumless")
+		w.settle()
+		w.want(api.ScanQuery{Package: "buckeroo"}) // the same CRC-32
+	})
+}
+
+func TestUnknownUseAndStaleMetadataAreNotGood(t *testing.T) {
+	scanned(t, func(w *world) {
+		w.cfg.InCluster = func(context.Context) (u meta.InUse, stale, err error) {
+			return repository("other"), errors.New("the API server is unreachable"), nil
+		}
+		w.restart()
+		w.equal(w.report(everything).Items[0].Use.Cluster, "unknown")
+		w.cfg.Confirm = func(context.Context) (bool, error) { return true, nil }
+		w.restart()
+		_, err := w.service.Scan(w.Context(), admin, one("team/pay:1"))
+		w.equal(errors.Is(err, meta.ErrUnavailable), true)
+	})
+}
+
+func TestOtherNodesForwardQueries(t *testing.T) {
+	scanned(t, func(w *world) {
+		for _, name := range []string{"a", "b"} {
+			_, err := w.store.PutNode(w.Context(), meta.Node{
+				Server: name, Name: name, Address: name + ".test:5000", Role: meta.RoleFull,
+			}, "")
+			w.must(err)
+		}
+		w.push("hidden/a:1", "spring")
+		w.settle()
+		var down error
+		cfg := w.cfg
+		cfg.Node, cfg.Dir = "b", w.TempDir()
+		cfg.Forward = func(ctx context.Context, _ meta.Node, question []byte) ([]byte, error) {
+			a, err := w.service.AnswerNode(ctx, question)
+			text, _ := json.Marshal(a)
+			return text, errors.Join(err, down)
+		}
+		other := scans.New(cfg)
+		for _, v := range []api.Viewer{admin, member} {
+			w.equal(w.seenBy(other, v), w.seenBy(w.service, v))
+		}
+		down = errors.New("connection refused")
+		if s := other.Status(w.Context()); !strings.Contains(s.Error, "scanning node a") {
+			w.Errorf("status %+v", s)
+		}
+		w.spec.Store(&resource.ScannerSpec{Database: "db:2", Node: "b"})
+		w.service.ObjectsChanged()
+		w.settle()
+		w.equal(w.files("*"), "[]")
+	})
+}

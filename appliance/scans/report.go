@@ -1,0 +1,222 @@
+package scans
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/scans/results"
+	"skerry.dev/skerry/appliance/scans/scan"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// A report builds the answer to one question on the scanning node.
+type report struct {
+	question
+	answer
+	service   *Service
+	now       time.Time
+	edition   *edition
+	users     *users
+	allowlist allowlist
+	parsed    int               // manifests without a result
+	searches  []*results.Search // for each segment; without an ID and a package, for the findings of the allowlist
+}
+
+func (s *Service) answer(ctx context.Context, spec resource.ScannerSpec, q question) (_ answer, err error) {
+	if len(q.Digests) == 0 && !q.Totals {
+		select {
+		case s.queries <- struct{}{}:
+			defer func() { <-s.queries }()
+		case <-ctx.Done():
+			return answer{}, ctx.Err()
+		}
+	}
+	r := report{question: q, service: s, now: s.Now()}
+	if r.users, err = s.users(ctx, q.Admin); err != nil {
+		return answer{}, err
+	}
+	r.users.few = len(q.Digests) > 0
+	e, done := s.store.use()
+	defer done()
+	r.edition = e
+	r.ScanState = s.state(spec, e, q.Admin)
+	if err := r.prepare(spec); err != nil {
+		return answer{}, datadir.NamedError(err)
+	}
+	for _, repo := range q.Repositories {
+		if !spec.Scans(repo) {
+			r.Images.ExcludedRepositories++
+		} else if err := r.addRepository(ctx, repo); err != nil {
+			return answer{}, datadir.NamedError(err)
+		}
+	}
+	return r.answer, nil
+}
+
+// prepare resolves aliases, and starts the searches.
+func (r *report) prepare(spec resource.ScannerSpec) (err error) {
+	if r.allowlist, err = newAllowlist(spec.Ignore, r.now, r.resolve); err != nil {
+		return err
+	}
+	ids := r.allowlist.ids()
+	if r.ID != "" {
+		if ids, err = r.resolve(r.ID); err != nil {
+			return err
+		}
+		r.UnknownID = len(ids) == 0
+	}
+	for _, segment := range r.edition.segments {
+		if r.ID == "" && r.Package != "" {
+			r.searches = append(r.searches, segment.Packages(r.Package))
+		} else {
+			r.searches = append(r.searches, segment.Findings(ids))
+		}
+	}
+	return nil
+}
+
+func (r *report) resolve(name string) ([]string, error) {
+	if r.edition.Database.Layer == "" {
+		return nil, nil
+	}
+	return scan.Resolve(r.service.store.pathOf(r.edition.Database, scan.IDsFile), name)
+}
+
+func (r *report) addRepository(ctx context.Context, repo meta.RepoName) error {
+	if len(r.Digests) > 0 {
+		return r.addNamed(ctx, repo)
+	}
+	t, err := r.service.treeOf(repo)
+	if err != nil {
+		return err
+	}
+	first := len(r.Items)
+	for top := range t.roots() {
+		i, err := r.rollUp(repo, top)
+		if err == nil && i.Coverage != api.NotApplicable {
+			err = r.add(i, top)
+		}
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+	}
+	slices.SortFunc(r.Items[first:], func(a, b *api.ScannedImage) int {
+		return cmp.Or(slices.Compare(a.Tags, b.Tags), cmp.Compare(a.Digest, b.Digest))
+	})
+	return nil
+}
+
+// add counts an image, and lists it if the question selects it.
+func (r *report) add(i api.ScannedImage, top root) (err error) {
+	switch i.Coverage {
+	case api.Covered:
+		r.Images.Covered++
+	case api.Incomplete:
+		r.Images.Incomplete++
+	case api.Pending:
+		r.Images.Pending++
+	}
+	if r.Totals && i.Fixable.Critical == 0 || r.isSearch() && !r.Details && len(i.Matches) == 0 {
+		return nil
+	}
+	if i.Use, err = r.users.of(i.Repository, top); err != nil {
+		return err
+	}
+	if !r.Totals {
+		r.Items = append(r.Items, new(i))
+	} else if mayBeInUse(i.Use, r.now) {
+		r.CriticalInUse++
+	}
+	return nil
+}
+
+// rollUp joins the results of the platforms of an image.
+func (r *report) rollUp(repo meta.RepoName, top root) (api.ScannedImage, error) {
+	i := api.ScannedImage{Repository: repo, Tags: top.tags, Digest: top.digest, Coverage: api.NotApplicable}
+	for _, d := range top.platforms {
+		p, err := r.platform(image{repo, d}, &i.Matches)
+		if err != nil {
+			return i, err
+		}
+		i.Coverage = worse(i.Coverage, p.Coverage)
+		i.ScanCounts = api.ScanCounts{
+			Counts: larger(i.Counts, p.Counts), Fixable: larger(i.Fixable, p.Fixable), Ignored: max(i.Ignored, p.Ignored),
+		}
+		for _, gap := range p.Gaps {
+			if !slices.Contains(i.Gaps, gap) {
+				i.Gaps = append(i.Gaps, gap)
+			}
+		}
+		if r.Details && (p.Coverage != api.NotApplicable || d == top.digest) {
+			i.Platforms = append(i.Platforms, p)
+		}
+	}
+	if i.Coverage == api.NotApplicable && len(top.absent) > 0 {
+		i.Coverage = api.Incomplete
+		i.Gaps = []api.ScanGap{{Reason: "PlatformsAbsent", Message: "the registry has no platform of this image"}}
+	}
+	return i, nil
+}
+
+// platform returns the coverage and the counts of a platform. In a search, it adds to matches.
+func (r *report) platform(i image, matches *[]*api.ScanFinding) (p api.ScannedPlatform, err error) {
+	entry, at := r.edition.lookUp(i)
+	if r.isArtifact(i, entry) {
+		return api.ScannedPlatform{Digest: i.digest, Coverage: api.NotApplicable}, nil
+	}
+	if entry == nil || r.Details && r.superseded(i, entry) {
+		if r.Details {
+			r.service.await(i)
+		}
+		return api.ScannedPlatform{Digest: i.digest, Coverage: api.Pending}, nil
+	}
+	if r.Details || !entry.Covered && !r.Totals {
+		if p, err = r.edition.segments[at].Describe(entry); err != nil {
+			return p, err
+		}
+	}
+	p.Digest = i.digest
+	p.Coverage = api.Incomplete
+	if entry.Covered {
+		p.Coverage = api.Covered
+	}
+	if r.isSearch() {
+		p.ScanCounts, err = r.countMatches(i.repo, r.searches[at], entry, matches)
+	} else {
+		p.ScanCounts, err = r.countAll(i.repo, r.searches[at], entry)
+	}
+	return p, err
+}
+
+// isArtifact reports whether a manifest is known not to be a container image. entry may be nil.
+func (r *report) isArtifact(i image, entry *results.Entry) bool {
+	const parsedMax = 200 // keeps a query fast during the first scan
+	if entry != nil {
+		return !entry.Applicable
+	}
+	if r.parsed == parsedMax {
+		return false
+	}
+	r.parsed++
+	c, err := r.service.contentOf(i)
+	return err == nil && !c.Applicable()
+}
+
+// superseded reports whether layers have arrived since an image was matched.
+func (r *report) superseded(i image, entry *results.Entry) bool {
+	if entry.Variant == 0 {
+		return false
+	}
+	c, err := r.service.contentOf(i)
+	return err != nil || c.variant != entry.Variant
+}
+
+func worse(a, b string) string {
+	order := []string{api.NotApplicable, api.Covered, api.Incomplete, api.Pending}
+	return order[max(slices.Index(order, a), slices.Index(order, b))]
+}

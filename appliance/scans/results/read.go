@@ -1,0 +1,79 @@
+package results
+
+import (
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/scans/scan"
+)
+
+// A Hit is a package, or a finding in it.
+type Hit struct {
+	api.ScanFinding
+	Level scan.Severity
+}
+
+// namesOf returns the names by which users look for a package: its own, the part after a group, and its source.
+func namesOf(name, source string) [3]string {
+	return [...]string{name, name[strings.LastIndexAny(name, ":/")+1:], source}
+}
+
+// Named reports whether the package has this name, in any case of letters. Every package has the name "".
+func (h *Hit) Named(name string) bool {
+	names := namesOf(h.Package, h.Source)
+	return name == "" || slices.ContainsFunc(names[:], func(n string) bool { return strings.EqualFold(n, name) })
+}
+
+// Describe returns the operating system, the gaps and the number of packages of an image.
+func (s *Segment) Describe(e *Entry) (api.ScannedPlatform, error) {
+	r := reader{Segment: s}
+	text := r.strings(e.Text[0], e.Text[1], 2)
+	p := api.ScannedPlatform{OS: text[0], FixedOnly: text[1] == "true", Packages: int(e.Assessed)}
+	for gaps := text[2:]; len(gaps) >= 2; gaps = gaps[2:] {
+		p.Gaps = append(p.Gaps, api.ScanGap{Reason: gaps[0], Message: gaps[1]})
+	}
+	return p, r.err
+}
+
+// Each calls f for the findings and the unassessed packages of an image, until f returns false.
+func (s *Segment) Each(e *Entry, f func(Hit) bool) error {
+	r := reader{Segment: s}
+	list := r.fill(make(words, e.Members[1]*wordSize), members, e.Members[0])
+	for i := range int(e.Members[1]) {
+		row := r.row(packages, list.at(i))
+		p := r.pkg(row)
+		if p.Unassessed != "" && !f(p) {
+			break
+		}
+		for n := range row.at(packageFindings) {
+			if !f(r.finding(p, r.row(findings, row.at(packageFirst)+n))) || r.err != nil {
+				return r.err
+			}
+		}
+	}
+	return r.err
+}
+
+func (r *reader) pkg(row words) (h Hit) {
+	text := r.strings(row.at(packageText), row.at(packageText+1), 7)
+	h.ScanPackage = api.ScanPackage{
+		Package: text[0], Source: text[1], Version: text[2], Type: text[3], Path: text[4], Probable: text[5] == "true",
+		Unassessed: text[6],
+	}
+	return h
+}
+
+// finding adds a row of findings to its package.
+func (r *reader) finding(h Hit, row words) Hit {
+	text := r.strings(row.at(findingText), row.at(findingText+1), 2)
+	place := r.row(vulnerabilities, row.at(findingVulnerability))
+	about := r.strings(place.at(0), place.at(1), 3)
+	h.Level = min(scan.Severity(row.at(findingSeverity)), scan.Critical)
+	h.ScanFinding = api.ScanFinding{
+		ScanPackage: h.ScanPackage, ID: about[0], Title: about[1], URL: about[2],
+		Severity: [...]string{"unrated", "low", "medium", "high", "critical"}[h.Level],
+		FixedIn:  text[0], Status: text[1], Aliases: text[2:],
+	}
+	return h
+}

@@ -1,0 +1,187 @@
+package scans
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/scans/scan"
+	"skerry.dev/skerry/blobstore"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+const (
+	// readTime is how long a round reads layers before it publishes results.
+	readTime = 10 * time.Second
+	// matchEvery is the greatest age of a match, because releases reach their end of life without a new database.
+	matchEvery = 24 * time.Hour
+)
+
+// A round brings the results up to date, or nearer to that. Each round starts from the metadata and the files, so the
+// recovery after a crash needs no code of its own.
+type round struct {
+	*Service
+	spec    resource.ScannerSpec
+	edition *edition
+	urgent  []image // that clients wait for
+
+	surveyTime time.Duration
+	more       bool // work is left that can start now
+}
+
+// scan runs one round, unless scans are paused. gather is the pause that keeps the cost of further rounds low.
+func (s *Service) scan(ctx context.Context, spec resource.ScannerSpec) (gather time.Duration, more bool) {
+	if !s.failures.due(task{}) && !s.news(spec) {
+		return gatherTime, false
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	e, done := s.store.use()
+	done() // only this goroutine replaces the edition
+	r := &round{Service: s, spec: spec, edition: e}
+	s.mu.Lock()
+	s.abort = cancel
+	r.urgent = slices.Clone(s.awaited)
+	s.mu.Unlock()
+
+	start := time.Now()
+	err := r.run(ctx)
+	if ctx.Err() != nil {
+		return gatherTime, false
+	}
+	if noRoom(err) {
+		s.store.keepOnly(r.edition.Database)
+		s.store.drop(r.edition.Database)
+	}
+	s.failures.note(task{}, err)
+	if err != nil {
+		s.Log.WarnContext(ctx, "scans are paused", "err", datadir.NamedError(err))
+	} else if !r.more {
+		s.failures.forgetDue(start)
+	}
+	return max(gatherTime, surveyShare*r.surveyTime), r.more && err == nil
+}
+
+// news reports whether the tag has a database that no round has seen. It may end a pause.
+func (s *Service) news(spec resource.ScannerSpec) bool {
+	d, err := s.tagged(spec)
+	return err == nil && d.Layer != s.seen
+}
+
+func noRoom(err error) bool { return errors.Is(err, scan.ErrRoom) || datadir.NoRoom(err) }
+
+// room returns the bytes that the next step may write, or why scans must pause.
+func (s *Service) room() (int64, error) {
+	room, err := s.Room()
+	if err == nil && room <= 0 {
+		err = scan.ErrRoom
+	}
+	return room, err
+}
+
+func (r *round) run(ctx context.Context) error {
+	tagged, _ := r.tagged(r.spec) // queries report the error
+	r.seen = tagged.Layer
+	if _, err := r.room(); err != nil {
+		return err
+	}
+	if err := r.store.prepare(); err != nil {
+		return err
+	}
+	d, err := r.chooseDatabase(ctx)
+	if err != nil {
+		return err
+	}
+	if r.outdated(d) {
+		if err := r.matchAll(ctx, d); err != nil {
+			return err
+		}
+	}
+	waiting, err := r.survey(ctx)
+	if err != nil {
+		return err
+	}
+	ready, err := r.readImages(ctx, waiting)
+	if err != nil || len(ready) == 0 {
+		return err
+	}
+	return r.matchNew(ctx, ready)
+}
+
+// outdated reports whether all images need a new match.
+func (r *round) outdated(d database) bool {
+	e := r.edition
+	return d.Layer != e.Database.Layer || e.Version != r.Version || r.Now().Sub(e.Matched).Abs() >= matchEvery ||
+		d.Layer != "" && !exists(r.store.pathOf(d, scan.IDsFile))
+}
+
+// readImages reads the layers of images, and returns the images that can be matched now. It stops early if results
+// should be published.
+func (r *round) readImages(ctx context.Context, waiting []image) (ready []image, err error) {
+	end := time.Now().Add(max(readTime, surveyShare*r.surveyTime))
+	for _, i := range waiting {
+		urgent := slices.Contains(r.urgent, i)
+		if len(ready) > 0 && (time.Now().After(end) || !urgent && r.hurried(ready)) {
+			r.more = true
+			break
+		}
+		complete, err := r.readImage(ctx, i, urgent)
+		if err != nil && !meta.Absent(err) {
+			return nil, err
+		}
+		if complete {
+			ready = append(ready, i)
+		}
+	}
+	return ready, nil
+}
+
+// hurried reports whether a client waits for these images, or for one that this round does not know.
+func (r *round) hurried(ready []image) bool {
+	return len(r.wake) > 0 || slices.Contains(r.urgent, ready[0])
+}
+
+// readImage reports whether each layer has an inventory now, or is lost. A layer that fails delays only its images.
+func (r *round) readImage(ctx context.Context, i image, urgent bool) (complete bool, err error) {
+	c, err := r.contentOf(i)
+	if err != nil {
+		return false, err
+	}
+	for _, layer := range c.unread {
+		if err := r.readLayer(ctx, layer, urgent); err != nil {
+			return false, err
+		}
+		if err := r.failures.last(task{layer: layer.Digest}); err != nil && !errors.Is(err, blobstore.ErrNotFound) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// readLayer records the outcome in r.failures. It returns an error only if the round must end.
+func (r *round) readLayer(ctx context.Context, layer meta.Blob, urgent bool) error {
+	t := task{layer: layer.Digest}
+	if !r.failures.due(t) || exists(r.store.inventory(layer.Digest)) { // an image can have a layer twice
+		return nil
+	}
+	room, err := r.room()
+	if err != nil {
+		return err
+	}
+	err = r.Worker.Read(ctx, scan.ReadJob{
+		Layer: r.blob(layer.Digest, layer.Size), Inventories: r.store.path(layersDir), Room: room, Awaited: urgent,
+	})
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
+		err = fmt.Errorf("layer %s: %w", layer.Digest, err)
+		r.Log.WarnContext(ctx, "cannot scan a layer", "err", datadir.NamedError(err))
+	}
+	r.failures.note(t, err)
+	return nil
+}

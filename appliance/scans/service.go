@@ -1,0 +1,163 @@
+package scans
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/scans/scan"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// Config has what a [Service] needs. All fields are required.
+type Config struct {
+	Node    string
+	Version string // of the program; another version matches all images again
+	Dir     string // created when this node starts to scan
+	Log     *slog.Logger
+	Meta    *meta.DB
+	Worker  scan.Worker
+	Now     func() time.Time
+
+	// Spec returns the Scanner, or [api.ErrNoScanner].
+	Spec func() (resource.ScannerSpec, error)
+	// Open opens a blob. It must not contact an upstream, or count as a pull.
+	Open func(context.Context, digest.Digest) (io.ReadSeekCloser, error)
+	// Room returns how many bytes scans may still write. It returns an error if they must pause for another reason.
+	Room func() (int64, error)
+	// Resolve returns the digest of an image that the viewer may see.
+	Resolve func(ctx context.Context, v api.Viewer, repo meta.RepoName, reference string) (digest.Digest, error)
+	// Confirm returns when this node has all committed changes, or reports that it may lack some.
+	Confirm func(context.Context) (stale bool, err error)
+	// Forward sends a question to [Service.AnswerNode] of another node.
+	Forward func(ctx context.Context, to meta.Node, question []byte) ([]byte, error)
+	// InCluster returns the images that the Kubernetes cluster uses, or nil without a cluster.
+	InCluster func(context.Context) (u meta.InUse, stale, err error)
+	// InRollouts returns the images of each rollout.
+	InRollouts func() (map[string]meta.InUse, error)
+}
+
+// A Service scans images and reports the results. It is safe for concurrent use.
+type Service struct {
+	Config
+	store    store
+	failures failures
+	wake     chan struct{} // holds a token if Run must start a round
+	queries  chan struct{} // holds a token for each running query of all images
+	unpacked database      // the last one that was unpacked; owned by Run
+	seen     digest.Digest // the tagged database in the last round; owned by Run
+
+	mu      sync.Mutex
+	awaited []image            // by clients, the oldest first
+	abort   context.CancelFunc // ends the running round; nil before the first one
+}
+
+const (
+	// gatherTime is the least pause between a change of the metadata and the next round.
+	gatherTime = time.Second
+	// surveyShare limits the search for new images to one part in so many of the time.
+	surveyShare = 20
+	queriesMax  = 2
+	awaitedMax  = 256
+)
+
+// New returns a Service. It touches no file.
+func New(cfg Config) *Service {
+	return &Service{
+		Config: cfg, store: store{dir: cfg.Dir, log: cfg.Log},
+		wake: make(chan struct{}, 1), queries: make(chan struct{}, queriesMax),
+	}
+}
+
+// ObjectsChanged must be called after each change of the Scanner. It does not wait.
+func (s *Service) ObjectsChanged() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.abort != nil {
+		if _, here, _ := s.duty(); !here { // Run reports the error
+			s.abort()
+		}
+	}
+	s.wakeUp()
+}
+
+func (s *Service) wakeUp() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// await lets the next round start with an image.
+func (s *Service) await(i image) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !slices.Contains(s.awaited, i) {
+		s.awaited = append(s.awaited[max(0, len(s.awaited)+1-awaitedMax):], i)
+		s.wakeUp()
+	}
+}
+
+// Run scans until ctx ends. Without a Scanner it waits for [Service.ObjectsChanged], and uses no timer.
+func (s *Service) Run(ctx context.Context) error {
+	for cleared := false; ctx.Err() == nil; {
+		changed := s.Meta.Changed()
+		spec, here, err := s.duty()
+		switch {
+		case here:
+			cleared = false
+			gather, more := s.scan(ctx, spec)
+			if !more {
+				s.sleep(ctx, changed, gather, time.After(s.failures.untilRetry()))
+			}
+		case err != nil && !errors.Is(err, api.ErrNoScanner):
+			s.Log.WarnContext(ctx, "cannot read the Scanner", "err", err)
+			s.sleep(ctx, nil, 0, time.After(retryMin))
+		default:
+			if !cleared {
+				s.store.clear()
+				s.failures.clear()
+				cleared = true
+			}
+			if err != nil { // otherwise this node takes over when it becomes the only one
+				changed = nil
+			}
+			s.sleep(ctx, changed, gatherTime, nil)
+		}
+	}
+	return nil
+}
+
+// Close releases the files. Run and all queries must have returned.
+func (s *Service) Close() { s.store.replace(nil) }
+
+// sleep returns when there may be work. After a change, it waits for further ones.
+func (s *Service) sleep(ctx context.Context, changed <-chan struct{}, gather time.Duration, due <-chan time.Time) {
+	select {
+	case <-changed:
+		s.sleep(ctx, nil, 0, time.After(gather))
+	case <-s.wake:
+	case <-due:
+	case <-ctx.Done():
+	}
+}
+
+// duty returns the Scanner, and whether this node scans. A single node always does, because a restore or a new
+// container can change its name.
+func (s *Service) duty() (spec resource.ScannerSpec, here bool, err error) {
+	if spec, err = s.Spec(); err != nil {
+		return spec, false, err
+	}
+	if len(slices.DeleteFunc(s.Meta.Nodes(), meta.Node.Gone)) < 2 {
+		spec.Node = s.Node
+	}
+	return spec, spec.Node == s.Node, nil
+}

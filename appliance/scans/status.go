@@ -1,0 +1,84 @@
+package scans
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/dustin/go-humanize/english"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/kube/resource"
+)
+
+const (
+	statusTime = 3 * time.Second
+	// databasesMax is the number of images in the repository of the database above which the status warns.
+	databasesMax = 10
+)
+
+// state describes an edition. Only administrators get names, and problems that depend on other repositories.
+func (s *Service) state(spec resource.ScannerSpec, e *edition, admin bool) (state api.ScanState) {
+	problem := func(reason, message string, cause error) {
+		p := api.ScanProblem{Reason: reason, Message: message}
+		if admin {
+			p.Detail = datadir.NamedError(cause).Error()
+		}
+		state.Problems = append(state.Problems, p)
+	}
+	if d := e.Database; d.Layer != "" {
+		state.Database = &api.ScanDatabase{Built: d.Built, Stale: spec.Stale(d.Built, s.Now())}
+	}
+	next, err := s.tagged(spec)
+	if failed := s.failures.last(next.task()); err == nil && failed != nil {
+		err = fmt.Errorf("%s: %w", spec.Database, failed)
+	}
+	paused := s.failures.last(task{})
+	switch {
+	case errors.Is(err, errNoDatabase):
+		problem("ScanDatabaseMissing", "The registry lacks the configured vulnerability database.", err)
+	case err != nil:
+		problem("ScanDatabaseUnusable", "The latest vulnerability database cannot be used.", err)
+	default:
+		state.Updating = paused == nil && next.Layer != e.Database.Layer
+	}
+	if paused != nil {
+		problem("ScansPaused", "Vulnerability scans are paused.", paused)
+	}
+	if n, err := s.failures.ofLayers(); n > 0 && admin {
+		problem("ScanLayersUnread", "Some layers could not be scanned.",
+			fmt.Errorf("%s will be retried; %w", english.Plural(n, "layer", ""), err))
+	}
+	return state
+}
+
+// Status returns the state of scans, or nil without a Scanner. It may query the scanning node.
+func (s *Service) Status(ctx context.Context) *api.ScansStatus {
+	spec, _, err := s.duty()
+	if errors.Is(err, api.ErrNoScanner) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusTime)
+	defer cancel()
+	var a answer
+	repos, err := s.repositories()
+	if err == nil {
+		a, err = s.ask(ctx, question{Repositories: repos, Totals: true, Admin: true})
+	}
+	if err != nil {
+		return &api.ScansStatus{Node: spec.Node, Error: err.Error()}
+	}
+	repo, _ := spec.DatabaseTag()
+	if u, err := s.Meta.RepositoryUsage(repo); err == nil && u.Manifests > databasesMax {
+		a.Problems = append(a.Problems, api.ScanProblem{
+			Reason: "ScanDatabasesAccumulate", Message: "Old vulnerability databases take up space.",
+			Detail: fmt.Sprintf("%s has %d images with %s; list the old ones with skerry ls %[1]s --untagged, "+
+				"and delete them with skerry rm",
+				repo, u.Manifests, human.Size(u.Bytes)),
+		})
+	}
+	return &api.ScansStatus{Node: spec.Node, ScanState: a.ScanState, CriticalInUse: a.CriticalInUse}
+}

@@ -1,0 +1,177 @@
+package scans
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"skerry.dev/skerry/appliance/scans/results"
+	"skerry.dev/skerry/blobstore/durable"
+)
+
+const layersDir, databasesDir, resultsDir, publishedFile = "layers", "databases", "results", "published"
+
+// An edition is a set of results from one database. It is immutable.
+type edition struct {
+	Database database  `json:"database"`
+	Version  string    `json:"version"`
+	Matched  time.Time `json:"matched"` // the last match of all images
+
+	segments []*results.Segment // the oldest first
+}
+
+// published is the content of publishedFile.
+type published struct {
+	edition
+	Segments []segmentName `json:"segments"`
+}
+
+type segmentName struct {
+	Name string `json:"name"`
+	Sum  uint32 `json:"sum"`
+}
+
+// lookUp returns the newest result of an image and the position of its segment, or nil and -1.
+func (e *edition) lookUp(i image) (*results.Entry, int) {
+	key := i.key()
+	for at, segment := range slices.Backward(e.segments) {
+		if entry := segment.Entry(key); entry != nil {
+			return entry, at
+		}
+	}
+	return nil, -1
+}
+
+// A store has the files of the scanning node. Only one goroutine may change it.
+type store struct {
+	dir string
+	log *slog.Logger
+
+	mu  sync.RWMutex // held for reading while a query uses the segments
+	now *edition     // nil until it is loaded
+}
+
+func (s *store) path(names ...string) string { return filepath.Join(s.dir, filepath.Join(names...)) }
+
+// use returns the edition in force. Its files are kept until the caller calls done.
+func (s *store) use() (e *edition, done func()) {
+	s.mu.RLock()
+	for s.now == nil {
+		s.mu.RUnlock()
+		s.load()
+		s.mu.RLock()
+	}
+	return s.now, s.mu.RUnlock
+}
+
+// load reads the published edition. The images of a segment that cannot be read become pending.
+func (s *store) load() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.now != nil {
+		return
+	}
+	var p published
+	text, err := os.ReadFile(s.path(publishedFile))
+	if err == nil {
+		err = json.Unmarshal(text, &p)
+	}
+	if err != nil || !p.Database.valid() {
+		p = published{}
+	}
+	for _, name := range p.Segments {
+		segment, failed := results.Open(s.path(resultsDir, filepath.Base(name.Name)), name.Sum)
+		if failed != nil {
+			err = failed
+			continue
+		}
+		p.segments = append(p.segments, segment)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.log.Warn("cannot read scan results, they are rebuilt", "err", err)
+	}
+	s.now = &p.edition
+}
+
+// prepare creates the directories.
+func (s *store) prepare() error {
+	for _, name := range []string{layersDir, databasesDir, resultsDir} {
+		if err := os.MkdirAll(s.path(name), 0o700); err != nil {
+			return fmt.Errorf("create the directory for scans: %w", err)
+		}
+	}
+	return nil
+}
+
+// publish puts an edition into force, and removes the other segments. A crash leaves the old edition or the new one.
+func (s *store) publish(e *edition) error {
+	p := published{edition: *e}
+	kept := map[string]bool{}
+	for _, segment := range e.segments {
+		name := filepath.Base(segment.Dir)
+		p.Segments = append(p.Segments, segmentName{name, segment.Sum})
+		kept[name] = true
+	}
+	text, err := json.Marshal(p)
+	if err == nil {
+		err = durable.WriteFile(s.path(publishedFile), text, 0o600)
+	}
+	if err != nil {
+		return fmt.Errorf("publish results: %w", err)
+	}
+	s.replace(e)
+	s.sweep(resultsDir, func(name string) bool { return kept[name] })
+	return nil
+}
+
+// replace waits for the running queries, and closes the segments that e lacks. If e is nil, the next use loads again.
+func (s *store) replace(e *edition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.now != nil {
+		for _, segment := range s.now.segments {
+			if e == nil || !slices.Contains(e.segments, segment) {
+				segment.Close()
+			}
+		}
+	}
+	s.now = e
+}
+
+// sweep removes the entries of a directory that are not kept. The next sweep repeats what fails.
+func (s *store) sweep(dir string, keep func(name string) bool) {
+	f, err := os.Open(s.path(dir))
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	for err == nil {
+		var names []string
+		names, err = f.Readdirnames(1024)
+		for _, name := range slices.DeleteFunc(names, keep) {
+			if err := os.RemoveAll(s.path(dir, name)); err != nil {
+				s.log.Warn("cannot remove a file of scans", "err", err)
+			}
+		}
+	}
+}
+
+// clear removes all files. It keeps the directory, which may be a mount point.
+func (s *store) clear() {
+	s.sweep("", func(name string) bool {
+		return !slices.Contains([]string{publishedFile, layersDir, databasesDir, resultsDir}, name)
+	})
+	s.replace(nil)
+}
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
+}

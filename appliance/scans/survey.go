@@ -1,0 +1,99 @@
+package scans
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/meta"
+)
+
+// eachTree calls f for the repositories that are scanned.
+func (r *round) eachTree(ctx context.Context, f func(meta.RepoName, tree) error) error {
+	repos, err := r.repositories()
+	if err != nil {
+		return err
+	}
+	for _, repo := range repos {
+		if !r.spec.Scans(repo) || ctx.Err() != nil {
+			continue
+		}
+		t, err := r.treeOf(repo)
+		if err == nil {
+			err = f(repo, t)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// platforms returns the selected manifests that are not indexes.
+func (r *round) platforms(ctx context.Context, selected func(image) bool) (all []image, err error) {
+	err = r.eachTree(ctx, func(repo meta.RepoName, t tree) error {
+		for _, m := range t.all {
+			if i := (image{repo, m.Digest}); len(m.Children) == 0 && selected(i) {
+				all = append(all, i)
+			}
+		}
+		return nil
+	})
+	return all, err
+}
+
+// survey returns the images that need work: first those that clients wait for, then those in use.
+func (r *round) survey(ctx context.Context) ([]image, error) {
+	defer func(start time.Time) { r.surveyTime = time.Since(start) }(time.Now())
+	var awaited, used, others []image
+	inUse := r.useTest(ctx)
+	err := r.eachTree(ctx, func(repo meta.RepoName, t tree) error {
+		taken := map[digest.Digest]bool{}
+		for top := range t.roots() {
+			for _, d := range top.platforms {
+				switch i := (image{repo, d}); {
+				case taken[d] || !r.needsWork(i):
+					continue
+				case slices.Contains(r.urgent, i):
+					awaited = append(awaited, i)
+				case inUse(repo, top):
+					used = append(used, i)
+				default:
+					others = append(others, i)
+				}
+				taken[d] = true
+			}
+		}
+		return nil
+	})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.awaited = slices.DeleteFunc(r.awaited, func(i image) bool {
+		return slices.Contains(r.urgent, i) && !slices.Contains(awaited, i)
+	})
+	return slices.Concat(awaited, used, others), err
+}
+
+// useTest returns a function that reports whether an image is in use. It ignores errors, which only change the order.
+func (r *round) useTest(ctx context.Context) func(meta.RepoName, root) bool {
+	known := sync.OnceValues(func() (*users, error) { return r.users(ctx, true) })
+	return func(repo meta.RepoName, top root) bool {
+		u, _ := known()
+		use, _ := u.of(repo, top)
+		return mayBeInUse(use, r.Now())
+	}
+}
+
+// needsWork reports whether an image has no result, or whether a layer that was absent may have arrived.
+func (r *round) needsWork(i image) bool {
+	entry, _ := r.edition.lookUp(i)
+	if entry == nil || entry.Variant == 0 {
+		return entry == nil
+	}
+	c, err := r.contentOf(i)
+	return err != nil || c.variant != entry.Variant ||
+		slices.ContainsFunc(c.unread, func(b meta.Blob) bool { return r.failures.due(task{layer: b.Digest}) })
+}

@@ -1,0 +1,94 @@
+package scans
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/meta"
+)
+
+// recentPull is how long a pulled image counts as in use.
+const recentPull = 7 * 24 * time.Hour
+
+// users has what is known about the use of images at one moment.
+type users struct {
+	db       *meta.DB
+	cluster  meta.InUse // nil without a Kubernetes cluster
+	unsure   bool       // the cluster may use more images
+	rollouts map[string]meta.InUse
+
+	few   bool // reading all pulls of a repository would cost more than reading those of the images
+	repo  meta.RepoName
+	pulls map[digest.Digest]time.Time // of repo
+}
+
+func (s *Service) users(ctx context.Context, rollouts bool) (*users, error) {
+	cluster, stale, err := s.InCluster(ctx)
+	u := &users{db: s.Meta, cluster: cluster, unsure: stale != nil || err != nil}
+	if !rollouts {
+		return u, nil
+	}
+	if u.rollouts, err = s.InRollouts(); err != nil {
+		return u, fmt.Errorf("read the images of rollouts: %w", err)
+	}
+	return u, nil
+}
+
+func (u *users) of(repo meta.RepoName, r root) (use api.ScanUse, err error) {
+	switch {
+	case u.cluster != nil && (r.byDigest(u.cluster, repo) || r.byTag(u.cluster, repo)):
+		use.Cluster = "yes"
+	case u.unsure:
+		use.Cluster = "unknown"
+	case u.cluster != nil:
+		use.Cluster = "no"
+	}
+	for name, images := range u.rollouts {
+		if r.byDigest(images, repo) {
+			use.Rollouts = append(use.Rollouts, name)
+		}
+	}
+	slices.Sort(use.Rollouts)
+	use.LastPulled, err = u.lastPull(repo, r)
+	if err != nil && !meta.Absent(err) {
+		return use, fmt.Errorf("read the pulls of %s: %w", repo, err)
+	}
+	return use, nil
+}
+
+func (u *users) lastPull(repo meta.RepoName, r root) (last time.Time, err error) {
+	if u.few {
+		pulls, err := u.db.ImagePulls(repo, "", r.digest)
+		return pulls.Last, err
+	}
+	if u.repo != repo {
+		u.repo = repo
+		u.pulls, err = u.db.LastPulls(repo)
+	}
+	last = u.pulls[r.digest]
+	for _, d := range r.platforms {
+		if t := u.pulls[d]; t.After(last) {
+			last = t
+		}
+	}
+	return last, err
+}
+
+func (r root) byDigest(set meta.InUse, repo meta.RepoName) bool {
+	return set.Manifest(repo, r.digest) ||
+		slices.ContainsFunc(r.platforms, func(d digest.Digest) bool { return set.Manifest(repo, d) })
+}
+
+func (r root) byTag(set meta.InUse, repo meta.RepoName) bool {
+	return slices.ContainsFunc(r.tags, func(t meta.Tag) bool { return set.Tag(repo, t) })
+}
+
+// mayBeInUse reports whether an image is in use, or whether that is unknown.
+func mayBeInUse(u api.ScanUse, now time.Time) bool {
+	return u.Cluster == "yes" || u.Cluster == "unknown" || len(u.Rollouts) > 0 || now.Sub(u.LastPulled) < recentPull
+}

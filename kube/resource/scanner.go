@@ -1,0 +1,206 @@
+package resource
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/meta"
+)
+
+// ScannerKind is the name of the kind Scanner.
+const ScannerKind = "Scanner"
+
+const (
+	defaultStaleAfter = 7 * 24 * time.Hour
+	ignoreMax         = 1000 // each query looks up each entry
+)
+
+// The kind has Many, although its only object is called [SingleName], because there is no object by default.
+func scannerKind() Kind {
+	return Kind{
+		Name: ScannerKind, Group: "skerry.dev", Version: "v1", Plural: "scanners", Short: "scanner", Many: true,
+		form: formOf(form[*ScannerObject]{
+			fields: scannerFields, validate: validateScanner, mistakes: scannerMistakes, warn: scannerWarnings,
+		}),
+	}
+}
+
+// A ScannerObject turns on vulnerability scans.
+type ScannerObject struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	Spec ScannerSpec `json:"spec,omitempty"`
+}
+
+// ScannerSpec has the settings of vulnerability scans.
+type ScannerSpec struct {
+	Database     string           `json:"database,omitempty"`
+	Node         string           `json:"node,omitempty"`
+	Repositories []string         `json:"repositories,omitempty"`
+	StaleAfter   *metav1.Duration `json:"staleAfter,omitempty"`
+	Ignore       []ScanIgnore     `json:"ignore,omitempty"`
+}
+
+// A ScanIgnore is an entry of the allowlist.
+type ScanIgnore struct {
+	ID           string   `json:"id,omitempty"`
+	Repositories []string `json:"repositories,omitempty"`
+	Package      string   `json:"package,omitempty"`
+	Reason       string   `json:"reason,omitempty"`
+	Expires      string   `json:"expires,omitempty"`
+}
+
+// SwaggerDoc explains the object.
+func (ScannerObject) SwaggerDoc() map[string]string {
+	return map[string]string{
+		"": "Scanner turns on vulnerability scans, and skerry scan shows the results. Scans never block a pull. " +
+			"There is at most one object, and it is called " + SingleName + ".",
+		"spec": "the database, the scanning node, and the allowlist",
+	}
+}
+
+// SwaggerDoc explains the fields.
+func (ScannerSpec) SwaggerDoc() map[string]string {
+	return map[string]string{
+		"database": "the tag in this registry that has Trivy's database, such as aquasecurity/trivy-db:2. " +
+			"Users who can push it decide the findings.",
+		"node": "the node that scans. The default is the node that created the object. " +
+			"After a change, the new node reads all layers again.",
+		"repositories": "patterns of the repositories to scan, such as team/*. If empty, all are scanned.",
+		"staleAfter":   "the age at which the database is stale. The default is 7d.",
+		"ignore":       "the allowlist: findings that are counted separately, and pass skerry scan --fail-on",
+	}
+}
+
+// SwaggerDoc explains the fields.
+func (ScanIgnore) SwaggerDoc() map[string]string {
+	return map[string]string{
+		"id":           "the ID of a vulnerability or an alias, such as CVE-2022-22965",
+		"repositories": "patterns of repositories, such as team/*. At least one is required.",
+		"package":      "the name of a package. If empty, the entry applies to all packages.",
+		"reason":       "why the finding is accepted. All users who can pull the image can read it.",
+		"expires":      "the date from which the finding counts again, in UTC, such as 2027-03-31",
+	}
+}
+
+// DatabaseTag returns the parts of Database. Both are empty if Database is not valid.
+func (s ScannerSpec) DatabaseTag() (meta.RepoName, meta.Tag) {
+	name, text, _ := strings.Cut(s.Database, ":")
+	repo, badRepo := meta.ParseRepoName(name)
+	tag, badTag := meta.ParseTag(text)
+	if badRepo != nil || badTag != nil {
+		return "", ""
+	}
+	return repo, tag
+}
+
+// Scans reports whether the images of a repository are scanned.
+func (s ScannerSpec) Scans(repo meta.RepoName) bool {
+	return len(s.Repositories) == 0 || matchesRepository(s.Repositories, repo)
+}
+
+// Stale reports whether a database is too old. A date in the future is also stale, because the age is then unknown.
+func (s ScannerSpec) Stale(built, now time.Time) bool {
+	const skew = 5 * time.Minute
+	limit := defaultStaleAfter
+	if s.StaleAfter != nil {
+		limit = s.StaleAfter.Duration
+	}
+	return now.Sub(built) > limit || built.Sub(now) > skew
+}
+
+// Covers reports whether the entry applies to a repository.
+func (i ScanIgnore) Covers(repo meta.RepoName) bool { return matchesRepository(i.Repositories, repo) }
+
+// Expired reports whether the entry no longer applies.
+func (i ScanIgnore) Expired(now time.Time) bool {
+	end, err := time.Parse(time.DateOnly, i.Expires)
+	return err != nil || !now.Before(end)
+}
+
+func matchesRepository(patterns []string, repo meta.RepoName) bool {
+	return slices.ContainsFunc(patterns, func(p string) bool { return meta.MatchGlob(p, string(repo)) })
+}
+
+// ReadScanner returns the settings of a stored Scanner.
+func ReadScanner(doc []byte) (ScannerSpec, error) {
+	var o ScannerObject
+	if err := Unmarshal(doc, &o); err != nil {
+		return ScannerSpec{}, fmt.Errorf("read stored %s: %w", ScannerKind, err)
+	}
+	return o.Spec, nil
+}
+
+// ScanOn gives a Scanner this node, unless it has one. It returns the node of the object, which must be a Scanner.
+func (d Document) ScanOn(node string) string {
+	spec := &d.object.(*ScannerObject).Spec
+	spec.Node = cmp.Or(spec.Node, node)
+	return spec.Node
+}
+
+func scannerFields() []Field {
+	return fields(Honoured, "", "spec.", `database node repositories staleAfter
+		ignore[].id ignore[].repositories ignore[].package ignore[].reason ignore[].expires`)
+}
+
+func (s ScannerSpec) checkPatterns(p *problems, check func(string) error) {
+	checkEach(p, "spec.repositories", s.Repositories, check)
+	for i, entry := range s.Ignore {
+		checkEach(p, "spec.ignore["+itoa(i)+"].repositories", entry.Repositories, check)
+	}
+}
+
+func scannerMistakes(o *ScannerObject, p *problems) {
+	o.Spec.checkPatterns(p, naming.CheckRepositories)
+}
+
+func scannerWarnings(o *ScannerObject, p *problems, exists func(meta.RepoName) bool) {
+	o.Spec.checkPatterns(p, noNamespace(exists))
+}
+
+func validateScanner(o *ScannerObject, p *problems) {
+	spec := o.Spec
+	if o.Name != SingleName {
+		p.add("metadata.name", "%q: there is one %s and it is called %q", o.Name, ScannerKind, SingleName)
+	}
+	if repo, _ := spec.DatabaseTag(); repo == "" {
+		p.add("spec.database", "%.300q: expected REPOSITORY:TAG in this registry, such as aquasecurity/trivy-db:2",
+			spec.Database)
+	}
+	if d := spec.StaleAfter; d != nil && d.Duration <= 0 {
+		p.add("spec.staleAfter", "%s: must be greater than 0", d.Duration)
+	}
+	if len(spec.Ignore) > ignoreMax {
+		p.add("spec.ignore", "%d entries: expected at most %d", len(spec.Ignore), ignoreMax)
+		return
+	}
+	scannerMistakes(o, p)
+	for i, entry := range spec.Ignore {
+		entry.validate(p, "spec.ignore["+itoa(i)+"].")
+	}
+}
+
+func (i ScanIgnore) validate(p *problems, at string) {
+	if i.ID == "" || strings.ContainsAny(i.ID, " \t\n,*?") {
+		p.add(at+"id", "%.100q: expected one ID, such as CVE-2022-22965", i.ID)
+	}
+	if len(i.Repositories) == 0 {
+		p.add(at+"repositories", `name at least one pattern; "*" means all repositories`)
+	}
+	if strings.ContainsAny(i.Package, "*?") {
+		p.add(at+"package", "%.100q: expected one name; omit the field for all packages", i.Package)
+	}
+	if strings.TrimSpace(i.Reason) == "" {
+		p.add(at+"reason", "say why the finding is accepted")
+	}
+	if _, err := time.Parse(time.DateOnly, i.Expires); err != nil {
+		p.add(at+"expires", "%.100q: expected a date, such as 2027-03-31", i.Expires)
+	}
+}

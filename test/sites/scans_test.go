@@ -1,0 +1,104 @@
+//go:build sites
+
+package sites_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/scans/scan"
+	"skerry.dev/skerry/appliance/scans/scantest"
+	"skerry.dev/skerry/test/skerry"
+)
+
+// pushTyped pushes a manifest with one layer.
+func (r *registry) pushTyped(t *testing.T, name, configType, layerType string, layer []byte) {
+	repo, tag, _ := strings.Cut(name, ":")
+	send := func(method, path, mediaType string, body []byte) {
+		status, _, text := r.Do(method, "/v2/"+repo+path, http.Header{"Content-Type": {mediaType}}, bytes.NewReader(body))
+		if status != http.StatusCreated {
+			t.Fatalf("%s: %d %s", path, status, text)
+		}
+	}
+	blob := func(mediaType string, content []byte) ocispec.Descriptor {
+		d := digest.FromBytes(content)
+		send(http.MethodPost, "/blobs/uploads/?digest="+d.String(), "application/octet-stream", content)
+		return ocispec.Descriptor{MediaType: mediaType, Digest: d, Size: int64(len(content))}
+	}
+	m := ocispec.Manifest{
+		MediaType: ocispec.MediaTypeImageManifest, Config: blob(configType, []byte("{}")),
+		Layers: []ocispec.Descriptor{blob(layerType, layer)},
+	}
+	m.SchemaVersion = 2
+	text, _ := json.Marshal(m) // it has only plain fields
+	send(http.MethodPut, "/manifests/"+tag, m.MediaType, text)
+}
+
+func (r *registry) awaitOutput(text string, args ...string) {
+	r.Await(text, func() error {
+		if out, code := r.Run(args...); code != 0 || !strings.Contains(out, text) {
+			return fmt.Errorf("exit code %d: %s", code, out)
+		}
+		return nil
+	})
+}
+
+func TestScansWithADatabaseFromEverySource(t *testing.T) {
+	t.Parallel()
+	vendor := start(t, skerry.Options{Plain: true})
+	vendor.Must("role", "grant", "system:image-puller", "--group", "system:unauthenticated", "--on", "*")
+	publish := func(days int) {
+		db := scantest.Database(t, time.Now().Add(-time.Duration(days)*24*time.Hour), scantest.Advisories()...)
+		vendor.pushTyped(t, "trivy/db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType, db)
+	}
+	c := start(t, skerry.Options{})
+	c.pushTyped(t, "team/pay:4.2", ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayerGzip,
+		scantest.Layer(t, append(scantest.Debian(), scantest.Spring4Shell(t))...))
+	gate := []string{"scan", "team/pay:4.2", "--fail-on", "critical", "--timeout", "60s"}
+	c.says(1, "scans are off", gate...)
+	c.says(1, "is not a node", "scanner", "create", "--database", "trivy/db:2", "--node", "typo")
+	c.says(0, "trivy/db:2 is not stored", "create", "scanner", "--database", "trivy/db:2")
+	c.says(1, "no result without", gate...)
+	c.says(0, "team/pay:4.2", "scan", "--package", "spring-beans")
+
+	publish(12)
+	c.Must("upstream", "create", "vendor", "--registry", vendor.Addr, "--insecure")
+	c.Must("import", vendor.Addr+"/trivy/db:2", "trivy/db")
+	c.says(3, "CVE-2022-22965", gate...)
+	c.says(3, "the database lacks", "scan", "--id", "CVE-2022-2296")
+	c.apply("Scanner", "cluster", `spec: {database: "trivy/db:2", ignore: [`+
+		`{id: CVE-2022-22965, repositories: [team/*], reason: unused, expires: 2999-01-01}]}`)
+	c.says(3, "the database is stale", gate...)
+
+	publish(4)
+	disk := filepath.Join(t.TempDir(), "bundle")
+	vendor.Must("bundle", "create", disk, "trivy/db:2")
+	c.Must("bundle", "load", disk)
+	gate = append(gate, "--allow", "incomplete") // Debian 13 will reach its end of life
+	c.says(0, "built 4 days ago", gate...)
+	c.push("trivy/db:newer=newer")
+	c.Must("retention", "create", "all", "--repositories", "*", "--keep-newest", "1")
+	c.says(0, "the Scanner names the image", "prune", "--retention", "--dry-run", "-o", "json")
+
+	s := c.site("ship")
+	s.Must("scanner", "create", "--database", "trivy/db:2")
+	c.Must("rollout", "create", "pay", "trivy/db:2", "team/pay:4.2")
+	s.awaitOutput("rollout (from the centre)", "scan", "--id", "CVE-2022-22965")
+	c.says(0, "rollout pay", "scan", "--id", "CVE-2022-22965")
+
+	publish(3)
+	c.Must("patch", "upstream", "vendor", "-p", `{"spec":{"mirror":[{"repository":"trivy/db","tags":["2"]}]}}`)
+	c.Must("patch", "scanner", "cluster", "-p", `{"spec":{"database":"vendor/trivy/db:2"}}`)
+	c.awaitOutput("built 3 days ago", gate...)
+	c.Must("scanner", "delete")
+	c.says(1, "scans are off", gate...)
+}
