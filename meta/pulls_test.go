@@ -61,6 +61,10 @@ func TestPullsAreCountedForTagManifestAndRepository(t *testing.T) {
 	w.wantPulls("latest", index.Digest, meta.Pulls{Last: third, Count: 2})
 	w.wantPulls("v1", index.Digest, meta.Pulls{Last: third, Count: 3})
 
+	if last, err := w.LastPulls("a"); err != nil || !last[index.Digest].Equal(third) || !last[child].Equal(second) {
+		t.Errorf("last pulls: %v (%v)", last, err)
+	}
+
 	commands := len(w.log)
 	w.must(w.WritePulls(ctx))
 	if len(w.log) != commands {

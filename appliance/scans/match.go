@@ -31,7 +31,7 @@ func (r *round) matchAll(ctx context.Context, d database) error {
 		return err
 	}
 	b := &batch{service: r.Service, images: all}
-	err = r.match(ctx, b, &edition{Database: d, Version: r.Version, Matched: r.Now()}, len(r.urgent) > 0)
+	err = r.match(ctx, b, &edition{Database: d, Version: r.Version, Matched: r.Now()})
 	if errors.Is(err, scan.ErrDatabase) && d.Layer != r.edition.Database.Layer {
 		r.failures.note(d.task(), err)
 		return nil // the previous database still serves new images
@@ -75,7 +75,7 @@ func (r *round) matchNew(ctx context.Context, ready []image) error {
 		return err
 	}
 	b := &batch{service: r.Service, images: all}
-	if err := r.match(ctx, b, &next, urgent); err != nil {
+	if err := r.match(ctx, b, &next); err != nil {
 		return err
 	}
 	if r.edition.segments[kept].Len() < len(b.sent) {
@@ -85,7 +85,7 @@ func (r *round) matchNew(ctx context.Context, ready []image) error {
 }
 
 // match adds a segment with the images of b to next, and publishes it.
-func (r *round) match(ctx context.Context, b *batch, next *edition, urgent bool) error {
+func (r *round) match(ctx context.Context, b *batch, next *edition) error {
 	d := next.Database
 	if d.Layer != "" && !r.store.has(d) {
 		if err := r.unpack(ctx, d); err != nil {
@@ -98,7 +98,8 @@ func (r *round) match(ctx context.Context, b *batch, next *edition, urgent bool)
 	}
 	segment, err := results.Write(r.store.path(resultsDir), room, func(w *results.Writer) error {
 		return b.run(ctx, w, scan.MatchJob{
-			Database: r.store.pathOf(d, ""), Inventories: r.store.path(layersDir), Now: r.Now(), Awaited: urgent,
+			Database: r.store.pathOf(d, ""), Inventories: r.store.path(layersDir), Now: r.Now(),
+			Awaited: true, // a gate may start to wait at any time
 		})
 	})
 	if errors.Is(err, scan.ErrDatabase) { // the file may have been damaged here

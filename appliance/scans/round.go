@@ -21,6 +21,8 @@ const (
 	matchEvery = 24 * time.Hour
 )
 
+var errPreempted = errors.New("a client waits for another read")
+
 // A round brings the results up to date, or nearer to that. Each round starts from the metadata and the files, so the
 // recovery after a crash needs no code of its own.
 type round struct {
@@ -45,6 +47,11 @@ func (s *Service) scan(ctx context.Context, spec resource.ScannerSpec) (gather t
 	r := &round{Service: s, spec: spec, edition: e}
 	s.mu.Lock()
 	s.abort = cancel
+	select {
+	case <-s.wake: // this round serves the waiting clients; Run reads the Scanner again afterwards
+		r.more = true
+	default:
+	}
 	r.urgent = slices.Clone(s.awaited)
 	s.mu.Unlock()
 
@@ -63,7 +70,7 @@ func (s *Service) scan(ctx context.Context, spec resource.ScannerSpec) (gather t
 	} else if !r.more {
 		s.failures.forgetDue(start)
 	}
-	return max(gatherTime, surveyShare*r.surveyTime), r.more && err == nil
+	return max(gatherTime, surveyShare*r.surveyTime), r.more
 }
 
 // news reports whether the tag has a database that no round has seen. It may end a pause.
@@ -130,6 +137,10 @@ func (r *round) readImages(ctx context.Context, waiting []image) (ready []image,
 			break
 		}
 		complete, err := r.readImage(ctx, i, urgent)
+		if errors.Is(err, errPreempted) {
+			r.more = true
+			break
+		}
 		if err != nil && !meta.Absent(err) {
 			return nil, err
 		}
@@ -172,11 +183,23 @@ func (r *round) readLayer(ctx context.Context, layer meta.Blob, urgent bool) err
 	if err != nil {
 		return err
 	}
-	err = r.Worker.Read(ctx, scan.ReadJob{
+	reading, preempt := context.WithCancel(ctx)
+	defer preempt()
+	r.mu.Lock()
+	urgent = urgent || len(r.wake) > 0 || r.preempted == layer.Digest // so that clients cannot starve a large layer
+	if !urgent {
+		r.preempt = preempt
+	}
+	r.mu.Unlock()
+	err = r.Worker.Read(reading, scan.ReadJob{
 		Layer: r.blob(layer.Digest, layer.Size), Inventories: r.store.path(layersDir), Room: room, Awaited: urgent,
 	})
 	if ctx.Err() != nil {
 		return ctx.Err()
+	}
+	if reading.Err() != nil {
+		r.preempted = layer.Digest
+		return errPreempted
 	}
 	if err != nil {
 		err = fmt.Errorf("layer %s: %w", layer.Digest, err)

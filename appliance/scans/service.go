@@ -48,21 +48,25 @@ type Config struct {
 // A Service scans images and reports the results. It is safe for concurrent use.
 type Service struct {
 	Config
-	store    store
-	failures failures
-	wake     chan struct{} // holds a token if Run must start a round
-	queries  chan struct{} // holds a token for each running query of all images
-	unpacked database      // the last one that was unpacked; owned by Run
-	seen     digest.Digest // the tagged database in the last round; owned by Run
+	store     store
+	failures  failures
+	wake      chan struct{} // holds a token if Run must start a round
+	queries   chan struct{} // holds a token for each running query of all images
+	unpacked  database      // the last one that was unpacked; owned by Run
+	seen      digest.Digest // the tagged database in the last round; owned by Run
+	preempted digest.Digest // the last layer whose read was ended for a client; owned by Run
 
 	mu      sync.Mutex
 	awaited []image            // by clients, the oldest first
 	abort   context.CancelFunc // ends the running round; nil before the first one
+	preempt context.CancelFunc // ends the last read that has a low priority; may be nil
 }
 
 const (
 	// gatherTime is the least pause between a change of the metadata and the next round.
 	gatherTime = time.Second
+	// patience is how long a client waits behind a read that has a low priority, which a busy machine may starve.
+	patience = 10 * time.Second
 	// surveyShare limits the search for new images to one part in so many of the time.
 	surveyShare = 20
 	queriesMax  = 2
@@ -100,9 +104,13 @@ func (s *Service) wakeUp() {
 func (s *Service) await(i image) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !slices.Contains(s.awaited, i) {
-		s.awaited = append(s.awaited[max(0, len(s.awaited)+1-awaitedMax):], i)
-		s.wakeUp()
+	if slices.Contains(s.awaited, i) {
+		return
+	}
+	s.awaited = append(s.awaited[max(0, len(s.awaited)+1-awaitedMax):], i)
+	s.wakeUp()
+	if s.preempt != nil {
+		time.AfterFunc(patience, s.preempt)
 	}
 }
 

@@ -200,7 +200,7 @@ func TestAwaitedImagesComeFirstAndThenThoseInUse(t *testing.T) {
 		w.pass(time.Second)
 		w.want(one("b:1"), "b[1] Pending unknown")
 		w.settle()
-		w.wantJobs("read c, match, read b, match, read a, match")
+		w.wantJobs("read c, read b, match, read c, match, read a, match") // the first read gives way
 	})
 }
 
