@@ -13,14 +13,16 @@ import (
 
 // writesByHand are the files of the program that rename or write files without package durable, with the reasons.
 var writesByHand = map[string]string{
-	"blobstore/durable/durable.go":    "it is the package",
-	"blobstore/osdisk.go":             "it works with open directories, and records each step",
-	"appliance/storage/backup/dir.go": "it stays below an os.Root, and syncs a directory once for many files",
-	"appliance/files/download.go":     "it stays below an os.Root, and syncs the bytes before they get their name",
-	"appliance/files/image.go":        "its files are temporary",
-	"meta/install.go":                 "it syncs the name later, just before CURRENT refers to it",
-	"meta/sumssaved.go":               "the sums are counted again if the file is damaged",
-	"blobstore/object/pending.go":     "a sync would slow down each push, and a lost record loses no blob",
+	"blobstore/durable/durable.go":      "it is the package",
+	"blobstore/osdisk.go":               "it works with open directories, and records each step",
+	"appliance/storage/backup/dir.go":   "it stays below an os.Root, and syncs a directory once for many files",
+	"appliance/files/download.go":       "it stays below an os.Root, and syncs the bytes before they get their name",
+	"appliance/files/image.go":          "its files are temporary",
+	"appliance/scans/image.go":          "its files are empty, and a lost one only makes a scan incomplete",
+	"appliance/scans/results/writer.go": "the results are matched again if their checksum differs",
+	"meta/install.go":                   "it syncs the name later, just before CURRENT refers to it",
+	"meta/sumssaved.go":                 "the sums are counted again if the file is damaged",
+	"blobstore/object/pending.go":       "a sync would slow down each push, and a lost record loses no blob",
 }
 
 // A file that is renamed, or written in one call, is not on the disk when the call returns.

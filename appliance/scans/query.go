@@ -34,6 +34,15 @@ type answer struct {
 	CriticalInUse int `json:"criticalInUse"`
 }
 
+// An unavailableError is [meta.ErrUnavailable] without its text, which is about changes.
+type unavailableError string
+
+// Error implements error.
+func (e unavailableError) Error() string { return string(e) }
+
+// Unwrap returns the kind of the error.
+func (unavailableError) Unwrap() error { return meta.ErrUnavailable }
+
 // Scan implements [api.ScansOperator].
 func (s *Service) Scan(ctx context.Context, v api.Viewer, query api.ScanQuery) (api.ScanReport, error) {
 	q := question{ID: strings.TrimSpace(query.ID), Package: query.Package, Admin: v.Admin}
@@ -72,7 +81,7 @@ func (s *Service) confirmedSpec(ctx context.Context) (resource.ScannerSpec, erro
 	stale, unconfirmed := s.Confirm(ctx)
 	spec, err := s.Spec()
 	if err == nil && (stale || unconfirmed != nil) {
-		err = fmt.Errorf("%w: the node may lack the latest changes; see skerry status", meta.ErrUnavailable)
+		err = unavailableError("no scan results, because the node may lack the latest changes; see skerry status")
 	}
 	return spec, err
 }
@@ -120,8 +129,8 @@ func (s *Service) ask(ctx context.Context, q question) (a answer, err error) {
 	if q.Admin { // it can have addresses
 		cause = " (" + err.Error() + ")"
 	}
-	return answer{}, fmt.Errorf("%w: no results from the scanning node %s%s; start it, or select another node with "+
-		"skerry scanner edit", meta.ErrUnavailable, spec.Node, cause)
+	return answer{}, unavailableError("no results from the scanning node " + spec.Node +
+		"; start it, or select another node with skerry scanner edit" + cause)
 }
 
 func (s *Service) forward(ctx context.Context, node string, q question) (a answer, err error) {

@@ -47,7 +47,7 @@ edit upstream hub
 retention create old --repositories old/* --keep-newest 1
 webhook create ci --url http://SOURCE/hook --addresses Loopback --dry-run
 scanner create --database none:2
-scan app:1 => Coverage
+scan => Covered
 scanner delete
 mirror status
 mirror plan
