@@ -74,7 +74,7 @@ func (onlyWhoAmI) WhoAmI(*http.Request) (api.Identity, error) { return api.Ident
 func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 	want := map[string]string{
 		"GET /repositories": "viewers", "GET /tags": "viewers", "GET /image": "viewers", "GET /history": "viewers",
-		"GET /disk": "viewers", "GET /openapi": "viewers", "POST /ready": "viewers",
+		"GET /disk": "viewers", "GET /openapi": "viewers", "POST /ready": "viewers", "GET /scan": "viewers",
 		"POST /images/delete": "users", "POST /images/undelete": "users", "POST /images/copy": "users",
 		"POST /images/revert": "users", "GET /deleted": "users", "POST /kubernetes/streams": "users",
 		"GET /whoami":                "users",

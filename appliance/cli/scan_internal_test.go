@@ -17,7 +17,7 @@ func runScan(t *testing.T, args string, respond http.HandlerFunc) (output string
 	server := httptest.NewServer(respond)
 	defer server.Close()
 	var out strings.Builder
-	code = Run(t.Context(), strings.Fields("skerry scan --token t --server "+server.URL+" "+args), &out, &out)
+	code = Run(t.Context(), strings.Fields("skerry scan --server "+server.URL+" "+args), &out, &out)
 	return out.String(), code
 }
 
