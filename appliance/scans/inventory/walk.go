@@ -116,8 +116,11 @@ func (w *walker) visit(ctx context.Context, h *tar.Header, content *bufio.Reader
 		w.link(name, clean(h.Linkname), h.Mode)
 	case h.Typeflag == tar.TypeReg || h.Typeflag == tar.TypeGNUSparse || h.Typeflag == tar.TypeCont:
 		return w.regular(ctx, name, h, content)
-	default:
+	default: // such as a symbolic link, which may have hard links, too
 		w.put(name, nil)
+		for _, link := range w.known[name] {
+			w.linked[link] = nil
+		}
 	}
 	return nil
 }

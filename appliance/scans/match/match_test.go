@@ -139,6 +139,7 @@ func TestEachReaderLeadsToFindings(t *testing.T) {
 		"ENV N=ubi9\nLABEL com.redhat.component=\"$N-container\" \"architecture\"=\"x86_64\"")})
 	c.add("hard link", "Covered openssl<3.5-1",
 		files{rhel, text("objects/1", rpms(openssl).Content), {Name: "usr/share/rpm/Packages.db", HardLink: "objects/1"}})
+	c.add("link to a link", "Covered", debian, files{{Name: "1", Symlink: "b.jar"}, {Name: "a.jar", HardLink: "1"}})
 	c.add("languages", "Covered PyYAML<5.4 PyYAML<5.4 golang.org/x/net<0.7.0 lodash<4.17.21 "+
 		"org.apache.logging.log4j:log4j-core<2.15.0 rack<2.2.4 time<0.2.23", scantest.Languages(t))
 	c.add("a jar by its name", "Covered spring-beans<5.3.18", files{scantest.Spring4Shell(t)})
