@@ -104,7 +104,7 @@ func tidyDecl(t *testing.T, fset *token.FileSet, d ast.Decl) {
 	at := fset.Position(d.Pos())
 	switch d := d.(type) {
 	case *ast.FuncDecl:
-		if d.Recv == nil && d.Name.Name == "init" && at.Filename != "../appliance/cli/early/early.go" { // ADR 127
+		if d.Recv == nil && d.Name.Name == "init" && !strings.HasPrefix(at.Filename, "../appliance/cli/early/") { // ADR 127
 			t.Errorf("%s: no init functions", at)
 		}
 		if n := fset.Position(d.End()).Line - at.Line + 1; n > functionLinesMax {

@@ -6,9 +6,8 @@ package early
 
 import (
 	"os"
-	"runtime"
-	"runtime/debug"
 
+	_ "skerry.dev/skerry/appliance/cli/early/collector" // acts even earlier
 	"skerry.dev/skerry/appliance/mirror/delta/child"
 )
 
@@ -16,21 +15,4 @@ func init() { //nolint:gochecknoinits // main would be too late
 	if len(os.Args) > 1 && os.Args[1] == child.Command {
 		os.Exit(child.Main(os.Args[2:]))
 	}
-	if os.Getenv("GOGC") == "" {
-		delayFirstCollection()
-	}
-}
-
-// startPercent moves the first garbage collection from a heap of 4 MiB to one of 20 MiB. Most commands end before it.
-const startPercent = 500
-
-// delayFirstCollection sets startPercent until the first collection. A percentage that was set meanwhile stays.
-func delayFirstCollection() {
-	usual := debug.SetGCPercent(startPercent)
-	// A smaller value could share its memory with one that lives.
-	runtime.SetFinalizer(new([32]byte), func(*[32]byte) {
-		if current := debug.SetGCPercent(usual); current != startPercent {
-			debug.SetGCPercent(current)
-		}
-	})
 }

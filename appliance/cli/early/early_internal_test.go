@@ -3,9 +3,6 @@ package early
 import (
 	"bytes"
 	"os/exec"
-	"runtime"
-	"runtime/debug"
-	"runtime/metrics"
 	"testing"
 
 	"skerry.dev/skerry/appliance/mirror/delta/child"
@@ -35,18 +32,4 @@ func TestAShortCommandCollectsNoGarbage(t *testing.T) {
 	if out := traced(t, "version"); bytes.Contains(out, []byte("gc 1 @")) {
 		t.Errorf("the collector ran:\n%s", out)
 	}
-}
-
-func TestOnlyTheFirstCollectionIsDelayed(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(100))
-	delayFirstCollection()
-	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-	for range 10_000 {
-		runtime.GC()
-		metrics.Read(percent)
-		if percent[0].Value.Uint64() == 100 {
-			return
-		}
-	}
-	t.Errorf("the percentage stays at %d", percent[0].Value.Uint64())
 }

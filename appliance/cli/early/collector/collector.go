@@ -1,0 +1,31 @@
+// Package collector delays the first garbage collection (ADR 127).
+//
+// It must be initialized before the libraries compile their regular expressions, which would start that collection. So
+// it imports nothing that needs package sort, for which regexp waits.
+package collector
+
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+)
+
+func init() { //nolint:gochecknoinits // main would be too late
+	if os.Getenv("GOGC") == "" {
+		delayFirstCollection()
+	}
+}
+
+// startPercent moves the first garbage collection from a heap of 4 MiB to one of 20 MiB. Most commands end before it.
+const startPercent = 500
+
+// delayFirstCollection sets startPercent until the first collection. A percentage that was set meanwhile stays.
+func delayFirstCollection() {
+	usual := debug.SetGCPercent(startPercent)
+	// A smaller value could share its memory with one that lives.
+	runtime.SetFinalizer(new([32]byte), func(*[32]byte) {
+		if current := debug.SetGCPercent(usual); current != startPercent {
+			debug.SetGCPercent(current)
+		}
+	})
+}
