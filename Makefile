@@ -84,6 +84,8 @@ VERSION ?=
 # The object stores that test/storage runs.
 STORES   = $$(packaging/tools/install test/storage/servers):$$(packaging/tools/npm test/storage/azurite):$$(packaging/tools/conda seaweedfs=4.18 garage=2.2.0)
 NODE     = node=nodejs npm=npm skopeo=skopeo
+# What writes a Java database for Trivy, and a package to scan.
+SCANS    = sqlite3=sqlite3 /usr/share/doc/python3-yaml=python3-yaml
 BROWSER  = chromium=chromium
 # Programs that read files, and machines that boot from them.
 READERS  = curl=curl wget=wget dnf=dnf createrepo_c=createrepo-c rpmbuild=rpm
@@ -149,7 +151,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
 .DEFAULT_GOAL := check
-.PHONY: identities help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-start bench-catalog bench-kube bench-sites bench-files bench-logins bench-idle boot boot-all conformance clients bundles acme sites sites-model sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
+.PHONY: identities help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-start bench-catalog bench-kube bench-sites bench-files bench-logins bench-scans scans bench-idle boot boot-all conformance clients bundles acme sites sites-model sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -276,6 +278,14 @@ bench-kube: build ## what a Kubernetes cluster with image streams costs the regi
 bench-files: build ## the server's CPU for a file beside the same blob at /v2/ and among 1.2 million, and 20 clients in a file of 8 GB; wants 20 GB of disk
 	@packaging/tools/packages curl=curl
 	FILE_BYTES=8000000000 $(TAGGED),clients -v -run PiecesOfAFile -bench 'FileBesideItsBlob|FileAmongMany' -benchtime 20x -timeout 30m ./test/clients
+
+bench-scans: build ## a first scan beside Trivy, and 10,000 images with a database of the published size; wants 5 GB of disk
+	@packaging/tools/packages $(SCANS)
+	more=$(MORE) && PATH="$$more:$$PATH" $(TAGGED),scans -v -run '^$$' -bench . -benchtime 1x -timeout 30m ./test/scans
+
+scans: build ## the findings of vulnerability scans beside those of Trivy, on the same database
+	@packaging/tools/packages $(SCANS)
+	more=$(MORE) && PATH="$$more:$$PATH" $(TAGGED),scans -v -timeout 20m ./test/scans
 
 bench-logins: build ## the server's CPU for the requests of a user of a directory, beside those of a local account
 	@packaging/tools/packages /usr/sbin/slapd=slapd

@@ -38,8 +38,8 @@ func (s *site) trivyResults(repo string) []trivyResult {
 	return r.Results
 }
 
-// advise gives each package that Trivy lists a vulnerability. A package of a distribution also gets one that is fixed in
-// exactly its version.
+// advise gives each package that Trivy lists a vulnerability. A package of a distribution also gets one that is fixed
+// in exactly its version.
 func (s *site) advise(r trivyResult) {
 	const open, closed = "CVE-2098-0001", "CVE-2098-0002"
 	languages := map[string]string{
@@ -107,7 +107,8 @@ func realImages(t *testing.T) map[string][]files {
 		"ruby":     {tree(t, parsers+"ruby/gemspec/testdata", "gems/specifications")},
 		"java":     {tree(t, parsers+"java/jar/testdata/maven.war", "app.war")},
 	}
-	databases, rhel := moduleDir(t, "github.com/knqyf263/go-rpmdb@v0.1.1")+"/pkg/testdata/", scantest.Release("rhel", "9.4")
+	databases := moduleDir(t, "github.com/knqyf263/go-rpmdb@v0.1.1") + "/pkg/testdata/"
+	rhel := scantest.Release("rhel", "9.4")
 	for file, release := range map[string]scantest.File{
 		"centos5-plain/Packages": rhel, "centos7-many/Packages": rhel, "centos8-modularitylabel/Packages": rhel,
 		"ubi8-s390x/Packages": rhel, "fedora35-plus-mongo/rpmdb.sqlite": rhel,

@@ -42,9 +42,11 @@ type site struct {
 func newSite(t testing.TB) *site {
 	s := &site{Server: skerry.Start(t, skerry.Options{Plain: true, Ready: 20 * time.Minute}), t: t, cache: t.TempDir()}
 	s.Options.Env = append(s.Options.Env, "SKERRY_DATA="+s.Options.Data)
-	// Trivy reads no jar without a Java database, but does not look into it while it is offline.
-	s.write("java-db", scantest.Text("trivy-java.db", ""))
+	// Trivy reads no jar without a Java database, so it gets an empty one.
 	s.write("java-db", scantest.Metadata(1, time.Now()))
+	check(t, exec.CommandContext(t.Context(), "sqlite3", filepath.Join(s.cache, "java-db", "trivy-java.db"),
+		"CREATE TABLE artifacts(id, group_id, artifact_id)",
+		"CREATE TABLE indices(artifact_id, version, sha1, archive_type)").Run())
 	s.write("db", scantest.Metadata(2, time.Now()))
 	s.store(scantest.Advisories()...)
 	return s
