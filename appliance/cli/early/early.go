@@ -1,4 +1,4 @@
-// Package early acts before the large libraries are initialized, which is most of the time of a short command (ADR 127).
+// Package early acts before the large libraries are initialized, which takes most of a short command (ADR 127).
 //
 // Go initializes a package once its imports are initialized. The clients for Kubernetes and for the object stores need
 // net/http, which comes late. So this package must not import it, not even indirectly.

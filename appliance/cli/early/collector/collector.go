@@ -1,14 +1,19 @@
 // Package collector delays the first garbage collection (ADR 127).
 //
 // It must be initialized before the libraries compile their regular expressions, which would start that collection. So
-// it imports nothing that needs package sort, for which regexp waits.
+// it imports nothing that needs package strings, for which regexp waits.
 package collector
 
 import (
 	"os"
 	"runtime"
-	"runtime/debug"
+	_ "unsafe" // for go:linkname
 )
+
+// setPercent is SetGCPercent of runtime/debug, which needs strings. If Go renames it, the program does not link.
+//
+//go:linkname setPercent runtime/debug.setGCPercent
+func setPercent(percent int32) int32
 
 func init() { //nolint:gochecknoinits // main would be too late
 	if os.Getenv("GOGC") == "" {
@@ -21,11 +26,11 @@ const startPercent = 500
 
 // delayFirstCollection sets startPercent until the first collection. A percentage that was set meanwhile stays.
 func delayFirstCollection() {
-	usual := debug.SetGCPercent(startPercent)
+	usual := setPercent(startPercent)
 	// A smaller value could share its memory with one that lives.
 	runtime.SetFinalizer(new([32]byte), func(*[32]byte) {
-		if current := debug.SetGCPercent(usual); current != startPercent {
-			debug.SetGCPercent(current)
+		if current := setPercent(usual); current != startPercent {
+			setPercent(current)
 		}
 	})
 }
