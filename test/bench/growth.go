@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 const (
@@ -16,6 +17,8 @@ const (
 	grownRepo = "large/app"
 	streamAPI = "/apis/image.openshift.io/v1/namespaces/large/"
 	asTable   = "application/json;as=Table;v=v1;g=meta.k8s.io"
+	// afterStart includes the first spare copy of planted metadata, which a node begins after five seconds.
+	afterStart = 10 * time.Second
 )
 
 func growthRows() []Row {
@@ -93,7 +96,7 @@ func (g growth) restart(ctx context.Context, p *Pair) error {
 		}
 		p.servers[side] = s
 	}
-	return rest(ctx, 2*settle)
+	return rest(ctx, afterStart)
 }
 
 // cold measures work that a pair can do only once. In each round, prepare calls measure with a pair.
