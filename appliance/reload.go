@@ -6,6 +6,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/config/setting"
 )
 
 // Reload applies the settings that can change at run time: ReadOnly, Rates, Grace, CollectEvery, ScrubPeriod,
@@ -24,6 +25,9 @@ func (a *Appliance) Reload(cfg config.Config) error {
 	a.meta.SetGrace(cfg.Grace)
 	return nil
 }
+
+// ChangedFiles returns the changes in files that only a restart reads.
+func (a *Appliance) ChangedFiles() []setting.Change { return a.access.ChangedIssuerFiles() }
 
 // ReopenFiles reads the certificate files again, and reopens the audit file so that logrotate can move it. The status
 // reports failures.

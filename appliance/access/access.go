@@ -45,6 +45,7 @@ type Control struct {
 
 	// Open sets these fields.
 	oidc        auth.Issuers
+	issuerSums  []string // of the files from which oidc was read
 	Audit       *auditLog
 	Authority   *auth.Authority
 	Directories *directory.Directories
@@ -61,6 +62,7 @@ func (a *Control) Open(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("cannot read the key that signs tokens: %w", err)
 	}
+	a.issuerSums = a.sumIssuerFiles()
 	if a.oidc, err = a.Settings.OIDC.Open(a.Log); err != nil {
 		return err
 	}

@@ -119,6 +119,8 @@ type Status struct {
 	Deltas *DeltaStatus `json:"deltas,omitempty"`
 	// LDAP has the directories whose users can log in.
 	LDAP []LDAPStatus `json:"ldap,omitempty"`
+	// OIDCErrors has, by issuer URL, why this node cannot fetch the keys of an issuer.
+	OIDCErrors map[string]string `json:"oidcErrors,omitempty"`
 	// AuditError is why the audit log cannot be written, with the remedy.
 	AuditError string `json:"auditError,omitempty"`
 	// Webhooks are the programs that get events.

@@ -39,13 +39,14 @@ func (c OIDCConfig) key() string {
 	return serverOIDC + "/" + c.Name
 }
 
-// checkRequired returns an error unless each required claim has one of its accepted values.
+// checkRequired returns an error unless each required claim has one of its accepted values. The error omits these
+// values, because a stranger can read it.
 func (c OIDCConfig) checkRequired(claims map[string]json.RawMessage) error {
 	for _, name := range slices.Sorted(maps.Keys(c.RequiredClaims)) {
 		accepted := c.RequiredClaims[name]
 		got := claimValues(claims[name])
 		if !slices.ContainsFunc(got, func(v string) bool { return slices.Contains(accepted, v) }) {
-			return fmt.Errorf("claim %q is %.100q, but %s requires one of %q", name, got, c.key(), accepted)
+			return fmt.Errorf("claim %q is %.100q, which the required-claims of %s do not accept", name, got, c.key())
 		}
 	}
 	return nil
@@ -76,6 +77,19 @@ func (all Issuers) With(o *OIDC) (Issuers, error) {
 		}
 	}
 	return append(all, o), nil
+}
+
+// Failures returns, by issuer URL, why the last fetch of the keys has failed.
+func (all Issuers) Failures() map[string]string {
+	failures := map[string]string{}
+	for _, o := range all {
+		o.mu.Lock()
+		if o.failed != nil {
+			failures[o.cfg.Issuer] = fmt.Sprintf("%.500s", o.failed) // it can quote an entire error page
+		}
+		o.mu.Unlock()
+	}
+	return failures
 }
 
 // of returns the issuer that a token names, or nil. It verifies nothing. Among issuers with the same URL, the audience

@@ -3,6 +3,7 @@ package auth_test
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/go-jose/go-jose/v4"
@@ -74,5 +75,21 @@ func TestATokenNeedsEachRequiredClaim(t *testing.T) {
 	}
 	for _, owner := range []any{"77", "", nil, []string{}, map[string]string{"7": "7"}} {
 		w.out(w.bearer(i.sign(w.now(), "one", map[string]any{"owner": owner, "safe": "true"})))
+	}
+	if _, err := w.bearer(i.sign(w.now(), "one", nil)); err == nil || strings.Contains(err.Error(), "12345678") {
+		t.Errorf("a stranger gets: %v", err)
+	}
+}
+
+func TestAnIssuerIsReportedUntilItRespondsAgain(t *testing.T) {
+	i := newIssuer(t)
+	i.rotate("one", jose.ES256)
+	all := auth.Issuers{i.verifier(auth.OIDCConfig{Audience: "skerry"})}
+	for _, away := range []bool{true, false} {
+		i.setAway(away)
+		err := all[0].Fetch(t.Context())
+		if why, reported := all.Failures()[i.URL]; reported != away {
+			t.Errorf("after a fetch with the error %v, the failure is %q", err, why)
+		}
 	}
 }

@@ -207,7 +207,7 @@ func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	next, err := settings.Load(p.sources)
 	var changes []setting.Change
 	if err == nil {
-		changes = next.Table.Adopt(p.conf.Table)
+		changes = append(next.Table.Adopt(p.conf.Table), p.appliance.ChangedFiles()...)
 		err = p.appliance.Reload(next.Values.Config)
 	} else {
 		p.appliance.ReopenFiles() // logrotate and certbot do not wait for a correct file

@@ -123,6 +123,7 @@ func (p *Parts) addServices(ctx context.Context, s *api.Status) {
 	s.Zones = p.Cache.ZoneStatus()
 	s.Deltas = p.Deltas.Status()
 	s.Updates = p.Updates.Status(ctx)
+	s.OIDCErrors = p.Access.IssuerFailures()
 	s.LDAP = p.Access.Directories.Status()
 }
 

@@ -58,6 +58,7 @@ func TestEachProblemIsAFinding(t *testing.T) {
 		"warning CertificateEnds":  func(s *api.Status) { s.TLS.Certificates = []api.Certificate{{NotAfter: &soon}} },
 		"warning MirrorsBehind":    func(s *api.Status) { s.Upstreams[0].Failing = []string{"x"} },
 		"warning UpstreamFails":    func(s *api.Status) { s.Upstreams[0].State = api.LineFailing },
+		"warning OIDCFails":        func(s *api.Status) { s.OIDCErrors = map[string]string{"https://i": "x"} },
 		"warning WebhookFails":     func(s *api.Status) { s.Webhooks[0].Problem = "x" },
 		"warning KubernetesAway":   func(s *api.Status) { s.Kubernetes.Error = "x" },
 		"warning PodsHeld":         func(s *api.Status) { s.Kubernetes.Pods.Held = "x" },

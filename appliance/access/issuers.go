@@ -1,0 +1,34 @@
+package access
+
+import (
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/config/setting"
+	"skerry.dev/skerry/appliance/plain"
+)
+
+// IssuerFailures returns, by issuer URL, why this node cannot fetch the keys of an OIDC issuer.
+func (a *Control) IssuerFailures() map[string]string { return a.oidc.Failures() }
+
+// ChangedIssuerFiles returns the files of OIDC issuers that have changed since [Control.Open].
+func (a *Control) ChangedIssuerFiles() (changes []setting.Change) {
+	now := a.sumIssuerFiles()
+	for i, sum := range a.issuerSums {
+		path := a.Settings.OIDC.IssuerFiles[i]
+		if sum != now[i] {
+			changes = append(changes, setting.Change{
+				Setting: setting.Setting{Key: "oidc-issuer-files"}, From: path, To: path + " (changed)",
+			})
+		}
+	}
+	return changes
+}
+
+// sumIssuerFiles returns a checksum of each issuer's file.
+func (a *Control) sumIssuerFiles() (sums []string) {
+	for _, path := range a.Settings.OIDC.IssuerFiles {
+		content, _ := plain.ReadFile(path) // an unreadable file counts as empty, which no valid file is
+		sums = append(sums, digest.FromBytes(content).String())
+	}
+	return sums
+}
