@@ -35,6 +35,9 @@ func BenchmarkQueries(b *testing.B) {
 	w.pushDatabase(time.Now(), all...)
 	for n := range images {
 		w.push(fmt.Sprintf("team/app%d:%d", n/50, n), layer(0, 300, n%100), layer(300+n%100*10, 10, n))
+		if n%50 == 0 { // otherwise no page is reused, and each push takes longer
+			w.must(w.store.Checkpoint(w.store.Position()))
+		}
 	}
 	before := liveHeap()
 	w.configure(resource.ScannerSpec{Ignore: []resource.ScanIgnore{

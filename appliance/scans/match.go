@@ -114,6 +114,7 @@ func (r *round) match(ctx context.Context, b *batch, next *edition) error {
 		return errors.Join(err, os.RemoveAll(segment.Dir))
 	}
 	r.edition = next
+	r.matched += segment.Len()
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -17,6 +18,8 @@ import (
 const (
 	// readTime is how long a round reads layers before it publishes results.
 	readTime = 10 * time.Second
+	// bulkMin is the number of matched images that leave megabytes of garbage, which an idle node would keep.
+	bulkMin = 1000
 	// matchEvery is the greatest age of a match, because releases reach their end of life without a new database.
 	matchEvery = 24 * time.Hour
 )
@@ -32,6 +35,7 @@ type round struct {
 	urgent  []image // that clients wait for
 
 	surveyTime time.Duration
+	matched    int  // images
 	more       bool // work is left that can start now
 }
 
@@ -59,6 +63,9 @@ func (s *Service) scan(ctx context.Context, spec resource.ScannerSpec) (gather t
 	err := r.run(ctx)
 	if ctx.Err() != nil {
 		return gatherTime, false
+	}
+	if r.matched >= bulkMin {
+		debug.FreeOSMemory()
 	}
 	if noRoom(err) {
 		s.store.keepOnly(r.edition.Database)
