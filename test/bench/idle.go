@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,19 +23,21 @@ const idleSettle = 20 * time.Second
 // An idleBench measures what servers cost without clients.
 type idleBench struct {
 	dir    string
+	kills  int
 	settle time.Duration // of single servers
 	span   time.Duration // of the measurement of single servers
 }
 
-// benchIdle prints the costs of an idle server, and the traffic of three idle nodes.
+// benchIdle prints the costs of an idle server, and the failover and traffic of three idle nodes.
 func benchIdle(ctx context.Context, opts Options, stdout, progress io.Writer) (err error) {
 	kinds, err := idleKinds(ctx, opts)
 	if err != nil {
 		return err
 	}
 	// A new registry runs its first jobs within ten minutes. The span has two disk tests.
-	b := idleBench{settle: 11 * time.Minute, span: 12 * time.Minute}
+	b := idleBench{settle: 11 * time.Minute, span: 12 * time.Minute, kills: 30}
 	if opts.Quick {
+		b.kills = 3
 		b.settle = idleSettle
 		b.span = 30 * time.Second
 	}
@@ -44,14 +47,23 @@ func benchIdle(ctx context.Context, opts Options, stdout, progress io.Writer) (e
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
 	if opts.Rows.MatchString("single") {
 		fmt.Fprintln(progress, "watching single servers for", b.settle+b.span)
-		if err := b.singles(ctx, kinds, stdout); err != nil {
+		const head = "| One server | CPU a second | Wake-ups a second | Syncs an hour | Written an hour |\n" +
+			"|---|---|---|---|---|\n"
+		if err := sideBySide(ctx, kinds, head, b.single, stdout); err != nil {
+			return err
+		}
+	}
+	kinds = kinds[:len(kinds)-1]
+	if opts.Rows.MatchString("failover") {
+		const head = "| Failover of idle nodes | Median | Longest |\n|---|---|---|\n"
+		if err := sideBySide(ctx, kinds, head, b.failover, stdout); err != nil {
 			return err
 		}
 	}
 	if !opts.Rows.MatchString("traffic") {
 		return nil
 	}
-	return b.clusters(ctx, kinds[:len(kinds)-1], stdout)
+	return b.clusters(ctx, kinds, stdout)
 }
 
 // idleKinds returns the programs to compare. Distribution is the last one.
@@ -76,21 +88,22 @@ func idleKinds(ctx context.Context, opts Options) (kinds []Kind, err error) {
 	return kinds, nil
 }
 
-// singles measures one server of each kind, all at the same time.
-func (b idleBench) singles(ctx context.Context, kinds []Kind, out io.Writer) error {
+// sideBySide measures all kinds at the same time, and prints their rows below head.
+func sideBySide(
+	ctx context.Context, kinds []Kind, head string, row func(context.Context, Kind) (string, error), out io.Writer,
+) error {
 	rows := make([]string, len(kinds))
 	g, ctx := errgroup.WithContext(ctx)
 	for i, kind := range kinds {
 		g.Go(func() (err error) {
-			rows[i], err = b.single(ctx, kind)
+			rows[i], err = row(ctx, kind)
 			return err
 		})
 	}
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	fmt.Fprint(out, "| One server | CPU a second | Wake-ups a second | Syncs an hour | Written an hour |\n")
-	fmt.Fprintln(out, "|---|---|---|---|---|\n"+strings.Join(rows, ""))
+	fmt.Fprintln(out, head+strings.Join(rows, ""))
 	return nil
 }
 
@@ -120,6 +133,27 @@ func (b idleBench) single(ctx context.Context, kind Kind) (string, error) {
 	seconds, hours := b.span.Seconds(), b.span.Hours()
 	return fmt.Sprintf("| %s | %.2f ms | %.1f | %.0f | %s |\n", kind.Name, 1000*used.cpu.Seconds()/seconds,
 		float64(used.wakeups)/seconds, float64(synced)/hours, cmp.Or(size(float64(used.written)/hours), "0")), err
+}
+
+// failover returns the row with the times from the kill of an idle leader to the next acknowledged write.
+func (b idleBench) failover(ctx context.Context, kind Kind) (string, error) {
+	t, err := startTrio(ctx, kind.Program, filepath.Join(b.dir, kind.Name+"-failover"))
+	if err != nil {
+		return "", err
+	}
+	defer t.stop()
+	took := make([]time.Duration, b.kills)
+	for i := range took {
+		// The heartbeats slow down after five seconds. The kills fall on different instants between two of them.
+		if err := rest(ctx, 7*time.Second+time.Duration(i)*37*time.Millisecond); err != nil {
+			return "", err
+		}
+		if took[i], err = t.loseLeader(ctx, i); err != nil {
+			return "", err
+		}
+	}
+	slices.Sort(took)
+	return fmt.Sprintf("| %s | %s | %s |\n", kind.Name, short(percentile(took, 50)), short(slices.Max(took))), nil
 }
 
 // clusters measures one cluster after the other, because they share the counters of the loopback interface.

@@ -125,7 +125,7 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	f.BoolVar(&o.Bundle, "bundle", false, "loading images from a disk, beside skopeo and the disk's own speed")
 	f.BoolVar(&o.Logins, "logins", false, "a user of an LDAP directory beside a local account; needs slapd")
 	f.BoolVar(&o.Growth, "growth", false, "lists, pruning and imports of users, at two sizes")
-	f.BoolVar(&o.Idle, "idle", false, "servers without clients; -rows of single, traffic; needs strace")
+	f.BoolVar(&o.Idle, "idle", false, "servers without clients; -rows of single, failover, traffic; needs strace")
 	f.Func("crowd", "so many machines pull at once, from Skerry, nginx and distribution; `N`, repeatable", o.addCrowd)
 	f.BoolVar(&o.HTTP2, "http2", false, "let the TLS rows negotiate HTTP/2")
 	f.BoolVar(&o.Htpasswd, "htpasswd", false, "let distribution check passwords too (bcrypt, cost 5)")
