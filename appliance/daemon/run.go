@@ -129,6 +129,12 @@ func (p *process) run(ctx context.Context) error {
 func (p *process) supervise(ctx context.Context, stop <-chan struct{}) {
 	told := p.status()
 	p.supervisor.ready(told)
+	update := func() {
+		if now := p.status(); now != told {
+			told = now
+			p.supervisor.status(told)
+		}
+	}
 	status := p.statusTicks(ctx)
 	var alive <-chan time.Time
 	if p.supervisor.watchdog > 0 {
@@ -157,13 +163,11 @@ func (p *process) supervise(ctx context.Context, stop <-chan struct{}) {
 			p.stopping()
 		case <-hangup:
 			_, _ = p.reload(ctx) // reload logs the result
+			update()
 		case <-alive:
 			p.sendKeepAlive(ctx)
 		case <-status:
-			if now := p.status(); now != told {
-				told = now
-				p.supervisor.status(told)
-			}
+			update()
 		}
 	}
 }
