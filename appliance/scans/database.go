@@ -56,7 +56,8 @@ func (s *store) keepOnly(d database) {
 // tagged returns the database that the Scanner selects now.
 func (s *Service) tagged(spec resource.ScannerSpec) (database, error) {
 	repo, tag := spec.DatabaseTag()
-	missing := fmt.Errorf("%s %w; get it with skerry import, a mirror, a bundle or a rollout", spec.Database, errNoDatabase)
+	missing := fmt.Errorf("%s %w; get it with skerry import, a mirror, a bundle or a rollout",
+		spec.Database, errNoDatabase)
 	m, err := s.Meta.TagManifest(repo, tag)
 	if meta.Absent(err) {
 		err = missing
