@@ -131,7 +131,7 @@ func application(n int) (all files) {
 func (s *site) growDatabase() {
 	var rows []scantest.Row
 	details := fmt.Sprintf(`{"Title":"A title","Description":%q,"VendorSeverity":{"nvd":3},"References":[%s""]}`,
-		strings.Repeat("A description. ", 40), strings.Repeat(`"https://lists.example/archives/security/2090/1",`, 20))
+		strings.Repeat("A description. ", 100), strings.Repeat(`"https://lists.example/archives/security/2090/1",`, 20))
 	for i := range vulnerabilities {
 		rows = append(rows, scantest.Row{"vulnerability", cve(i), details})
 	}

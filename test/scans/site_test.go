@@ -146,6 +146,7 @@ func (s *site) await(repo string, after time.Time) (r report) {
 		r = report{}
 		check(s.t, json.Unmarshal(s.ask("reference=1&repository="+repo), &r))
 		if r.Images.Pending > 0 || !r.Database.Built.After(after) {
+			<-time.After(2 * time.Second) // so that the queries add little to a measurement
 			return fs.ErrNotExist
 		}
 		return nil

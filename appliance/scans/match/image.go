@@ -119,7 +119,7 @@ type numbered struct {
 
 // add adds a package to the result. It matches it, unless an earlier image had it.
 func (i *image) add(ctx context.Context, it item) {
-	key := [2]uint64{maphash.Comparable(i.seeds[0], it), maphash.Comparable(i.seeds[1], it)}
+	key := [2]uint64{maphash.Comparable(i.seed, it), maphash.String(i.seed, it.Name)}
 	n, known := i.packages[key]
 	if i.findings > findingsMax || !known && process.OwnCPU() > i.deadline {
 		i.gap(scan.OverLimit, "the image has too many packages or findings")

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
+	"hash/maphash"
 	"os"
 	"path"
 	"path/filepath"
@@ -34,7 +34,9 @@ func open(dir string) error {
 
 // An index collects the lines of [scan.IDsFile].
 type index struct {
-	lines                       map[string]struct{}
+	lines                       []string
+	seen                        map[uint64]bool // hashes of the lines, most of which repeat in each release
+	seed                        maphash.Seed
 	vulnerabilities, advisories int
 }
 
@@ -45,7 +47,7 @@ func Index(dir string) (int, error) {
 		return 0, err
 	}
 	defer db.Close() //nolint:errcheck // it was only read
-	x := index{lines: map[string]struct{}{}}
+	x := index{seen: map[uint64]bool{}, seed: maphash.MakeSeed()}
 	err := db.Config{}.Connection().View(func(tx *bbolt.Tx) error { return tx.ForEach(x.bucket) })
 	if err == nil && (x.vulnerabilities == 0 || x.advisories == 0) {
 		err = errors.New("it is empty")
@@ -53,7 +55,8 @@ func Index(dir string) (int, error) {
 	if err != nil {
 		return 0, unusable(err)
 	}
-	text := strings.Join(slices.Sorted(maps.Keys(x.lines)), "\n") + "\n"
+	slices.Sort(x.lines)
+	text := strings.Join(slices.Compact(x.lines), "\n") + "\n"
 	return x.vulnerabilities, durable.WriteFile(filepath.Join(dir, scan.IDsFile), []byte(text), 0o600)
 }
 
@@ -82,8 +85,10 @@ func records(b *bbolt.Bucket, valid func(key string, value []byte) bool) error {
 
 func (x *index) add(id string, names ...string) {
 	for _, name := range names {
-		if id != "" && name != "" && !strings.ContainsAny(name+id, " \n") {
-			x.lines[strings.ToUpper(clip(name))+" "+clip(id)] = struct{}{}
+		key := maphash.Comparable(x.seed, [2]string{name, id})
+		if !x.seen[key] && id != "" && name != "" && !strings.ContainsAny(name+id, " \n") {
+			x.seen[key] = true
+			x.lines = append(x.lines, strings.ToUpper(clip(name))+" "+clip(id))
 		}
 	}
 }
@@ -115,25 +120,35 @@ func linkedCVEs(links []string) (ids []string) {
 func (x *index) advisory(id string, value []byte) bool {
 	x.advisories++
 	x.add(id, id)
-	if !bytes.Contains(value, []byte(`"VendorIDs"`)) && !bytes.Contains(value, []byte(`"ID"`)) {
-		return json.Valid(value)
-	}
-	var advisory struct {
-		VendorIDs []string
-		Entries   []struct {
-			VendorIDs []string
-			Cves      []struct{ ID string } // of an RHSA
+	x.add(id, stringsAt(value, `"VendorIDs"`)...)
+	if strings.HasPrefix(id, "RH") { // an erratum of Red Hat lists its CVEs
+		for _, cve := range stringsAt(value, `"ID"`) {
+			x.add(cve, cve, id)
 		}
 	}
-	err := json.Unmarshal(value, &advisory)
-	x.add(id, advisory.VendorIDs...)
-	for _, entry := range advisory.Entries {
-		x.add(id, entry.VendorIDs...)
-		for _, cve := range entry.Cves {
-			x.add(cve.ID, cve.ID, id)
+	return json.Valid(value)
+}
+
+// stringsAt returns the IDs that JSON has under a key, alone or in a list, at any depth. Decoding millions of
+// advisories would take longer than matching all images.
+func stringsAt(text []byte, key string) (ids []string) {
+	for {
+		_, rest, found := bytes.Cut(text, []byte(key))
+		if !found {
+			return ids
+		}
+		var list bool
+		text, list = bytes.CutPrefix(bytes.TrimLeft(rest, ": \t\r\n"), []byte("["))
+		for more := true; more; more = list {
+			rest, found = bytes.CutPrefix(bytes.TrimLeft(text, ", \t\r\n"), []byte(`"`))
+			if !found {
+				break
+			}
+			var id []byte
+			id, text, _ = bytes.Cut(rest, []byte(`"`))
+			ids = append(ids, string(id))
 		}
 	}
-	return err == nil
 }
 
 // clip limits a text from the database.

@@ -33,7 +33,7 @@ type Matcher struct {
 	inventories lru.Cache[digest.Digest, *inventory.Inventory]
 	weight      int // of inventories
 
-	seeds           [2]maphash.Seed
+	seed            maphash.Seed
 	packages        map[[2]uint64]numbered // by hashes, because there may be millions
 	libraries       lru.Cache[item, []scan.Finding]
 	vulnerabilities map[string]uint32
@@ -46,7 +46,7 @@ type Matcher struct {
 // Open returns a matcher that gives its records to out.
 func Open(job scan.MatchJob, out func(scan.Record) error) (*Matcher, error) {
 	m := &Matcher{
-		job: job, out: out, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
+		job: job, out: out, seed: maphash.MakeSeed(),
 		packages: map[[2]uint64]numbered{}, libraries: lru.New[item, []scan.Finding](20_000),
 		vulnerabilities: map[string]uint32{}, ratings: map[rated]scan.Finding{}, verdicts: map[probe]scan.Reason{},
 		languages: map[string]bool{}, groups: map[string][]string{},

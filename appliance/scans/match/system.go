@@ -41,14 +41,15 @@ func (i *image) assessSystem(ctx context.Context, release inventory.Release, fil
 	}
 	s, arch := systemOf(release, packages), commonArch(packages)
 	covered = len(packages) > 0
-	for _, p := range packages {
-		s.build = buildOf(p)
-		verdict := i.verdict(ctx, probe{system{Release: s.Release, build: s.build}, arch})
-		if verdict != "" {
-			covered = false
-			i.releaseGap(verdict, system{Release: release, build: s.build})
+	for n, p := range packages {
+		if build := buildOf(p); n == 0 || build != s.build {
+			verdict := i.verdict(ctx, probe{system{Release: s.Release, build: build}, arch})
+			if verdict != "" {
+				covered = false
+				i.releaseGap(verdict, system{Release: release, build: build})
+			}
+			s.build, s.unknown = build, verdict == scan.UnknownRelease
 		}
-		s.unknown = verdict == scan.UnknownRelease
 		i.add(ctx, item{Package: p, kind: manager, system: s})
 	}
 	return covered
@@ -98,8 +99,9 @@ func systemOf(release inventory.Release, packages []inventory.Package) system {
 	if s.Family == "debian" { // so that point releases share their packages
 		s.Version, _, _ = strings.Cut(s.Version, ".")
 	}
+	list := make([]fanal.Package, 1)
 	for _, p := range packages {
-		list := []fanal.Package{{Name: p.Name, SrcName: p.Source, Version: p.Version}}
+		list[0].Name, list[0].SrcName, list[0].Version = p.Name, p.Source, p.Version
 		s.rootIO = s.rootIO || rootio.Supplier(s.os(), list) != nil
 		s.seal = s.seal || seal.Supplier(s.os(), list) != nil
 	}
