@@ -97,6 +97,7 @@ func BenchmarkFirstScan(b *testing.B) {
 	const row = "%s: %v of CPU, %d MiB resident, %d MiB anonymous"
 	b.Logf(row, "Trivy", theirs.children, theirs.resident, theirs.anonymous)
 	b.Logf(row, "Skerry", ours.own+ours.children, ours.resident, ours.anonymous)
+	b.Logf("the server has used %v of that", ours.own)
 	if 2*(ours.own+ours.children) > theirs.children || 2*ours.resident > theirs.resident {
 		b.Error("Skerry needs more than half")
 	}

@@ -15,13 +15,18 @@ import (
 	"os"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"skerry.dev/skerry/appliance/process"
 	"skerry.dev/skerry/appliance/scans/inventory"
 	"skerry.dev/skerry/appliance/scans/match"
 	"skerry.dev/skerry/appliance/scans/scan"
 )
 
-const bufferBytes = 64 << 10
+const (
+	bufferBytes = 64 << 10
+	pipeBytes   = 1 << 20
+)
 
 var errUsage = errors.New("skerry " + scan.Command + " is only for skerry serve; use skerry scan")
 
@@ -58,6 +63,7 @@ func work(ctx context.Context, args []string) error {
 	if len(args) > 0 || gob.NewDecoder(in).Decode(&request) != nil {
 		return errUsage
 	}
+	_, _ = unix.FcntlInt(0, unix.F_SETPIPE_SZ, pipeBytes) // a small pipe only costs more switches between processes
 	process.Demote(request.Awaited)
 	for i, dir := range request.Directories() {
 		*dir = fmt.Sprint("/proc/self/fd/", 3+i)
