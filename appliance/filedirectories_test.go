@@ -26,6 +26,7 @@ func TestDirectoriesWorkForProgramsThatFollowLinks(t *testing.T) {
 		"Content-Security-Policy", "sandbox allow-downloads; default-src 'none'")
 	n.askFile(302, at+"simple", "Accept", "text/html").has(t, "*", "Location", at+"simple/")
 	n.askFile(200, at+"simple/?list", "Accept", "text/html").has(t, "*", "Etag", "")
+	n.askFile(200, at+"simple/", "User-Agent", "rclone/v1.60").has(t, "*", "Etag", "", "Content-Type", html)
 	n.askFile(200, at+"simple/").has(t, sums)
 	n.askFile(200, at+"simple/", "User-Agent", "Wget").has(t, sums) // of BusyBox
 	n.askFile(200, at+"simple/", "User-Agent", wget).

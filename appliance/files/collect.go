@@ -45,7 +45,7 @@ type source struct {
 type entry struct {
 	path     string
 	mode     fs.FileMode
-	program  bool // a new copy of the file is executable
+	perm     fs.FileMode // of a new copy of the file, before the umask; 0 for the default
 	size     int64
 	modified time.Time
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -25,12 +26,32 @@ func TestAnUploadThatLosesARaceMergesAgain(t *testing.T) {
 		_, err = r.download(t, "", to)
 		must(t, err)
 		wantFiles(t, to, "other=other", "x=1")
+	}
+}
 
-		r.old = true
-		report, err = r.upload(t, false, directory(t, "y=2"))
-		if err != nil || !strings.Contains(fmt.Sprint(report.Notes), "did not check") {
-			t.Errorf("an older registry: %+v, %v", report, err)
-		}
+func TestAnUploadToAnOlderNodeChecksItsFiles(t *testing.T) {
+	for _, overwrites := range []int{0, 2, 100} {
+		synctest.Test(t, func(t *testing.T) {
+			r, left := newRegistry(), overwrites
+			r.old = true
+			r.tagged = func() {
+				if left--; left >= 0 {
+					r.tag("other")
+				}
+			}
+			report, err := r.tag("other").upload(t, false, directory(t, "x=1"))
+			if left > 0 {
+				wantError(t, err, "were not added")
+				return
+			}
+			if err != nil || len(report.Notes) != 1 || report.Digest != digest.FromBytes(r.manifest) {
+				t.Fatalf("after %d overwrites: %+v, %v", overwrites, report, err)
+			}
+			to := t.TempDir()
+			_, err = r.download(t, "", to)
+			must(t, err)
+			wantFiles(t, to, "other=other", "x=1")
+		})
 	}
 }
 
@@ -67,6 +88,25 @@ func TestALargeDirectoryIsSplit(t *testing.T) {
 	}
 }
 
+func TestAnUploadPushesPartsThatWereDeletedMeanwhile(t *testing.T) {
+	var names []string
+	for i := range 240 {
+		names = append(names, fmt.Sprint(strings.Repeat(strings.Repeat("<", 240)+"/", 3), i, "=1"))
+	}
+	r, dir := newRegistry(), directory(t, names...)
+	_, err := r.upload(t, false, dir)
+	must(t, err)
+	first := fileset.PartsOf(manifest.Stored(r.manifest))[0].Digest
+	delete(r.blobs, digest.FromString("1"))
+	r.pushing = func() {
+		r.manifest = nil
+		delete(r.blobs, first)
+	}
+	if _, err = r.upload(t, false, dir); err != nil || r.blobs[first] == nil {
+		t.Errorf("the part has %d bytes: %v", len(r.blobs[first]), err)
+	}
+}
+
 func TestDownloadKeepsTheModeAndReportsNewNames(t *testing.T) {
 	for _, mode := range []os.FileMode{0o400, 0o775} {
 		to := directory(t, "ü=old")
@@ -100,8 +140,8 @@ func TestDownloadUnpacksDirectoriesOfORAS(t *testing.T) {
 			_, err := r.download(t, name, to)
 			must(t, err)
 			wantFiles(t, to, want...)
-			if info, err := os.Stat(to + "/x"); err == nil && info.Mode()&0o100 == 0 {
-				t.Errorf("a program has the mode %v", info.Mode())
+			if info, err := os.Stat(to + "/x"); err == nil && info.Mode() != 0o700 {
+				t.Errorf("a private program has the mode %v", info.Mode())
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,7 +83,7 @@ func (s *Selection) save(ctx context.Context, dir string, report *Report) error 
 			return err
 		}
 		file := fileset.File{Name: f.name, Digest: d, Size: f.size, Created: f.modified}
-		writers[i] = writer{file: file, program: f.program, get: func(from int64, into func([]byte) error) error {
+		writers[i] = writer{file: file, perm: f.perm, get: func(from int64, into func([]byte) error) error {
 			content, err := openAt(ctx, f.entry, from, &share{of: newTally(nil, 0)})
 			if err != nil {
 				return err
@@ -161,9 +162,9 @@ func obstacle(root *os.Root, name string) string {
 
 // A writer writes one file.
 type writer struct {
-	file    fileset.File
-	program bool // see [entry]
-	get     fetch
+	file fileset.File
+	perm fs.FileMode // see [entry]
+	get  fetch
 
 	// writeAll sets these.
 	root *os.Root
@@ -213,12 +214,10 @@ func (w writer) there() bool {
 
 // fill completes the file temp, and returns how many bytes it had before. It removes a file with wrong bytes.
 func (w writer) fill(temp string) (kept int64, err error) {
-	mode := fs.FileMode(0o666)
+	mode := cmp.Or(w.perm, 0o666)
 	old, absent := w.root.Stat(w.file.Name)
 	if absent == nil {
 		mode = 0o600 // the file may be a secret
-	} else if w.program {
-		mode = 0o777
 	}
 	f, err := w.root.OpenFile(temp, os.O_RDWR|os.O_CREATE, mode)
 	if err != nil {

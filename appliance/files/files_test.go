@@ -46,6 +46,7 @@ type registry struct {
 	asked    []int64 // the offsets of Stream
 	pushing  func()  // called for each pushed blob
 	tagging  func()  // if not nil, called once before the tag is changed
+	tagged   func()  // if not nil, called after each change of the tag
 	old      bool    // it ignores conditions
 	written  int     // bytes of manifests
 }
@@ -117,6 +118,9 @@ func (r *registry) put(w http.ResponseWriter, req *http.Request, body []byte) {
 		}
 	}
 	r.manifest = body
+	if r.tagged != nil {
+		r.tagged()
+	}
 	w.WriteHeader(http.StatusCreated)
 }
 
@@ -338,7 +342,7 @@ func (r *registry) layer(t *testing.T, entries ...string) ocispec.Descriptor {
 		switch e[at] {
 		case '=':
 			content = e[at+1:]
-			head = &tar.Header{Name: e[:at], Size: int64(len(content)), Mode: 0o755}
+			head = &tar.Header{Name: e[:at], Size: int64(len(content)), Mode: 0o700}
 		case '>':
 			head.Typeflag = tar.TypeSymlink
 		}

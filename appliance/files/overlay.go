@@ -31,9 +31,9 @@ type place struct{ layer, entry int }
 // A node is a file, a directory or a link of an image.
 type node struct {
 	mode     fs.FileMode
-	layer    int   // the highest that has this name
-	bytes    place // of a regular file
-	program  bool
+	layer    int         // the highest that has this name
+	bytes    place       // of a regular file
+	perm     fs.FileMode // see [entry]
 	size     int64
 	modified time.Time
 	link     string           // of a symbolic link
@@ -91,7 +91,11 @@ func (o *overlay) node(at place, head *tar.Header, old *node) *node {
 		}
 		return newDirectory()
 	case tar.TypeReg, tar.TypeGNUSparse:
-		return &node{bytes: at, size: head.Size, modified: head.ModTime, program: o.packed != "" && head.Mode&0o100 != 0}
+		n := &node{bytes: at, size: head.Size, modified: head.ModTime}
+		if o.packed != "" {
+			n.perm = head.FileInfo().Mode().Perm() | 0o600 // an interrupted download must open the file again
+		}
+		return n
 	case tar.TypeSymlink:
 		return &node{mode: fs.ModeSymlink, link: head.Linkname}
 	case tar.TypeLink:
@@ -168,7 +172,7 @@ func (o *overlay) find(name string) (entry, error) {
 	if err != nil {
 		return entry{}, err
 	}
-	return entry{path: found, mode: n.mode, size: n.size, modified: n.modified, program: n.program}, nil
+	return entry{path: found, mode: n.mode, size: n.size, modified: n.modified, perm: n.perm}, nil
 }
 
 func (o *overlay) list(dir string) ([]string, error) {

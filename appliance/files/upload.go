@@ -6,12 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	mathrand "math/rand/v2"
 	"net/http"
 	"os"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -19,7 +17,6 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/oci/fileset"
-	"skerry.dev/skerry/appliance/wait"
 )
 
 // atOnce is how many files are read or sent at the same time. Small files mostly wait for the disk of the registry.
@@ -47,8 +44,8 @@ type Uploader struct {
 	Reading, Sending Progress
 }
 
-// Upload sends the files that the registry lacks, and then changes the tag in one step. After an error, the tag is as
-// it was. Upload refuses a tag that has anything but files. Concurrent uploads keep each other's files.
+// Upload sends the files that the registry lacks, and then changes the tag in one step. It refuses a tag that has
+// anything but files. Concurrent uploads keep each other's files.
 func (u Uploader) Upload(ctx context.Context, s *Selection) (Report, error) {
 	report := Report{Skipped: s.Skipped, Notes: s.Notes, Files: len(s.files)}
 	if len(s.files) == 0 {
@@ -74,41 +71,9 @@ func (u Uploader) Upload(ctx context.Context, s *Selection) (Report, error) {
 	if err != nil {
 		return report, err
 	}
+	clear(m.stored) // sending can take days, in which these parts may have been deleted for good
 	err = m.commit(ctx, files, &report)
 	return report, err
-}
-
-const (
-	// racesMax is how often an upload merges again. Each lost race means that another client has succeeded.
-	racesMax = 200
-	// The random pause after a lost race doubles within these limits.
-	pauseMin, pauseMax = 20 * time.Millisecond, 2 * time.Second
-)
-
-// commit adds the files to the tag. If another client changes the tag in between, it merges again.
-func (m merger) commit(ctx context.Context, files fileset.Set, report *Report) error {
-	pause := pauseMin
-	for range racesMax {
-		r, err := m.merge(ctx, files)
-		if err != nil {
-			return err
-		}
-		checked, err := m.push(ctx, r)
-		if err == nil && !checked {
-			report.Notes = append(report.Notes, "the registry did not check for concurrent uploads to this tag, "+
-				"which can lose files; upgrade all its nodes to 1.2.0, or run one upload at a time")
-		}
-		if !bundle.TagChanged(err) {
-			report.Digest = digest.FromBytes(r.top)
-			return err
-		}
-		if !wait.For(ctx, mathrand.N(pause)) {
-			return ctx.Err()
-		}
-		pause = min(2*pause, pauseMax)
-	}
-	return fmt.Errorf("other clients keep changing %s:%s, so the files were not added; run the command again",
-		m.Repository, m.Tag)
 }
 
 // send pushes the empty configuration and the files. Equal files are sent once.

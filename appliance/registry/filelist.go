@@ -23,8 +23,13 @@ const indexPage = "index.html"
 
 // wantsPage reports whether the client of r asks for HTML, or reads directories only as HTML.
 func wantsPage(r *http.Request) bool {
-	return strings.Contains(strings.Join(r.Header["Accept"], ","), "text/html") ||
-		slices.Contains([]string{"lftp", "poetry", "rclone"}, program(r))
+	return strings.Contains(strings.Join(r.Header["Accept"], ","), "text/html") || program(r) == "poetry" || copiesTrees(r)
+}
+
+// copiesTrees reports whether the client of r takes the links of a page for all files of the directory. An index page
+// would hide files from it, and also the page itself.
+func copiesTrees(r *http.Request) bool {
+	return slices.Contains([]string{"lftp", "rclone"}, program(r))
 }
 
 // fromWget reports whether GNU Wget has sent r. The wget of BusyBox sends no version, and follows no links.
@@ -42,7 +47,7 @@ func program(r *http.Request) string {
 func (h *front) getDirectory(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
 	w.Header().Set("Vary", "Accept, Referer, User-Agent")
 	followsLink := fromWget(r) && r.Referer() != "" // a list would overwrite the index page that Wget has saved
-	if (wantsPage(r) || followsLink) && !r.URL.Query().Has("list") {
+	if (wantsPage(r) || followsLink) && !copiesTrees(r) && !r.URL.Query().Has("list") {
 		f, found, err := h.findFile(w, r, q, path.Join(q.at.Name, indexPage))
 		switch {
 		case err != nil:

@@ -126,7 +126,11 @@ const packedDepthMax = 3
 // noFile returns the error for a path that is neither a file nor a directory.
 func (h *front) noFile(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
 	if q.at.Name == "" {
-		return &fault{status: http.StatusNotFound, message: q.at.Image() + " has no files; only layers with a name are files"}
+		return &fault{
+			status: http.StatusNotFound,
+			message: q.at.Image() + " has no files; only layers with a name are files; " +
+				"if ORAS has packed its top directory, unpack it with skerry download",
+		}
 	}
 	elements := strings.SplitN(q.at.Name, "/", packedDepthMax+1)
 	for n := 1; n < len(elements); n++ {

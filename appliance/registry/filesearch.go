@@ -53,7 +53,9 @@ type searchStep struct {
 }
 
 // in searches the manifest top, and the manifests below it if it is an index.
-func (s fileSearch) in(top digest.Digest) (fileset.Set, error) { return s.from(searchStep{digest: top}) }
+func (s fileSearch) in(top digest.Digest) (fileset.Set, error) {
+	return s.from(searchStep{digest: top})
+}
 
 func (s fileSearch) from(first searchStep) (fileset.Set, error) {
 	var found []fileset.Set
