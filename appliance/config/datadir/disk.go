@@ -46,11 +46,9 @@ func LookAtDisk(data string) (Disk, error) {
 		return d, err
 	}
 	d.id, d.WasMount = record.ID, record.Mount
-	if _, err := resolve(dir); err != nil {
+	var err error
+	if d.Mount, err = ownMount(dir); err != nil {
 		return d, err
-	}
-	if point := mountPoint(dir); point != mountPoint(data) {
-		d.Mount = point
 	}
 	info, err := os.Stat(dir)
 	var mark []byte

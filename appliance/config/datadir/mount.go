@@ -235,6 +235,31 @@ func mountPoint(path string) string {
 	return path
 }
 
+// ownMount returns the mount point of dir, or "" if it is that of its parent. It returns an error for a link that leads
+// nowhere.
+func ownMount(dir string) (string, error) {
+	if plainSubdir(dir) { // saves most system calls of the periodic check
+		return "", nil
+	}
+	if _, err := resolve(dir); err != nil {
+		return "", err
+	}
+	if point := mountPoint(dir); point != mountPoint(filepath.Dir(dir)) {
+		return point, nil
+	}
+	return "", nil
+}
+
+// plainSubdir reports whether dir is known to be a directory on the device of its parent, and no link.
+func plainSubdir(dir string) bool {
+	if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
+		return false
+	}
+	here, err := os.Stat(dir + "/.") // as in mountPoint
+	above, aboveErr := os.Stat(filepath.Dir(dir))
+	return err == nil && aboveErr == nil && statOf(here).Dev == statOf(above).Dev
+}
+
 // statOf returns the fields of a file that only the system has.
 func statOf(info fs.FileInfo) *syscall.Stat_t {
 	return info.Sys().(*syscall.Stat_t) //nolint:forcetypeassert // always on Linux
