@@ -32,7 +32,7 @@ func scanCommand() *cli.Command {
 			},
 			&cli.BoolFlag{Name: "fixable", Usage: "with --fail-on, count only findings that have a fix"},
 			&cli.StringSliceFlag{Name: "allow", Usage: "with --fail-on, accept these `STATES`: incomplete, stale"},
-			&cli.StringFlag{Name: "timeout", Value: "10m", Usage: "with IMAGE or --fail-on, wait up to `TIME` for the scan"},
+			&cli.StringFlag{Name: "timeout", Value: "10m", Usage: "wait up to `TIME` for a result that is not ready"},
 			outputFlag(),
 		),
 		Action: scanImages, BashComplete: completeImages(repositoriesAndTags),

@@ -49,6 +49,8 @@ func TestTheExitCodesOfAScan(t *testing.T) {
 		{"", pending, exitOK},
 		{"--id CVE-1", pending, exitFail},
 		{"--id CVE-1", fresh + `,"unknownID":true`, exitFound},
+		{"--id CVE-1", fresh + `,"updating":true`, exitFail},
+		{"--id CVE-1", fresh + `,"updating":true,"items":[{"matches":[{}]}]`, exitOK},
 		{"--id CVE-1", gaps, exitFound},
 		{"--package zlib", gaps, exitOK},
 		{"--package zlib --fail-on low", fresh, exitUsage},

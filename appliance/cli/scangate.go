@@ -43,7 +43,14 @@ func (g scanGate) waits(q api.ScanQuery, r api.ScanReport) bool {
 	if g.severity != "" {
 		return r.Updating || r.Images.Pending > 0
 	}
+	if q.ID != "" && r.Updating && !anyMatch(r.Items) { // the new database may have been imported for this ID
+		return true
+	}
 	return q.Repository != "" && (r.Images.Pending > 0 || r.Updating && r.Database == nil)
+}
+
+func anyMatch(all []*api.ScannedImage) bool {
+	return slices.ContainsFunc(all, func(i *api.ScannedImage) bool { return len(i.Matches) > 0 })
 }
 
 // judge returns the reasons for exit code 3, or an error if there is no result.

@@ -58,7 +58,7 @@ func scanListRows(w io.Writer, all []*api.ScannedImage, wide bool) {
 
 func scanMatchRows(w io.Writer, q api.ScanQuery, all []*api.ScannedImage, wide bool) {
 	defer row(w)
-	if !slices.ContainsFunc(all, func(i *api.ScannedImage) bool { return len(i.Matches) > 0 }) {
+	if !anyMatch(all) {
 		row(w, "No match for "+cmp.Or(q.ID, q.Package)+" in the packages that could be checked.")
 		return
 	}

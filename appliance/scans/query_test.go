@@ -127,6 +127,14 @@ func TestNamesWithTheSameHashAreToldApart(t *testing.T) {
 	})
 }
 
+func TestAPackageIsFoundInAnySpelling(t *testing.T) {
+	scanned(t, func(w *world) {
+		w.push("a:1", "typing_extensions")
+		w.settle()
+		w.equal(len(w.report(api.ScanQuery{Package: "Typing-Extensions"}).Items), 1)
+	})
+}
+
 func TestUnknownUseAndStaleMetadataAreNotGood(t *testing.T) {
 	scanned(t, func(w *world) {
 		w.cfg.InCluster = func(context.Context) (u meta.InUse, stale, err error) {

@@ -71,6 +71,24 @@ func TestALargeFileLeavesNothingOnTheDisk(t *testing.T) {
 	}
 }
 
+func TestAFileSystemIsNotAnEmptyLayer(t *testing.T) {
+	zeros := make([]byte, 10240)
+	if gap := list(t, zeros, nil).Gap; gap != nil {
+		t.Errorf("an empty archive: %v", gap)
+	}
+	copy(zeros[1024:], "\xe2\xe1\xf5\xe0")
+	if gap := list(t, zeros, nil).Gap; gap == nil || gap.Reason != scan.LayerDamaged {
+		t.Errorf("EROFS: %v", gap)
+	}
+}
+
+func TestAJarCanBeSearchedWithoutItsGroup(t *testing.T) {
+	v := list(t, scantest.Tar(t, scantest.Zip(t, "com.typesafe.akka.akka-actor_2.13-2.6.0.jar")), nil)
+	if p := v.Files[0].Packages[0]; p.Source != "akka-actor_2.13" {
+		t.Errorf("%+v", p)
+	}
+}
+
 func TestTheNameOfAJarIsSplit(t *testing.T) {
 	for _, want := range [][2]string{
 		{"log4j-1.2-api", "2.17.1"}, {"zstd-jni", "1.5.5-1"}, {"json", "20231013"}, {"guava", "31.1-jre"},

@@ -7,12 +7,14 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"unicode"
 
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/scans/scan"
 )
 
 func isJar(name string) bool {
-	return slices.Contains([]string{".jar", ".war", ".ear", ".par"}, strings.ToLower(path.Ext(name)))
+	return slices.Contains([]string{".jar", ".war", ".ear", ".par", ".hpi", ".jpi", ".nar"}, strings.ToLower(path.Ext(name)))
 }
 
 // A jar is a Java archive, which may be inside others.
@@ -81,25 +83,48 @@ func (j jar) open(entry *zip.File) error {
 
 func (j jar) readPOM(entry *zip.File) error {
 	text, err := j.unzip(entry)
-	if values := fields(text, "="); values["groupId"] != "" && values["artifactId"] != "" {
-		j.add(Package{Name: values["groupId"] + ":" + values["artifactId"], Version: values["version"]})
+	if p := fromPOM(text); p.Name != "" {
+		j.add(p)
 	}
 	return err
 }
 
+func readUnpackedJar(name, text string) (*File, error) { return single(Jar, name, fromPOM(text)), nil }
+
+// fromPOM reads pom.properties. If the file is incomplete, the package has no name.
+func fromPOM(text string) Package {
+	values := fields(text, "=")
+	if values["groupId"] == "" || values["artifactId"] == "" {
+		return Package{}
+	}
+	return Package{Name: values["groupId"] + ":" + values["artifactId"], Version: values["version"]}
+}
+
 // identify adds the archive itself by its file name, unless one of the packages found in it stands for it.
 func (j jar) identify(found []Package) {
-	artifact, version := splitJarName(j.base)
+	artifact, version := splitJarName(strings.TrimPrefix(j.base, "processed_")) // Bazel adds this prefix
 	described := slices.ContainsFunc(found, func(p Package) bool {
-		return p.Inner == j.inner && p.Version != "" && (artifact == "" || endsIn(p.Name, ":"+artifact))
+		named := artifact == "" || endsIn(p.Name, ":"+artifact) || scan.Fold(p.Name) == scan.Fold(artifact)
+		return named && p.Inner == j.inner && p.Version != ""
 	})
 	switch {
 	case described:
 	case artifact != "":
-		j.add(Package{Name: artifact, Version: version, Probable: true})
+		j.add(Package{Name: artifact, Source: withoutGroup(artifact), Version: version, Probable: true})
 	default:
 		j.add(Package{Name: j.base, Unassessed: "unidentified jar"})
 	}
+}
+
+// withoutGroup returns the name that users search for. Quarkus and sbt put the group before it, as in
+// org.springframework.spring-beans.
+func withoutGroup(artifact string) string {
+	for i := len(artifact) - 2; i > 0; i-- {
+		if artifact[i] == '.' && unicode.IsLetter(rune(artifact[i+1])) {
+			return artifact[i+1:]
+		}
+	}
+	return artifact
 }
 
 // splitJarName splits a file name at the last hyphen before a version, as in log4j-1.2-api-2.17.1.jar. A number without

@@ -28,11 +28,22 @@ func (o owners) add(name, vendor string) { o.vendors[o.key(name)] = vendor }
 func (o owners) readSums(name, text string) (*File, error) {
 	owner, _, _ := strings.Cut(strings.TrimSuffix(path.Base(name), ".md5sums"), ":")
 	for line := range strings.SplitSeq(text, "\n") {
-		if _, file, found := strings.Cut(line, "  "); found {
+		if _, file, found := strings.Cut(line, "  "); found && debianInstalls(file) {
 			o.debs[owner] = append(o.debs[owner], o.key(file))
 		}
 	}
 	return nil, nil
+}
+
+// debianInstalls reports whether Debian's policy allows a package to have this file. A file in another place, such as
+// /opt, is from a third party, so the distribution's advisories do not cover it.
+func debianInstalls(file string) bool {
+	file = clean(file)
+	switch top, _, _ := strings.Cut(file, "/"); top {
+	case "bin", "boot", "etc", "lib", "lib32", "lib64", "libx32", "sbin", "usr", "var":
+		return !strings.HasPrefix(file, "usr/local/")
+	}
+	return false
 }
 
 func (o owners) addDebs(packages []Package) {

@@ -22,8 +22,24 @@ func isProgram(content *bufio.Reader) bool {
 	})
 }
 
-// readProgram reads the list of modules that Go and cargo-auditable put into a program.
-func readProgram(ctx context.Context, name string, content *io.SectionReader) *File {
+// programReader returns the reader for a program, or nil. It also reads one that is not executable, because a container
+// can change the mode. A file without package data is listed only if it can run.
+func programReader(ctx context.Context, name string, mode int64, content *bufio.Reader) reader {
+	library := endsIn(name, ".so", ".node", ".dll", ".o", ".ko") || strings.Contains(path.Base(name), ".so.")
+	if library && !executable(name, mode) || !isProgram(content) {
+		return nil
+	}
+	return func(name string, r *io.SectionReader) (*File, error) {
+		f := readProgram(ctx, r)
+		if f == nil && !library && executable(name, mode) {
+			f = single(Program, name, Package{Name: path.Base(name), Unassessed: "executable without package data"})
+		}
+		return f, nil
+	}
+}
+
+// readProgram reads the list of modules that Go and cargo-auditable put into a program. It returns nil without one.
+func readProgram(ctx context.Context, content *io.SectionReader) *File {
 	f := &File{Kind: Go}
 	found, _, err := gobinary.NewParser().Parse(ctx, content)
 	if err != nil {
@@ -31,11 +47,7 @@ func readProgram(ctx context.Context, name string, content *io.SectionReader) *F
 		found, _, err = rustbinary.NewParser().Parse(ctx, content)
 	}
 	if err != nil || len(found) == 0 {
-		base := path.Base(name)
-		if endsIn(base, ".so", ".node", ".dll") || strings.Contains(base, ".so.") { // a library, and part of something
-			return nil
-		}
-		return single(Program, name, Package{Name: base, Unassessed: "executable without package data"})
+		return nil
 	}
 	for _, p := range found {
 		f.Packages = append(f.Packages, Package{Name: p.Name, Version: p.Version})

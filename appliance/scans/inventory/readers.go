@@ -56,6 +56,13 @@ func (w *walker) readerFor(name string) reader {
 		return ofText(readRuby)
 	case isJar(name):
 		return w.readJar
+	case base == "pom.properties" && strings.Contains(dir, "META-INF/maven/"):
+		return ofText(readUnpackedJar)
+	case endsIn(name, ".asar", ".phar", ".pex", ".pyz"):
+		return unassessed("packed application")
+	case endsIn(name, "/var/lib/dpkg/status", "/lib/apk/db/installed", "/rpm/rpmdb.sqlite", "/rpm/Packages",
+		"/rpm/Packages.db"):
+		return unassessed("package list of another root directory")
 	case unreadEcosystem(dir, base) != "":
 		return noReader
 	}
@@ -103,6 +110,8 @@ func unreadEcosystem(dir, base string) string {
 	case base == "installed.json" && endsIn(dir, "composer/"),
 		base == "composer.lock" && !strings.Contains(dir, "node_modules/"):
 		return "Composer"
+	case (base == ".pnp.cjs" || base == ".pnp.js") && !strings.Contains(dir, "node_modules/"):
+		return "Yarn Plug'n'Play"
 	case endsIn(dir, "conda-meta/") && endsIn(base, ".json"):
 		return "conda"
 	case strings.HasPrefix(dir, "opt/bitnami/") && (strings.Contains(base, ".spdx") || base == ".bitnami_components.json"):
@@ -119,6 +128,13 @@ func noReader(name string, _ *io.SectionReader) (*File, error) {
 	ecosystem := unreadEcosystem(path.Split(name))
 	gap := scan.Gap{Reason: scan.NoReader, Message: "Skerry cannot read the packages of " + ecosystem}
 	return &File{Kind: Kind(ecosystem), Gap: &gap}, nil
+}
+
+// unassessed returns a reader that only lists a file.
+func unassessed(why string) reader {
+	return func(name string, _ *io.SectionReader) (*File, error) {
+		return single(Program, name, Package{Name: path.Base(name), Unassessed: why}), nil
+	}
 }
 
 func endsIn(name string, suffixes ...string) bool {

@@ -82,8 +82,12 @@ func (w *walker) walk(ctx context.Context, layer io.Reader) error {
 	stream := metered{unpacked, &w.left}
 	archive := tar.NewReader(stream)
 	content := bufio.NewReader(archive)
-	for {
+	for empty := true; ; empty = false {
 		h, err := archive.Next()
+		if errors.Is(err, io.EOF) && empty {
+			_, err = io.Copy(padding{}, stream)
+			return err
+		}
 		if errors.Is(err, io.EOF) {
 			_, err = io.Copy(io.Discard, stream) // the checksum is at the end
 			return err
@@ -97,6 +101,16 @@ func (w *walker) walk(ctx context.Context, layer io.Reader) error {
 			return err
 		}
 	}
+}
+
+// padding accepts only zeros. The image of a file system, such as EROFS, begins as an empty archive does.
+type padding struct{}
+
+func (padding) Write(p []byte) (int, error) {
+	if slices.ContainsFunc(p, func(b byte) bool { return b != 0 }) {
+		return 0, errors.New("it is not a tar archive")
+	}
+	return len(p), nil
 }
 
 func clean(name string) string { return path.Clean("/" + name)[1:] }
@@ -147,8 +161,8 @@ func (w *walker) put(name string, f *File) {
 // regular reads a file under its own name, and under those of its hard links.
 func (w *walker) regular(ctx context.Context, name string, h *tar.Header, content *bufio.Reader) error {
 	read := w.readerFor(name)
-	if read == nil && executable(name, h.Mode) && isProgram(content) {
-		read = func(name string, r *io.SectionReader) (*File, error) { return readProgram(ctx, name, r), nil }
+	if read == nil {
+		read = programReader(ctx, name, h.Mode, content)
 	}
 	if read == nil && (executable(name, h.Mode) || w.files[name] != nil) {
 		w.put(name, nil)

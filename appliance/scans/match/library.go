@@ -2,6 +2,7 @@ package match
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/aquasecurity/trivy-db/pkg/db"
@@ -20,17 +21,28 @@ func (m *Matcher) findLanguages() error {
 		if first, _ := b.Cursor().First(); found && first != nil {
 			m.languages[language] = true
 		}
-		if language != "maven" {
+		if language != "maven" && language != "pip" {
 			return nil
 		}
 		return b.ForEachBucket(func(key []byte) error {
-			full := string(key)
-			_, artifact, _ := strings.Cut(strings.ToLower(full), ":")
-			m.groups[artifact] = append(m.groups[artifact], full)
+			m.addSpellings(language, string(key))
 			return nil
 		})
 	}
 	return db.Config{}.Connection().View(func(tx *bbolt.Tx) error { return tx.ForEach(visit) })
+}
+
+func spelling(language, name string) string { return language + " " + scan.Fold(name) }
+
+// addSpellings records a name from the database. The file name of a jar can have the group, or only the artifact.
+func (m *Matcher) addSpellings(language, name string) {
+	keys := []string{spelling(language, name)}
+	if _, artifact, found := strings.Cut(name, ":"); found {
+		keys = append(keys, spelling(language, artifact))
+	}
+	for _, key := range keys {
+		m.groups[key] = append(m.groups[key], name)
+	}
 }
 
 // assessLibraries adds the packages of a language that one file has.
@@ -52,11 +64,14 @@ func (m *Matcher) matchLibrary(ctx context.Context, it item) ([]scan.Finding, er
 		return findings, nil
 	}
 	names := []string{it.Name}
-	if it.Probable {
-		names = m.groups[strings.ToLower(it.Name)]
+	switch {
+	case it.Probable:
+		names = m.groups[spelling("maven", it.Name)]
+	case it.kind == inventory.Python: // Trivy does not treat a dot as a hyphen
+		names = append(names, m.groups[spelling("pip", it.Name)]...)
 	}
 	var packages []fanal.Package
-	for _, name := range names {
+	for _, name := range slices.Compact(names) {
 		packages = append(packages, fanal.Package{Name: name, Version: it.Version})
 	}
 	found, err := library.Detect(ctx, fanal.LangType(it.kind), packages)

@@ -148,6 +148,31 @@ func TestEachReaderLeadsToFindings(t *testing.T) {
 	c.check()
 }
 
+func TestPackagingHidesNoFinding(t *testing.T) {
+	const spring, full = "Covered spring-beans<5.3.18", "Covered org.springframework:spring-beans<5.3.18"
+	rows := append(scantest.Advisories(), scantest.Patched("pip", "zope.interface", "CVE-2099-0003", "2", "GHSA"))
+	c := &table{t: t, job: newJob(t, rows...)}
+	jar, pom := scantest.Spring4Shell(t), scantest.POM("org.springframework", "spring-beans", "5.3.15")
+	for _, name := range []string{"org.springframework.spring-beans", "org.springframework-spring-beans"} {
+		c.add(name, "Covered "+name+"<5.3.18", files{scantest.Zip(t, name+"-5.3.15.jar")})
+		c.add(name+" with a POM", full, files{scantest.Zip(t, name+"-5.3.15.jar", pom)})
+	}
+	c.add("Bazel", spring, files{scantest.Zip(t, "processed_spring-beans-5.3.15.jar")})
+	c.add("Jenkins", spring, files{scantest.Zip(t, "git-1.0.hpi", jar)})
+	c.add("unpacked", full, files{pom})
+	c.add("own .deb", spring, files{debian[0], debian[1], jar, text("var/lib/dpkg/info/tar.md5sums", "0  "+jar.Name)})
+	c.add("Python", "Covered Zope_Interface<2", files{text("z.egg-info", "Name: Zope_Interface\nVersion: 1")})
+	c.add("not executable", "Covered golang.org/x/net<0.7.0",
+		files{text("run", scantest.GoProgram(t, "").Content), text("countries", "MZ")})
+	c.add("Yarn", "Incomplete NoReader", debian, files{text("app/.pnp.cjs", "")})
+	c.add("not read", "Covered a.phar? status?", debian, files{text("a.phar", ""), text("srv/"+bash.Name, bash.Content)})
+	old := c.add("old Docker", spring, files{jar})
+	old.ConfigType = "application/octet-stream"
+	old.Layers[0].MediaType = "application/vnd.docker.image.rootfs.diff.tar.gzip"
+	c.add("an artifact", "NotApplicable", files{jar}).ConfigType = "application/octet-stream"
+	c.check()
+}
+
 func TestWhatWasNotCheckedIsNeverCovered(t *testing.T) {
 	c := newTable(t)
 	for _, r := range [][2]string{{"rhel", "10.0"}, {"fedora", "42"}, {"rhcos", "4.18"}, {"centos", "9"}, {"amzn", ""}} {

@@ -19,10 +19,10 @@ func namesOf(name, source string) [3]string {
 	return [...]string{name, name[strings.LastIndexAny(name, ":/")+1:], source}
 }
 
-// Named reports whether the package has this name, in any case of letters. Every package has the name "".
+// Named reports whether the package has this name, in any spelling. Every package has the name "".
 func (h *Hit) Named(name string) bool {
 	names := namesOf(h.Package, h.Source)
-	return name == "" || slices.ContainsFunc(names[:], func(n string) bool { return strings.EqualFold(n, name) })
+	return name == "" || slices.ContainsFunc(names[:], func(n string) bool { return scan.Fold(n) == scan.Fold(name) })
 }
 
 // Describe returns the operating system, the gaps and the number of packages of an image.

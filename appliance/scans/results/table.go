@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"strings"
+
+	"skerry.dev/skerry/appliance/scans/scan"
 )
 
 // format is the first input of the checksum, so a segment of another format is rebuilt like a corrupt one.
@@ -54,8 +55,8 @@ type words []byte
 
 func (w words) at(i int) uint32 { return binary.LittleEndian.Uint32(w[i*wordSize:]) }
 
-// hash ignores the case of letters. Different names can have the same hash.
-func hash(name string) uint32 { return crc32.ChecksumIEEE([]byte(strings.ToLower(name))) }
+// hash ignores the spelling. Different names can have the same hash.
+func hash(name string) uint32 { return crc32.ChecksumIEEE([]byte(scan.Fold(name))) }
 
 // A reader reads from a segment. After an error it returns zeros, so the caller checks err once, at the end.
 type reader struct {
