@@ -17,6 +17,14 @@ func isJar(name string) bool {
 	return slices.Contains([]string{".jar", ".war", ".ear", ".par", ".hpi", ".jpi", ".nar"}, strings.ToLower(path.Ext(name)))
 }
 
+// linkedJar lists a symbolic link to a jar that is not read under its own name. It returns nil for other links.
+func linkedJar(name, target string) *File {
+	if !isJar(name) || isJar(target) {
+		return nil
+	}
+	return single(Jar, name, Package{Name: path.Base(name), Unassessed: "link to a file that was not read"})
+}
+
 // A jar is a Java archive, which may be inside others.
 type jar struct {
 	*walker

@@ -131,7 +131,7 @@ func (w *walker) visit(ctx context.Context, h *tar.Header, content *bufio.Reader
 	case h.Typeflag == tar.TypeReg || h.Typeflag == tar.TypeGNUSparse || h.Typeflag == tar.TypeCont:
 		return w.regular(ctx, name, h, content)
 	default: // such as a symbolic link, which may have hard links, too
-		w.put(name, nil)
+		w.put(name, linkedJar(name, h.Linkname))
 		for _, link := range w.known[name] {
 			w.linked[link] = nil
 		}

@@ -41,7 +41,7 @@ func (m *Matcher) addSpellings(language, name string) {
 		keys = append(keys, spelling(language, artifact))
 	}
 	for _, key := range keys {
-		m.groups[key] = append(m.groups[key], name)
+		m.spellings[key] = append(m.spellings[key], name)
 	}
 }
 
@@ -66,9 +66,9 @@ func (m *Matcher) matchLibrary(ctx context.Context, it item) ([]scan.Finding, er
 	names := []string{it.Name}
 	switch {
 	case it.Probable:
-		names = m.groups[spelling("maven", it.Name)]
+		names = m.spellings[spelling("maven", it.Name)]
 	case it.kind == inventory.Python: // Trivy does not treat a dot as a hyphen
-		names = append(names, m.groups[spelling("pip", it.Name)]...)
+		names = append(names, m.spellings[spelling("pip", it.Name)]...)
 	}
 	var packages []fanal.Package
 	for _, name := range slices.Compact(names) {

@@ -166,6 +166,7 @@ func TestPackagingHidesNoFinding(t *testing.T) {
 		files{text("run", scantest.GoProgram(t, "").Content), text("countries", "MZ")})
 	c.add("Yarn", "Incomplete NoReader", debian, files{text("app/.pnp.cjs", "")})
 	c.add("not read", "Covered a.phar? status?", debian, files{text("a.phar", ""), text("srv/"+bash.Name, bash.Content)})
+	c.add("links", "Covered a.jar?", debian, files{{Name: "a.jar", Symlink: "blob"}, {Name: "b.jar", Symlink: "a.jar"}})
 	old := c.add("old Docker", spring, files{jar})
 	old.ConfigType = "application/octet-stream"
 	old.Layers[0].MediaType = "application/vnd.docker.image.rootfs.diff.tar.gzip"

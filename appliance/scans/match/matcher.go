@@ -40,7 +40,7 @@ type Matcher struct {
 	ratings         map[rated]scan.Finding
 	verdicts        map[probe]scan.Reason
 	languages       map[string]bool     // those with advisories
-	groups          map[string][]string // the full names of each artifact of Maven
+	spellings       map[string][]string // the names in the database, by their spelling
 }
 
 // Open returns a matcher that gives its records to out.
@@ -49,7 +49,7 @@ func Open(job scan.MatchJob, out func(scan.Record) error) (*Matcher, error) {
 		job: job, out: out, seed: maphash.MakeSeed(),
 		packages: map[[2]uint64]numbered{}, libraries: lru.New[item, []scan.Finding](20_000),
 		vulnerabilities: map[string]uint32{}, ratings: map[rated]scan.Finding{}, verdicts: map[probe]scan.Reason{},
-		languages: map[string]bool{}, groups: map[string][]string{},
+		languages: map[string]bool{}, spellings: map[string][]string{},
 	}
 	m.inventories = lru.NewWithEvict(4096, func(_ digest.Digest, v *inventory.Inventory) { m.weight -= v.Weight })
 	if job.Database == "" {
