@@ -79,15 +79,17 @@ func TestThreeNodesWorkWithOnlyApprovedAlgorithms(t *testing.T) {
 		ctx := t.Context()
 		var identity encryption.Identity
 		fips140.WithoutEnforcement(func() { identity = newIdentity(t) })
-		addresses := freeAddresses(t, 3)
-		s := newFleet(t, addresses[:2])
-		third := s.next(addresses[2])
-		third.Backup.Recipients = []string{identity.Recipient}
-		s.stops = append(s.stops, ownNode(t, third))
-		s.cfgs = append(s.cfgs, third)
+		s, addresses := &fleet{t: t}, freeAddresses(t, 3)
+		for i, recipients := range [][]string{nil, nil, {identity.Recipient}} {
+			cfg := s.next(addresses[i])
+			cfg.Election = quickVoters
+			cfg.Backup.Recipients = recipients
+			ownNode(t, cfg)
+			s.cfgs = append(s.cfgs, cfg)
+		}
 		s.recorded(addresses)
 		layer := []byte("layer")
-		s.public(0).push("team/app", "1", layer)
+		s.takesPush(0, string(layer))
 
 		old, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
 		_, annErr := s.local(0).AddUser(ctx, "ann", api.UserRequest{Password: "secret"})

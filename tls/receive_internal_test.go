@@ -25,6 +25,7 @@ const heldRecord = 1000 // the bytes of text in each record
 
 func newHeldLink(t *testing.T, records int) *heldLink {
 	t.Helper()
+	until(t, "earlier tests have given their buffers back", func() bool { return bulkLent.Load() == 0 })
 	from, to, sender, receiver := bulkPair(t)
 	l := &heldLink{to: to, sender: sender, receiver: receiver, text: make([]byte, records*heldRecord)}
 	_, _ = rand.NewChaCha8([32]byte{}).Read(l.text)
@@ -87,16 +88,15 @@ func TestAReadEndsAtADamagedRecord(t *testing.T) {
 func TestAnAbortedTransferGivesItsBufferBack(t *testing.T) {
 	l := newHeldLink(t, 20)
 	l.deliver(t, len(l.records))
-	before := bulkLent.Load()
-	if _, err := read(l.to, make([]byte, 1)); err != nil || bulkLent.Load() != before+1 {
+	if _, err := read(l.to, make([]byte, 1)); err != nil || bulkLent.Load() != 1 {
 		t.Fatalf("the transfer holds no buffer: %v", err)
 	}
 	_ = l.to.Close()
-	if n := bulkLent.Load() - before; n != 0 {
+	if n := bulkLent.Load(); n != 0 {
 		t.Errorf("the closed connection holds %d buffers", n)
 	}
 	_, _ = io.Copy(io.Discard, l.to)
-	if n := bulkLent.Load() - before; n != 0 {
+	if n := bulkLent.Load(); n != 0 {
 		t.Errorf("after a late read, the closed connection holds %d buffers", n)
 	}
 }

@@ -90,6 +90,7 @@ func TestScansWithADatabaseFromEverySource(t *testing.T) {
 	c.says(0, "the Scanner names the image", "prune", "--retention", "--dry-run", "-o", "json")
 
 	s := c.site("ship")
+	s.Options.Ready = 4 * time.Minute // no client waits for this scan, so it has the lowest priority
 	s.Must("scanner", "create", "--database", "trivy/db:2")
 	c.Must("rollout", "create", "pay", "trivy/db:2", "team/pay:4.2")
 	s.awaitOutput("rollout (from the centre)", "scan", "--id", "CVE-2022-22965")
