@@ -375,6 +375,7 @@ func (a *Appliance) MetricsAddr() net.Addr {
 //
 // Run owns every goroutine of the appliance. All of them have ended when it returns.
 func (a *Appliance) Run(ctx context.Context) error {
+	a.storage.ExpectCheck()
 	asked := ctx.Done() // a node that leaves its cluster goes on after this until it has left
 	ctx, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()

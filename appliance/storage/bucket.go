@@ -49,6 +49,10 @@ func (s *Store) claimBucket(ctx context.Context) error {
 	return nil
 }
 
+// ExpectCheck lets the status wait for the first check of the bucket. It must be called just before [Store.Run], which
+// makes that check. An earlier wait would only delay the start.
+func (s *Store) ExpectCheck() { s.checkDue.Store(new(time.Now().Add(statusTimeout))) }
+
 // bucketChecked reports whether the first check of the bucket has ended. Just after the start, it waits for the check.
 func (s *Store) bucketChecked() bool {
 	select {
@@ -56,10 +60,14 @@ func (s *Store) bucketChecked() bool {
 		return true
 	default:
 	}
+	due := s.checkDue.Load()
+	if due == nil {
+		return false
+	}
 	select {
 	case <-s.checked:
 		return true
-	case <-time.After(time.Until(s.opened.Add(statusTimeout))):
+	case <-time.After(time.Until(*due)):
 		return false
 	}
 }

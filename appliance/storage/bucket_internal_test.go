@@ -13,6 +13,10 @@ func TestABucketIsUntestedUntilItsFirstCheckEnds(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &Store{Bucket: new(object.Store), opened: time.Now(), checked: make(chan struct{})}
 			time.AfterFunc(check, func() { close(s.checked) })
+			if !s.BucketFacts().Untested || time.Since(s.opened) > 0 {
+				t.Error("the start has waited for a check that begins after it")
+			}
+			s.ExpectCheck()
 			if got := s.BucketFacts().Untested; got != untested {
 				t.Errorf("with a check of %s, Untested is %t", check, got)
 			}
