@@ -142,6 +142,7 @@ linters:
         - {pkg: skerry.dev/skerry/kube/operator, alias: kubeoperator}
         - {pkg: skerry.dev/skerry/appliance/kubernetes/api, alias: kubeapi}
         - {pkg: k8s.io/apimachinery/pkg/apis/meta/v1, alias: metav1}
+        - {pkg: k8s.io/apimachinery/pkg/api/meta, alias: apimeta}
         - {pkg: k8s.io/apimachinery/pkg/api/errors, alias: apierrors}
         - {pkg: k8s.io/api/authentication/v1, alias: authenticationv1}
         - {pkg: k8s.io/api/authorization/v1, alias: authorizationv1}

@@ -424,7 +424,7 @@ vm: build ## the package on a virtual machine: upgrade, late and full disks, pow
 	@packaging/tools/packages debootstrap=debootstrap qemu-system-x86_64=qemu-system-x86 ssh=openssh-client $(EXT4)
 	@rm -rf bin/vm
 	old=$$(mktemp -d) && trap 'rm -rf "$$old"' EXIT && git archive $(INSTALLED) | tar -x -C "$$old" && \
-	(cd "$$old" && $(DIST) -out $(CURDIR)/bin/vm/old -version 1.2.3 -arch amd64 packages)
+	(cd "$$old" && $(filter-out GOFIPS140=%,$(DIST)) -out $(CURDIR)/bin/vm/old -version 1.2.3 -arch amd64 packages)
 	$(DIST) -out ../../bin/vm/new -version 1.2.4 -arch amd64 packages
 	image=$$(test/vm/image) && SKERRY_VM=$$image $(TAGGED),vm -v -timeout 1h ./test/vm
 

@@ -107,7 +107,7 @@ func TestThreeNodesWorkWithOnlyApprovedAlgorithms(t *testing.T) {
 
 		var archive bytes.Buffer
 		within(t, "a node without the setting encrypts", func() error {
-			if !strings.Contains(s.public(1).status(), identity.Recipient) {
+			if !strings.Contains(s.public(1).status(), identity.Recipient) { //nolint:contextcheck // it uses the test's
 				return errors.New("it has no recipient")
 			}
 			archive.Reset()

@@ -24,7 +24,7 @@ func TestALoadKeepsATagThatANewerBundleSetsMeanwhile(t *testing.T) {
 			return "admin: " + auth.WhyBundle(time.Now().Add(time.Hour)), nil
 		}
 		overtaken = true
-		n.putImage("org/app", "1", []byte("{}"), layer(3, 10))
+		n.putImage("org/app", "1", []byte("{}"), layer(3, 10)) //nolint:contextcheck // it uses the test's
 		return "admin", nil
 	}
 	r, err := bundle.Loader{To: to}.Load(t.Context(), b)

@@ -20,10 +20,10 @@ func withBcryptUser(t *testing.T, fips bool) (w *world, token string) {
 	return w, token
 }
 
-func (w *world) wantScheme(name, scheme string) {
+func (w *world) wantScheme(scheme string) {
 	w.t.Helper()
-	if a, err := w.store.Account(name); err != nil || !strings.HasPrefix(a.Secret, scheme+"$") {
-		w.t.Fatalf("%s has the secret %q, want %s: %v", name, a.Secret, scheme, err)
+	if a, err := w.store.Account("ann"); err != nil || !strings.HasPrefix(a.Secret, scheme+"$") {
+		w.t.Fatalf("ann has the secret %q, want %s: %v", a.Secret, scheme, err)
 	}
 }
 
@@ -31,7 +31,7 @@ func TestALoginReplacesABcryptHashAndEndsNoSession(t *testing.T) {
 	t.Parallel()
 	w, token := withBcryptUser(t, true)
 	w.must(w.SaveHashes(t.Context(), w.store))
-	w.wantScheme("ann", "pbkdf2-sha256")
+	w.wantScheme("pbkdf2-sha256")
 	for _, w.cfg.FIPS = range []bool{true, false} {
 		w.restart()
 		w.in(w.bearer(token))
@@ -47,7 +47,7 @@ func TestHashesAreKeptOutsideFIPSMode(t *testing.T) {
 	t.Parallel()
 	w, _ := withBcryptUser(t, false)
 	w.must(w.SaveHashes(t.Context(), w.store))
-	w.wantScheme("ann", "bcrypt")
+	w.wantScheme("bcrypt")
 }
 
 func TestAReplacedHashDoesNotBringBackAnOldPassword(t *testing.T) {
@@ -68,12 +68,12 @@ func TestAHashIsReplacedOnlyWhenAllNodesCanReadIt(t *testing.T) {
 	if err := w.SaveHashes(t.Context(), w.store); !errors.Is(err, meta.ErrLevel) {
 		t.Errorf("with an older node: %v", err)
 	}
-	w.wantScheme("ann", "bcrypt")
+	w.wantScheme("bcrypt")
 	other.Level = meta.Level
 	_, err = w.store.PutNode(t.Context(), other, "")
 	w.must(err)
 	w.must(w.SaveHashes(t.Context(), w.store))
-	w.wantScheme("ann", "pbkdf2-sha256")
+	w.wantScheme("pbkdf2-sha256")
 }
 
 func TestStoredPBKDF2Hashes(t *testing.T) {

@@ -120,7 +120,7 @@ func awaitScan(
 			warnOfScans(c, report.Problems)
 		}
 		if !wait.For(c.Context, min(pause, time.Until(end))) {
-			return report, c.Context.Err()
+			return report, c.Err()
 		}
 	}
 }

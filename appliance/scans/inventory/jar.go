@@ -101,7 +101,7 @@ func readUnpackedJar(name, text string) (*File, error) { return single(Jar, name
 
 // fromPOM reads pom.properties. If the file is incomplete, the package has no name.
 func fromPOM(text string) Package {
-	values := fields(text, "=")
+	values := fields(text)
 	if values["groupId"] == "" || values["artifactId"] == "" {
 		return Package{}
 	}

@@ -56,6 +56,6 @@ func readRuby(name, text string) (*File, error) {
 	_, block, _ := strings.Cut(text, "Gem::Specification.new")
 	_, block, _ = strings.Cut(block, "|")
 	spec, block, _ := strings.Cut(block, "|")
-	values := fields(strings.ReplaceAll(block, ".freeze", ""), "=")
+	values := fields(strings.ReplaceAll(block, ".freeze", ""))
 	return single(Ruby, name, Package{Name: values[spec+".name"], Version: values[spec+".version"]}), nil
 }

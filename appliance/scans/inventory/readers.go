@@ -141,11 +141,11 @@ func endsIn(name string, suffixes ...string) bool {
 	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
 
-// fields reads lines with a key, a separator and a value, which may have quotes. The last line for a key counts.
-func fields(text, separator string) map[string]string {
+// fields reads lines with a key, "=" and a value, which may have quotes. The last line for a key counts.
+func fields(text string) map[string]string {
 	values := map[string]string{}
 	for line := range strings.Lines(text) {
-		if key, value, found := strings.Cut(line, separator); found {
+		if key, value, found := strings.Cut(line, "="); found {
 			values[strings.TrimSpace(key)] = strings.Trim(strings.TrimSpace(value), `"'`)
 		}
 	}

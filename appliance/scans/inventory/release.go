@@ -86,7 +86,7 @@ func factsReader(name string) func(text string) Facts {
 }
 
 func readOSRelease(text string) Facts {
-	values := fields(text, "=")
+	values := fields(text)
 	families := map[string]string{
 		"rhel": "redhat", "almalinux": "alma", "ol": "oracle", "amzn": "amazon", "mariner": "cbl-mariner",
 		"opensuse": "opensuse-leap", "sle-micro": "slem", "sl-micro": "slem", "sle-micro-rancher": "slem",
@@ -103,7 +103,7 @@ func readOSRelease(text string) Facts {
 }
 
 func readLSBRelease(text string) Facts {
-	values := fields(text, "=")
+	values := fields(text)
 	return Facts{strings.ToLower(values["DISTRIB_ID"]), values["DISTRIB_RELEASE"]}
 }
 

@@ -41,6 +41,8 @@ type rated struct {
 }
 
 // rate lets Trivy choose the severity. It remembers the answer, because Trivy decodes the whole description each time.
+//
+//nolint:staticcheck // Severity is deprecated in the database, but Trivy returns its choice there
 func (m *Matcher) rate(v *types.DetectedVulnerability) scan.Finding {
 	key := rated{id: v.VulnerabilityID, severity: v.Severity, status: v.Status, fixed: v.FixedVersion != ""}
 	if v.DataSource != nil {

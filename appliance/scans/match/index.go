@@ -46,7 +46,7 @@ func Index(dir string) (int, error) {
 	if err := open(dir); err != nil {
 		return 0, err
 	}
-	defer db.Close() //nolint:errcheck // it was only read
+	defer db.Close()
 	x := index{seen: map[uint64]bool{}, seed: maphash.MakeSeed()}
 	err := db.Config{}.Connection().View(func(tx *bbolt.Tx) error { return tx.ForEach(x.bucket) })
 	if err == nil && (x.vulnerabilities == 0 || x.advisories == 0) {
