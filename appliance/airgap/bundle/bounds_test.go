@@ -195,3 +195,15 @@ func FuzzIndex(f *testing.F) {
 		}
 	})
 }
+
+func TestZstdMayBeginWithASkippableFrame(t *testing.T) {
+	const skippable, frame = "\x50\x2a\x4d\x18\x00\x00\x00\x00", "\x28\xb5\x2f\xfd\x20\x02\x11\x00\x00hi"
+	r, err := bundle.Decompress(bytes.NewBufferString(skippable + frame))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	if got, err := io.ReadAll(r); err != nil || string(got) != "hi" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}

@@ -19,6 +19,7 @@ const windowMax = 128 << 20
 func Compression(head []byte) string {
 	for magic, name := range map[string]string{
 		"\x1f\x8b": "gzip", "\x28\xb5\x2f\xfd": "zstd", "\xfd7zXZ\x00": "xz", "BZh": "bzip2",
+		"\x50\x2a\x4d\x18": "zstd", // a skippable frame, with which pzstd begins
 	} {
 		if strings.HasPrefix(string(head), magic) {
 			return name
