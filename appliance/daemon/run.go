@@ -130,7 +130,13 @@ func (p *process) supervise(ctx context.Context, stop <-chan struct{}) {
 	told := p.status()
 	p.supervisor.ready(told)
 	update := func() {
-		if now := p.status(); now != told {
+		now := p.status()
+		if now == told {
+			return
+		}
+		select {
+		case <-stop: // the stop is announced before a status that describes it
+		default:
 			told = now
 			p.supervisor.status(told)
 		}
