@@ -64,8 +64,11 @@ func Restore(
 	identities ...encryption.Identity,
 ) (*Report, error) {
 	fill, err := openArchive(ctx, archive, identities)
-	if err != nil {
+	if errors.Is(err, ErrIdentity) {
 		return nil, err
+	}
+	if err != nil { // a directory that is in use is reported first, because no other archive would help
+		fill = func(*restorer) error { return err }
 	}
 	return restore(ctx, data, to, log, fill)
 }
