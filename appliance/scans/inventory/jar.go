@@ -14,7 +14,8 @@ import (
 )
 
 func isJar(name string) bool {
-	return slices.Contains([]string{".jar", ".war", ".ear", ".par", ".hpi", ".jpi", ".nar"}, strings.ToLower(path.Ext(name)))
+	extensions := []string{".jar", ".war", ".ear", ".par", ".hpi", ".jpi", ".nar"}
+	return slices.Contains(extensions, strings.ToLower(path.Ext(name)))
 }
 
 // linkedJar lists a symbolic link to a jar that is not read under its own name. It returns nil for other links.
