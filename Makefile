@@ -104,7 +104,7 @@ PODS     = ctr=containerd runc=runc /usr/lib/cni/bridge=containernetworking-plug
            curl=curl openssl=openssl skopeo=skopeo $(RACE)
 STANDINS = $$(packaging/tools/install test/kube/servers)
 # The tag of packaging/goflags, for commands that need further tags.
-SMALLER  = disable_grpc_modules
+SMALLER  = disable_grpc_modules,urfave_cli_no_docs
 # The program, the tests, the go commands that tests run and lint all have the same flags, so each package is compiled
 # only once.
 SAME     = CGO_ENABLED=0 GOFIPS140=$(file < packaging/gofips140) GOFLAGS="$$GOFLAGS $$(grep -v '^\#' $(CURDIR)/packaging/goflags)"
