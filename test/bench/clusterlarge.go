@@ -121,14 +121,18 @@ func (b *clusterBench) largeIn(ctx context.Context, all []*Server, has, through 
 	b.stamp++
 	l := Large{size: b.opts.Sizes.Large, stamp: b.stamp, block: noiseBlock()}
 	d, err := l.digest()
-	if err == nil {
-		err = warm(b.dir, int64(min(len(all), 2))*l.size)
-	}
 	if err != nil {
 		return turn{}, "", err
 	}
-	t, err := once(ctx, all, func() error { return pushLarge(ctx, has, through, largeRepository, d, l) })
-	return t, d, err
+	free, err := holdPages(b.dir, l.size) // for the second replica
+	if err != nil {
+		return turn{}, "", err
+	}
+	if err := warm(b.dir, l.size); err != nil {
+		return turn{}, "", errors.Join(err, free())
+	}
+	t, err := once(ctx, all, func() error { return pushLarge(ctx, has, through, largeRepository, d, l, free) })
+	return t, d, errors.Join(err, free())
 }
 
 // largeOut pulls a blob.
@@ -180,14 +184,19 @@ func (b *clusterBench) largeAway(ctx context.Context, three *Trio, d digest.Dige
 }
 
 // pushLarge pushes a blob through a server, into an upload that has opened, and an image
-// of it, which waits for its copies.
-func pushLarge(ctx context.Context, has, through *Server, repo string, d digest.Digest, l Large) error {
+// of it, which waits for its copies. It calls uploaded between the two.
+func pushLarge(
+	ctx context.Context, has, through *Server, repo string, d digest.Digest, l Large, uploaded func() error,
+) error {
 	session, err := has.client.upload(ctx, repo)
 	if err != nil {
 		return err
 	}
 	session = strings.Replace(session, has.client.base, through.client.base, 1)
 	if err := through.client.finish(ctx, session, d, l.reader(), l.size); err != nil {
+		return err
+	}
+	if err := uploaded(); err != nil {
 		return err
 	}
 	config := []byte("{}")

@@ -106,7 +106,7 @@ func (b *clusterBench) endanger(ctx context.Context, t *Trio) (short []string, e
 		l := Large{size: b.opts.Sizes.Large / repairBlobs, stamp: b.stamp, block: noiseBlock()}
 		d, err := l.digest()
 		if err == nil {
-			err = pushLarge(ctx, t.nodes[2], t.nodes[2], "bench/repair", d, l)
+			err = pushLarge(ctx, t.nodes[2], t.nodes[2], "bench/repair", d, l, func() error { return nil })
 		}
 		if err != nil {
 			return nil, err

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
+	"sync"
 
 	"github.com/opencontainers/go-digest"
 )
@@ -101,18 +101,26 @@ func (b *Bench) sampleOnce(ctx context.Context, p *Pair, side int, s *Server, w 
 // warm makes the kernel touch as many pages as a push is about to need, and frees
 // them. In a virtual machine the first touch of a page costs more than everything the
 // server does with it, and whoever comes first would pay for both.
-func warm(dir string, size int64) (err error) {
-	path := filepath.Join(dir, "warm")
-	f, err := os.Create(path)
+func warm(dir string, size int64) error {
+	free, err := holdPages(dir, size)
 	if err != nil {
-		return fmt.Errorf("warm the page cache: %w", err)
+		return err
 	}
-	defer func() { err = errors.Join(err, f.Close(), os.Remove(path)) }()
+	return free()
+}
+
+// holdPages is warm for a later write. The host takes free pages back within seconds, so call free just before it.
+func holdPages(dir string, size int64) (free func() error, err error) {
+	f, err := os.CreateTemp(dir, "warm")
+	if err != nil {
+		return nil, fmt.Errorf("warm the page cache: %w", err)
+	}
+	free = sync.OnceValue(func() error { return errors.Join(f.Close(), os.Remove(f.Name())) })
 	block := make([]byte, blockSize)
 	for n := int64(0); n < size+size/8; n += blockSize {
 		if _, err := f.Write(block); err != nil {
-			return fmt.Errorf("warm the page cache: %w", err)
+			return nil, errors.Join(fmt.Errorf("warm the page cache: %w", err), free())
 		}
 	}
-	return nil
+	return free, nil
 }

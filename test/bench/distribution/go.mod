@@ -1,5 +1,5 @@
-// Builds the registry the benchmark compares with: distribution's own program, at
-// the version Skerry embeds, with its own dependencies and none of ours.
+// Builds the registry the benchmark compares with: distribution's own program,
+// with its own dependencies and none of ours.
 module skerry.dev/skerry/test/bench/distribution
 
 go 1.26.0
