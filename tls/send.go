@@ -8,6 +8,9 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -26,9 +29,47 @@ var (
 
 type connKey struct{}
 
-// ConnContext makes the connection of a request known to [Copy]. It is for [http.Server].
+// ConnContext makes the connection of a request known to [Copy] and [Send]. It is for [http.Server].
 func ConnContext(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
+}
+
+// Send sends a body whose Content-Length is set. It reports no error, because a failure means that the client has gone.
+//
+// net/http needs two writes for an answer that exceeds its buffer. Send makes the kernel transmit them together.
+func Send(w http.ResponseWriter, r *http.Request, body []byte) {
+	const unsplitMax = 3584 // the buffer of 4 KiB, less the headers
+	var socket syscall.RawConn
+	if len(body) > unsplitMax {
+		socket = ownSocket(r)
+	}
+	if socket == nil {
+		_, _ = w.Write(body)
+		return
+	}
+	cork(socket, 1)
+	defer cork(socket, 0)
+	_, _ = w.Write(body)
+	_ = http.NewResponseController(w).Flush()
+}
+
+// ownSocket returns the socket of r, or nil if it is not known or carries other requests at the same time.
+func ownSocket(r *http.Request) syscall.RawConn {
+	conn, known := r.Context().Value(connKey{}).(net.Conn)
+	if !known || r.ProtoMajor != 1 {
+		return nil
+	}
+	if secure, is := conn.(*cryptotls.Conn); is {
+		if below, is := belowOf(secure); is {
+			conn = below.Conn
+		}
+	}
+	return socketOf(conn)
+}
+
+// cork sets TCP_CORK. Sockets that lack it only need more CPU.
+func cork(socket syscall.RawConn, value int) {
+	_ = socket.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_CORK, value) })
 }
 
 // Copy sends src as the body of the answer to r. It copies in large pieces, which saves CPU. If many answers are sent

@@ -178,3 +178,36 @@ type connWriter struct {
 }
 
 func (w connWriter) Write(p []byte) (int, error) { return w.conn.Write(p) }
+
+func TestSendJoinsSegmentsAndHoldsNothingBack(t *testing.T) {
+	body := bytes.Repeat([]byte("x"), 5000)
+	state := func(r *http.Request) (segments uint32, corked int) {
+		_ = ownSocket(r).Control(func(fd uintptr) {
+			if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+				segments = info.Data_segs_out - info.Total_retrans
+			}
+			corked, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_CORK)
+		})
+		return segments, corked
+	}
+	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		before, _ := state(r)
+		w.Header().Set("Content-Length", "5000")
+		Send(w, r, body)
+		// Without the cork there are four segments. An acknowledgement of the client may release one early.
+		if after, corked := state(r); after > before+2 || corked != 0 {
+			t.Errorf("%d segments, TCP_CORK is %d", after-before, corked)
+		}
+	}))
+	s.Listener, s.Config.ConnContext = &bulkListener{Listener: s.Listener}, ConnContext
+	s.StartTLS()
+	defer s.Close()
+	answer, err := s.Client().Get(s.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	if got, err := io.ReadAll(answer.Body); err != nil || !bytes.Equal(got, body) {
+		t.Errorf("got %d bytes, %v", len(got), err)
+	}
+}

@@ -209,7 +209,7 @@ func (r repository) sendSmall(w http.ResponseWriter, req *http.Request, b meta.B
 		return bytesMissing(b.Digest, err)
 	}
 	blobHeaders(w.Header(), b, true)
-	_, _ = w.Write(buf[:b.Size]) // if this fails, the client has gone
+	tls.Send(w, req, buf[:b.Size])
 	return nil
 }
 

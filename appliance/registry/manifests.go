@@ -10,6 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/tls"
 )
 
 // getManifest serves a manifest as it was pushed. It ignores the header Accept, which the specification allows, because
@@ -45,7 +46,7 @@ func (h *front) getManifest(w http.ResponseWriter, r *http.Request, t target) er
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	_, _ = w.Write(m.Payload) // if this fails, the client has gone
+	tls.Send(w, r, m.Payload)
 	return nil
 }
 

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+
+	"skerry.dev/skerry/tls"
 )
 
 // getTags lists tags in bytewise order, which is one of the two orders that the specification allows. Without the
@@ -91,7 +93,7 @@ func sendJSON(w http.ResponseWriter, r *http.Request, contentType []string, body
 	head["Content-Type"] = contentType
 	head["Content-Length"] = []string{strconv.Itoa(len(body))}
 	if r.Method != http.MethodHead {
-		_, _ = w.Write(body) // if this fails, the client has gone
+		tls.Send(w, r, body)
 	}
 	return nil
 }
