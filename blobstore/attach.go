@@ -186,7 +186,11 @@ func (s *Store) Within(do func(*os.Root) error) error {
 		return diskError{err}
 	}
 	defer func() { _ = root.Close() }() // a directory has nothing to flush
-	if err := s.os.verify(root.Stat(".")); err != nil {
+	found, err := root.Stat(".")
+	if err != nil {
+		return err
+	}
+	if err := s.os.verify(statOf(found)); err != nil {
 		return err
 	}
 	return do(root)

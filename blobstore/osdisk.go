@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"sync/atomic"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
@@ -29,9 +30,12 @@ func (d osDisk) change(do func(dir int) error) error {
 		if err != nil {
 			return err
 		}
-		dir := os.NewFile(uintptr(fd), d.dir)
-		defer dir.Close()
-		if err := d.verify(dir.Stat()); err != nil {
+		defer func() { _ = unix.Close(fd) }() // nothing is written through it
+		var found syscall.Stat_t
+		if err := syscall.Fstat(fd, &found); err != nil {
+			return err
+		}
+		if err := d.verify(&found); err != nil {
 			return err
 		}
 		return do(fd)
@@ -45,16 +49,18 @@ func (d osDisk) expect(dir fs.FileInfo) {
 	}
 }
 
-// verify takes the results of a Stat, and returns an error unless they describe the expected directory.
-func (d osDisk) verify(found fs.FileInfo, err error) error {
-	if err != nil || d.expected == nil {
-		return err
+// verify returns an error unless found describes the expected directory.
+func (d osDisk) verify(found *syscall.Stat_t) error {
+	if d.expected == nil {
+		return nil
 	}
-	if want := d.expected.Load(); want == nil || !os.SameFile(found, *want) {
+	if want := d.expected.Load(); want == nil || found.Dev != statOf(*want).Dev || found.Ino != statOf(*want).Ino {
 		return diskError{d.replaced()}
 	}
 	return nil
 }
+
+func statOf(info fs.FileInfo) *syscall.Stat_t { return info.Sys().(*syscall.Stat_t) }
 
 func (d osDisk) replaced() error {
 	return fmt.Errorf("%s was unmounted, moved or covered by another mount", d.dir)

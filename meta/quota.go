@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/dustin/go-humanize"
 	"github.com/opencontainers/go-digest"
@@ -190,14 +191,36 @@ func quotasOf(tx *txn, repo RepoName) (all []quotaRecord, err error) {
 		quotaPrefix(quotaNamespace, repo.Namespace()), quotaPrefix(quotaRepository, string(repo)),
 	} {
 		for _, v := range under(bucket(tx, bucketQuotas), prefix) {
-			var q quotaRecord
-			if err := decode(v, &q); err != nil {
+			q, err := decodeQuota(v)
+			if err != nil {
 				return nil, err
 			}
 			all = append(all, q)
 		}
 	}
 	return all, nil
+}
+
+type decodedQuota struct {
+	value  string
+	record quotaRecord
+}
+
+// lastQuota saves the decoding of a quota for each request of a push.
+//
+//nolint:gochecknoglobals // it changes no result
+var lastQuota atomic.Pointer[decodedQuota]
+
+func decodeQuota(value []byte) (quotaRecord, error) {
+	if last := lastQuota.Load(); last != nil && last.value == string(value) {
+		return last.record, nil
+	}
+	next := &decodedQuota{value: string(value)}
+	if err := decode(value, &next.record); err != nil {
+		return quotaRecord{}, err
+	}
+	lastQuota.Store(next)
+	return next.record, nil
 }
 
 // QuotaUsage returns what the repository or the namespace of a quota has. It returns zeros if it does not exist yet.
@@ -230,12 +253,14 @@ func (db *DB) RoomFor(repo RepoName, d digest.Digest) error {
 	var r repoID
 	var blob id
 	err := db.view(func(tx *txn) (err error) {
+		if quotas, err = quotasOf(tx, repo); len(quotas) == 0 {
+			return err
+		}
 		if packed, err := appendDigest(nil, d); err == nil {
 			blob, _ = findID(tx, kindBlob, packed) // 0 if it is new
 		}
 		r, _ = findRepo(tx, repo) // 0 if it is new
-		quotas, err = quotasOf(tx, repo)
-		return err
+		return nil
 	})
 	if err != nil || len(quotas) == 0 {
 		return err

@@ -36,10 +36,11 @@ type fsm struct {
 	agreed  *commitFile // guarded by mu
 	stall   stall.Watch
 
-	mu     sync.Mutex // guards the fields below; held during Apply, so that positions only rise
-	pos    position
-	stored bool  // the state machine has stored pos
-	err    error // why no more entries are applied; nil if they are
+	mu      sync.Mutex // guards the fields below; held during Apply, so that positions only rise
+	pos     position
+	encoder positionEncoder
+	stored  bool  // the state machine has stored pos
+	err     error // why no more entries are applied; nil if they are
 }
 
 var (
@@ -128,7 +129,7 @@ func (m *fsm) applyLocked(entries []*hraft.Log, apply apply) ([][]byte, error) {
 		m.pos, m.stored = pos, false
 		return nil, nil
 	}
-	results, err := apply(indexes, commands, pos.encode())
+	results, err := apply(indexes, commands, m.encoder.encode(pos))
 	if err != nil {
 		return nil, err
 	}

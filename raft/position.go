@@ -3,6 +3,7 @@ package raft
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	hraft "github.com/hashicorp/raft"
 )
@@ -21,8 +22,23 @@ type position struct {
 	conf        hraft.Configuration
 }
 
-func (p position) encode() []byte {
-	conf := hraft.EncodeConfiguration(p.conf)
+func (p position) encode() []byte { return p.encodeWith(hraft.EncodeConfiguration(p.conf)) }
+
+// A positionEncoder encodes the configuration only when it has changed.
+type positionEncoder struct {
+	servers []hraft.Server
+	conf    []byte
+}
+
+func (e *positionEncoder) encode(p position) []byte {
+	if e.conf == nil || !slices.Equal(e.servers, p.conf.Servers) {
+		e.servers = slices.Clone(p.conf.Servers)
+		e.conf = hraft.EncodeConfiguration(p.conf)
+	}
+	return p.encodeWith(e.conf)
+}
+
+func (p position) encodeWith(conf []byte) []byte {
 	b := make([]byte, 1, 1+3*binary.MaxVarintLen64+len(conf))
 	b[0] = positionVersion
 	b = binary.AppendUvarint(b, p.index)

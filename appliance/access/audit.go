@@ -179,18 +179,20 @@ func (a *Control) RecordRegistry(r *http.Request, e registry.Event) {
 		from = fromSocket
 	}
 	a.Audit.recent.registry(from, who, e)
-	log := a.Audit.log.With("act", e.Action, "who", who, "from", from, "how", howOf(r, e.Caller.How),
-		"object", e.Object, "repo", e.Repo, "reference", e.Reference, "digest", e.Digest)
+	attrs := []any{
+		"act", e.Action, "who", who, "from", from, "how", howOf(r, e.Caller.How),
+		"object", e.Object, "repo", e.Repo, "reference", e.Reference, "digest", e.Digest,
+	}
 	if e.Status == http.StatusCreated {
-		log = log.With("size", e.Size)
+		attrs = append(attrs, "size", e.Size)
 	}
 	if len(e.Tags) > 0 {
-		log = log.With("tags", e.Tags)
+		attrs = append(attrs, "tags", e.Tags)
 	}
 	if e.Source != "" {
-		log = log.With("source", e.Source)
+		attrs = append(attrs, "source", e.Source)
 	}
-	log.InfoContext(r.Context(), auditMessage, "result", resultOf(e.Status), "status", e.Status)
+	a.Audit.log.InfoContext(r.Context(), auditMessage, append(attrs, "result", resultOf(e.Status), "status", e.Status)...)
 }
 
 // RecordImport records a manifest that came from another registry, or that the image policy kept out.
