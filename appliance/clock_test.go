@@ -12,8 +12,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+	"unsafe"
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
@@ -159,4 +161,27 @@ func clocksOf(s api.Status) []string {
 		return nil
 	}
 	return s.Cluster.Clocks
+}
+
+// steppedForward returns t after a step of the wall clock. [time.Time.Add] would move the monotonic clock, too.
+func steppedForward(t time.Time, seconds uint64) time.Time {
+	*(*uint64)(unsafe.Pointer(&t)) += seconds << 30
+	return t
+}
+
+func TestAStepOfTheClockJustBeforeAStopIsNoDowntime(t *testing.T) {
+	t.Parallel()
+	var step atomic.Uint64
+	cfg := appliance.WithClock(appliance.Config{Data: t.TempDir()}, func() time.Time {
+		return steppedForward(time.Now(), step.Load())
+	})
+	n := start(t, cfg)
+	n.stop()
+	n = start(t, cfg) // a first start leaves changes for the stop, and each change records steps
+	n.status()
+	step.Store(48 * 3600)
+	n.stop()
+	if s := start(t, cfg).status(); !strings.Contains(s, "The clock has jumped") {
+		t.Errorf("the status does not show the step: %s", s)
+	}
 }

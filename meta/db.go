@@ -370,7 +370,7 @@ func (db *DB) Run(ctx context.Context) error {
 			failing = false
 		default:
 			idle.checkpointed(db)
-			if idle.quiet >= quietCheckpoints && wait.Rest(ctx, changed) {
+			if idle.quiet >= quietCheckpoints && wait.Rest(ctx, idle.since, changed) {
 				tick.Reset(db.cfg.CheckpointEvery) // so that one checkpoint covers the changes that follow
 			}
 		}

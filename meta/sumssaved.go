@@ -162,6 +162,7 @@ func (db *DB) packSums(seed uint32) []byte {
 // An idleSaver saves the sums while nothing changes, so that a start after a crash mostly finds them, too.
 type idleSaver struct {
 	index uint64    // durable at the last checkpoint
+	since time.Time // when index has changed
 	quiet int       // checkpoints since index has changed
 	next  time.Time // earliest time of the next save
 }
@@ -175,6 +176,7 @@ const (
 func (i *idleSaver) checkpointed(db *DB) {
 	if index, _ := db.Durable(); index != i.index {
 		i.index, i.quiet = index, 0
+		i.since = time.Now()
 	}
 	if i.quiet++; i.quiet%quietCheckpoints != 0 || time.Now().Before(i.next) {
 		return

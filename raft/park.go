@@ -43,8 +43,9 @@ func (u *mainLoopUsers) idle() bool {
 // parkLoop parks the main loop whenever it has nothing to do. It ends with the node.
 func (n *Node) parkLoop() {
 	for n.pause(time.Second) {
+		lastWork := time.Now()
 		for idle := true; idle; {
-			idle = n.mainLoop.idle() && n.leadsAlone() && n.park()
+			idle = n.mainLoop.idle() && n.leadsAlone() && n.park(wait.RestTime(lastWork))
 		}
 	}
 }
@@ -55,9 +56,9 @@ func (n *Node) leadsAlone() bool {
 		len(n.raft.GetConfiguration().Configuration().Servers) == 1 && n.raft.CommitIndex() == n.raft.LastIndex()
 }
 
-// park blocks the main loop for at most [wait.IdleEvery], because the periodic snapshots of hashicorp/raft need it,
-// too. It reports whether the node stayed idle. Each shutdown shuts the gate first.
-func (n *Node) park() (idle bool) {
+// park blocks the main loop for at most limit, because the periodic snapshots of hashicorp/raft need it, too.
+// It reports whether the node stayed idle. Each shutdown shuts the gate first.
+func (n *Node) park(limit time.Duration) (idle bool) {
 	trouble, err := n.gate.enter()
 	if err != nil {
 		return false
@@ -69,7 +70,7 @@ func (n *Node) park() (idle bool) {
 		return false
 	}
 	select {
-	case <-time.After(wait.UntilTick(wait.IdleEvery)):
+	case <-time.After(limit):
 		idle = true
 	case <-n.mainLoop.recent:
 	case <-trouble:

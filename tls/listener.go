@@ -63,6 +63,7 @@ func (p *Peers) open(l net.Listener, public *cryptotls.Config) *muxListener {
 		clients: make(chan net.Conn), closed: make(chan struct{}), arriving: map[net.Conn]struct{}{},
 	}
 	d.setPublicConfig(public)
+	unsentSum() // now, because an idle process lowers its memory limit
 	p.mu.Lock()
 	closed := p.closed
 	if !closed {

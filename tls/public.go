@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"skerry.dev/skerry/appliance/wait"
 )
 
 // checkEvery is the interval of the checks in Run. It is short because clocks jump and files change, and a check is
@@ -200,16 +202,8 @@ func (p *Public) Run(ctx context.Context) error {
 		}()
 		defer func() { <-done }()
 	}
-	tick := time.NewTicker(checkEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			p.refreshParts(ctx)
-		case <-ctx.Done():
-			return nil
-		}
-	}
+	wait.Every(ctx, checkEvery, func() { p.refreshParts(ctx) })
+	return nil
 }
 
 // refreshParts refreshes all parts once and logs the changes.

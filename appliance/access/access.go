@@ -173,8 +173,9 @@ const signOutAgain = 10 * time.Second
 
 // signOutLoop saves such sign-outs until ctx ends.
 func (a *Control) signOutLoop(ctx context.Context) error {
-	for ok := wait.For(ctx, signOutAgain); ok; ok = wait.Tick(ctx, signOutAgain) {
-		if err := a.Authority.SaveSignOuts(ctx); err != nil {
+	var err error
+	for pacer := wait.NewPacer(signOutAgain, a.Cluster.Activity.Next); pacer.Next(ctx, err == nil); {
+		if err = a.Authority.SaveSignOuts(ctx); err != nil {
 			a.Log.DebugContext(ctx, "sign-outs not saved yet", "err", err)
 		}
 	}

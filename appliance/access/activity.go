@@ -149,9 +149,7 @@ func (a *Control) readSlot(name string) (all []api.Activity, err error) {
 // activityLoop saves new activities until ctx ends, and then once more.
 func (a *Control) activityLoop(ctx context.Context) error {
 	a.resumeActivities(ctx)
-	for wait.For(ctx, activityEvery) {
-		a.saveActivities(ctx)
-	}
+	wait.Every(ctx, activityEvery, func() { a.saveActivities(ctx) })
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), activityFinal)
 	defer cancel()
 	a.saveActivities(ctx)

@@ -104,6 +104,14 @@ func (c *Cluster) keepTime(ctx context.Context) error {
 		}
 		told = now
 	}
+	// An idle node may not have seen a step yet, and its next start would take that for downtime.
+	if c.SingleNode() && c.Leading() {
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		if err := c.recordSteps(last); err != nil {
+			c.Log.WarnContext(ctx, "cannot record a step of the clock", "err", err)
+		}
+	}
 	return nil
 }
 

@@ -167,7 +167,7 @@ func (c *Cluster) openDB() (err error) {
 	if !c.Offline && !c.Dir.ReadOnly() {
 		c.spare = spare.NewKeeper(spare.Config{
 			Dir: c.Dir.Join(datadir.Spare), DB: c.db, Log: c.Log, SmallBytes: spare.SmallBytes, Room: c.roomForSpare,
-			Single: func() bool { return len(c.Others()) == 0 },
+			Single: func() bool { return len(c.Others()) == 0 }, Activity: c.Activity.Next,
 		})
 	}
 	return nil

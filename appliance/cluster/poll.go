@@ -8,7 +8,6 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster/peer"
-	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
 )
 
@@ -61,6 +60,7 @@ func (c *Cluster) pollLoop(ctx context.Context) error {
 		return nil
 	}
 	for ctx.Err() == nil {
+		active := c.Activity.Next()
 		var polls sync.WaitGroup
 		polls.Go(c.Peers.CheckPeers) // bounded by its own timeout
 		for _, n := range c.Others() {
@@ -70,17 +70,27 @@ func (c *Cluster) pollLoop(ctx context.Context) error {
 		c.guardDeletion(ctx)
 		c.setClock(ctx)
 		c.Polled()
-		pause := pollEvery
-		if c.SingleNode() { // the nodes of a cluster should not all poll at the same instant
-			pause = wait.UntilTick(pollEvery)
-		}
-		select {
-		case <-ctx.Done():
-		case <-c.pollNow:
-		case <-time.After(pause):
-		}
+		c.awaitPoll(ctx, active)
 	}
 	return nil
+}
+
+// awaitPoll waits until the next round of polls is due, or ctx ends. A single node has none until active is closed.
+func (c *Cluster) awaitPoll(ctx context.Context, active <-chan struct{}) {
+	due := time.After(pollEvery)
+	if c.SingleNode() {
+		select {
+		case <-ctx.Done():
+		case <-active:
+		case <-c.pollNow:
+			return
+		}
+	}
+	select {
+	case <-ctx.Done():
+	case <-c.pollNow:
+	case <-due:
+	}
 }
 
 // PollSoon starts the next round of polls without the usual pause.

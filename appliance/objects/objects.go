@@ -27,8 +27,9 @@ type Config struct {
 	Meta     *meta.Store
 	Addr     net.Addr // of the public listener; nil offline
 
-	Kubernetes bool             // this node has a Kubernetes cluster
-	Now        func() time.Time // returns the time that the nodes share
+	Kubernetes bool                   // this node has a Kubernetes cluster
+	Now        func() time.Time       // returns the time that the nodes share
+	Activity   func() <-chan struct{} // returns a channel that is closed soon, unless the node is idle
 
 	Facts   Facts
 	Changed func(before, now *Effective) // is called after each reading of the objects
@@ -96,7 +97,8 @@ func (o *Objects) Run(ctx context.Context) error {
 	defer following.Wait()
 	following.Go(func() { o.follow(ctx) }) // ends with ctx
 	var seen any
-	for ok := wait.For(ctx, reconcileEvery); ok; ok = wait.Tick(ctx, reconcileEvery) {
+	pacer := wait.NewPacer(reconcileEvery, o.Activity)
+	for ok := wait.For(ctx, reconcileEvery); ok; ok = pacer.Next(ctx, true) {
 		o.loading.Lock()
 		o.quotas.enforced = false // another node may have led since the last check
 		o.enforceQuotas(ctx)

@@ -47,7 +47,7 @@ func newNode(t *testing.T, change ...func(*objects.Config)) *node {
 		Log: slog.New(slog.NewTextHandler(&n.messages, nil)), Cluster: n, Now: time.Now,
 		Meta: meta.NewStore(db, n, meta.StoreConfig{}), Addr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 5000},
 		Facts: facts{db}, Changed: func(_, _ *objects.Effective) { n.loads.Add(1) },
-		Check: func(resource.Document) error { return nil },
+		Check: func(resource.Document) error { return nil }, Activity: db.Changed,
 	}
 	for _, c := range change {
 		c(&cfg)

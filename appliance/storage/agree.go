@@ -13,7 +13,7 @@ import (
 // publishLoop keeps the record of this node in the metadata up to date, until ctx ends.
 func (s *Store) publishLoop(ctx context.Context) error {
 	for pause := time.Duration(0); wait.For(ctx, pause); {
-		pause = registerEvery
+		pause = wait.UntilTick(registerEvery)
 		err := s.Cluster.Register(ctx)
 		if err == nil {
 			err = s.publishLocation(ctx)

@@ -74,9 +74,9 @@ func (s *Store) diskLoop(ctx context.Context) error {
 				return ErrReopen
 			}
 		}
-		before := position
+		before, changed := position, s.Meta.Changed()
 		position, _ = s.Meta.Position()
-		if !s.pacer.next(ctx, position != before || s.needsWatching(), &s.Cluster.Activity) {
+		if !s.pacer.next(ctx, position != before || s.needsWatching(), changed, &s.Cluster.Activity) {
 			return nil
 		}
 	}
@@ -85,7 +85,8 @@ func (s *Store) diskLoop(ctx context.Context) error {
 // needsWatching reports whether the disk must be checked every second even without requests and changes.
 func (s *Store) needsWatching() bool {
 	return !s.Cluster.SingleNode() || s.LastPressure() >= blobstore.High || len(s.diskProblems()) > 0 ||
-		cmp.Or(s.DiskError(), s.Stalled(), s.Dir.Unwritable()) != nil || !s.dirWatch.checkpoint.IsZero()
+		cmp.Or(s.DiskError(), s.Stalled(), s.Dir.Unwritable()) != nil || !s.dirWatch.checkpoint.IsZero() ||
+		s.MovePending()
 }
 
 // watchDisk is WatchDisk for callers that go on after an error.

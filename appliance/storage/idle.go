@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"net/http"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,8 @@ type diskPacer struct {
 	running atomic.Int64                  // requests
 	request chan struct{}                 // has a value if a request has begun since the last pause; immutable
 	check   atomic.Pointer[chan struct{}] // closed after the next check; nil unless the node is idle
+
+	lastWork time.Time // owned by next
 }
 
 // Awake serves h. While requests arrive or run, the disk is checked every second.
@@ -62,21 +65,44 @@ func (p *diskPacer) checked() {
 }
 
 // next waits until the next check is due. It returns false if ctx ends first. It notifies activity if the node is busy
-// or has requests.
-func (p *diskPacer) next(ctx context.Context, busy bool, activity *wait.Signal) bool {
+// or has requests. Closing changed ends a rest.
+func (p *diskPacer) next(ctx context.Context, busy bool, changed <-chan struct{}, activity *wait.Signal) bool {
 	select {
 	case <-p.request:
 		busy = true
 	default:
 	}
 	if busy || p.running.Load() > 0 {
+		p.lastWork = time.Now()
 		activity.Notify()
 		return wait.Tick(ctx, time.Second)
 	}
 	p.check.Store(new(make(chan struct{})))
-	if wait.Rest(ctx, p.request) {
+	select {
+	case <-p.request:
 		activity.Notify()
 		p.noteRequest() // more requests are likely to follow
+	case <-changed:
+	case <-time.After(wait.RestTime(p.lastWork)):
+	case <-ctx.Done():
 	}
 	return ctx.Err() == nil
+}
+
+// mountLoop treats each mount and unmount like a request, until ctx ends. If the kernel does not report them, the next
+// periodic check finds them.
+func (p *diskPacer) mountLoop(ctx context.Context) error {
+	mounts, err := os.Open("/proc/self/mountinfo")
+	if err != nil {
+		return nil
+	}
+	context.AfterFunc(ctx, func() { _ = mounts.Close() })
+	if events, err := mounts.SyscallConn(); err == nil {
+		// The file becomes readable again with each change. Read returns when it is closed.
+		_ = events.Read(func(uintptr) (done bool) {
+			p.noteRequest()
+			return false
+		})
+	}
+	return nil
 }

@@ -17,7 +17,7 @@ func pacedStore(t *testing.T, check func()) (serve func(handle func())) {
 	s := &Store{}
 	s.pacer.request = make(chan struct{}, 1)
 	go func() { // ends with the test
-		for next := true; next; next = s.pacer.next(t.Context(), false, new(wait.Signal)) {
+		for next := true; next; next = s.pacer.next(t.Context(), false, nil, new(wait.Signal)) {
 			check()
 			s.pacer.checked()
 		}
@@ -36,12 +36,12 @@ func TestRequestsNeverSeeAnOldCheckOfTheDisk(t *testing.T) {
 			checks.Add(1)
 			last.Store(new(time.Now()))
 		})
-		wait.For(t.Context(), 59*time.Second)
-		if n := checks.Load(); n != 12 {
-			t.Errorf("%d checks in an idle minute, want 12", n)
+		wait.For(t.Context(), 299*time.Second)
+		if n := checks.Load(); n != 5 {
+			t.Errorf("%d checks in five idle minutes, want 5", n)
 		}
 		random := rand.New(rand.NewPCG(1, 2))
-		pause := func() { wait.For(t.Context(), time.Duration(random.IntN(8000))*time.Millisecond) }
+		pause := func() { wait.For(t.Context(), time.Duration(random.IntN(1<<random.IntN(18)))*time.Millisecond) }
 		fresh := func() {
 			if age := time.Since(*last.Load()); age > time.Second {
 				t.Fatalf("the last check is %v old", age)

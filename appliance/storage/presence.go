@@ -99,7 +99,7 @@ func (s *Store) checkDisk() {
 	p := &s.presence
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	thorough := time.Since(p.thorough) >= thoroughEvery
+	thorough := time.Since(p.thorough) >= thoroughEvery-time.Second/2 // the last one ended after its tick
 	write := thorough && (time.Since(p.tested) >= singleTestEvery || s.Meta == nil || !s.Cluster.SingleNode())
 	attached, err := s.attachDisk(write)
 	exhausted := datadir.NoDescriptors(err)

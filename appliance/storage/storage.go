@@ -120,6 +120,7 @@ func (s *Store) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.publishLoop(ctx) })
 	g.Go(func() error { return s.diskLoop(ctx) })
+	g.Go(func() error { return s.pacer.mountLoop(ctx) })
 	g.Go(func() error { return s.noteLoop(ctx) })
 	g.Go(func() error { return s.retryLoop(ctx) })
 	g.Go(func() error { return s.purgeLoop(ctx) })

@@ -5,8 +5,13 @@ import (
 	"time"
 )
 
-// IdleEvery is how often the loops of an idle node run.
-const IdleEvery = 5 * time.Second
+// A loop without work runs every lullEvery, in case the effect of its last event is late. After lullMax, it runs every
+// IdleEvery (ADR 120).
+const (
+	lullEvery = 5 * time.Second
+	lullMax   = 10 * time.Second
+	IdleEvery = time.Minute
+)
 
 // UntilTick returns the time until the next multiple of period. The result is at most period, whatever the clock shows.
 func UntilTick(period time.Duration) time.Duration {
@@ -18,9 +23,24 @@ func UntilTick(period time.Duration) time.Duration {
 // process, which costs more than the work of most loops.
 func Tick(ctx context.Context, period time.Duration) bool { return For(ctx, UntilTick(period)) }
 
-// Rest waits for wake, for the next multiple of [IdleEvery], or until ctx ends. It reports whether wake came first.
-func Rest(ctx context.Context, wake <-chan struct{}) (woken bool) {
-	t := time.NewTimer(UntilTick(IdleEvery))
+// Every calls round after one period, and then at each [Tick], until ctx ends.
+func Every(ctx context.Context, period time.Duration, round func()) {
+	for next := For(ctx, period); next; next = Tick(ctx, period) {
+		round()
+	}
+}
+
+// RestTime returns the pause of a loop that has had no work since lastWork.
+func RestTime(lastWork time.Time) time.Duration {
+	if time.Since(lastWork) < lullMax {
+		return UntilTick(lullEvery)
+	}
+	return UntilTick(IdleEvery)
+}
+
+// Rest waits for wake, for [RestTime], or until ctx ends. It reports whether wake came first.
+func Rest(ctx context.Context, lastWork time.Time, wake <-chan struct{}) (woken bool) {
+	t := time.NewTimer(RestTime(lastWork))
 	defer t.Stop()
 	select {
 	case <-wake:
@@ -33,9 +53,10 @@ func Rest(ctx context.Context, wake <-chan struct{}) (woken bool) {
 
 // A Pacer times a periodic loop, and slows it down while nothing happens. It is for one goroutine.
 type Pacer struct {
-	period  time.Duration
-	event   func() <-chan struct{}
-	pending <-chan struct{} // closed by an event since the last pause began; nil before the first pause
+	period   time.Duration
+	event    func() <-chan struct{}
+	pending  <-chan struct{} // closed by an event since the last pause began; nil before the first pause
+	lastWork time.Time
 }
 
 // NewPacer returns a Pacer. event must return a channel that is closed by the next event that may give the loop work.
@@ -48,8 +69,9 @@ func NewPacer(period time.Duration, event func() <-chan struct{}) *Pacer {
 func (p *Pacer) Next(ctx context.Context, idle bool) bool {
 	pending := p.pending
 	p.pending = p.event()
-	if idle && pending != nil && !Rest(ctx, pending) {
+	if idle && pending != nil && !Rest(ctx, p.lastWork, pending) {
 		return ctx.Err() == nil
 	}
+	p.lastWork = time.Now()
 	return Tick(ctx, p.period)
 }

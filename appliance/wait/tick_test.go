@@ -15,15 +15,16 @@ func TestPacerSlowsDownOnlyWhileNothingHappens(t *testing.T) {
 		name  string
 		idle  bool
 		event time.Duration
+		end   time.Duration
 		want  []float64 // the seconds of the rounds
 	}{
-		{"busy", false, time.Hour, []float64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}},
-		{"idle", true, time.Hour, []float64{1, 5, 10}},
-		{"idle with an event", true, 6500 * time.Millisecond, []float64{1, 5, 7, 8, 10}},
+		{"busy", false, time.Hour, 10 * time.Second, []float64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}},
+		{"idle", true, time.Hour, 2 * time.Minute, []float64{1, 5, 10, 15, 60, 120}},
+		{"event", true, 26500 * time.Millisecond, time.Minute, []float64{1, 5, 10, 15, 27, 28, 30, 35, 40, 60}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			ctx, cancel := context.WithTimeout(t.Context(), 10500*time.Millisecond)
+			ctx, cancel := context.WithTimeout(t.Context(), test.end+time.Millisecond)
 			defer cancel()
 			var events wait.Signal
 			defer time.AfterFunc(test.event, events.Notify).Stop()

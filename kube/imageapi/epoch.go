@@ -28,7 +28,9 @@ func (a *API) epoch() (uint64, error) {
 // keepEpoch begins a new epoch whenever this node does not know all changes of the present one, which is after each
 // start. Until then, the versions of old streams differ between the nodes.
 func (a *API) keepEpoch(ctx context.Context) error {
-	for next := true; next; next = wait.Tick(ctx, epochEvery) {
+	pacer := wait.NewPacer(epochEvery, a.Meta.Changed)
+	var idle bool
+	for next := true; next; next = pacer.Next(ctx, idle) {
 		now, err := a.epoch()
 		if first, _ := a.Meta.StreamVersions(); err == nil && now < first {
 			_, err = a.Meta.PutResource(ctx, meta.Resource{Kind: epochKind, Name: "epoch", Doc: []byte("{}")})
@@ -36,6 +38,7 @@ func (a *API) keepEpoch(ctx context.Context) error {
 		if err != nil {
 			a.Log.DebugContext(ctx, "no new epoch of image streams", "err", err)
 		}
+		idle = err == nil
 	}
 	return nil
 }

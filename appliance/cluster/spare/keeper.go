@@ -41,6 +41,8 @@ type Config struct {
 
 	Single func() bool           // reports whether the node has no peers
 	Room   func() (int64, error) // returns the bytes that the disk can spare; none under disk pressure
+
+	Activity func() <-chan struct{} // returns a channel that is closed soon, unless the node is idle
 }
 
 // Entries is the part of [raft.Node] that a Keeper needs.
@@ -100,10 +102,13 @@ func (k *Keeper) Missing() error {
 
 // Run makes, verifies, renews and drops the copy until ctx ends.
 func (k *Keeper) Run(ctx context.Context, log Entries) {
-	for pause := time.Duration(0); wait.For(ctx, pause); pause = wait.UntilTick(checkEvery) {
+	pacer := wait.NewPacer(checkEvery, k.cfg.Activity)
+	idle := false
+	for next := ctx.Err() == nil; next; next = pacer.Next(ctx, idle) {
 		if state := k.cfg.DB.Integrity(); state.Corrupt == nil && state.Unknown == nil && !state.Verified.IsZero() {
 			err := datadir.NamedError(k.check(ctx, log))
 			k.missing.Store(&err)
+			idle = err == nil
 		}
 	}
 }

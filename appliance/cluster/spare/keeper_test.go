@@ -39,6 +39,11 @@ func newNode(t *testing.T, smallBytes int64) *node {
 	must(t, err)
 	n.cfg = spare.Config{
 		Dir: filepath.Join(t.TempDir(), "spare"), DB: db, Log: slog.New(slog.DiscardHandler), SmallBytes: smallBytes,
+		Activity: func() <-chan struct{} {
+			active := make(chan struct{})
+			close(active)
+			return active
+		},
 		Single: func() bool { return !n.peers.Load() },
 		Room: func() (int64, error) {
 			if n.full.Load() {

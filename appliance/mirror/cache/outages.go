@@ -23,7 +23,8 @@ const (
 
 // probeLoop asks the failing upstreams whether they are back, until ctx ends.
 func (c *Cache) probeLoop(ctx context.Context) error {
-	for ok := wait.For(ctx, probeEvery); ok; ok = wait.Tick(ctx, probeEvery) {
+	pacer := wait.NewPacer(probeEvery, c.Meta.Changed)
+	for ok := wait.For(ctx, probeEvery); ok; ok = pacer.Next(ctx, c.Objects.Effective().Upstreams.Len() == 0) {
 		for _, u := range c.Objects.Effective().Upstreams.All() {
 			c.Client.Probe(ctx, u.Registry)
 		}
@@ -34,7 +35,8 @@ func (c *Cache) probeLoop(ctx context.Context) error {
 // outageLoop saves the outages that this node sees, until ctx ends. One node fetches for all, but each node shows the
 // status. A changed error is not saved, because most errors have a port number that always changes.
 func (c *Cache) outageLoop(ctx context.Context) error {
-	for ok := wait.For(ctx, outagesEvery); ok; ok = wait.Tick(ctx, outagesEvery) {
+	pacer := wait.NewPacer(outagesEvery, c.Meta.Changed)
+	for ok := wait.For(ctx, outagesEvery); ok; ok = pacer.Next(ctx, c.Nodes.SingleNode()) {
 		own, name := c.ownOutages(), c.Links.name()
 		same := func(a, b remote.Outage) bool { return a.Since.Equal(b.Since) }
 		if c.Nodes.SingleNode() || maps.EqualFunc(own, c.savedOutages(name), same) {

@@ -71,7 +71,7 @@ func (u usages) record(current remote.Month) linkRecord {
 func (l *Links) usageLoop(ctx context.Context) error {
 	pause := time.Duration(0)
 	for wait.For(ctx, pause) {
-		pause = usageEvery
+		pause = wait.UntilTick(usageEvery)
 		if !l.record(ctx) {
 			pause = usageRetry
 		}

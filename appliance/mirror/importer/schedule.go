@@ -29,9 +29,13 @@ type turn struct {
 // mirrorLoop updates the mirrored repositories that are due, until ctx ends.
 func (im *Importer) mirrorLoop(ctx context.Context) error {
 	turns := map[meta.RepoName]turn{}
-	for ok := wait.For(ctx, mirrorLook); ok; ok = wait.Tick(ctx, mirrorLook) {
+	pacer := wait.NewPacer(mirrorLook, im.Meta.Changed)
+	var idle bool
+	for ok := wait.For(ctx, mirrorLook); ok; ok = pacer.Next(ctx, idle) {
+		idle = true
 		for name, u := range im.Objects.Effective().Upstreams.All() {
 			for _, m := range u.Mirror {
+				idle = false
 				repo := meta.RepoName(name + "/" + m.Repository)
 				next := turns[repo]
 				due := next.settings != m.Settings || time.Now().After(next.at)

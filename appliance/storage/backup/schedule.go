@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/wait"
 )
 
 const (
@@ -44,7 +45,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 			r = round{settings: b, since: time.Now(), next: time.Now(), waitsForTime: true}
 		}
 		r.waitsForTime = r.waitsForTime && k.node.doubt() != nil && time.Since(r.since) < doubtWait
-		pause := lookAgain
+		pause := wait.UntilTick(lookAgain)
 		if k.shareRecipients(ctx, r.settings.Recipients) != nil {
 			pause = shareAgain
 		}

@@ -26,7 +26,7 @@ type scheduledJob struct {
 func (g *Collector) runOnSchedule(ctx context.Context, job scheduledJob, leading func() bool) error {
 	since := g.Cluster.Clock.Now() // the clock of the cluster, so that a new leader neither skips nor repeats a run
 	postponed := false
-	for wait.For(ctx, time.Minute) {
+	for ok := wait.For(ctx, time.Minute); ok; ok = wait.Tick(ctx, time.Minute) {
 		p, err := g.Objects.Pruner()
 		if err != nil {
 			g.Log.WarnContext(ctx, "image pruner not read", "err", err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
@@ -24,13 +25,16 @@ var _ disk = (*blobstore.Store)(nil)
 // fail.
 func (r *Replicator) unreadableLoop(ctx context.Context) {
 	local, ok := r.cfg.Bytes.(disk)
-	for ok && pause(ctx, r.cfg.Retry) {
+	if !ok {
+		return
+	}
+	wait.Every(ctx, r.cfg.Retry, func() {
 		for _, d := range local.Unreadable() {
 			if ctx.Err() == nil && local.RetryRead(d) != nil {
 				r.replace(ctx, d)
 			}
 		}
-	}
+	})
 }
 
 // replace fetches another copy of a blob that this disk cannot read. The file and its record are kept until the copy

@@ -18,6 +18,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/delta"
 	"skerry.dev/skerry/appliance/mirror/delta/child"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/tls"
 )
@@ -195,13 +196,14 @@ func (s *Sender) order(old, layer meta.Blob) *job {
 
 // Run makes deltas until ctx ends.
 func (s *Sender) Run(ctx context.Context) error {
-	sweep := time.NewTicker(sweepEvery)
+	sweep := time.NewTimer(sweepEvery)
 	defer sweep.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-sweep.C:
+			sweep.Reset(wait.UntilTick(sweepEvery))
 			s.shelf.sweep()
 		case j := <-s.queue:
 			err := s.make(ctx, j)
