@@ -168,6 +168,7 @@ linters:
     presets: [std-error-handling]
     rules:
       - {path: appliance/registry/distribution\.go, linters: [gochecknoglobals]} # the seam
+      - {source: '= lazy\.Regexp\(', linters: [gochecknoglobals]} # immutable
       - {text: '->accept->receive->|->openACME->loadAll|openTLS->', linters: [contextcheck]} # who comes in, and local files, are nobody's request
       - {text: '->complete(Images|Names)', linters: [contextcheck]} # a cli.Context has the context
       - {path: appliance/console/console\.go, linters: [contextcheck]} # a visit has its request, and so its context

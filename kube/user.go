@@ -6,13 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 var (
@@ -28,7 +29,7 @@ var (
 
 // failedCall recognizes a failed call to another server in TokenReviewStatus.error. That field also describes what is
 // wrong with a token, for example that it has expired.
-var failedCall = regexp.MustCompile(`(?i)\b(get|post) "?https?:|\bdial |connection re(fused|set)|\bEOF\b|` +
+var failedCall = lazy.Regexp(`(?i)\b(get|post) "?https?:|\bdial |connection re(fused|set)|\bEOF\b|` +
 	`deadline exceeded|i/o timeout|request timed out|etcdserver|error on the server|internal error|` +
 	`unable to (handle|return)|too many requests|unavailable|not initialized`)
 
@@ -109,7 +110,7 @@ func (c *Cluster) review(ctx context.Context, token string) (User, error) {
 	case status.Authenticated:
 		c.accepted.add(accepted(token, status)...)
 		return userOf(status.User), nil
-	case failedCall.MatchString(status.Error) && !tokenExpired(token, c.cfg.Now()):
+	case failedCall().MatchString(status.Error) && !tokenExpired(token, c.cfg.Now()):
 		return User{}, fmt.Errorf("%w: %s", ErrUnchecked, status.Error)
 	}
 	return User{}, nil

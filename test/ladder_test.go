@@ -24,7 +24,7 @@ var wings = []string{
 	"console", "status", "server", "diagnose", "scans", "sites", "files", "nodeconfig", "airgap", "openshift", "mirror",
 	"kubernetes", "images", "access",
 	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "process", "oci",
-	"fips", "trace", "plain", "wait", "lru", "build",
+	"fips", "trace", "plain", "wait", "lru", "lazy", "build",
 }
 
 // everywhere is what any package of ours may import. These packages import only each other.
@@ -32,7 +32,7 @@ var everywhere = []string{
 	"appliance/api/outcome", "appliance/build", "appliance/lru", "appliance/oci/fileset", "appliance/oci/manifest",
 	"appliance/oci/naming", "appliance/plain", "appliance/trace", "appliance/wait", "blobstore/durable",
 	"blobstore/stall", "test/crash/point", "tls/certfile", "appliance/plain/human", "appliance/plain/screen",
-	"appliance/fips",
+	"appliance/fips", "appliance/lazy",
 }
 
 // ladder says which packages of ours a package may import. Each package outside appliance needs a row. A package inside

@@ -18,6 +18,7 @@ import (
 	"github.com/miekg/dns"
 
 	"skerry.dev/skerry/appliance/fips"
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -82,33 +83,33 @@ func (k tsigKey) Verify(message []byte, t *dns.TSIG) error {
 // The forms of a key.
 var (
 	// tsigComment also matches strings and words, because base64 can contain two slashes.
-	tsigComment = regexp.MustCompile(`("[^"]*"|[\w+][\w+/]*)|#.*|//.*|(?s:/\*.*?\*/)`)
+	tsigComment = lazy.Regexp(`("[^"]*"|[\w+][\w+/]*)|#.*|//.*|(?s:/\*.*?\*/)`)
 
 	// The key statement of BIND, and the key section of Knot.
-	tsigStatement = regexp.MustCompile(`(?i)\bkey\s*"?([^"\s{]+)"?\s*\{([^}]*)`)
-	tsigSection   = regexp.MustCompile(`(?s)-\s+id:\s*"?([^"\s]+)"?(.*)`)
-	tsigAlgorithm = regexp.MustCompile(`(?i)\balgorithm:?\s*"?([\w.-]+)`)
-	tsigSecret    = regexp.MustCompile(`(?i)\b(?:secret:?|key:)\s*("[^"]+"|[^\s;]+)`)
+	tsigStatement = lazy.Regexp(`(?i)\bkey\s*"?([^"\s{]+)"?\s*\{([^}]*)`)
+	tsigSection   = lazy.Regexp(`(?s)-\s+id:\s*"?([^"\s]+)"?(.*)`)
+	tsigAlgorithm = lazy.Regexp(`(?i)\balgorithm:?\s*"?([\w.-]+)`)
+	tsigSecret    = lazy.Regexp(`(?i)\b(?:secret:?|key:)\s*("[^"]+"|[^\s;]+)`)
 
 	// The argument of nsupdate -y, which keymgr prints as a comment, and the key command of nsupdate.
-	tsigLine    = regexp.MustCompile(`(?im)^\s*(?:(hmac-[\w.-]+):)?([^:\s#]+):([\w+/=]+)\s*$`)
-	tsigCommand = regexp.MustCompile(`(?im)^\s*key +(?:(hmac-[\w.-]+):)?([^:\s]+) +([\w+/=]+)\s*$`)
-	tsigKeymgr  = regexp.MustCompile(`(?im)^[#\s]*(hmac-[\w-]+):([^:\s]+):(\S+)\s*$`)
+	tsigLine    = lazy.Regexp(`(?im)^\s*(?:(hmac-[\w.-]+):)?([^:\s#]+):([\w+/=]+)\s*$`)
+	tsigCommand = lazy.Regexp(`(?im)^\s*key +(?:(hmac-[\w.-]+):)?([^:\s]+) +([\w+/=]+)\s*$`)
+	tsigKeymgr  = lazy.Regexp(`(?im)^[#\s]*(hmac-[\w-]+):([^:\s]+):(\S+)\s*$`)
 
 	// The two files of dnssec-keygen. The private one has the name of the key only in its file name.
-	tsigRecord  = regexp.MustCompile(`(?m)^([^;\s]+)\s.*KEY\s+\d+\s+\d+\s+(\d+)\s+(.+)`)
-	tsigPrivate = regexp.MustCompile(`^K(.+)\+(\d+)\+\d+\.private$`)
+	tsigRecord  = lazy.Regexp(`(?m)^([^;\s]+)\s.*KEY\s+\d+\s+\d+\s+(\d+)\s+(.+)`)
+	tsigPrivate = lazy.Regexp(`^K(.+)\+(\d+)\+\d+\.private$`)
 
-	tsigBits = regexp.MustCompile(`-\d+$`)
+	tsigBits = lazy.Regexp(`-\d+$`)
 )
 
 // parseTSIGKey returns the parts of the first key in the text of a file. Missing parts are "".
 func parseTSIGKey(file, text string) (name, algorithm, secret string) {
-	code := tsigComment.ReplaceAllString(text, "$1")
-	if m := tsigStatement.FindStringSubmatch(code); m != nil {
-		return m[1], tsigField(tsigAlgorithm, m[2]), tsigField(tsigSecret, m[2])
+	code := tsigComment().ReplaceAllString(text, "$1")
+	if m := tsigStatement().FindStringSubmatch(code); m != nil {
+		return m[1], tsigField(tsigAlgorithm(), m[2]), tsigField(tsigSecret(), m[2])
 	}
-	for _, form := range []*regexp.Regexp{tsigLine, tsigCommand, tsigKeymgr} {
+	for _, form := range []*regexp.Regexp{tsigLine(), tsigCommand(), tsigKeymgr()} {
 		if m := form.FindStringSubmatch(text); m != nil {
 			if _, known := tsigHash(m[2]); m[1] == "" && known != nil {
 				return "", m[2], m[3] // the name is missing, not the algorithm
@@ -116,14 +117,14 @@ func parseTSIGKey(file, text string) (name, algorithm, secret string) {
 			return m[2], cmp.Or(m[1], "hmac-md5"), m[3] // the default of nsupdate
 		}
 	}
-	if m := tsigSection.FindStringSubmatch(text); m != nil {
-		return m[1], tsigField(tsigAlgorithm, m[2]), tsigField(tsigSecret, m[2])
+	if m := tsigSection().FindStringSubmatch(text); m != nil {
+		return m[1], tsigField(tsigAlgorithm(), m[2]), tsigField(tsigSecret(), m[2])
 	}
-	if m := tsigRecord.FindStringSubmatch(text); m != nil {
+	if m := tsigRecord().FindStringSubmatch(text); m != nil {
 		return m[1], m[2], m[3]
 	}
-	if m := tsigPrivate.FindStringSubmatch(file); m != nil {
-		return m[1], m[2], tsigField(tsigSecret, text)
+	if m := tsigPrivate().FindStringSubmatch(file); m != nil {
+		return m[1], m[2], tsigField(tsigSecret(), text)
 	}
 	return "", "", ""
 }
@@ -139,7 +140,7 @@ func tsigField(form *regexp.Regexp, text string) string {
 // dnssec-keygen. A length, as in hmac-sha256-128, is a minimum, so the server also accepts a full signature.
 func tsigHash(algorithm string) (string, func() hash.Hash) {
 	const hmacMD5 = "hmac-md5.sig-alg.reg.int."
-	switch dns.CanonicalName(tsigBits.ReplaceAllString(algorithm, "")) {
+	switch dns.CanonicalName(tsigBits().ReplaceAllString(algorithm, "")) {
 	case hmacMD5, "hmac-md5.", "157.":
 		return hmacMD5, md5.New
 	case dns.HmacSHA1, "161.":

@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
 	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -83,9 +83,9 @@ func objectOfKind(kind, name string) string {
 }
 
 // userInfo matches the credentials in a URL or before the host of an image, but not the name before a digest.
-var userInfo = regexp.MustCompile(`^(\w+://)[^/]*@|^[^/]*@([^/]*/)`)
+var userInfo = lazy.Regexp(`^(\w+://)[^/]*@|^[^/]*@([^/]*/)`)
 
-func withoutUserInfo(address string) string { return userInfo.ReplaceAllString(address, "$1$2") }
+func withoutUserInfo(address string) string { return userInfo().ReplaceAllString(address, "$1$2") }
 
 func either(first bool, a, b string) string {
 	if first {

@@ -3,8 +3,9 @@ package auth
 import (
 	"context"
 	"errors"
-	"regexp"
 	"strings"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // Directories checks passwords with the LDAP directories of a company. It must be safe for concurrent use.
@@ -64,14 +65,14 @@ func (a *Authority) directories() []string {
 }
 
 // openshiftForm matches the tokens of OpenShift's OAuth server. No person chooses such a password.
-var openshiftForm = regexp.MustCompile(`^sha256~[A-Za-z0-9_-]{43}$`)
+var openshiftForm = lazy.Regexp(`^sha256~[A-Za-z0-9_-]{43}$`)
 
 // routeLogin decides who checks the secret of a Basic login, and gives the login the name under which it is counted. It
 // returns false if the secret must be refused without a check.
 //
 // The registry cannot forbid passwords in a directory that look like tokens, and a Kubernetes cluster must not see one.
 func (p *policy) routeLogin(c *proof) bool {
-	if c.method == MethodKubernetes && len(p.directories) > 0 && !openshiftForm.MatchString(c.secret) {
+	if c.method == MethodKubernetes && len(p.directories) > 0 && !openshiftForm().MatchString(c.secret) {
 		exact, _ := p.named(c.name)
 		bare, _ := p.named(BareName(c.name))
 		switch {

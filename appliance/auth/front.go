@@ -9,11 +9,12 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // A Front describes how clients reach this registry: the public URLs and the trusted proxies. The zero value has
@@ -257,11 +258,11 @@ func schemeOf(r *http.Request, host string) (scheme string, known bool) {
 
 // viaSkerry matches the element of Via by which a Skerry finds loops when it reads from another registry. Such a Skerry
 // is a client, and no proxy.
-var viaSkerry = regexp.MustCompile(`^1\.1 skerry-(bundle|[0-9a-f]{17})$`)
+var viaSkerry = lazy.Regexp(`^1\.1 skerry-(bundle|[0-9a-f]{17})$`)
 
 // proxied reports whether r shows signs of a proxy: a header that proxies add, or HTTP/1.0, which nginx uses.
 func proxied(r *http.Request) bool {
-	if slices.ContainsFunc(elements(r.Header, "Via"), func(hop string) bool { return !viaSkerry.MatchString(hop) }) {
+	if slices.ContainsFunc(elements(r.Header, "Via"), func(hop string) bool { return !viaSkerry().MatchString(hop) }) {
 		return true
 	}
 	for _, name := range []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Real-Ip", "Forwarded"} {

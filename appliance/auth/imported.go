@@ -3,10 +3,11 @@ package auth
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"golang.org/x/crypto/bcrypt"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // importCostMax is the highest cost of an imported hash. It takes 16 times the CPU of the default cost, about a second,
@@ -14,7 +15,7 @@ import (
 const importCostMax = 14
 
 // bcryptForm matches the versions of bcrypt that compute the same hash for a password of up to 72 bytes.
-var bcryptForm = regexp.MustCompile(`^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$`)
+var bcryptForm = lazy.Regexp(`^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$`)
 
 // ImportHash returns the hash to store for a bcrypt hash from an htpasswd file. Its error names the kind of any other
 // hash, and does not contain the hash.
@@ -22,7 +23,7 @@ func ImportHash(hash string) (string, error) {
 	const remedy = "hash the password again with htpasswd -B -C 10, or create the account with skerry user create"
 	cost, err := bcrypt.Cost([]byte(hash))
 	switch {
-	case err != nil || !bcryptForm.MatchString(hash):
+	case err != nil || !bcryptForm().MatchString(hash):
 		return "", errors.New(hashProblem(hash) + "; " + remedy)
 	case cost > importCostMax:
 		return "", fmt.Errorf("the bcrypt cost %d is over the limit of %d, because each login would take seconds; %s",

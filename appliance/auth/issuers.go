@@ -7,20 +7,21 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // Issuers are the OIDC issuers whose tokens the registry accepts. At most one of them has no name.
 type Issuers []*OIDC
 
-var issuerName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`)
+var issuerName = lazy.Regexp(`^[a-z0-9][a-z0-9-]{0,31}$`)
 
 // checkNamed returns an error if c is not valid for an issuer with a name. at is its URL.
 func (c OIDCConfig) checkNamed(at *url.URL) error {
-	if !issuerName.MatchString(c.Name) {
+	if !issuerName().MatchString(c.Name) {
 		return fmt.Errorf("name %q: expected up to 32 lowercase letters, digits and hyphens, such as github", c.Name)
 	}
 	public := []string{"token.actions.githubusercontent.com", "gitlab.com", "accounts.google.com"}

@@ -138,7 +138,7 @@ func serverURL(s string) (*url.URL, error) {
 	s = baseURL(s)
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Path != "" || u.RawQuery != "" || u.User != nil ||
-		!hostPattern.MatchString(u.Host) {
+		!hostPattern().MatchString(u.Host) {
 		return nil, usagef("registry %q: expected HOST or HOST:PORT", s)
 	}
 	return u, nil

@@ -60,7 +60,7 @@ func hostsAlone(site nodeconfig.Site) error {
 		names = append(names, u.Name, u.Registry)
 	}
 	for _, name := range names {
-		if !hostPattern.MatchString(name) {
+		if !hostPattern().MatchString(name) {
 			return fmt.Errorf("the registry names a host %q: expected HOST or HOST:PORT; nothing was written", name)
 		}
 	}

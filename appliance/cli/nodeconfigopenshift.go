@@ -24,7 +24,7 @@ func addCatalogs(c *cli.Context, client *api.Client, site *nodeconfig.Site) erro
 		known := slices.ContainsFunc(site.Upstreams, func(u nodeconfig.Upstream) bool {
 			return u.Registry == host || u.Name == host
 		})
-		if !known && !site.Named && hostPattern.MatchString(host) {
+		if !known && !site.Named && hostPattern().MatchString(host) {
 			site.Upstreams = append(site.Upstreams, nodeconfig.Upstream{Name: remote.Place(host), Registry: host})
 		}
 	}

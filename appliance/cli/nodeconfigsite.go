@@ -80,7 +80,7 @@ func plainHTTP(c *cli.Context, client *api.Client) (bool, error) {
 // the preferred zone first. For nodes that have the names of pods, it returns their Service.
 func endpoints(c *cli.Context, client *api.Client) (all []nodeconfig.Endpoint, err error) {
 	for _, h := range c.StringSlice("host") {
-		if !hostPattern.MatchString(h) {
+		if !hostPattern().MatchString(h) {
 			return nil, usagef("host %q: expected HOST or HOST:PORT", h)
 		}
 		all = append(all, nodeconfig.Endpoint{Host: h})

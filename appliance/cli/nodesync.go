@@ -77,11 +77,11 @@ func syncerOf(c *cli.Context) (nodesync.Syncer, error) {
 		return s, usagef("runtime %q: expected containerd, k3s, rke2 or cri-o", c.String("runtime"))
 	case s.Runtime == nodeconfig.Podman && len(s.Mirrors) > 0:
 		return s, usagef("--mirror is not for cri-o: run skerry node-config on the machine instead")
-	case s.Host != "" && (!hostPattern.MatchString(s.Host) || strings.Contains(s.Host, ":")):
+	case s.Host != "" && (!hostPattern().MatchString(s.Host) || strings.Contains(s.Host, ":")):
 		return s, usagef("host %q: expected a host name without a port", s.Host)
 	}
 	for _, registry := range s.Mirrors {
-		if registry != nodesync.AllRegistries && !hostPattern.MatchString(registry) {
+		if registry != nodesync.AllRegistries && !hostPattern().MatchString(registry) {
 			return s, usagef("mirror %q: expected HOST, HOST:PORT or *", registry)
 		}
 	}

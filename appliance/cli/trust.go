@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
-	"regexp"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -18,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/daemon"
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/tls"
 )
@@ -84,7 +84,7 @@ func trust(c *cli.Context) error {
 }
 
 // hostPattern matches HOST or HOST:PORT, as in the name of an image. A match is safe as the name of a directory.
-var hostPattern = regexp.MustCompile(`^(\[[0-9A-Fa-f:.]+\]|[0-9A-Za-z][0-9A-Za-z._-]*)(:[0-9]{1,5})?$`)
+var hostPattern = lazy.Regexp(`^(\[[0-9A-Fa-f:.]+\]|[0-9A-Za-z][0-9A-Za-z._-]*)(:[0-9]{1,5})?$`)
 
 func trustHosts(c *cli.Context) ([]string, error) {
 	hosts := c.StringSlice("host")
@@ -100,7 +100,7 @@ func trustHosts(c *cli.Context) ([]string, error) {
 		hosts = []string{localHost(c)}
 	}
 	for _, h := range hosts {
-		if !hostPattern.MatchString(h) {
+		if !hostPattern().MatchString(h) {
 			return nil, usagef("host %q: expected HOST or HOST:PORT", h)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/plain"
@@ -31,12 +31,12 @@ const (
 )
 
 var (
-	releaseTag = regexp.MustCompile(`^\d+\.\d+\.\d+(-.+)?-` + architectures + `$`)
+	releaseTag = lazy.Regexp(`^\d+\.\d+\.\d+(-.+)?-` + architectures + `$`)
 	// companionTag matches the tags that oc and oc-mirror give to components, and the tags of signatures.
-	companionTag      = regexp.MustCompile(`-` + architectures + `-|^sha256-.*\.`)
-	releaseRepository = regexp.MustCompile(`(release|openshift|ocp|okd)[^/]*$`)
+	companionTag      = lazy.Regexp(`-` + architectures + `-|^sha256-.*\.`)
+	releaseRepository = lazy.Regexp(`(release|openshift|ocp|okd)[^/]*$`)
 	// componentSource matches the repositories that OpenShift accepts as the source of a mirror.
-	componentSource = regexp.MustCompile(`^[a-z0-9]+(-+[a-z0-9]+)*(\.[a-z0-9]+(-+[a-z0-9]+)*)*(:\d+)?(/` +
+	componentSource = lazy.Regexp(`^[a-z0-9]+(-+[a-z0-9]+)*(\.[a-z0-9]+(-+[a-z0-9]+)*)*(:\d+)?(/` +
 		pathElement + `)+$`)
 )
 
@@ -49,9 +49,9 @@ func (o operator) Releases(ctx context.Context) ([]api.Release, error) {
 	}
 	found := []api.Release{}
 	for _, repo := range repos {
-		usual := releaseRepository.MatchString(string(repo))
+		usual := releaseRepository().MatchString(string(repo))
 		wanted := func(tag meta.Tag) bool {
-			return releaseTag.MatchString(string(tag)) || usual && !companionTag.MatchString(string(tag))
+			return releaseTag().MatchString(string(tag)) || usual && !companionTag().MatchString(string(tag))
 		}
 		err := o.eachImage(ctx, repo, wanted, func(tag meta.Tag, image manifest.Manifest) error {
 			r := api.Release{Repository: repo, Tag: tag, Sources: []api.ReleaseSource{}}
@@ -185,7 +185,7 @@ func componentsIn(layer []byte) (map[string][]digest.Digest, error) {
 	sources := map[string][]digest.Digest{}
 	for _, image := range slices.Compact(slices.Sorted(slices.Values(images))) {
 		name, d, _ := strings.Cut(image, "@")
-		if len(name) > 255 || !componentSource.MatchString(name) || digest.Digest(d).Validate() != nil {
+		if len(name) > 255 || !componentSource().MatchString(name) || digest.Digest(d).Validate() != nil {
 			return nil, fmt.Errorf("component %.200q: expected HOST/REPOSITORY@DIGEST", image)
 		}
 		sources[name] = append(sources[name], digest.Digest(d))

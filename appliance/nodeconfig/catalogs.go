@@ -4,9 +4,10 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 const defaultSourcesNote = "turn off the default catalogs of a disconnected cluster, because one failing source " +
@@ -15,9 +16,9 @@ const defaultSourcesNote = "turn off the default catalogs of a disconnected clus
 
 var (
 	// oldCatalogTag matches the catalogs for OpenShift 4.0 to 4.17, which have no ClusterCatalogs.
-	oldCatalogTag = regexp.MustCompile(`:v?4\.(\d|1[0-7])(\D|$)`)
+	oldCatalogTag = lazy.Regexp(`:v?4\.(\d|1[0-7])(\D|$)`)
 	// defaultCatalog matches the images of OpenShift's default sources, with or without their host.
-	defaultCatalog = regexp.MustCompile(`(?:^|/)(redhat/(?:(?:redhat|certified|community)-operator|` +
+	defaultCatalog = lazy.Regexp(`(?:^|/)(redhat/(?:(?:redhat|certified|community)-operator|` +
 		`redhat-marketplace)-index):`)
 )
 
@@ -32,7 +33,7 @@ func (s Site) catalogObjects() (objects []object, notes []string) {
 		objects = append(objects, catalogSource(names[image], host, image))
 	}
 	for _, image := range slices.Sorted(slices.Values(s.ClusterCatalogs)) {
-		if !oldCatalogTag.MatchString(image) {
+		if !oldCatalogTag().MatchString(image) {
 			objects = append(objects, clusterCatalog(names[image], host, image))
 		}
 	}
@@ -99,7 +100,7 @@ func clusterCatalog(name, host, image string) object {
 func (s Site) catalogRules() (digests []mirrored) {
 	var sources []string
 	for _, image := range s.FilteredCatalogs {
-		if match := defaultCatalog.FindStringSubmatch(image); match != nil {
+		if match := defaultCatalog().FindStringSubmatch(image); match != nil {
 			sources = append(sources, "registry.redhat.io/"+match[1])
 		}
 	}

@@ -4,11 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 const (
@@ -19,10 +20,10 @@ const (
 )
 
 var (
-	sizeForm     = regexp.MustCompile(`^\+?` + number + `([eE][-+]?\d\d?)? *(?:([kKmMgGtTpPeE])([iI]?))?((?i:b|bytes?))?$`)
-	grouped      = regexp.MustCompile(`^\d{1,3}(,000|(,\d{3}){2,})[ A-Za-z]*$`)
-	durationPart = regexp.MustCompile(`^` + number + ` *(\pL+) *`)
-	fewMinutes   = regexp.MustCompile(`^([1-9]|1\d|2[0-4]) *m$`)
+	sizeForm     = lazy.Regexp(`^\+?` + number + `([eE][-+]?\d\d?)? *(?:([kKmMgGtTpPeE])([iI]?))?((?i:b|bytes?))?$`)
+	grouped      = lazy.Regexp(`^\d{1,3}(,000|(,\d{3}){2,})[ A-Za-z]*$`)
+	durationPart = lazy.Regexp(`^` + number + ` *(\pL+) *`)
+	fewMinutes   = lazy.Regexp(`^([1-9]|1\d|2[0-4]) *m$`)
 
 	errComma = errors.New("a comma can mean a fraction or thousands; write a fraction with a point, and thousands " +
 		"without a separator")
@@ -37,10 +38,10 @@ func Size(text string) (int64, error) {
 }
 
 func size(text string) (int64, error) {
-	if grouped.MatchString(text) {
+	if grouped().MatchString(text) {
 		text = strings.ReplaceAll(text, ",", "")
 	}
-	part := sizeForm.FindStringSubmatch(text)
+	part := sizeForm().FindStringSubmatch(text)
 	switch {
 	case strings.Contains(text, ","):
 		return 0, errComma
@@ -89,7 +90,7 @@ func duration(text string) (time.Duration, error) {
 	}
 	sum := new(big.Rat)
 	for text != "" {
-		part := durationPart.FindStringSubmatch(text)
+		part := durationPart().FindStringSubmatch(text)
 		if part == nil {
 			return 0, errDuration
 		}
@@ -137,7 +138,7 @@ func timeUnit(name string) (time.Duration, error) {
 
 // CheckMonths returns an error for an age such as 6m, which is 6 minutes but is often meant as 6 months.
 func CheckMonths(text string) error {
-	part := fewMinutes.FindStringSubmatch(spaced(text))
+	part := fewMinutes().FindStringSubmatch(spaced(text))
 	if part == nil {
 		return nil
 	}

@@ -6,10 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"regexp"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // Limits of what a text of YAML or JSON becomes.
@@ -23,7 +24,7 @@ const (
 	tagBytesMax   = 256     // of all %TAG directives, because the parser copies a prefix for each use
 )
 
-var tagDirective = regexp.MustCompile(`%TAG[ \t]+![\w!-]*[ \t]+\S+`)
+var tagDirective = lazy.Regexp(`%TAG[ \t]+![\w!-]*[ \t]+\S+`)
 
 // CheckYAML returns [ErrLimit] if the documents in text, YAML or JSON, would become too large or too deep when they
 // are decoded. If text is not YAML, it returns the error of the parser. Every reader of YAML must call it first, and
@@ -174,7 +175,7 @@ func (t *Tally) beforeParser(text []byte) error {
 		}
 	}
 	tagBytes := 0
-	for _, at := range tagDirective.FindAllIndex(text, tagBytesMax) {
+	for _, at := range tagDirective().FindAllIndex(text, tagBytesMax) {
 		if tagBytes += at[1] - at[0]; tagBytes > tagBytesMax {
 			return Limitf("the %%TAG directives are over the limit of %s: remove them", Bytes(tagBytesMax))
 		}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"regexp"
 	"sort"
 	"strconv"
 	"strings"
@@ -13,15 +12,17 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // explainBytesMax is the size of the largest text that is parsed again, about 20 times, to find the line of an error.
 const explainBytesMax = 128 << 10
 
 var (
-	parserLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
+	parserLine = lazy.Regexp(`^yaml: (?:line (\d+): )?`)
 	// indicator finds a value that begins with an indicator of YAML, and is not what the indicator stands for.
-	indicator = regexp.MustCompile(`(?:: |- |\[|, ) *(\[[0-9A-Fa-f:.]*(?:%\w+)?\]:|[*@%` + "`" + `])`)
+	indicator = lazy.Regexp(`(?:: |- |\[|, ) *(\[[0-9A-Fa-f:.]*(?:%\w+)?\]:|[*@%` + "`" + `])`)
 )
 
 // ExplainYAML returns the place and the cause of err, which the parser has returned for text. The parser itself often
@@ -31,8 +32,8 @@ func ExplainYAML(text []byte, err error) *Typo {
 		return typo
 	}
 	whole := err.Error()
-	typo := &Typo{Line: 1, Text: "not YAML: " + parserLine.ReplaceAllString(whole, "")}
-	if found := parserLine.FindStringSubmatch(whole); found != nil && found[1] != "" {
+	typo := &Typo{Line: 1, Text: "not YAML: " + parserLine().ReplaceAllString(whole, "")}
+	if found := parserLine().FindStringSubmatch(whole); found != nil && found[1] != "" {
 		typo.Line, _ = strconv.Atoi(found[1]) // it has only digits
 	}
 	if len(text) > explainBytesMax || parserError(text) != whole {
@@ -54,7 +55,7 @@ func ExplainYAML(text []byte, err error) *Typo {
 	if bytes.HasPrefix(text[from:], []byte("```")) {
 		return typoAt(text, from, "the ``` of Markdown; remove these lines")
 	}
-	if at := indicator.FindSubmatchIndex(text[from:starts[typo.Line]]); at != nil {
+	if at := indicator().FindSubmatchIndex(text[from:starts[typo.Line]]); at != nil {
 		return typoAt(text, from+at[2], special(text[from+at[2]]))
 	}
 	if strings.Contains(whole, "mapping values are not allowed") {

@@ -3,16 +3,17 @@ package plain
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 var (
-	leadingZero = regexp.MustCompile(`^[-+]?0[0-7_]+$`)
-	thousands   = regexp.MustCompile(`^[1-9]\d{0,2}\.000$`)
+	leadingZero = lazy.Regexp(`^[-+]?0[0-7_]+$`)
+	thousands   = lazy.Regexp(`^[1-9]\d{0,2}\.000$`)
 )
 
 // CheckTyped is [CheckYAML] for text that a person has typed. It returns a [*Typo] if text is not YAML, or if a parser
@@ -70,9 +71,9 @@ func misleading(n *yaml.Node) string {
 	case n.Style == yaml.TaggedStyle && n.Value == "" && !strings.HasPrefix(n.Tag, "!!"):
 		return special('!')
 	case n.Style != 0, len(n.Value) > amountBytesMax:
-	case thousands.MatchString(n.Value):
+	case thousands().MatchString(n.Value):
 		return "YAML reads the point as a decimal point, so that 1.000 is 1; remove the point, or put a text in quotes"
-	case leadingZero.MatchString(n.Value):
+	case leadingZero().MatchString(n.Value):
 		if octal, err := strconv.ParseInt(n.Value, 0, 64); err != nil || octal > 7 || octal < -7 {
 			return "YAML reads a number with a leading zero as octal, so that 010 is 8; remove the zero, or put a text " +
 				"in quotes"

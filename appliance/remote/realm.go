@@ -4,14 +4,15 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"strings"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // realmName is the domain of the names that the library gets instead of addresses. No request is sent to such a name.
 const realmName = ".realm.invalid"
 
-var realmURL = regexp.MustCompile(`(?i)realm="https?://[^"]+"`)
+var realmURL = lazy.Regexp(`(?i)realm="https?://[^"]+"`)
 
 // withNames sends a request with next. It shows the library a name if a token service has an address. The library
 // refuses private addresses, even if the registry is on the same private network. [Network.refuse] decides that
@@ -31,7 +32,7 @@ func withNames(
 	}
 	challenges := answer.Header.Values("WWW-Authenticate")
 	for i, text := range challenges {
-		challenges[i] = realmURL.ReplaceAllStringFunc(text, func(realm string) string {
+		challenges[i] = realmURL().ReplaceAllStringFunc(text, func(realm string) string {
 			key, at, _ := strings.Cut(strings.TrimSuffix(realm, `"`), `"`)
 			return key + `"` + hideAddress(at, to.URL.Host) + `"`
 		})

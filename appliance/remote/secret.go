@@ -7,11 +7,12 @@ import (
 	"html"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 
 // credential matches credentials by their form: the value of a header Authorization, a JSON Web Token, and the
 // signature in the URL of a blob. The groups have the text in front of the credential.
-var credential = regexp.MustCompile(`(?i)(\b(?:Basic|Bearer) )[\w+/.~-]*[0-9][\w+/.~-]{7,}=*|\beyJ[\w-]{8,}\.[\w.-]+|` +
+var credential = lazy.Regexp(`(?i)(\b(?:Basic|Bearer) )[\w+/.~-]*[0-9][\w+/.~-]{7,}=*|\beyJ[\w-]{8,}\.[\w.-]+|` +
 	`([?&][\w-]*(?:sig|signature|token|credential|password|secret)=)[^\s&"]+`)
 
 // Hide returns a text that another program sent, without the secrets and without anything that has the form of a
@@ -43,7 +44,7 @@ func Hide(text string, secrets ...string) string {
 	for _, form := range forms {
 		pairs = append(pairs, form, hidden)
 	}
-	return credential.ReplaceAllString(strings.NewReplacer(pairs...).Replace(text), "${1}${2}"+hidden)
+	return credential().ReplaceAllString(strings.NewReplacer(pairs...).Replace(text), "${1}${2}"+hidden)
 }
 
 // encodings returns the forms in which a text may have a secret.

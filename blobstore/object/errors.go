@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 	"unicode"
 
 	"github.com/distribution/distribution/v3/registry/storage/driver"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/blobstore"
 )
 
@@ -62,7 +62,7 @@ const (
 )
 
 // query finds the query of a URL, which may have a signature or the ID of an upload.
-var query = regexp.MustCompile(`(://[^\s"?]*)\?[^\s"]*`)
+var query = lazy.Regexp(`(://[^\s"?]*)\?[^\s"]*`)
 
 // sanitize returns a text of the object store or its library as one line of limited length, without secrets.
 func (c Config) sanitize(text string) string {
@@ -71,7 +71,7 @@ func (c Config) sanitize(text string) string {
 			text = strings.ReplaceAll(text, secret, "(hidden)")
 		}
 	}
-	text = query.ReplaceAllString(text, "$1")
+	text = query().ReplaceAllString(text, "$1")
 	words := strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
 	return fmt.Sprintf("%.*s", reasonMax, strings.Join(words, " "))
 }

@@ -3,24 +3,24 @@ package resource
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 )
 
 var (
 	// sizeField, countField and ageField match the paths of sizes, of counts, and of the ages at which tags are deleted.
-	sizeField  = regexp.MustCompile(`(\.storage|[bB]ytes\w*)$`)
-	countField = regexp.MustCompile(`\.openshift\.io/[\w-]+$`)
-	ageField   = regexp.MustCompile(`\.(pushed|pulled)Within$`)
+	sizeField  = lazy.Regexp(`(\.storage|[bB]ytes\w*)$`)
+	countField = lazy.Regexp(`\.openshift\.io/[\w-]+$`)
+	ageField   = lazy.Regexp(`\.(pushed|pulled)Within$`)
 	// fractionForm matches the form in which Kubernetes writes a size of a megabyte or more that is no whole number of
 	// bytes. For example, 1.1Gi becomes 1181116006400m.
-	fractionForm = regexp.MustCompile(`^\d{10,}m$`)
+	fractionForm = lazy.Regexp(`^\d{10,}m$`)
 )
 
 // wordOf returns a string or a number from JSON as text, and other values as JSON.
@@ -45,10 +45,10 @@ func readQuantity(value any, path string) (any, error) {
 	text := strings.TrimSpace(wordOf(value))
 	q, err := resource.ParseQuantity(text)
 	whole := err == nil && !strings.HasSuffix(text, "m") && !strings.Contains(text, ".")
-	switch size := sizeField.MatchString(path); {
+	switch size := sizeField().MatchString(path); {
 	case whole:
 		return value, nil
-	case size && err == nil && fractionForm.MatchString(text) && !strings.HasSuffix(text, "000m"):
+	case size && err == nil && fractionForm().MatchString(text) && !strings.HasSuffix(text, "000m"):
 		return resource.NewQuantity(q.Value(), resource.BinarySI).String(), nil
 	case size && strings.ContainsAny(text, "0123456789"), err != nil && strings.HasSuffix(path, ".memory"):
 		if number, is := strings.CutSuffix(text, "m"); is { // a flag takes it for megabytes
@@ -65,7 +65,7 @@ func readQuantity(value any, path string) (any, error) {
 		return resource.NewQuantity(n, format).String(), err
 	case err != nil:
 		return nil, fmt.Errorf("%q: expected a quantity, such as 10Gi or 500", text)
-	case countField.MatchString(path) && (strings.HasSuffix(text, "m") || strings.HasSuffix(text, ".000")):
+	case countField().MatchString(path) && (strings.HasSuffix(text, "m") || strings.HasSuffix(text, ".000")):
 		return nil, fmt.Errorf("%q: expected an integer, such as 500", text)
 	}
 	return value, nil
@@ -75,7 +75,7 @@ func readQuantity(value any, path string) (any, error) {
 // [plain.Duration].
 func readDuration(value any, path string) (any, error) {
 	text := wordOf(value)
-	if ageField.MatchString(path) {
+	if ageField().MatchString(path) {
 		if err := plain.CheckMonths(text); err != nil {
 			return nil, err
 		}

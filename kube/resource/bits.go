@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -20,11 +20,11 @@ const bitsNote = ownPrefix + "rates-as-written"
 // rateField is the end of the path of each rate.
 const rateField = ".bytesPerSecond"
 
-var bitsForm = regexp.MustCompile(`^(.*\d *(?:[kKmMgGtT][iI]?)?)(?:b|[bB]its?)(?:ps|/s)?$`)
+var bitsForm = lazy.Regexp(`^(.*\d *(?:[kKmMgGtT][iI]?)?)(?:b|[bB]its?)(?:ps|/s)?$`)
 
 // bitsAsBytes converts a rate in bits, such as 2Mb or 2 Mbit/s, to a quantity of bytes. For other texts it returns "".
 func bitsAsBytes(text string) string {
-	part := bitsForm.FindStringSubmatch(text)
+	part := bitsForm().FindStringSubmatch(text)
 	if part == nil {
 		return ""
 	}

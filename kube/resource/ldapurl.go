@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // An LDAPURL has the parts of one or more URLs of a directory (RFC 4516).
@@ -25,19 +26,19 @@ type LDAPSearch struct {
 
 var (
 	// nextURL matches the start of a further URL. Other spaces are a part of a base or a filter.
-	nextURL       = regexp.MustCompile(`(?i)\s+(ldaps?://)`)
-	attributeForm = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9-]*$`)
+	nextURL       = lazy.Regexp(`(?i)\s+(ldaps?://)`)
+	attributeForm = lazy.Regexp(`^[A-Za-z][A-Za-z0-9-]*$`)
 )
 
 func checkAttribute(name string) error {
-	if !attributeForm.MatchString(name) {
+	if !attributeForm().MatchString(name) {
 		return fmt.Errorf("%q: not the name of an attribute", name)
 	}
 	return nil
 }
 
 func parseLDAPURL(text string) (all LDAPURL, err error) {
-	for i, one := range strings.Split(nextURL.ReplaceAllString(strings.TrimSpace(text), "\n$1"), "\n") {
+	for i, one := range strings.Split(nextURL().ReplaceAllString(strings.TrimSpace(text), "\n$1"), "\n") {
 		server, rest, err := cutLDAPServer(one)
 		if err != nil {
 			return all, err

@@ -2,12 +2,13 @@ package resource
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // LinkLimits are the bandwidth limit, the monthly budget and the time windows of a link.
@@ -147,11 +148,11 @@ func amount(q *resource.Quantity) int64 {
 	return q.Value()
 }
 
-var clockPattern = regexp.MustCompile(`^(\d\d?):(\d\d)$`)
+var clockPattern = lazy.Regexp(`^(\d\d?):(\d\d)$`)
 
 // parseTimeOfDay parses a time of the day, and returns the minutes since midnight.
 func parseTimeOfDay(s string) (int, error) {
-	parts := clockPattern.FindStringSubmatch(s)
+	parts := clockPattern().FindStringSubmatch(s)
 	if parts == nil {
 		return 0, fmt.Errorf("%q: expected a time of day, such as 22:00", s)
 	}

@@ -3,11 +3,12 @@ package resource
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // otherLoginKind marks a provider of an OAuth object that cannot become an object here. See [Part.OtherLogin].
@@ -21,7 +22,7 @@ type loginProvider struct {
 	LDAP          json.RawMessage `json:"ldap"`
 }
 
-var notInName = regexp.MustCompile(`[^a-z0-9.]+`)
+var notInName = lazy.Regexp(`[^a-z0-9.]+`)
 
 // loginProviders converts OpenShift's OAuth object to one document for each of its providers. For all other objects it
 // returns nil.
@@ -44,7 +45,7 @@ func loginProviders(doc []byte) (all [][]byte, err error) {
 	k, _ := KindOf(LDAPKind)
 	named := map[string]string{}
 	for _, p := range o.Spec.Providers {
-		name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(p.Name), "-"), "-.")
+		name := strings.Trim(notInName().ReplaceAllString(strings.ToLower(p.Name), "-"), "-.")
 		object := map[string]any{
 			"apiVersion": k.APIVersion(), "kind": k.Name, "metadata": map[string]string{"name": name}, "spec": p.LDAP,
 		}

@@ -6,14 +6,15 @@ import (
 	"fmt"
 	"math"
 	"reflect"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
-var longExponent = regexp.MustCompile(`[eE][+-]?0*[1-9]\d\d`)
+var longExponent = lazy.Regexp(`[eE][+-]?0*[1-9]\d\d`)
 
 // maybeExtreme is true for all JSON that has an extreme quantity, and for little else. It looks for 30 digits in a row,
 // and for an exponent of 3 digits at the end of a word. A regular expression would take as long as reading the JSON.
@@ -43,7 +44,7 @@ func extreme(value any) bool {
 	switch value.(type) {
 	case string, json.Number, float64:
 		text := fmt.Sprint(value)
-		return len(text) > quantityBytesMax || longExponent.MatchString(text)
+		return len(text) > quantityBytesMax || longExponent().MatchString(text)
 	}
 	return false
 }

@@ -1,16 +1,17 @@
 package resource
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 var (
-	shortHour    = regexp.MustCompile(`^\d:\d\d$`)
-	rangeDash    = regexp.MustCompile(` *[-–] *`)
-	architecture = regexp.MustCompile(
+	shortHour    = lazy.Regexp(`^\d:\d\d$`)
+	rangeDash    = lazy.Regexp(` *[-–] *`)
+	architecture = lazy.Regexp(
 		`^(amd64|x86_64|i?386|arm|arm64|aarch64|armhf|armel|armv[678]l?|ppc64(le|el)?|s390x|riscv64|loong64|mips64le)$`)
 )
 
@@ -22,7 +23,7 @@ func respell(value any, path string) any {
 	switch {
 	case window && strings.HasSuffix(path, ".days"):
 		return respellList(value, readDays)
-	case window && shortHour.MatchString(text):
+	case window && shortHour().MatchString(text):
 		return "0" + text
 	case strings.HasPrefix(path, "spec.") && strings.HasSuffix(path, ".platforms"):
 		return respellList(value, readPlatform)
@@ -54,7 +55,7 @@ func respellList(value any, read func(string) []string) any {
 
 // readPlatform takes an architecture without an operating system for one of Linux.
 func readPlatform(text string) []string {
-	if name := strings.ToLower(text); architecture.MatchString(name) {
+	if name := strings.ToLower(text); architecture().MatchString(name) {
 		return []string{"linux/" + name}
 	}
 	return []string{text}
@@ -64,7 +65,7 @@ func readPlatform(text string) []string {
 // it is the only result.
 func readDays(text string) (days []string) {
 	names := weekdays()
-	for word := range strings.FieldsSeq(strings.ReplaceAll(rangeDash.ReplaceAllString(text, "-"), ",", " ")) {
+	for word := range strings.FieldsSeq(strings.ReplaceAll(rangeDash().ReplaceAllString(text, "-"), ",", " ")) {
 		from, to, isRange := strings.Cut(word, "-")
 		if !isRange {
 			to = from

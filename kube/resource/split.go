@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"regexp"
 	"strings"
 
 	"sigs.k8s.io/yaml"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -76,7 +76,7 @@ func objects(file []byte, r reader) (all []Part, err error) {
 var errObjects = plain.Limitf("there are more objects than the limit of %d: split the file", objectsMax)
 
 // jsonStart matches text that is meant as JSON, and not as YAML with braces.
-var jsonStart = regexp.MustCompile(`^[\s\[]*\{\s*["/]`)
+var jsonStart = lazy.Regexp(`^[\s\[]*\{\s*["/]`)
 
 // A document is one YAML document. It may consist of several JSON values.
 type document struct {
@@ -179,7 +179,7 @@ func (d document) values(tally *plain.Tally, r reader) (all []Part, err error) {
 		return nil, broken
 	}
 	var inJSON *plain.Typo
-	if jsonStart.Match(body.text) && errors.As(plain.UnmarshalJSON(body.text, new(json.RawMessage)), &inJSON) {
+	if jsonStart().Match(body.text) && errors.As(plain.UnmarshalJSON(body.text, new(json.RawMessage)), &inJSON) {
 		inJSON.Line += body.line - 1
 		return nil, inJSON
 	}

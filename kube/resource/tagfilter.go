@@ -11,6 +11,7 @@ import (
 
 	"github.com/Masterminds/semver/v3"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/naming"
 )
 
@@ -118,12 +119,12 @@ func (f TagFilter) versions() (versions *semver.Constraints, err error) {
 }
 
 // bound matches a version in a range.
-var bound = regexp.MustCompile(`\d+(\.\d+){0,2}(-[0-9A-Za-z.-]+)?`)
+var bound = lazy.Regexp(`\d+(\.\d+){0,2}(-[0-9A-Za-z.-]+)?`)
 
 // hasVersion reports whether any version is in a range. It tries only 0, the bounds and the versions next to the
 // bounds, because the lowest version of a range is one of these.
 func hasVersion(versions *semver.Constraints) bool {
-	for _, text := range append(bound.FindAllString(versions.String(), -1), "0") {
+	for _, text := range append(bound().FindAllString(versions.String(), -1), "0") {
 		v, err := semver.NewVersion(text)
 		if err != nil {
 			return true // the bound has a form that is valid only in a range

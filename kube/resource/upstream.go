@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/meta"
 )
@@ -207,6 +207,6 @@ func validateMirror(m UpstreamMirror, at string, p *problems, b *naming.Budget) 
 }
 
 // IsPlatform reports whether s is os/architecture[/variant].
-func IsPlatform(s string) bool { return platformName.MatchString(s) }
+func IsPlatform(s string) bool { return platformName().MatchString(s) }
 
-var platformName = regexp.MustCompile(`^[a-z0-9]+/[a-z0-9_]+(/[a-z0-9.]+)?$`)
+var platformName = lazy.Regexp(`^[a-z0-9]+/[a-z0-9_]+(/[a-z0-9.]+)?$`)

@@ -3,17 +3,17 @@ package resource
 import (
 	"bytes"
 	"errors"
-	"regexp"
 	"strings"
 
 	yamlv3 "go.yaml.in/yaml/v3"
 	"sigs.k8s.io/yaml"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 )
 
 // oldBool matches the words that are booleans in YAML 1.1, which Kubernetes reads, but not in YAML 1.2.
-var oldBool = regexp.MustCompile(`^(?i:y|n|yes|no|on|off)$`)
+var oldBool = lazy.Regexp(`^(?i:y|n|yes|no|on|off)$`)
 
 // YAML converts a JSON document to YAML. It escapes invisible characters, so that a terminal shows them and a parser
 // reads them. A deeply nested document stays JSON, which is valid YAML, because indentation could make it a thousand
@@ -45,7 +45,7 @@ func YAML(doc []byte) ([]byte, error) {
 // would be taken for a typo or a boolean.
 func restyle(n *yamlv3.Node) {
 	n.Style = 0
-	stray := plain.Stray(n.Value) != nil && !strings.Contains(n.Value, "\n") || oldBool.MatchString(n.Value)
+	stray := plain.Stray(n.Value) != nil && !strings.Contains(n.Value, "\n") || oldBool().MatchString(n.Value)
 	if n.Kind == yamlv3.ScalarNode && (plain.Visible(n.Value) != n.Value || stray) {
 		n.Style = yamlv3.DoubleQuotedStyle
 	}

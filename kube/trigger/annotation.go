@@ -3,9 +3,10 @@ package trigger
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // annotationKey is the annotation of a workload that names the tags which its containers follow.
@@ -73,13 +74,13 @@ type slot struct {
 }
 
 // slotPattern matches the end of a field path, after the spec of the pods.
-var slotPattern = regexp.MustCompile(
+var slotPattern = lazy.Regexp(
 	`^(containers|initContainers)\[(?:(\d{1,4})|\?\(\s*@\.name\s*==\s*["']([^"']+)["']\s*\))\]\.image$`)
 
 // slot returns the container that an item names. pod is the path of the pods' spec in the workload.
 func (i item) slot(pod string) (slot, error) {
 	rest, ok := strings.CutPrefix(strings.TrimSpace(i.FieldPath), pod+".")
-	m := slotPattern.FindStringSubmatch(rest)
+	m := slotPattern().FindStringSubmatch(rest)
 	if !ok || m == nil {
 		return slot{}, fmt.Errorf(`fieldPath is %q: use %s.containers[?(@.name=="NAME")].image`, i.FieldPath, pod)
 	}

@@ -7,9 +7,9 @@ import (
 	"encoding/asn1"
 	"encoding/base64"
 	"fmt"
-	"regexp"
 	"strings"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -23,8 +23,8 @@ const (
 )
 
 var (
-	comment = regexp.MustCompile(`(?m)^[ \t]*#.*$`)
-	armor   = regexp.MustCompile(`(?s)^([A-Z0-9 #]+)-----(.*?)-----END `)
+	comment = lazy.Regexp(`(?m)^[ \t]*#.*$`)
+	armor   = lazy.Regexp(`(?s)^([A-Z0-9 #]+)-----(.*?)-----END `)
 )
 
 // A content is everything that a file has.
@@ -100,7 +100,7 @@ func ascii(b []byte) string {
 			text = append(text, c)
 		}
 	}
-	return comment.ReplaceAllString(string(text), "")
+	return comment().ReplaceAllString(string(text), "")
 }
 
 // decode decodes base64 with any white space, also with line ends that are written as in JSON.
@@ -114,7 +114,7 @@ func decode(text string) ([]byte, error) {
 func (c *content) block(text string) {
 	label, _, _ := strings.Cut(text, "-----")
 	var der []byte
-	parts := armor.FindStringSubmatch(text)
+	parts := armor().FindStringSubmatch(text)
 	if parts != nil {
 		der, _ = decode(parts[2]) // a part of the content is not recognized below
 	}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/olm"
 )
 
@@ -22,9 +22,9 @@ const mirrorFilters = "/filtered-catalogs/"
 
 var (
 	// filterTag matches the tag of a filtered catalog, which is the MD5 sum of the filter.
-	filterTag = regexp.MustCompile(`^[0-9a-f]{32}$`)
+	filterTag = lazy.Regexp(`^[0-9a-f]{32}$`)
 	// filterFile captures the digest of the full catalog, the filter's tag, and the package if there is one.
-	filterFile = regexp.MustCompile(`/([0-9a-f]{64})` + mirrorFilters + `([0-9a-f]{32})/(?:catalog-config/([^/]+)/)?`)
+	filterFile = lazy.Regexp(`/([0-9a-f]{64})` + mirrorFilters + `([0-9a-f]{32})/(?:catalog-config/([^/]+)/)?`)
 )
 
 // A publisher does what oc-mirror v2 does between its archive and a registry. In the archive, the vendor's tag is on
@@ -72,7 +72,7 @@ func (t *tree) filters(top string) map[filterID]filterCopy {
 		if !strings.HasPrefix(name, top+mirrorWork) {
 			continue
 		}
-		match := filterFile.FindStringSubmatch(name)
+		match := filterFile().FindStringSubmatch(name)
 		if match == nil {
 			continue
 		}
@@ -92,7 +92,7 @@ func (p publisher) catalogs(tags []*link) {
 	var full, filtered []*link
 	for _, l := range tags {
 		switch {
-		case filterTag.MatchString(l.Tag) && p.config.operator(l.Named) == nil:
+		case filterTag().MatchString(l.Tag) && p.config.operator(l.Named) == nil:
 			filtered = append(filtered, l)
 		case p.isCatalog(l):
 			full = append(full, l)

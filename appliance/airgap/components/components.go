@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/storage/gc"
 	"skerry.dev/skerry/appliance/storage/keep"
@@ -29,8 +29,8 @@ const (
 )
 
 var (
-	usualRepository = regexp.MustCompile(`(release|openshift|ocp|okd|index|catalog)[^/]*$`)
-	usualTag        = regexp.MustCompile(`^\d+\.\d+\.\d+(-.+)?-(x86_64|aarch64|ppc64le|s390x|multi)$`)
+	usualRepository = lazy.Regexp(`(release|openshift|ocp|okd|index|catalog)[^/]*$`)
+	usualTag        = lazy.Regexp(`^\d+\.\d+\.\d+(-.+)?-(x86_64|aarch64|ppc64le|s390x|multi)$`)
 )
 
 // Open opens a blob on any node.
@@ -123,9 +123,9 @@ func (f *Finder) candidates(repo meta.RepoName, all bool) (digests []digest.Dige
 	if err != nil && !meta.Absent(err) {
 		return nil, err
 	}
-	all = all || usualRepository.MatchString(string(repo))
+	all = all || usualRepository().MatchString(string(repo))
 	for _, m := range manifests {
-		if all || slices.ContainsFunc(m.Tags, func(t meta.Tag) bool { return usualTag.MatchString(string(t)) }) {
+		if all || slices.ContainsFunc(m.Tags, func(t meta.Tag) bool { return usualTag().MatchString(string(t)) }) {
 			digests = append(append(digests, m.Digest), m.Children...)
 		} else if gc.IsImportActor(m.Actor) {
 			digests = append(digests, m.Digest)

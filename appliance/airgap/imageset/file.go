@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"sigs.k8s.io/yaml"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -64,7 +64,7 @@ func Parse(text []byte) (*File, error) {
 		return f, nil
 	}
 	message := err.Error() // it may quote the file
-	for _, found := range urlCredentials.FindAllStringSubmatch(message, -1) {
+	for _, found := range urlCredentials().FindAllStringSubmatch(message, -1) {
 		message = strings.ReplaceAll(message, found[1], "(hidden)@")
 		err = errors.New(message)
 	}
@@ -72,7 +72,7 @@ func Parse(text []byte) (*File, error) {
 }
 
 // urlCredentials matches the user and the password of a URL.
-var urlCredentials = regexp.MustCompile(`https?://(\S+@)`)
+var urlCredentials = lazy.Regexp(`https?://(\S+@)`)
 
 func parse(text []byte) (*File, error) {
 	lines, strange := namesIn(text)

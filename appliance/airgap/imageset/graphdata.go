@@ -13,7 +13,6 @@ import (
 	"net/url"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +21,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/openshift/release"
 	"skerry.dev/skerry/appliance/plain"
@@ -30,9 +30,9 @@ import (
 
 var (
 	// fileName matches the sources of graph data that cannot be meant as images.
-	fileName = regexp.MustCompile(`^\.|/$|^[^:@]*\.(gz|tgz|tar)$|^/?[^/:@]*$|^/[^:@]*$`)
+	fileName = lazy.Regexp(`^\.|/$|^[^:@]*\.(gz|tgz|tar)$|^/?[^/:@]*$|^/[^:@]*$`)
 	// dataFile matches the files of an image that may be graph data.
-	dataFile = regexp.MustCompile(`(^|/)((channels|blocked-edges)/[^/]+\.ya?ml|raw/metadata\.json|version)$`)
+	dataFile = lazy.Regexp(`(^|/)((channels|blocked-edges)/[^/]+\.ya?ml|raw/metadata\.json|version)$`)
 )
 
 func isURL(source string) bool {
@@ -83,7 +83,7 @@ func (u *supplier) loadData(ctx context.Context) (err error) {
 		u.archive, _, err = u.get(ctx, at, "*/*", payload.GraphDataBytesMax)
 	case absent == nil && info.IsDir():
 		u.data, err = release.ReadDataDir(os.DirFS(from))
-	case absent == nil || fileName.MatchString(from):
+	case absent == nil || fileName().MatchString(from):
 		u.archive, err = plain.ReadBytes(from, payload.GraphDataBytesMax)
 	default:
 		if u.archive, err = u.dataOfImage(ctx, strings.TrimPrefix(from, "docker://")); err != nil {
@@ -114,7 +114,7 @@ func (u *supplier) dataOfImage(ctx context.Context, image string) ([]byte, error
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
 	err = u.files(ctx, image, nil, "", func(name string, r io.Reader) error {
-		if !dataFile.MatchString(name) {
+		if !dataFile().MatchString(name) {
 			return nil
 		}
 		if archive.Len() > 2*release.DataBytesMax { // the headers need room too

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"k8s.io/client-go/util/jsonpath" //nolint:depguard // the syntax of imagePaths; it opens no connection
 	"sigs.k8s.io/yaml"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/plain"
@@ -94,7 +94,7 @@ func (m *manifests) read(text []byte) error { return m.documents(text, m.add) }
 func (m *manifests) documents(text []byte, each func(doc any) error) error {
 	m.tally.Max.Entries = manifestEntriesMax
 	split, line := olm.SplitYAML, 1
-	if jsonStart.Match(text) && !bytes.Contains(text, []byte("\n---")) {
+	if jsonStart().Match(text) && !bytes.Contains(text, []byte("\n---")) {
 		split = olm.SplitJSON
 	}
 	return split(bufio.NewReader(bytes.NewReader(text)), func(text []byte) error {
@@ -121,7 +121,7 @@ func (m *manifests) documents(text []byte, each func(doc any) error) error {
 	})
 }
 
-var jsonStart = regexp.MustCompile(`^\s*\{\s*"`)
+var jsonStart = lazy.Regexp(`^\s*\{\s*"`)
 
 // add adds the images of an object, or of a list of objects.
 func (m *manifests) add(doc any) error {
@@ -182,7 +182,7 @@ func (m *manifests) followPaths(o map[string]any) {
 func (m *manifests) walk(key string, value any) (err error) {
 	switch v := value.(type) {
 	case string:
-		if m.configMap && (strings.Contains(key, ".") || !imageKey.MatchString(key)) { // the key may name a file
+		if m.configMap && (strings.Contains(key, ".") || !imageKey().MatchString(key)) { // the key may name a file
 			m.settings(v)
 		}
 		m.mention(key, v)

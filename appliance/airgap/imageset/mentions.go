@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/distribution/reference"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/naming"
 )
 
@@ -19,34 +19,34 @@ import (
 var (
 	// imageKey matches the fields, variables and flags by which operators learn the images that they start. The second
 	// word is for --prometheus-config-reloader.
-	imageKey = regexp.MustCompile(`(?i)image|reloader`)
+	imageKey = lazy.Regexp(`(?i)image|reloader`)
 	// onlyImagesKey matches the keys whose values can be nothing but images.
-	onlyImagesKey = regexp.MustCompile(`(?i)images?$`)
+	onlyImagesKey = lazy.Regexp(`(?i)images?$`)
 	// taint matches the end of a node's taint, which has the form of an image.
-	taint = regexp.MustCompile(`:(NoSchedule|PreferNoSchedule|NoExecute)$`)
+	taint = lazy.Regexp(`:(NoSchedule|PreferNoSchedule|NoExecute)$`)
 	// listWord matches the words of a list, of lines such as VERSION=IMAGE, and of JSON.
-	listWord = regexp.MustCompile(`[^\s,;="'\[\]{}]+`)
+	listWord = lazy.Regexp(`[^\s,;="'\[\]{}]+`)
 	// imageSetting matches a setting for an image in a configuration file, with its key and its value.
-	imageSetting = regexp.MustCompile(`(?i)([\w.-]*image[\w.-]*)"?\s*[:=]\s*["']?([^\s,"'}\]]+)`)
+	imageSetting = lazy.Regexp(`(?i)([\w.-]*image[\w.-]*)"?\s*[:=]\s*["']?([^\s,"'}\]]+)`)
 )
 
 // mention adds the words of a value outside of the known fields, if both the key and their form say that they are
 // images. A word that may be an incomplete name gets a note.
 func (m *manifests) mention(key, value string) {
-	if !imageKey.MatchString(key) {
+	if !imageKey().MatchString(key) {
 		m.lookalike(value)
 		return
 	}
-	for _, word := range listWord.FindAllString(value, -1) {
+	for _, word := range listWord().FindAllString(value, -1) {
 		word = strings.TrimPrefix(word, "docker://")
 		_, invalid := reference.Parse(word)
 		nested := strings.Contains(word, "/")
 		switch {
 		case hasVersion(word) && (nested || key == "image"):
 			m.images = append(m.images, qualifiedName(word))
-		case hasVersion(word) && onlyImagesKey.MatchString(key):
+		case hasVersion(word) && onlyImagesKey().MatchString(key):
 			m.note(word + " has no registry; if it is an image, add it with its registry")
-		case invalid == nil && (hasRegistry(word) || nested && onlyImagesKey.MatchString(key)):
+		case invalid == nil && (hasRegistry(word) || nested && onlyImagesKey().MatchString(key)):
 			m.note(word + " has no tag or digest; if it is an image, add it with its tag")
 		case hasRegistry(word) && strings.ContainsAny(word, "$%*"):
 			m.note(fmt.Sprintf("%.300q is a pattern or has a variable; add the images that it stands for", word))
@@ -58,7 +58,7 @@ func (m *manifests) mention(key, value string) {
 // It adds the image if a recent one has the same namespace. Otherwise it leaves a note.
 func (m *manifests) lookalike(value string) {
 	const recent = 200 // keeps the search linear
-	if m.apiVersion == "" || !hasRegistry(value) || !hasVersion(value) || taint.MatchString(value) {
+	if m.apiVersion == "" || !hasRegistry(value) || !hasVersion(value) || taint().MatchString(value) {
 		return
 	}
 	neighbours := m.images[max(0, len(m.images)-recent):]
@@ -79,11 +79,11 @@ func hasRegistry(text string) bool {
 
 // members adds the values of a mapping such as images: {proxy: IMAGE}, whose own keys do not speak of images.
 func (m *manifests) members(key string, v map[string]any) {
-	if !onlyImagesKey.MatchString(key) {
+	if !onlyImagesKey().MatchString(key) {
 		return
 	}
 	for _, inner := range slices.Sorted(maps.Keys(v)) {
-		if !imageKey.MatchString(inner) {
+		if !imageKey().MatchString(inner) {
 			m.mention("images", field(v, inner))
 		}
 	}
@@ -93,7 +93,7 @@ func (m *manifests) members(key string, v map[string]any) {
 func (m *manifests) settings(text string) {
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
-		for _, found := range imageSetting.FindAllStringSubmatch(line, -1) {
+		for _, found := range imageSetting().FindAllStringSubmatch(line, -1) {
 			m.mention(found[1], found[2])
 		}
 	}
@@ -108,7 +108,7 @@ func nameInParts(key string, v map[string]any) string {
 	case hasRegistry(image):
 		fields = []string{"image"}
 	case image != "":
-	case !onlyImagesKey.MatchString(key) && (v["tag"] == nil || !hasRegistry(field(v, "repository"))):
+	case !onlyImagesKey().MatchString(key) && (v["tag"] == nil || !hasRegistry(field(v, "repository"))):
 		return ""
 	case field(v, "repository") == "" || key == "image":
 		fields = []string{"registry", "repository", "name"}

@@ -3,10 +3,11 @@ package ldap
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	goldap "github.com/go-ldap/ldap/v3"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 var (
@@ -118,7 +119,7 @@ func (c Config) bind(on *conn, dn, password string) error {
 }
 
 // freeIPALock matches the messages of FreeIPA's lockout plugin.
-var freeIPALock = regexp.MustCompile(`Too many failed logins|Entry permanently locked`)
+var freeIPALock = lazy.Regexp(`Too many failed logins|Entry permanently locked`)
 
 // resultDenial returns the [Denial] for a bind that a working server has rejected.
 func resultDenial(answer *goldap.Error) error {
@@ -130,7 +131,7 @@ func resultDenial(answer *goldap.Error) error {
 	case goldap.LDAPResultConstraintViolation: // 389 Directory Server
 		return Locked
 	}
-	if freeIPALock.MatchString(answer.Error()) {
+	if freeIPALock().MatchString(answer.Error()) {
 		return Locked
 	}
 	return fmt.Errorf("%w (%s)", Rejected, describeResponse(answer))
@@ -151,11 +152,11 @@ func policyDenial(result *goldap.SimpleBindResult) Denial {
 	return ""
 }
 
-var windowsCode = regexp.MustCompile(`\bdata ([0-9a-f]{3})\b`)
+var windowsCode = lazy.Regexp(`\bdata ([0-9a-f]{3})\b`)
 
 // windowsDenial returns the reason in a message of Active Directory. For other messages it returns Wrong.
 func windowsDenial(message string) Denial {
-	if m := windowsCode.FindStringSubmatch(message); m != nil {
+	if m := windowsCode().FindStringSubmatch(message); m != nil {
 		if d, is := map[string]Denial{
 			"530": NotAllowed, "531": NotAllowed, "532": PasswordExpired, "533": Disabled, "701": Expired, "773": MustChange,
 			"775": Locked,

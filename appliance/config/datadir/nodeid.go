@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"regexp"
 	"strings"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 const (
@@ -56,11 +57,11 @@ func (d *Dir) StoredNodeID() (string, error) {
 func (d *Dir) WriteNodeID(id string) error { return d.Write(nodeID, id+"\n") }
 
 // randomHalves matches the two halves of the random part of an ID.
-var randomHalves = regexp.MustCompile(`\.([a-z2-7]{13})([a-z2-7]{13})$`)
+var randomHalves = lazy.Regexp(`\.([a-z2-7]{13})([a-z2-7]{13})$`)
 
 // IsOtherNode reports whether id belongs to another node than own does, and so is not a corrupt copy of it.
 func IsOtherNode(id, own string) bool {
-	halves := randomHalves.FindStringSubmatch(id)
+	halves := randomHalves().FindStringSubmatch(id)
 	return halves != nil && !strings.Contains(own, halves[1]) && !strings.Contains(own, halves[2])
 }
 

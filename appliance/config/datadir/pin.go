@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // ErrReplaced is wrapped by the errors for a path that leads to another directory than the one that was opened.
@@ -18,7 +19,7 @@ var ErrReplaced = errors.New("was unmounted, moved or covered by another mount")
 // descriptors is the directory in which Linux has a link to each open file of this process.
 const descriptors = "/proc/self/fd/"
 
-var descriptorPath = regexp.MustCompile(descriptors + `\d+`)
+var descriptorPath = lazy.Regexp(descriptors + `\d+`)
 
 // A pin is an open directory. Its path leads through the file descriptor, so it reaches this directory even after a
 // disk was mounted over it. That is the effect of openat, for libraries that only accept paths (ADR 99).
@@ -81,7 +82,7 @@ func Named(message string) string {
 	if !strings.Contains(message, descriptors) {
 		return message
 	}
-	return descriptorPath.ReplaceAllStringFunc(message, func(pinned string) string {
+	return descriptorPath().ReplaceAllStringFunc(message, func(pinned string) string {
 		info, statErr := os.Stat(pinned)
 		name, err := os.Readlink(pinned)
 		if err != nil || statErr == nil && !info.IsDir() {

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // queryTimeout limits the wait for systemd.
@@ -124,7 +124,7 @@ func (u Unit) protects(path string) bool {
 }
 
 // listItem matches one item of a list in the output of systemctl show, which quotes items with spaces.
-var listItem = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\S+`)
+var listItem = lazy.Regexp(`"(?:[^"\\]|\\.)*"|\S+`)
 
 // lists reports whether a property has a directory that contains path. Its items are relative to parent.
 func (u Unit) lists(property, parent, path string) bool {
@@ -132,7 +132,7 @@ func (u Unit) lists(property, parent, path string) bool {
 }
 
 func (u Unit) paths(property, parent string) (all []string) {
-	for _, item := range listItem.FindAllString(u.Get(property), -1) {
+	for _, item := range listItem().FindAllString(u.Get(property), -1) {
 		if plain, err := strconv.Unquote(item); err == nil {
 			item = plain
 		}

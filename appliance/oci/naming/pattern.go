@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"net/netip"
 	"path"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/distribution/reference"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // PatternBytesMax is the length of the longest pattern.
@@ -19,10 +20,10 @@ const PatternBytesMax = 512
 const tagCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
 var (
-	wholeTag = regexp.MustCompile(`^` + reference.TagRegexp.String() + `$`)
-	dnsName  = regexp.MustCompile(`^[a-z0-9_]([a-z0-9_-]*[a-z0-9])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9])?)*$`)
+	wholeTag = lazy.Regexp(`^` + reference.TagRegexp.String() + `$`)
+	dnsName  = lazy.Regexp(`^[a-z0-9_]([a-z0-9_-]*[a-z0-9])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9])?)*$`)
 	// globPart matches the parts of a pattern of [path.Match] that do not stand for themselves.
-	globPart = regexp.MustCompile(`\\.|\[(\\.|[^\]\\])*\]`)
+	globPart = lazy.Regexp(`\\.|\[(\\.|[^\]\\])*\]`)
 )
 
 // example returns a text that a pattern with * and ? matches. Every place in a name may have the digit that it inserts.
@@ -52,7 +53,7 @@ func isAddress(text string) bool {
 		return false
 	}
 	_, err := netip.ParseAddr(strings.Trim(name, "[]"))
-	return dnsName.MatchString(name) || err == nil && strings.HasPrefix(name, "[") && strings.HasSuffix(name, "]")
+	return dnsName().MatchString(name) || err == nil && strings.HasPrefix(name, "[") && strings.HasSuffix(name, "]")
 }
 
 // CheckRepositories returns an error if a pattern with * and ? can match no repository.
@@ -71,7 +72,7 @@ func CheckTagGlob(pattern string) error {
 	if err := checkLength(pattern); err != nil {
 		return err
 	}
-	return checkTags(pattern, globPart.ReplaceAllStringFunc(pattern, func(part string) string {
+	return checkTags(pattern, globPart().ReplaceAllStringFunc(pattern, func(part string) string {
 		for _, c := range tagCharacters {
 			if is, err := path.Match(part, string(c)); is && err == nil {
 				return string(c)
@@ -83,7 +84,7 @@ func CheckTagGlob(pattern string) error {
 
 // checkTags checks a pattern by simple, which is the pattern with only * and ?.
 func checkTags(pattern, simple string) error {
-	if err := checkLength(pattern); err != nil || wholeTag.MatchString(example(simple)) {
+	if err := checkLength(pattern); err != nil || wholeTag().MatchString(example(simple)) {
 		return err
 	}
 	return fmt.Errorf("%q can match no tag: expected one pattern, such as v*; tags have only letters, digits and . _ -",

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"regexp"
 	"strings"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/plain"
 )
@@ -25,7 +25,7 @@ const (
 )
 
 // policyKind matches a file that may have a ClusterImagePolicy. In YAML, the definition of that kind does not match.
-var policyKind = regexp.MustCompile(`(?m)(^kind|"kind") *: *["']?ClusterImagePolicy\b`)
+var policyKind = lazy.Regexp(`(?m)(^kind|"kind") *: *["']?ClusterImagePolicy\b`)
 
 // A Release has the facts from the last layer of a release image.
 type Release struct {
@@ -96,7 +96,7 @@ func (r *Release) AddPolicy(name string, content io.Reader) error {
 		return nil
 	}
 	text, err := io.ReadAll(io.LimitReader(content, manifestMax))
-	if err != nil || !bytes.Contains(text, []byte("ClusterImagePolicy")) || !policyKind.Match(text) {
+	if err != nil || !bytes.Contains(text, []byte("ClusterImagePolicy")) || !policyKind().Match(text) {
 		return err
 	}
 	r.Policies = append(r.Policies, text)

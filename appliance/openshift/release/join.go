@@ -2,15 +2,16 @@ package release
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/mod/semver"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // channelName matches a name such as stable-4.20. The group is the kind of the channel.
-var channelName = regexp.MustCompile(`^(.+)-\d+\.\d+$`)
+var channelName = lazy.Regexp(`^(.+)-\d+\.\d+$`)
 
 // Join returns one graph with the updates of all named channels, for a cluster that changes its channel on the way
 // between two versions. If several channels are named, Join adds the channels of the minor versions in between. It
@@ -63,7 +64,7 @@ func (g *Graph) minorsBetween(from, to string) (minors []string) {
 // channelsLike returns the channels for the minor versions that have the kind of a named channel.
 func channelsLike(named, minors []string) (all []string) {
 	for _, name := range named {
-		parts := channelName.FindStringSubmatch(name)
+		parts := channelName().FindStringSubmatch(name)
 		if parts == nil {
 			continue
 		}

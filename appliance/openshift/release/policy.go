@@ -3,7 +3,6 @@ package release
 import (
 	"encoding/json"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -11,11 +10,12 @@ import (
 	"github.com/opencontainers/go-digest"
 	"sigs.k8s.io/yaml"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/trust"
 )
 
-var documentBegins = regexp.MustCompile(`(?m)^---`)
+var documentBegins = lazy.Regexp(`(?m)^---`)
 
 // A Policy has the ClusterImagePolicy objects of a release. The zero value wants no signatures.
 type Policy struct {
@@ -58,7 +58,7 @@ type object = map[string]any
 func ParsePolicy(files [][]byte) Policy {
 	scopes := map[string][]object{}
 	for _, file := range files {
-		for _, text := range documentBegins.Split(string(file), -1) {
+		for _, text := range documentBegins().Split(string(file), -1) {
 			if !strings.Contains(text, "ClusterImagePolicy") {
 				continue
 			}

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/openshift/release"
 )
@@ -39,9 +39,9 @@ const (
 const nameMax = 200
 
 var (
-	channelName      = regexp.MustCompile(`^[0-9a-z.-]+$`)
-	architectureName = regexp.MustCompile(`^[0-9a-z]+$`)
-	signaturePath    = regexp.MustCompile(`^signatures/sha256=([0-9a-f]{64})/signature-([1-9])$`)
+	channelName      = lazy.Regexp(`^[0-9a-z.-]+$`)
+	architectureName = lazy.Regexp(`^[0-9a-z]+$`)
+	signaturePath    = lazy.Regexp(`^signatures/sha256=([0-9a-f]{64})/signature-([1-9])$`)
 )
 
 // A failure is an error in the form of the vendor's service.
@@ -100,7 +100,7 @@ func (s *Service) route(h http.Header, r *http.Request) (mediaType string, body 
 	ctx := r.Context()
 	path := strings.TrimPrefix(r.URL.Path, Prefix)
 	err = s.withSnapshot(ctx, func(now *snapshot) (err error) {
-		switch words := signaturePath.FindStringSubmatch(path); {
+		switch words := signaturePath().FindStringSubmatch(path); {
 		case r.Method != http.MethodGet && r.Method != http.MethodHead:
 			h.Set("Allow", "GET, HEAD")
 			err = &failure{http.StatusMethodNotAllowed, "invalid_method", "the update service knows only GET and HEAD"}
@@ -239,9 +239,9 @@ func parseQuestion(r *http.Request) (question, error) {
 	switch {
 	case !values.Has("channel"):
 		return q, &failure{http.StatusBadRequest, "missing_params", "mandatory client parameters missing: channel"}
-	case len(q.Channel) > nameMax || !channelName.MatchString(q.Channel):
+	case len(q.Channel) > nameMax || !channelName().MatchString(q.Channel):
 		return q, invalid("channel", q.Channel, "stable-4.20")
-	case len(q.Architecture) > nameMax || !architectureName.MatchString(q.Architecture):
+	case len(q.Architecture) > nameMax || !architectureName().MatchString(q.Architecture):
 		return q, invalid("arch", q.Architecture, "amd64")
 	}
 	return q, nil

@@ -3,13 +3,13 @@ package updates
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/oci/payload"
@@ -27,9 +27,9 @@ const (
 )
 
 var (
-	releaseTag = regexp.MustCompile(`^(\d+\.\d+\.\d+(?:-.+)?)-(x86_64|aarch64|ppc64le|s390x|multi|amd64|arm64)$`)
+	releaseTag = lazy.Regexp(`^(\d+\.\d+\.\d+(?:-.+)?)-(x86_64|aarch64|ppc64le|s390x|multi|amd64|arm64)$`)
 	// usualRepository matches the repositories in which releases are searched if there is no UpdateGraph.
-	usualRepository = regexp.MustCompile(`(release|openshift|ocp|okd)[^/]*$`)
+	usualRepository = lazy.Regexp(`(release|openshift|ocp|okd)[^/]*$`)
 )
 
 // A Release is a release image in this registry.
@@ -247,7 +247,7 @@ func (v *View) others(ctx context.Context, version string) (all []*Release, err 
 	}
 	for _, repo := range repos {
 		tags, err := v.tagged(ctx, repo, func(tag string) bool {
-			return releaseTag.MatchString(tag) && strings.HasPrefix(tag, version)
+			return releaseTag().MatchString(tag) && strings.HasPrefix(tag, version)
 		})
 		if err != nil {
 			return nil, err
@@ -276,7 +276,7 @@ func (v *View) other(ctx context.Context, repo meta.RepoName, t tagged) (*Releas
 	if err != nil {
 		return nil, err
 	}
-	words := releaseTag.FindStringSubmatch(t.tag)
+	words := releaseTag().FindStringSubmatch(t.tag)
 	r.Version = words[1]
 	r.Architecture = strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(words[2])
 	if err := v.describe(ctx, r); err != nil {
@@ -297,7 +297,7 @@ func (v *View) repositories() (all []meta.RepoName, err error) {
 			return nil, err
 		}
 		for _, name := range names {
-			if last = string(name); usualRepository.MatchString(last) && !slices.Contains(v.spec.Repositories, last) {
+			if last = string(name); usualRepository().MatchString(last) && !slices.Contains(v.spec.Repositories, last) {
 				all = append(all, name)
 			}
 		}

@@ -7,11 +7,10 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/scans/rpm"
 )
@@ -104,10 +103,9 @@ func (b *Build) readContentSets(_, text string) (*File, error) {
 	return nil, nil
 }
 
-//nolint:gochecknoglobals // compiled only by the worker
 var (
-	assignment = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`([\w.]+)"?="?([^\s"]*)`) })
-	variable   = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\$(\w+|\{\w+\})`) })
+	assignment = lazy.Regexp(`([\w.]+)"?="?([^\s"]*)`)
+	variable   = lazy.Regexp(`\$(\w+|\{\w+\})`)
 )
 
 // readDockerfile finds the name of a build, by which the database knows the repositories of Red Hat's older images.

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/sites"
 )
 
@@ -17,7 +17,7 @@ import (
 const loginPart = 12
 
 // siteName matches the names that a site can have, if they have at most siteNameMax bytes.
-var siteName = regexp.MustCompile(`^[a-z0-9.-]+$`)
+var siteName = lazy.Regexp(`^[a-z0-9.-]+$`)
 
 const siteNameMax = 253
 
@@ -105,7 +105,7 @@ func (c *Centre) refuse(site string) {
 	held, _ := c.held() // the caller has an error to return already
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if held && len(site) <= siteNameMax && siteName.MatchString(site) && len(c.memory.refused) < refusedMax {
+	if held && len(site) <= siteNameMax && siteName().MatchString(site) && len(c.memory.refused) < refusedMax {
 		c.memory.refused[site] = true
 	}
 }

@@ -9,13 +9,13 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"time"
 
 	helm "helm.sh/helm/v4/pkg/chart/v2"
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -77,13 +77,13 @@ func archiveOf(c *helm.Chart, from string) ([]byte, error) {
 	return archive.Bytes(), nil
 }
 
-var urlWithCredentials = regexp.MustCompile(`(?i)^(https?|oci)://([^/]+@|.*[?&][\w-]*(token|sig|key|password)\w*=)`)
+var urlWithCredentials = lazy.Regexp(`(?i)^(https?|oci)://([^/]+@|.*[?&][\w-]*(token|sig|key|password)\w*=)`)
 
 func hasCredentials(c *helm.Chart) bool {
 	listed := c.Metadata.Dependencies
 	if c.Lock != nil {
 		listed = slices.Concat(listed, c.Lock.Dependencies)
 	}
-	inURL := func(d *helm.Dependency) bool { return d != nil && urlWithCredentials.MatchString(d.Repository) }
+	inURL := func(d *helm.Dependency) bool { return d != nil && urlWithCredentials().MatchString(d.Repository) }
 	return slices.ContainsFunc(listed, inURL) || slices.ContainsFunc(c.Dependencies(), hasCredentials)
 }

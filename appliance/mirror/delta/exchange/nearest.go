@@ -3,20 +3,20 @@ package exchange
 import (
 	"cmp"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/meta"
 )
 
 var (
 	// versionTag splits a tag such as v3.12.8-alpine into its numbers and the rest.
-	versionTag = regexp.MustCompile(`^\D*(\d+)\.(\d+)(?:\.(\d+))?(.*)$`)
+	versionTag = lazy.Regexp(`^\D*(\d+)\.(\d+)(?:\.(\d+))?(.*)$`)
 	// buildMarks matches the parts of that rest which differ between the builds of one variant.
-	buildMarks = regexp.MustCompile(`[0-9a-f]{7,}|alpha|beta|rc|[^a-z]`)
+	buildMarks = lazy.Regexp(`[0-9a-f]{7,}|alpha|beta|rc|[^a-z]`)
 )
 
 // A version is the place of an image among the releases of its repository.
@@ -29,14 +29,14 @@ type version struct {
 func versionOf(tags []meta.Tag) *version {
 	var longest []string
 	for _, tag := range tags {
-		if m := versionTag.FindStringSubmatch(string(tag)); m != nil && (longest == nil || len(m[0]) > len(longest[0])) {
+		if m := versionTag().FindStringSubmatch(string(tag)); m != nil && (longest == nil || len(m[0]) > len(longest[0])) {
 			longest = m
 		}
 	}
 	if longest == nil {
 		return nil
 	}
-	v := &version{variant: buildMarks.ReplaceAllString(longest[4], "")}
+	v := &version{variant: buildMarks().ReplaceAllString(longest[4], "")}
 	for _, text := range longest[1:4] {
 		n, _ := strconv.ParseFloat(text, 64) // a missing number is 0
 		v.number = v.number*1e6 + n

@@ -3,13 +3,13 @@ package exchange
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/meta"
 )
@@ -25,7 +25,7 @@ const (
 )
 
 // hashes matches the digests in a command, as in "COPY file:4b1f… in /app". They change with each build.
-var hashes = regexp.MustCompile(`[0-9a-f]{32,}`)
+var hashes = lazy.Regexp(`[0-9a-f]{32,}`)
 
 // An image is a manifest with layers.
 type image struct {
@@ -135,7 +135,7 @@ func (r *Receiver) describe(ctx context.Context, repo meta.RepoName, i *image) {
 	}
 	for _, h := range config.History {
 		if !h.EmptyLayer {
-			i.commands = append(i.commands, hashes.ReplaceAllString(h.CreatedBy, ""))
+			i.commands = append(i.commands, hashes().ReplaceAllString(h.CreatedBy, ""))
 		}
 	}
 	if len(i.commands) != len(i.Layers) {
