@@ -83,8 +83,8 @@ const (
 	reconcileEvery = 5 * time.Second
 	// followPause is the least time between two checks for changed objects, because each push changes the metadata.
 	followPause = 100 * time.Millisecond
-	// RenderEvery is the interval at which the status is rendered without a known change, because certificates expire.
-	RenderEvery = time.Minute
+	// reloadEvery is the interval at which the objects are put into force without a change, which retries failures.
+	reloadEvery = time.Minute
 )
 
 // Run puts changes of other nodes into force, and records when conditions change, until ctx ends. It renders the
@@ -97,18 +97,23 @@ func (o *Objects) Run(ctx context.Context) error {
 	defer following.Wait()
 	following.Go(func() { o.follow(ctx) }) // ends with ctx
 	var seen any
+	var loadedIn time.Time
 	pacer := wait.NewPacer(reconcileEvery, o.Activity)
 	for ok := wait.For(ctx, reconcileEvery); ok; ok = pacer.Next(ctx, true) {
 		o.loading.Lock()
 		o.quotas.enforced = false // another node may have led since the last check
 		o.enforceQuotas(ctx)
 		o.loading.Unlock()
-		now := o.Facts.Key()
-		if now == seen {
-			continue
+		now, period := o.Facts.Key(), time.Now().Truncate(reloadEvery)
+		switch {
+		case now != seen:
+			o.reconcile(ctx, resource.Kind{})
+		case !period.Equal(loadedIn):
+			o.loading.Lock()
+			o.load(ctx)
+			o.loading.Unlock()
 		}
-		seen = now
-		o.reconcile(ctx, resource.Kind{})
+		seen, loadedIn = now, period
 	}
 	return nil
 }

@@ -134,8 +134,17 @@ type circumstances struct {
 	pruned   time.Time
 	cluster  string
 	problems string
-	turn     int64     // counts the periods of objects.RenderEvery
+	turn     int64     // counts the periods of renderEvery
 	tried    time.Time // always different while a move to another storage is pending, so that it is tried again
+}
+
+// renderEvery returns the interval at which the status is rendered without a known change. The circumstances lack the
+// certificates of routes, and the state of a bucket or a Kubernetes cluster.
+func (p *Parts) renderEvery() time.Duration {
+	if len(p.Objects.Effective().Routes) > 0 || p.Storage.Bucket != nil || p.Cluster.Kube != nil {
+		return time.Minute
+	}
+	return 15 * time.Minute
 }
 
 // Key implements [objects.Facts].
@@ -146,7 +155,7 @@ func (f Facts) Key() any {
 		objects: p.Meta.ResourceGeneration(),
 		served:  text(p.Server.Refused()), writes: text(p.Server.WriteError()),
 		problems: fmt.Sprint(p.problems(), p.Cluster.Problems()),
-		pruned:   p.GC.Pruned.Get().At, turn: now.Unix() / int64(objects.RenderEvery/time.Second),
+		pruned:   p.GC.Pruned.Get().At, turn: now.Unix() / int64(p.renderEvery()/time.Second),
 	}
 	if nodes := p.clusterAndCopies(); nodes.Nodes > 0 {
 		c.cluster = fmt.Sprint(nodes)

@@ -27,7 +27,7 @@ func maybeExtreme(doc []byte) bool {
 		case '0' <= c && c <= '9', c == '.':
 			digits++
 			continue
-		case digits >= 3 && (c < 'a' || c > 'z'): // not in a digest
+		case digits >= 3 && (c < 'a' || c > 'z') && c != '-': // not in a digest or a UID
 			before := bytes.TrimRight(doc[:i-digits], "+-")
 			if bytes.HasSuffix(before, []byte("e")) || bytes.HasSuffix(before, []byte("E")) {
 				return true
