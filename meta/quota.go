@@ -244,6 +244,14 @@ func (q quotaRecord) of(s *sums, r repoID) *sum {
 	return s.repos[r]
 }
 
+// knownBlob returns the id of a blob, or 0 if it is new or d is empty.
+func knownBlob(tx *txn, d digest.Digest) (blob id) {
+	if packed, err := appendDigest(nil, d); err == nil {
+		blob, _ = findID(tx, kindBlob, packed)
+	}
+	return blob
+}
+
 // RoomFor returns a [*QuotaError] if an upload of blob d would be in vain, because a quota does not allow repo any more
 // bytes, or does not allow a new repository. d is empty if it is not known yet. Then it may be a blob of another
 // repository that the quota counts already, and there is no error, because a copy needs no room. The check is only a
@@ -256,9 +264,7 @@ func (db *DB) RoomFor(repo RepoName, d digest.Digest) error {
 		if quotas, err = quotasOf(tx, repo); len(quotas) == 0 {
 			return err
 		}
-		if packed, err := appendDigest(nil, d); err == nil {
-			blob, _ = findID(tx, kindBlob, packed) // 0 if it is new
-		}
+		blob = knownBlob(tx, d)
 		r, _ = findRepo(tx, repo) // 0 if it is new
 		return nil
 	})
