@@ -74,6 +74,9 @@ func (s *Store) diskLoop(ctx context.Context) error {
 				return ErrReopen
 			}
 		}
+		if s.Objects.Effective().Webhooks.Len() > 0 { // they report problems that last 15 seconds
+			s.pacer.restLightly()
+		}
 		before, changed := position, s.Meta.Changed()
 		position, _ = s.Meta.Position()
 		if !s.pacer.next(ctx, position != before || s.needsWatching(), changed, &s.Cluster.Activity) {

@@ -18,9 +18,10 @@ const wakeMax = 250 * time.Millisecond
 type diskPacer struct {
 	running atomic.Int64                  // requests
 	request chan struct{}                 // has a value if a request has begun since the last pause; immutable
+	mounted chan struct{}                 // has a value if the mounts have changed since the last pause; immutable
 	check   atomic.Pointer[chan struct{}] // closed after the next check; nil unless the node is idle
 
-	lastWork time.Time // owned by next
+	lastWork time.Time // owned by the caller of next
 }
 
 // Awake serves h. While requests arrive or run, the disk is checked every second.
@@ -73,9 +74,14 @@ func (p *diskPacer) next(ctx context.Context, busy bool, changed <-chan struct{}
 	default:
 	}
 	if busy || p.running.Load() > 0 {
-		p.lastWork = time.Now()
+		p.restLightly()
 		activity.Notify()
-		return wait.Tick(ctx, time.Second)
+		select {
+		case <-p.mounted:
+		case <-time.After(wait.UntilTick(time.Second)):
+		case <-ctx.Done():
+		}
+		return ctx.Err() == nil
 	}
 	p.check.Store(new(make(chan struct{})))
 	select {
@@ -83,13 +89,17 @@ func (p *diskPacer) next(ctx context.Context, busy bool, changed <-chan struct{}
 		activity.Notify()
 		p.noteRequest() // more requests are likely to follow
 	case <-changed:
+	case <-p.mounted:
 	case <-time.After(wait.RestTime(p.lastWork)):
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil
 }
 
-// mountLoop treats each mount and unmount like a request, until ctx ends. If the kernel does not report them, the next
+// restLightly limits the next rest to a few seconds.
+func (p *diskPacer) restLightly() { p.lastWork = time.Now() }
+
+// mountLoop ends the pause after each mount and unmount, until ctx ends. If the kernel does not report them, the next
 // periodic check finds them.
 func (p *diskPacer) mountLoop(ctx context.Context) error {
 	mounts, err := os.Open("/proc/self/mountinfo")
@@ -100,7 +110,10 @@ func (p *diskPacer) mountLoop(ctx context.Context) error {
 	if events, err := mounts.SyscallConn(); err == nil {
 		// The file becomes readable again with each change. Read returns when it is closed.
 		_ = events.Read(func(uintptr) (done bool) {
-			p.noteRequest()
+			select {
+			case p.mounted <- struct{}{}:
+			default:
+			}
 			return false
 		})
 	}

@@ -75,3 +75,28 @@ func TestOnlyTheFirstRequestWaitsForAHungCheck(t *testing.T) {
 		}
 	})
 }
+
+func TestWhatShortensAPause(t *testing.T) {
+	mount := func(p *diskPacer) { p.mounted <- struct{}{} }
+	for _, test := range []struct {
+		name  string
+		busy  bool
+		event func(*diskPacer)
+		want  time.Duration
+	}{
+		{"nothing", false, func(*diskPacer) {}, time.Minute},
+		{"a light rest", false, (*diskPacer).restLightly, 5 * time.Second},
+		{"a mount on an idle node", false, mount, 0},
+		{"a mount on a busy node", true, mount, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := &diskPacer{mounted: make(chan struct{}, 1)}
+			began := time.Now()
+			test.event(p)
+			p.next(t.Context(), test.busy, nil, new(wait.Signal))
+			if got := time.Since(began); got != test.want {
+				t.Errorf("%s: the pause lasts %v, want %v", test.name, got, test.want)
+			}
+		})
+	}
+}

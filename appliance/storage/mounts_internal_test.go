@@ -9,7 +9,7 @@ import (
 )
 
 func TestAMountEndsTheRestOfANode(t *testing.T) {
-	p := diskPacer{request: make(chan struct{}, 1)}
+	p := diskPacer{mounted: make(chan struct{}, 1)}
 	ended := make(chan error)
 	go func() { ended <- p.mountLoop(t.Context()) }() // ends with the test
 	t.Cleanup(func() { <-ended })
@@ -20,7 +20,7 @@ func TestAMountEndsTheRestOfANode(t *testing.T) {
 			t.Fatal(event, err)
 		}
 		select {
-		case <-p.request:
+		case <-p.mounted:
 		case <-time.After(time.Minute):
 			t.Errorf("the node still rests after the %s", event)
 		}

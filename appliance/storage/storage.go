@@ -89,6 +89,7 @@ func New(cfg Config) (*Store, error) {
 		Pending: pendingLinks{some: make(chan struct{}, 1)},
 	}
 	s.pacer.request = make(chan struct{}, 1)
+	s.pacer.mounted = make(chan struct{}, 1)
 	s.notes.machine = thisMachine()
 	s.dirWatch.Changed = s.logStall
 	s.warnEphemeral()

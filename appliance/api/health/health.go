@@ -53,7 +53,11 @@ func Judge(s api.Status, now time.Time) Verdict {
 	if len(all) == 0 || all[0].Level == Note {
 		return Verdict{OK, "All is well: images can be pulled and pushed.", all}
 	}
-	return Verdict{all[0].Level, Service(s) + " " + all[0].Title, all}
+	summary := Service(s)
+	if !strings.HasSuffix(summary, strings.ToLower(all[0].Title)) {
+		summary += " " + all[0].Title
+	}
+	return Verdict{all[0].Level, summary, all}
 }
 
 // Service returns a sentence about pulls and pushes. It has no names or numbers, so all users may read it.
