@@ -42,6 +42,11 @@ func (db *DB) countMapped(n int) {
 	if n < largeManifest || db.mapped.Add(int64(n)) < mappedMax {
 		return
 	}
+	db.returnPages()
+}
+
+// returnPages is [handle.returnPages] for a caller without a transaction.
+func (db *DB) returnPages() {
 	db.mapped.Store(0)
 	h, err := db.hold()
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"math"
 	"sync"
 
 	"go.etcd.io/bbolt"
@@ -54,12 +53,21 @@ func (db *DB) Snapshot() (*Snapshot, error) {
 			return cmp.Or(db.corruption(), err)
 		}
 		// Checksums do not show what was corrupt before they were adopted.
-		return guarded(h.name, func() error {
-			_, corrupt := db.verifier.scan(&txn{Tx: tx}, nil, math.MaxInt)
-			return corrupt
-		})
+		return guarded(h.name, func() error { return db.verifyManifestsOf(h, tx) })
 	})
 	return &Snapshot{Index: m.index, Position: m.position, Size: tx.Size(), tx: tx, h: h, verify: verify}, nil
+}
+
+// verifyManifestsOf returns the error of the first corrupt manifest. A scan must have verified the order of the keys.
+func (db *DB) verifyManifestsOf(h *handle, tx *bbolt.Tx) (first error) {
+	const mappedAtOnce = 20 * verifyPage
+	for after := []byte{}; after != nil; {
+		var corrupt error
+		after, corrupt = db.verifier.scan(&txn{Tx: tx}, after, mappedAtOnce)
+		first = cmp.Or(first, corrupt)
+		h.returnPages()
+	}
+	return first
 }
 
 // Verify scans the snapshot like [DB.Verify]. It also returns [ErrManifestCorrupt] if a repository has a corrupt

@@ -104,6 +104,7 @@ func (v *verifier) scan(tx *txn, after []byte, n int) (last []byte, corrupt erro
 
 // VerifyManifests compares the manifests of all repositories with their digests, and returns [DB.CorruptManifests].
 func (db *DB) VerifyManifests(ctx context.Context) ([]string, error) {
+	defer db.returnPages()
 	for after := []byte{}; after != nil; {
 		err := db.view(func(tx *txn) error {
 			last, _ := db.verifier.scan(tx, after, verifyPage) // the verifier remembers the corrupt manifests

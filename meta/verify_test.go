@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -102,4 +104,29 @@ func TestCorruptIDNeitherServesNorOverwritesAnotherManifest(t *testing.T) {
 	}
 	w.must(w.Write("dg", keys[0], ids[0]))
 	w.push(other)
+}
+
+func TestAReadOfAllManifestsLeavesNoPagesInMemory(t *testing.T) {
+	dir := t.TempDir()
+	w := newWorldIn(t, dir, meta.Seam{})
+	resident := regexp.MustCompile(regexp.QuoteMeta(dir) + `(?s).*?\nRss: +(\d+)`)
+	for name, read := range map[string]func() error{
+		"snapshot": func() error {
+			snap, err := w.Snapshot()
+			w.must(err)
+			t.Cleanup(func() { w.must(snap.Close()) })
+			return snap.Verify()
+		},
+		"scrub": func() error {
+			_, err := w.VerifyManifests(t.Context())
+			return err
+		},
+	} {
+		w.must(read())
+		maps, err := os.ReadFile("/proc/self/smaps")
+		w.must(err)
+		if kB := string(resident.FindSubmatch(maps)[1]); kB != "0" {
+			t.Errorf("%s kB of the database are mapped after a %s", kB, name)
+		}
+	}
 }

@@ -109,6 +109,9 @@ func (b *Bench) lists(ctx context.Context) error {
 	if err := b.list(ctx, s, "ls-first", 1, s.client, "repositories"); err != nil {
 		return err
 	}
+	if err := awaitQuiet(ctx, s); err != nil {
+		return err
+	}
 	for _, of := range []struct {
 		name, path string
 		client     *Client

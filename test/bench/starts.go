@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -91,6 +92,17 @@ func (b *Bench) watchIdle(ctx context.Context, row string, side int, s *Server) 
 		b.add(row+"-cpu", side, Sample{Value: (after - before).Seconds() / idleRest.Seconds()})
 	}
 	return nil
+}
+
+// awaitQuiet waits until a server has verified and copied its large database, which would count for other work.
+func awaitQuiet(ctx context.Context, s *Server) error {
+	for range 30 {
+		used, err := costDuring(ctx, []*Server{s}, afterStart)
+		if err != nil || used.cpu < afterStart/100 {
+			return err
+		}
+	}
+	return errors.New("the server stays busy without clients")
 }
 
 // tell says all of the rows that were measured.

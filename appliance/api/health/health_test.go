@@ -126,3 +126,12 @@ func TestTheMetricCountsTheFindings(t *testing.T) {
 	failure = errors.New("the metadata cannot be read")
 	want("critical=1 warning=0")
 }
+
+func TestTheSummaryDoesNotRepeatItself(t *testing.T) {
+	t.Parallel()
+	s := well()
+	s.WriteReady, s.Disk.LacksBlobs = false, true
+	if got := health.Judge(s, time.Now()).Summary; got != "Pulls of some images can fail, and pushes are rejected." {
+		t.Error(got)
+	}
+}
