@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -45,16 +46,27 @@ const (
 
 // A heapPacer sets how far the heap may grow until the next collection.
 type heapPacer struct {
+	started atomic.Bool // the next collection is that of endStart
+
 	collected time.Time
 	rare      int   // collections in a row that came rareAfter or later
 	limit     int64 // the memory limit to restore; 0 unless the process is idle
 }
 
 // paceHeap paces the heap now and after each collection, until the process ends. GOGC takes precedence.
-func paceHeap() {
+func paceHeap() *heapPacer {
+	p := &heapPacer{collected: time.Now()}
 	if os.Getenv("GOGC") == "" {
-		(&heapPacer{collected: time.Now()}).follow()
+		p.follow()
 	}
+	return p
+}
+
+// endStart returns the memory that only the start has needed. Then the process counts as idle.
+func (p *heapPacer) endStart() {
+	p.started.Store(true)
+	debug.FreeOSMemory()
+	returnProgramPages()
 }
 
 func (p *heapPacer) follow() {
@@ -69,6 +81,9 @@ func (p *heapPacer) pace(now time.Time) {
 	if now.Sub(p.collected) < rareAfter {
 		p.rare = 0
 	}
+	if p.started.Swap(false) {
+		p.rare = idleAfter
+	}
 	p.collected = now
 	switch {
 	case p.rare < idleAfter:
@@ -79,7 +94,7 @@ func (p *heapPacer) pace(now time.Time) {
 			debug.SetMemoryLimit(p.limit)
 			p.limit = 0
 		}
-	case p.rare == idleAfter:
+	case p.limit == 0:
 		used := bytesOf("/memory/classes/total:bytes") - bytesOf("/memory/classes/heap/released:bytes")
 		p.limit = debug.SetMemoryLimit(-1)
 		debug.SetMemoryLimit(min(p.limit, used+idleGrowthBytes))

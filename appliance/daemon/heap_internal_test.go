@@ -63,7 +63,12 @@ func TestOnlyAnIdleHeapIsPacedByALimit(t *testing.T) {
 	var earlier time.Duration
 	for range 200 {
 		pause := pauses[random.IntN(len(pauses))]
+		started := random.IntN(10) == 0
+		p.started.Store(started)
 		p.pace(p.collected.Add(pause))
+		if started {
+			earlier, pause = time.Hour, time.Hour
+		}
 		idle := min(earlier, pause) >= 2*time.Minute
 		if limit := debug.SetMemoryLimit(-1); limit > configured || (limit < configured) != idle {
 			t.Fatalf("after pauses of %v and %v, the limit is %d", earlier, pause, limit)
