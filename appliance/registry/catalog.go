@@ -3,6 +3,7 @@ package registry
 import (
 	"errors"
 	"net/http"
+	"slices"
 
 	"skerry.dev/skerry/meta"
 )
@@ -55,6 +56,7 @@ func (h *front) visible(r *http.Request, p page) (names []meta.RepoName, more bo
 		if err != nil {
 			return nil, false, err
 		}
+		names = slices.Grow(names, min(len(all), p.n-len(names)))
 		for _, name := range all {
 			_, err := h.allow(discard{}, r, Access{name, Catalog})
 			switch {
