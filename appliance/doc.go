@@ -31,8 +31,8 @@
 //	oci/         the parsers of all ways in     manifest · naming · payload · fileset · graph · olm
 //	fips/        the FIPS mode, its exceptions  fipstest
 //	trace/ · plain/ · wait/ · lru/ · build/     spans, text as people write it, pauses, small caches, the version
-//	lazy/                                       regular expressions that are compiled at their first use
 //	                                            in plain: human · screen
+//	lazy/                                       regular expressions that are compiled at their first use
 //
 // Each folder is a wing. It imports only wings that stand below it here, and the packages beside appliance: kube, and
 // the foundations blobstore, meta, raft and tls. If a part needs a higher one at run time, it gets a function.

@@ -125,7 +125,7 @@ func tidyDecl(t *testing.T, fset *token.FileSet, d ast.Decl) {
 }
 
 // constant reports whether a package variable is one in name only: an error
-// value, an interface check, an embedded file, the result of a Once or
+// value, an interface check, an embedded file, the result of a Once, lazy.Regexp or
 // MustCompile, or one that says beside its linter exception why it must be.
 func constant(d *ast.GenDecl, s *ast.ValueSpec, name string) bool {
 	if name == "_" || strings.HasPrefix(strings.ToLower(name), "err") {
@@ -145,7 +145,7 @@ func constant(d *ast.GenDecl, s *ast.ValueSpec, name string) bool {
 		return false
 	}
 	sel, ok := call.Fun.(*ast.SelectorExpr)
-	return ok && (sel.Sel.Name == "OnceValue" || sel.Sel.Name == "MustCompile")
+	return ok && (sel.Sel.Name == "OnceValue" || sel.Sel.Name == "MustCompile" || sel.Sel.Name == "Regexp")
 }
 
 // excused reports whether a comment gives the linter a reason.
