@@ -24,7 +24,7 @@ var wings = []string{
 	"console", "status", "server", "diagnose", "scans", "sites", "files", "nodeconfig", "airgap", "openshift", "mirror",
 	"kubernetes", "images", "access",
 	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "process", "oci",
-	"fips", "trace", "plain", "wait", "lru", "lazy", "build",
+	"fips", "trace", "plain", "wait", "lru", "build", "lazy",
 }
 
 // everywhere is what any package of ours may import. These packages import only each other.

@@ -213,7 +213,7 @@ func TestAnUnreadableObjectDoesNotHideTheOthers(t *testing.T) {
 	}
 }
 
-func TestAnIdleNodeReadsNoObjects(t *testing.T) {
+func TestAnIdleNodeReadsObjectsOnceAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		n.run()
@@ -222,8 +222,8 @@ func TestAnIdleNodeReadsNoObjects(t *testing.T) {
 		for range 100 {
 			tick()
 		}
-		if loads := n.loads.Load() - before; loads > 0 {
-			t.Errorf("the objects were read %d times", loads)
+		if loads := n.loads.Load() - before; loads != 8 {
+			t.Errorf("the objects were read %d times in eight minutes", loads)
 		}
 	})
 }
