@@ -1,0 +1,27 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/meta"
+)
+
+// StreamImages are the images that an image stream lists, in its tags and in their histories.
+type StreamImages struct {
+	Repository meta.RepoName `json:"repository"`
+	// Locked is set if the repository belongs to an earlier project of the same name.
+	Locked bool `json:"locked,omitempty"`
+	// Pushed are the images for which the stream names no other registry. Imported are the others.
+	Pushed   []digest.Digest `json:"pushed,omitempty"`
+	Imported []digest.Digest `json:"imported,omitempty"`
+}
+
+// StreamImages is [StreamsOperator.StreamImages].
+func (c *Client) StreamImages(ctx context.Context, namespace string) (all []StreamImages, err error) {
+	path := streamsPath + "/images?" + url.Values{"namespace": {namespace}}.Encode()
+	return all, c.call(ctx, http.MethodGet, path, nil, &all)
+}
