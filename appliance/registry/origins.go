@@ -103,6 +103,9 @@ func (h *front) refresh(w http.ResponseWriter, r *http.Request, t target) {
 	}
 	if age, err := h.origins.Refresh(r, t.repo, t.tag); err != nil {
 		h.warnStale(w)
+		if errors.Is(err, remote.ErrStale) && remote.Rejected(err) {
+			w.Header()["Warning"] = valueUnconfirmed
+		}
 		if age > 0 {
 			w.Header()["Age"] = []string{strconv.Itoa(int(age.Seconds()))}
 		}
@@ -149,6 +152,12 @@ func (h *front) tags(w http.ResponseWriter, r *http.Request, repo meta.RepoName,
 //
 //nolint:gochecknoglobals // Go has no constant slices
 var valueUnasked = []string{`110 skerry "Response is Stale: its upstream was not asked, or did not respond"`}
+
+// valueUnconfirmed is the header Warning if an earlier 404 of the upstream is repeated. [remote.StaleAbsence] tells it
+// from valueUnasked by its text, as earlier releases do.
+//
+//nolint:gochecknoglobals // Go has no constant slices
+var valueUnconfirmed = []string{`110 skerry "Response is Stale: the upstream did not confirm that the tag is absent"`}
 
 // passedOn forwards a request for a remote blob to the node that fetches for the repository. It returns false if this
 // node must answer, because it is that node or because that node cannot be reached.

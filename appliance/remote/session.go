@@ -103,7 +103,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 			return answer, nil
 		}
 		stranger = forStrangers(q.method, answer, err)
-		unconfirmed = staleAbsence(answer)
+		unconfirmed = StaleAbsence(answer.StatusCode, answer.Header)
 		err = errors.Join(err, answer.Body.Close())
 	}
 	e := asError(q.of.Name, err, s.guard.secrets()...)

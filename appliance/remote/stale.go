@@ -30,9 +30,9 @@ func staleError(r Repository, h http.Header) error {
 	return &Error{From: r.Name, Err: ErrStale}
 }
 
-// staleAbsence reports whether a response is a 404 that the registry could not confirm. A warning about the upstream
+// StaleAbsence reports whether a response is a 404 that the registry could not confirm. A warning about the upstream
 // does not count: a cache of Skerry 1.1 also sends it if the upstream itself has responded with 404.
-func staleAbsence(answer *http.Response) bool {
-	warning := staleWarning(answer.Header)
-	return answer.StatusCode == http.StatusNotFound && warning != "" && !strings.Contains(warning, "its upstream")
+func StaleAbsence(status int, h http.Header) bool {
+	warning := staleWarning(h)
+	return status == http.StatusNotFound && warning != "" && !strings.Contains(warning, "its upstream")
 }

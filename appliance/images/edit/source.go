@@ -12,6 +12,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
 
@@ -57,8 +58,8 @@ func (s served) refresh(ctx context.Context, path string) error {
 	}
 	a, err := s.editor.ask(s.r.WithContext(ctx), question{method: http.MethodGet, path: string(s.Repo) + path})
 	switch {
-	case errors.Is(err, meta.ErrNotFound):
-	case err != nil:
+	case errors.Is(err, meta.ErrNotFound) && !remote.StaleAbsence(a.status, a.head):
+	case err != nil && !errors.Is(err, meta.ErrNotFound):
 		return upstreamFailure(err)
 	case strings.HasPrefix(a.head.Get("Warning"), "110 "):
 		return fmt.Errorf("%w; copy the image again when the upstream responds", graph.ErrStale)

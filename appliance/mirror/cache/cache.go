@@ -86,7 +86,7 @@ func (c *Cache) Run(ctx context.Context) error {
 	g.Go(func() error { return c.Links.usageLoop(ctx) })
 	g.Go(func() error { return c.probeLoop(ctx) })
 	g.Go(func() error { return c.outageLoop(ctx) })
-	g.Go(func() error { return c.emptyListsLoop(ctx) })
+	g.Go(func() error { return c.absencesLoop(ctx) })
 	g.Go(func() error { return c.Leadership.WhileLeading(ctx, c.Evictor.loop) })
 	return g.Wait()
 }

@@ -22,7 +22,9 @@ import (
 // upstream is asked for its current digest. If the upstream does not answer, the client gets the image that is here.
 type lookups struct {
 	running singleflight.Group
-	last    lru.Cache[string, lookup] // by repository, and tag or subject
+	writing singleflight.Group           // by kind, repository and name of a record
+	overdue lru.Cache[string, time.Time] // when a client last stopped waiting for an attachment tag
+	last    lru.Cache[string, lookup]    // by repository, and tag or subject
 	lists   lru.Cache[meta.RepoName, tagList]
 }
 
@@ -32,7 +34,8 @@ type lookup struct {
 	err   error     // why the later lookups failed
 	next  time.Time // when to look again
 
-	referrers int // how many were here afterwards
+	referrers int      // how many were here afterwards
+	presence  presence // of a tag
 }
 
 const (
@@ -53,7 +56,10 @@ var errNoLeader = errors.New("the cluster has no leader: a quorum of nodes must 
 const noLeaderFor = time.Second
 
 func newLookups() *lookups {
-	return &lookups{last: lru.New[string, lookup](looksMax), lists: lru.New[meta.RepoName, tagList](listsMax)}
+	return &lookups{
+		last: lru.New[string, lookup](looksMax), lists: lru.New[meta.RepoName, tagList](listsMax),
+		overdue: lru.New[string, time.Time](absentMax),
+	}
 }
 
 // Pulled implements [registry.Origins].
@@ -70,27 +76,41 @@ func (c *Cache) Refresh(r *http.Request, repo meta.RepoName, tag meta.Tag) (age 
 	if !is || c.onlyIfCached(r) {
 		return 0, nil
 	}
-	ctx, key := r.Context(), tagKey(repo, tag)
+	if subject := tag.AttachedTo(); subject != "" && c.holds(repo, subject) {
+		if _, err := c.Meta.ResolveTag(repo, tag); meta.Absent(err) {
+			return c.refreshAttachment(r.Context(), of, tag)
+		}
+	}
+	now := c.lookUpTag(r.Context(), of, tag, false)
+	return now.age(), now.err
+}
+
+// lookUpTag returns the last lookup of a tag while that is fresh, and otherwise a new one. If absent is true, the
+// caller has an earlier 404 to serve, and waits no longer than for a cached tag.
+func (c *Cache) lookUpTag(ctx context.Context, of cachedRepo, tag meta.Tag, absent bool) lookup {
+	repo := of.At.Via
+	key := tagKey(repo, tag)
 	last, _ := c.lookups.last.Get(key)
 	if time.Now().Before(last.next) {
-		return last.age(), last.err
+		return last
 	}
 	_, missing := c.Meta.ResolveTag(repo, tag)
-	now, err := lookOnce(ctx, c.lookups, key, missing == nil, func(ctx context.Context) lookup {
+	now, err := lookOnce(ctx, c.lookups, key, missing == nil || absent, func(ctx context.Context) lookup {
 		now, _ := c.lookups.last.Get(key) // the lookup for another client may have just ended
 		if !time.Now().Before(now.next) {
-			now = c.refreshTag(ctx, of, repo, tag, now)
+			now = c.refreshTag(ctx, of, tag, absent, now)
 			c.lookups.last.Add(key, now)
 		}
 		return now
 	})
 	if errors.Is(err, errSlow) {
-		return last.age(), &remote.Error{From: of.At.Name, Err: err}
+		last.err = &remote.Error{From: of.At.Name, Err: err}
+		return last
 	}
 	if err != nil {
-		return 0, err
+		return lookup{err: err}
 	}
-	return now.age(), now.err
+	return now
 }
 
 // lookOnce calls refreshTag, which asks an upstream, once for all concurrent callers with the same key. If here is
@@ -142,12 +162,17 @@ func (l lookup) age() time.Duration {
 }
 
 // refreshTag updates a tag to the image that it names in the upstream, and returns the result for lookups.last.
-func (c *Cache) refreshTag(ctx context.Context, of cachedRepo, repo meta.RepoName, tag meta.Tag, last lookup) lookup {
-	err := c.follows(ctx, of, repo, tag)
+func (c *Cache) refreshTag(ctx context.Context, of cachedRepo, tag meta.Tag, absent bool, last lookup) lookup {
+	repo := of.At.Via
+	err := c.follows(ctx, of, tag, absent)
 	if err != nil {
 		c.Log.DebugContext(ctx, "cached tag not refreshed", "repo", repo, "tag", tag, "err", err)
 	}
-	return last.after(err, of.FreshFor)
+	now := last.after(err, of.FreshFor)
+	now.presence = presenceOf(err)
+	c.recordPresence(ctx, repo, tag, now)
+	now.presence = cmp.Or(now.presence, last.presence)
+	return now
 }
 
 // after returns the state after another lookup, which has ended with err.
@@ -179,10 +204,11 @@ func (c *Cache) Resolve(ctx context.Context, at meta.Origin, tag string) (d dige
 }
 
 // follows imports the image that a tag names in the upstream, unless the tag names it here already.
-func (c *Cache) follows(ctx context.Context, of cachedRepo, repo meta.RepoName, tag meta.Tag) error {
+func (c *Cache) follows(ctx context.Context, of cachedRepo, tag meta.Tag, absent bool) error {
+	repo := of.At.Via
 	now, err := c.Meta.ResolveTag(repo, tag)
 	if err != nil { // the tag is new here: fetching the manifest directly saves a request for its digest
-		return c.importTagged(ctx, of, repo, tag)
+		return c.importTagged(ctx, of, tag, absent)
 	}
 	var d digest.Digest
 	var stale error // the upstream is a cache, too, and could not confirm d
@@ -202,18 +228,25 @@ func (c *Cache) follows(ctx context.Context, of cachedRepo, repo meta.RepoName, 
 	return cmp.Or(c.ImportFrom(ctx, repo, tag, d, of.At), stale)
 }
 
-// importTagged imports the manifest that a tag names in the upstream. It needs one request.
-func (c *Cache) importTagged(ctx context.Context, of cachedRepo, repo meta.RepoName, tag meta.Tag) error {
-	return c.AskNames(ctx, of.At, func(r remote.Repository) error {
+// importTagged imports the manifest that a tag names in the upstream. It needs one request. If the upstream has the
+// tag, an error is an [unstoredError].
+func (c *Cache) importTagged(ctx context.Context, of cachedRepo, tag meta.Tag, absent bool) error {
+	delivered := false
+	err := c.askNames(ctx, of.At, absent, func(r remote.Repository) error {
 		mediaType, payload, err := c.Client.Tagged(ctx, r, string(tag))
 		if err != nil {
 			return err
 		}
+		delivered = true
 		return c.put(ctx, meta.Import{
-			Repo: repo, Tag: tag, Digest: digest.FromBytes(payload), MediaType: mediaType, Payload: payload,
+			Repo: of.At.Via, Tag: tag, Digest: digest.FromBytes(payload), MediaType: mediaType, Payload: payload,
 			Origin: of.At, Actor: importer,
 		})
 	})
+	if err != nil && delivered {
+		return unstoredError{err}
+	}
+	return err
 }
 
 // reconsider lets failed lookups be repeated at once, because the objects that made them fail may have changed.

@@ -9,6 +9,8 @@ import (
 func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, outageKind)
 	recordtest.Frozen(t, emptyListKind)
+	recordtest.Frozen(t, absentTagKind)
+	recordtest.Frozen(t, completeKind)
 	recordtest.Frozen(t, mirrorKind)
 	recordtest.Frozen(t, usageKind)
 }

@@ -15,17 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/trust"
-	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
-	"skerry.dev/skerry/meta/record"
-)
-
-const (
-	// emptyListKind is the kind of the records of cached manifests for which the upstream has listed no referrers. The
-	// namespace of a record is the repository, and its name is the digest.
-	emptyListKind record.Kind[struct{}] = "EmptyReferrers"
-	// emptyListsEvery is how often the records of deleted manifests are removed.
-	emptyListsEvery = 6 * time.Hour
 )
 
 // Refer implements [registry.Origins].
@@ -55,8 +45,8 @@ func (c *Cache) cameComplete(repo meta.RepoName, d digest.Digest) bool {
 
 // hasList reports whether this registry has an earlier list of the referrers of subject, which may be empty.
 func (c *Cache) hasList(repo meta.RepoName, subject digest.Digest) bool {
-	_, err := emptyListKind.Stored(c.Meta.DB, string(repo), subject.String())
-	return err == nil || c.countReferrers(repo, subject, 1) > 0 || c.cameComplete(repo, subject)
+	return c.recorded(emptyListKind, repo, subject.String()) || c.recorded(completeKind, repo, subject.String()) ||
+		c.countReferrers(repo, subject, 1) > 0 || c.cameComplete(repo, subject)
 }
 
 // countReferrers returns how many referrers of subject are here, up to most.
@@ -77,8 +67,8 @@ func (c *Cache) refreshReferrers(ctx context.Context, of cachedRepo, subject dig
 			last.referrers = c.countReferrers(repo, subject, graph.ManifestsMax)
 			c.lookups.last.Add(key, last)
 		}
-		if last.err == nil && last.referrers == 0 {
-			c.recordEmptyList(ctx, repo, subject)
+		if last.err == nil && last.referrers == 0 && c.holds(repo, subject) && !c.hasList(repo, subject) {
+			c.setRecord(ctx, emptyListKind, repo, subject.String(), true)
 		}
 		return last.err
 	})
@@ -125,39 +115,4 @@ func (c *Cache) listReferrers(
 		err = c.Ask(ctx, at, list)
 	}
 	return all, err
-}
-
-// recordEmptyList records that a cached manifest has no referrers. So all nodes can respond without the upstream, also
-// after a restart.
-func (c *Cache) recordEmptyList(ctx context.Context, repo meta.RepoName, subject digest.Digest) {
-	_, _, missing := c.Meta.StatManifest(repo, subject)
-	if missing != nil || c.hasList(repo, subject) || !c.Leadership.HasLeader() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, staleAfter)
-	defer cancel()
-	err := emptyListKind.Put(ctx, c.Meta, string(repo), subject.String(), struct{}{})
-	if err != nil { // the next request tries again
-		c.Log.DebugContext(ctx, "cannot record empty list of referrers", "repo", repo, "digest", subject, "err", err)
-	}
-}
-
-// emptyListsLoop lets the leader remove the records of deleted manifests, until ctx ends.
-func (c *Cache) emptyListsLoop(ctx context.Context) error {
-	for wait.For(ctx, emptyListsEvery) {
-		if !c.Leadership.Leading() {
-			continue
-		}
-		if err := c.pruneEmptyLists(ctx); err != nil && ctx.Err() == nil {
-			c.Log.WarnContext(ctx, "cannot prune empty lists of referrers", "err", err)
-		}
-	}
-	return nil
-}
-
-func (c *Cache) pruneEmptyLists(ctx context.Context) error {
-	return emptyListKind.Sweep(ctx, c.Meta, func(repo, subject string) bool {
-		_, _, err := c.Meta.StatManifest(meta.RepoName(repo), digest.Digest(subject))
-		return !meta.Absent(err)
-	})
 }

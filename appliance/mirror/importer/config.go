@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/objects"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/kube/resource"
@@ -73,6 +74,7 @@ type Cache interface {
 	ImportWanted(ctx context.Context, w cache.Wanted, all ...meta.Origin) error
 	Download(ctx context.Context, repo meta.RepoName, d digest.Digest, use remote.Priority, progress io.Writer) error
 	NoteMirror(ctx context.Context, repo meta.RepoName, failed error)
+	NoteAttachments(ctx context.Context, repo meta.RepoName, g graph.Graph)
 }
 
 // Links has the limits for downloads from upstreams and into zones. [cache.Links] implements it.

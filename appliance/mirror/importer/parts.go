@@ -54,6 +54,7 @@ func (i *transfer) importParts(ctx context.Context, as meta.Tag, d digest.Digest
 		return err
 	}
 	origin.finished(g)
+	i.Cache.NoteAttachments(ctx, i.repo, g)
 	i.reportGaps(g)
 	return i.hold(ctx, as, d)
 }

@@ -21,6 +21,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/mirror/importer"
 	"skerry.dev/skerry/appliance/objects"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/wait"
@@ -258,6 +259,8 @@ func (*store) AtCentre(meta.RepoName) (meta.Origin, error) { return meta.Origin{
 
 func (*store) StandsFor(string) (meta.RepoName, error) { return app, nil }
 func (*store) UpstreamOf(meta.RepoName) (string, bool) { return source, true }
+
+func (*store) NoteAttachments(context.Context, meta.RepoName, graph.Graph) {}
 
 func (s *store) NoteMirror(_ context.Context, _ meta.RepoName, err error) {
 	s.failure.Store(err != nil)
