@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -175,7 +176,9 @@ func printPlan(c *cli.Context, p nodeconfig.Plan) error {
 func printActivation(c *cli.Context, r nodeconfig.Runtime, notes ...string) {
 	_, _ = fmt.Fprintf(c.App.ErrWriter, "%s: %s.\n", r, r.Effect())
 	for _, n := range notes {
-		if n != "" {
+		if strings.Contains(n, "\n") { // a full stop would become part of the line to paste
+			_, _ = fmt.Fprintf(c.App.ErrWriter, "  note: %s\n", n)
+		} else if n != "" {
 			_, _ = fmt.Fprintf(c.App.ErrWriter, "  note: %s.\n", n)
 		}
 	}
@@ -200,7 +203,7 @@ func installNodeConfig(
 		conflicts, lost := machine.Conflicts(r)
 		if tellChanges(c, r, done.changes) {
 			printActivation(c, r, slices.Concat(done.plan.Notes, done.needs, conflicts)...)
-		} else if lost {
+		} else if len(conflicts) > 0 {
 			printActivation(c, r, conflicts...)
 		}
 		if lost && site.Named && err == nil {

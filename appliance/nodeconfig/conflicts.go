@@ -12,7 +12,7 @@ import (
 )
 
 // Conflicts returns notes on other settings on the machine that conflict with the installed plan of a runtime. lost is
-// true if these settings make some pulls bypass this registry.
+// true if these settings make some pulls bypass this registry. If a note has a second line, the user must paste it.
 func (m Machine) Conflicts(r Runtime) (notes []string, lost bool) {
 	switch r {
 	case Podman:

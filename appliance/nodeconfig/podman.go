@@ -30,8 +30,8 @@ func (s Site) podman() Plan {
 		Files:   files,
 		Notes: []string{
 			"run this again when the registry has images of another registry: there is no entry for all registries",
-			"to store credentials, " +
-				"run podman login " + plain.Command(s.Endpoints[0].Host) + "; CRI-O's are in its global_auth_file",
+			"to store credentials, run podman login " + plain.Command(s.Endpoints[0].Host),
+			"CRI-O needs credentials in its global_auth_file, because it does not send a pod's pull secret to a mirror",
 		},
 	}
 }

@@ -34,7 +34,7 @@ func (p policy) wants(kind, registry string) bool {
 // below reports whether name equals in or lies below it, as quay.io/team lies below quay.io.
 func below(name, in string) bool { return name == in || strings.HasPrefix(name, in+"/") }
 
-// unsigned returns a note for each registry whose images podman would refuse from this mirror, because it would not
+// unsigned returns notes on the registries whose images podman would refuse from this mirror, because it would not
 // find their signatures. podman looks up containers-registries.d(5) by the mirror's name, not by the registry in the
 // image's name.
 func (v view) unsigned() (notes []string) {
@@ -46,7 +46,7 @@ func (v view) unsigned() (notes []string) {
 	}
 	hosts := v.hosts()
 	settings := dropIns(v.dirs("registries", ".d"), ".yaml")
-	var lines []string
+	var lines, signed []string
 	for _, host := range hosts {
 		if !attachments(settings, host) {
 			lines = append(lines, fmt.Sprintf("%q: {use-sigstore-attachments: true}", host))
@@ -62,11 +62,14 @@ func (v view) unsigned() (notes []string) {
 				"name the other registries by --upstream",
 				file, registry))
 		}
-		if len(lines) > 0 && p.wants("sigstoreSigned", registry) {
-			notes = append(notes, fmt.Sprintf("%s requires signatures for images of %s. "+
-				"podman looks for them here only if a file in %s says so: docker: {%s}",
-				file, registry, filepath.Join(v.root, adminDir, "registries.d"), strings.Join(lines, ", ")))
+		if p.wants("sigstoreSigned", registry) {
+			signed = append(signed, registry)
 		}
+	}
+	if len(lines) > 0 && len(signed) > 0 {
+		notes = append(notes, fmt.Sprintf("%s requires signatures for images of %s. "+
+			"To let podman and CRI-O find them here, save this line as a new .yaml file in %s:\ndocker: {%s}",
+			file, strings.Join(signed, ", "), filepath.Join(v.root, adminDir, "registries.d"), strings.Join(lines, ", ")))
 	}
 	return notes
 }
