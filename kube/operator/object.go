@@ -35,6 +35,7 @@ func configMaps() kind   { return kind{"", "v1", "configmaps", "ConfigMap"} }
 func deployments() kind  { return kind{"apps", "v1", "deployments", "Deployment"} }
 func daemonSets() kind   { return kind{"apps", "v1", "daemonsets", "DaemonSet"} }
 func statefulSets() kind { return kind{"apps", "v1", "statefulsets", "StatefulSet"} }
+func cronJobs() kind     { return kind{"batch", "v1", "cronjobs", "CronJob"} }
 func ingresses() kind    { return kind{"networking.k8s.io", "v1", "ingresses", "Ingress"} }
 func routes() kind       { return kind{"route.openshift.io", "v1", "routes", "Route"} }
 

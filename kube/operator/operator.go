@@ -60,7 +60,8 @@ type Operator struct {
 	last    *object            // the last step of a removal, until it is done
 	written map[string]written // by kind
 
-	outdated bool // whether something changed during the round
+	outdated      bool   // whether something changed during the round
+	prunerWarning string // the last failure of followPruner that was logged
 }
 
 // New returns an Operator. It does nothing until [Operator.Run] is called.
@@ -138,6 +139,8 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 		return nil, err
 	}
 	in, err := o.importObjects(ctx, set)
+	// A suspension must reach the CronJob even if the registry cannot store the objects.
+	o.followPruner(ctx, in.objects[resource.PrunerKind], err == nil && in.invalid[resource.PrunerKind] == "")
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,10 @@ kind: CronJob
 metadata:
   name: image-pruner
   namespace: openshift-image-registry
+  labels: {app.kubernetes.io/part-of: skerry} # Skerry changes only a CronJob with this label
 spec:
+  # Skerry copies this field from the ImagePruner. No job may start before that, because a migration suspends pruning.
+  suspend: true
   schedule: "0 0 * * *"
   concurrencyPolicy: Forbid
   startingDeadlineSeconds: 3600
@@ -37,6 +40,29 @@ spec:
               resources: {requests: {cpu: 100m, memory: 256Mi}}
               terminationMessagePolicy: FallbackToLogsOnError
               securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: skerry:pruner
+  namespace: openshift-image-registry
+rules:
+  - apiGroups: [batch]
+    resources: [cronjobs]
+    resourceNames: [image-pruner]
+    verbs: [get, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: skerry:pruner
+  namespace: openshift-image-registry
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: skerry:pruner
+subjects:
+  - {kind: ServiceAccount, name: registry, namespace: openshift-image-registry}
 ---
 # From OpenShift 4.22 on, the namespace denies all traffic that no policy allows. OpenShift's operator keeps a policy
 # of this name, but it is stopped. The API server runs in the network of the machines, which no selector can name.

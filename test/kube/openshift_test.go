@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/test/kube/plane"
+	"skerry.dev/skerry/test/skerry"
 )
 
 const pause = 100 * time.Millisecond // between looks at what other programs do
@@ -232,4 +233,67 @@ func newList(t *testing.T, members ...picture) picture {
 		t.Fatal(err)
 	}
 	return picture{digest: digest, object: string(object)}
+}
+
+func TestTheCronJobIsSuspendedWithTheImagePruner(t *testing.T) {
+	t.Parallel()
+	const (
+		home    = "--namespace=openshift-image-registry"
+		job     = "cronjob/image-pruner"
+		warning = "cannot suspend or resume the pruner's CronJob"
+	)
+	p := plane.Start(t)
+	file := kubeconfig(t, p)
+	o := openshift(t, p)
+	// A migration suspends pruning before the installation.
+	o.Apply(`{"apiVersion": "imageregistry.operator.openshift.io/v1", "kind": "ImagePruner",
+		"metadata": {"name": "cluster"}, "spec": {"suspend": true}}`)
+	o.Kubectl("apply", "--kustomize", "../../packaging/openshift")
+	is := func(when, want string) {
+		t.Helper()
+		if got := o.get(job, ".spec.suspend", home); got != want {
+			t.Fatalf("%s: suspend is %q, want %s", when, got, want)
+		}
+	}
+	is("before the registry starts", "true")
+
+	// The registry gets the identity and the namespace of the overlay's pods.
+	o.Kubectl("config", "--kubeconfig", file, "set-context", "skerry", home)
+	o.Kubectl("config", "--kubeconfig", file, "set-credentials", "skerry",
+		"--token", o.Kubectl("create", "token", "registry", home))
+	s := newSite(t, p, skerry.Options{Args: []string{"--kubeconfig", file}})
+	o.condition(prunerKind, "Scheduled", "False", "Suspended")
+	is("after the first round", "true")
+	rounds := 0
+	change := func(spec string) {
+		t.Helper()
+		o.set(prunerKind, `{"spec": `+spec+`}`)
+		rounds++ // a changed Config starts a round at once
+		o.set(configKind, fmt.Sprintf(`{"spec": {"httpSecret": "round-%d"}}`, rounds))
+		o.becomes(configKind, ".status.observedGeneration", o.get(configKind, ".metadata.generation"))
+	}
+	change(`{"suspend": false}`)
+	is("resumed", "false")
+	change(`{"suspend": true, "schedule": "never"}`)
+	is("suspended by an invalid object", "true")
+	change(`{"suspend": false}`)
+	is("resumed by an invalid object", "true")
+	change(`{"suspend": null, "schedule": ""}`)
+	is("without the field", "false")
+
+	o.Kubectl("patch", job, home, "--type", "merge", "--patch",
+		`{"metadata": {"labels": null}, "spec": {"suspend": true}}`)
+	change(`{"suspend": false}`)
+	is("OpenShift's own CronJob", "true")
+
+	if strings.Contains(s.Log(), warning) {
+		t.Error("the log warns although the registry has the permission")
+	}
+	o.Kubectl("delete", "rolebinding/skerry:pruner", home)
+	for range 3 {
+		change(`{"suspend": false}`)
+	}
+	if log := s.Log(); strings.Count(log, warning) != 1 || !strings.Contains(log, "apply packaging/openshift again") {
+		t.Errorf("without the permission, want one warning with the remedy:\n%s", log)
+	}
 }
