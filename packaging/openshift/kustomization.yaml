@@ -3,6 +3,9 @@
 #   kubectl apply -k packaging/openshift
 #
 # Before that its operator must let go: appliance/doc/openshift.md.
+#
+# A kustomization over this one must not have a top-level namespace field, because two Roles of trust.yaml belong in
+# other namespaces. The Roles share one name, so kustomize fails with "ID conflict" instead of moving them.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
