@@ -91,6 +91,7 @@ func everyCommand(t testing.TB) [][]byte {
 	w.must(w.ReplaceAccount(ctx, meta.Account{Name: "bob", Secret: "t"}, "", "root"))
 	w.must(w.MoveTags(ctx, []meta.TagMove{{Repo: "a", Tag: "moved", To: far.Digest}}, "alice"))
 	w.everyFleetCommand()
+	w.everyProjectCommand()
 	w.step(time.Hour)
 	seen := map[string]bool{}
 	for _, c := range w.log {

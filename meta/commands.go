@@ -77,11 +77,14 @@ var theCommands = sync.OnceValue(func() *commandIndex {
 		{163, "PutUnlimited", 12, changesImages, by((*change).putUnlimited)},
 		{164, "PutIf", 12, changesImages, by((*change).putIf)},
 		{170, "ReplaceHash", 12, changesAccess, by((*change).replaceHash)},
+		{180, "MoveRepository", 13, changesImages, by((*change).moveRepository)},
+		{181, "CopyManifest", 13, changesImages, by((*change).copyManifest)},
+		{182, "RepeatTag", 13, changesImages, by((*change).repeatTag)},
 	})
 })
 
 // Level is the highest level in the table of commands. A command is not proposed before all nodes have its level.
-const Level = 12
+const Level = 13
 
 // A commandType is a row in the table of commands.
 type commandType struct {

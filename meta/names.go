@@ -1,6 +1,9 @@
 package meta
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 const (
 	repoNameMax = 255 // bytes; with a host in front, a reference still fits the limits of clients
@@ -17,6 +20,24 @@ func ParseRepoName(s string) (RepoName, error) {
 		return "", fmt.Errorf("repository name %.300q: %w", s, ErrName)
 	}
 	return RepoName(s), nil
+}
+
+// RetiredPrefix begins the name of a repository whose owner is gone. No Kubernetes namespace has such a name.
+const RetiredPrefix = "retired_"
+
+// Retired returns the name under which the repository of a former owner is kept.
+func (repo RepoName) Retired(owner string) (RepoName, error) {
+	return ParseRepoName(RetiredPrefix + owner + "/" + string(repo))
+}
+
+// Original returns the name that a repository had before [RepoName.Retired]. It returns other names unchanged.
+func (repo RepoName) Original() RepoName {
+	const uuidLength = 36
+	first, rest, _ := strings.Cut(string(repo), "/")
+	if owner, is := strings.CutPrefix(first, RetiredPrefix); is && len(owner) == uuidLength && rest != "" {
+		return RepoName(rest)
+	}
+	return repo
 }
 
 // A Tag is the name of a tag. Only [ParseTag] creates values, so they are always valid.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -21,9 +22,9 @@ import (
 const (
 	// outboxKey is the key of the outboxRecord in the system bucket.
 	outboxKey = "outbox"
-	// outboxMax is the largest number of messages. If there are more, all are deleted, and every tag gets a new message.
+	// OutboxMax is the largest number of messages. If there are more, all are deleted, and every tag gets a new message.
 	// A receiver that was away for so long does not need the history.
-	outboxMax = 1_000_000
+	OutboxMax = 1_000_000
 	// fillMax is how many tags and repositories one command reads.
 	fillMax = 1000
 )
@@ -159,6 +160,22 @@ func (db *DB) Messages(after Message, n int) (all []Message, more bool, err erro
 	return all, more, err
 }
 
+// MessagesOf returns the first 1000 messages of a tag, in their order.
+func (db *DB) MessagesOf(repo RepoName, t Tag) (all []Message, err error) {
+	prefix := keyMessages(repo, t)
+	err = db.view(func(tx *txn) error {
+		for rest, v := range under(bucket(tx, bucketOutbox), prefix) {
+			m, err := parseMessage(slices.Concat(prefix, rest), v)
+			if err != nil || len(all) == batchMax {
+				return err
+			}
+			all = append(all, m)
+		}
+		return nil
+	})
+	return all, err
+}
+
 // Refused returns why a change of a tag was set aside, or "" if none was; see [Store.SetAside].
 func (db *DB) Refused(repo RepoName, t Tag) (problem string, err error) {
 	err = db.view(func(tx *txn) error {
@@ -174,9 +191,14 @@ func (db *DB) Refused(repo RepoName, t Tag) (problem string, err error) {
 	return problem, err
 }
 
-// Untold reports whether a change of a tag still waits in the outbox, and was not set aside.
+// Untold reports whether a change of a tag still waits in the outbox, and was not set aside. Until the outbox is
+// filled, every tag counts as untold, because an overflow may have dropped its message.
 func (db *DB) Untold(repo RepoName, t Tag) (waits bool, err error) {
 	err = db.view(func(tx *txn) error {
+		box, err := getOutbox(tx)
+		if waits = box.To != "" && !box.Filled; waits || err != nil {
+			return err
+		}
 		waits, err = tagEventPending(tx, repo, t)
 		return err
 	})
@@ -210,7 +232,7 @@ func (c *change) addToOutbox(r repoID, t Tag, generation int64, rec eventRecord)
 	if err != nil || !inStreams(RepoName(repo.Name)) {
 		return err
 	}
-	if c.state.Messages >= outboxMax {
+	if c.state.Messages >= OutboxMax {
 		if err := c.emptyOutbox(box.To); err != nil {
 			return err
 		}

@@ -1,9 +1,9 @@
 package meta
 
 import (
-	"bytes"
 	"context"
 	"fmt"
+	"strings"
 )
 
 // A Resource is a configuration object in the form of a Kubernetes object. Doc is its JSON, which this package does
@@ -40,15 +40,23 @@ func (db *DB) Resource(kind, namespace, name string) (res Resource, err error) {
 }
 
 // Resources returns the objects of a kind, sorted by namespace and name.
-func (db *DB) Resources(kind string) (all []Resource, err error) {
+func (db *DB) Resources(kind string) ([]Resource, error) { return db.resourcesUnder(kind, "") }
+
+// ResourcesIn returns the objects of a kind in one namespace, sorted by name.
+func (db *DB) ResourcesIn(kind, namespace string) ([]Resource, error) {
+	return db.resourcesUnder(kind, namespace+"\x00")
+}
+
+// resourcesUnder returns the objects of a kind whose keys continue with prefix.
+func (db *DB) resourcesUnder(kind, prefix string) (all []Resource, err error) {
 	err = db.view(func(tx *txn) error {
-		for rest, v := range under(bucket(tx, bucketResources), []byte(kind+"\x00")) {
+		for rest, v := range under(bucket(tx, bucketResources), []byte(kind+"\x00"+prefix)) {
 			var rec resourceRecord
 			if err := decode(v, &rec); err != nil {
 				return err
 			}
-			namespace, name, _ := bytes.Cut(rest, []byte{0})
-			all = append(all, Resource{kind, string(namespace), string(name), rec.Version, rec.Doc})
+			namespace, name, _ := strings.Cut(prefix+string(rest), "\x00")
+			all = append(all, Resource{kind, namespace, name, rec.Version, rec.Doc})
 		}
 		return nil
 	})

@@ -141,6 +141,7 @@ func TestReservationCoversWhatCommandsTake(t *testing.T) {
 	s.fetch(ctx)
 	s.must(s.ReplaceAccount(ctx, meta.Account{Name: "user", Secret: fmt.Sprintf("%04000d", 0)}, "", ""))
 	s.everyFleetCommand()
+	s.everyProjectCommand()
 	s.step(time.Hour)
 	for _, c := range meta.CommandTypes() {
 		w, seen := s.most[c.Name]

@@ -180,6 +180,19 @@ func streamNames(b table, key, prefix, last string, n int) (names []RepoName) {
 // ErrExpired is returned if a version is too old for this process to know all changes since then.
 var ErrExpired = errors.New("the version is too old")
 
+// KnowsManifest reports whether any repository may have a manifest. It is much cheaper than [DB.StreamsWith].
+func (db *DB) KnowsManifest(d digest.Digest) (known bool, err error) {
+	packed, err := appendDigest(nil, d)
+	if err != nil {
+		return false, err
+	}
+	err = db.view(func(tx *txn) error {
+		_, known = findID(tx, kindManifest, packed)
+		return nil
+	})
+	return known, err
+}
+
 // StreamsWith returns the repositories that can be image streams and have a manifest, sorted by name. The cost
 // depends on the number of all repositories.
 func (db *DB) StreamsWith(d digest.Digest) (repos []RepoName, err error) {

@@ -52,6 +52,14 @@ func (s *Store) upgradeFinal(ctx context.Context, t *commandType) error {
 	return nil
 }
 
+// proposeIfFinal proposes a command that no administrator has asked for, unless upgradeFinal returns an error.
+func (s *Store) proposeIfFinal(ctx context.Context, body stamped) error {
+	if err := s.upgradeFinal(ctx, typeOf(body)); err != nil {
+		return err
+	}
+	return s.propose(ctx, body, nil)
+}
+
 // goBackEnd returns when the time for going back ends. known is false if that time has not begun.
 func (db *DB) goBackEnd() (end time.Time, known bool) {
 	v, err := db.Secret(upgradedSecret)

@@ -69,11 +69,18 @@ func (Kind[T]) Decode(r meta.Resource) (value T, err error) {
 
 // Put creates or replaces a record. It returns [meta.ErrName] if the record is too large.
 func (k Kind[T]) Put(ctx context.Context, store *meta.Store, namespace, name string, value T) error {
+	return k.Replace(ctx, store, meta.Resource{Namespace: namespace, Name: name}, value)
+}
+
+// Replace is like [Kind.Put] for a result of [Kind.Stored]. It returns [meta.ErrConflict] if the record has changed
+// since then. Without a version, old only gives the name.
+func (k Kind[T]) Replace(ctx context.Context, store *meta.Store, old meta.Resource, value T) error {
 	doc, err := k.encode(value)
 	if err != nil {
 		return err
 	}
-	_, err = store.PutResource(ctx, meta.Resource{Kind: string(k), Namespace: namespace, Name: name, Doc: doc})
+	old.Kind, old.Doc = string(k), doc
+	_, err = store.PutResource(ctx, old)
 	return err
 }
 

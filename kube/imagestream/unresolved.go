@@ -1,0 +1,168 @@
+package imagestream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+	imagev1 "github.com/openshift/api/image/v1"
+
+	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/kube"
+	"skerry.dev/skerry/meta"
+)
+
+const (
+	// importsMax is how many images are imported concurrently.
+	importsMax = 4
+	// restMax is the longest pause before an unresolved tag is tried again.
+	restMax = 15 * time.Minute
+)
+
+var (
+	// errMissing is the same whether another project has the image or not, because editors of the stream read it.
+	errMissing = errors.New("no repository that the project can pull from has the image; push or load it, " +
+		"or run oc tag from its source again")
+	errImport = errors.New("the import has failed")
+)
+
+// An attempt tries to give a tag the image that its stream names.
+type attempt struct {
+	target
+	digest digest.Digest
+	// loud is set if a failure deserves an Event: a user has just moved the tag, or it serves another image.
+	loud bool
+}
+
+// An unresolved tag cannot have the image that its stream names. It keeps its previous image, if it has one.
+type unresolved struct {
+	digest digest.Digest
+	seen   presence // of the image at the last look; a change causes another attempt
+	retry
+}
+
+// importOne imports the image of a tag from another registry.
+func (s *Syncer) importOne(ctx context.Context, a attempt) error {
+	now, err := s.tagHere(a.target)
+	if err != nil {
+		return err
+	}
+	pending, _, err := s.delivery(a.target)
+	if err != nil {
+		return err
+	}
+	if !pending && now.Digest != a.digest {
+		if err = s.Import(ctx, a.repo, a.tag); err != nil {
+			err = fmt.Errorf("%w: %w", errImport, err)
+		}
+		s.conclude(ctx, a, err)
+	}
+	if known, _ := s.streams.Get(nameOf(a.repo)); err == nil || known.tags[a.tag] != a.digest {
+		s.mark(a.target, 0) // the stream may have moved during the import
+	}
+	return nil
+}
+
+// conclude records the result of an attempt. After a failure, it schedules the next one.
+func (s *Syncer) conclude(ctx context.Context, a attempt, failure error) {
+	if failure == nil || a.digest == "" {
+		s.resolved(a.target)
+	}
+	if failure == nil {
+		s.Metrics.followed.Inc()
+		return
+	}
+	if ctx.Err() != nil || a.digest != "" && !s.postponeTag(a, failure) {
+		return
+	}
+	s.Log.WarnContext(ctx, "tag does not follow its image stream", "repo", a.repo, "tag", a.tag, "err", failure)
+	known, exists := s.streams.Get(nameOf(a.repo))
+	if !a.loud || !exists {
+		return
+	}
+	if errors.Is(failure, errImport) { // the response of another server is not for every editor
+		failure = fmt.Errorf("%w; an administrator can run skerry kube check %s", errImport, a.repo.Namespace())
+	}
+	err := s.Cluster.Warn(ctx, kube.Event{
+		APIVersion: imagev1.GroupVersion.String(), Kind: "ImageStream", UID: known.uid, Object: nameOf(a.repo),
+		Reason: "TagNotFollowed", Topic: string(a.tag),
+		Message: fmt.Sprintf("the tag %s in the registry does not follow the image stream: %v", a.tag, failure),
+	})
+	if err != nil {
+		s.Log.DebugContext(ctx, "event not created", "repo", a.repo, "err", err)
+	}
+}
+
+// postponeTag records a tag as unresolved, and reports whether that is new.
+func (s *Syncer) postponeTag(a attempt, failure error) (first bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	u := s.unresolved[a.target]
+	if first = u.digest != a.digest; first {
+		u = unresolved{digest: a.digest}
+	}
+	rest := min(s.again<<min(u.attempts, 10), s.probe) // a role or a rule may change, which nothing watches
+	switch {
+	case errors.Is(failure, errImport):
+		rest = min(s.probe<<min(u.attempts, 4), restMax)
+	case u.seen == nowhere && errors.Is(failure, errMissing):
+		rest = restMax
+	}
+	u.retry = retry{time.Now().Add(rest), u.attempts + 1}
+	s.unresolved[a.target] = u
+	s.Metrics.unresolved.Set(float64(len(s.unresolved)))
+	s.postponed.Notify()
+	return first
+}
+
+// resolved records that a tag needs no further attempt.
+func (s *Syncer) resolved(of target) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.unresolved, of)
+	s.Metrics.unresolved.Set(float64(len(s.unresolved)))
+}
+
+// retryUnresolved has unresolved tags compared again when their image arrives or their pause ends, until ctx ends.
+func (s *Syncer) retryUnresolved(ctx context.Context) error {
+	for ctx.Err() == nil {
+		changed, postponed, began := s.Meta.Changed(), s.postponed.Next(), time.Now()
+		s.mu.Lock()
+		all := maps.Clone(s.unresolved)
+		s.mu.Unlock()
+		rest := restMax
+		for of, u := range all {
+			rest = min(rest, s.retryIfDue(of, u))
+		}
+		if len(all) == 0 {
+			changed = nil
+		}
+		wait.For(ctx, gatherTime(time.Since(began)))
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		case <-postponed:
+		case <-time.After(rest):
+		}
+	}
+	return nil
+}
+
+// retryIfDue marks an unresolved tag if another attempt is due. It returns the time until the next look.
+func (s *Syncer) retryIfDue(of target, u unresolved) time.Duration {
+	now, err := s.presenceOf(of.repo, u.digest)
+	if rest := time.Until(u.at); rest > 0 && (now == u.seen || err != nil) {
+		return rest
+	}
+	s.mu.Lock()
+	if s.unresolved[of] == u {
+		u.seen, u.at = now, time.Now().Add(restMax) // until the attempt has ended
+		s.unresolved[of] = u
+	}
+	s.mu.Unlock()
+	s.mark(of, 0)
+	return restMax
+}
