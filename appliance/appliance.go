@@ -249,6 +249,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	a.kubernetes = kubernetes.New(kubernetes.Config{
 		Dir: a.dir, Log: a.log, Cluster: a.cluster, Objects: a.objects, Storage: a.storage, Meta: a.meta,
 		Import: a.importTag, Busy: a.traffic.Busy, CA: a.CA, ServiceCA: a.tls.ServiceCA, Verifier: a.releaseVerifier,
+		Lacks: a.streamImageLacks,
 	})
 	a.openSites()
 	a.keep = &keep.List{
@@ -315,11 +316,6 @@ func (a *Appliance) otherRegistries() storage.Upstreams {
 		return nil
 	}
 	return a.cache
-}
-
-// importTag imports a tag of an image stream from its upstream.
-func (a *Appliance) importTag(ctx context.Context, repo meta.RepoName, tag meta.Tag) error {
-	return a.cache.ImportTag(ctx, repo, tag)
 }
 
 // nodesPolled runs after each poll of the other nodes.

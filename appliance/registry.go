@@ -51,6 +51,7 @@ func (a *Appliance) openRegistry(ctx context.Context) error {
 		WriteState: a.storage.TakesWrites,
 		Changeable: func() error { return a.server.UnderLeader() },
 		MayTag:     a.policy.MayTag,
+		Streams:    a.kubernetes.Pushes(),
 		InUse:      a.keep.FromDeletion,
 		Secret:     string(secret),
 		Metrics:    a.metrics.registry,

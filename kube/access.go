@@ -3,7 +3,6 @@ package kube
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -28,8 +27,8 @@ const (
 	create Act = "create" // create the image stream of the repository
 )
 
-// streams is the API group for image streams. Only OpenShift has it.
-const streams = "image.openshift.io"
+// StreamsGroup is the API group for image streams. Only OpenShift has it.
+const StreamsGroup = "image.openshift.io"
 
 // A right is a permission that the roles of the cluster grant. It is a verb on a resource in the API group for image
 // streams, or on a path.
@@ -68,29 +67,62 @@ func (r right) of(u User) authorizationv1.SubjectAccessReviewSpec {
 		return q
 	}
 	q.ResourceAttributes = &authorizationv1.ResourceAttributes{
-		Group: streams, Resource: r.resource, Subresource: r.subresource, Verb: r.verb,
+		Group: StreamsGroup, Resource: r.resource, Subresource: r.subresource, Verb: r.verb,
 		Namespace: r.namespace, Name: r.name,
 	}
 	return q
 }
 
+// A verdict is the answer to the question whether a user has a right.
+type verdict struct {
+	allowed bool
+	Grant
+	owner string // the argument of [Cluster.Grant] when the cluster was asked
+}
+
+// A Grant is the origin of a permission. The roles of a namespace count only for what its own users have pushed, and
+// not for what an earlier namespace of the same name has left.
+type Grant struct {
+	// Everywhere is set if the UID does not matter: the right is one for the entire cluster, or the cluster has no
+	// projects.
+	Everywhere bool
+	// UID is that of the namespace just after the review. It is empty if there was none, or if Err is not nil.
+	UID string
+	// Err is [ErrNamespaces] or nil.
+	Err error
+}
+
 // May returns nil if u may do act with repo. Otherwise it returns [ErrDenied], [ErrUnavailable], or the error of ctx.
+// It knows only the name of the namespace; package owner also compares the UID.
 func (c *Cluster) May(ctx context.Context, u User, act Act, repo string) error {
+	_, err := c.Grant(ctx, u, act, repo, "")
+	return err
+}
+
+// MayEverywhere is like [Cluster.May], but the roles of the namespace do not count.
+func (c *Cluster) MayEverywhere(ctx context.Context, u User, act Act, repo string) error {
+	_, name, _ := strings.Cut(repo, "/")
+	return c.May(ctx, u, act, "/"+name)
+}
+
+// Grant is like [Cluster.May], and also returns the origin of the permission. owner is the UID that the caller expects,
+// or "". If it has changed since a cached answer, the cluster is asked again.
+func (c *Cluster) Grant(ctx context.Context, u User, act Act, repo, owner string) (Grant, error) {
 	denied := ErrDenied
 	for _, r := range rights(act, repo) {
-		err := c.has(ctx, u, r)
+		g, err := c.has(ctx, u, r, owner)
 		if err == nil {
-			return nil
+			return g, nil
 		}
 		if !errors.Is(err, ErrDenied) {
 			denied = err // it is uncertain whether the user is denied
 		}
 	}
-	return denied
+	return Grant{}, denied
 }
 
-// has returns nil if u has the right.
-func (c *Cluster) has(ctx context.Context, u User, r right) error {
+// has returns no error if u has the right.
+func (c *Cluster) has(ctx context.Context, u User, r right, owner string) (Grant, error) {
 	known := c.rights
 	by := c.client.rights
 	patience := waitMax
@@ -100,21 +132,48 @@ func (c *Cluster) has(ctx context.Context, u User, r right) error {
 		by = c.client.passersby
 		patience = passerbyMax
 	}
-	said, err := known.get(ctx, fmt.Sprintf("%s %q", u.key(), r), patience, func(ctx context.Context) (bool, error) {
+	ask := func(ctx context.Context) (verdict, error) {
 		status, err := access(ctx, by, r.of(u))
+		v := verdict{allowed: status.Allowed && !status.Denied, owner: owner}
 		if isInvalidRequest(err) {
-			return false, nil
+			return v, nil
 		}
-		return status.Allowed && !status.Denied, err
-	})
-	return c.decide(said, err)
+		if err == nil && v.allowed {
+			v.Grant, err = c.grantIn(ctx, r.namespace)
+		}
+		return v, err
+	}
+	key := u.key() + r.key()
+	said, err := known.get(ctx, key, patience, ask)
+	if v := said.value; err == nil && owner != "" && owner != v.owner && owner != v.UID {
+		known.expire(key)
+		said, err = known.get(ctx, key, patience, ask)
+	}
+	return said.value.Grant, c.decide(said, err)
+}
+
+// key identifies a right among the cached answers. No field has a zero byte.
+func (r right) key() string {
+	return strings.Join([]string{"", r.verb, r.resource, r.subresource, r.namespace, r.name, r.path}, "\x00")
+}
+
+// grantIn returns the origin of a permission that was just confirmed in a namespace.
+func (c *Cluster) grantIn(ctx context.Context, namespace string) (Grant, error) {
+	if namespace == "" || c.Lacks(StreamsGroup) {
+		return Grant{Everywhere: true}, nil
+	}
+	uid, err := c.NamespaceUID(ctx, namespace)
+	if errors.Is(err, ErrNamespaces) {
+		return Grant{Err: err}, nil
+	}
+	return Grant{UID: uid}, err
 }
 
 // decide turns an answer into a decision. If there is an error, the answer is an earlier one, which is used for a
 // limited time.
-func (c *Cluster) decide(said answer[bool], err error) error {
+func (c *Cluster) decide(said answer[verdict], err error) error {
 	switch {
-	case said.value && (err == nil || c.stillHonoured(said.until)):
+	case said.value.allowed && (err == nil || c.stillHonoured(said.until)):
 		return nil
 	case err != nil:
 		return err
@@ -126,20 +185,20 @@ func (c *Cluster) decide(said answer[bool], err error) error {
 // the push creates one, which needs a right of its own. If the stream exists already, that right is not needed.
 func (c *Cluster) MayBegin(ctx context.Context, u User, repo string) error {
 	namespace, name, ok := strings.Cut(repo, "/")
-	if !c.Serves(streams) || !ok || strings.Contains(name, "/") {
+	if !c.Serves(StreamsGroup) || !ok || strings.Contains(name, "/") {
 		return nil
 	}
 	err := c.May(ctx, u, create, repo)
 	if !errors.Is(err, ErrDenied) {
 		return err
 	}
-	return c.decide(c.rights.get(ctx, "made "+repo, waitMax, func(ctx context.Context) (bool, error) {
-		_, err := c.Objects(Resource{Group: streams, Version: "v1", Resource: "imagestreams"}).
+	return c.decide(c.rights.get(ctx, "made "+repo, waitMax, func(ctx context.Context) (verdict, error) {
+		_, err := c.Objects(Resource{Group: StreamsGroup, Version: "v1", Resource: "imagestreams"}).
 			Namespace(namespace).Get(ctx, name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) {
-			return false, nil
+			return verdict{}, nil
 		}
-		return err == nil, err
+		return verdict{allowed: err == nil}, err
 	}))
 }
 

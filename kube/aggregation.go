@@ -17,7 +17,7 @@ import (
 )
 
 // imageService is the APIService that makes another server answer for image streams.
-const imageService = "v1." + streams
+const imageService = "v1." + StreamsGroup
 
 // An aggregation is the trust between this registry and the API server, if the API server forwards requests for image
 // streams to the registry. Kubernetes calls this the aggregation layer. It is immutable.
@@ -182,7 +182,7 @@ type Request struct {
 // RequestOf returns what a request for the API of image streams is about. The zero Request stands for others.
 func RequestOf(r *http.Request) (q Request) {
 	parts := strings.Split(strings.Trim(r.URL.Path, "/"), "/")
-	if len(parts) < 4 || parts[0] != "apis" || parts[1] != streams {
+	if len(parts) < 4 || parts[0] != "apis" || parts[1] != StreamsGroup {
 		return q
 	}
 	if parts = parts[3:]; len(parts) > 2 && parts[0] == "namespaces" {
@@ -223,7 +223,8 @@ func RequestOf(r *http.Request) (q Request) {
 
 // MaySend returns nil if the user may send the request. Its errors are those of [Cluster.May].
 func (c *Cluster) MaySend(ctx context.Context, u User, q Request) error {
-	return c.has(ctx, u, right{
+	_, err := c.has(ctx, u, right{
 		verb: q.Verb, resource: q.Resource, subresource: q.Subresource, namespace: q.Namespace, name: q.Name,
-	})
+	}, "")
+	return err
 }

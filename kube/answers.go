@@ -37,6 +37,13 @@ func (a *answers[V]) recall(key string) (last answer[V], valid bool) {
 	return last, ok && left > 0 && left <= allowedFor // left is larger only if the clock was set back
 }
 
+// expire ends the validity of an answer now. The answer still counts if the cluster cannot be asked.
+func (a *answers[V]) expire(key string) {
+	if last, valid := a.recall(key); valid {
+		a.known.Add(key, answer[V]{last.value, a.cluster.cfg.Now()})
+	}
+}
+
 // get returns the cached answer for key, or calls ask. It waits for at most patience (see [Cluster.Within]). If it
 // returns an error, which is [ErrUnavailable] or that of ctx, it also returns the last answer, even if that has
 // expired.

@@ -43,10 +43,10 @@ type Cluster struct {
 	objects dynamic.Interface
 	busy    *busy
 	users   *answers[User]
-	rights  *answers[bool]
+	rights  *answers[verdict]
 	// everybodys has the rights of anonymous users. It is separate, because an anonymous client that tries many names
 	// would displace the answers for others.
-	everybodys *answers[bool]
+	everybodys *answers[verdict]
 
 	standing atomic.Pointer[standing] // the result of the last check; only Run writes it
 	keys     atomic.Pointer[keys]     // of service accounts; nil if they are unknown
@@ -87,7 +87,8 @@ type Status struct {
 func newCluster(cfg Config, at location, c client, objects dynamic.Interface, b *busy) *Cluster {
 	k := &Cluster{cfg: cfg, at: at, client: c, objects: objects, busy: b, doubt: make(chan struct{}, 1)}
 	k.users = newAnswers(k, func(u User) time.Duration { return lifeOf(u.Name != "") })
-	k.rights, k.everybodys = newAnswers(k, lifeOf), newAnswers(k, lifeOf)
+	life := func(v verdict) time.Duration { return lifeOf(v.allowed) }
+	k.rights, k.everybodys = newAnswers(k, life), newAnswers(k, life)
 	k.standing.Store(&standing{over: make(chan struct{})})
 	return k
 }

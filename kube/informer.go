@@ -26,6 +26,7 @@ type Informer[T any] struct {
 	keep     func(*unstructured.Unstructured) T
 	only     func(T) bool    // nil to keep all objects
 	changed  func(Change[T]) // may be nil
+	listed   func()          // may be nil
 
 	mu      sync.RWMutex // guards the rest; not held while changed is called
 	known   map[Name]entry[T]
@@ -64,11 +65,18 @@ func (i *Informer[T]) Only(wanted func(T) bool) *Informer[T] {
 	return i
 }
 
+// AfterList has the Informer call f whenever it has listed all objects, and has reported their changes. It must be
+// called before Run.
+func (i *Informer[T]) AfterList(f func()) *Informer[T] {
+	i.listed = f
+	return i
+}
+
 // Run keeps the Informer up to date until ctx ends. While the API server is unavailable, or the cluster lacks the
 // resource, the known objects stay.
 func (i *Informer[T]) Run(ctx context.Context) error {
 	i.lookFor(ctx)
-	i.cluster.whileServed(ctx, i.resource.Group, func(served context.Context) {
+	i.cluster.WhileServed(ctx, i.resource.Group, func(served context.Context) {
 		i.note(nil)
 		i.follow(served)
 		i.lookFor(ctx) // the resource may have been removed
@@ -137,7 +145,7 @@ func (c *Cluster) pause(ctx context.Context, d time.Duration) {
 // resource, or has it from this registry, there are none. The error is why objects are unknown, or why there are no
 // updates.
 func (i *Informer[T]) Known() (bool, error) {
-	if i.resource.Group == streams && i.cluster.ServiceName() != "" {
+	if i.resource.Group == StreamsGroup && i.cluster.ServiceName() != "" {
 		return true, nil
 	}
 	i.mu.RLock()
@@ -254,6 +262,9 @@ func (s *store[T]) Replace(all []any, _ string) error {
 		case old.version != k.version:
 			s.tell(Change[T]{Name: name, Before: &old.value, Now: &k.value, Unseen: true})
 		}
+	}
+	if s.listed != nil {
+		s.listed()
 	}
 	return nil
 }

@@ -3,8 +3,10 @@ package kube
 import (
 	"context"
 	"errors"
+	"net/url"
 	"slices"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
@@ -36,6 +38,22 @@ func (c *Cluster) ID(ctx context.Context) (string, error) {
 	var found metav1.PartialObjectMetadata
 	err := c.client.read(ctx, "/api/v1/namespaces/kube-system", &found)
 	return string(found.UID), err
+}
+
+// ErrNamespaces is returned if this registry lacks the permission to read namespaces.
+var ErrNamespaces = errors.New("the registry may not read namespaces; apply access.yaml of this version")
+
+// NamespaceUID reads the UID of a namespace. It returns "" if there is none, and may return [ErrNamespaces].
+func (c *Cluster) NamespaceUID(ctx context.Context, name string) (string, error) {
+	var found metav1.PartialObjectMetadata
+	switch err := c.client.read(ctx, "/api/v1/namespaces/"+url.PathEscape(name), &found); {
+	case apierrors.IsNotFound(err):
+		return "", nil
+	case apierrors.IsForbidden(err):
+		return "", ErrNamespaces
+	default:
+		return string(found.UID), err
+	}
 }
 
 // newObjects returns the client for objects. It has no timeout, because watches last long.
@@ -108,7 +126,7 @@ func (c *Cluster) findGroups(ctx context.Context, now *standing) error {
 		return err
 	}
 	var own *aggregation
-	if slices.Contains(groups, streams) {
+	if slices.Contains(groups, StreamsGroup) {
 		if own, err = c.fetchAggregation(ctx); err != nil && own == nil {
 			return err
 		}
@@ -117,7 +135,7 @@ func (c *Cluster) findGroups(ctx context.Context, now *standing) error {
 		}
 	}
 	if own != nil {
-		groups = slices.DeleteFunc(groups, func(g string) bool { return g == streams })
+		groups = slices.DeleteFunc(groups, func(g string) bool { return g == StreamsGroup })
 	}
 	now.groups, now.aggregation = groups, own
 	return err
@@ -126,9 +144,9 @@ func (c *Cluster) findGroups(ctx context.Context, now *standing) error {
 // errRegrouped is the cause if work ends because an API group was added or removed.
 var errRegrouped = errors.New("the API groups of the cluster have changed")
 
-// whileServed runs f whenever the cluster has an API group, until ctx ends. The context of f ends when the group is
+// WhileServed runs f whenever the cluster has an API group, until ctx ends. The context of f ends when the group is
 // removed.
-func (c *Cluster) whileServed(ctx context.Context, group string, f func(context.Context)) {
+func (c *Cluster) WhileServed(ctx context.Context, group string, f func(context.Context)) {
 	c.while(ctx, func(s *standing) bool { return s.serves(group) }, f)
 }
 

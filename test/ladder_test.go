@@ -80,8 +80,9 @@ var ladder = map[string][]string{
 	"kube/disruption":  {"kube"},
 	"kube/imageapi":    {"kube/apiserver", "kube/imagestream", "kube/podimages", "meta"},
 	"kube/imageschema": {},
-	"kube/imagestream": {"kube", "meta"},
+	"kube/imagestream": {"kube", "kube/owner", "meta", "meta/record"},
 	"kube/operator":    {"kube", "kube/resource"},
+	"kube/owner":       {"kube", "meta", "meta/record"},
 	"kube/patch":       {},
 	"kube/podimages":   {},
 	"kube/resource":    {"blobstore/object/backend", "meta"},
@@ -179,7 +180,7 @@ var doors = map[string][]string{
 	"helm.sh/":                       {"appliance/airgap/imageset/chart"},
 	"k8s.io/": {
 		"kube", "kube/apiserver", "kube/imageapi", "kube/imagestream", "kube/operator", "kube/podimages", "kube/resource",
-		"kube/disruption", "kube/trigger", "kube/usage", "kube/userapi", "appliance/airgap/imageset",
+		"kube/disruption", "kube/owner", "kube/trigger", "kube/usage", "kube/userapi", "appliance/airgap/imageset",
 	},
 	"k8s.io/client-go/": {"kube", "appliance/airgap/imageset"}, // the connection; JSONPath
 	"oras.land/":        {"test/clients"},

@@ -23,6 +23,9 @@ type Activity struct {
 	// Object and Change are as in the outcome of a request to the control API.
 	Object string `json:"object,omitempty"`
 	Change string `json:"change,omitempty"`
+
+	// Former is set if the repository may have belonged to another OpenShift project at that time.
+	Former bool `json:"-"`
 }
 
 // Done reports whether the activity had an effect.

@@ -49,6 +49,10 @@ func nameObject(ctx context.Context, message any) {
 		o.Object = string(m.Repository) + either(m.Tag != "", ":"+string(m.Tag), "@"+string(m.Digest))
 	case *ImportRequest:
 		o.Object = withoutUserInfo(m.Source)
+	case *AdoptRequest:
+		act := either(m.Empty, "retire ", "adopt ") + m.From
+		o.Object = "namespace/" + cmp.Or(m.Namespace, "*") + ": " + strings.TrimSpace(act)
+		o.DryRun = m.DryRun
 	case *BackupNote:
 		o.Object = m.Target
 	default:

@@ -12,10 +12,20 @@ import (
 // A StreamsOperator reports how the repositories are synchronized to the image streams of a Kubernetes cluster. If
 // there is no Kubernetes cluster, its errors wrap [ErrInvalid].
 type StreamsOperator interface {
-	// Streams returns the state of the synchronization.
+	// Streams returns the state of the synchronization, without Tags and Owners, which take longer.
 	Streams(ctx context.Context) (Streams, error)
-	// RetryStreams sends the rejected changes again, and returns their number.
+	// StreamTags reads all image streams, and returns [Streams.Tags].
+	StreamTags(ctx context.Context) *StreamTags
+	// Owners returns [Streams.Owners].
+	Owners(ctx context.Context) (*Owners, error)
+	// RetryStreams has all tags compared again. It also sends the rejected changes again, and returns their number.
 	RetryStreams(ctx context.Context) (int, error)
+	// StreamImages returns the images of all streams in a namespace, or in all namespaces if that is empty.
+	StreamImages(ctx context.Context, namespace string) ([]StreamImages, error)
+	// CheckStream checks every reference of an image stream. The result is zero if there is no such stream.
+	CheckStream(ctx context.Context, repo meta.RepoName) (StreamCheck, error)
+	// Adopt gives the repositories of former projects to the present ones. It skips names that no project has.
+	Adopt(ctx context.Context, q AdoptRequest, actor string) ([]Adoption, error)
 }
 
 // Streams is the state of the synchronization of repositories to image streams.
@@ -37,6 +47,9 @@ type Streams struct {
 	// form NAMESPACE/NAME, with names that are valid in Kubernetes.
 	Nameless      []meta.RepoName `json:"nameless,omitempty"`
 	NamelessCount int             `json:"namelessCount"`
+	// Tags and Owners are absent if the Kubernetes cluster is not OpenShift.
+	Tags   *StreamTags `json:"tags,omitempty"`
+	Owners *Owners     `json:"owners,omitempty"`
 }
 
 // A KubernetesAPI is an API group that the registry uses if the Kubernetes cluster serves it.
@@ -70,8 +83,23 @@ const streamsPath = Prefix + "/kubernetes/streams"
 
 func (h *handler) streamRoutes() []route {
 	return []route{
-		h.forAdmins("GET "+streamsPath, "Show the state of the image streams",
-			answer(func(r *http.Request, _ string, _ none) (Streams, error) { return h.Operator.Streams(r.Context()) })),
+		h.forAdmins("GET "+streamsPath, "Show the state of the image streams", answer(h.streams)),
+		h.forAdmins("GET "+streamsPath+"/images", "List the images of the image streams",
+			answer(func(r *http.Request, _ string, _ none) ([]StreamImages, error) {
+				return h.Operator.StreamImages(r.Context(), r.URL.Query().Get("namespace"))
+			}), parameter{"namespace", "only the streams of this namespace"}),
+		h.forAdmins("GET "+streamsPath+"/check", "Check that all images of an image stream can be pulled",
+			answer(func(r *http.Request, _ string, _ none) (StreamCheck, error) {
+				repo, err := meta.ParseRepoName(r.URL.Query().Get("repository"))
+				if err != nil {
+					return StreamCheck{}, err
+				}
+				return h.Operator.CheckStream(r.Context(), repo)
+			}), parameter{"repository", "the name of the repository"}),
+		h.forAdmins("POST "+streamsPath+"/adopt", "Give a project the repositories of an earlier project",
+			answer(func(r *http.Request, actor string, q AdoptRequest) ([]Adoption, error) {
+				return h.Operator.Adopt(r.Context(), q, actor)
+			})),
 		h.forUsers("POST "+streamsPath, "Create the image stream of a repository",
 			answer(func(r *http.Request, actor string, q StreamRequest) (none, error) {
 				repo, err := meta.ParseRepoName(r.URL.Query().Get("repository"))
@@ -84,6 +112,16 @@ func (h *handler) streamRoutes() []route {
 		h.forAdmins("POST "+streamsPath+"/retry", "Send rejected changes to the Kubernetes cluster again",
 			answer(func(r *http.Request, _ string, _ none) (int, error) { return h.Operator.RetryStreams(r.Context()) })),
 	}
+}
+
+func (h *handler) streams(r *http.Request, _ string, _ none) (Streams, error) {
+	s, err := h.Operator.Streams(r.Context())
+	if err != nil {
+		return s, err
+	}
+	s.Tags = h.Operator.StreamTags(r.Context())
+	s.Owners, err = h.Operator.Owners(r.Context())
+	return s, err
 }
 
 // Streams is [StreamsOperator.Streams].

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -14,16 +15,17 @@ import (
 func kubeCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "kube",
-		Usage: "show and repair the updates of OpenShift image streams",
+		Usage: "check and repair the sync with OpenShift image streams",
 		Subcommands: []*cli.Command{
 			{
-				Name: "status", Usage: "list changes that image streams do not have yet or rejected", ArgsUsage: " ",
+				Name: "status", Usage: "list the differences between repositories and image streams", ArgsUsage: " ",
 				Flags: connectFlags(outputFlag()), Action: kubeStatus,
 			},
 			{
-				Name: "retry", Usage: "send the rejected changes again", ArgsUsage: " ",
+				Name: "retry", Usage: "send the rejected changes again, and compare all tags", ArgsUsage: " ",
 				Flags: connectFlags(), Action: kubeRetry,
 			},
+			kubeCheckCommand(), kubeAdoptCommand(),
 		},
 	}
 }
@@ -43,24 +45,50 @@ func kubeStatus(c *cli.Context) error {
 		if s.NamelessCount > 0 {
 			row(w, "", count(s.NamelessCount, "repository")+" without a stream, because of the name: "+firstOf(s))
 		}
+		if s.Tags != nil {
+			row(w, "Tags", tagsState(s.Tags))
+		}
+		owners := cmp.Or(s.Owners, new(api.Owners))
+		for _, warning := range owners.Warnings {
+			row(w, "Projects", "may get the images of deleted ones: "+warning)
+		}
 		row(w)
 		row(w, "API", "SERVED", "SO")
 		for _, a := range s.APIs {
 			row(w, a.Group, yes(a.Served), a.Use)
 		}
-		if len(s.Rejected) == 0 {
-			return
+		rejectedRows(w, s.Rejected)
+		if s.Tags != nil && len(s.Tags.First) > 0 {
+			row(w)
+			streamFindingRows(w, s.Tags.First)
 		}
-		row(w)
-		row(w, "REFUSED", "CHANGE", "WHEN", "WHY")
-		for _, a := range s.Rejected {
-			name := string(a.Repository)
-			if a.Tag != "" {
-				name += ":" + string(a.Tag)
-			}
-			row(w, name, a.Change, human.Time(a.Time), a.Problem)
-		}
+		formerRows(w, owners.Former)
 	})
+}
+
+func rejectedRows(w io.Writer, all []api.RejectedChange) {
+	if len(all) == 0 {
+		return
+	}
+	row(w)
+	row(w, "REFUSED", "CHANGE", "WHEN", "WHY")
+	for _, a := range all {
+		name := string(a.Repository)
+		if a.Tag != "" {
+			name += ":" + string(a.Tag)
+		}
+		row(w, name, a.Change, human.Time(a.Time), a.Problem)
+	}
+}
+
+func tagsState(t *api.StreamTags) string {
+	switch {
+	case t.Error != "":
+		return "unknown: " + t.Error
+	case t.Behind > 0:
+		return count(t.Behind, "tag") + " without the image that the stream names; run skerry kube check"
+	}
+	return "follow their image streams"
 }
 
 func streamsState(s api.Streams) string {
@@ -69,6 +97,8 @@ func streamsState(s api.Streams) string {
 		return "get no changes: " + s.Error + "; if a permission is missing, apply access.yaml again"
 	case !s.Kept:
 		return "none: the cluster has no API image.openshift.io, or has not responded yet"
+	case s.Waiting == 0 && s.Tags != nil && (s.Tags.Behind > 0 || s.Tags.Error != ""):
+		return "no change to send"
 	case s.Waiting == 0:
 		return "have every change"
 	case s.Oldest == nil:

@@ -113,8 +113,8 @@ func (f activityFilter) covers(t time.Time) bool {
 func (f activityFilter) Filtered() bool { return f != activityFilter{} }
 
 // seesActivity reports whether the reader may see an activity. Administrators see all activities. Other users see their
-// own, and the successful ones in repositories to which they may push. They see failed ones there only if they manage
-// the team. pushes caches the permission for each repository.
+// own, and the successful ones in repositories to which they may push. They see failed ones there, and those of
+// an earlier project, only if they manage the team. pushes caches the permission for each repository.
 func (v *visit) seesActivity(a api.Activity, pushes map[meta.RepoName]bool) (bool, error) {
 	switch {
 	case v.viewer.Admin:
@@ -123,7 +123,7 @@ func (v *visit) seesActivity(a api.Activity, pushes map[meta.RepoName]bool) (boo
 		return false, nil
 	case a.Who == v.who.String() && !a.Time.Before(v.who.Since): // an earlier account may have had this name
 		return true, nil
-	case a.Repository == "" || !a.Done() && !v.who.Delegates(a.Repository.Namespace()):
+	case a.Repository == "" || (!a.Done() || a.Former) && !v.who.Delegates(a.Repository.Namespace()):
 		return false, nil
 	}
 	may, known := pushes[a.Repository]

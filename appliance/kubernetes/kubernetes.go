@@ -24,6 +24,7 @@ import (
 	"skerry.dev/skerry/kube/disruption"
 	"skerry.dev/skerry/kube/imagestream"
 	kubeoperator "skerry.dev/skerry/kube/operator"
+	"skerry.dev/skerry/kube/owner"
 	"skerry.dev/skerry/kube/trigger"
 	"skerry.dev/skerry/kube/usage"
 	"skerry.dev/skerry/meta"
@@ -40,6 +41,8 @@ type Config struct {
 
 	// Import imports a tag of an image stream from its upstream.
 	Import func(ctx context.Context, repo meta.RepoName, tag meta.Tag) error
+	// Lacks returns why an image of a stream cannot be pulled, or "". After an error, that is unknown.
+	Lacks func(ctx context.Context, repo meta.RepoName, found imagestream.Found) (why string, err error)
 	// Busy reports whether clients keep this node busy.
 	Busy func() bool
 	// CA returns the certificate of the registry's own CA, or nil if there is none.
@@ -58,7 +61,9 @@ type Integration struct {
 	triggers *trigger.Controller // nil if kube is nil
 	usage    *usage.Watch        // nil if kube is nil
 	pods     *disruption.Guard   // nil unless this node is a pod
-	streams  *imagestream.Metrics
+	owners   *owner.Owners       // nil if kube is nil
+	streams  imagestream.Streams // zero if kube is nil
+	metrics  *imagestream.Metrics
 }
 
 // Find returns the Kubernetes cluster in the settings, or the one in which this process is a pod. It returns nil if
@@ -83,8 +88,13 @@ func Find(s config.Config, version string, now func() time.Time, log *slog.Logge
 
 // New returns an Integration with the Kubernetes cluster in cfg.Cluster, if there is one.
 func New(cfg Config) *Integration {
-	i := &Integration{Config: cfg, kube: cfg.Cluster.Kube, streams: imagestream.NewMetrics()}
+	i := &Integration{Config: cfg, kube: cfg.Cluster.Kube, metrics: imagestream.NewMetrics()}
 	if i.kube != nil {
+		i.owners = owner.New(owner.Config{
+			Cluster: i.kube, Meta: i.Meta, Confirm: i.Cluster.Confirm, Log: i.Log,
+			Returned: func(ctx context.Context) error { return imagestream.Retry(ctx, i.Meta) },
+		})
+		i.streams = imagestream.Streams{Cluster: i.kube, Meta: i.Meta, Owners: i.owners, Ours: i.Objects.Ours}
 		i.pods = i.newGuard()
 		i.usage = usage.NewWatch(i.kube)
 		i.triggers = trigger.New(trigger.Config{
@@ -110,7 +120,7 @@ func (i *Integration) Run(ctx context.Context) error {
 	fromCluster := kubeoperator.New(operator)
 	g.Go(func() error {
 		return i.Cluster.WhileLeading(ctx, i.keepStreams, i.keepLimits, i.triggers.Run, i.usage.Run, fromCluster.Run,
-			i.trustService)
+			i.trustService, i.owners.Run)
 	})
 	return g.Wait()
 }
@@ -146,10 +156,10 @@ func (i *Integration) Auth() auth.Kubernetes {
 	if i.kube == nil {
 		return nil
 	}
-	return users{i.kube, i.Meta.DB}
+	return users{i.kube, i.owners, i.Meta.DB}
 }
 
 // Collectors returns the metrics of image streams.
 func (i *Integration) Collectors() []prometheus.Collector {
-	return append(i.streams.Collectors(), i.waitingChanges())
+	return append(i.metrics.Collectors(), i.waitingChanges())
 }

@@ -14,15 +14,15 @@ import (
 )
 
 // Registry returns the access to this registry for the objects of the Kubernetes cluster.
-func (i *Integration) Registry() kubeoperator.Registry { return registry{i} }
+func (i *Integration) Registry() kubeoperator.Registry { return configured{i} }
 
-// registry lets the objects of the Kubernetes cluster configure this registry.
-type registry struct{ i *Integration }
+// configured lets the objects of the Kubernetes cluster configure this registry.
+type configured struct{ i *Integration }
 
-var _ kubeoperator.Registry = registry{}
+var _ kubeoperator.Registry = configured{}
 
 // Object implements [kubeoperator.Registry].
-func (reg registry) Object(k resource.Kind, name string) ([]byte, error) {
+func (reg configured) Object(k resource.Kind, name string) ([]byte, error) {
 	r, err := reg.i.Objects.Get(k, name)
 	if errors.Is(err, meta.ErrNotFound) {
 		return nil, nil
@@ -37,7 +37,7 @@ func (reg registry) Object(k resource.Kind, name string) ([]byte, error) {
 }
 
 // Take implements [kubeoperator.Registry].
-func (reg registry) Take(ctx context.Context, doc []byte) (wrong string, err error) {
+func (reg configured) Take(ctx context.Context, doc []byte) (wrong string, err error) {
 	d, err := resource.Decode(doc)
 	if err != nil {
 		return err.Error(), nil //nolint:nilerr // an invalid object is a result, not an error
@@ -61,7 +61,7 @@ func notStored(err error) error {
 }
 
 // Note implements [kubeoperator.Registry].
-func (reg registry) Note(ctx context.Context, came resource.Kubernetes) error {
+func (reg configured) Note(ctx context.Context, came resource.Kubernetes) error {
 	next, err := json.Marshal(came)
 	if err != nil {
 		return fmt.Errorf("encode the state of the cluster's objects: %w", err)
@@ -80,7 +80,7 @@ func (reg registry) Note(ctx context.Context, came resource.Kubernetes) error {
 }
 
 // Status implements [kubeoperator.Registry].
-func (reg registry) Status(k resource.Kind) ([]byte, error) {
+func (reg configured) Status(k resource.Kind) ([]byte, error) {
 	r, err := reg.i.Objects.Get(k, resource.SingleName)
 	if err != nil {
 		return nil, err
@@ -89,4 +89,4 @@ func (reg registry) Status(k resource.Kind) ([]byte, error) {
 }
 
 // CA implements [kubeoperator.Registry].
-func (reg registry) CA() []byte { return reg.i.CA() }
+func (reg configured) CA() []byte { return reg.i.CA() }

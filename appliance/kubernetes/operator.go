@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
 )
@@ -47,10 +48,8 @@ func (o operator) Streams(ctx context.Context) (s api.Streams, err error) {
 	if err != nil {
 		return s, err
 	}
-	if !s.Kept || s.Oldest != nil {
-		if err := imagestream.Check(ctx, o.kube); err != nil {
-			s.Error = err.Error()
-		}
+	if err := imagestream.Check(ctx, o.kube); err != nil {
+		s.Error = err.Error()
 	}
 	if !s.Kept {
 		return s, nil
@@ -63,6 +62,11 @@ func (o operator) Streams(ctx context.Context) (s api.Streams, err error) {
 func (o operator) RetryStreams(ctx context.Context) (n int, err error) {
 	if o.kube == nil {
 		return 0, errNoKubernetes
+	}
+	if o.kube.Serves(kube.StreamsGroup) {
+		if err := imagestream.Retry(ctx, o.Meta); err != nil {
+			return 0, err
+		}
 	}
 	var aside []meta.Message
 	err = o.messages(ctx, func(m meta.Message) error {
@@ -102,7 +106,7 @@ func (i *Integration) nameless(ctx context.Context) (n int, first []meta.RepoNam
 		}
 		for _, name := range names {
 			last = string(name)
-			if imagestream.CanBe(name) {
+			if imagestream.CanBe(name) || name.Original() != name {
 				continue
 			}
 			n++

@@ -14,8 +14,8 @@ import (
 // keepStreams keeps the image streams of the cluster and the repositories in step. It runs while this node leads.
 func (i *Integration) keepStreams(ctx context.Context) error {
 	return imagestream.New(imagestream.Config{
-		Cluster: i.kube, Meta: i.Meta, Blob: i.Storage.ReadBlob, Import: i.Import, Host: i.Objects.ImageHost,
-		Log: i.Log, Metrics: i.streams, Busy: i.Busy,
+		Streams: i.streams, Blob: i.Storage.ReadBlob, Import: i.Import, Host: i.Objects.ImageHost,
+		Log: i.Log, Metrics: i.metrics, Busy: i.Busy,
 	}).Run(ctx)
 }
 

@@ -8,15 +8,18 @@ import (
 	"net/http"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/kube"
+	"skerry.dev/skerry/kube/owner"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/tls"
 )
 
 // users lets package auth verify the users of the Kubernetes cluster.
 type users struct {
-	kube *kube.Cluster
-	db   *meta.DB
+	kube   *kube.Cluster
+	owners *owner.Owners
+	db     *meta.DB
 }
 
 var _ auth.Kubernetes = users{}
@@ -85,7 +88,7 @@ func (n users) guest(u kube.User) auth.KubernetesUser {
 			if actions&a.action == 0 {
 				continue
 			}
-			err := n.kube.May(ctx, u, a.act, repo)
+			err := n.owners.May(ctx, u, a.act, meta.RepoName(repo))
 			if err == nil && a.action == auth.Push && !n.has(repo) {
 				err = n.kube.MayBegin(ctx, u, repo)
 			}
@@ -112,6 +115,10 @@ func asAuth(err error) error {
 		return auth.ErrBadCredentials
 	case errors.Is(err, kube.ErrDenied):
 		return auth.ErrDenied
+	case owner.IsLocked(err):
+		return fmt.Errorf("%w: %w", auth.ErrDenied, &registry.DeniedError{Reason: err.Error()})
+	case errors.Is(err, kube.ErrNamespaces), errors.Is(err, owner.ErrUnrecorded):
+		return &auth.UnavailableError{Err: err, Sentence: err.Error()}
 	case errors.Is(err, kube.ErrUnchecked):
 		return &auth.UnavailableError{
 			Err: err,

@@ -33,7 +33,7 @@ func newQuotas(kubernetes bool) quotas {
 		{kind: resource.LimitRangeKind, read: resource.ReadLimitRange},
 	}
 	if kubernetes { // otherwise the metadata may still have the limit ranges of an earlier cluster
-		kinds = append(kinds, setCache[meta.Quota]{kind: string(ClusterLimitsKind), read: resource.ReadLimitRange})
+		kinds = append(kinds, setCache[meta.Quota]{kind: string(ClusterLimitsKind), read: readClusterLimits})
 	}
 	return quotas{kinds: kinds}
 }

@@ -34,6 +34,23 @@ var (
 	ErrManifest = manifest.ErrInvalid
 )
 
+// A DeniedError is [ErrDenied] with a reason for the client.
+type DeniedError struct{ Reason string }
+
+func (e *DeniedError) Error() string { return e.Reason }
+
+// Unwrap returns [ErrDenied].
+func (*DeniedError) Unwrap() error { return ErrDenied }
+
+// denied returns the fault for [ErrDenied].
+func denied(err error) *fault {
+	message := "requested access to the resource is denied; ask an administrator for a role on the repository"
+	if e, is := errors.AsType[*DeniedError](err); is {
+		message = e.Reason
+	}
+	return &fault{status: http.StatusForbidden, code: codeDenied, message: message}
+}
+
 // These are the error codes of the distribution specification. It has no others below 500. From 500 on it defines none,
 // so the last four come from this package or from distribution.
 const (
@@ -162,10 +179,7 @@ func translate(t target, err error) *fault {
 	case errors.Is(err, ErrUnauthorized):
 		return unauthorized(t)
 	case errors.Is(err, ErrDenied):
-		return &fault{
-			status: http.StatusForbidden, code: codeDenied,
-			message: "requested access to the resource is denied; ask an administrator for a role on the repository",
-		}
+		return denied(err)
 	case errors.As(err, &tooLarge):
 		return &fault{
 			status: http.StatusRequestEntityTooLarge, code: codeManifestInvalid,

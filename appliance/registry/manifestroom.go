@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -20,7 +21,7 @@ type manifestRoom struct{ *semaphore.Weighted }
 
 func newManifestRoom() manifestRoom { return manifestRoom{semaphore.NewWeighted(manifestRoomSize)} }
 
-// enter waits for room for a manifest. The caller must call leave when it is stored.
+// enter waits for room for a manifest. The caller must call leave when it is stored, and may repeat that.
 func (m manifestRoom) enter(ctx context.Context, size int64) (leave func(), err error) {
 	if size < largeManifest {
 		return func() {}, nil
@@ -30,5 +31,5 @@ func (m manifestRoom) enter(ctx context.Context, size int64) (leave func(), err 
 	if err := m.Acquire(ctx, size); err != nil {
 		return nil, &LimitError{RetryAfter: 10, Reason: "too many large manifests are pushed at the same time"}
 	}
-	return func() { m.Release(size) }, nil
+	return sync.OnceFunc(func() { m.Release(size) }), nil
 }

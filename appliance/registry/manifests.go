@@ -128,7 +128,7 @@ func (h *front) putManifest(w http.ResponseWriter, r *http.Request, t target) er
 	if p.was, err = h.checkTags(w, r, t.repo, p); err != nil {
 		return err
 	}
-	m, err := h.repository(t.repo, actor).push(r.Context(), p)
+	m, err := h.pushToStream(w, r, h.repository(t.repo, actor), p, leave)
 	if err != nil {
 		return err
 	}

@@ -147,6 +147,8 @@ type Config struct {
 	Changeable func() error
 	// MayTag returns an error if a pushed manifest must not have these tags. If nil, it may have all.
 	MayTag func(r *http.Request, repo meta.RepoName, tags []meta.Tag, d digest.Digest, payload []byte) error
+	// Streams is nil without a Kubernetes cluster.
+	Streams Streams
 	// InUse returns the images that the Kubernetes cluster uses. They do not go along with a deleted image. If InUse or
 	// its result is nil, no image is in use.
 	InUse func(ctx context.Context) (meta.InUse, error)
@@ -169,6 +171,7 @@ type front struct {
 	writeState   func() error
 	majority     func() error
 	mayTag       func(*http.Request, meta.RepoName, []meta.Tag, digest.Digest, []byte) error
+	streams      Streams
 	inUse        func(context.Context) (meta.InUse, error)
 	manifestMax  int64
 	manifestRoom manifestRoom
@@ -215,6 +218,7 @@ func Handler(ctx context.Context, cfg Config) (http.Handler, error) {
 		writeState:   cfg.WriteState,
 		majority:     cfg.Changeable,
 		mayTag:       cfg.MayTag,
+		streams:      cfg.Streams,
 		inUse:        cfg.InUse,
 		manifestMax:  cfg.ManifestBytesMax,
 		manifestRoom: newManifestRoom(),

@@ -11,6 +11,7 @@ import (
 	imagev1 "github.com/openshift/api/image/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/meta"
@@ -24,6 +25,11 @@ func (t *sender) message(ctx context.Context, m meta.Message) error {
 	name := nameOf(m.Repo)
 	if m.Change == meta.ChangeDelete {
 		return t.remove(ctx, name, target{m.Repo, m.Tag})
+	}
+	if m.Again {
+		if wanted, err := t.wanted(ctx, m); !wanted || err != nil {
+			return err
+		}
 	}
 	manifest, err := t.Meta.Manifest(m.Repo, m.Digest)
 	if errors.Is(err, meta.ErrNotFound) || errors.Is(err, meta.ErrRepositoryUnknown) {
@@ -96,7 +102,14 @@ func (t *sender) make(ctx context.Context, image imagev1.Image) error {
 
 // mapping makes an image the current one of a tag in a stream. It creates the stream if necessary.
 func (t *sender) mapping(ctx context.Context, name kube.Name, m meta.Message, image imagev1.Image) (err error) {
-	known, _ := t.streams.Get(name)
+	known, watched := t.streams.Get(name)
+	if !watched { // the stream is new, or the list is not complete yet
+		live, err := readOrEmpty(ctx, t.Cluster, m.Repo)
+		if err != nil {
+			return err
+		}
+		known = summaryOf(live)
+	}
 	if of := (target{m.Repo, m.Tag}); t.expect(of, m.Digest) {
 		defer func() {
 			if refused(err) {
@@ -134,12 +147,7 @@ func (t *sender) mapTo(ctx context.Context, home string, name kube.Name, tag met
 
 // create creates an image stream, unless it exists. It returns [stream.home] of a new one.
 func (t *sender) create(ctx context.Context, name kube.Name) (home string, err error) {
-	o, err := objectOf("ImageStream",
-		&imagev1.ImageStream{ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}})
-	if err != nil {
-		return "", err
-	}
-	o, err = t.Cluster.Objects(resource("imagestreams")).Namespace(name.Namespace).Create(ctx, o, metav1.CreateOptions{})
+	o, err := createEmpty(ctx, t.Cluster, name, metav1.CreateOptions{})
 	switch {
 	case err == nil:
 		return streamOf(o).home, nil
@@ -149,6 +157,18 @@ func (t *sender) create(ctx context.Context, name kube.Name) (home string, err e
 		return "", fmt.Errorf("%w %s", errNoNamespace, name.Namespace)
 	}
 	return "", fmt.Errorf("create image stream %s: %w", name, err)
+}
+
+// createEmpty creates an image stream without tags.
+func createEmpty(
+	ctx context.Context, c *kube.Cluster, name kube.Name, options metav1.CreateOptions,
+) (*unstructured.Unstructured, error) {
+	o, err := objectOf("ImageStream",
+		&imagev1.ImageStream{ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}})
+	if err != nil {
+		return nil, err
+	}
+	return c.Objects(resource("imagestreams")).Namespace(name.Namespace).Create(ctx, o, options)
 }
 
 // missing returns the type of the resource that was not found, or "" if err is another error.

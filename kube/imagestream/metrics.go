@@ -10,10 +10,11 @@ import (
 
 // Metrics are the metrics of Syncers.
 type Metrics struct {
-	lag      prometheus.Histogram
-	failed   prometheus.Counter
-	followed prometheus.Counter
-	refused  *prometheus.GaugeVec
+	lag        prometheus.Histogram
+	failed     prometheus.Counter
+	followed   prometheus.Counter
+	refused    *prometheus.GaugeVec
+	unresolved prometheus.Gauge
 }
 
 // NewMetrics returns metrics with all counters at 0.
@@ -34,6 +35,10 @@ func NewMetrics() *Metrics {
 			Help: "Changes that the cluster rejected: it has no such namespace, no image stream can have such an image, " +
 				"or other reasons. The leader counts.",
 		}, []string{"reason"}),
+		unresolved: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "skerry_imagestream_unresolved_tags",
+			Help: "Tags that cannot have the image that their image stream names. The leader counts.",
+		}),
 	}
 	m.refusedAre(nil)
 	return m
@@ -41,7 +46,7 @@ func NewMetrics() *Metrics {
 
 // Collectors returns the metrics.
 func (m *Metrics) Collectors() []prometheus.Collector {
-	return []prometheus.Collector{m.lag, m.failed, m.followed, m.refused}
+	return []prometheus.Collector{m.lag, m.failed, m.followed, m.refused, m.unresolved}
 }
 
 // told records how long a message took to reach the cluster.

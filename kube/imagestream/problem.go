@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/meta"
 )
 
@@ -25,6 +26,7 @@ const (
 // change.
 var (
 	errNoNamespace = errors.New("the cluster has no namespace")
+	errLocked      = errors.New("the image stream has another owner")
 	errUnreadable  = errors.New("the image cannot be read here")
 	// errImpossible is returned for images that no image stream can have, because the API server finds them invalid.
 	errImpossible = errors.New("no image stream can have it")
@@ -50,7 +52,7 @@ func problemOf(err error) string {
 // attemptsFor returns how often a message may fail with err before it is set aside.
 func attemptsFor(err error) int {
 	switch {
-	case errors.Is(err, errNoNamespace), isInvalidObject(err):
+	case errors.Is(err, errNoNamespace), errors.Is(err, errLocked), isInvalidObject(err):
 		return 1
 	case errors.Is(err, errUnreadable):
 		return unreadMax
@@ -63,7 +65,8 @@ func attemptsFor(err error) int {
 // scopeOf returns the name of the namespace or the stream that a problem concerns. If the cluster accepts one message
 // that was set aside, it probably accepts all others of that scope.
 func scopeOf(repo meta.RepoName, problem string) string {
-	if failing(problem) || strings.HasPrefix(problem, errTooLarge.Error()) {
+	if failing(problem) || strings.HasPrefix(problem, errTooLarge.Error()) ||
+		strings.HasPrefix(problem, errLocked.Error()) {
 		return string(repo)
 	}
 	return nameOf(repo).Namespace
@@ -106,7 +109,8 @@ func tooLarge(err error) bool {
 
 // refused reports whether an immediate repetition would fail with the same error.
 func refused(err error) bool {
-	if errors.Is(err, errNoNamespace) || errors.Is(err, errUnreadable) || tooLarge(err) {
+	if errors.Is(err, errNoNamespace) || errors.Is(err, errLocked) || errors.Is(err, kube.ErrNamespaces) ||
+		errors.Is(err, errUnreadable) || tooLarge(err) {
 		return true
 	}
 	var status apierrors.APIStatus

@@ -32,7 +32,12 @@ func (w *world) refuses(repo meta.RepoName, want string) {
 }
 
 // alerting returns the value that the alert SkerryImageStreamsRefuse reads.
-func (w *world) alerting() float64 {
+func (w *world) alerting() float64 { return w.gauge("skerry_imagestream_refused_changes") }
+
+func (w *world) unresolved() float64 { return w.gauge("skerry_imagestream_unresolved_tags") }
+
+// gauge returns a metric of the last Syncer. If it has a label, that must be "other".
+func (w *world) gauge(name string) float64 {
 	w.t.Helper()
 	r := prometheus.NewRegistry()
 	r.MustRegister(w.metrics.Collectors()...)
@@ -40,7 +45,7 @@ func (w *world) alerting() float64 {
 	w.must(err)
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
-			if f.GetName() == "skerry_imagestream_refused_changes" && m.GetLabel()[0].GetValue() == "other" {
+			if f.GetName() == name && (len(m.GetLabel()) == 0 || m.GetLabel()[0].GetValue() == "other") {
 				return m.GetGauge().GetValue()
 			}
 		}
@@ -158,9 +163,9 @@ func TestRefusedListOfStreamsIsReported(t *testing.T) {
 		t.Errorf("the log has %q, want the answer of the cluster", line)
 	}
 	w.until("Check names the answer", func() bool {
-		err := imagestream.Check(t.Context(), w.cluster)
+		err := imagestream.Check(t.Context(), w.node().Cluster)
 		return err != nil && strings.Contains(err.Error(), "no list")
 	})
 	w.answers("imagestreams", "", 0)
-	w.until("Check finds nothing", func() bool { return imagestream.Check(t.Context(), w.cluster) == nil })
+	w.until("Check finds nothing", func() bool { return imagestream.Check(t.Context(), w.node().Cluster) == nil })
 }

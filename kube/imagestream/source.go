@@ -3,7 +3,6 @@ package imagestream
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/meta"
 )
 
@@ -27,118 +25,37 @@ type Source struct {
 	Insecure   bool   // whether the registry may use plain HTTP or an invalid certificate
 }
 
-// A Found is an image of a stream, and where it can be fetched.
-type Found struct {
-	Digest digest.Digest
-	Tag    meta.Tag // a tag that names the image now; empty if the image is only in the history
-	// Giver is the stream that Tag was created from with oc tag, or empty. The API server has checked that the user may
-	// pull from that stream. A digest alone gives no permission (I7).
-	Giver   meta.RepoName
-	Sources []Source // outside of the stream, the best first
-}
-
-// Find asks the cluster for an image of the stream repo. With a tag, it is the image that the tag names now. Without a
-// tag, it is the image with digest d, if that is in the history of the stream. Find returns [meta.ErrNotFound] if there
-// is no such stream or image.
-func Find(ctx context.Context, c *kube.Cluster, repo meta.RepoName, tag meta.Tag, d digest.Digest) (Found, error) {
-	s, err := read(ctx, c, repo)
-	if err != nil {
-		return Found{}, err
+// Upstreams returns the other registries that the stream repo names now for a blob or a platform, the best first. It
+// returns none if the stream lists no image with that part.
+func (s Streams) Upstreams(ctx context.Context, repo meta.RepoName, part digest.Digest) (all []Source, err error) {
+	if !s.Cluster.Serves(group) || !CanBe(repo) {
+		return nil, nil
 	}
-	if tag != "" {
-		d = newest(s, string(tag))
-	} else {
-		tag = namedBy(s, d)
-	}
-	f := Found{Digest: d, Tag: tag, Giver: giverOf(s, tag), Sources: sourcesOf(s, d)}
-	if d == "" || f.Giver == "" && len(f.Sources) == 0 {
-		return Found{}, meta.ErrNotFound
-	}
-	return f, nil
-}
-
-// Names returns the digest that a tag of the stream repo names now, or "" if there is none.
-func Names(ctx context.Context, c *kube.Cluster, repo meta.RepoName, tag meta.Tag) (digest.Digest, error) {
-	s, err := read(ctx, c, repo)
-	if errors.Is(err, meta.ErrNotFound) {
-		return "", nil
+	images, err := s.Meta.Containing(repo, part)
+	if len(images) == 0 && (err == nil || meta.Absent(err)) {
+		return nil, nil
 	}
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	return newest(s, string(tag)), nil
+	live, err := readOrEmpty(ctx, s.Cluster, repo)
+	if err != nil || s.Owners.Lock(repo) != nil {
+		return nil, err
+	}
+	return s.upstreamsOf(live, images...), nil
 }
 
-// namedBy returns a tag that names d now, or "".
-func namedBy(s *imagev1.ImageStream, d digest.Digest) meta.Tag {
-	for _, t := range s.Status.Tags {
-		if tag, err := meta.ParseTag(t.Tag); err == nil && newest(s, t.Tag) == d {
-			return tag
-		}
-	}
-	return ""
+// upstreamsOf is sourcesOf without the repositories of this registry.
+func (s Streams) upstreamsOf(live *imagev1.ImageStream, images ...digest.Digest) []Source {
+	return slices.DeleteFunc(sourcesOf(live, images...), func(at Source) bool {
+		host, _, _ := strings.Cut(at.Repository, "/")
+		return s.Ours(host)
+	})
 }
 
-// read reads the stream repo. It returns [meta.ErrNotFound] if there is none.
-func read(ctx context.Context, c *kube.Cluster, repo meta.RepoName) (*imagev1.ImageStream, error) {
-	name := nameOf(repo)
-	if name.Name == "" || strings.Contains(name.Name, "/") || !c.Serves(group) {
-		return nil, meta.ErrNotFound
-	}
-	o, err := c.Objects(resource("imagestreams")).Namespace(name.Namespace).Get(ctx, name.Name, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
-		return nil, meta.ErrNotFound
-	}
-	s := new(imagev1.ImageStream)
-	if err == nil {
-		err = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, s)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read image stream %s: %w", name, err)
-	}
-	return s, nil
-}
-
-// giver returns [Found.Giver] for a tag.
-func giver(ctx context.Context, c *kube.Cluster, of target) (meta.RepoName, error) {
-	s, err := read(ctx, c, of.repo)
-	if errors.Is(err, meta.ErrNotFound) {
-		return "", nil
-	}
-	if err != nil {
-		return "", err
-	}
-	return giverOf(s, of.tag), nil
-}
-
-// giverOf returns the stream that a tag was created from, or "".
-func giverOf(s *imagev1.ImageStream, tag meta.Tag) meta.RepoName {
-	for _, t := range s.Spec.Tags {
-		if t.Name != string(tag) || t.From == nil || t.From.Kind == "DockerImage" {
-			continue
-		}
-		stream, _, _ := strings.Cut(t.From.Name, "@")
-		stream, _, _ = strings.Cut(stream, ":")
-		return meta.RepoName(cmp.Or(t.From.Namespace, s.Namespace) + "/" + stream)
-	}
-	return ""
-}
-
-// newest returns the digest that a tag names, or "" if it is unknown.
-func newest(s *imagev1.ImageStream, tag string) digest.Digest {
-	for _, t := range s.Status.Tags {
-		if t.Tag == tag && len(t.Items) > 0 {
-			if d, err := digest.Parse(t.Items[0].Image); err == nil {
-				return d
-			}
-		}
-	}
-	return ""
-}
-
-// sourcesOf returns the repositories that have an image, according to the history of all tags. Secure ones come first,
-// then those of newer entries. The stream itself is not included.
-func sourcesOf(s *imagev1.ImageStream, d digest.Digest) (all []Source) {
+// sourcesOf returns the repositories that have one of the images, according to the history of all tags. Secure ones
+// come first, then those of newer entries. The stream itself is not included.
+func sourcesOf(s *imagev1.ImageStream, images ...digest.Digest) (all []Source) {
 	own := []string{s.Status.PublicDockerImageRepository}
 	// If the cluster has no registry of its own, the status repeats the spec, which names the upstream.
 	if s.Status.DockerImageRepository != s.Spec.DockerImageRepository {
@@ -150,7 +67,7 @@ func sourcesOf(s *imagev1.ImageStream, d digest.Digest) (all []Source) {
 	}
 	for age := range longest {
 		for _, t := range s.Status.Tags {
-			if age >= len(t.Items) || t.Items[age].Image != d.String() {
+			if age >= len(t.Items) || !slices.Contains(images, digest.Digest(t.Items[age].Image)) {
 				continue
 			}
 			at := Source{repositoryOf(t.Items[age].DockerImageReference), insecure(s, t.Tag)}
@@ -186,13 +103,13 @@ func repositoryOf(reference string) string {
 	return name
 }
 
-// Secrets returns the data of the pull secrets in the namespace of the stream repo.
-func Secrets(ctx context.Context, c *kube.Cluster, repo meta.RepoName) (all []map[string][]byte, err error) {
-	name := nameOf(repo)
-	if name.Name == "" || strings.Contains(name.Name, "/") || !c.Serves(group) {
+// Secrets returns the data of the pull secrets in the namespace of the stream repo. A locked repository has none.
+func (s Streams) Secrets(ctx context.Context, repo meta.RepoName) (all []map[string][]byte, err error) {
+	if !s.Cluster.Serves(group) || !CanBe(repo) || s.Owners.Lock(repo) != nil {
 		return nil, nil
 	}
-	o, err := c.Objects(resource("imagestreams")).Namespace(name.Namespace).
+	name := nameOf(repo)
+	o, err := s.Cluster.Objects(resource("imagestreams")).Namespace(name.Namespace).
 		Get(ctx, name.Name, metav1.GetOptions{}, "secrets")
 	if apierrors.IsNotFound(err) {
 		return nil, nil
@@ -204,8 +121,8 @@ func Secrets(ctx context.Context, c *kube.Cluster, repo meta.RepoName) (all []ma
 	if err != nil {
 		return nil, fmt.Errorf("read pull secrets of image stream %s: %w", name, err)
 	}
-	for _, s := range list.Items {
-		all = append(all, s.Data)
+	for _, secret := range list.Items {
+		all = append(all, secret.Data)
 	}
 	return all, nil
 }

@@ -2,23 +2,22 @@ package imagestream
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/meta"
 )
 
 // group is the API group for image streams.
-const group = "image.openshift.io"
+const group = kube.StreamsGroup
 
 // resource returns the resource with a plural name in that group.
 func resource(plural string) kube.Resource {
@@ -27,8 +26,7 @@ func resource(plural string) kube.Resource {
 
 // Config has what a [Syncer] needs. Import and Busy are optional.
 type Config struct {
-	Cluster *kube.Cluster
-	Meta    *meta.Store
+	Streams
 	// Blob reads a small blob, such as the configuration of an image.
 	Blob BlobReader
 	// Import imports the image that a tag of a stream names from another registry, and sets the tag here. If nil, such
@@ -36,7 +34,7 @@ type Config struct {
 	Import func(ctx context.Context, repo meta.RepoName, tag meta.Tag) error
 	// Host returns the name of this registry in the cluster, with a port unless that is 443.
 	Host func() string
-	// Busy reports whether clients keep this machine busy. Then streams are updated slowly. If nil, it never is.
+	// Busy reports whether clients keep this machine busy. Then a backlog is sent slowly. If nil, it never is.
 	Busy func() bool
 	Log  *slog.Logger
 	// Metrics may be shared by consecutive Syncers.
@@ -48,16 +46,18 @@ type Syncer struct {
 	Config
 	streams *kube.Informer[stream]
 
-	moved  *kube.Queue[target] // tags to compare
-	missed atomic.Bool         // whether tags disappeared from streams while nothing watched
+	moved   *kube.Queue[meta.RepoName] // repositories with notes
+	imports *kube.Queue[attempt]
 
-	mu      sync.Mutex               // guards the rest
-	gone    map[target]digest.Digest // deleted tags of streams, and their last digests
-	settled map[target]struct{}      // tags whose last change was our own, or that existed at the start
-	posted  map[target]posted        // our own changes that the watch has not shown yet
+	missed     atomic.Bool // whether tags may have disappeared from streams while nothing watched
+	overflowed atomic.Bool // see resyncState
+	sendable   wait.Signal // wakes the sender
+	postponed  wait.Signal // a tag was recorded as unresolved
 
-	foreign map[target]retry // tags whose images are to be imported
-	arrived chan struct{}    // signals that there are new ones
+	mu         sync.Mutex                          // guards the three maps
+	notes      map[meta.RepoName]map[meta.Tag]note // tags to compare
+	posted     map[target]posted
+	unresolved map[target]unresolved
 
 	probe time.Duration // probeEvery, except in tests
 	again time.Duration // retryFirst, except in tests
@@ -75,49 +75,66 @@ func New(cfg Config) *Syncer {
 		cfg.Import = func(context.Context, meta.RepoName, meta.Tag) error { return meta.ErrNotFound }
 	}
 	s := &Syncer{
-		Config: cfg, gone: map[target]digest.Digest{}, settled: map[target]struct{}{},
-		posted:  map[target]posted{},
-		foreign: map[target]retry{}, arrived: make(chan struct{}, 1), probe: probeEvery, again: retryFirst,
+		Config: cfg, notes: map[meta.RepoName]map[meta.Tag]note{}, posted: map[target]posted{},
+		unresolved: map[target]unresolved{}, probe: probeEvery, again: retryFirst,
 	}
 	s.moved = kube.NewQueue(cfg.Cluster, s.compare)
-	s.streams = kube.NewInformer(cfg.Cluster, resource("imagestreams"), streamOf, s.changed)
+	s.imports = kube.NewQueue(cfg.Cluster, s.importOne)
+	s.streams = kube.NewInformer(cfg.Cluster, resource("imagestreams"), streamOf, s.changed).AfterList(s.listed)
 	return s
 }
 
 // Run synchronizes repositories and streams until ctx ends.
 func (s *Syncer) Run(ctx context.Context) error {
+	defer s.Metrics.unresolved.Set(0) // the next Syncer counts them
+	t := newSender(s)
+	_, index := s.Meta.StreamVersions()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.streams.Run(ctx) })
-	g.Go(func() error {
-		if s.begin(ctx) {
-			g.Go(func() error { return s.send(ctx) })
-		}
-		g.Go(func() error { return s.importLoop(ctx) })
-		return s.moved.Run(ctx, followersMax)
-	})
+	s.begin(ctx)
+	g.Go(func() error { return t.followChanges(ctx, index) })
+	g.Go(func() error { return t.express.Run(ctx, callsMax) })
+	s.persist(ctx, s.streams.Known)
+	g.Go(func() error { return t.run(ctx) })
+	g.Go(func() error { return s.moved.Run(ctx, followersMax) })
+	g.Go(func() error { return s.imports.Run(ctx, importsMax) })
+	g.Go(func() error { return s.retryUnresolved(ctx) })
 	return g.Wait()
 }
 
-// begin waits until the streams of the cluster are known, and then opens the outbox. It returns false if ctx ends
-// first.
-func (s *Syncer) begin(ctx context.Context) bool {
+// begin opens the outbox once the cluster is known to have image streams. It does not wait for their list, because a
+// push counts as newer than its stream only from then on.
+func (s *Syncer) begin(ctx context.Context) {
+	s.persist(ctx, func() (bool, error) {
+		err := s.fill(ctx, "") // the last leader's work must be complete before an outage lets the outbox overflow
+		return err == nil, err
+	})
+	s.persist(ctx, func() (bool, error) {
+		if !s.Cluster.Serves(group) {
+			return false, nil
+		}
+		err := s.open(ctx)
+		return err == nil, err
+	})
+}
+
+// persist repeats a step until it is done, or until ctx ends. It logs the first error.
+func (s *Syncer) persist(ctx context.Context, step func() (done bool, err error)) {
 	for logged := false; ctx.Err() == nil; {
-		known, err := s.streams.Known()
-		if !known || !s.Cluster.Serves(group) {
-			if err != nil && !logged && ctx.Err() == nil && s.Cluster.Serves(group) {
-				s.Log.WarnContext(ctx, "image streams not synchronized", "err", err)
-				logged = true
-			}
-			pause(ctx, lookAgain)
+		done, err := step()
+		if done {
+			return
+		}
+		if err == nil {
+			wait.For(ctx, lookAgain)
 			continue
 		}
-		if err = s.open(ctx); err == nil {
-			return true
+		if !logged && ctx.Err() == nil {
+			s.Log.WarnContext(ctx, "image streams not synchronized", "err", err)
 		}
-		s.Log.WarnContext(ctx, "image streams not synchronized", "err", err)
-		pause(ctx, retryMax)
+		logged = true
+		wait.For(ctx, s.again)
 	}
-	return false
 }
 
 // Check returns the error that keeps a Syncer from beginning, because the cluster refuses what it reads first. Check
@@ -140,45 +157,8 @@ func Check(ctx context.Context, c *kube.Cluster) error {
 // checkMax limits Check, because a user waits for it.
 const checkMax = 5 * time.Second
 
-// open opens the outbox for this cluster, and fills it with the existing tags.
-func (s *Syncer) open(ctx context.Context) error {
-	id, err := s.Cluster.ID(ctx)
-	if err != nil {
-		return fmt.Errorf("read the ID of the cluster: %w", err)
-	}
-	if err := s.Meta.OpenOutbox(ctx, id); err != nil {
-		return err
-	}
-	return s.fill(ctx)
-}
-
-// fill adds a message for every tag that was set before the outbox was opened, or while it was full.
-func (s *Syncer) fill(ctx context.Context) error {
-	for {
-		err := s.Meta.FillOutbox(ctx)
-		if errors.Is(err, meta.ErrNotFound) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// followersMax is how many tags are compared concurrently.
+// followersMax is how many streams are compared concurrently.
 const followersMax = 4
 
 // lookAgain is the pause between two checks whether the streams are known.
 const lookAgain = 100 * time.Millisecond
-
-// pause waits for d. It returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
-}

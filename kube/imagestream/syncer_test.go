@@ -68,7 +68,7 @@ func TestTagsFollowTheirStreams(t *testing.T) {
 	w.tag("thief/app", "live", one) // which knows the digest, and no more
 	stop := w.run()
 	w.names("prod/app", "live", one)
-	w.tag("prod/app", "live", two, one)
+	w.promote("team/app", two, "prod/app", "live")
 	w.names("prod/app", "live", two)
 	w.has("prod/app", "live", two, one) // it was not told back
 	w.tag("prod/app", "live")

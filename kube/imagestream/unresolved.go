@@ -12,7 +12,6 @@ import (
 
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube"
-	"skerry.dev/skerry/meta"
 )
 
 const (

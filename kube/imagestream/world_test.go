@@ -2,6 +2,7 @@ package imagestream_test
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,6 +22,7 @@ import (
 
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/kube/imagestream"
+	"skerry.dev/skerry/kube/owner"
 	"skerry.dev/skerry/meta"
 )
 
@@ -31,14 +34,22 @@ type world struct {
 	api  *httptest.Server
 	file string // kubeconfig
 
-	metrics *imagestream.Metrics // of the last Syncer
-	cluster *kube.Cluster        // of the last Syncer
+	metrics *imagestream.Metrics       // of the last Syncer
+	node    func() imagestream.Streams // connects at the first call
+	ahead   atomic.Int64               // how far the clock of the cached reviews is ahead
+	busy    bool
 	log     slog.Handler
 
 	mirrors map[string]string // lists of objects, by GROUP/VERSION/PLURAL; set before anybody asks
 
-	mu      sync.Mutex // guards the rest
+	mu sync.Mutex // guards the rest
+	projects
 	index   uint64
+	made    map[string]int                 // namespace/name:tag → the generation of its source
+	created map[string]time.Time           // namespace/name:tag@digest → its last mapping
+	writes  int                            // requests that change something
+	oldest  int                            // the first version that can be watched
+	down    bool                           // the image API fails
 	streams map[string]map[string][]string // namespace/name → tag → digests, newest first
 	from    map[string]string              // namespace/name:tag → the image stream's image that it was made from
 	version int                            // of the last change there
@@ -58,11 +69,13 @@ func newWorld(t *testing.T) *world {
 	t.Helper()
 	w := &world{t: t, streams: map[string]map[string][]string{}, status: map[string]int{}, news: make(chan struct{})}
 	w.from, w.refusal = map[string]string{}, map[string]int{}
-	w.log = slog.DiscardHandler
+	w.log, w.node = slog.DiscardHandler, sync.OnceValue(w.connect)
+	w.projects, w.made, w.created = newProjects(), map[string]int{}, map[string]time.Time{}
 	db, err := meta.OpenDB(meta.DBConfig{Dir: t.TempDir()})
 	w.must(err)
 	t.Cleanup(func() { w.must(db.Close()) })
 	w.Store = meta.NewStore(db, w, meta.StoreConfig{Now: func() time.Time { return time.Now().Add(w.skew) }})
+	w.must(w.Founded(t.Context()))
 	w.api = httptest.NewTLSServer(http.HandlerFunc(w.serve))
 	t.Cleanup(w.api.Close)
 	t.Cleanup(w.api.CloseClientConnections) // watches
@@ -100,14 +113,30 @@ func (w *world) Propose(_ context.Context, command []byte) ([]byte, error) {
 	return results[0], nil
 }
 
+// connect returns what every node has.
+func (w *world) connect() imagestream.Streams {
+	cluster, err := kube.Find(kube.Config{
+		Kubeconfig: w.file, Now: func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) },
+	})
+	w.must(err)
+	w.start(cluster.Run)
+	w.until("the cluster is known", func() bool { return cluster.Serves(kube.StreamsGroup) })
+	owners := owner.New(owner.Config{
+		Cluster: cluster, Meta: w.Store, Log: slog.New(w.log), Confirm: func(context.Context) error { return nil },
+		Returned: func(ctx context.Context) error { return imagestream.Retry(ctx, w.Store) },
+	})
+	return imagestream.Streams{Cluster: cluster, Meta: w.Store, Owners: owners, Ours: func(string) bool { return false }}
+}
+
+// forgetReviews lets all cached permissions expire.
+func (w *world) forgetReviews() { w.ahead.Add(int64(time.Minute)) }
+
 // run runs a Syncer until stop is called, or the test ends.
 func (w *world) run() (stop func()) {
 	w.t.Helper()
-	cluster, err := kube.Find(kube.Config{Kubeconfig: w.file})
-	w.must(err)
-	w.cluster, w.metrics = cluster, imagestream.NewMetrics()
+	w.metrics = imagestream.NewMetrics()
 	s := imagestream.New(imagestream.Config{
-		Cluster: cluster, Meta: w.Store, Host: func() string { return "registry.test" },
+		Streams: w.node(), Host: func() string { return "registry.test" }, Busy: func() bool { return w.busy },
 		Log: slog.New(w.log), Metrics: w.metrics,
 		Blob: func(context.Context, meta.RepoName, digest.Digest, int) ([]byte, error) { return []byte("{}"), nil },
 	})
@@ -117,18 +146,21 @@ func (w *world) run() (stop func()) {
 	if w.again > 0 {
 		s.RetryAfter(w.again)
 	}
+	return w.start(s.Run)
+}
+
+// start calls run in the background, until stop is called or the test ends.
+func (w *world) start(run func(context.Context) error) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	var both sync.WaitGroup
-	for _, run := range []func(context.Context) error{cluster.Run, s.Run} {
-		both.Go(func() {
-			if err := run(ctx); err != nil {
-				w.t.Errorf("run: %v", err)
-			}
-		})
-	}
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := run(ctx); err != nil {
+			w.t.Errorf("run: %v", err)
+		}
+	})
 	stop = sync.OnceFunc(func() {
 		cancel()
-		both.Wait()
+		running.Wait()
 	})
 	w.t.Cleanup(stop)
 	return stop
@@ -155,13 +187,41 @@ func (w *world) refused() (all []string) {
 	return all
 }
 
-// push puts an image of a name.
+// idle reports whether the outbox has nothing but lasting refusals.
+func (w *world) idle() bool {
+	box, err := w.Outbox()
+	lasting := slices.DeleteFunc(w.refused(), func(why string) bool { return strings.HasPrefix(why, "every attempt") })
+	return err == nil && box.Filled && box.Size == int64(len(lasting))
+}
+
+// overflow leaves the outbox as a million messages would. No Syncer must run.
+func (w *world) overflow() {
+	w.must(w.OpenOutbox(w.t.Context(), ""))
+	w.must(w.OpenOutbox(w.t.Context(), w.id))
+}
+
+// watched waits until the Syncer has seen all changes so far.
+func (w *world) watched() {
+	w.t.Helper()
+	d, tag := w.push("marker/app", "", "marker"), rand.Text()
+	w.tag("marker/app", tag, d)
+	w.names("marker/app", meta.Tag(tag), d)
+}
+
+func payloadOf(name string) []byte { return fmt.Appendf(nil, `{"schemaVersion": 2, "name": %q}`, name) }
+
+func digestOf(name string) string { return digest.FromBytes(payloadOf(name)).String() }
+
+// push puts an image of a name. The tag may be empty.
 func (w *world) push(repo meta.RepoName, tag meta.Tag, name string) string {
 	w.t.Helper()
-	payload := fmt.Appendf(nil, `{"schemaVersion": 2, "name": %q}`, name)
-	d := digest.FromBytes(payload)
+	var tags []meta.Tag
+	if tag != "" {
+		tags = append(tags, tag)
+	}
+	d := digest.Digest(digestOf(name))
 	w.must(w.PutManifest(context.Background(), meta.PutManifest{
-		Repo: repo, Digest: d, Payload: payload, Tags: []meta.Tag{tag},
+		Repo: repo, Digest: d, Payload: payloadOf(name), Tags: tags,
 		MediaType: "application/vnd.oci.image.manifest.v1+json",
 	}))
 	return d.String()
@@ -197,238 +257,4 @@ func (w *world) until(what string, is func() bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.t.Fatalf("not until %s: %v", what, w.streams)
-}
-
-// tag changes a stream as somebody in the cluster would; no digests delete the tag.
-func (w *world) tag(repo, tag string, history ...string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.changeLocked(repo, tag, history)
-}
-
-func (w *world) changeLocked(repo, tag string, history []string) {
-	kind := "MODIFIED"
-	if w.streams[repo] == nil {
-		kind, w.streams[repo] = "ADDED", map[string][]string{}
-	}
-	if w.streams[repo][tag] = history; len(history) == 0 {
-		delete(w.streams[repo], tag)
-	}
-	w.version++
-	event, err := json.Marshal(map[string]any{"type": kind, "object": w.objectLocked(repo)})
-	if err != nil {
-		w.t.Error(err)
-	}
-	w.events = append(w.events, string(event))
-	w.tellLocked()
-}
-
-// tellLocked wakes the watches.
-func (w *world) tellLocked() {
-	close(w.news)
-	w.news = make(chan struct{})
-}
-
-// show has watches tell that many more of the events, or all of them from now on if more is negative.
-func (w *world) show(more int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	switch {
-	case more < 0:
-		w.shown = 0
-	case w.shown == 0:
-		w.shown = len(w.events) + more
-	default:
-		w.shown += more
-	}
-	w.tellLocked()
-}
-
-func (w *world) objectLocked(repo string) map[string]any {
-	tags := []any{}
-	for tag, history := range w.streams[repo] {
-		items := []any{}
-		for _, d := range history {
-			items = append(items, map[string]string{"image": d})
-		}
-		tags = append(tags, map[string]any{"tag": tag, "items": items})
-	}
-	namespace, name, _ := strings.Cut(repo, "/")
-	made := []any{}
-	for at, from := range w.from {
-		if tag, is := strings.CutPrefix(at, repo+":"); is {
-			there, image, _ := strings.Cut(from, "/")
-			made = append(made, map[string]any{"name": tag, "from": map[string]string{
-				"kind": "ImageStreamImage", "namespace": there, "name": image,
-			}})
-		}
-	}
-	return map[string]any{
-		"spec":       map[string]any{"tags": made},
-		"apiVersion": "image.openshift.io/v1", "kind": "ImageStream", "status": map[string]any{"tags": tags},
-		"metadata": map[string]string{"namespace": namespace, "name": name, "resourceVersion": fmt.Sprint(w.version)},
-	}
-}
-
-func (w *world) serve(rw http.ResponseWriter, r *http.Request) {
-	rw.Header().Set("Content-Type", "application/json")
-	path, in := strings.CutPrefix(r.URL.Path, "/apis/image.openshift.io/v1/")
-	if !in {
-		answer := map[string]any{"status": map[string]bool{"allowed": true}}
-		if r.URL.Path == "/apis" {
-			answer = map[string]any{"groups": []map[string]string{
-				{"name": "apps"},
-				{"name": "image.openshift.io"},
-				{"name": "config.openshift.io"},
-				{"name": "operator.openshift.io"},
-			}}
-		}
-		if strings.HasSuffix(r.URL.Path, "kube-system") {
-			answer = map[string]any{"metadata": map[string]string{"uid": "this cluster"}}
-		}
-		if strings.Contains(r.URL.Path, "mirrorsets") || strings.Contains(r.URL.Path, "policies") {
-			w.listMirrors(rw, strings.TrimPrefix(r.URL.Path, "/apis/"))
-			return
-		}
-		w.answer(rw, http.StatusOK, answer)
-		return
-	}
-	if r.URL.Query().Get("watch") != "" {
-		w.watch(rw, r)
-		return
-	}
-	w.mu.Lock()
-	if code := w.status[path+" "]; code != 0 {
-		defer w.mu.Unlock()
-		w.answer(rw, code, map[string]any{
-			"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": code, "message": "no list",
-		})
-		return
-	}
-	if path == "imagestreams" {
-		defer w.mu.Unlock()
-		items := []any{}
-		for repo := range w.streams {
-			items = append(items, w.objectLocked(repo))
-		}
-		w.answer(rw, http.StatusOK, map[string]any{
-			"apiVersion": "image.openshift.io/v1", "kind": "ImageStreamList", "items": items,
-			"metadata": map[string]string{"resourceVersion": fmt.Sprint(w.version)},
-		})
-		return
-	}
-	if r.Method == http.MethodGet {
-		defer w.mu.Unlock()
-		part := strings.Split(path, "/")
-		w.answer(rw, http.StatusOK, w.objectLocked(part[1]+"/"+part[3]))
-		return
-	}
-	code := w.writeLocked(r, strings.Split(path, "/"))
-	after, message := w.after, w.message
-	w.mu.Unlock()
-	if after != nil && code == http.StatusCreated && strings.HasSuffix(path, "mappings") {
-		after()
-	}
-	status := map[string]any{"kind": "Status", "apiVersion": "v1", "code": code, "status": "Failure"}
-	if code < http.StatusBadRequest {
-		status["status"] = "Success"
-	}
-	switch {
-	case code == http.StatusConflict && strings.HasSuffix(path, "mappings"):
-		status["reason"] = "Conflict"
-	case code == http.StatusConflict:
-		status["reason"] = "AlreadyExists"
-	case code == http.StatusUnprocessableEntity: // as openshift-apiserver says of an index without platforms
-		status["reason"], status["message"] = "Invalid", "[0].architecture: Required value"
-	case code == http.StatusInternalServerError:
-		status["message"] = message
-	case code == http.StatusUnauthorized:
-		status["reason"] = "Unauthorized"
-	case code == http.StatusNotFound && strings.HasSuffix(path, "/imagestreams"):
-		status["reason"], status["details"] = "NotFound", map[string]string{"kind": "namespaces"}
-	}
-	w.answer(rw, code, status)
-}
-
-func (w *world) listMirrors(rw http.ResponseWriter, at string) {
-	items, has := w.mirrors[at]
-	if !has {
-		w.answer(rw, http.StatusNotFound, map[string]any{
-			"kind": "Status", "apiVersion": "v1", "code": http.StatusNotFound, "reason": "NotFound",
-		})
-		return
-	}
-	w.answer(rw, http.StatusOK, map[string]any{"apiVersion": "v1", "kind": "List", "items": json.RawMessage(items)})
-}
-
-// writeLocked does what is asked for at namespaces/NAMESPACE/PLURAL.
-func (w *world) writeLocked(r *http.Request, path []string) (status int) {
-	if len(path) < 3 {
-		return http.StatusCreated // an Image
-	}
-	var body struct {
-		Metadata struct{ Name string }
-		Tag      string
-		Image    struct{ Metadata struct{ Name string } }
-	}
-	if r.Method == http.MethodDelete {
-		repo, tag, _ := strings.Cut(path[1]+"/"+path[3], ":")
-		if code := w.status[path[2]+" "+repo]; code != 0 {
-			return code
-		}
-		w.changeLocked(repo, tag, nil)
-		return http.StatusOK
-	}
-	if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
-		w.t.Error(err)
-	}
-	repo := path[1] + "/" + body.Metadata.Name
-	if code := w.status[path[2]+" "+repo]; code != 0 {
-		w.refusal[repo]++
-		return code
-	}
-	if path[2] == "imagestreammappings" {
-		if w.streams[repo] == nil {
-			return http.StatusNotFound
-		}
-		w.changeLocked(repo, body.Tag, append([]string{body.Image.Metadata.Name}, w.streams[repo][body.Tag]...))
-		return http.StatusCreated
-	}
-	if w.streams[repo] != nil {
-		return http.StatusConflict
-	}
-	w.streams[repo] = map[string][]string{}
-	return http.StatusCreated
-}
-
-func (w *world) watch(rw http.ResponseWriter, r *http.Request) {
-	var at int
-	if _, err := fmt.Sscan(r.URL.Query().Get("resourceVersion"), &at); err != nil {
-		w.t.Error(err)
-	}
-	for r.Context().Err() == nil {
-		w.mu.Lock()
-		end, news := len(w.events), w.news
-		if w.shown > 0 {
-			end = min(end, w.shown)
-		}
-		events := w.events[at:end]
-		at = end
-		w.mu.Unlock()
-		for _, e := range events {
-			_, _ = fmt.Fprintln(rw, e) // whoever does not read it is gone
-		}
-		rw.(http.Flusher).Flush()
-		select {
-		case <-r.Context().Done():
-		case <-news:
-		}
-	}
-}
-
-func (w *world) answer(rw http.ResponseWriter, code int, v any) {
-	rw.WriteHeader(code)
-	if err := json.NewEncoder(rw).Encode(v); err != nil {
-		w.t.Log(err) // whoever asked is gone
-	}
 }

@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -20,8 +21,8 @@ const limitsEvery = 5 * time.Second
 // ends. With them, the registry refuses a push that the image stream would refuse later. FollowLimits reports nothing
 // before it knows all objects.
 func FollowLimits(ctx context.Context, c *kube.Cluster, report func(context.Context, map[kube.Name]string)) error {
-	ranges := kube.NewInformer(c, kube.Resource{Version: "v1", Resource: "limitranges"}, imageLimits, nil).
-		Only(func(doc string) bool { return doc != "" })
+	ranges := kube.NewInformer(c, kube.Resource{Version: "v1", Resource: "limitranges"}, limitsOf, nil).
+		Only(func(l limits) bool { return l.ofRepositories != "" })
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return ranges.Run(ctx) })
 	g.Go(func() error {
@@ -33,25 +34,49 @@ func FollowLimits(ctx context.Context, c *kube.Cluster, report func(context.Cont
 				return nil
 			case <-tick.C:
 			}
-			if known, _ := ranges.Known(); known {
-				report(ctx, ranges.All())
+			if known, _ := ranges.Known(); known && (c.Serves(kube.StreamsGroup) || c.Lacks(kube.StreamsGroup)) {
+				report(ctx, documents(ranges.All(), c.Serves(kube.StreamsGroup)))
 			}
 		}
 	})
 	return g.Wait()
 }
 
+// limits are the two stored forms of a LimitRange. The form tells every node what the limits count, even in an outage.
+type limits struct{ ofRepositories, ofStreams string }
+
+func limitsOf(o *unstructured.Unstructured) limits {
+	return limits{imageLimits(o, nil), imageLimits(o, map[string]string{resource.StreamsNote: "true"})}
+}
+
+// documents returns the forms for a cluster with or without image streams.
+func documents(all map[kube.Name]limits, streams bool) map[kube.Name]string {
+	docs := make(map[kube.Name]string, len(all))
+	for name, l := range all {
+		docs[name] = l.ofRepositories
+		if streams {
+			docs[name] = l.ofStreams
+		}
+	}
+	return docs
+}
+
 // imageLimits returns a LimitRange as JSON, without what does not matter here. It returns "" if the object does not
-// limit images, or if a limit is not valid.
-func imageLimits(o *unstructured.Unstructured) string {
-	annotations := o.GetAnnotations()
+// limit images, or if a limit is not valid. notes are further annotations.
+func imageLimits(o *unstructured.Unstructured, notes map[string]string) string {
+	annotations := map[string]string{}
+	maps.Copy(annotations, o.GetAnnotations())
 	delete(annotations, corev1.LastAppliedConfigAnnotation)
+	delete(annotations, resource.StreamsNote)
+	maps.Copy(annotations, notes)
 	short := unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "v1", "kind": resource.LimitRangeKind, "spec": o.Object["spec"],
 	}}
 	short.SetName(o.GetName())
 	short.SetNamespace(o.GetNamespace())
-	short.SetAnnotations(annotations)
+	if len(annotations) > 0 {
+		short.SetAnnotations(annotations)
+	}
 	doc, err := json.Marshal(short.Object)
 	if err == nil {
 		_, err = resource.Decode(doc)

@@ -35,6 +35,8 @@ const (
 	contactNote = ownPrefix + "contact"
 	// waitingNote is the annotation with the reason why an object without a status is not in force yet.
 	waitingNote = ownPrefix + "waiting"
+	// StreamsNote is the annotation that marks the stored copy of a LimitRange from a cluster with image streams.
+	StreamsNote = ownPrefix + "image-streams"
 )
 
 // ReadLimitRange reads a stored object. If several of its items limit one resource, the lowest limit applies.
@@ -65,6 +67,12 @@ func ReadLimitRange(doc []byte) (meta.Quota, error) {
 func LimitsImages(doc []byte) bool {
 	q, err := ReadLimitRange(doc)
 	return err == nil && max(q.ImageBytes, q.RepositoryTags, q.RepositoryImages) > 0
+}
+
+// LimitsStreams reports whether a stored LimitRange has [StreamsNote].
+func LimitsStreams(doc []byte) bool {
+	var o corev1.LimitRange
+	return Unmarshal(doc, &o) == nil && o.Annotations[StreamsNote] == "true"
 }
 
 // LimitRangeWithStatus returns a stored document with its status in annotations, because Kubernetes has no status for

@@ -105,7 +105,7 @@ type RetentionRule struct {
 
 // Repo reports whether the rule applies to a repository.
 func (r RetentionRule) Repo(name meta.RepoName) bool {
-	return slices.ContainsFunc(r.Repos, func(p string) bool { return meta.MatchGlob(p, string(name)) })
+	return slices.ContainsFunc(r.Repos, func(p string) bool { return meta.MatchGlob(p, string(name.Original())) })
 }
 
 // KeepsAll reports whether the rule has no condition, so that all tags that it matches stay.

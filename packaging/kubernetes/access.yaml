@@ -208,9 +208,11 @@ rules:
     resources: [imagecontentsourcepolicies]
     verbs: [list]
   - apiGroups: [""]
-    resources: [namespaces]
-    resourceNames: [kube-system] # its UID is the cluster's name
-    verbs: [get]
+    resources: [namespaces] # their UIDs tell a project from an earlier one of the same name
+    verbs: [get, list, watch]
+  - apiGroups: [""]
+    resources: [events] # why a tag does not follow its stream
+    verbs: [create, patch]
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [clusterrolebindings]
     resourceNames: ["skerry:imagestreams"] # it becomes the owner of the APIService in ./imagestreams

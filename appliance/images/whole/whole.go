@@ -31,6 +31,15 @@ type Checker struct {
 	Read func(ctx context.Context, repo meta.RepoName, d digest.Digest, bytesMax int) ([]byte, error)
 	// Some accepts an index of which only some of the wanted images are here.
 	Some bool
+	// Upstream, if not nil, provides the parts that a pull would fetch from another registry.
+	Upstream Upstream
+}
+
+// An Upstream has the manifests of an image, including those that are here.
+type Upstream interface {
+	graph.Source
+	// StatBlob returns nil if a blob can be fetched. [Checker.Lacks] returns its error.
+	StatBlob(ctx context.Context, b ocispec.Descriptor) error
 }
 
 // Lacks returns why the image d cannot be pulled completely from repo, or "" if it can. Of an index, only the images
@@ -39,8 +48,11 @@ func (c Checker) Lacks(
 	ctx context.Context, repo meta.RepoName, d digest.Digest, platforms []remote.Platform,
 ) (why string, err error) {
 	w := walk{Checker: c, repo: repo, platforms: platforms}
-	g, err := graph.Walk(ctx, graph.Stored{DB: c.Meta, Repo: repo}, d,
-		graph.Options{Platform: source.Filter(platforms), NoAttachments: true})
+	var from graph.Source = graph.Stored{DB: c.Meta, Repo: repo}
+	if c.Upstream != nil {
+		from = c.Upstream
+	}
+	g, err := graph.Walk(ctx, from, d, graph.Options{Platform: source.Filter(platforms), NoAttachments: true})
 	if errors.Is(err, graph.ErrAbsent) {
 		return Absent, nil
 	} else if err != nil {
@@ -77,7 +89,7 @@ func (w walk) manifest(ctx context.Context, n graph.Node) (string, error) {
 		return manifest.IsForeign(b.MediaType) || manifest.IsManifest(b.MediaType)
 	})
 	for _, b := range slices.Concat(n.Blobs, unknown) {
-		if why, err := w.blob(ctx, b.Digest); why != "" || err != nil {
+		if why, err := w.blob(ctx, b); why != "" || err != nil {
 			return why, err
 		}
 	}
@@ -116,9 +128,12 @@ func (w walk) platform(ctx context.Context, config *ocispec.Descriptor) (string,
 	return w.unfit([]ocispec.Descriptor{{Platform: &p}}), nil
 }
 
-func (w walk) blob(ctx context.Context, d digest.Digest) (string, error) {
+func (w walk) blob(ctx context.Context, part ocispec.Descriptor) (string, error) {
+	d := part.Digest
 	b, err := w.Meta.Blob(w.repo, d)
 	switch {
+	case w.Upstream != nil && (meta.Absent(err) || b.Remote):
+		return "", w.Upstream.StatBlob(ctx, part)
 	case meta.Absent(err):
 		return fmt.Sprintf("its blob %s is not here", d), nil
 	case err != nil:

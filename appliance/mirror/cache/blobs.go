@@ -137,11 +137,15 @@ func (c *Cache) claim(
 	if err != nil || !rb.Remote {
 		return rb, err == nil, err
 	}
-	if len(others) == 0 {
-		return rb, false, nil
-	}
-	from := slices.IndexFunc(others, func(other meta.RemoteBlob) bool { return other.Origin.Name == rb.Origin.Name })
+	from := sameOrigin(others, rb)
 	if from < 0 {
+		stored := rb.Origin
+		rb.Origin, err = c.presentOrigin(ctx, rb)
+		// Only the registry from which the others have the blob can vouch for it.
+		if err != nil || len(others) == 0 || rb.Origin.Registry() != stored.Registry() ||
+			rb.Origin.Insecure != stored.Insecure {
+			return rb, false, err
+		}
 		has := false
 		err := c.Ask(ctx, rb.Origin, func(r remote.Repository) (err error) {
 			has, err = c.Client.Has(ctx, r, d, rb.Size)
@@ -156,6 +160,11 @@ func (c *Cache) claim(
 		return rb, false, nil //nolint:nilerr // the other repository has just lost the blob, or there is no leader
 	}
 	return rb, true, nil
+}
+
+// sameOrigin returns the position of a repository that has fetched a blob from the origin of claim, or -1.
+func sameOrigin(others []meta.RemoteBlob, claim meta.RemoteBlob) int {
+	return slices.IndexFunc(others, func(other meta.RemoteBlob) bool { return other.Origin.Name == claim.Origin.Name })
 }
 
 // source returns how a blob is fetched from its origin, with the priority of use. It keeps to the limits of the links.
@@ -250,7 +259,9 @@ func (c *Cache) Lost(ctx context.Context, d digest.Digest, waited bool) *replica
 	if !waited {
 		use = remote.ForRepair
 	}
-	return c.source(claims[0], use)
+	rb := claims[0]
+	rb.Origin = c.presentOrigins(ctx, rb.Repo, d, rb.Origin)[0] // the caller may read the blob already
+	return c.source(rb, use)
 }
 
 // prefetchLoop fetches the other blobs of images of which a client has read a layer, until ctx ends. The next client

@@ -128,7 +128,7 @@ type GC interface {
 	SweepElsewhere(ctx context.Context)
 }
 
-// Kubernetes reads from the Kubernetes cluster. The methods that have a time limit are the functions of package
+// Kubernetes reads from the Kubernetes cluster. The methods that have a time limit are those of package
 // [imagestream] with the same names.
 type Kubernetes interface {
 	// Unavailable reports whether there is no cluster, or whether it did not answer the last check.
@@ -137,6 +137,9 @@ type Kubernetes interface {
 		ctx context.Context, within time.Duration, repo meta.RepoName, tag meta.Tag, d digest.Digest,
 	) (imagestream.Found, error)
 	Names(ctx context.Context, within time.Duration, repo meta.RepoName, tag meta.Tag) (digest.Digest, error)
+	Upstreams(
+		ctx context.Context, within time.Duration, repo meta.RepoName, part digest.Digest,
+	) ([]imagestream.Source, error)
 	Secrets(ctx context.Context, within time.Duration, repo meta.RepoName) ([]map[string][]byte, error)
 	MirrorSets(ctx context.Context, within time.Duration) ([][]byte, error)
 }

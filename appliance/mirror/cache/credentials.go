@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// loginsFor is how long the pull secrets of a namespace are used before they are read again. After a failed read they
-	// are read again after loginsAgain.
-	loginsFor   = time.Minute
+	// loginsFor is how long the pull secrets of a namespace are used before they are read again. It is shorter than the
+	// deletion of a project takes. After a failed read they are read again after loginsAgain.
+	loginsFor   = 2 * time.Second
 	loginsAgain = 5 * time.Second
 	// loginsMax and transportsMax limit how many logins and transports are remembered.
 	loginsMax     = 1024

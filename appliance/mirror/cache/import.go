@@ -112,14 +112,15 @@ func (c *Cache) importManifest(ctx context.Context, repo meta.RepoName, tag meta
 		return c.ImportFrom(ctx, repo, tag, d, of.At)
 	}
 	if tag == "" {
-		at, err := c.Meta.ChildOrigin(repo, d)
-		if err == nil {
+		stored, err := c.Meta.ChildOrigin(repo, d)
+		if err != nil && !errors.Is(err, meta.ErrNotFound) {
+			return err
+		}
+		if all := c.presentOrigins(ctx, repo, d, stored); len(all) > 0 {
 			// Otherwise a pull could complete an import into an image stream that a quota has stopped.
 			_, noStream := c.Meta.Resource(meta.StreamKind, "", string(repo))
-			return c.ImportWanted(ctx, Wanted{Repo: repo, Digest: d, Limited: noStream == nil}, at)
-		}
-		if !errors.Is(err, meta.ErrNotFound) {
-			return err
+			w := Wanted{Repo: repo, Digest: d, Limited: noStream == nil, Again: c.pruned(repo, d)}
+			return c.ImportWanted(ctx, w, all...)
 		}
 	}
 	return c.importFromStream(ctx, repo, tag, d)
@@ -128,8 +129,15 @@ func (c *Cache) importManifest(ctx context.Context, repo meta.RepoName, tag meta
 // copyLocal copies a manifest, with everything that belongs to it, from another repository here. The caller must have
 // checked that this is allowed. It returns [meta.ErrNotFound] if from does not have the manifest.
 func (c *Cache) copyLocal(ctx context.Context, w Wanted, from meta.RepoName) error {
-	if w.Named == "" {
+	if w.Named == "" && w.Limited { // a copy without a tag would pass the quotas
 		return meta.ErrNotFound
+	}
+	if w.Named == "" {
+		err := c.Meta.CopyManifest(ctx, w.Repo, from, w.Digest, w.by())
+		if errors.Is(err, meta.ErrLevel) {
+			return meta.ErrNotFound
+		}
+		return err
 	}
 	return c.Meta.FollowTag(ctx, meta.FollowTag{
 		Repo: w.Repo, Tag: w.Named, Digest: w.Digest, From: from, Actor: w.by(), Limited: w.Limited,

@@ -16,8 +16,11 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
+// mirrorsFor is how long the mirror sets of the Kubernetes cluster are used before they are read again.
+const mirrorsFor = time.Minute
+
 // mirrors knows which repositories mirror those of other registries. It combines the mirror sets of this registry with
-// those of the Kubernetes cluster. The cluster is asked on demand, at most once in loginsFor.
+// those of the Kubernetes cluster. The cluster is asked on demand, at most once in mirrorsFor.
 type mirrors struct {
 	cfg *Config
 
@@ -45,7 +48,7 @@ func (m *mirrors) ofCluster(ctx context.Context) resource.Mirrors {
 		now, err = resource.ReadMirrors(docs...)
 	}
 	if err == nil {
-		m.known, m.next = now, time.Now().Add(loginsFor)
+		m.known, m.next = now, time.Now().Add(mirrorsFor)
 	} else if ctx.Err() == nil { // keep the known mirrors
 		m.next = time.Now().Add(loginsAgain)
 		m.cfg.Log.WarnContext(ctx, "mirror sets of the cluster not read", "err", err)
@@ -142,23 +145,31 @@ func (c *Cache) localRepository(r remote.Repository) meta.RepoName {
 	return ""
 }
 
-// copyLocalAs is like copyLocal, but checks first whether the copy is allowed. One of the logins of r, or an anonymous
-// client, must be allowed to pull from the repository, as if this were another registry.
+// copyLocalAs is like copyLocal, but calls mayCopy first.
 func (c *Cache) copyLocalAs(ctx context.Context, w Wanted, r remote.Repository, from meta.RepoName) error {
+	if err := c.mayCopy(ctx, w.Repo, r, from); err != nil {
+		return err
+	}
+	return c.copyLocal(ctx, w, from)
+}
+
+// mayCopy returns nil if repo may copy images from the local repository that r means. One of the logins of r, or an
+// anonymous client, must be allowed to pull from there, as if this were another registry.
+func (c *Cache) mayCopy(ctx context.Context, repo meta.RepoName, r remote.Repository, from meta.RepoName) error {
 	host, path, _ := strings.Cut(r.Name, "/")
 	for _, login := range append(r.Logins.Of(host, path), remote.Login{}) {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+r.Name, nil)
 		if err != nil {
 			return err
 		}
-		req.RemoteAddr = "image stream " + string(w.Repo)
+		req.RemoteAddr = "image stream " + string(repo)
 		login.SetAuthHeader(req)
 		who, err := c.Authenticate(req)
 		nobody := login == (remote.Login{}) && errors.Is(err, auth.ErrNoCredentials)
 		// The request without a login is anonymous. It must not have the rights of the client that caused the import.
 		if nobody || err == nil && login != (remote.Login{}) {
 			if who.Allow(ctx, auth.Pull, string(from)) == nil {
-				return c.copyLocal(ctx, w, from)
+				return nil
 			}
 		}
 	}

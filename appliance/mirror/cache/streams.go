@@ -8,7 +8,6 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
 )
@@ -32,9 +31,7 @@ func (c *Cache) ImportTag(ctx context.Context, repo meta.RepoName, tag meta.Tag)
 
 // importFromStream imports a manifest that a client asks for, if the image stream repo names it.
 func (c *Cache) importFromStream(ctx context.Context, repo meta.RepoName, tag meta.Tag, d digest.Digest) error {
-	// While the Kubernetes cluster is away or slow, the answer is the same as without a cluster.
-	silent := time.Since(time.Unix(0, c.kubeSilent.Load())).Abs() < absentFor // the clock may have been set back
-	if c.Kubernetes.Unavailable() || silent {
+	if c.kubeUnavailable() {
 		return meta.ErrNotFound
 	}
 	if tag != "" {
@@ -48,8 +45,7 @@ func (c *Cache) importFromStream(ctx context.Context, repo meta.RepoName, tag me
 	}
 	err := c.follow(ctx, askStreamMax, repo, tag, d)
 	if errors.Is(err, errStreamUnread) {
-		c.kubeSilent.Store(time.Now().UnixNano())
-		c.Log.DebugContext(ctx, "image stream not read", "repo", repo, "err", err)
+		c.streamUnread(ctx, repo, err)
 		return meta.ErrNotFound
 	}
 	return err
@@ -68,6 +64,9 @@ func (c *Cache) follow(
 		return fmt.Errorf("%w: %w", errStreamUnread, err)
 	}
 	w := Wanted{Repo: repo, Tag: tag, Digest: found.Digest, Named: found.Tag}
+	if waiting, _ := c.Meta.MessagesOf(repo, found.Tag); tag == "" && len(waiting) > 0 {
+		w.Named = "" // the tag has a newer change here, so a pull by digest must not move it
+	}
 	if err := c.importFound(ctx, w, found); err != nil || tag == "" {
 		return err
 	}
@@ -93,18 +92,20 @@ func (c *Cache) recheck(ctx context.Context, within time.Duration, w Wanted) err
 	return err
 }
 
-// importFound imports what [imagestream.Find] found: from a repository here if possible, else from its sources.
+// importFound imports what a stream names: from a repository here if possible, else from its sources.
 func (c *Cache) importFound(ctx context.Context, w Wanted, found imagestream.Found) error {
 	if found.Giver != "" {
 		if err := c.copyLocal(ctx, w, found.Giver); !errors.Is(err, meta.ErrNotFound) {
 			return err
 		}
 	}
-	var all []meta.Origin
-	for _, s := range found.Sources {
-		if name, err := remote.Parse(s.Repository); err == nil {
-			all = append(all, meta.Origin{Name: name, Insecure: s.Insecure, Via: w.Repo})
-		}
-	}
-	return c.ImportWanted(ctx, w, all...)
+	w.Again = c.pruned(w.Repo, w.Digest)
+	return c.ImportWanted(ctx, w, originsOf(w.Repo, found.Sources)...)
+}
+
+// pruned reports whether a manifest was deleted only because nothing seemed to need it. Such a manifest may come back,
+// because the pruner does not know the history of image streams.
+func (c *Cache) pruned(repo meta.RepoName, d digest.Digest) bool {
+	deleted, err := c.Meta.DeletedManifest(repo, d)
+	return err == nil && deleted.Loose
 }

@@ -1,0 +1,43 @@
+package api
+
+import (
+	"context"
+	"net/http"
+)
+
+// Owners describes the repositories that do not belong to the present OpenShift project of their name.
+type Owners struct {
+	// Warnings are the reasons why a new project might get the images of a deleted one.
+	Warnings []string        `json:"warnings,omitempty"`
+	Former   []FormerProject `json:"former"`
+}
+
+// A FormerProject counts the repositories that an earlier owner of a namespace name has left.
+type FormerProject struct {
+	Namespace string `json:"namespace"`
+	UID       string `json:"uid"`     // all zeros if it is unknown
+	Locked    int    `json:"locked"`  // they keep their names
+	Retired   int    `json:"retired"` // they are renamed to retired_UID/NAMESPACE/NAME
+	// Blocks is set if a later project has had the name, and so cannot use the locked repositories.
+	Blocks bool `json:"blocks"`
+}
+
+// An AdoptRequest gives the repositories of former projects to the present ones. It needs either Namespace or All.
+type AdoptRequest struct {
+	Namespace string `json:"namespace,omitempty"`
+	All       bool   `json:"all,omitempty"`
+	From      string `json:"from,omitempty"`  // the UID of the former project, if the name has had several
+	Empty     bool   `json:"empty,omitempty"` // retire the locked repositories instead
+	DryRun    bool   `json:"dryRun,omitempty"`
+}
+
+// An Adoption is the result of an [AdoptRequest] for one former project.
+type Adoption struct {
+	FormerProject
+	Error string `json:"error,omitempty"`
+}
+
+// Adopt is [StreamsOperator.Adopt].
+func (c *Client) Adopt(ctx context.Context, q AdoptRequest) (all []Adoption, err error) {
+	return all, c.call(ctx, http.MethodPost, streamsPath+"/adopt", q, &all)
+}

@@ -1,0 +1,43 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/meta"
+)
+
+// StreamTags is the result of comparing the tags of all image streams with the registry.
+type StreamTags struct {
+	// Behind is the number of tags that do not have the image that their stream names. First lists the first of them.
+	Behind int             `json:"behind"`
+	First  []StreamFinding `json:"first"`
+	// Error is why not all streams were compared. Then more tags may be behind.
+	Error string `json:"error,omitempty"`
+}
+
+// A StreamCheck is the result of checking that all references of image streams can be pulled.
+type StreamCheck struct {
+	Streams    int             `json:"streams"`
+	References int             `json:"references"` // tags, and items of their histories
+	Findings   []StreamFinding `json:"findings"`
+}
+
+// A StreamFinding is a reference of an image stream that is not known to be pullable.
+type StreamFinding struct {
+	Repository meta.RepoName `json:"repository"`
+	Tag        meta.Tag      `json:"tag,omitempty"` // empty if the stream could not be read
+	Digest     digest.Digest `json:"digest,omitempty"`
+	History    bool          `json:"history,omitempty"` // the tag names a newer image
+	State      string        `json:"state"`             // Missing, Locked, Outdated or Unknown
+	Problem    string        `json:"problem"`
+}
+
+// CheckStream is [StreamsOperator.CheckStream].
+func (c *Client) CheckStream(ctx context.Context, repo meta.RepoName) (check StreamCheck, err error) {
+	path := streamsPath + "/check?" + url.Values{"repository": {string(repo)}}.Encode()
+	return check, c.call(ctx, http.MethodGet, path, nil, &check)
+}

@@ -1,0 +1,160 @@
+package kubernetes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/kube"
+	"skerry.dev/skerry/kube/imagestream"
+	"skerry.dev/skerry/kube/owner"
+	"skerry.dev/skerry/meta"
+)
+
+// checkImageMax is how long the check of one image may take.
+const checkImageMax = time.Minute
+
+// needStreams returns an error unless the cluster has OpenShift's image streams, and this node is up to date.
+func (o operator) needStreams(ctx context.Context) error {
+	switch {
+	case o.kube == nil:
+		return errNoKubernetes
+	case o.kube.Lacks(kube.StreamsGroup):
+		return fmt.Errorf("%w: the cluster does not have OpenShift's image streams", api.ErrInvalid)
+	case !o.kube.Serves(kube.StreamsGroup):
+		return unasked(kube.ErrUnavailable)
+	}
+	if err := o.Cluster.Confirm(ctx); err != nil {
+		return fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
+	}
+	return nil
+}
+
+// unasked marks an error of the Kubernetes cluster, so that the control API shows it. It returns nil for nil.
+func unasked(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", api.ErrUnsure, &auth.UnavailableError{Err: err, Sentence: err.Error()})
+}
+
+// StreamTags implements [api.StreamsOperator].
+func (o operator) StreamTags(ctx context.Context) *api.StreamTags {
+	if o.kube == nil || o.kube.Lacks(kube.StreamsGroup) {
+		return nil
+	}
+	tags := &api.StreamTags{First: []api.StreamFinding{}}
+	err := o.needStreams(ctx)
+	if o.kube.Unavailable() {
+		err = kube.ErrUnavailable
+	}
+	if err == nil {
+		err = o.streams.Each(ctx, "", func(l imagestream.Listed) error {
+			behind, err := l.Behind()
+			tags.Behind += len(behind)
+			for _, r := range behind[:min(len(behind), shownMax-len(tags.First))] {
+				_, obstacle := l.Locate(ctx, r)
+				if obstacle == nil {
+					obstacle = &imagestream.Obstacle{Kind: imagestream.Missing, Why: "the image is not imported yet"}
+				}
+				tags.First = append(tags.First, findingOf(l.Repo, r, obstacle))
+			}
+			return err
+		})
+	}
+	if unavailable, is := errors.AsType[*auth.UnavailableError](err); is {
+		err = unavailable.Err
+	}
+	if err != nil {
+		tags.Error = err.Error()
+	}
+	return tags
+}
+
+func findingOf(repo meta.RepoName, r imagestream.Reference, o *imagestream.Obstacle) api.StreamFinding {
+	return api.StreamFinding{
+		Repository: repo, Tag: r.Tag, Digest: r.Digest, History: r.History, State: string(o.Kind), Problem: o.Why,
+	}
+}
+
+// StreamImages implements [api.StreamsOperator].
+func (o operator) StreamImages(ctx context.Context, namespace string) ([]api.StreamImages, error) {
+	if err := o.needStreams(ctx); err != nil {
+		return nil, err
+	}
+	if namespace != "" {
+		if err := o.refresh(ctx, namespace); err != nil && !errors.Is(err, kube.ErrNamespaces) {
+			return nil, err
+		}
+	}
+	all := []api.StreamImages{}
+	err := o.streams.Each(ctx, namespace, func(l imagestream.Listed) error {
+		images := api.StreamImages{Repository: l.Repo, Locked: owner.IsLocked(o.owners.Lock(l.Repo))}
+		seen := map[digest.Digest]bool{}
+		for _, r := range l.References() {
+			switch {
+			case seen[r.Digest]:
+			case l.Imported(r.Digest):
+				images.Imported = append(images.Imported, r.Digest)
+			default:
+				images.Pushed = append(images.Pushed, r.Digest)
+			}
+			seen[r.Digest] = true
+		}
+		all = append(all, images)
+		return nil
+	})
+	return all, unasked(err)
+}
+
+// CheckStream implements [api.StreamsOperator].
+func (o operator) CheckStream(ctx context.Context, repo meta.RepoName) (c api.StreamCheck, err error) {
+	if err := o.needStreams(ctx); err != nil {
+		return c, err
+	}
+	l, err := o.streams.Get(ctx, repo)
+	if errors.Is(err, meta.ErrNotFound) { // it was deleted after the list
+		return c, nil
+	}
+	if err == nil {
+		_, err = o.owners.Verify(ctx, repo)
+	}
+	if err != nil && !owner.IsLocked(err) {
+		return c, unasked(err)
+	}
+	c.Streams = 1
+	checked := map[digest.Digest]*imagestream.Obstacle{}
+	for _, r := range l.References() {
+		c.References++
+		found, obstacle := l.Locate(ctx, r)
+		if obstacle == nil || obstacle.Kind == imagestream.Outdated { // the image may be the cause
+			if _, done := checked[r.Digest]; !done {
+				checked[r.Digest] = o.checkImage(ctx, repo, found)
+			}
+			obstacle = cmp.Or(checked[r.Digest], obstacle)
+		}
+		if obstacle != nil {
+			c.Findings = append(c.Findings, findingOf(repo, r, obstacle))
+		}
+	}
+	return c, ctx.Err()
+}
+
+// checkImage returns why a platform or a blob of an image cannot be pulled, or nil.
+func (o operator) checkImage(ctx context.Context, repo meta.RepoName, found imagestream.Found) *imagestream.Obstacle {
+	ctx, cancel := context.WithTimeout(ctx, checkImageMax)
+	defer cancel()
+	switch why, err := o.Lacks(ctx, repo, found); {
+	case err != nil:
+		return &imagestream.Obstacle{Kind: imagestream.Unknown, Why: err.Error()}
+	case why != "":
+		return &imagestream.Obstacle{Kind: imagestream.Missing, Why: why}
+	}
+	return nil
+}

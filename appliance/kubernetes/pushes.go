@@ -1,0 +1,37 @@
+package kubernetes
+
+import (
+	"context"
+	"errors"
+
+	"skerry.dev/skerry/appliance/objects"
+	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/kube/imagestream"
+)
+
+// Pushes returns the connection of pushes with image streams, or nil if there is no Kubernetes cluster.
+func (i *Integration) Pushes() registry.Streams {
+	if i.kube == nil {
+		return nil
+	}
+	return pushes{i.streams}
+}
+
+type pushes struct{ imagestream.Streams }
+
+// Admit implements [registry.Streams].
+func (s pushes) Admit(ctx context.Context, p registry.TagPush) error {
+	limit, err := objects.StreamLimit(s.Meta.DB, p.Repo.Namespace())
+	if err != nil {
+		return err
+	}
+	if err = s.Streams.Admit(ctx, imagestream.Push(p), limit); errors.Is(err, imagestream.ErrRefused) {
+		return &registry.DeniedError{Reason: err.Error() + "; delete an image stream, or ask for a higher quota"}
+	}
+	return err
+}
+
+// Await implements [registry.Streams].
+func (s pushes) Await(ctx context.Context, p registry.TagPush) bool {
+	return s.Streams.Await(ctx, imagestream.Push(p))
+}

@@ -1,0 +1,95 @@
+package imagestream_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/kube/imagestream"
+	"skerry.dev/skerry/meta"
+)
+
+func TestOnePromotionGivesOneImage(t *testing.T) {
+	w, given := shop(t)
+	other := w.push("shop/app", "other", "other")
+	w.run()
+	w.promote("shop/app", given, "prod/app", "v")
+	w.names("prod/app", "v", given)
+	w.tag("prod/app", "v", other, given)
+	w.until("an Event reports the tag", func() (is bool) {
+		w.with(func() {
+			is = slices.ContainsFunc(w.warnings, func(m string) bool { return strings.Contains(m, "run oc tag") })
+		})
+		return is
+	})
+	if w.names("prod/app", "v", given); w.reads("prod/app", other) {
+		t.Error("a forged mapping has brought another image")
+	}
+}
+
+func TestAPromotionCountsAfterItWasOverwritten(t *testing.T) {
+	w, one := shop(t)
+	two := w.push("shop/app", "other", "two")
+	w.run()
+	w.watched()
+	w.show(0)
+	w.promote("shop/app", one, "prod/app", "v")
+	w.promote("shop/app", two, "prod/app", "v")
+	w.promote("prod/app", one, "prod/app", "v")
+	w.show(-1)
+	w.names("prod/app", "v", one)
+	w.until("the history can be pulled", func() bool { return w.reads("prod/app", two) })
+}
+
+func TestATagFollowsWhenItsImageArrives(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.again, w.probe = time.Hour, time.Hour
+	w.tag("dev/app", "v", digestOf("one"))
+	w.promote("dev/app", digestOf("one"), "test/app", "v")
+	w.promote("test/app", digestOf("one"), "prod/app", "v")
+	w.run()
+	w.until("all are unresolved", func() bool { return w.unresolved() == 3 })
+	w.names("prod/app", "v", w.push("dev/app", "", "one"))
+	w.until("none is unresolved", func() bool { return w.unresolved() == 0 })
+}
+
+func TestAnOverflowKeepsOnlyUndeliveredPushesNewer(t *testing.T) {
+	t.Parallel()
+	w := hurried(t)
+	stop := w.run()
+	w.watched()
+	one, two := w.push("team/app", "back", "one"), w.push("team/app", "back", "two")
+	w.push("team/app", "moved", "one")
+	w.until("nothing waits", w.idle)
+	stop()
+	w.push("team/app", "back", "one")
+	w.tag("team/app", "moved", two, one)
+	w.overflow()
+	w.answers("imagestreammappings", "team/app", 503)
+	stop = w.run()
+	w.until("the push is set aside", func() bool { return len(w.refused()) == 1 })
+	stop() // the next leader must know of the overflow, too
+	w.answers("imagestreammappings", "team/app", 0)
+	w.run()
+	w.has("team/app", "back", one, two, one)
+	w.names("team/app", "moved", two)
+}
+
+func TestAPushOvertakesTheBacklogOfABusyMachine(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.busy = true
+	for i := range 100 { // 25 seconds of backlog
+		w.push("a/backlog", meta.Tag(strings.Repeat("v", i+1)), "one")
+	}
+	w.run()
+	w.has("a/backlog", "v", digestOf("one"))
+	d := w.push("team/app", "v", "two")
+	if !w.node().Await(t.Context(), imagestream.Push{Repo: "team/app", Tags: []meta.Tag{"v"}, Digest: digest.Digest(d)}) {
+		t.Error("the push was not delivered")
+	}
+}

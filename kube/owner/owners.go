@@ -1,0 +1,154 @@
+package owner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"skerry.dev/skerry/appliance/lru"
+	"skerry.dev/skerry/kube"
+	"skerry.dev/skerry/meta"
+)
+
+// deedsMax is how many deeds are cached for pulls.
+const deedsMax = 4096
+
+// A LockedError is returned for a repository of a former owner.
+type LockedError struct{ Repo meta.RepoName }
+
+// Error returns a message for users, with the remedy.
+func (e *LockedError) Error() string {
+	return fmt.Sprintf("the repository %s is older than its project, and is locked; an administrator can run "+
+		"skerry kube adopt %s to give it to the project, or add --empty to free the name", e.Repo, e.Repo.Namespace())
+}
+
+// IsLocked reports whether err is a [*LockedError].
+func IsLocked(err error) bool { return errors.As(err, new(*LockedError)) }
+
+// Config has what [Owners] needs. All fields are required.
+type Config struct {
+	Cluster *kube.Cluster
+	Meta    *meta.Store
+	// Confirm returns nil once this node has all committed changes.
+	Confirm func(context.Context) error
+	// Returned is called after a project has got repositories that were locked or retired.
+	Returned func(context.Context) error
+	Log      *slog.Logger
+}
+
+// Owners decides which project a repository belongs to. Every node has one. It is safe for concurrent use.
+type Owners struct {
+	Config
+	deeds lru.Cache[string, cachedDeed]
+}
+
+type cachedDeed struct {
+	deed
+	generation uint64 // see [meta.DB.ResourceGeneration]
+}
+
+// New returns the Owners of a cluster.
+func New(cfg Config) *Owners { return &Owners{cfg, lru.New[string, cachedDeed](deedsMax)} }
+
+// May is like [kube.Cluster.May], but the roles of a project count only for its own repositories. For those of a former
+// owner, May returns a [*LockedError], unless the user has the permission in the entire cluster.
+func (o *Owners) May(ctx context.Context, u kube.User, act kube.Act, repo meta.RepoName) error {
+	if o.Cluster.Lacks(kube.StreamsGroup) {
+		return o.Cluster.May(ctx, u, act, string(repo))
+	}
+	d, err := o.deed(repo.Namespace())
+	if err != nil {
+		return err
+	}
+	g, err := o.Cluster.Grant(ctx, u, act, string(repo), d.Owner.UID)
+	if err != nil || g.Everywhere {
+		return err
+	}
+	refusal := o.covers(ctx, d, g, act, repo)
+	if refusal == nil {
+		return nil
+	}
+	if err := o.Cluster.MayEverywhere(ctx, u, act, string(repo)); !errors.Is(err, kube.ErrDenied) {
+		return err
+	}
+	return refusal
+}
+
+// covers returns nil if a permission in a namespace counts for a repository. It records the owner before a first push.
+func (o *Owners) covers(ctx context.Context, d deed, g kube.Grant, act kube.Act, repo meta.RepoName) (err error) {
+	firstPush := act == kube.Push && g.UID != "" && o.Cluster.Serves(kube.StreamsGroup)
+	switch {
+	case d.version == 0 && !firstPush:
+		return nil
+	case g.Err != nil:
+		return g.Err
+	case g.UID == "":
+		return kube.ErrDenied
+	case g.UID != d.Owner.UID:
+		if d, err = o.update(ctx, repo.Namespace(), automatic); err != nil {
+			return err
+		}
+		if g.UID != d.Owner.UID { // the project was deleted after the review
+			return kube.ErrDenied
+		}
+	}
+	return o.lockOf(d, repo)
+}
+
+// Verify asks the cluster for the project of a repository, and reports whether there is one. It returns a
+// [*LockedError] if the repository has a former owner. Call it before anything passes between a repository and an image
+// stream, and before reading the repository: Verify may retire it.
+func (o *Owners) Verify(ctx context.Context, repo meta.RepoName) (exists bool, err error) {
+	d, err := o.deed(repo.Namespace())
+	if err != nil {
+		return false, err
+	}
+	uid, err := o.Cluster.NamespaceUID(ctx, repo.Namespace())
+	if errors.Is(err, kube.ErrNamespaces) && d.version == 0 { // the manifests of 1.2.0 must keep working
+		return true, nil
+	}
+	if err == nil && uid != "" && uid != d.Owner.UID {
+		d, err = o.update(ctx, repo.Namespace(), automatic)
+	}
+	if err != nil {
+		return false, err
+	}
+	return uid != "", o.lockOf(d, repo)
+}
+
+// Lock returns a [*LockedError] if a repository is known to have a former owner. It does not ask the cluster.
+func (o *Owners) Lock(repo meta.RepoName) error {
+	d, err := o.deed(repo.Namespace())
+	if err != nil {
+		return err
+	}
+	return o.lockOf(d, repo)
+}
+
+func (o *Owners) lockOf(d deed, repo meta.RepoName) error {
+	if len(d.Locks) == 0 {
+		return nil
+	}
+	number, err := o.Meta.RepositoryNumber(repo)
+	if err != nil && !meta.Absent(err) {
+		return err
+	}
+	if _, locked := d.ownerOf(number); locked {
+		return &LockedError{repo}
+	}
+	return nil
+}
+
+// deed is readDeed with a cache. The caller must not change the result.
+func (o *Owners) deed(namespace string) (deed, error) {
+	generation := o.Meta.ResourceGeneration()
+	if c, has := o.deeds.Get(namespace); has && c.generation == generation {
+		return c.deed, nil
+	}
+	d, err := readDeed(o.Meta.DB, namespace)
+	if err == nil {
+		o.deeds.Add(namespace, cachedDeed{d, generation})
+	}
+	return d, err
+}

@@ -1,0 +1,12 @@
+package owner
+
+import (
+	"testing"
+
+	"skerry.dev/skerry/meta/record/recordtest"
+)
+
+func TestRecordsAreFrozen(t *testing.T) {
+	recordtest.Frozen(t, deedKind)
+	recordtest.Frozen(t, begunKind)
+}

@@ -1,0 +1,174 @@
+package owner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/kube"
+	"skerry.dev/skerry/meta"
+)
+
+const (
+	// actor is the actor of automatic moves.
+	actor = "system:projects"
+	// updatesMax is how often an update is tried while other nodes change the same deed.
+	updatesMax = 5
+)
+
+// ErrUnrecorded wraps the cause if the cluster cannot be asked for an owner, or if the metadata cannot be changed.
+var ErrUnrecorded = errors.New("cannot record the owner of the namespace")
+
+// A ruling may replace the recorded owner of a repository. present is zero if the namespace does not exist.
+type ruling func(recorded, present project) project
+
+// automatic is the ruling that changes nothing.
+func automatic(recorded, _ project) project { return recorded }
+
+// update makes the deed of a namespace match the cluster, and returns it. It retires or locks the repositories of
+// former owners. Any node may call it at any time, and an interrupted update is finished by the next one.
+func (o *Owners) update(ctx context.Context, namespace string, rule ruling) (d deed, err error) {
+	for range updatesMax {
+		if d, err = o.tryUpdate(ctx, namespace, rule); !errors.Is(err, meta.ErrConflict) {
+			break
+		}
+	}
+	if err != nil {
+		return d, fmt.Errorf("%w %s: %w", ErrUnrecorded, namespace, err)
+	}
+	return d, nil
+}
+
+func (o *Owners) tryUpdate(ctx context.Context, namespace string, rule ruling) (deed, error) {
+	if err := o.Confirm(ctx); err != nil {
+		return deed{}, err
+	}
+	// The order of these reads matters. A project can push only after the deed names it. So the list has none of its
+	// repositories unless old names it, and present is never older than old.
+	repos, err := o.repositories(namespace)
+	if err != nil {
+		return deed{}, err
+	}
+	old, err := readDeed(o.Meta.DB, namespace)
+	if err != nil {
+		return old, err
+	}
+	present, err := o.present(ctx, namespace)
+	if err != nil {
+		return old, err
+	}
+	next := deed{Owner: old.Owner, version: old.version}
+	if present.UID != "" {
+		next.Owner = present
+	}
+	returned := false
+	for _, r := range repos {
+		p, wasLocked := old.ownerOf(r.Number)
+		if p = rule(p, present); p.UID == "" || p.UID == next.Owner.UID {
+			returned = returned || wasLocked
+			continue
+		}
+		gone, err := o.retireIfSafe(ctx, r, p, present)
+		if err != nil {
+			return old, err
+		}
+		if !gone {
+			next.lock(p, r.Number)
+		}
+	}
+	if err := o.store(ctx, namespace, old, next); err != nil || !returned {
+		return next, err
+	}
+	return next, o.Returned(ctx)
+}
+
+// store replaces a deed, unless it is unchanged.
+func (o *Owners) store(ctx context.Context, namespace string, old, next deed) error {
+	if reflect.DeepEqual(old, next) {
+		return nil
+	}
+	err := deedKind.Replace(ctx, o.Meta, meta.Resource{Name: namespace, Version: old.version}, next)
+	if err == nil && len(next.Locks) > 0 && next.Owner != old.Owner {
+		o.Log.WarnContext(ctx, "repositories locked, because they are older than their project", "namespace", namespace)
+	}
+	return err
+}
+
+// repositories returns all repositories for which the roles of a namespace count.
+func (o *Owners) repositories(namespace string) ([]meta.Numbered, error) {
+	all, err := o.Meta.RepositoriesUnder(namespace)
+	return slices.DeleteFunc(all, func(r meta.Numbered) bool { return r.Name.Namespace() != namespace }), err
+}
+
+// present returns the project that has a name now, or zero.
+func (o *Owners) present(ctx context.Context, namespace string) (p project, err error) {
+	if p.UID, err = o.Cluster.NamespaceUID(ctx, namespace); p.UID != "" {
+		p.Cluster, err = o.Cluster.ID(ctx)
+	}
+	return p, err
+}
+
+// retireIfSafe retires a repository of a former owner, and reports whether its name is free now. Any user can cause
+// this. So it takes away only tags that the deletion of the project would have removed, had the registry seen it.
+func (o *Owners) retireIfSafe(ctx context.Context, r meta.Numbered, former, present project) (gone bool, err error) {
+	if present.UID == "" || former.Cluster != present.Cluster { // probably a new cluster that needs the images
+		return false, nil
+	}
+	if own, err := o.hasOwnTags(r.Name); own || err != nil {
+		return false, err
+	}
+	err = o.retire(ctx, meta.Move{From: r, Actor: actor}, former.UID)
+	if errors.Is(err, meta.ErrLevel) || errors.Is(err, meta.ErrName) || errors.Is(err, meta.ErrConflict) ||
+		errors.As(err, new(*meta.ImmutableError)) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// retire moves a repository to the retired name for its owner.
+func (o *Owners) retire(ctx context.Context, m meta.Move, uid string) (err error) {
+	if m.To, err = m.From.Name.Retired(uid); err != nil {
+		return err
+	}
+	if err = o.Meta.MoveRepository(ctx, m); meta.Absent(err) { // another node was faster
+		return nil
+	}
+	if err == nil {
+		o.Log.InfoContext(ctx, "repository of a former project retired", "repo", m.From.Name, "to", m.To)
+	}
+	return err
+}
+
+// tagsPage is how many tags are read at once.
+const tagsPage = 1000
+
+// hasOwnTags reports whether a repository has a tag that its image stream never got.
+func (o *Owners) hasOwnTags(repo meta.RepoName) (bool, error) {
+	undelivered := func(m meta.Message) bool { return !m.Again }
+	for last := ""; ; {
+		tags, more, err := o.Meta.Tags(repo, last, tagsPage)
+		if meta.Absent(err) {
+			return false, nil
+		}
+		if err != nil || len(tags) > 0 && !kube.IsStreamName(string(repo)) {
+			return true, err
+		}
+		for _, t := range tags {
+			if waiting, err := o.Meta.MessagesOf(repo, t); err != nil || slices.ContainsFunc(waiting, undelivered) {
+				return true, err
+			}
+			last = string(t)
+		}
+		if !more {
+			return false, nil
+		}
+	}
+}
+
+// retiredOwner returns the UID in the name of a retired repository.
+func retiredOwner(repo meta.RepoName) string {
+	return strings.TrimPrefix(repo.Namespace(), meta.RetiredPrefix)
+}
