@@ -14,10 +14,10 @@ func (i *Integration) Pushes() registry.Streams {
 	if i.kube == nil {
 		return nil
 	}
-	return pushes{i.streams}
+	return pushes{&imagestream.Pushes{Streams: i.streams}}
 }
 
-type pushes struct{ imagestream.Streams }
+type pushes struct{ *imagestream.Pushes }
 
 // Admit implements [registry.Streams].
 func (s pushes) Admit(ctx context.Context, p registry.TagPush) error {
@@ -25,7 +25,7 @@ func (s pushes) Admit(ctx context.Context, p registry.TagPush) error {
 	if err != nil {
 		return err
 	}
-	if err = s.Streams.Admit(ctx, imagestream.Push(p), limit); errors.Is(err, imagestream.ErrRefused) {
+	if err = s.Pushes.Admit(ctx, imagestream.Push(p), limit); errors.Is(err, imagestream.ErrRefused) {
 		return &registry.DeniedError{Reason: err.Error() + "; delete an image stream, or ask for a higher quota"}
 	}
 	return err
@@ -33,5 +33,5 @@ func (s pushes) Admit(ctx context.Context, p registry.TagPush) error {
 
 // Await implements [registry.Streams].
 func (s pushes) Await(ctx context.Context, p registry.TagPush) bool {
-	return s.Streams.Await(ctx, imagestream.Push(p))
+	return s.Pushes.Await(ctx, imagestream.Push(p))
 }

@@ -89,7 +89,8 @@ func TestAPushOvertakesTheBacklogOfABusyMachine(t *testing.T) {
 	w.run()
 	w.has("a/backlog", "v", digestOf("one"))
 	d := w.push("team/app", "v", "two")
-	if !w.node().Await(t.Context(), imagestream.Push{Repo: "team/app", Tags: []meta.Tag{"v"}, Digest: digest.Digest(d)}) {
+	p := imagestream.Push{Repo: "team/app", Tags: []meta.Tag{"v"}, Digest: digest.Digest(d)}
+	if !w.pushes().Await(t.Context(), p) {
 		t.Error("the push was not delivered")
 	}
 }

@@ -20,5 +20,5 @@
 // the repository of an earlier project (package owner).
 //
 // Only one node runs the [Syncer] at a time. A message leaves the outbox when the cluster has accepted it, and the next
-// node first checks which messages have arrived already. Every node has [Streams], for pulls, pushes and reports.
+// node first checks which messages have arrived already. Every node has [Streams] and [Pushes].
 package imagestream

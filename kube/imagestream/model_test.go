@@ -143,11 +143,11 @@ func (m *model) pushTag(at spot, name string) {
 	}
 	m.t.Logf("push %v %.12s", at, d)
 	p := imagestream.Push{Repo: at.repo, Tags: []meta.Tag{at.tag}, Digest: digest.Digest(d)}
-	m.must(m.node().Admit(m.t.Context(), p, meta.Quota{}))
+	m.must(m.pushes().Admit(m.t.Context(), p, meta.Quota{}))
 	m.push(at.repo, at.tag, name)
 	m.want[at] = d
 	if m.weather == healthy || m.weather == blind {
-		if !m.node().Await(m.t.Context(), p) || m.there(at) != d {
+		if !m.pushes().Await(m.t.Context(), p) || m.there(at) != d {
 			m.t.Fatalf("after the push, the stream has %q", m.there(at))
 		}
 	} else if waiting, _ := m.MessagesOf(at.repo, at.tag); len(waiting) > 0 || m.there(at) != d {

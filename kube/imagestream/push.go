@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -20,9 +21,11 @@ const (
 	// awaitMax is how long a push waits for its stream while the API responds.
 	awaitMax = 5 * time.Second
 	// askMax is how long a push waits for the API to return a stream.
-	askMax = time.Second
+	askMax = 1500 * time.Millisecond
 	// doubtAfter is how long a push waits before it checks whether the API responds at all.
 	doubtAfter = 500 * time.Millisecond
+	// doubtFor is how long after a failed read each push checks that at once.
+	doubtFor = 10 * time.Second
 )
 
 // A Push sets tags of a repository.
@@ -33,8 +36,14 @@ type Push struct {
 	Actor  string
 }
 
+// Pushes connects the pushes to one node with their streams. It is safe for concurrent use.
+type Pushes struct {
+	Streams
+	unanswered atomic.Pointer[time.Time] // when the last read of a stream failed; nil if it succeeded
+}
+
 // Synced reports whether pushes to a repository are sent to an image stream.
-func (s Streams) Synced(repo meta.RepoName) bool {
+func (s *Pushes) Synced(repo meta.RepoName) bool {
 	if s.Cluster.Lacks(group) || !CanBe(repo) {
 		return false
 	}
@@ -45,7 +54,7 @@ func (s Streams) Synced(repo meta.RepoName) bool {
 // Admit must be called before a push is committed. limit is the lowest LimitRange of the namespace, or zero. Admit
 // returns a [*meta.QuotaError] or [ErrRefused] if the cluster would reject the push for a limit or a quota. If the
 // cluster does not respond, the push is admitted, and the API server decides at the delivery.
-func (s Streams) Admit(ctx context.Context, p Push, limit meta.Quota) error {
+func (s *Pushes) Admit(ctx context.Context, p Push, limit meta.Quota) error {
 	unchanged := slices.DeleteFunc(slices.Clone(p.Tags), func(t meta.Tag) bool {
 		now, _ := s.tagHere(target{p.Repo, t}) // the push reports an error
 		return now.Digest != p.Digest
@@ -77,7 +86,7 @@ func (s Streams) Admit(ctx context.Context, p Push, limit meta.Quota) error {
 func original(m meta.Message) bool { return !m.Again }
 
 // glance is readOrEmpty for a client that waits. known is false if the cluster has not responded in time.
-func (s Streams) glance(ctx context.Context, repo meta.RepoName) (live *imagev1.ImageStream, known bool) {
+func (s *Pushes) glance(ctx context.Context, repo meta.RepoName) (live *imagev1.ImageStream, known bool) {
 	if s.Cluster.Unavailable() || !s.Cluster.Serves(group) {
 		return nil, false
 	}
@@ -86,13 +95,16 @@ func (s Streams) glance(ctx context.Context, repo meta.RepoName) (live *imagev1.
 	live, err := readOrEmpty(ctx, s.Cluster, repo)
 	if err != nil {
 		s.Cluster.ReportFailure(err)
+		s.unanswered.Store(new(time.Now()))
+		return nil, false
 	}
-	return live, err == nil
+	s.unanswered.Store(nil)
+	return live, true
 }
 
 // fits returns an error if a stream has no room for a push, or cannot be created because of a quota. The API server
 // counts the distinct images in the status. It never counts a pushed tag.
-func (s Streams) fits(ctx context.Context, live *imagev1.ImageStream, p Push, limit meta.Quota) error {
+func (s *Pushes) fits(ctx context.Context, live *imagev1.ImageStream, p Push, limit meta.Quota) error {
 	if live.Name == "" {
 		ctx, cancel := s.Cluster.Within(ctx, askMax)
 		defer cancel()
@@ -118,7 +130,7 @@ func (s Streams) fits(ctx context.Context, live *imagev1.ImageStream, p Push, li
 }
 
 // countedImages returns the images of a stream, without those of tags whose deletion is on its way there.
-func (s Streams) countedImages(live *imagev1.ImageStream) (map[digest.Digest]bool, error) {
+func (s *Pushes) countedImages(live *imagev1.ImageStream) (map[digest.Digest]bool, error) {
 	images := map[digest.Digest]bool{}
 	deletion := func(m meta.Message) bool { return m.Change == meta.ChangeDelete && m.Problem == "" }
 	for _, t := range live.Status.Tags {
@@ -139,10 +151,13 @@ func (s Streams) countedImages(live *imagev1.ImageStream) (map[digest.Digest]boo
 
 // Await waits until the stream has a committed push, so that a following oc tag finds it. It reports whether the push
 // was delivered. It gives up after some seconds, and earlier if the cluster does not respond or rejects the push.
-func (s Streams) Await(ctx context.Context, p Push) (delivered bool) {
+func (s *Pushes) Await(ctx context.Context, p Push) (delivered bool) {
 	ctx, cancel := context.WithTimeout(ctx, awaitMax)
 	defer cancel()
 	doubt := time.After(doubtAfter)
+	if failed := s.unanswered.Load(); failed != nil && time.Since(*failed) < doubtFor {
+		doubt = time.After(0)
+	}
 	generations := map[meta.Tag]int64{} // later pushes of the same tags do not count
 	for _, t := range p.Tags {
 		now, _ := s.tagHere(target{p.Repo, t})
@@ -165,7 +180,7 @@ func (s Streams) Await(ctx context.Context, p Push) (delivered bool) {
 }
 
 // undelivered reports whether the outbox has changes of tags up to their generations, and whether waiting is useless.
-func (s Streams) undelivered(repo meta.RepoName, generations map[meta.Tag]int64) (waiting, stuck bool) {
+func (s *Pushes) undelivered(repo meta.RepoName, generations map[meta.Tag]int64) (waiting, stuck bool) {
 	for t, generation := range generations {
 		messages, err := s.Meta.MessagesOf(repo, t)
 		if err != nil {

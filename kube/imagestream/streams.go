@@ -13,7 +13,7 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// Streams reads image streams for pulls, pushes and reports. It has no state, so every node can use it. All fields are
+// Streams reads image streams for pulls and reports. It has no state, so every node can use it. All fields are
 // required.
 type Streams struct {
 	Cluster *kube.Cluster

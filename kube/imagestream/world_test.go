@@ -128,6 +128,8 @@ func (w *world) connect() imagestream.Streams {
 	return imagestream.Streams{Cluster: cluster, Meta: w.Store, Owners: owners, Ours: func(string) bool { return false }}
 }
 
+func (w *world) pushes() *imagestream.Pushes { return &imagestream.Pushes{Streams: w.node()} }
+
 // forgetReviews lets all cached permissions expire.
 func (w *world) forgetReviews() { w.ahead.Add(int64(time.Minute)) }
 

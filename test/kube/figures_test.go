@@ -3,16 +3,13 @@
 package kube
 
 import (
-	"bufio"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -24,14 +21,12 @@ import (
 
 // How much the figures are taken from.
 const (
-	clients       = 8
-	roundPushes   = 4000
-	rounds        = 4
-	pacedPushes   = 1500
-	pushesASecond = 50
-	queued        = 10_000
-	manyStreams   = 10_000
-	manyPods      = 20_000
+	clients     = 8
+	roundPushes = 2000
+	rounds      = 4
+	queued      = 10_000
+	manyStreams = 10_000
+	manyPods    = 20_000
 )
 
 // BenchmarkCluster tells what a cluster costs the registry that it uses: make bench-kube.
@@ -46,31 +41,25 @@ func BenchmarkCluster(b *testing.B) {
 	beside := &pusher{Server: skerry.Start(b, skerry.Options{Args: []string{"--kubeconfig", file}})}
 	for b.Loop() {
 		compare(b, alone, beside)
-		lag(b, p, images, beside)
 		drain(b, images, beside)
 		crowd(b, p, beside)
+		resync(b, images, beside)
 	}
 }
 
 // compare pushes to both in turns, each first in every other round, for machines grow slower and
 // faster, and tells how many a second they take.
 func compare(b *testing.B, alone, beside *pusher) {
-	var (
-		took, cpu [2]time.Duration
-		telling   time.Duration // CPU time after the pushes, for what the streams had not heard yet
-	)
+	var took, cpu [2]time.Duration
 	both := []*pusher{alone, beside}
 	for round := range rounds {
 		for turn := range both {
 			i := (round + turn) % len(both)
 			p := both[i]
 			began, before := time.Now(), cpuTime(b, p.PID())
-			p.pushes(b, roundPushes, 0, nil)
+			p.pushes(b, roundPushes, amongTeams)
 			took[i] += time.Since(began)
 			cpu[i] += cpuTime(b, p.PID()) - before
-			before = cpuTime(b, beside.PID())
-			beside.told(b) // or it would count for the other
-			telling += cpuTime(b, beside.PID()) - before
 		}
 	}
 	const n = rounds * roundPushes
@@ -78,71 +67,35 @@ func compare(b *testing.B, alone, beside *pusher) {
 	b.ReportMetric(n/took[1].Seconds(), "pushes/s-beside")
 	b.ReportMetric(float64(cpu[0].Microseconds())/n, "µs-cpu/push-alone")
 	b.ReportMetric(float64(cpu[1].Microseconds())/n, "µs-cpu/push-beside")
-	b.ReportMetric(float64(telling.Microseconds())/n, "µs-cpu/push-later")
 }
 
-// lag tells how long a push takes to its stream at a steady pace, and how many calls it makes.
-func lag(b *testing.B, p *plane.Plane, images *plane.Images, beside *pusher) {
-	answer, err := http.Get(proxy(b, p.Admin) + "/apis/image.openshift.io/v1/imagestreams?watch=true")
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer answer.Body.Close()
-	var mu sync.Mutex // guards both
-	pushed, seen := map[string]time.Time{}, map[string]time.Time{}
-	go func() { // ends with the answer
-		for lines := bufio.NewReader(answer.Body); ; {
-			line, err := lines.ReadBytes('\n')
-			if err != nil {
-				return
-			}
-			now := time.Now()
-			var e struct {
-				Object struct {
-					Status struct{ Tags []struct{ Tag string } }
-				}
-			}
-			if json.Unmarshal(line, &e) != nil {
-				continue
-			}
-			mu.Lock()
-			for _, t := range e.Object.Status.Tags {
-				if _, known := seen[t.Tag]; !known {
-					seen[t.Tag] = now
-				}
-			}
-			mu.Unlock()
+// resync pushes to the streams of crowd, restarts the registry, and counts its writes to the image API.
+func resync(b *testing.B, images *plane.Images, beside *pusher) {
+	beside.pushes(b, manyStreams, func(n int) string { return fmt.Sprint("team1/s", n%manyStreams) })
+	beside.told(b)
+	beside.Stop()
+	writes, began := images.Writes(), time.Now()
+	beside.Restart()
+	beside.Await("the resync", func() error {
+		if beside.waiting(b) == 0 {
+			return errors.New("the outbox is not filled")
 		}
-	}()
-	before := images.Calls()
-	beside.pushes(b, pacedPushes, time.Second/pushesASecond, func(tag string) {
-		mu.Lock()
-		defer mu.Unlock()
-		pushed[tag] = time.Now()
+		return nil
 	})
 	beside.told(b)
-	made := images.Calls() - before
-	mu.Lock()
-	defer mu.Unlock()
-	var all []time.Duration
-	for tag, at := range pushed {
-		if s, arrived := seen[tag]; arrived {
-			all = append(all, max(0, s.Sub(at)))
-		}
+	b.ReportMetric(time.Since(began).Seconds(), "s-resync")
+	for _, command := range []string{"status", "check"} {
+		began := time.Now()
+		beside.Must("kube", command, "--data", beside.Options.Data)
+		b.ReportMetric(time.Since(began).Seconds(), "s-kube-"+command)
 	}
-	if len(all) < pacedPushes*9/10 {
-		b.Fatalf("the streams show %d of %d pushes", len(all), len(pushed))
-	}
-	slices.Sort(all)
-	b.ReportMetric(float64(all[len(all)/2].Milliseconds()), "ms-lag-p50")
-	b.ReportMetric(float64(all[len(all)*99/100].Milliseconds()), "ms-lag-p99")
-	b.ReportMetric(float64(made)/pacedPushes, "calls/push")
+	b.ReportMetric(float64(images.Writes()-writes), "writes/resync")
 }
 
 // drain tells how long it takes a cluster that was away to hear of all that happened.
 func drain(b *testing.B, images *plane.Images, beside *pusher) {
 	images.Stop()
-	beside.pushes(b, queued, 0, nil)
+	beside.pushes(b, queued, amongTeams)
 	images.Start()
 	began := time.Now()
 	beside.told(b)
@@ -190,27 +143,18 @@ type pusher struct {
 	pushed int
 }
 
-// pushes pushes n of them, each to a tag of its own, one every pace, or as fast as clients do.
-func (p *pusher) pushes(b *testing.B, n int, pace time.Duration, done func(tag string)) {
+func amongTeams(n int) string { return fmt.Sprintf("team%d/app%d", n%10, n%1000) }
+
+// pushes pushes n of them, each to a tag of its own.
+func (p *pusher) pushes(b *testing.B, n int, repoOf func(int) string) {
 	b.Helper()
 	client := p.Client()
 	var g errgroup.Group
 	g.SetLimit(clients)
-	next := time.NewTicker(max(pace, 1))
-	defer next.Stop()
 	for range n {
-		if pace > 0 {
-			<-next.C
-		}
 		p.pushed++
-		tag, repo := fmt.Sprint("v", p.pushed), fmt.Sprintf("team%d/app%d", p.pushed%10, p.pushed%1000)
-		g.Go(func() error {
-			err := p.push(client, repo, tag)
-			if err == nil && done != nil {
-				done(tag)
-			}
-			return err
-		})
+		tag, repo := fmt.Sprint("v", p.pushed), repoOf(p.pushed)
+		g.Go(func() error { return p.push(client, repo, tag) })
 	}
 	if err := g.Wait(); err != nil {
 		b.Fatal(err)
@@ -225,19 +169,22 @@ func (p *pusher) push(client *http.Client, repo, tag string) error {
 // told waits until the cluster has heard of everything.
 func (p *pusher) told(b *testing.B) {
 	b.Helper()
-	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) { //nolint:forbidigo // other programs
-		status, _, text := p.Do(http.MethodGet, "/apis/skerry.dev/v1/kubernetes/streams", nil, nil)
-		var s struct{ Waiting int }
-		if err := json.Unmarshal(text, &s); err != nil || status != http.StatusOK {
-			b.Fatalf("%d %s (%v)", status, text, err)
-		}
-		if s.Waiting == 0 {
-			return
-		}
+	for began := time.Now(); p.waiting(b) > 0; time.Sleep(100 * time.Millisecond) { //nolint:forbidigo // other programs
 		if time.Since(began) > 10*time.Minute {
-			b.Fatalf("%d changes still wait", s.Waiting)
+			b.Fatalf("%d changes still wait", p.waiting(b))
 		}
 	}
+}
+
+// waiting returns the size of the outbox.
+func (p *pusher) waiting(b *testing.B) (n int) {
+	b.Helper()
+	status, _, text := p.Do(http.MethodGet, "/metrics", nil, nil)
+	_, value, _ := strings.Cut(string(text), "\nskerry_imagestream_waiting_changes ")
+	if _, err := fmt.Sscan(value, &n); err != nil {
+		b.Fatalf("metrics with the status %d: %v", status, err)
+	}
+	return n
 }
 
 // cpuTime is what a process has used, to 10 ms.

@@ -44,6 +44,7 @@ func TestImageAPI(t *testing.T) {
 			"{list}", list.digest, "{config}", one.config, "{layer}", one.layer, "{size}", fmt.Sprint(one.size),
 			"{registry}", registry)
 	}
+	a.prepareProjects()
 	for _, group := range imageFacts() {
 		ok := t.Run(group.name, func(t *testing.T) {
 			a := a.in(t)
@@ -113,6 +114,8 @@ func imageFacts() []factGroup {
 		{"streams", streamFacts()},
 		{"histories", historyFacts()},
 		{"tags", tagFacts()},
+		{"promotions", promotionFacts()},
+		{"limits", limitFacts()},
 	}
 }
 

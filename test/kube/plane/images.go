@@ -113,10 +113,10 @@ func (i *Images) ExpireWatches() {
 	i.tell(http.MethodPost, "/expire", "")
 }
 
-// Calls is how many requests it has had since it started, but for watches.
-func (i *Images) Calls() (n int) {
+// Writes is how many requests other than GET it has had since it started.
+func (i *Images) Writes() (n int) {
 	i.t.Helper()
-	if err := json.Unmarshal(i.tell(http.MethodGet, "/calls", ""), &n); err != nil {
+	if err := json.Unmarshal(i.tell(http.MethodGet, "/writes", ""), &n); err != nil {
 		i.t.Fatal(err)
 	}
 	return n

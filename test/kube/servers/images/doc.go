@@ -10,7 +10,7 @@
 // What happens to streams follows openshift/openshift-apiserver, as far as ../../images_test.go
 // holds it to that; the same tests run against an OpenShift cluster.
 //
-// The rest of the API is left out: imports, tags that follow other tags, generations, and the resources that only show
+// The rest of the API is left out: imports, aliases, the permission to promote, and the resources that only show
 // parts of a stream. A test that needs an imported image creates a mapping to the other registry.
 //
 // # Faults

@@ -39,7 +39,7 @@ func (f fault) befalls(i *request.RequestInfo) bool {
 
 // faults are what tests want to go wrong now.
 type faults struct {
-	calls atomic.Int64 // requests so far, but for watches
+	writes atomic.Int64 // requests so far that are not a GET
 
 	mu      sync.Mutex // guards both
 	wanted  []fault
@@ -59,8 +59,8 @@ func (f *faults) control() http.Handler {
 		defer f.mu.Unlock()
 		f.wanted = wanted
 	})
-	mux.HandleFunc("GET /calls", func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(f.calls.Load()) // whoever does not read it has gone
+	mux.HandleFunc("GET /writes", func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(f.writes.Load()) // whoever does not read it has gone
 	})
 	mux.HandleFunc("POST /expire", func(http.ResponseWriter, *http.Request) {
 		f.mu.Lock()
@@ -100,8 +100,8 @@ func (f *faults) wrap(
 			next.ServeHTTP(w, r)
 			return
 		}
-		if info.Verb != "watch" {
-			f.calls.Add(1)
+		if r.Method != http.MethodGet {
+			f.writes.Add(1)
 		}
 		fault := f.next(info)
 		if fault == nil {

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apiserver/pkg/admission/plugin/namespace/lifecycle"
 	"k8s.io/apiserver/pkg/endpoints/openapi"
+	"k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/server"
 	genericoptions "k8s.io/apiserver/pkg/server/options"
@@ -39,6 +40,7 @@ type api struct {
 	codecs  serializer.CodecFactory
 	cluster kubernetes.Interface
 	faults  *faults
+	limits  limits
 }
 
 // run serves until ctx ends.
@@ -66,6 +68,8 @@ func run(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
+	core := config.SharedInformerFactory.Core().V1()
+	a.limits = limits{core.LimitRanges().Lister(), core.ResourceQuotas().Lister()}
 	s, err := config.Complete().New("images", server.NewEmptyDelegate())
 	if err != nil {
 		return err
@@ -153,7 +157,7 @@ func (a *api) resources() (map[string]rest.Storage, error) {
 	}
 	var s streams
 	users := streamStrategy{
-		strategy: newStrategy(a.scheme, true), registry: a.registry,
+		strategy: newStrategy(a.scheme, true), registry: a.registry, limits: a.limits,
 		get: func(ctx context.Context, namespace, name string) (*imagev1.ImageStream, error) {
 			return s.getFrom(ctx, namespace, name)
 		},
@@ -162,6 +166,9 @@ func (a *api) resources() (map[string]rest.Storage, error) {
 		func() runtime.Object { return &imagev1.ImageStream{} }, func() runtime.Object { return &imagev1.ImageStreamList{} })
 	if err != nil {
 		return nil, err
+	}
+	s.users.BeginCreate = func(_ context.Context, o runtime.Object, _ *metav1.CreateOptions) (registry.FinishFunc, error) {
+		return func(context.Context, bool) {}, a.limits.mayCreate(o.(*imagev1.ImageStream))
 	}
 	wholly := *s.users
 	users.wholly = true

@@ -20,6 +20,7 @@ type streamStrategy struct {
 	strategy
 	registry string // host of the integrated registry; it may be empty
 	get      func(ctx context.Context, namespace, name string) (*imagev1.ImageStream, error)
+	limits   limits
 	wholly   bool // the server itself writes, so the status counts too
 }
 
@@ -34,6 +35,7 @@ func (s streamStrategy) locate(stream *imagev1.ImageStream) {
 func (s streamStrategy) PrepareForCreate(_ context.Context, obj runtime.Object) {
 	stream := obj.(*imagev1.ImageStream)
 	stream.Status = imagev1.ImageStreamStatus{}
+	stream.Generation = 1
 	s.locate(stream)
 }
 
@@ -48,6 +50,9 @@ func (s streamStrategy) PrepareForUpdate(_ context.Context, obj, old runtime.Obj
 	if !s.wholly {
 		before.Status.DeepCopyInto(&stream.Status)
 	}
+	if !reflect.DeepEqual(before.Spec, stream.Spec) {
+		stream.Generation++
+	}
 	s.locate(stream)
 }
 
@@ -57,12 +62,17 @@ func (s streamStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.Obj
 	return append(s.resolve(ctx, before, stream), validateStream(stream)...)
 }
 
-// resolve records the image of each new or changed tag that names an ImageStreamImage. Validation is the only step of
-// the API machinery that may fail, so it happens there.
+// resolve records the image of each new or changed tag that names another stream, and checks the limits. Validation is
+// the only step of the API machinery that may fail, so it happens there.
 func (s streamStrategy) resolve(ctx context.Context, before, stream *imagev1.ImageStream) (errs field.ErrorList) {
-	for _, t := range stream.Spec.Tags {
+	for i, t := range stream.Spec.Tags {
 		unchanged := func(was imagev1.TagReference) bool { return was.Name == t.Name && reflect.DeepEqual(was.From, t.From) }
-		if t.From == nil || t.From.Kind != "ImageStreamImage" || slices.ContainsFunc(before.Spec.Tags, unchanged) {
+		if at := slices.IndexFunc(before.Spec.Tags, unchanged); at >= 0 {
+			stream.Spec.Tags[i].Generation = before.Spec.Tags[at].Generation
+			continue
+		}
+		stream.Spec.Tags[i].Generation = &stream.Generation
+		if t.From == nil || t.From.Kind == "DockerImage" {
 			continue
 		}
 		event, err := s.event(ctx, stream, t.From)
@@ -73,30 +83,37 @@ func (s streamStrategy) resolve(ctx context.Context, before, stream *imagev1.Ima
 		}
 		addEvent(stream, t.Name, event)
 	}
+	if err := s.limits.exceeded(before, stream); err != nil {
+		errs = append(errs, field.Forbidden(field.NewPath("imageStream"), err.Error()))
+	}
 	return errs
 }
 
-// event returns the event that gives a tag of stream the image from, which is named <stream>@<digest>.
+// event returns the event that gives a tag of stream the image from, which is named <stream>@<digest> or
+// <stream>:<tag>. The event of a tag keeps its time.
 func (s streamStrategy) event(
 	ctx context.Context, stream *imagev1.ImageStream, from *corev1.ObjectReference,
 ) (imagev1.TagEvent, error) {
 	name, digest, _ := strings.Cut(from.Name, "@")
+	name, tag, _ := strings.Cut(name, ":")
 	source, err := s.get(ctx, cmp.Or(from.Namespace, stream.Namespace), name)
 	if err != nil {
 		return imagev1.TagEvent{}, err
 	}
 	for _, h := range source.Status.Tags {
 		for _, e := range h.Items {
-			if e.Image != digest {
+			if e.Image != digest && h.Tag != tag {
 				continue
 			}
 			// The integrated registry serves the image from the repository of each stream that has it.
-			if s.registry != "" && e.DockerImageReference == source.Status.DockerImageRepository+"@"+digest {
-				e.DockerImageReference = stream.Status.DockerImageRepository + "@" + digest
+			if s.registry != "" && e.DockerImageReference == source.Status.DockerImageRepository+"@"+e.Image {
+				e.DockerImageReference = stream.Status.DockerImageRepository + "@" + e.Image
 			}
-			e.Created = metav1.Now()
+			if tag == "" {
+				e.Created = metav1.Now()
+			}
 			return e, nil
 		}
 	}
-	return imagev1.TagEvent{}, apierrors.NewNotFound(imagev1.Resource("imagestreamimage"), digest)
+	return imagev1.TagEvent{}, apierrors.NewNotFound(imagev1.Resource("imagestreamimage"), from.Name)
 }

@@ -38,15 +38,18 @@ func removeTag(s *imagev1.ImageStream, name string) (was bool) {
 // differs from the newest event, the new event replaces that one.
 func addEvent(s *imagev1.ImageStream, tag string, next imagev1.TagEvent) bool {
 	last := latest(s, tag)
+	next.Generation = s.Generation
 	switch {
 	case last == nil:
 		s.Status.Tags = append(s.Status.Tags, imagev1.NamedTagEventList{Tag: tag, Items: []imagev1.TagEvent{next}})
 		slices.SortFunc(s.Status.Tags, func(a, b imagev1.NamedTagEventList) int { return cmp.Compare(a.Tag, b.Tag) })
-	case last.DockerImageReference == next.DockerImageReference && last.Image == next.Image:
+	case last.DockerImageReference == next.DockerImageReference && last.Image == next.Image &&
+		last.Generation == next.Generation:
 		return false
 	case last.DockerImageReference == next.DockerImageReference || last.Image == next.Image:
 		last.DockerImageReference = next.DockerImageReference
 		last.Image = next.Image
+		last.Generation = next.Generation
 	default:
 		h := history(s, tag)
 		h.Items = slices.Insert(h.Items, 0, next)
