@@ -189,6 +189,9 @@ tools: ## the pinned programs that tests run, installed or built once and kept i
 	@bin=$$(packaging/tools/install test/clients/crictl) && bin=$$(packaging/tools/install test/storage/servers)
 	@bin=$$(packaging/tools/install test/clients/verifier)
 
+# These tests must not read /etc/skerry/skerry.yaml, which belongs to a registry of this machine.
+$(subst +, ,$(OWN)): export SKERRY_CONFIG = /dev/null
+
 unit: build ## the tests without a tag: units, commands, old data, ladder and tidy
 	$(HEAP) $(TEST) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
 

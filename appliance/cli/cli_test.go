@@ -43,6 +43,7 @@ func TestScripts(t *testing.T) {
 		},
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("GORACE", os.Getenv("GORACE"))
+			e.Setenv("SKERRY_CONFIG", os.DevNull) // this machine may have a registry of its own
 			return nil
 		},
 		RequireExplicitExec: true,
