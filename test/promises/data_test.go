@@ -17,7 +17,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -31,7 +30,6 @@ func store(t *testing.T) {
 	t.Helper()
 	dir, data := filepath.Join("testdata", *makeData), filepath.Join(t.TempDir(), "data")
 	have := fill(t, data)
-	have.Version = appliance.Version()
 	text, err := json.MarshalIndent(have, "", " ")
 	if err != nil {
 		t.Fatal(err)
@@ -80,6 +78,9 @@ func TestDataOfEarlierReleases(t *testing.T) {
 				if difference := lacks(then, now[question]); difference != "" {
 					t.Errorf("%s: %s", question, difference)
 				}
+			}
+			if !strings.HasPrefix(have.Version, "1.0.0") { // release 1.1.0 also reports this version
+				laterFeaturesWork(r)
 			}
 			works(r, have)
 			r.Stop()

@@ -27,12 +27,13 @@ func fill(t *testing.T, data string) inventory {
 	t.Helper()
 	r := serve(t, data)
 	admin := r.User + ":" + r.Password
-	have := inventory{Secrets: map[string]string{}}
+	have := inventory{Version: strings.Fields(r.run("", "version"))[1], Secrets: map[string]string{}}
 
 	r.run("ann-password", "user", "add", "ann", "--group", "dev", "--password-stdin")
 	r.run("bob-password", "user", "add", "bob", "--password-stdin")
 	r.run("gone-password", "user", "add", "gone", "--group", "dev", "--password-stdin")
 	r.run("", "user", "delete", "gone")
+	laterAccounts(r)
 	for name, args := range map[string][]string{
 		"ci":        {"--role", "system:image-pusher", "--on", "team", "--on", "b-*/x?"},
 		"withdrawn": {"--role", "registry-viewer", "--on", "team"},
@@ -62,7 +63,10 @@ func fill(t *testing.T, data string) inventory {
 	sent := r.want(202, ann, "PATCH", pathOf(t, begun), "application/octet-stream", []byte(uploaded[:uploadedNow]))
 	have.Upload = pathOf(t, sent)
 
+	fleet(r, admin)
+
 	have.Shown = r.shown()
+	uploadFiles(r, 1, splitFiles) // too large for the inventory
 	r.image(ann, "team/late", "v1", "pushed right before the process was killed")
 	r.Kill()
 	return have
@@ -192,4 +196,12 @@ apiVersion: skerry.dev/v1
 kind: Webhook
 metadata: {name: ci}
 spec: {url: "https://ci.example/hook", repositories: ["team/*"], events: [Push, Pull], suspend: true}
+---
+apiVersion: skerry.dev/v1
+kind: Scanner
+metadata: {name: cluster}
+spec:
+  database: scans/db:2
+  repositories: ["team/*"]
+  ignore: [{id: CVE-2022-22965, repositories: ["team/*"], reason: not deployed, expires: "2095-03-31"}]
 `
