@@ -74,7 +74,7 @@ PACKAGE  = debootstrap=debootstrap lintian=lintian rpm=rpm rpmlint=rpmlint syste
            mandoc=mandoc zsh=zsh fish=fish skopeo=skopeo podman=podman runc=runc \
            ip=iproute2 nsenter=util-linux qemu-aarch64=qemu-user openssl=openssl curl=curl $(EXT4)
 # make vm: the release whose package is installed first.
-INSTALLED ?= a6dced86
+INSTALLED ?= $(file < test/cluster/upgraded-from)
 DIST     = $(SAME) $(HEAP) $(GO) run -C packaging/build . -root ../..
 # What unpacks a system must be root; everything is built before, by whoever runs make.
 ASROOT   = $(if $(filter 0,$(shell id -u)),,-exec 'sudo -E')
@@ -357,7 +357,8 @@ sites: build ## a centre and its sites: rollouts, crashes, withdrawals, restores
 sites-model: ## random changes and faults at a centre and three sites, in fake time (SEED, SEEDS); make unit runs 200 seeds
 	$(HEAP) $(TEST) -v -run 'TestModel$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(SEEDS)
 
-sites-older: build upgrades ## centres and sites of release 1.1.0 with this version, in both directions
+sites-older: build ## centres and sites of release 1.1.0 with this version, in both directions
+	@test/cluster/release 1.1.0 a6dced86727f74afd94b8ef5899d9453792e83a1 env $(BUILD)
 	$(TAGGED),sites,older -run Older -timeout 10m ./test/sites
 
 storage: build ## blobs in S3, Google Cloud Storage and Azure, as versitygw, SeaweedFS, Garage, fake-gcs-server and Azurite serve them

@@ -14,10 +14,10 @@ import (
 	"skerry.dev/skerry/test/skerry"
 )
 
-// older returns the program of release 1.1.0, which make upgrades builds.
+// older returns the program of release 1.1.0, which make sites-older builds.
 func older(t *testing.T) string {
 	t.Helper()
-	return filepath.Join(skerry.ModuleRoot(t), "bin", "upgrade", "older")
+	return filepath.Join(skerry.ModuleRoot(t), "bin", "upgrade", "1.1.0")
 }
 
 func upgrade(all ...*registry) {
