@@ -104,8 +104,8 @@ func (a registryAuth) Authorize(_ http.ResponseWriter, r *http.Request, access .
 	}
 	caller := registry.Caller{Name: p.String(), How: string(p.Method), Lister: p}
 	switch {
-	case err == nil && auth.Why(r) == auth.WhyRollout && p.Allow(r.Context(), auth.Administer, "") != nil:
-		return caller, nil // this reason lets a centre move the tag and remove the image, so it needs an administrator
+	case err == nil && auth.Privileged(auth.Why(r)) && p.Allow(r.Context(), auth.Administer, "") != nil:
+		return caller, nil // the push counts as an ordinary one
 	case err == nil:
 		return withReason(caller, r), nil
 	case errors.Is(err, auth.ErrUnavailable) && p.Method == auth.MethodKubernetes:

@@ -16,6 +16,9 @@ const WhyLoad = "load"
 // WhyRollout is the reason for an image that a site has loaded from a disk of its centre.
 const WhyRollout = "disk of a rollout"
 
+// WhyStreams is the reason for an image that was loaded from the volume of OpenShift's registry.
+const WhyStreams = "load for image streams"
+
 const whyBundle = "bundle of "
 
 // WhyBundle returns the reason for an image of a bundle that was made at the given time.
@@ -36,7 +39,7 @@ func BundleOf(actor string) (made time.Time, ok bool) {
 // write what it likes into the history.
 func Why(r *http.Request) string {
 	why := r.Header.Get(HeaderWhy)
-	if _, ok := BundleOf(why); why == WhyLoad || why == WhyRollout || ok && Loaded(why) {
+	if _, ok := BundleOf(why); why == WhyLoad || Privileged(why) || ok && Loaded(why) {
 		return why
 	}
 	return ""
@@ -44,8 +47,15 @@ func Why(r *http.Request) string {
 
 // Loaded reports whether the reason for a push is that of a loader.
 func Loaded(why string) bool {
-	return why == WhyLoad || why == WhyRollout || strings.HasPrefix(why, whyBundle)
+	return why == WhyLoad || Privileged(why) || strings.HasPrefix(why, whyBundle)
 }
+
+// Privileged reports whether only administrators can give a reason. Such a reason exempts a push from quotas.
+// [WhyRollout] also lets a centre move the tag and remove the image.
+func Privileged(why string) bool { return why == WhyRollout || why == WhyStreams }
+
+// FromStreamsLoad reports whether a recorded actor has the reason [WhyStreams], which only administrators can give.
+func FromStreamsLoad(actor string) bool { return strings.HasSuffix(actor, ": "+WhyStreams) }
 
 // FromRolloutDisk reports whether a recorded actor has the reason [WhyRollout], which only administrators can give.
 func FromRolloutDisk(actor string) bool { return strings.HasSuffix(actor, ": "+WhyRollout) }

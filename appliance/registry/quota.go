@@ -20,8 +20,11 @@ func quotaFault(e *meta.QuotaError) *fault {
 	}
 }
 
-// unlimited reports whether quotas do not apply to the actor. They stop no rollout, whichever way it arrives.
-func (r repository) unlimited() bool { return auth.FromRolloutDisk(r.actor) }
+// unlimited reports whether quotas do not apply to the actor. They stop no rollout, whichever way it arrives. They also
+// reject no image that OpenShift's registry had accepted before a migration.
+func (r repository) unlimited() bool {
+	return auth.FromRolloutDisk(r.actor) || auth.FromStreamsLoad(r.actor)
+}
 
 // roomFor is [meta.DB.RoomFor] for the actor.
 func (r repository) roomFor(d digest.Digest) error {
