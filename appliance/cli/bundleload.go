@@ -36,6 +36,10 @@ func bundleLoadCommand() *cli.Command {
 		Flags: anyRegistryFlags(
 			trustedKeyFlag(), toFlag(), maxDepthFlag(), nameFlag(), outputFlag(),
 			&cli.StringFlag{Name: "mirror-sets", Usage: "with --registry, write the objects for OpenShift to `FILE`"},
+			&cli.BoolFlag{
+				Name:  "streams",
+				Usage: "load the images that image streams list from the volume of OpenShift's integrated registry",
+			},
 		),
 		Action: bundleLoad,
 	}
@@ -77,6 +81,9 @@ func openSource(c *cli.Context) (bundle.Source, error) {
 }
 
 func bundleLoad(c *cli.Context) error {
+	if c.Bool("streams") {
+		return bundleLoadStreams(c)
+	}
 	from, err := openSource(c)
 	if err != nil {
 		return err

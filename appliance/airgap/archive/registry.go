@@ -77,6 +77,10 @@ func (t *tree) registryAt(at, top string) *contents {
 			untagged = append(untagged, n)
 		}
 	}
+	if len(untagged) > 0 && len(tagged) == 0 && c.when.IsZero() {
+		c.note("this registry data has no tags: if it is from OpenShift's integrated registry, " +
+			"use skerry bundle load --streams DIR")
+	}
 	for _, n := range untagged {
 		if c.files[n.Digest] != nil || !tagged[n] { // report a missing manifest only once
 			c.named = append(c.named, n)

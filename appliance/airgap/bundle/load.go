@@ -27,6 +27,8 @@ type Loader struct {
 	MaxDepth int
 	// Progress, if not nil, is called with the number of blob bytes that are done. It must be safe for concurrent use.
 	Progress func(done, total int64)
+
+	earlier map[digest.Digest]string // for each blob, a repository that probably has it from an earlier load; may be nil
 }
 
 // A LoadReport describes the changes that a load has made.
@@ -83,7 +85,7 @@ func (l Loader) Load(ctx context.Context, from Source) (LoadReport, error) {
 		err = o.recall(ctx)
 	}
 	o.report.Partial = o.partial()
-	return o.report, o.full(err)
+	return o.report, registryFull(err, o.total.Load()-o.done.Load())
 }
 
 // A loading holds the state of one call of Load or Diff.
@@ -306,9 +308,14 @@ func (o *loading) open(b Blob, at int64, count *tally) (io.ReadCloser, error) {
 	return counted{body, count}, nil
 }
 
-// trySkipUpload tries to avoid sending a blob to a local registry. It returns there if the blob could be mounted from
-// another repository, and taken if the registry has read the blob from the disk itself.
+// trySkipUpload tries to avoid sending a blob. It returns there if the blob could be mounted from another repository,
+// and taken if a local registry has read the blob from the disk itself.
 func (o *loading) trySkipUpload(ctx context.Context, s *shelf, b Blob, count *tally) (there, taken bool, err error) {
+	if from := o.earlier[b.Digest]; from != "" {
+		if there, err = o.To.mount(ctx, s.name, b.Digest, from); there || err != nil {
+			return there, false, err
+		}
+	}
 	files, is := o.from.(Filer)
 	if !is || !o.To.Local {
 		return false, false, nil

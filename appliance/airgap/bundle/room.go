@@ -43,12 +43,12 @@ func (w *writer) full(err error) error {
 	return fmt.Errorf("%w: make room for %d MiB more, and run the same command again", err, mebibytes(w.total()-w.at))
 }
 
-// full adds the size of the remaining blobs to err if err means that the registry's disk is full.
-func (o *loading) full(err error) error {
+// registryFull adds the size of the remaining blobs to err if err means that the registry's disk is full.
+func registryFull(err error, restBytes int64) error {
 	var refused *RefusedError
 	if !errors.As(err, &refused) || refused.Status != http.StatusInsufficientStorage {
 		return err
 	}
 	return fmt.Errorf("%w; at most %d MiB are to come yet: make room for them, and load it again",
-		err, mebibytes(o.total.Load()-o.done.Load()))
+		err, mebibytes(restBytes))
 }

@@ -34,6 +34,7 @@ type Target struct {
 	Changer func(ctx context.Context, repository, tag string) (string, error)
 
 	foreign *foreign // replaces HTTP for a registry of any vendor; see [Registries.Target]
+	why     string   // if not empty, the [auth.HeaderWhy] of all requests, because quotas also apply to uploads
 }
 
 // loadedLater reports whether the last change of a tag came from a bundle that is newer than made.
@@ -261,6 +262,9 @@ func (t Target) send(r *http.Request) (*http.Response, error) {
 
 // ask sends a request. Its errors do not have the URL, because the host in it may be a placeholder.
 func (t Target) ask(r *http.Request) (*http.Response, error) {
+	if t.why != "" {
+		r.Header.Set(auth.HeaderWhy, t.why)
+	}
 	answer, err := t.HTTP.Do(r)
 	var broken *url.Error
 	if !errors.As(err, &broken) || r.Context().Err() != nil {
