@@ -151,7 +151,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
 .DEFAULT_GOAL := check
-.PHONY: identities help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-start bench-catalog bench-kube bench-sites bench-files bench-logins bench-scans scans bench-idle boot boot-all conformance clients bundles acme sites sites-model sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
+.PHONY: identities help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-start bench-catalog bench-kube bench-sites bench-files bench-logins bench-scans scans bench-idle boot boot-all conformance clients bundles acme sites sites-model streams-model sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -273,10 +273,10 @@ bench-catalog: build ## the CPU and memory for filtering an operator catalog of 
 	@packaging/tools/packages /usr/bin/time=time
 	$(TAGGED),bench -run '^$$' -bench Catalog -benchtime 1x ./test/bench
 
-bench-kube: build ## what a Kubernetes cluster with image streams costs the registry
+bench-kube: build upgrades ## what a Kubernetes cluster with image streams costs the registry, and the last release
 	@packaging/tools/packages $(DEBIAN)
 	plane=$(PLANE) && own=$(STANDINS) && export PATH="$$plane:$$own:$$PATH" && \
-	$(TAGGED),kube -run '^$$' -bench Cluster -benchtime 1x -timeout 30m ./test/kube
+	$(TAGGED),kube -run '^$$' -bench Cluster -benchtime 1x -timeout 30m ./test/kube -args -release $(CURDIR)/bin/upgrade/older
 
 bench-files: build ## the server's CPU for a file beside the same blob at /v2/ and among 1.2 million, and 20 clients in a file of 8 GB; wants 20 GB of disk
 	@packaging/tools/packages curl=curl
@@ -356,6 +356,9 @@ sites: build ## a centre and its sites: rollouts, crashes, withdrawals, restores
 
 sites-model: ## random changes and faults at a centre and three sites, in fake time (SEED, SEEDS); make unit runs 200 seeds
 	$(HEAP) $(TEST) -v -run 'TestModel$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(SEEDS)
+
+streams-model: ## random pushes, oc operations, new owners and outages with image streams (SEED); make unit runs 12 of these 1,000 seeds
+	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./kube/imagestream -args -seed $(or $(SEED),1) -seeds 1000
 
 sites-older: build ## centres and sites of release 1.1.0 with this version, in both directions
 	@test/cluster/release 1.1.0 a6dced86727f74afd94b8ef5899d9453792e83a1 env $(BUILD)

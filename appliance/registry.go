@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/images/webhook"
+	"skerry.dev/skerry/appliance/images/whole"
 	kubeapi "skerry.dev/skerry/appliance/kubernetes/api"
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/mirror/delta/exchange"
@@ -19,6 +20,8 @@ import (
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/storage/replicate"
 	"skerry.dev/skerry/blobstore"
+	"skerry.dev/skerry/kube/imagestream"
+	"skerry.dev/skerry/meta"
 )
 
 // openRegistry opens the upstreams, and the handler that serves /v2/.
@@ -144,4 +147,14 @@ func (a *Appliance) openDeltas() {
 	}
 	a.sender = exchange.NewSender(cfg)
 	a.receiver = exchange.NewReceiver(cfg)
+}
+
+// importTag imports a tag of an image stream from its upstream.
+func (a *Appliance) importTag(ctx context.Context, repo meta.RepoName, tag meta.Tag) error {
+	return a.cache.ImportTag(ctx, repo, tag)
+}
+
+// streamImageLacks returns why an image of a stream cannot be pulled, or "".
+func (a *Appliance) streamImageLacks(ctx context.Context, repo meta.RepoName, f imagestream.Found) (string, error) {
+	return a.cache.Lacks(ctx, whole.Checker{Meta: a.meta.DB, Stat: a.storage.Glance}, repo, f)
 }

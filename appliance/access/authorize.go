@@ -110,6 +110,8 @@ func (a registryAuth) Authorize(_ http.ResponseWriter, r *http.Request, access .
 		return withReason(caller, r), nil
 	case errors.Is(err, auth.ErrUnavailable) && p.Method == auth.MethodKubernetes:
 		return caller, fmt.Errorf("%w: %w", registry.ErrUnsure, err)
+	case errors.Is(err, registry.ErrDenied): // it has a reason for the client
+		return caller, err
 	}
 	return caller, registry.ErrDenied
 }

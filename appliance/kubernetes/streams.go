@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/imagestream"
 )
@@ -15,7 +16,7 @@ import (
 func (i *Integration) keepStreams(ctx context.Context) error {
 	return imagestream.New(imagestream.Config{
 		Streams: i.streams, Blob: i.Storage.ReadBlob, Import: i.Import, Host: i.Objects.ImageHost,
-		Log: i.Log, Metrics: i.metrics, Busy: i.Busy,
+		Log: i.Log, Metrics: i.metrics, Busy: i.Busy, Migrated: auth.FromStreamsLoad,
 	}).Run(ctx)
 }
 

@@ -111,15 +111,18 @@ func (t *sender) resyncIfDue(ctx context.Context) error {
 
 // needless reports whether a message can be dropped without asking the cluster.
 func (t *sender) needless(m meta.Message) bool {
+	if !CanBe(m.Repo) {
+		return true
+	}
 	if !m.Again {
-		return !CanBe(m.Repo)
+		return m.Tag == "" && t.Migrated != nil && t.Migrated(m.Actor)
 	}
 	known, _ := t.streams.Get(nameOf(m.Repo))
 	if t.overflowed.Load() {
-		return !CanBe(m.Repo) || known.tags[m.Tag] == m.Digest
+		return known.tags[m.Tag] == m.Digest
 	}
 	_, has := known.tags[m.Tag]
-	return has || !CanBe(m.Repo) || t.deletedThere(target{m.Repo, m.Tag})
+	return has || t.deletedThere(target{m.Repo, m.Tag})
 }
 
 // wanted reports whether a repeated message must be sent. It reads the stream, because the watch may be late.

@@ -24,7 +24,7 @@ func resource(plural string) kube.Resource {
 	return kube.Resource{Group: group, Version: "v1", Resource: plural}
 }
 
-// Config has what a [Syncer] needs. Import and Busy are optional.
+// Config has what a [Syncer] needs. Import, Busy and Migrated are optional.
 type Config struct {
 	Streams
 	// Blob reads a small blob, such as the configuration of an image.
@@ -36,7 +36,9 @@ type Config struct {
 	Host func() string
 	// Busy reports whether clients keep this machine busy. Then a backlog is sent slowly. If nil, it never is.
 	Busy func() bool
-	Log  *slog.Logger
+	// Migrated reports whether an actor loads only images that the cluster has already. If nil, none does.
+	Migrated func(actor string) bool
+	Log      *slog.Logger
 	// Metrics may be shared by consecutive Syncers.
 	Metrics *Metrics
 }

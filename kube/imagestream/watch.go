@@ -65,7 +65,8 @@ func (s *Syncer) changed(c kube.Change[stream]) {
 // presentLocked handles a change of a stream for a tag that has an image afterwards.
 func (s *Syncer) presentLocked(of target, before, now stream, unseen bool) {
 	d, n := now.tags[of.tag], s.notes[of.repo][of.tag]
-	if _, unresolved := s.unresolved[of]; before.tags[of.tag] != d {
+	_, unresolved := s.unresolved[of]
+	if before.tags[of.tag] != d {
 		atStart := unseen && before.tags == nil
 		n.moved, n.gone = !s.shownLocked(of, d) && !atStart, ""
 	} else if !unseen && !unresolved {

@@ -51,7 +51,7 @@ func BenchmarkClusterBesideRelease(b *testing.B) {
 type rival struct {
 	pusher
 	name  string
-	login http.Header
+	token string
 	cpu   time.Duration
 	waits []time.Duration
 }
@@ -63,7 +63,7 @@ func newRival(b *testing.B, p *plane.Plane, name, program, kubeconfig string) *r
 	p.Kubectl("create", "rolebinding", "puller", "--clusterrole", "system:image-puller",
 		"--serviceaccount", name+":puller", "--namespace", name)
 	token := p.Kubectl("create", "token", "puller", "--namespace", name)
-	r := &rival{name: name, login: http.Header{"Authorization": {"Bearer " + token}}}
+	r := &rival{name: name, token: token}
 	r.Server = skerry.Start(b, skerry.Options{Binary: program, Args: []string{"--kubeconfig", kubeconfig}})
 	if err := r.Push(name+"/app", "pulled", []byte("layer")); err != nil {
 		b.Fatal(err)
@@ -73,10 +73,12 @@ func newRival(b *testing.B, p *plane.Plane, name, program, kubeconfig string) *r
 
 // pulls reads a manifest and its layer, again and again.
 func (r *rival) pulls(b *testing.B) {
+	defer func(admin string) { r.Password = admin }(r.Password)
+	r.Password = r.token
 	before := cpuTime(b, r.PID())
 	for range roundPulls {
 		for _, path := range []string{"/app/manifests/pulled", "/app/blobs/" + hash("layer")} {
-			if status, _, text := r.Do(http.MethodGet, "/v2/"+r.name+path, r.login, nil); status != http.StatusOK {
+			if status, _, text := r.Do(http.MethodGet, "/v2/"+r.name+path, nil, nil); status != http.StatusOK {
 				b.Fatalf("%s: %d %s", path, status, text)
 			}
 		}
