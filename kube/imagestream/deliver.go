@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"skerry.dev/skerry/kube/owner"
@@ -25,21 +26,46 @@ func (t *sender) sendTag(ctx context.Context, of target, probe bool) error {
 	if messages, err = t.Meta.MessagesOf(of.repo, of.tag); err != nil || len(messages) == 0 { // it may be retired now
 		return err
 	}
-	locked := owner.IsLocked(obstacle)
 	done, problem := t.sendGroup(ctx, of, messages, func(ctx context.Context, m meta.Message) error {
-		switch {
-		case obstacle != nil && !locked:
-			return obstacle
-		case exists && !locked:
-			return t.message(ctx, m)
-		case m.Change == meta.ChangeDelete, exists && m.Again: // an adoption starts a resync
-			return nil
-		case exists:
-			return fmt.Errorf("%w: %w", errLocked, obstacle)
+		if !exists || obstacle != nil {
+			return withheld(m, exists, obstacle)
 		}
-		return fmt.Errorf("%w %s", errNoNamespace, of.repo.Namespace())
+		if m.Generation != messages[0].Generation {
+			if err := t.sameOwner(ctx, m); err != nil {
+				return err
+			}
+		}
+		return t.message(ctx, m)
 	})
 	return t.record(ctx, messages, done, problem)
+}
+
+// withheld returns why a message cannot be sent after these results of [owner.Owners.Verify]. It returns nil if the
+// message can be dropped.
+func withheld(m meta.Message, exists bool, obstacle error) error {
+	switch {
+	case obstacle != nil && !owner.IsLocked(obstacle):
+		return obstacle
+	case m.Change == meta.ChangeDelete, exists && m.Again: // an adoption starts a resync
+		return nil
+	case exists:
+		return fmt.Errorf("%w: %w", errLocked, obstacle)
+	}
+	return fmt.Errorf("%w %s", errNoNamespace, m.Repo.Namespace())
+}
+
+// sameOwner returns an error if the project of a message was replaced after sendTag had verified it. Slow calls leave
+// enough time for that. The next attempt starts anew.
+func (t *sender) sameOwner(ctx context.Context, m meta.Message) error {
+	if _, err := t.Owners.Verify(ctx, m.Repo); err != nil {
+		return err
+	}
+	waiting, err := t.Meta.MessagesOf(m.Repo, m.Tag)
+	same := func(w meta.Message) bool { return w.Generation == m.Generation && w.Digest == m.Digest }
+	if err == nil && !slices.ContainsFunc(waiting, same) {
+		return errors.New("the repository was retired")
+	}
+	return err
 }
 
 // record writes the result of sendGroup to the outbox. Then the tags are compared, because their streams may have moved

@@ -120,6 +120,9 @@ func (t *sender) mapping(ctx context.Context, name kube.Name, m meta.Message, im
 	if err = t.mapTo(ctx, known.home, name, m.Tag, image); !apierrors.IsNotFound(err) {
 		return err
 	}
+	if err := t.sameOwner(ctx, m); err != nil { // the stream may have gone with its project
+		return err
+	}
 	home, err := t.create(ctx, name)
 	if err != nil {
 		return err

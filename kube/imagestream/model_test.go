@@ -118,6 +118,23 @@ func (m *model) round(w weather) {
 	}
 	if w == overflow {
 		m.overflow()
+		m.doubtErasedPushes()
+	}
+}
+
+// doubtErasedPushes allows a delivered push to be sent again after an overflow, if its stream no longer shows it.
+func (m *model) doubtErasedPushes() {
+	for _, at := range allSpots() {
+		events, _ := m.History(at.repo, at.tag)
+		if len(events) == 0 {
+			continue
+		}
+		d := events[0].Digest
+		ours := slices.DeleteFunc(events, func(e meta.TagEvent) bool { return e.Digest != d })
+		theirs := slices.DeleteFunc(m.history(at), func(item string) bool { return item != d.String() })
+		if len(theirs) < len(ours) {
+			delete(m.want, at)
+		}
 	}
 }
 
@@ -239,6 +256,9 @@ func (m *model) rest() {
 		}
 	}()
 	m.until("both sides match the model", func() bool {
+		if resync, _ := m.Resource("ImageStreamResync", "", "cluster"); string(resync.Doc) != "{}" || !m.idle() {
+			return false
+		}
 		for _, at := range allSpots() {
 			if last = m.differs(at); last != "" {
 				return false

@@ -17,7 +17,7 @@ import (
 )
 
 // mirrorsFor is how long the mirror sets of the Kubernetes cluster are used before they are read again.
-const mirrorsFor = time.Minute
+const mirrorsFor = 10 * time.Second
 
 // mirrors knows which repositories mirror those of other registries. It combines the mirror sets of this registry with
 // those of the Kubernetes cluster. The cluster is asked on demand, at most once in mirrorsFor.

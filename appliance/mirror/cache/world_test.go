@@ -436,10 +436,9 @@ func (u *inUse) Tag(_ meta.RepoName, t meta.Tag) bool {
 
 // kubernetes implements [cache.Kubernetes]. Its image streams have their images from the upstream.
 type kubernetes struct {
-	tags    sync.Map             // digests, by tag
-	sources []imagestream.Source // what the streams name after the import
-	silent  atomic.Bool
-	asked   atomic.Int64 // for image streams
+	tags   sync.Map // digests, by tag
+	silent atomic.Bool
+	asked  atomic.Int64 // for image streams
 }
 
 func (*kubernetes) Unavailable() bool { return false }
@@ -465,10 +464,10 @@ func (k *kubernetes) Names(
 	return "", meta.ErrNotFound
 }
 
-func (k *kubernetes) Upstreams(
+func (*kubernetes) Upstreams(
 	context.Context, time.Duration, meta.RepoName, digest.Digest,
 ) ([]imagestream.Source, error) {
-	return k.sources, nil
+	return nil, nil
 }
 
 func (*kubernetes) Secrets(context.Context, time.Duration, meta.RepoName) ([]map[string][]byte, error) {
