@@ -30,6 +30,7 @@ func (s *Syncer) compare(ctx context.Context, repo meta.RepoName) error {
 	if err != nil || len(all) == 0 {
 		return err
 	}
+	sameOwner := s.Owners.Tenure(repo.Namespace())
 	live, err := readOrEmpty(ctx, s.Cluster, repo)
 	if err != nil {
 		return err
@@ -38,12 +39,16 @@ func (s *Syncer) compare(ctx context.Context, repo meta.RepoName) error {
 	if lock != nil && !owner.IsLocked(lock) {
 		return lock
 	}
+	if !sameOwner() {
+		s.moved.Add(repo)
+		return nil
+	}
 	for _, d := range all {
 		var failed error
 		if lock != nil {
 			s.conclude(ctx, attempt{target: d.target, digest: newest(live, string(d.tag)), loud: d.moved}, lock)
 		} else {
-			failed = s.follow(ctx, live, d)
+			failed = s.follow(ctx, live, d, sameOwner)
 		}
 		switch {
 		case errors.Is(failed, meta.ErrConflict): // the tag has just changed here
@@ -95,9 +100,9 @@ func (s Streams) delivery(of target) (pending, refused bool, err error) {
 }
 
 // follow makes one tag match the stream, or records why it cannot.
-func (s *Syncer) follow(ctx context.Context, live *imagev1.ImageStream, d difference) error {
+func (s *Syncer) follow(ctx context.Context, live *imagev1.ImageStream, d difference, sameOwner func() bool) error {
 	there := newest(live, string(d.tag))
-	giver, err := s.accept(ctx, live, d.gifts, there)
+	giver, err := s.accept(ctx, live, d, sameOwner)
 	if err != nil {
 		return err
 	}
@@ -113,7 +118,7 @@ func (s *Syncer) follow(ctx context.Context, live *imagev1.ImageStream, d differ
 	}
 	if now, err := s.tagHere(d.target); err != nil {
 		return err
-	} else if now.Generation != d.here.Generation { // live may be older than that change
+	} else if now.Generation != d.here.Generation || !sameOwner() { // live may be older than that change
 		return meta.ErrConflict
 	}
 	err = s.Meta.FollowTag(ctx, meta.FollowTag{
@@ -134,16 +139,16 @@ func (d difference) outranks(there digest.Digest) bool {
 	return d.gone == "" || d.refused && d.gone != d.here.Digest
 }
 
-// accept copies promoted images that are only in the history by now. If the image current was promoted, it returns the
+// accept copies promoted images that are only in the history by now. If the present image was promoted, it returns the
 // repository that has it.
 func (s *Syncer) accept(
-	ctx context.Context, live *imagev1.ImageStream, gifts []gift, current digest.Digest,
+	ctx context.Context, live *imagev1.ImageStream, d difference, sameOwner func() bool,
 ) (giver meta.RepoName, err error) {
-	for _, g := range gifts {
+	for _, g := range d.gifts {
 		from, err := s.through(ctx, g, map[meta.RepoName]bool{})
 		switch {
-		case from == "" || !lists(live, g.digest):
-		case g.digest == current:
+		case from == "" || !lists(live, g.digest) || !sameOwner():
+		case g.digest == newest(live, string(d.tag)):
 			giver = from
 		default:
 			err = s.Meta.CopyManifest(ctx, repoOf(live), from, g.digest, actor)

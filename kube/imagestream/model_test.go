@@ -219,7 +219,7 @@ func (m *model) rare(at spot, name string) {
 		m.with(func() { m.pullers[[2]string{m.uidLocked("dev"), "prod"}] = true })
 	} else {
 		m.t.Log("reuse", namespace)
-		m.reuse(namespace)
+		m.slowReuse(namespace)
 		for _, at := range allSpots() {
 			if at.repo.Namespace() == namespace {
 				delete(m.pending, at)
@@ -227,6 +227,13 @@ func (m *model) rare(at spot, name string) {
 			}
 		}
 	}
+}
+
+// slowReuse lets the deletion of a project outlast the running calls, as a real one does.
+func (m *model) slowReuse(namespace string) {
+	m.remove(namespace)
+	time.Sleep(300 * time.Millisecond) //nolint:forbidigo // the calls use a real connection
+	m.reuse(namespace)
 }
 
 func allSpots() (all []spot) {

@@ -52,6 +52,14 @@ func (w *world) may(act kube.Act, repo meta.RepoName) error {
 
 // reuse deletes a project with its streams, and creates another one of that name.
 func (w *world) reuse(namespace string) {
+	w.remove(namespace)
+	w.with(func() {
+		w.lives[namespace]++
+		delete(w.deleted, namespace)
+	})
+}
+
+func (w *world) remove(namespace string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for repo, tags := range w.streams {
@@ -64,8 +72,7 @@ func (w *world) reuse(namespace string) {
 			delete(w.streams, repo)
 		}
 	}
-	w.lives[namespace]++
-	delete(w.deleted, namespace)
+	w.deleted[namespace] = true
 }
 
 // serveProjects answers requests for namespaces, events and reviews. It returns false for other requests.

@@ -1,6 +1,7 @@
 package imagestream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -41,14 +42,13 @@ func (s Streams) Find(
 ) (Found, error) {
 	asked, cancel := s.Cluster.Within(ctx, within)
 	defer cancel()
+	sameOwner := s.Owners.Tenure(repo.Namespace())
 	live, err := read(asked, s.Cluster, repo)
 	if err != nil {
 		return Found{}, err
 	}
 	if tag != "" {
 		d = newest(live, string(tag))
-	} else {
-		tag = namedBy(live, d)
 	}
 	if !lists(live, d) {
 		return Found{}, meta.ErrNotFound
@@ -58,7 +58,10 @@ func (s Streams) Find(
 	} else if err != nil {
 		return Found{}, err
 	}
-	return s.find(ctx, live, tag, d)
+	if !sameOwner() {
+		return s.Find(ctx, within, repo, tag, d)
+	}
+	return s.find(ctx, live, cmp.Or(tag, namedBy(live, d)), d)
 }
 
 // find returns where an image that a stream lists can be fetched. The caller must have verified the owner.

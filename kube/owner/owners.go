@@ -126,6 +126,16 @@ func (o *Owners) Lock(repo meta.RepoName) error {
 	return o.lockOf(d, repo)
 }
 
+// Tenure returns a function that reports whether the recorded owner of a namespace is still the present one. If it is
+// not, whatever was read from the namespace since then may be that of the former owner.
+func (o *Owners) Tenure(namespace string) (lasts func() bool) {
+	before, _ := o.deed(namespace) // Verify reports an error
+	return func() bool {
+		now, _ := o.deed(namespace)
+		return now.Owner == before.Owner
+	}
+}
+
 func (o *Owners) lockOf(d deed, repo meta.RepoName) error {
 	if len(d.Locks) == 0 {
 		return nil
