@@ -94,3 +94,14 @@ func TestAPushOvertakesTheBacklogOfABusyMachine(t *testing.T) {
 		t.Error("the push was not delivered")
 	}
 }
+
+func TestAnImportByAUserReachesTheStream(t *testing.T) {
+	w, pushed := shop(t)
+	w.run()
+	w.watched()
+	w.must(w.Import(t.Context(), meta.Import{
+		Repo: "shop/app", Tag: "v", Digest: digest.Digest(digestOf("far")), Payload: payloadOf("far"),
+		Origin: meta.Origin{Name: "far.example/app"}, Actor: "ann: import",
+	}))
+	w.has("shop/app", "v", digestOf("far"), pushed)
+}

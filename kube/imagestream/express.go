@@ -2,6 +2,8 @@ package imagestream
 
 import (
 	"context"
+	"errors"
+	"strings"
 	"time"
 
 	"skerry.dev/skerry/meta"
@@ -58,7 +60,7 @@ func (t *sender) sendFresh(ctx context.Context, repo meta.RepoName) error {
 		if now, _ := t.tagHere(of); now.Digest == "" || time.Now().After(until) {
 			continue
 		}
-		if err := t.sendTag(ctx, of, false); err != nil && ctx.Err() == nil {
+		if err := errors.Join(t.announceImport(ctx, of), t.sendTag(ctx, of, false)); err != nil && ctx.Err() == nil {
 			t.Log.WarnContext(ctx, "image stream not updated", "repo", repo, "tag", tag, "err", err)
 		}
 		if rest := t.restOf(of); rest > 0 {
@@ -66,6 +68,26 @@ func (t *sender) sendFresh(ctx context.Context, repo meta.RepoName) error {
 		}
 	}
 	return nil
+}
+
+// announceImport adds a message for a tag that a user has just imported into the repository of a stream. An import
+// leaves none, so the tag would go back to the image of the stream.
+func (t *sender) announceImport(ctx context.Context, of target) error {
+	known, exists := t.streams.Get(nameOf(of.repo))
+	events, _ := t.Meta.RecentHistory(of.repo, of.tag, 2) // none if the tag is gone
+	if !exists || len(events) == 0 || !strings.HasSuffix(events[0].Actor, ": "+importActor) {
+		return nil
+	}
+	last := events[0]
+	announced := len(events) == 2 && events[1].Digest == last.Digest && events[1].Change == meta.ChangePush
+	if announced || known.tags[of.tag] == last.Digest {
+		return nil
+	}
+	err := t.Meta.RepeatTag(ctx, of.repo, of.tag, last.Digest, last.Actor)
+	if errors.Is(err, meta.ErrLevel) || errors.Is(err, meta.ErrConflict) {
+		return nil
+	}
+	return err
 }
 
 // lock waits until no other tag of a stream is being sent. Concurrent changes of one stream would conflict, and the
