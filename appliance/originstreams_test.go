@@ -55,6 +55,8 @@ func (c *streamsAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = fmt.Fprintf(w, `{"status": {"allowed": %t}}`, strings.HasSuffix(r.URL.Path, "/selfsubjectaccessreviews"))
 	case strings.HasSuffix(r.URL.Path, "/secrets"):
 		_, _ = w.Write([]byte(`{"apiVersion": "image.openshift.io/v1", "kind": "SecretList", "items": []}`))
+	case strings.HasPrefix(r.URL.Path, "/api/v1/namespaces/"): // so the node follows no stream
+		w.WriteHeader(http.StatusForbidden)
 	case has:
 		_, _ = w.Write([]byte(object))
 	default:

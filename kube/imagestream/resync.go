@@ -19,8 +19,9 @@ import (
 const (
 	resyncKind record.Kind[resyncState] = "ImageStreamResync"
 	// retryKind is the kind of the record by whose version any node requests a resync.
-	retryKind  record.Kind[struct{}] = "ImageStreamRetry"
-	recordName                       = "cluster"
+	retryKind record.Kind[struct{}] = "ImageStreamRetry"
+
+	recordName = "cluster"
 	// importActor is the actor of tags that follow a stream by an import or a pull.
 	importActor = "import"
 )

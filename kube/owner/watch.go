@@ -17,7 +17,8 @@ import (
 const (
 	// begunKind is the kind of the record that all repositories of earlier releases have an owner.
 	begunKind record.Kind[struct{}] = "NamespaceOwnersBegun"
-	begunName                       = "cluster"
+
+	begunName = "cluster"
 
 	workersMax = 4
 	// gatherFor is the pause between two searches for new repositories.

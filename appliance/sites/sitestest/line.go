@@ -20,6 +20,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/mirror/importer"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/remote"
@@ -178,6 +179,9 @@ func (importerParts) Listed(_ context.Context, _ remote.Repository, payload []by
 func (importerParts) AtCentre(repo meta.RepoName) (meta.Origin, error) {
 	return meta.Origin{Name: centreHost + "/" + string(repo), Via: repo}, nil
 }
+
+// NoteAttachments implements [importer.Cache]. The simulated sites have no caches.
+func (importerParts) NoteAttachments(context.Context, meta.RepoName, graph.Graph) {}
 
 // ImportWanted implements [importer.Cache].
 func (p importerParts) ImportWanted(ctx context.Context, w cache.Wanted, at ...meta.Origin) error {
