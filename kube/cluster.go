@@ -60,6 +60,7 @@ type standing struct {
 	trouble   error     // why the cluster is unavailable, or nil
 	since     time.Time // when it became unavailable
 	keys      error     // why tokens could not be verified without the cluster
+	projects  error     // why the owners of projects cannot be checked
 	zone      string
 	zoneKnown bool
 	zoneError error
@@ -79,6 +80,8 @@ type Status struct {
 	Error string
 	// Keys is why service accounts could not log in while the cluster is unavailable, or empty.
 	Keys string
+	// Projects is why the owners of OpenShift projects cannot be checked, or empty.
+	Projects string
 	// Zone is why the zone of this machine is unknown, or empty.
 	Zone string
 }
@@ -106,7 +109,7 @@ func (c *Cluster) Status() Status {
 	now := c.standing.Load()
 	return Status{
 		Server: c.at.server.Host, Source: c.at.source, Version: now.version,
-		Error: text(now.trouble), Keys: text(now.keys), Zone: text(now.zoneError),
+		Error: text(now.trouble), Keys: text(now.keys), Zone: text(now.zoneError), Projects: text(now.projects),
 	}
 }
 
@@ -169,6 +172,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 		now.over = make(chan struct{})
 		if now.trouble = c.probeAPIServer(ctx, &now.version); now.trouble == nil {
 			c.updateGroups(ctx, &now)
+			c.probeProjects(ctx, &now)
 		}
 		if now.trouble != nil && before == nil {
 			now.since = c.cfg.Now()

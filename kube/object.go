@@ -56,6 +56,16 @@ func (c *Cluster) NamespaceUID(ctx context.Context, name string) (string, error)
 	}
 }
 
+// probeProjects records whether the permission to read namespaces is missing on OpenShift. After another error, the
+// last result stays.
+func (c *Cluster) probeProjects(ctx context.Context, now *standing) {
+	if !now.serves(StreamsGroup) {
+		now.projects = nil
+	} else if _, err := c.NamespaceUID(ctx, metav1.NamespaceDefault); err == nil || errors.Is(err, ErrNamespaces) {
+		now.projects = err
+	}
+}
+
 // newObjects returns the client for objects. It has no timeout, because watches last long.
 func newObjects(server *rest.Config) (dynamic.Interface, error) {
 	patient := rest.CopyConfig(server)

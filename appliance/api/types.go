@@ -170,6 +170,8 @@ type KubernetesStatus struct {
 	Error string `json:"error,omitempty"`
 	// KeysError is the reason why service accounts cannot log in during an outage of the API server.
 	KeysError string `json:"keysError,omitempty"`
+	// ProjectsError is the reason why the owners of OpenShift projects cannot be checked.
+	ProjectsError string `json:"projectsError,omitempty"`
 	// ZoneError is the reason why the zone of the Kubernetes node of this machine is unknown.
 	ZoneError string `json:"zoneError,omitempty"`
 	// ImageHost is the host in the image names that the registry writes into workloads when a tag moves. It is absent

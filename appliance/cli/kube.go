@@ -50,7 +50,7 @@ func kubeStatus(c *cli.Context) error {
 		}
 		owners := cmp.Or(s.Owners, new(api.Owners))
 		for _, warning := range owners.Warnings {
-			row(w, "Projects", "may get the images of deleted ones: "+warning)
+			row(w, "Projects", warning)
 		}
 		row(w)
 		row(w, "API", "SERVED", "SO")
@@ -94,7 +94,8 @@ func tagsState(t *api.StreamTags) string {
 func streamsState(s api.Streams) string {
 	switch {
 	case s.Error != "":
-		return "get no changes: " + s.Error + "; if a permission is missing, apply access.yaml again"
+		return "get no changes: " + s.Error + "; if a permission is missing, apply access.yaml again; " +
+			count(s.Waiting, "change") + " to send"
 	case !s.Kept:
 		return "none: the cluster has no API image.openshift.io, or has not responded yet"
 	case s.Waiting == 0 && s.Tags != nil && (s.Tags.Behind > 0 || s.Tags.Error != ""):

@@ -75,6 +75,10 @@ func adoptionRows(w io.Writer, q api.AdoptRequest, all []api.Adoption) {
 		}
 		row(w, a.Namespace, a.UID, repositories, cmp.Or(a.Error, done))
 	}
+	if !q.Empty && !q.DryRun {
+		row(w)
+		row(w, "Tags that were deleted with a project stay deleted; see skerry deleted and skerry undelete.")
+	}
 }
 
 // formerRows lists former projects. Those that block a present project come first.

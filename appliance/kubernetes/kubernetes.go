@@ -139,7 +139,7 @@ func (i *Integration) Status() *api.KubernetesStatus {
 	status := &api.KubernetesStatus{
 		Server: s.Server, Source: s.Source, Version: s.Version, Error: s.Error, KeysError: s.Keys,
 		ZoneError: s.Zone, ImagesInUse: inUse.Images, InUseError: inUse.Unknown, InUseStale: inUse.Stale,
-		Pods: i.podsStatus(),
+		Pods: i.podsStatus(), ProjectsError: s.Projects,
 	}
 	hosts, err := i.Objects.ImageHosts()
 	if len(hosts) > 0 {

@@ -28,12 +28,12 @@ func (o operator) Owners(ctx context.Context) (*api.Owners, error) {
 	}
 	if !o.kube.Unavailable() {
 		if err := o.owners.Problem(ctx); err != nil {
-			s.Warnings = append(s.Warnings, err.Error())
+			s.Warnings = append(s.Warnings, "owners cannot be checked: "+err.Error())
 		}
 	}
 	for _, n := range o.Meta.Nodes() {
 		if !n.Gone() && n.Level < ownersLevel {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("node %s runs version %s; upgrade it", n.Name, n.Version))
+			s.Warnings = append(s.Warnings, fmt.Sprintf("node %s checks no owners; upgrade it", n.Name))
 		}
 	}
 	return s, err
@@ -81,6 +81,9 @@ func (o operator) Adopt(ctx context.Context, q api.AdoptRequest, actor string) (
 		default:
 			err = o.owners.Adopt(ctx, e, actor)
 		}
+		if errors.As(err, new(*meta.ImmutableError)) {
+			err = fmt.Errorf("%w; run skerry tag unprotect, and try again", err)
+		}
 		a := api.Adoption{FormerProject: formerProject(e)}
 		if err != nil {
 			a.Error = err.Error()
@@ -108,7 +111,7 @@ func (o operator) estates(ctx context.Context, q api.AdoptRequest) ([]owner.Esta
 		return !q.All && e.Namespace != q.Namespace || q.From != "" && e.UID != q.From || q.Empty && len(e.Locked) == 0
 	})
 	if err == nil && len(all) == 0 && q.From != "" {
-		err = fmt.Errorf("%w: no former project has the UID %.80q; skerry kube status lists them", meta.ErrNotFound, q.From)
+		err = fmt.Errorf("%w: no such former project has the UID %.80q; see skerry kube status", meta.ErrNotFound, q.From)
 	}
 	return all, err
 }

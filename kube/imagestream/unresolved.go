@@ -106,7 +106,7 @@ func (s *Syncer) postponeTag(a attempt, failure error) (first bool) {
 	rest := min(s.again<<min(u.attempts, 10), s.probe) // a role or a rule may change, which nothing watches
 	switch {
 	case errors.Is(failure, errImport):
-		rest = min(s.probe<<min(u.attempts, 4), restMax)
+		rest = min(5*s.again<<min(u.attempts, 8), restMax) // at a first start, the trusted CAs come seconds later
 	case u.seen == nowhere && errors.Is(failure, errMissing):
 		rest = restMax
 	}

@@ -298,6 +298,7 @@ func (s *streamSite) revoked(t *testing.T, one, _ string) {
 	time.Sleep(2 * time.Second) //nolint:forbidigo // for so long API servers remember what was allowed
 	s.push(one, "team/app:r")
 	s.becomes(t, "it is set aside", func() bool { return strings.Contains(s.kube("status"), "team/app:r") })
+	s.becomes(t, "the status warns", func() bool { return strings.Contains(s.status(), "may not read namespaces") })
 	s.plane.Kubectl("apply", "--filename", filepath.Join(skerry.ModuleRoot(t), "packaging", "kubernetes", "access.yaml"))
 	s.becomes(t, "it arrives when it may", func() bool { return len(s.history("team", "app", "r")) == 1 })
 }

@@ -79,6 +79,10 @@ func kubernetes(k *api.KubernetesStatus) (all []Finding) {
 	for _, f := range []Finding{
 		{Warning, "KubernetesAway", "The Kubernetes cluster is unreachable. Its last known permissions apply.", k.Error},
 		{Warning, "KeysUnknown", "Service accounts cannot log in while the cluster is unreachable.", k.KeysError},
+		{
+			Warning, "ProjectsUnknown", "Known projects cannot pull or push, and others may get a deleted project's images.",
+			k.ProjectsError,
+		},
 		{Warning, "TriggersFail", "Workloads are not updated to new images of their tags.", k.TriggersError},
 		{
 			Warning, "UsageUnknown", "For now nothing is pruned, until the cluster reports again which images it uses.",

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/images/whole"
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/kube/imagestream"
@@ -22,7 +24,7 @@ import (
 func (c *Cache) Lacks(
 	ctx context.Context, check whole.Checker, repo meta.RepoName, found imagestream.Found,
 ) (why string, err error) {
-	p := trialPull{graph.Stored{DB: c.Meta.DB, Repo: found.Giver}, c, originsOf(repo, found.Sources)}
+	p := trialPull{graph.Stored{DB: c.Meta.DB, Repo: found.Giver}, c, originsOf(repo, found.Sources), new(sync.Map)}
 	if found.Giver == "" {
 		p.Repo, err = p.begin(ctx, repo, found)
 	}
@@ -46,8 +48,9 @@ func lasting(err error) bool {
 // A trialPull reads an image from the places from which a pull would get it.
 type trialPull struct {
 	graph.Stored
-	cache   *Cache
-	sources []meta.Origin
+	cache     *Cache
+	sources   []meta.Origin
+	unclaimed *sync.Map // from the blobs of manifests that are not imported yet to their meta.Origin
 }
 
 var _ whole.Upstream = trialPull{}
@@ -81,12 +84,15 @@ func (p trialPull) Manifest(ctx context.Context, d digest.Digest) (mediaType str
 		return mediaType, payload, err
 	}
 	stored, _ := p.DB.ChildOrigin(p.Repo, d) // zero if there is none
-	_, err = p.cache.first(ctx, p.origins(d, stored), func(r remote.Repository) (err error) {
+	at, err := p.cache.first(ctx, p.origins(d, stored), func(r remote.Repository) (err error) {
 		mediaType, payload, err = p.cache.Client.Manifest(ctx, r, d)
 		return err
 	})
 	if meta.Absent(err) {
 		err = graph.Absent(err)
+	}
+	for _, blob := range manifest.Stored(payload).References().Blobs {
+		p.unclaimed.Store(blob, at)
 	}
 	return mediaType, payload, err
 }
@@ -96,6 +102,9 @@ func (p trialPull) StatBlob(ctx context.Context, b ocispec.Descriptor) error {
 	claim, others, _ := p.DB.RemoteBlob(p.Repo, b.Digest) // zero if the manifest is not imported yet
 	if sameOrigin(others, claim) >= 0 {
 		return nil
+	}
+	if at, is := p.unclaimed.Load(b.Digest); is {
+		claim.Origin = at.(meta.Origin)
 	}
 	origins := p.origins(b.Digest, claim.Origin)
 	if _, err := p.cache.firstWith(ctx, origins, meta.Blob{Digest: b.Digest, Size: b.Size}); err != nil {
