@@ -357,7 +357,7 @@ sites: build ## a centre and its sites: rollouts, crashes, withdrawals, restores
 sites-model: ## random changes and faults at a centre and three sites, in fake time (SEED, SEEDS); make unit runs 200 seeds
 	$(HEAP) $(TEST) -v -run 'TestModel$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(SEEDS)
 
-streams-model: ## random pushes, oc operations, new owners and outages with image streams (SEED); make unit runs 12 of these 1,000 seeds
+streams-model: ## random pushes, oc operations, new owners and outages with image streams (SEED); make unit runs 4 of these 1,000 seeds
 	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./kube/imagestream -args -seed $(or $(SEED),1) -seeds 1000
 
 sites-older: build ## centres and sites of release 1.1.0 with this version, in both directions

@@ -90,8 +90,9 @@ func TestAPushOvertakesTheBacklogOfABusyMachine(t *testing.T) {
 	w.has("a/backlog", "v", digestOf("one"))
 	d := w.push("team/app", "v", "two")
 	p := imagestream.Push{Repo: "team/app", Tags: []meta.Tag{"v"}, Digest: digest.Digest(d)}
-	if !w.pushes().Await(t.Context(), p) {
-		t.Error("the push was not delivered")
+	w.until("the push is delivered", func() bool { return w.pushes().Await(t.Context(), p) })
+	if box, err := w.Outbox(); err != nil || box.Size < 20 {
+		t.Errorf("the push has waited for the backlog: %+v (%v)", box, err)
 	}
 }
 

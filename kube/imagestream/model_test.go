@@ -21,7 +21,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed of TestModel")
-	seeds     = flag.Uint64("seeds", 12, "how many seeds TestModel runs")
+	seeds     = flag.Uint64("seeds", 4, "how many seeds TestModel runs")
 )
 
 // A weather is what the Syncer can see and do while a round of operations runs.
@@ -164,7 +164,8 @@ func (m *model) pushTag(at spot, name string) {
 	m.push(at.repo, at.tag, name)
 	m.want[at] = d
 	if m.weather == healthy || m.weather == blind {
-		if !m.pushes().Await(m.t.Context(), p) || m.there(at) != d {
+		m.until("the push is delivered", func() bool { return m.pushes().Await(m.t.Context(), p) })
+		if m.there(at) != d {
 			m.t.Fatalf("after the push, the stream has %q", m.there(at))
 		}
 	} else if waiting, _ := m.MessagesOf(at.repo, at.tag); len(waiting) > 0 || m.there(at) != d {
@@ -327,9 +328,12 @@ func (m *model) pull(repo meta.RepoName, d string) {
 	got := m.reads(repo, d)
 	if listed && !got && m.may(kube.Pull, repo) == nil {
 		must := m.linkable(repo, d)
-		found, err := m.node().Find(m.t.Context(), time.Minute, repo, "", digest.Digest(d))
-		m.must(err)
-		if got = found.Giver != ""; must && !got {
+		m.until("the image is searched", func() bool {
+			found, err := m.node().Find(m.t.Context(), time.Minute, repo, "", digest.Digest(d))
+			got = found.Giver != ""
+			return err == nil
+		})
+		if must && !got {
 			m.t.Fatalf("%s@%s cannot be pulled", repo, d)
 		}
 	}

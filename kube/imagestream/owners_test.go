@@ -49,7 +49,7 @@ func TestTheNextOwnerOfANameStartsEmpty(t *testing.T) {
 	if w.reads("shop/app", d) {
 		t.Error("the next owner reads the old image")
 	}
-	if err := w.node().Owners.May(t.Context(), alice, kube.Pull, "shop/app"); !errors.Is(err, kube.ErrDenied) {
+	if err := w.mayAs(alice, kube.Pull, "shop/app"); !errors.Is(err, kube.ErrDenied) {
 		t.Errorf("the cached permission of the former owner: %v, want ErrDenied", err)
 	}
 	own := w.push("shop/app", "v", "of the next owner")
@@ -81,7 +81,7 @@ func TestRepositoriesThatOthersMayNeedAreOnlyLocked(t *testing.T) {
 				t.Errorf("pull by the next owner: %v, want the lock with its remedy", err)
 			}
 			w.must(w.may(kube.Push, "shop/new"))
-			w.must(w.node().Owners.May(t.Context(), kube.User{Name: "root"}, kube.Pull, "shop/app"))
+			w.must(w.mayAs(kube.User{Name: "root"}, kube.Pull, "shop/app"))
 
 			w.must(w.node().Owners.Adopt(t.Context(), w.estates()[0], "root"))
 			w.has("shop/app", "v", d)

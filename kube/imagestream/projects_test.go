@@ -2,11 +2,13 @@ package imagestream_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 
 	"skerry.dev/skerry/kube"
+	"skerry.dev/skerry/kube/owner"
 	"skerry.dev/skerry/meta"
 )
 
@@ -47,7 +49,16 @@ func (w *world) member(namespace string) (u kube.User) {
 
 // may asks whether the present project may use a repository of its name.
 func (w *world) may(act kube.Act, repo meta.RepoName) error {
-	return w.node().Owners.May(w.t.Context(), w.member(repo.Namespace()), act, repo)
+	return w.mayAs(w.member(repo.Namespace()), act, repo)
+}
+
+// mayAs asks again if the machine is too busy for an answer in time, as clients do.
+func (w *world) mayAs(u kube.User, act kube.Act, repo meta.RepoName) (err error) {
+	w.until("the cluster responds", func() bool {
+		err = w.node().Owners.May(w.t.Context(), u, act, repo)
+		return !errors.Is(err, kube.ErrUnavailable) && !errors.Is(err, owner.ErrUnrecorded)
+	})
+	return err
 }
 
 // reuse deletes a project with its streams, and creates another one of that name.

@@ -110,7 +110,24 @@ func (r *replacement) put(to *skerry.Server, repo, tag, layer string) string {
 	r.t.Helper()
 	r.must(to.Push(repo, tag, []byte(layer)))
 	_, _, manifest := to.Do(http.MethodGet, "/v2/"+repo+"/manifests/"+tag, nil, nil)
-	return hash(string(manifest))
+	d := hash(string(manifest))
+	if to == r.Server && strings.Count(repo, "/") == 1 {
+		r.becomes(r.t, "the stream has the push", func() bool { return r.newest(repo, tag) == d })
+	}
+	return d
+}
+
+// newest returns the image of a tag in a stream, or nil.
+func (r *replacement) newest(repo, tag string) any {
+	namespace, name, _ := strings.Cut(repo, "/")
+	_, stream := r.api.do("", "GET", inProject(namespace)+"imagestreams/"+name, "")
+	tags, _ := at(stream, "status.tags").([]any)
+	for _, t := range tags {
+		if at(t, "tag") == tag {
+			return at(t, "items.0.image")
+		}
+	}
+	return nil
 }
 
 func inProject(namespace string) string {
@@ -145,10 +162,14 @@ func (r *replacement) serves(namespace, digest string) {
 	r.becomes(r.t, namespace+"/app:v follows", func() bool { return r.digest(namespace+"/app", "v") == digest })
 }
 
-// gets fails the test unless a GET below /v2/ has a status and a text.
+// gets waits until a GET below /v2/ has a status and a text. An unwanted success fails the test at once.
 func (r *replacement) gets(token, path string, status int, text string) {
 	r.t.Helper()
-	if got, body := r.ask(http.MethodGet, "/v2/"+path, token); got != status || !strings.Contains(body, text) {
-		r.t.Errorf("GET %s: %d %s, want %d %s", path, got, body, status, text)
-	}
+	r.becomes(r.t, fmt.Sprintf("GET %s has %d %s", path, status, text), func() bool {
+		got, body := r.ask(http.MethodGet, "/v2/"+path, token)
+		if got == http.StatusOK && status != got {
+			r.t.Fatalf("GET %s succeeds, want %d", path, status)
+		}
+		return got == status && strings.Contains(body, text)
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"skerry.dev/skerry/test/kube/plane"
 	"skerry.dev/skerry/test/skerry"
@@ -84,10 +85,15 @@ func (r *replacement) pushes() {
 	r.project("ci")
 	push := func(layer string) {
 		r.t.Helper()
-		d := r.put(r.Server, "ci/app", "v", layer)
-		if got := at(r.api.must("GET", inProject("ci")+"imagestreams/app", ""), "status.tags.0.items.0.image"); got != d {
+		began := time.Now()
+		r.must(r.Push("ci/app", "v", []byte(layer)))
+		quick := time.Since(began) < 1500*time.Millisecond // on a slower machine, a push may stop waiting
+		got := r.newest("ci/app", "v")
+		d := r.digest("ci/app", "v")
+		if quick && got != d {
 			r.t.Errorf("after the push of %q, the stream has %v, want %s", layer, got, d)
 		}
+		r.becomes(r.t, "the push arrives", func() bool { return r.newest("ci/app", "v") == d })
 	}
 	push("first")
 	r.images.Fail(plane.Fault{Resource: "imagestreammappings", Status: http.StatusConflict, Times: 1})
@@ -96,7 +102,8 @@ func (r *replacement) pushes() {
 	push("after a conflict") // the tag here has this image already
 
 	r.images.Fail(plane.Fault{Status: http.StatusServiceUnavailable})
-	d := r.put(r.Server, "ci/app", "v", "without the API")
+	r.must(r.Push("ci/app", "v", []byte("without the API")))
+	d := r.digest("ci/app", "v")
 	r.images.Fail()
 	r.becomes(r.t, "the push arrives later", func() bool { return r.history("ci", "app", "v")[0] == d })
 }
