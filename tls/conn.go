@@ -30,6 +30,7 @@ type peerConn struct {
 	identity                 // empty with ProtocolJoin
 	secure   *cryptotls.Conn // the TLS connection itself, without the byte counter and the frames
 	protocol string
+	pending  *pendingConn
 	peers    *Peers
 	once     sync.Once
 	admitted atomic.Bool
@@ -196,6 +197,7 @@ func (q *protocolListener) take(over <-chan struct{}) (net.Conn, error) {
 		select {
 		case c := <-q.conns:
 			if c.greet("") == nil {
+				c.pending.taken.Store(true)
 				return c, nil
 			}
 			_ = c.Close()

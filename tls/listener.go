@@ -33,7 +33,7 @@ type muxListener struct {
 
 	mu       sync.Mutex // guards the fields below; never held while waiting
 	gone     bool       // shut was called
-	arriving map[net.Conn]struct{}
+	arriving map[*pendingConn]struct{}
 	running  sync.WaitGroup // accept, and one receive for each connection in arriving
 }
 
@@ -60,7 +60,7 @@ func (d *muxListener) setPublicConfig(public *cryptotls.Config) {
 func (p *Peers) open(l net.Listener, public *cryptotls.Config) *muxListener {
 	d := &muxListener{
 		Listener: l, peers: p,
-		clients: make(chan net.Conn), closed: make(chan struct{}), arriving: map[net.Conn]struct{}{},
+		clients: make(chan net.Conn), closed: make(chan struct{}), arriving: map[*pendingConn]struct{}{},
 	}
 	d.setPublicConfig(public)
 	unsentSum() // now, because an idle process lowers its memory limit
@@ -105,7 +105,8 @@ func (d *muxListener) accept() {
 // receive reads it afterwards.
 type pendingConn struct {
 	*bulkConn
-	protocol string // "" for a client
+	protocol string      // "" for a client
+	taken    atomic.Bool // a listener has taken it, but receive may not have returned yet
 }
 
 // begin registers a new connection. It closes the connection and returns false after shut.
@@ -155,6 +156,7 @@ func (d *muxListener) receive(a *pendingConn) {
 	default:
 		p := &peerConn{
 			Conn: &counted{c, d.peers.metrics.traffic(a.protocol)}, secure: c, protocol: a.protocol, peers: d.peers,
+			pending: a,
 		}
 		if chain := c.ConnectionState().PeerCertificates; len(chain) > 0 {
 			p.identity, _ = identityOf(chain[0]) // the handshake has verified it
@@ -220,7 +222,9 @@ func (d *muxListener) shut() error {
 	d.gone = true
 	err = errors.Join(err, d.Listener.Close())
 	for c := range d.arriving {
-		_ = c.Close()
+		if !c.taken.Load() {
+			_ = c.Close()
+		}
 	}
 	d.mu.Unlock()
 	d.running.Wait()
