@@ -239,7 +239,7 @@ func openStores(
 	a.objects = objects.New(objects.Config{
 		Settings: a.cfg, Live: &a.live, Dir: a.dir, Log: log, Cluster: a.cluster, Meta: a.meta, Addr: a.addr,
 		Facts: status.Facts(a.parts), Changed: a.objectsChanged, Check: a.checkObject,
-		Kubernetes: a.cluster.Kube != nil, Now: a.cluster.Clock.Now, Activity: a.Activity,
+		Kubernetes: kubernetes.Source(a.cluster.Kube), Now: a.cluster.Clock.Now, Activity: a.Activity,
 	})
 	return a, a.storage.Open(ctx, a.cluster, a.objects)
 }

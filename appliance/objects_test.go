@@ -389,7 +389,7 @@ func TestRoutesThatAreNotServed(t *testing.T) {
 		"routes: [{name: a, hostname: a.example.com, secretName: a}, {name: b}]}")
 	c := n.wantCondition("Degraded", "True", "RouteDegraded")
 	for _, want := range []string{
-		"route a (host a.example.com) not admitted: there is no Secret openshift-image-registry/a", "it has no hostname",
+		"route a (host a.example.com) not admitted: there is no Secret a", "it has no hostname",
 	} {
 		if !strings.Contains(c.Message, want) {
 			t.Errorf("no %q in %q", want, c.Message)

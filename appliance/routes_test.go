@@ -111,7 +111,7 @@ func TestRoutesAreServedWithTheirCertificates(t *testing.T) {
 	routes := fmt.Sprintf("{name: own, hostname: %s, secretName: own}, {name: node, hostname: edge.example.com}", host)
 	apply(configHead + "spec: {managementState: Managed, replicas: 1, routes: [" + routes + "]}")
 	text := degraded()
-	if !strings.Contains(text, "there is no Secret openshift-image-registry/own") || strings.Contains(text, "node") {
+	if !strings.Contains(text, "there is no Secret own") || strings.Contains(text, "node") {
 		t.Errorf("degraded: %s", text)
 	}
 	if got := n.shown(host); got == host {

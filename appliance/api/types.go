@@ -186,6 +186,10 @@ type KubernetesStatus struct {
 	// InUseStale is the reason why the list of images in use is out of date. The old list still counts, and nothing is
 	// pruned until the list is up to date.
 	InUseStale string `json:"inUseStale,omitempty"`
+	// Namespace is the registry's namespace. It is absent if the registry reads no Secrets and ConfigMaps from there.
+	Namespace string `json:"namespace,omitempty"`
+	// References are the Secrets and ConfigMaps that the registry uses. They are absent if Namespace is.
+	References []resource.ReferenceStatus `json:"references,omitempty"`
 	// Pods is absent if the StatefulSet has no problem, or if this node is not a pod.
 	Pods PodsStatus `json:"pods,omitzero"`
 }

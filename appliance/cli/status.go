@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/kube/resource"
 )
 
 func statusCommand() *cli.Command {
@@ -191,6 +192,29 @@ func kubernetesRows(w io.Writer, k *api.KubernetesStatus) {
 	if k.ImageHost != "" {
 		row(w, "", "configure its nodes to reach this registry as "+k.ImageHost)
 	}
+	if k.Namespace != "" {
+		row(w, "", "follows Secrets and ConfigMaps in the namespace "+k.Namespace)
+	}
+	for _, r := range k.References {
+		row(w, "", r.Object+": "+referenceText(r))
+	}
+}
+
+// referenceText says which object is in force for a reference.
+func referenceText(r resource.ReferenceStatus) string {
+	switch {
+	case r.State == resource.ReferenceOwn:
+		return "stored in the registry"
+	case r.State == resource.ReferenceFollowed && r.Replaced.IsZero():
+		return "from the cluster, " + r.From.String()
+	case r.State == resource.ReferenceFollowed:
+		return "from the cluster, " + r.From.String() + ", which wins over the registry's own"
+	case r.State == resource.ReferenceDeleted:
+		return "deleted in the cluster; the copy stays in force"
+	case r.State == resource.ReferenceUnreadable:
+		return "cannot be read from the cluster"
+	}
+	return r.Problem
 }
 
 // until formats the expiry date of a certificate. t is nil if the certificate is not issued yet.

@@ -8,10 +8,19 @@ import (
 	"fmt"
 
 	"skerry.dev/skerry/appliance/objects"
+	"skerry.dev/skerry/kube"
 	kubeoperator "skerry.dev/skerry/kube/operator"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
+
+// Source returns the Secrets and ConfigMaps of a cluster, or nil if c is nil.
+func Source(c *kube.Cluster) objects.Kubernetes {
+	if c == nil {
+		return nil
+	}
+	return kubeoperator.Source{Cluster: c}
+}
 
 // Registry returns the access to this registry for the objects of the Kubernetes cluster.
 func (i *Integration) Registry() kubeoperator.Registry { return configured{i} }
@@ -50,6 +59,14 @@ func (reg configured) Take(ctx context.Context, doc []byte) (wrong string, err e
 	}
 	_, err = reg.i.Objects.Apply(ctx, doc, false)
 	return "", notStored(err)
+}
+
+// Follow implements [kubeoperator.Registry].
+func (reg configured) Follow(
+	ctx context.Context, incoming []resource.Reference,
+) (map[resource.Reference]resource.ReferenceStatus, error) {
+	states, err := reg.i.Objects.FollowReferences(ctx, incoming)
+	return states, notStored(err)
 }
 
 // notStored marks the error of a change of the metadata for the operator. It returns nil for nil.

@@ -108,21 +108,35 @@ func (o *Objects) Get(k resource.Kind, name string) (meta.Resource, error) {
 	return meta.Resource{Kind: k.Name, Name: name, Doc: doc}, err
 }
 
+// list returns all objects of a kind.
+func (o *Objects) list(k resource.Kind) ([]meta.Resource, error) {
+	if !k.Single() {
+		return o.Meta.Resources(k.Name)
+	}
+	r, err := o.Get(k, resource.SingleName)
+	return []meta.Resource{r}, err
+}
+
 // Apply stores an object if doc changes it. After a concurrent change it tries again, unless doc has a resourceVersion;
 // then it returns [meta.ErrConflict]. It returns [api.ErrInvalid] if doc is invalid. With dryRun it only returns the
 // result.
-func (o *Objects) Apply(ctx context.Context, doc []byte, dryRun bool) (applied api.Applied, err error) {
-	for range applyTries {
+func (o *Objects) Apply(ctx context.Context, doc []byte, dryRun bool) (api.Applied, error) {
+	return o.applyFrom(ctx, resource.Origin{}, doc, dryRun)
+}
+
+// applyFrom is [Objects.Apply] for an object with an origin.
+func (o *Objects) applyFrom(ctx context.Context, origin resource.Origin, doc []byte, dryRun bool) (api.Applied, error) {
+	for tries := 1; ; tries++ {
 		d, err := resource.Decode(doc)
 		if err != nil {
-			return applied, fmt.Errorf("%w:\n%w", api.ErrInvalid, err)
+			return api.Applied{}, fmt.Errorf("%w:\n%w", api.ErrInvalid, err)
 		}
-		applied, err = o.applyOnce(ctx, d, dryRun)
-		if !errors.Is(err, meta.ErrConflict) || d.Version != "" {
+		d.Origin = origin
+		applied, err := o.applyOnce(ctx, d, dryRun)
+		if !errors.Is(err, meta.ErrConflict) || d.Version != "" || tries == applyTries {
 			return applied, err
 		}
 	}
-	return applied, err
 }
 
 // applyOnce applies d to the object as it is stored now.

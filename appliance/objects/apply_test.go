@@ -83,8 +83,8 @@ func TestADeletedConfigIsReplacedByTheDefault(t *testing.T) {
 }
 
 func TestTheDefaultPrunerRunsOnlyWithKubernetes(t *testing.T) {
-	for _, kubernetes := range []bool{false, true} {
-		n := newNode(t, func(c *objects.Config) { c.Kubernetes = kubernetes })
+	for kubernetes, there := range map[bool]objects.Kubernetes{false: nil, true: &cluster{}} {
+		n := newNode(t, func(c *objects.Config) { c.Kubernetes = there })
 		if p, err := n.Pruner(); err != nil || p.Suspend == kubernetes {
 			t.Errorf("Kubernetes: %t, suspended: %t (%v)", kubernetes, p.Suspend, err)
 		}
@@ -92,7 +92,7 @@ func TestTheDefaultPrunerRunsOnlyWithKubernetes(t *testing.T) {
 }
 
 func TestObjectsOfKubernetesCannotBeChangedHere(t *testing.T) {
-	n := newNode(t, func(c *objects.Config) { c.Kubernetes = true })
+	n := newNode(t, func(c *objects.Config) { c.Kubernetes = &cluster{} })
 	_, err := n.Meta.PutResource(t.Context(), meta.Resource{
 		Kind: string(objects.ClusterObjectsKind), Name: resource.SingleName, Doc: []byte(`{"kinds": ["Config"]}`),
 	})

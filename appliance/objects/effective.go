@@ -60,5 +60,5 @@ func (o *Objects) Pruner() (resource.Pruner, error) {
 
 // clustered reports whether this node or another one has a Kubernetes cluster.
 func (o *Objects) clustered() bool {
-	return o.Kubernetes || o.Cluster.FollowedElsewhere() != nil
+	return o.Kubernetes != nil || o.Cluster.FollowedElsewhere() != nil
 }

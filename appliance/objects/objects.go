@@ -17,7 +17,7 @@ import (
 	"skerry.dev/skerry/tls"
 )
 
-// Config has what [Objects] need. All fields are required, except Addr.
+// Config has what [Objects] need. All fields are required, except Addr and Kubernetes.
 type Config struct {
 	Settings config.Config
 	Live     *config.Live
@@ -27,7 +27,7 @@ type Config struct {
 	Meta     *meta.Store
 	Addr     net.Addr // of the public listener; nil offline
 
-	Kubernetes bool                   // this node has a Kubernetes cluster
+	Kubernetes Kubernetes             // nil if this node has no Kubernetes cluster
 	Now        func() time.Time       // returns the time that the nodes share
 	Activity   func() <-chan struct{} // returns a channel that is closed soon, unless the node is idle
 
@@ -73,7 +73,7 @@ type Objects struct {
 
 // New returns Objects without any configuration. The caller must call [Objects.Init] to load them.
 func New(cfg Config) *Objects {
-	o := &Objects{Config: cfg, caches: newCaches(), quotas: newQuotas(cfg.Kubernetes)}
+	o := &Objects{Config: cfg, caches: newCaches(), quotas: newQuotas(cfg.Kubernetes != nil)}
 	o.effective.Store(&Effective{Config: resource.Config{State: resource.Managed}})
 	return o
 }

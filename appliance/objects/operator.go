@@ -57,14 +57,7 @@ func (o operator) Objects(_ context.Context, kind string) ([][]byte, error) {
 	if !ok {
 		return nil, fmt.Errorf("%w: kind %q", meta.ErrNotFound, kind)
 	}
-	var all []meta.Resource
-	var err error
-	if k.Single() {
-		all = make([]meta.Resource, 1)
-		all[0], err = o.objects.Get(k, resource.SingleName)
-	} else {
-		all, err = o.objects.Meta.Resources(k.Name)
-	}
+	all, err := o.objects.list(k)
 	docs := make([][]byte, len(all))
 	for i := range all {
 		if err == nil {
@@ -76,15 +69,7 @@ func (o operator) Objects(_ context.Context, kind string) ([][]byte, error) {
 
 // ApplyObject implements [api.ObjectOperator].
 func (o operator) ApplyObject(ctx context.Context, q api.ApplyRequest, actor string) (api.Applied, error) {
-	if about, err := resource.Identify([]byte(q.Document)); err == nil { // Apply reports the error
-		if err := o.objects.oursToChange(about.Kind, about.Metadata.Name); err != nil {
-			return api.Applied{}, err
-		}
-	}
-	if err := o.check([]byte(q.Document)); err != nil {
-		return api.Applied{}, err
-	}
-	applied, err := o.objects.Apply(ctx, []byte(q.Document), q.DryRun)
+	applied, err := o.apply(ctx, []byte(q.Document), q.DryRun)
 	if err == nil && !q.DryRun && applied.Result != "unchanged" {
 		o.objects.Log.InfoContext(ctx, "object applied", "object", applied.Object, "result", applied.Result, "actor", actor)
 	}
@@ -92,22 +77,48 @@ func (o operator) ApplyObject(ctx context.Context, q api.ApplyRequest, actor str
 	return applied, err
 }
 
-// check returns an error if users must not apply a valid object, although a Kubernetes cluster may have it.
-func (o operator) check(doc []byte) error {
-	if d, err := resource.Decode(doc); err == nil { // Apply reports the error
-		if err := d.Mistakes(); err != nil {
-			return fmt.Errorf("%w:\n%w", api.ErrInvalid, err)
-		}
-		return o.objects.Check(d)
+// apply applies the object of a user.
+func (o operator) apply(ctx context.Context, doc []byte, dryRun bool) (api.Applied, error) {
+	d, err := resource.Decode(doc)
+	if err != nil {
+		return api.Applied{}, fmt.Errorf("%w:\n%w", api.ErrInvalid, err)
 	}
-	return nil
+	if err := o.check(ctx, d); err != nil {
+		return api.Applied{}, err
+	}
+	applied, err := o.objects.Apply(ctx, doc, dryRun)
+	if err != nil || dryRun || !d.Kind.Refers() || o.objects.Kubernetes == nil {
+		return applied, err
+	}
+	warnings, err := o.objects.followNamed(ctx, d.Kind, applied.Document)
+	if err != nil { // the object is stored
+		warnings = append(warnings, "its Secrets and ConfigMaps are not read from the Kubernetes cluster yet: "+err.Error())
+	}
+	applied.Document, err = o.Object(ctx, d.Kind.Name, d.Name) // the status depends on the copies
+	if err != nil {
+		return applied, err
+	}
+	applied.Warnings, err = resource.Warnings(applied.Document)
+	applied.Warnings = append(applied.Warnings, warnings...)
+	return applied, err
+}
+
+// check returns an error if users must not apply a valid object, although a Kubernetes cluster may have it.
+func (o operator) check(ctx context.Context, d resource.Document) error {
+	if err := o.objects.checkOurs(ctx, verbEdit, d.Kind, d.Name); err != nil {
+		return err
+	}
+	if err := d.Mistakes(); err != nil {
+		return fmt.Errorf("%w:\n%w", api.ErrInvalid, err)
+	}
+	return o.objects.Check(d)
 }
 
 // DeleteObject implements [api.ObjectOperator].
 func (o operator) DeleteObject(ctx context.Context, q api.ObjectName, actor string) error {
 	k, r, err := o.find(q.Kind, q.Name)
-	if err == nil && k.Single() { // other kinds can be leftover copies, which may be deleted
-		err = o.objects.oursToChange(k.Name, q.Name)
+	if err == nil {
+		err = o.objects.checkOurs(ctx, verbDelete, k, q.Name)
 	}
 	if err != nil {
 		return err

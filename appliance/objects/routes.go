@@ -48,7 +48,7 @@ func (o *Objects) route(r resource.Route) (host tls.Host, problem string, err er
 	}
 	secret, err := o.Secret(r.Secret)
 	if errors.Is(err, meta.ErrNotFound) {
-		return host, fmt.Sprintf("there is no Secret %s/%s", resource.SecretNamespace, r.Secret), nil
+		return host, fmt.Sprintf("there is no Secret %s", r.Secret), nil
 	}
 	if err != nil {
 		return host, "", err

@@ -45,7 +45,7 @@ func (o *Objects) TrustProblemOf(image []byte) (string, error) {
 	}
 	data, err := o.ConfigMap(name)
 	if errors.Is(err, meta.ErrNotFound) {
-		return fmt.Sprintf("spec.additionalTrustedCA: there is no ConfigMap %s/%s", resource.ConfigMapNamespace, name), nil
+		return fmt.Sprintf("spec.additionalTrustedCA: there is no ConfigMap %s", name), nil
 	}
 	if err != nil {
 		return "", err

@@ -106,6 +106,11 @@ func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 		s.Disk.Remedy = datadir.GiveBack(p.Dir.Origin)
 	}
 	p.addServices(ctx, &s)
+	if k := s.Kubernetes; k != nil {
+		if k.References, k.Namespace, err = p.Objects.References(); err != nil {
+			s.Unknown = append(s.Unknown, "cannot list the Secrets and ConfigMaps in use: "+text(err))
+		}
+	}
 	return s, nil
 }
 

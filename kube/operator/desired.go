@@ -58,6 +58,7 @@ type observed struct {
 type secret struct {
 	data map[string][]byte
 	at   string
+	own  bool // only the registry has the Secret
 }
 
 // A service is a Service that leads to the registry's pods.

@@ -286,6 +286,9 @@ func TestRoutes(t *testing.T) {
 			"Route", "spec/tls/destinationCACertificate", "", "",
 		},
 		{"A6.2: no Secret", own, func(s *observed) { s.secrets = nil }, "Route", "spec", "", "there is no Secret"},
+		{"an Ingress needs its Secret in the cluster", own, func(s *observed) {
+			s.front, s.secrets = ingresses(), map[string]secret{"cert": {own: true}}
+		}, "Ingress", "spec", "", "create it with kubectl --namespace"},
 		{"not over somebody else's", own, func(s *observed) {
 			s.routes = []route{{object: object{kind: routes(), name: "r"}}}
 		}, "Route", "spec", "", "somebody else"},

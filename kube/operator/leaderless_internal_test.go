@@ -134,6 +134,12 @@ type fullRegistry struct {
 
 func (r fullRegistry) Status(resource.Kind) ([]byte, error)       { return r.status, nil }
 func (fullRegistry) Object(resource.Kind, string) ([]byte, error) { return nil, ErrNotStored }
+func (fullRegistry) Follow(
+	context.Context, []resource.Reference,
+) (map[resource.Reference]resource.ReferenceStatus, error) {
+	return nil, ErrNotStored
+}
+
 func (fullRegistry) Take(context.Context, []byte) (string, error) { return "", ErrNotStored }
 
 // node returns the operator of a node that computes this status.

@@ -30,6 +30,7 @@ func kindOf(k resource.Kind) kind { return kind{k.Group, k.Version, k.Plural, k.
 
 func pods() kind         { return kind{"", "v1", "pods", "Pod"} }
 func nodes() kind        { return kind{"", "v1", "nodes", "Node"} }
+func namespaces() kind   { return kind{"", "v1", "namespaces", "Namespace"} }
 func services() kind     { return kind{"", "v1", "services", "Service"} }
 func configMaps() kind   { return kind{"", "v1", "configmaps", "ConfigMap"} }
 func deployments() kind  { return kind{"apps", "v1", "deployments", "Deployment"} }

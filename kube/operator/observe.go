@@ -345,7 +345,8 @@ func (s *observed) observeSecrets(in imported) {
 	s.secrets = map[string]secret{}
 	for _, r := range s.spec.Routes {
 		if r.SecretName != "" {
-			s.secrets[r.SecretName] = secret{at: in.at[reference{resource.SecretKind, r.SecretName}]}
+			state := in.references[resource.Reference{Kind: resource.SecretKind, Name: r.SecretName}]
+			s.secrets[r.SecretName] = secret{at: state.From.Namespace, own: state.State == resource.ReferenceOwn}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,9 @@ type Registry interface {
 	Object(k resource.Kind, name string) ([]byte, error)
 	// Take stores an object. If the object is invalid, it returns what is wrong, and the previous one stays in force.
 	Take(ctx context.Context, doc []byte) (wrong string, err error)
+	// Follow copies all Secrets and ConfigMaps that the registry uses from the [Source], and returns their states.
+	// incoming are the references of the objects that Take is about to get.
+	Follow(ctx context.Context, incoming []resource.Reference) (map[resource.Reference]resource.ReferenceStatus, error)
 	// Note stores the result of a round, for all nodes.
 	Note(ctx context.Context, came resource.Kubernetes) error
 	// Status returns the single object of a kind with its status, which includes the result of the last round.
@@ -61,6 +65,7 @@ type Operator struct {
 	written map[string]written // by kind
 
 	outdated      bool   // whether something changed during the round
+	followed      bool   // whether the round has called Follow of the Registry
 	prunerWarning string // the last failure of followPruner that was logged
 }
 
@@ -114,6 +119,20 @@ func (o *Operator) report(ctx context.Context, err error) {
 
 // runRound runs one round. It returns the Config that it has applied.
 func (o *Operator) runRound(ctx context.Context) (*unstructured.Unstructured, error) {
+	o.followed = false
+	config, err := o.applyConfig(ctx)
+	if o.followed || errors.Is(err, kube.ErrUnavailable) {
+		return config, err
+	}
+	// The registry's own objects need their Secrets even if the Config is not for this registry.
+	ctx, cancel := context.WithTimeout(ctx, lookMax)
+	defer cancel()
+	_, failed := o.cfg.Registry.Follow(ctx, nil)
+	return config, cmp.Or(failed, err)
+}
+
+// applyConfig applies the objects of the cluster if they are for this registry, and returns the applied Config.
+func (o *Operator) applyConfig(ctx context.Context) (*unstructured.Unstructured, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookMax)
 	defer cancel()
 	config, err := o.checkManaged(ctx)

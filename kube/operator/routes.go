@@ -9,8 +9,6 @@ import (
 	registryv1 "github.com/openshift/api/imageregistry/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
-	"skerry.dev/skerry/kube/resource"
 )
 
 // defaultRoute is the name of the route for spec.defaultRoute.
@@ -144,7 +142,7 @@ func (s observed) route(r registryv1.ImageRegistryConfigRoute) (object, error) {
 	}
 	cert, has := s.secrets[r.SecretName]
 	if r.SecretName != "" && !has {
-		return made, fmt.Errorf("there is no Secret %s/%s", resource.SecretNamespace, r.SecretName)
+		return made, fmt.Errorf("there is no Secret %s/%s", made.namespace, r.SecretName)
 	}
 	about := map[string]string{ownerNote: "true"}
 	if s.front.name != routes().name && r.Hostname == "" {
@@ -155,6 +153,10 @@ func (s observed) route(r registryv1.ImageRegistryConfigRoute) (object, error) {
 	case routes().name:
 		spec = s.reencrypt(r.Hostname, cert.data)
 	case ingresses().name:
+		if cert.own {
+			return made, fmt.Errorf("an Ingress cannot read the registry's own Secret %s; create it with kubectl --namespace %s",
+				r.SecretName, made.namespace)
+		}
 		if has && cert.at != "" && cert.at != made.namespace {
 			return made, fmt.Errorf("an Ingress takes its Secret from its own namespace: have %s in %s, not in %s",
 				r.SecretName, made.namespace, cert.at)

@@ -43,11 +43,11 @@ func RouteCertificate(secret map[string][]byte, hostname string, now time.Time) 
 // returns "" if there is no problem.
 func CheckCertificates(name string, data map[string][]byte) string {
 	if len(data) == 0 {
-		return fmt.Sprintf("ConfigMap %s/%s has no certificate", ConfigMapNamespace, name)
+		return fmt.Sprintf("ConfigMap %s has no certificate", name)
 	}
 	for _, key := range sortedKeys(data) {
 		if _, err := (certfile.File{Name: key, Content: data[key]}).Authorities(); err != nil {
-			return fmt.Sprintf("ConfigMap %s/%s, key %v", ConfigMapNamespace, name, err)
+			return fmt.Sprintf("ConfigMap %s, key %v", name, err)
 		}
 	}
 	return ""

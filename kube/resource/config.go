@@ -20,7 +20,7 @@ func configKind() Kind {
 		Name: ConfigKind, Group: "imageregistry.operator.openshift.io", Version: "v1",
 		Plural: "configs", Short: "config.imageregistry",
 		form: formOf(form[*registryv1.Config]{
-			fields: configFields, validate: validateConfig, initial: defaultConfig,
+			fields: configFields, validate: validateConfig, initial: defaultConfig, references: configReferences,
 			secretPath: "spec.httpSecret", hide: hideConfig, unhide: unhideConfig,
 		}),
 	}

@@ -21,6 +21,8 @@ type form[P metav1.Object] struct {
 	mistakes func(P, *problems)
 	// warn adds warnings to the mistakes of a stored object; see [WithMistakes].
 	warn func(o P, p *problems, exists func(meta.RepoName) bool)
+	// references returns the Secrets and ConfigMaps that the object names; see [Kind.References].
+	references func(P) []Reference
 	// initial returns the default object; see [Kind.Default]. A [Kind.Single] kind must have one.
 	initial func(ephemeral bool) ([]byte, error)
 
@@ -47,6 +49,9 @@ func formOf[P metav1.Object](f form[P]) *form[metav1.Object] {
 	}
 	if f.warn != nil {
 		all.warn = func(o metav1.Object, p *problems, exists func(meta.RepoName) bool) { f.warn(o.(P), p, exists) }
+	}
+	if f.references != nil {
+		all.references = func(o metav1.Object) []Reference { return f.references(o.(P)) }
 	}
 	if f.secretPath != "" {
 		all.hide = func(o metav1.Object) { f.hide(o.(P)) }

@@ -23,6 +23,7 @@ func imageKind() Kind {
 		Name: ImageKind, Group: "config.openshift.io", Version: "v1", Plural: "images", Short: "image.config",
 		form: formOf(form[*configv1.Image]{
 			fields: imageFields, validate: validateImage, mistakes: imageMistakes, initial: defaultImage,
+			references: imageReferences,
 		}),
 	}
 }

@@ -12,7 +12,8 @@ import (
 // SingleName is the name of the only object of a [Kind.Single] kind.
 const SingleName = "cluster"
 
-// Namespaces of the objects that other objects refer to, as in OpenShift.
+// Namespaces of the objects that other objects refer to, as in OpenShift. The registry stores Secrets and ConfigMaps
+// under them. Messages must not name them, because a Kubernetes cluster may have the objects elsewhere.
 const (
 	SecretNamespace    = "openshift-image-registry"
 	ConfigMapNamespace = "openshift-config"

@@ -77,14 +77,14 @@ type Workload struct {
 	Ephemeral  bool   `json:"ephemeral,omitempty"`
 }
 
-// Owns reports whether the objects of a kind come from the Kubernetes cluster.
+// Owns reports whether the object of a [Kind.Single] kind comes from the Kubernetes cluster.
 func (k Kubernetes) Owns(kind string) bool { return slices.Contains(k.Kinds, kind) }
 
-// Edit returns the kubectl command that changes an object in the Kubernetes cluster.
-func (k Kind) Edit(name string) string {
-	command := plain.Command("kubectl", "edit", strings.TrimSuffix(k.Plural+"."+k.Group, "."), name)
-	if k.Namespace != "" {
-		command += " --namespace " + k.Namespace
+// Kubectl returns the kubectl command with a verb for an object in the Kubernetes cluster.
+func (k Kind) Kubectl(verb string, at Place) string {
+	command := plain.Command("kubectl", verb, strings.TrimSuffix(k.Plural+"."+k.Group, "."), at.Name)
+	if at.Namespace != "" {
+		command += " --namespace " + at.Namespace
 	}
 	return command
 }

@@ -35,6 +35,7 @@ func ldapKind() Kind {
 		Many: true,
 		form: formOf(form[*LDAPObject]{
 			fields: ldapFields, validate: validateLDAP, mistakes: func(*LDAPObject, *problems) {}, warn: ldapWarnings,
+			references: ldapReferences,
 		}),
 	}
 }

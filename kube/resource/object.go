@@ -95,6 +95,8 @@ type Document struct {
 	Version string
 	// Default marks the object as a default that the registry stores by itself.
 	Default bool
+	// Origin marks the object as a copy.
+	Origin Origin
 
 	object metav1.Object
 	text   []byte // as the user has written it
@@ -154,7 +156,7 @@ func (d Document) identity(p *problems) {
 			p.add("metadata.namespace", "%q: %s is in no namespace", namespace, k.Name)
 			return
 		}
-		p.add("metadata.namespace", "%q: nothing reads a %s there; those in %s are read", namespace, k.Name, k.Namespace)
+		p.add("metadata.namespace", "%q: remove this field to store the %s in the registry", namespace, k.Name)
 	}
 }
 

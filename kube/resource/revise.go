@@ -55,6 +55,7 @@ func (d Document) Revise(old []byte, stamp Stamp) ([]byte, []Change, error) {
 	if d.Default {
 		d.object.SetAnnotations(map[string]string{defaultNote: "true"})
 	}
+	d.Origin.annotate(d.object)
 	next, err := encode(d.object)
 	if err != nil {
 		return nil, nil, err
@@ -96,7 +97,11 @@ func clean(o metav1.Object, k Kind) {
 	if len(annotations) > 0 {
 		fresh.Annotations = annotations
 	}
-	*o.(metav1.ObjectMetaAccessor).GetObjectMeta().(*metav1.ObjectMeta) = fresh // every kind embeds ObjectMeta
+	*metaOf(o) = fresh
+}
+
+func metaOf(o metav1.Object) *metav1.ObjectMeta {
+	return o.(metav1.ObjectMetaAccessor).GetObjectMeta().(*metav1.ObjectMeta) // every kind embeds ObjectMeta
 }
 
 // compare returns the differences between two documents, and reports whether more than labels and annotations differ.

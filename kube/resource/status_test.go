@@ -124,11 +124,11 @@ func TestConfigStatus(t *testing.T) {
 		},
 		"full": func(f *resource.ConfigFacts) {
 			f.Writes = "the disk is full"
-			f.Trust = "spec.additionalTrustedCA: there is no ConfigMap openshift-config/ours"
+			f.Trust = "spec.additionalTrustedCA: there is no ConfigMap ours"
 		},
 		"routes": func(f *resource.ConfigFacts) {
 			f.Routes = map[string]string{
-				"bare": "it has no hostname", "lost": "there is no Secret openshift-image-registry/lost",
+				"bare": "it has no hostname", "lost": "there is no Secret lost",
 			}
 		},
 	}
@@ -179,7 +179,7 @@ func TestImageStatus(t *testing.T) {
 	shown, err := resource.ImageWithStatus(doc, resource.ImageFacts{
 		Internal: "node:5000", Default: "node:5000",
 		Routes: []string{"z.example.com:5000", "a.example.com:5000", "node:5000"},
-		Trust:  "spec.additionalTrustedCA: there is no ConfigMap openshift-config/upstream",
+		Trust:  "spec.additionalTrustedCA: there is no ConfigMap upstream",
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -95,8 +95,8 @@ func (s Storage) Trusting(data map[string][]byte) Storage {
 	}
 	certs, err := certfile.File{Name: CAKey, Content: data[CAKey]}.Authorities()
 	if err != nil {
-		s.Missing = append(slices.Clip(s.Missing), fmt.Sprintf("ConfigMap %s/%s with certificates, PEM, under %s",
-			ConfigMapNamespace, s.TrustedCA, CAKey))
+		s.Missing = append(slices.Clip(s.Missing), fmt.Sprintf("ConfigMap %s with certificates, PEM, under %s",
+			s.TrustedCA, CAKey))
 	}
 	s.Settings.CA = string(certfile.PEM(certs...))
 	return s
@@ -108,7 +108,7 @@ func (s Storage) With(secret map[string][]byte) Storage {
 	if len(kind.keys) == 0 {
 		return s
 	}
-	missing := "Secret " + SecretNamespace + "/" + StorageSecret + " with " +
+	missing := "Secret " + StorageSecret + " with " +
 		strings.Join(kind.keys[0].lacking(secret), " and ")
 	if kind.cloud != nil && kind.keys[0].lacking(secret) != nil { // the keys of the administrator come first
 		found, lacks := kind.cloud(secret, &s.Settings)

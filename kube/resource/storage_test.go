@@ -61,7 +61,7 @@ func TestHalfASecretIsMissingTheOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	missing := c.Storage.With(map[string][]byte{"REGISTRY_STORAGE_S3_ACCESSKEY": []byte("id")}).Missing
-	const want = "Secret openshift-image-registry/image-registry-private-configuration-user with " +
+	const want = "Secret image-registry-private-configuration-user with " +
 		"REGISTRY_STORAGE_S3_SECRETKEY"
 	if len(missing) != 1 || missing[0] != want {
 		t.Errorf("missing %q", missing)
@@ -93,7 +93,7 @@ func TestTrustedCAIsACertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const want = "ConfigMap openshift-config/ours with certificates, PEM, under ca-bundle.crt"
+	const want = "ConfigMap ours with certificates, PEM, under ca-bundle.crt"
 	for name, data := range map[string]map[string][]byte{
 		"none": nil, "another key": {"ca.crt": []byte("x")}, "no certificate": {"ca-bundle.crt": []byte("x")},
 	} {

@@ -3,7 +3,6 @@ package resource
 import (
 	"cmp"
 	"strconv"
-	"strings"
 
 	registryv1 "github.com/openshift/api/imageregistry/v1"
 
@@ -82,16 +81,6 @@ func StorageKindOf(driver backend.Kind) string {
 		}
 	}
 	return ""
-}
-
-// StorageFieldsWithSecret returns the fields of spec.storage whose object stores use the [StorageSecret].
-func StorageFieldsWithSecret() (names []string) {
-	for _, k := range storageKinds(storageSpec{}) {
-		if k.keys != nil {
-			names = append(names, strings.ToLower(k.name))
-		}
-	}
-	return names
 }
 
 func validateS3(spec storageSpec, p *problems) {

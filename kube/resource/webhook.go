@@ -23,7 +23,7 @@ func webhookKind() Kind {
 		Name: WebhookKind, Group: "skerry.dev", Version: "v1", Plural: "webhooks", Short: "webhook", Many: true,
 		form: formOf(form[*WebhookObject]{
 			fields: webhookFields, validate: validateWebhook, mistakes: webhookMistakes, warn: webhookWarnings,
-			complete: completeWebhook,
+			complete: completeWebhook, references: webhookReferences,
 		}),
 	}
 }
@@ -176,7 +176,7 @@ func (WebhookSpec) SwaggerDoc() map[string]string {
 
 // SwaggerDoc explains the field.
 func (WebhookTrustedCA) SwaggerDoc() map[string]string {
-	return map[string]string{"name": "name of the ConfigMap, in the namespace " + ConfigMapNamespace}
+	return map[string]string{"name": "name of the ConfigMap"}
 }
 
 // A Webhook has the settings of a [WebhookObject] with their defaults.

@@ -146,7 +146,7 @@ func TestSpecStorageBringsABucketIntoUse(t *testing.T) {
 		docs := []string{p.secret(t, ""), config(p.spec(), "")}
 		if p.cfg.Kind == "s3" && p.ca != "" {
 			c.apply(docs...)
-			c.says("StorageExists", "False", "ConfigMap openshift-config/store")
+			c.says("StorageExists", "False", "ConfigMap store")
 			b, err := os.ReadFile(p.ca)
 			if err != nil {
 				t.Fatal(err)

@@ -52,12 +52,11 @@ func parse(data map[string][]byte) (*trust.Policy, error) {
 		return text, nil
 	})
 	if err != nil {
-		err = fmt.Errorf("ConfigMap %s/%s, key %s: %w", resource.ConfigMapNamespace, resource.ImagePolicy, policyKey, err)
+		err = fmt.Errorf("ConfigMap %s, key %s: %w", resource.ImagePolicy, policyKey, err)
 	}
 	for _, key := range slices.Sorted(maps.Keys(data)) {
 		if wrong := checkKey(key, string(data[key])); wrong != nil && taken[key] == "" {
-			err = errors.Join(err, fmt.Errorf("ConfigMap %s/%s, key %s: %w",
-				resource.ConfigMapNamespace, resource.ImagePolicy, key, wrong))
+			err = errors.Join(err, fmt.Errorf("ConfigMap %s, key %s: %w", resource.ImagePolicy, key, wrong))
 		}
 	}
 	return p, err

@@ -44,7 +44,7 @@ func Judge(s api.Status, now time.Time) Verdict {
 		service(s), data(s), disk(s.Disk), Cluster(s.Cluster), certificates(s.TLS, now), upstreams(s.Upstreams),
 		webhooks(s.Webhooks), kubernetes(s.Kubernetes), policy(s.Policy), backups(s.Backup), updates(s.Updates),
 		directories(s.LDAP), issuers(s.OIDCErrors), sites(s.Sites), audit(s.AuditError), unknown(s.Unknown),
-		repairs(s.Repair, now), rates(s.RateWarnings), scans(s.Scans, now),
+		repairs(s.Repair, now), rates(s.RateWarnings), scans(s.Scans, now), references(s.Kubernetes, now),
 	), s.Conditions)
 	if s.Repair.Pending { // the other fields are unknown
 		all = integrity(s.Integrity)

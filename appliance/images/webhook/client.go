@@ -111,7 +111,7 @@ func (c *client) postSigned(
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		sent, err := authenticate(r.Header, body, forms[form%len(forms)])
 		if err != nil {
-			return fmt.Errorf("Secret %s/%s %w", resource.SecretNamespace, name, err) //nolint:staticcheck // a kind
+			return fmt.Errorf("Secret %s %w", name, err) //nolint:staticcheck // a kind
 		}
 		return c.post(r, append(secretsIn(r.URL), sent...))
 	}
@@ -178,8 +178,8 @@ func (c *client) prepare(s *Sender, hook resource.Webhook) error {
 			return err
 		}
 		if ca = data[resource.CAKey]; len(ca) == 0 {
-			return fmt.Errorf("ConfigMap %s/%s with the CA certificates of the webhook has no key %s; apply one",
-				resource.ConfigMapNamespace, hook.TrustedCA, resource.CAKey)
+			return fmt.Errorf("ConfigMap %s with the CA certificates of the webhook has no key %s; apply one",
+				hook.TrustedCA, resource.CAKey)
 		}
 	}
 	if c.over != nil && c.ca == string(ca) && c.reach == hook.Addresses {
