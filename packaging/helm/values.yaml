@@ -87,6 +87,8 @@ fips: false
 # More volumes for the registry's pods, such as a certificate or a backup directory.
 extraVolumes: []
 extraVolumeMounts: []
+# More environment variables for the registry's pods, such as [{name: TMPDIR, value: /scratch}].
+extraEnv: []
 
 # OpenShift's roles for registries (system:image-puller and the like). A cluster needs them once.
 # Helm leaves out those that exist already. With Argo CD, set false for a second registry.

@@ -26,6 +26,8 @@ func chartValues(t *testing.T, packaging string) {
 		{"service.nodePort=30500", "also set service.type"},
 		{`podLabels.skerry\.dev/hold=all`, "remove this label"},
 		{`podLabels.app\.kubernetes\.io/name=other`, "remove this label"},
+		{"extraEnv[0].name=TMPDIR,extraEnv[0].value=/scratch", "value: /scratch"},
+		{"extraEnv[0].name=SKERRY_PEERS", "remove this variable"},
 		{"extraVolumes[0].name=data", "choose another name"},
 		{"extraVolumeMounts[0].name=typo,extraVolumeMounts[0].mountPath=/a", "add it to extraVolumes"},
 		{"extraVolumeMounts[0].name=data,extraVolumeMounts[0].mountPath=/etc/skerry/", "choose another path"},

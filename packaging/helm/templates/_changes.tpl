@@ -20,6 +20,7 @@ After helm upgrade --reuse-values, a value that the earlier chart did not have i
 {{- include "skerry.fips" $ -}}
 {{- include "skerry.podMetadata" $ -}}
 {{- include "skerry.extraVolumes" $ -}}
+{{- include "skerry.extraEnv" $ -}}
 {{- if .resources }}{{ $_ := set $node "resources" .resources }}{{ else }}{{ $_ := unset $node "resources" }}{{ end -}}
 {{- if .affinity }}{{ $_ := set $pod.spec "affinity" .affinity }}{{ end -}}
 {{- if .nodeSelector }}{{ $_ := set $pod.spec "nodeSelector" .nodeSelector }}{{ end -}}

@@ -66,3 +66,13 @@
 {{- $_ := set $container "volumeMounts" (append $container.volumeMounts .) -}}
 {{- end -}}
 {{- end -}}
+
+{{- define "skerry.extraEnv" -}}
+{{- $container := first .object.spec.template.spec.containers -}}
+{{- range $extra := .values.extraEnv -}}
+{{- range $container.env -}}
+{{- if eq .name $extra.name }}{{ fail (printf "extraEnv: %s is already set; remove this variable" .name) }}{{ end -}}
+{{- end -}}
+{{- $_ := set $container "env" (append $container.env $extra) -}}
+{{- end -}}
+{{- end -}}
