@@ -144,6 +144,8 @@ type ScanFinding struct {
 // ScansStatus is the state of vulnerability scans.
 type ScansStatus struct {
 	Node string `json:"node"`
+	// Replaces is the node that the Scanner names, if it has left the cluster and Node scans instead.
+	Replaces string `json:"replaces,omitempty"`
 	// Error is why the state is unknown. The fields below are then empty.
 	Error string `json:"error,omitempty"`
 	ScanState

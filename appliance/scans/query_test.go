@@ -149,6 +149,36 @@ func TestUnknownUseAndStaleMetadataAreNotGood(t *testing.T) {
 	})
 }
 
+func TestTheOldestMemberScansAfterTheNamedNodeHasLeft(t *testing.T) {
+	scanned(t, func(w *world) {
+		join := func(server, name, version string, role meta.NodeRole) {
+			_, err := w.store.PutNode(w.Context(), meta.Node{
+				Server: server, Name: name, Address: server + ".test:5000", Role: role, Version: version,
+			}, "")
+			w.must(err)
+		}
+		join("old", "old", "1.2.0", meta.RoleFull)
+		join("named", "named", "1.2.0", meta.RoleFull)
+		join("witness", "witness", "1.3.0", meta.RoleWitness)
+		join("a", "a", "1.3.0", meta.RoleFull)
+		join("0", "0", "1.3.0", meta.RoleFull)
+		w.spec.Store(&resource.ScannerSpec{Database: "db:2", Node: "named"})
+		w.service.ObjectsChanged()
+		w.settle()
+		w.equal(w.files("*"), "[]")
+
+		w.must(w.store.SetNodeState(w.Context(), meta.FirstNode+1, meta.NodeGone, ""))
+		s := w.service.Status(w.Context())
+		w.equal([]any{s.Node, s.Replaces, s.Error, s.Images.Pending}, []any{"a", "named", "", 1})
+		w.settle()
+		w.wantJobs("unpack, match, read bash, read spring, match")
+
+		join("new-disk", "named", "1.3.0", meta.RoleFull)
+		w.settle()
+		w.equal(w.files("*"), "[]")
+	})
+}
+
 func TestOtherNodesForwardQueries(t *testing.T) {
 	scanned(t, func(w *world) {
 		for _, name := range []string{"a", "b"} {

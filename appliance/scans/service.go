@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -135,7 +136,7 @@ func (s *Service) Run(ctx context.Context) error {
 				s.failures.clear()
 				cleared = true
 			}
-			if err != nil { // otherwise this node takes over when it becomes the only one
+			if err != nil { // otherwise this node may take over when another one leaves
 				changed = nil
 			}
 			s.sleep(ctx, changed, gatherTime, nil)
@@ -158,14 +159,29 @@ func (s *Service) sleep(ctx context.Context, changed <-chan struct{}, gather tim
 	}
 }
 
-// duty returns the Scanner, and whether this node scans. A single node always does, because a restore or a new
-// container can change its name.
+// duty returns the Scanner with the node that scans now, and whether that is this node.
 func (s *Service) duty() (spec resource.ScannerSpec, here bool, err error) {
 	if spec, err = s.Spec(); err != nil {
 		return spec, false, err
 	}
-	if len(slices.DeleteFunc(s.Meta.Nodes(), meta.Node.Gone)) < 2 {
-		spec.Node = s.Node
-	}
+	spec.Node, _ = s.place(spec.Node)
 	return spec, spec.Node == s.Node, nil
+}
+
+// place returns the node that scans for a Scanner with this node. If the named node has left the cluster, the oldest
+// member that stores images is its substitute. Only the log decides, so all nodes agree. A single node always scans,
+// because a restore or a new container can change its name.
+func (s *Service) place(named string) (node string, substitute bool) {
+	members := slices.DeleteFunc(s.Meta.Nodes(), meta.Node.Gone)
+	if len(members) < 2 {
+		return s.Node, false
+	}
+	able := slices.DeleteFunc(members, func(n meta.Node) bool { return n.Role == meta.RoleWitness })
+	first := slices.IndexFunc(able, func(n meta.Node) bool {
+		return !strings.HasPrefix(n.Version, "1.2.") // that version scans only if it is named
+	})
+	if first < 0 || slices.ContainsFunc(able, func(n meta.Node) bool { return n.Name == named }) {
+		return named, false
+	}
+	return able[first].Name, true
 }

@@ -57,9 +57,14 @@ func (s *Service) state(spec resource.ScannerSpec, e *edition, admin bool) (stat
 
 // Status returns the state of scans, or nil without a Scanner. It may query the scanning node.
 func (s *Service) Status(ctx context.Context) *api.ScansStatus {
-	spec, _, err := s.duty()
+	spec, err := s.Spec()
 	if errors.Is(err, api.ErrNoScanner) {
 		return nil
+	}
+	node, substitute := s.place(spec.Node)
+	status := &api.ScansStatus{Node: node}
+	if substitute {
+		status.Replaces = spec.Node
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTime)
 	defer cancel()
@@ -69,7 +74,8 @@ func (s *Service) Status(ctx context.Context) *api.ScansStatus {
 		a, err = s.ask(ctx, question{Repositories: repos, Totals: true, Admin: true})
 	}
 	if err != nil {
-		return &api.ScansStatus{Node: spec.Node, Error: err.Error()}
+		status.Error = err.Error()
+		return status
 	}
 	repo, _ := spec.DatabaseTag()
 	if u, err := s.Meta.RepositoryUsage(repo); err == nil && u.Manifests > databasesMax {
@@ -80,5 +86,6 @@ func (s *Service) Status(ctx context.Context) *api.ScansStatus {
 				repo, u.Manifests, human.Size(u.Bytes)),
 		})
 	}
-	return &api.ScansStatus{Node: spec.Node, ScanState: a.ScanState, CriticalInUse: a.CriticalInUse}
+	status.ScanState, status.CriticalInUse = a.ScanState, a.CriticalInUse
+	return status
 }

@@ -72,6 +72,7 @@ func (ScannerSpec) SwaggerDoc() map[string]string {
 		"database": "the tag in this registry that has Trivy's database, such as aquasecurity/trivy-db:2. " +
 			"Users who can push it decide the findings.",
 		"node": "the node that scans. The default is the node that created the object. " +
+			"If it leaves the cluster, the oldest member scans instead. " +
 			"After a change, the new node reads all layers again.",
 		"repositories": "patterns of the repositories to scan, such as team/*. If empty, all are scanned.",
 		"staleAfter":   "the age at which the database is stale. The default is 7d.",

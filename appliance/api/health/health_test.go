@@ -44,6 +44,8 @@ func TestEachProblemIsAFinding(t *testing.T) {
 		"critical LeaderUnreachable": func(s *api.Status) { s.Cluster.Leader, s.Cluster.CutFrom = "", "n2" },
 		"warning StateUnknown":       func(s *api.Status) { s.Unknown = []string{"no response"} },
 
+		"ok ScanNodeReplaced": func(s *api.Status) { s.Scans = &api.ScansStatus{Node: "n1", Replaces: "n4"} },
+
 		"critical NoQuorum":        func(s *api.Status) { s.Cluster.Leader = "" },
 		"critical BlobsDamaged":    func(s *api.Status) { s.Quarantined = []digest.Digest{"sha256:0"} },
 		"critical BlobsLost":       func(s *api.Status) { s.Cluster.Lost = 1 },
