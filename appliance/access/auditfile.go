@@ -3,6 +3,7 @@ package access
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -112,6 +113,9 @@ func (f *auditFile) reportLocked() {
 	}
 	dir := filepath.Dir(datadir.Target(f.path))
 	remedy := cmp.Or(datadir.SandboxHint(dir, err), "; correct this, and run skerry reload")
+	if datadir.InPod() && errors.Is(err, syscall.EROFS) && !datadir.Below(dir, datadir.ServiceData) {
+		remedy = "; " + datadir.PodAuditRemedy
+	}
 	message := fmt.Sprintf("audit records go to %s: %v%s", instead, err, remedy)
 	if f.problem.Swap(&resource.Problem{Reason: "AuditLogFailing", Message: message}) == nil {
 		f.log.Error("cannot write the audit log", "file", f.path, "err", err)

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"syscall"
 
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/object"
 	"skerry.dev/skerry/kube"
@@ -63,7 +64,11 @@ func (c Config) checkAuditLog() error {
 	}
 	dir := filepath.Dir(c.AuditLog)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && !c.creates(dir) {
-		return fmt.Errorf("open audit log: the directory %s does not exist; create it", dir)
+		remedy := "create it"
+		if datadir.InPod() {
+			remedy = datadir.PodAuditRemedy
+		}
+		return fmt.Errorf("open audit log: the directory %s does not exist; %s", dir, remedy)
 	}
 	return nil
 }

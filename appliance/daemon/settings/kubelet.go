@@ -1,10 +1,9 @@
 package settings
 
 import (
-	"os"
-
 	"golang.org/x/sys/unix"
 
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/config/setting"
 )
 
@@ -20,7 +19,7 @@ const (
 // sharesDiskWithKubelet reports whether this process runs in a pod, and dir is on a file system that kubelet watches.
 // A container's root is on the file system for images, and its /etc/hosts is in kubelet's own directory.
 func sharesDiskWithKubelet(dir string) bool {
-	return os.Getenv("KUBERNETES_SERVICE_HOST") != "" && (sameFileSystem(dir, "/") || sameFileSystem(dir, "/etc/hosts"))
+	return datadir.InPod() && (sameFileSystem(dir, "/") || sameFileSystem(dir, "/etc/hosts"))
 }
 
 // sameFileSystem reports whether two paths take their space from one file system. It compares the sizes, because an

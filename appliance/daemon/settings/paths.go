@@ -126,7 +126,24 @@ func (conf *Configuration) WithPathAdvice(err error) error {
 	for _, x := range conf.OwnPathConflicts() {
 		err = fmt.Errorf("%w\n%s: %s", err, x.Keys[0], x.Text)
 	}
+	if !datadir.InPod() {
+		return err
+	}
+	if missing := conf.missingFiles(); len(missing) > 0 {
+		err = fmt.Errorf("%w\n%s not found; %s", err, strings.Join(missing, ", "), datadir.PodMountRemedy)
+	}
 	return err
+}
+
+// missingFiles returns the files that the settings tell the registry to read, and that do not exist.
+func (conf *Configuration) missingFiles() []string {
+	paths := slices.Clone(conf.Values.OIDC.IssuerPaths())
+	for _, s := range conf.Table {
+		if s.IsPath() && !slices.Contains([]string{"data", "audit-log", "backup-dir"}, s.Key) {
+			paths = append(paths, s.Value.Texts()...)
+		}
+	}
+	return slices.DeleteFunc(paths, func(path string) bool { return path == "" || !absent(path) })
 }
 
 // checkVisible returns an error if the data or the audit log would be written to a temporary substitute for their

@@ -24,6 +24,8 @@ func explain(path string, err error) error {
 		return nil
 	case full(err):
 		remedy = "the disk is full: free some space, or keep fewer snapshots with --keep or backup-keep: "
+	case errors.Is(err, unix.EROFS) && datadir.InPod():
+		remedy = "it is read-only: " + datadir.PodMountRemedy + ": "
 	case errors.Is(err, unix.EROFS):
 		remedy = "it is read-only: mount it for writing; if only the systemd service cannot write, " +
 			datadir.SandboxRemedy(path) + ": "
