@@ -41,6 +41,7 @@ func (a *Appliance) peerStatus(context.Context) peer.Status {
 	}
 	if s.Leading {
 		status.InUse = a.kubernetes.InUseStatus()
+		status.TriggersError = a.kubernetes.TriggersError()
 		status.Evicted = peer.Evictions(a.cache.Evictor.Evicted())
 	}
 	a.parts().AddHealth(&status)

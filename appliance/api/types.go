@@ -177,7 +177,7 @@ type KubernetesStatus struct {
 	// ImageHost is the host in the image names that the registry writes into workloads when a tag moves. It is absent
 	// while the management state of the registry is Removed.
 	ImageHost string `json:"imageHost,omitempty"`
-	// TriggersError is the reason why workloads may not follow their tags. Only the leader reports it.
+	// TriggersError is the reason why workloads may not follow their tags, as the leader reports it.
 	TriggersError string `json:"triggersError,omitempty"`
 	// ImagesInUse counts the images that Kubernetes objects refer to. These images are never pruned.
 	ImagesInUse int `json:"imagesInUse"`

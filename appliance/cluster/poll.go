@@ -45,6 +45,8 @@ type NodeStatus struct {
 	Stuck      string // why the node cannot leave the cluster; "" unless it is trying to
 	Integrity  []peer.Problem
 	metadata   comparison
+
+	TriggersError string // see [peer.Status]
 }
 
 const (
@@ -137,7 +139,7 @@ func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 		Kubernetes: s.Kubernetes, InUse: s.InUse, Excess: s.Excess, Evicted: s.Evicted, Stuck: s.Stuck,
 		Integrity: s.Integrity,
 		applied:   s.Applied, leader: s.Leader, unreachableLeader: s.UnreachableLeader, unhealthy: s.Unhealthy,
-		Problems: s.Problems,
+		Problems: s.Problems, TriggersError: s.TriggersError,
 	}
 	if !s.Time.IsZero() { // the node read its clock about half way through the poll
 		seen.clock = s.Time.Add(-seen.Latency / 2)

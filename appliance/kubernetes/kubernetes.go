@@ -1,7 +1,6 @@
 package kubernetes
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -145,10 +144,31 @@ func (i *Integration) Status() *api.KubernetesStatus {
 	if len(hosts) > 0 {
 		status.ImageHost = hosts[0]
 	}
-	if err = cmp.Or(err, i.triggers.Err()); err != nil && s.Error == "" {
-		status.TriggersError = err.Error()
+	if s.Error == "" {
+		status.TriggersError = i.TriggersError()
+		if err != nil {
+			status.TriggersError = err.Error()
+		}
 	}
 	return status
+}
+
+// TriggersError returns why workloads may not follow their tags, or "". If this node does not lead, the result is that
+// of the leader at the last poll.
+func (i *Integration) TriggersError() string {
+	if i.kube == nil {
+		return ""
+	}
+	if err := i.triggers.Err(); err != nil {
+		return err.Error()
+	}
+	now, _ := i.Cluster.Node.Leadership()
+	leader, err := i.Meta.Node(now.Leader.ID)
+	if now.Leading || err != nil { // a missing leader has its own finding
+		return ""
+	}
+	seen, _ := i.Cluster.LastStatus(leader.ID)
+	return seen.TriggersError
 }
 
 // Auth returns the users of the Kubernetes cluster for logins, or nil if there is no cluster.

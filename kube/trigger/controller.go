@@ -61,5 +61,5 @@ func (c *Controller) Err() error {
 			return err
 		}
 	}
-	return nil
+	return r.rejections.err()
 }

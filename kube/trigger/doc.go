@@ -10,5 +10,8 @@
 // matter which changes happened while it was not running. If the cluster has image.openshift.io, OpenShift's own
 // controller updates workloads, and this package does nothing.
 //
+// The permissions of the registry decide in which namespaces workloads are updated. An outdated workload in another
+// namespace gets an event, and [Controller.Err] reports it.
+//
 // A tag is only a repository and a name here; [Tags] returns its digest.
 package trigger

@@ -28,9 +28,10 @@ const (
 // state behind.
 type round struct {
 	Config
-	kinds     []*kind
-	queue     *kube.Queue[key]
-	conflicts conflicts
+	kinds      []*kind
+	queue      *kube.Queue[key]
+	conflicts  conflicts
+	rejections rejections
 
 	mu    sync.Mutex // guards named; held while the named tags are checked
 	named map[tag]*followed
@@ -51,6 +52,7 @@ type followed struct {
 // newRound returns a round that has not started yet.
 func newRound(cfg Config) *round {
 	r := &round{Config: cfg, kinds: kinds(), named: map[tag]*followed{}, conflicts: conflicts{given: map[key]given{}}}
+	r.rejections.all = map[key]rejection{}
 	r.queue = kube.NewQueue(cfg.Cluster, r.update)
 	for _, k := range r.kinds {
 		k.known = kube.NewInformer(cfg.Cluster, k.Resource, k.read, func(c kube.Change[workload]) {
@@ -90,6 +92,7 @@ func (r *round) changed(k key, before, now *workload) {
 	}
 	if now == nil {
 		r.conflicts.forget(k)
+		r.queue.Add(k) // update forgets the rejection, because a running update may still record one
 		return
 	}
 	for _, c := range now.containers {
@@ -141,16 +144,26 @@ func (r *round) queueOutdated() {
 func (r *round) update(ctx context.Context, k key) error {
 	w, ok := k.known.Get(k.object)
 	if !ok {
+		r.rejections.forget(k)
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callMax)
 	defer cancel()
 	if w.wrong != "" {
+		r.rejections.forget(k)
 		return r.reportProblem(ctx, k, w, "annotation "+annotationKey+": "+w.wrong)
 	}
 	old, err := r.outdated(w)
-	if err != nil || len(old) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(old) == 0 {
+		r.rejections.forget(k)
+		return nil
+	}
+	if last := r.rejections.get(k); last.denied && r.lacksPermission(ctx, k) {
+		r.recordRejection(ctx, k, w, last)
+		return nil
 	}
 	if wait := r.conflicts.wait(k, old, time.Now()); wait > 0 {
 		r.queue.AddAfter(k, wait)
@@ -163,6 +176,7 @@ func (r *round) update(ctx context.Context, k key) error {
 	err = r.Cluster.Merge(ctx, k.Resource, k.object, patch)
 	switch {
 	case err == nil:
+		r.rejections.forget(k)
 		for _, c := range old {
 			r.Log.InfoContext(ctx, "workload updated to new image of its tag",
 				"kind", k.name, "workload", k.object.String(), "container", c.name, "image", c.image)
@@ -175,8 +189,7 @@ func (r *round) update(ctx context.Context, k key) error {
 	case apierrors.IsConflict(err), apierrors.ReasonForError(err) == metav1.StatusReasonUnknown:
 		// The workload has changed, or the cluster is unavailable. The queue tries again.
 	default:
-		// if this fails, the next attempt reports it
-		_ = r.reportProblem(ctx, k, w, "its image cannot be changed: "+err.Error())
+		return r.rejected(ctx, k, w, err)
 	}
 	return err
 }

@@ -94,5 +94,6 @@ extraEnv: []
 # Helm leaves out those that exist already. With Argo CD, set false for a second registry.
 roles: true
 # The right to change workloads, so that they follow tags (annotation image.openshift.io/triggers).
+# true gives it in all namespaces, and false in none. A list, such as [team, shop], gives it in these existing ones.
 triggers: true
 # OpenShift has both by itself, and gets neither. MicroShift gets both.

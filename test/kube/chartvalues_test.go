@@ -21,6 +21,8 @@ func chartValues(t *testing.T, packaging string) {
 		{"machines=null,priorityClassName=null,podLabels=null", "priorityClassName: system-cluster-critical"},
 		{"machines.enabled=true,machines.runtime=rke2", "path: /var/lib/rancher/rke2/agent/etc/containerd/certs.d"},
 		{"machines.enabled=true", "serviceAccountName: images-machines"},
+		{"triggers={team,*}", `"*" is not a valid namespace`},
+		{"triggers=team", "array"},
 		{"fips=true", "value: fips140=on"},
 		{"service.clusterIP=10.96.0.50", "clusterIP: 10.96.0.50"},
 		{"service.nodePort=30500", "also set service.type"},

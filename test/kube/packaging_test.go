@@ -31,6 +31,7 @@ func TestTheManifestsAreAccepted(t *testing.T) {
 	t.Run("an upgrade of the chart leaves the number of nodes alone", func(t *testing.T) { upgraded(t, p, packaging) })
 	t.Run("values take effect, or are rejected", func(t *testing.T) { chartValues(t, packaging) })
 	t.Run("two releases share a cluster", func(t *testing.T) { twoReleases(t, p, packaging) })
+	t.Run("triggers work only in the listed namespaces", func(t *testing.T) { limitedTriggers(t, p, packaging) })
 }
 
 // restricted makes a namespace where pods may as little as can be asked of them.

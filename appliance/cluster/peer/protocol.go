@@ -116,6 +116,9 @@ type Status struct {
 	Kubernetes bool        `json:"kubernetes,omitempty"` // whether it is connected to a Kubernetes cluster
 	InUse      InUseStatus `json:"inUse,omitzero"`       // only set on the leader
 
+	// TriggersError is why workloads may not follow their tags. Only the leader sets it, and older versions never do.
+	TriggersError string `json:"triggersError,omitempty"`
+
 	Excess  Excess    `json:"crowd,omitzero"`   // what must be evicted from its disk
 	Evicted Evictions `json:"evicted,omitzero"` // only set on the leader
 }

@@ -25,7 +25,9 @@
 {{- range regexSplit "(?m)^---$" $text -1 -}}
 {{- $object := fromYaml . -}}
 {{- $exists := and $object.kind (eq $file "roles.yaml") (include "skerry.othersRole" (dict "name" $object.metadata.name "here" $here)) -}}
-{{- if and $object.kind (ne $object.kind "Namespace") (not $exists) -}}
+{{- if and (eq $file "triggers.yaml") (eq $object.kind "ClusterRoleBinding") (kindIs "slice" $.Values.triggers) -}}
+{{- include "skerry.triggerBindings" (dict "object" $object "values" $.Values) -}}
+{{- else if and $object.kind (ne $object.kind "Namespace") (not $exists) -}}
 {{- if has $object.kind $changed -}}
 {{- include (print "skerry." $object.kind) (dict "object" $object "values" $.Values "assignsUsers" $assignsUsers "apis" $.Capabilities.APIVersions) -}}
 {{- end }}
