@@ -85,6 +85,7 @@ type Appliance struct {
 	catalog    *catalog.Catalog
 	scans      *scans.Service
 	jobs       *console.Jobs
+	reporter   *status.Reporter
 
 	registry   http.Handler
 	kubeAPI    *kubeapi.API
@@ -172,6 +173,7 @@ func openDisk(
 		gates: make(map[string]*server.PausableListener), reopening: make(chan struct{}),
 	}
 	a.live.Set(cfg)
+	a.reporter = status.NewReporter(a.parts, log)
 	defer func() {
 		if err != nil {
 			err = errors.Join(datadir.NamedError(err), a.Close())
@@ -305,8 +307,7 @@ func (a *Appliance) parts() *status.Parts {
 		Settings: &a.cfg, Started: a.started, Addr: a.addr, Dir: a.dir, Storage: a.storage, Cluster: a.cluster,
 		Meta: a.meta, Objects: a.objects, TLS: a.tls, Kubernetes: a.kubernetes, GC: a.gc, Backups: a.backups,
 		Access: a.access, Server: a.server, Members: a.members, Policy: a.policy, Cache: a.cache, Webhooks: a.webhooks,
-		Updates: a.updates,
-		Deltas:  a.sender,
+		Updates: a.updates, Deltas: a.sender, Sites: a.sites, Scans: a.scans,
 	}
 }
 
@@ -411,6 +412,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	g.Go(func() error { return a.kubernetes.Run(ctx) })
 	g.Go(func() error { return a.jobs.Run(ctx) })
 	g.Go(func() error { return a.scans.Run(ctx) })
+	g.Go(func() error { return a.reporter.Run(ctx) })
 	g.Go(func() error { return a.kubeAPI.Run(ctx) })
 	err := g.Wait()
 	if a.cause == nil {

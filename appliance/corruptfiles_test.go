@@ -120,7 +120,7 @@ func TestSingleNodeWithALostEntryServesStalePulls(t *testing.T) {
 	restoreCheckpoint()
 	f.flip("raft/*.wal", "doomed")
 	f.start()
-	f.reports(api.LogCorrupt)
+	f.reports("LogCorrupt")
 	local := &http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,
 		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return datadir.Dial(ctx, f.cfg.Data) },
@@ -148,7 +148,7 @@ func TestHaltedNodeDoesNotReportALostQuorum(t *testing.T) {
 	all[0].reports("Remove the node")
 	f.pull("precious")
 	_, body := f.local(http.MethodGet, api.Prefix+"/status", nil)
-	if !strings.Contains(body, api.LogCorrupt) || strings.Contains(body, "NoQuorum") {
+	if !strings.Contains(body, "LogCorrupt") || strings.Contains(body, "NoQuorum") {
 		t.Errorf("status %s", body)
 	}
 }
@@ -182,7 +182,7 @@ func TestTheCheckReportsTheLostDatabaseFileOfARunningNode(t *testing.T) {
 	if found := check(); !strings.Contains(found, "the database file is missing") {
 		t.Errorf("the check found %q", found)
 	}
-	f.reports(api.MetadataUnverified)
+	f.reports("MetadataUnverified")
 	f.push("later")
 	f.stop()
 	f.start()

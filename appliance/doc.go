@@ -22,7 +22,7 @@
 //	cluster/     the other nodes, and the log   peer · bootstrap · membership · clock · spare
 //	config/      the settings of one node       setting · datadir · service · foreign
 //
-//	api/         the protocol for operators     outcome · health
+//	api/         the protocol for operators     outcome · problem · health
 //	registry/    the protocol for clients       deletion
 //	remote/      the client for registries      source
 //	auth/        credentials and roles          ldap

@@ -15,10 +15,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config/datadir"
-	"skerry.dev/skerry/meta"
 )
-
-type problem = meta.Problem
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 

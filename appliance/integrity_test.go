@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api/health"
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
 func TestACorruptManifestIsRepairedAtTheStart(t *testing.T) {
@@ -42,7 +43,7 @@ func TestACorruptManifestIsRepairedAtTheStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	findings := health.Judge(s, time.Now()).Findings
-	noted := func(f health.Finding) bool { return f.Reason == "MetadataRepaired" && f.Level == health.Note }
+	noted := func(f problem.Problem) bool { return f.Reason == "MetadataRepaired" && f.Level == problem.Note }
 	if len(s.Integrity) > 0 || !slices.ContainsFunc(findings, noted) {
 		t.Errorf("findings: %v", findings)
 	}

@@ -3,10 +3,9 @@ package appliance
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"skerry.dev/skerry/appliance/access"
-	"skerry.dev/skerry/appliance/api/health"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/blobstore"
 )
 
@@ -29,14 +28,8 @@ func (a *Appliance) State() State {
 	}
 }
 
-// Health returns the verdict of skerry status, without the sites. It may wait for the disk or the object store.
-func (a *Appliance) Health(ctx context.Context) (health.Verdict, error) {
-	s, err := a.parts().Status(ctx)
-	if err != nil {
-		return health.Verdict{}, err
-	}
-	return health.Judge(s, time.Now()), nil
-}
+// Problems returns the problems that skerry status lists. It may wait for the disk or the object store.
+func (a *Appliance) Problems(ctx context.Context) []problem.Problem { return a.reporter.Problems(ctx) }
 
 // Activity returns a channel that is closed within a second while the node has requests, changes, peers or trouble.
 func (a *Appliance) Activity() <-chan struct{} { return a.cluster.Activity.Next() }

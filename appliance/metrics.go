@@ -39,7 +39,7 @@ func (a *Appliance) openMetrics() error {
 	m := a.metrics
 	all := []prometheus.Collector{
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo(),
-		health.Collector(a.parts().Status),
+		health.Collector(a.reporter.Recent),
 	}
 	for _, part := range []interface{ Collectors() []prometheus.Collector }{
 		m.registry, a.meta.DB, a.cluster, a.cluster.Node, a.storage.Blobs, a.kubernetes, a.gc, a.access, a.server,

@@ -3,7 +3,6 @@ package appliance
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config/datadir"
@@ -60,25 +59,7 @@ func (a *Appliance) operator() operator {
 	return o
 }
 
-func (o operator) Status(ctx context.Context) (api.Status, error) {
-	_ = o.a.meta.AwaitFirstScan() // the status has the result
-	o.a.cluster.Refresh(ctx)
-	s, err := o.a.parts().Status(ctx)
-	if s.Partial {
-		return s, err
-	}
-	s.Pruning = o.a.gc.PruningStatus(ctx)
-	s.Sites = o.a.sites.Summary(ctx)
-	s.Scans = o.a.scans.Status(ctx)
-	lost := slices.Concat(o.a.storage.LostBlobs(), s.Quarantined, s.Missing)
-	if err != nil || len(lost) == 0 {
-		return s, err
-	}
-	if s.Lacking, err = o.a.storage.Lacking(lost); err != nil { // the rest of the status is still useful
-		o.a.log.WarnContext(ctx, "cannot find the images of corrupt blobs", "err", err)
-	}
-	return s, nil
-}
+func (o operator) Status(ctx context.Context) (api.Status, error) { return o.a.reporter.Status(ctx) }
 
 func (o operator) Collect(ctx context.Context, q api.CollectRequest) (api.CollectReport, error) {
 	if q.Now {

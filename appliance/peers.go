@@ -44,7 +44,7 @@ func (a *Appliance) peerStatus(context.Context) peer.Status {
 		status.TriggersError = a.kubernetes.TriggersError()
 		status.Evicted = peer.Evictions(a.cache.Evictor.Evicted())
 	}
-	a.parts().AddHealth(&status)
+	a.reporter.AddHealth(&status)
 	return status
 }
 

@@ -33,6 +33,7 @@ func (a *Appliance) openRegistry(ctx context.Context) error {
 	if err := a.openMirror(secret); err != nil {
 		return fmt.Errorf("open upstream registries: %w", err)
 	}
+	a.objects.Problems = a.reporter.Problems
 	a.webhooks = webhook.New(webhook.Config{
 		Version: Version(), Settings: a.cfg, Log: a.log, Cluster: a.cluster, Objects: a.objects, Meta: a.meta,
 	})

@@ -72,7 +72,7 @@ func TestNodesThatDifferSuspendDeletionEverywhere(t *testing.T) {
 			for _, n := range all {
 				n.a.PollSoon()
 				status, body := n.do(http.MethodGet, "/apis/skerry.dev/v1/status", "", nil)
-				reached = reached && status == http.StatusOK && strings.Contains(body, api.MetadataDiffers) == differ &&
+				reached = reached && status == http.StatusOK && strings.Contains(body, "MetadataDiffers") == differ &&
 					errors.Is(n.a.Metadata().ApproveDeletion(t.Context()), meta.ErrSuspended) == differ
 			}
 			return reached
@@ -107,7 +107,7 @@ func TestADivergedNodeSuspendsDeletionEverywhere(t *testing.T) {
 	diverged.writeFile("raft/diverged", nil)
 	diverged.start()
 	awaitAll("deletion is suspended", meta.ErrSuspended)
-	all[0].reports(api.NodeDiverged)
+	all[0].reports("NodeDiverged")
 
 	diverged.stop()
 	diverged.remove("raft/diverged")

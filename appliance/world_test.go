@@ -22,6 +22,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/mirror/delta/child"
+	"skerry.dev/skerry/meta"
 )
 
 const manifestType = "application/vnd.oci.image.manifest.v1+json"
@@ -240,7 +241,7 @@ func eventually(t *testing.T, what string, is func() bool) {
 // checkClean fails the test when the data violates an invariant.
 func checkClean(t *testing.T, data string) {
 	t.Helper()
-	err := appliance.Check(context.WithoutCancel(t.Context()), data, config.Storage{}, quiet(), func(p problem) {
+	err := appliance.Check(context.WithoutCancel(t.Context()), data, config.Storage{}, quiet(), func(p meta.Problem) {
 		t.Errorf("check: %s %s: %s", p.Invariant, p.Where, p.What)
 	})
 	if err != nil {

@@ -32,7 +32,7 @@ var everywhere = []string{
 	"appliance/api/outcome", "appliance/build", "appliance/lru", "appliance/oci/fileset", "appliance/oci/manifest",
 	"appliance/oci/naming", "appliance/plain", "appliance/trace", "appliance/wait", "blobstore/durable",
 	"blobstore/stall", "test/crash/point", "tls/certfile", "appliance/plain/human", "appliance/plain/screen",
-	"appliance/fips", "appliance/lazy",
+	"appliance/fips", "appliance/lazy", "appliance/api/problem",
 }
 
 // ladder says which packages of ours a package may import. Each package outside appliance needs a row. A package inside

@@ -16,12 +16,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/access/directory"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/wait"
-	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -89,12 +89,12 @@ func (a *Control) Open(ctx context.Context) (err error) {
 
 // Collectors returns the metrics of logins, and of limited requests.
 func (a *Control) Collectors() []prometheus.Collector {
-	return append(a.Authority.Collectors(), a.rates.refused, a.Directories, a.Audit.gauge(),
+	return append(a.Authority.Collectors(), a.rates.refused, a.Directories, a.Audit.gauge(), a.expiringGauge(),
 		droppedLines("audit", a.Audit.records), droppedLines("log", a.Settings.Output.Lines))
 }
 
 // Problems returns what makes the registry degraded in the audit log and the directories. It may be called before Open.
-func (a *Control) Problems() []resource.Problem {
+func (a *Control) Problems() []problem.Problem {
 	if a == nil || a.Directories == nil {
 		return nil
 	}

@@ -13,13 +13,13 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/blobstore/stall"
-	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -92,16 +92,16 @@ func (a *auditLog) reopen() {
 }
 
 // problems returns why the audit file does not get the records. It reads only memory.
-func (a *auditLog) problems() []resource.Problem {
+func (a *auditLog) problems() []problem.Problem {
 	if a.file == nil {
 		return nil
 	}
 	if a.Blocked() {
-		return []resource.Problem{{Reason: "AuditLogFailing", Message: "writes to " + a.file.path + " hang, so audit " +
-			"records are queued, and changes are rejected when the queue is full; check the disk of the file"}}
+		return []problem.Problem{problem.AuditLogFailing.New("writes to " + a.file.path + " hang, so audit " +
+			"records are queued, and changes are rejected when the queue is full; check the disk of the file")}
 	}
 	if p := a.file.problem.Load(); p != nil {
-		return []resource.Problem{*p}
+		return []problem.Problem{*p}
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func (a *auditLog) problems() []resource.Problem {
 // Failure returns the message of the problem of the audit file, or "".
 func (a *auditLog) Failure() string {
 	if all := a.problems(); len(all) > 0 {
-		return all[0].Message
+		return all[0].Text
 	}
 	return ""
 }

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config/datadir"
-	"skerry.dev/skerry/kube/resource"
 )
 
 // An auditFile is a file that records are appended to, and that can be reopened. Records that the file does not take go
@@ -24,7 +24,7 @@ type auditFile struct {
 	path string
 	log  *slog.Logger
 
-	problem atomic.Pointer[resource.Problem] // nil while the file works
+	problem atomic.Pointer[problem.Problem] // nil while the file works
 
 	mu       sync.Mutex // guards the rest
 	f        *os.File   // nil if the file was never opened, or was deleted
@@ -117,7 +117,7 @@ func (f *auditFile) reportLocked() {
 		remedy = "; " + datadir.PodAuditRemedy
 	}
 	message := fmt.Sprintf("audit records go to %s: %v%s", instead, err, remedy)
-	if f.problem.Swap(&resource.Problem{Reason: "AuditLogFailing", Message: message}) == nil {
+	if f.problem.Swap(new(problem.AuditLogFailing.New(message))) == nil {
 		f.log.Error("cannot write the audit log", "file", f.path, "err", err)
 	}
 }

@@ -2,9 +2,6 @@ package api
 
 import "time"
 
-// MetadataCorrupt is the reason of the [IntegrityProblem] of a node that runs without its metadata.
-const MetadataCorrupt = "MetadataCorrupt"
-
 // A RepairStatus describes the repair of the metadata of one node.
 type RepairStatus struct {
 	// Pending is set while the node runs without its metadata. Most other fields of the [Status] are unknown then.

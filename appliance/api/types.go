@@ -7,6 +7,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -82,6 +83,8 @@ type Status struct {
 	Disk       DiskStatus    `json:"disk"`
 	TLS        TLSStatus     `json:"tls"`
 	Storage    StorageStatus `json:"storage"`
+	// Problems is everything that is wrong, the most serious first. It is absent before version 1.3, and else never null.
+	Problems []problem.Problem `json:"problems,omitzero"`
 	// Unknown lists the checks that could not run, each with the cause.
 	Unknown []string `json:"unknown,omitempty"`
 	// Partial is set if the status has only what the node knows without reading its disk. Contents is then zero.

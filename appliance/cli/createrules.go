@@ -43,7 +43,9 @@ func createWebhookCommand() *cli.Command {
 			"   skerry webhook create ci --url https://ci.example.com/hook --events Push",
 		Flags: createFlags(
 			&cli.StringFlag{Name: "url", Usage: "send the events to `URL`"},
-			&cli.StringSliceFlag{Name: "events", Usage: "send only this `EVENT` (repeatable; default: all except Pull)"},
+			&cli.StringSliceFlag{
+				Name: "events", Usage: "send only this `EVENT` (repeatable; default: all except Problem and Pull)",
+			},
 			&cli.StringSliceFlag{Name: "repositories", Usage: "report only repositories that match `PATTERN` (repeatable)"},
 			&cli.StringFlag{Name: "format", Usage: "send the events in `FORMAT` (default: CloudEvents)"},
 			&cli.StringFlag{Name: "secret-name", Usage: "sign the events with the Secret `NAME`"},

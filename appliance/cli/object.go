@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -179,7 +181,9 @@ type summary struct {
 		State string `json:"managementState"`
 	} `json:"spec"`
 	Status struct {
-		Conditions []api.Condition `json:"conditions"`
+		Conditions []api.Condition   `json:"conditions"`
+		State      string            `json:"state"`
+		Problems   []problem.Problem `json:"problems"`
 	} `json:"status"`
 }
 
@@ -200,7 +204,15 @@ func (s summary) state() string {
 	case s.Type != "":
 		return s.Type
 	}
-	return "-"
+	return cmp.Or(s.Status.State, "-")
+}
+
+// message returns what is wrong with the object, or "".
+func (s summary) message() string {
+	if all := s.Status.Problems; len(all) > 0 {
+		return all[0].Title + " " + all[0].Text
+	}
+	return abnormal(s.Status.Conditions)
 }
 
 // name returns the name of an object as commands take it.
@@ -230,7 +242,7 @@ func showObjects(c *cli.Context, v any, items []json.RawMessage) error {
 				since(s.Metadata.Created),
 			}
 			if wide {
-				cells = append(cells, s.Metadata.Version, abnormal(s.Status.Conditions))
+				cells = append(cells, s.Metadata.Version, s.message())
 			}
 			row(w, cells...)
 		}

@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/health"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
@@ -128,11 +129,14 @@ func contentRows(w io.Writer, s api.Status) {
 }
 
 // findingRows lists the problems of the registry, each with its cause or remedy.
-func findingRows(w io.Writer, all []health.Finding) {
+func findingRows(w io.Writer, all []problem.Problem) {
 	for _, f := range all {
 		row(w)
 		row(w, strings.ToUpper(string(f.Level))+": "+f.Title)
-		row(w, "   "+f.Reason+" - "+f.Text)
+		row(w, "   "+string(f.Reason)+" - "+f.Text)
+		if f.Manual != "" && f.Level != problem.Note {
+			row(w, "   See "+f.Manual)
+		}
 	}
 }
 

@@ -58,7 +58,7 @@ func (s *systemd) any() string {
 	if strings.HasPrefix(string(b), "STATUS=DataEphemeral") { // the temporary directory of this machine is in memory
 		return s.any()
 	}
-	return string(b[:n])
+	return strings.TrimSuffix(string(b[:n]), " (DataEphemeral)")
 }
 
 func (s *systemd) want(pattern string) {
@@ -118,6 +118,12 @@ func hearALife(t *testing.T, socket string) {
 	p.eventually("the mistake is in the log", func() bool {
 		return strings.Contains(p.log.String(), "reload failed, nothing has changed")
 	})
+	s.want(`STATUS=.*read-only mode.*ReloadFailed.*`)
+	write(t, file, "zone: a\nread-only: true\n")
+	p.signal(syscall.SIGHUP)
+	s.want(`RELOADING=1\nMONOTONIC_USEC=[0-9]+`)
+	s.want(`READY=1`)
+	s.want(`STATUS=.*read-only mode; disk pressure [a-z]+`)
 
 	p.signal(syscall.SIGTERM)
 	s.want(`STOPPING=1\nEXTEND_TIMEOUT_USEC=60000000`)

@@ -11,11 +11,11 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/build"
 	"skerry.dev/skerry/appliance/cluster/clock"
 	"skerry.dev/skerry/appliance/wait"
-	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -191,9 +191,9 @@ func (c *Cluster) AcceptClock(ctx context.Context, actor string) error {
 }
 
 // ClockProblems returns what is wrong with the time of the registry.
-func (c *Cluster) ClockProblems() []resource.Problem {
+func (c *Cluster) ClockProblems() []problem.Problem {
 	if s := c.Clock.Status(); s.Reason != "" {
-		return []resource.Problem{{Reason: s.Reason, Message: s.Text}}
+		return []problem.Problem{problem.Reason(s.Reason).New(s.Text)}
 	}
 	return nil
 }

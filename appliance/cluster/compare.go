@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/meta"
 )
@@ -55,7 +55,7 @@ func (c *Cluster) totalAt(index uint64) (total uint64, known bool) {
 // node does not count, because it has a problem and a remedy of its own.
 func (c *Cluster) Differing() (names []string) {
 	for _, n := range c.Others() {
-		if seen, _ := c.LastStatus(n.ID); seen.metadata.differs && !seen.reports(api.NodeDiverged) && !c.Node.Diverged() {
+		if seen, _ := c.LastStatus(n.ID); seen.metadata.differs && !seen.reports(problem.NodeDiverged) && !c.Node.Diverged() {
 			names = append(names, n.Name)
 		}
 	}
@@ -64,11 +64,11 @@ func (c *Cluster) Differing() (names []string) {
 
 // disagrees reports whether the node differs from this one, or has reported that it differs from another.
 func (s NodeStatus) disagrees() bool {
-	return s.metadata.differs || s.reports(api.NodeDiverged) || s.reports(api.MetadataDiffers)
+	return s.metadata.differs || s.reports(problem.NodeDiverged) || s.reports(problem.MetadataDiffers)
 }
 
-func (s NodeStatus) reports(reason string) bool {
-	return slices.ContainsFunc(s.Integrity, func(p peer.Problem) bool { return p.Reason == reason })
+func (s NodeStatus) reports(reason problem.Reason) bool {
+	return slices.ContainsFunc(s.Integrity, func(p peer.Problem) bool { return p.Reason == string(reason) })
 }
 
 // guardDeletion suspends deletion while any nodes disagree. One of them may have the only record of an acknowledged

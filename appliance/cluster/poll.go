@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/meta"
 )
@@ -29,7 +30,8 @@ type NodeStatus struct {
 	applied                   uint64
 	leader, unreachableLeader string // see [peer.Status]
 	unhealthy                 bool
-	Problems                  []peer.Problem // nil after a failed poll
+	Problems                  []peer.Problem    // nil after a failed poll
+	Local                     []problem.Problem // the same
 
 	failures int    // polls in a row without a response
 	cause    *cause // why the last poll failed; nil if it did not
@@ -139,7 +141,7 @@ func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 		Kubernetes: s.Kubernetes, InUse: s.InUse, Excess: s.Excess, Evicted: s.Evicted, Stuck: s.Stuck,
 		Integrity: s.Integrity,
 		applied:   s.Applied, leader: s.Leader, unreachableLeader: s.UnreachableLeader, unhealthy: s.Unhealthy,
-		Problems: s.Problems, TriggersError: s.TriggersError,
+		Problems: s.Problems, Local: s.Local, TriggersError: s.TriggersError,
 	}
 	if !s.Time.IsZero() { // the node read its clock about half way through the poll
 		seen.clock = s.Time.Add(-seen.Latency / 2)
@@ -183,7 +185,7 @@ func (c *Cluster) pollFailed(ctx context.Context, n meta.Node, begun time.Time, 
 	seen.asked = begun
 	seen.cause = &why
 	seen.dialed = address
-	seen.Problems = nil
+	seen.Problems, seen.Local = nil, nil
 	seen.failures++
 	c.seen[n.ID] = seen
 	c.mu.Unlock()

@@ -1,26 +1,26 @@
 package cluster
 
-import "skerry.dev/skerry/kube/resource"
+import "skerry.dev/skerry/appliance/api/problem"
 
 // Problems returns what is wrong between this node and the others. It reads only memory.
-func (c *Cluster) Problems() (all []resource.Problem) {
+func (c *Cluster) Problems() (all []problem.Problem) {
 	others := c.Others()
 	if len(others) == 0 {
 		return nil
 	}
 	if trouble := c.verdict.Load().trouble; trouble != "" {
-		all = append(all, resource.Problem{Reason: "AddressUnreachable", Message: trouble})
+		all = append(all, problem.AddressUnreachable.New(trouble))
 	}
 	if trouble := c.names.trouble.Load(); trouble != nil {
-		all = append(all, resource.Problem{Reason: "DNSUnavailable", Message: *trouble})
+		all = append(all, problem.DNSUnavailable.New(*trouble))
 	}
 	leaderless := !c.HasLeader()
 	for _, n := range others {
 		switch seen, _ := c.LastStatus(n.ID); {
 		case seen.refuses():
-			all = append(all, resource.Problem{Reason: "NodeRefuses", Message: seen.trouble(n)})
+			all = append(all, problem.NodeRefuses.New(seen.trouble(n)))
 		case seen.cause != nil && seen.away(leaderless):
-			all = append(all, resource.Problem{Reason: "NodeUnreachable", Message: seen.trouble(n)})
+			all = append(all, problem.NodeUnreachable.New(seen.trouble(n)))
 		}
 	}
 	return all

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/wait"
@@ -125,7 +125,7 @@ func (r *Repair) round(ctx context.Context) error {
 // report passes the state to a function of the supervisor, which may be nil.
 func (r *Repair) report(to func(message string)) {
 	if to != nil {
-		to(api.MetadataCorrupt + ": " + r.Message())
+		to(string(problem.MetadataCorrupt) + ": " + r.Message())
 	}
 }
 

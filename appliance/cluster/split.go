@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/wait"
-	"skerry.dev/skerry/kube/resource"
 )
 
 // The peers of a node may belong to another registry, for example after a restore beside the old disks. Clients of one
@@ -39,9 +39,9 @@ type foreignPeer struct {
 
 // A splitCheck is the result of a look at the peers. It is immutable.
 type splitCheck struct {
-	yields  error            // why this node leaves the clients to other nodes; nil if it does not
-	problem resource.Problem // zero if there is none
-	ended   chan struct{}    // closed when there is another result
+	yields  error           // why this node leaves the clients to other nodes; nil if it does not
+	problem problem.Problem // zero if there is none
+	ended   chan struct{}   // closed when there is another result
 }
 
 // Yields returns why this node must get no clients although it could serve them, or nil. It reads only memory.
@@ -94,9 +94,8 @@ func (c *Cluster) splitCheckLoop(ctx context.Context) error {
 // checkSplit decides whether this node yields.
 func (c *Cluster) checkSplit(own peer.Origin, foreign map[string]foreignPeer) (r splitCheck) {
 	if p, ok := c.pod(); ok && c.Removed.Load() { // after a recovery, the old nodes can even have a majority
-		return splitCheck{yields: ErrNotMember, problem: resource.Problem{
-			Reason: "NodeRemoved", Message: p.Name + " was removed from the registry, and is not ready. " + c.wipeRemedy(p.Name),
-		}}
+		text := p.Name + " was removed from the registry, and is not ready. " + c.wipeRemedy(p.Name)
+		return splitCheck{yields: ErrNotMember, problem: problem.NodeRemoved.New(text)}
 	}
 	if len(foreign) == 0 {
 		return r
@@ -125,10 +124,10 @@ func (c *Cluster) checkSplit(own peer.Origin, foreign map[string]foreignPeer) (r
 	if own.Differs(best) {
 		r.yields = errYields
 	}
-	r.problem = resource.Problem{Reason: "TwoRegistries", Message: fmt.Sprintf(
+	r.problem = problem.TwoRegistries.New(fmt.Sprintf(
 		"The nodes belong to different registries. The one on %s (%s) serves the clients. The one on %s is not ready, "+
 			"and may have images that the first one lacks. %s. To keep it instead, do that with %[1]s",
-		strings.Join(serving, ", "), best, strings.Join(yielding, ", "), c.wipeRemedy(yielding...))}
+		strings.Join(serving, ", "), best, strings.Join(yielding, ", "), c.wipeRemedy(yielding...)))
 	return r
 }
 
@@ -150,16 +149,16 @@ func (c *Cluster) setSplitCheck(ctx context.Context, r splitCheck) {
 	c.splitCheck.Store(&r)
 	close(before.ended)
 	if r.problem.Reason != "" {
-		c.Log.ErrorContext(ctx, "the peers are not one registry", "ready", r.yields == nil, "problem", r.problem.Message)
+		c.Log.ErrorContext(ctx, "the peers are not one registry", "ready", r.yields == nil, "problem", r.problem.Text)
 	} else if before.problem.Reason != "" {
 		c.Log.InfoContext(ctx, "the peers are one registry again")
 	}
 }
 
 // SplitProblems returns the problem of peers that belong to another registry. It reads only memory.
-func (c *Cluster) SplitProblems() []resource.Problem {
+func (c *Cluster) SplitProblems() []problem.Problem {
 	if p := c.splitCheck.Load().problem; p.Reason != "" {
-		return []resource.Problem{p}
+		return []problem.Problem{p}
 	}
 	return nil
 }

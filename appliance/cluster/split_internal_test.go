@@ -20,8 +20,8 @@ func TestARemovedPodGetsNoClients(t *testing.T) {
 	}
 	c.Removed.Store(true)
 	r := c.checkSplit(peer.Origin{}, nil)
-	if !errors.Is(r.yields, ErrNotMember) || !strings.Contains(r.problem.Message, "pvc data-skerry-1") {
-		t.Errorf("a removed pod: %v, %q; want a refusal, and the commands for a new volume", r.yields, r.problem.Message)
+	if !errors.Is(r.yields, ErrNotMember) || !strings.Contains(r.problem.Text, "pvc data-skerry-1") {
+		t.Errorf("a removed pod: %v, %q; want a refusal, and the commands for a new volume", r.yields, r.problem.Text)
 	}
 }
 

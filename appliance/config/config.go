@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/trace"
 	"skerry.dev/skerry/kube"
 )
@@ -177,6 +178,9 @@ type Config struct {
 
 	// Process returns what the program around the node knows of itself. If nil, skerry diagnose does without it.
 	Process func() Process
+
+	// Problems returns the problems of that program from memory, such as a failed reload. It may be nil.
+	Problems func() []problem.Problem
 }
 
 // Rates are limits on requests per second. 0 means no limit.

@@ -24,8 +24,8 @@ var (
 		formMax>>10)
 )
 
-// A problem is an error page. It describes the error and the remedy.
-type problem struct {
+// An errorPage is an error page. It describes the error and the remedy.
+type errorPage struct {
 	Icon, Title, Text string
 	Request           string // a random ID that the log line has too
 	SignIn            bool   // whether signing in as another user may help
@@ -46,10 +46,12 @@ func (v *visit) fail(err error) {
 }
 
 // problemOf is the one place that maps errors to statuses. The status is 0 if the browser has disconnected.
-func (v *visit) problemOf(err error) (int, problem) {
+func (v *visit) problemOf(err error) (int, errorPage) {
 	var limit *api.LimitError
 	var refused *api.Failure // a response of the control API
-	failed := func(text string) problem { return problem{Icon: "warning", Title: "The request failed", Text: text} }
+	failed := func(text string) errorPage {
+		return errorPage{Icon: "warning", Title: "The request failed", Text: text}
+	}
 	switch {
 	case meta.Absent(err), errors.Is(err, meta.ErrName):
 		return http.StatusNotFound, v.absent()
@@ -66,7 +68,7 @@ func (v *visit) problemOf(err error) (int, problem) {
 	case errors.Is(err, api.ErrInvalid), errors.Is(err, errForm):
 		return http.StatusBadRequest, failed("The address of this page is invalid. Continue from the image list.")
 	case errors.Is(err, errJobs):
-		return http.StatusTooManyRequests, problem{Icon: "warning", Title: "Try again later", Text: inWords(err)}
+		return http.StatusTooManyRequests, errorPage{Icon: "warning", Title: "Try again later", Text: inWords(err)}
 	case errors.As(err, &refused) && (refused.Code != http.StatusInternalServerError || v.viewer.Admin):
 		return refused.Code, failed(inWords(refused))
 	case errors.As(err, &limit):
@@ -79,7 +81,7 @@ func (v *visit) problemOf(err error) (int, problem) {
 	case errors.Is(err, meta.ErrUnavailable):
 		return http.StatusServiceUnavailable, failed("This node cannot reach the other nodes. Try again in a moment.")
 	case errors.Is(err, context.Canceled):
-		return 0, problem{}
+		return 0, errorPage{}
 	}
 	p := failed("See the registry log for the reason. Nothing was changed.")
 	p.Request = rand.Text()[:8]
@@ -96,7 +98,7 @@ func limitText(limit *api.LimitError) string {
 }
 
 // showProblem answers with a page about a problem, or with plain text if even that page fails.
-func (v *visit) showProblem(status int, p problem) {
+func (v *visit) showProblem(status int, p errorPage) {
 	if err := v.show(status, "problem.html", p.Title, "", p); err != nil {
 		v.Log.ErrorContext(v.r.Context(), "page failed", "path", v.r.URL.Path, "err", err)
 		http.Error(v.w, "The request failed. See the registry log for the reason.", http.StatusInternalServerError)
@@ -110,8 +112,8 @@ func isUnauthorized(err error) bool {
 }
 
 // forbidden returns the error page for a reader who lacks the role for a page or a form.
-func (v *visit) forbidden() problem {
-	p := problem{Icon: "lock", SignIn: true}
+func (v *visit) forbidden() errorPage {
+	p := errorPage{Icon: "lock", SignIn: true}
 	p.Title = "You cannot view this page"
 	p.Text = "An administrator of the registry can grant you access."
 	if v.r.Method == http.MethodPost {
@@ -123,19 +125,19 @@ func (v *visit) forbidden() problem {
 
 // absent returns the page for a 404. The text does not reveal whether a repository is missing or only hidden from the
 // reader.
-func (v *visit) absent() problem {
-	p := problem{Icon: "search", Title: "Page not found", Text: "Continue from the image list."}
+func (v *visit) absent() errorPage {
+	p := errorPage{Icon: "search", Title: "Page not found", Text: "Continue from the image list."}
 	name, is := strings.CutPrefix(v.r.URL.Path, imagesRoot)
 	switch {
 	case !is:
 		return p
 	case v.viewer.Admin: // nothing is hidden from an administrator
-		return problem{
+		return errorPage{
 			Icon: "search", Title: "There is no " + name,
 			Text: "It was never pushed, or it was deleted. The Deleted page lists what you can restore.",
 		}
 	}
-	return problem{
+	return errorPage{
 		Icon: "lock", Title: "You cannot view " + name, SignIn: true,
 		Text: "It may not exist. An administrator of its namespace can grant you access.",
 	}

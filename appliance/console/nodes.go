@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
@@ -87,7 +86,7 @@ func (v *visit) nodes(members []api.Member) error {
 		return err
 	}
 	p := nodesPage{
-		About: votesText(members), Notices: noticesOf(health.Cluster(s.Cluster)), Zones: zonesOf(members),
+		About: votesText(members), Notices: clusterNotices(s), Zones: zonesOf(members),
 		Copies: copiesFacts(s), Jobs: v.Jobs.now(nodesRoot),
 	}
 	for _, z := range s.Zones {

@@ -150,7 +150,7 @@ func webhookKind() objectKind {
 			}},
 			{
 				name: "events", label: "Events", path: "spec events", is: listValue, column: true,
-				hint: "Some of Push TagMoved Delete Import Degraded Pull. If empty, all except Pull.",
+				hint: "Some of Push TagMoved Delete Import Degraded Problem Pull. If empty, all except Problem and Pull.",
 			},
 			{
 				name: "repositories", label: "Repositories", path: "spec repositories", is: listValue, column: true,

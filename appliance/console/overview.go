@@ -81,23 +81,13 @@ func (v *visit) forAdmin(p *overviewPage) error {
 	}
 	verdict := health.Judge(s, p.Time)
 	p.State = state{signOf(verdict.Level), verdict.Summary}
+	p.Notices = noticesOf(verdict.Findings)
 	if s.Partial { // the figures are unknown, and asking for more would hang
 		p.About = "Skerry " + s.Version
-		p.Notices = noticesOf(verdict.Findings)
 		return nil
 	}
 	p.About = fmt.Sprintf("%s, %s · %s · Skerry %s", many(s.Contents.Repositories, "repository", "repositories"),
 		many(s.Contents.Tags, "tag", "tags"), lastBackup(s.Backup), s.Version)
-	access, err := v.Operator.For(v.r)
-	if err != nil {
-		return err
-	}
-	tokens, err := access.Tokens(ctx)
-	if err != nil {
-		return err
-	}
-	p.Notices = append(noticesOf(verdict.Findings), tokenNotices(tokens, p.Time)...)
-	p.Notices = p.Notices[:min(len(p.Notices), noticesMax)]
 	members, err := v.Operator.Members(ctx)
 	if err != nil {
 		return err

@@ -35,14 +35,14 @@ func (v *visit) passwordSection(rest string) error {
 	case rest != "":
 		return meta.ErrNotFound
 	case !v.who.HasAccount():
-		v.showProblem(http.StatusForbidden, problem{
+		v.showProblem(http.StatusForbidden, errorPage{
 			Icon: "lock", Title: "You have no password here", SignIn: true,
 			Text: "You signed in with a token, a certificate or another service. To change a user's password, " +
 				"sign in with that password.",
 		})
 		return nil
 	case v.who.Directory != "":
-		v.showProblem(http.StatusForbidden, problem{
+		v.showProblem(http.StatusForbidden, errorPage{
 			Icon: "lock", Title: "You have no password here",
 			Text: "You signed in with your password from the directory " + v.who.Directory + ". Change it there.",
 		})

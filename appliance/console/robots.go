@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
@@ -49,7 +50,7 @@ func (r robot) Ends() string {
 }
 
 // Soon reports whether the secret has expired, or expires within tokenEndsSoon.
-func (r robot) Soon() bool { return !r.Expires.IsZero() && time.Until(r.Expires) < tokenEndsSoon }
+func (r robot) Soon() bool { return r.Expired || auth.ExpiresSoon(r.Created, r.Expires, time.Now()) }
 
 // EndsLabel returns the expiry of the secret as a warning label.
 func (r robot) EndsLabel() label { return label{"pf-m-orange", "clock", r.Ends()} }

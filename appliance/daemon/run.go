@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/setting"
 	"skerry.dev/skerry/appliance/daemon/settings"
@@ -40,7 +42,8 @@ type process struct {
 	level   level
 	recent  diagnose.Recent                        // the last lines of the log
 	inForce atomic.Pointer[settings.Configuration] // equals conf; for readers that must not wait for a reload
-	finding atomic.Pointer[string]                 // see watchHealth; nil if there is none
+	serious problemList                            // see watchHealth
+	pending problemList                            // what the last reload could not apply
 
 	appliance *appliance.Appliance // replaced by reopen with mu held, between two calls of run
 
@@ -224,20 +227,24 @@ func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	}
 	if err != nil {
 		p.log.ErrorContext(ctx, "reload failed, nothing has changed", "err", err)
+		p.pending.set(problem.ReloadFailed.If(err.Error() + "; correct this, and run skerry reload"))
 		return report, fmt.Errorf("%w: nothing has changed:\n%w", api.ErrInvalid, err)
 	}
 	p.conf = next
 	p.inForce.Store(next)
 	p.level.machine.Set(next.Level())
 	next.LogWarnings(ctx, p.log)
+	var waiting []string
 	for _, c := range changes {
 		if c.Live {
 			p.log.InfoContext(ctx, "setting took effect", "key", c.Key, "from", c.From, "to", c.To)
 		} else {
+			waiting = append(waiting, c.Key)
 			p.log.WarnContext(ctx, "setting needs a restart to take effect", "key", c.Key, "from", c.From, "to", c.To)
 		}
 		report.Changes = append(report.Changes, api.SettingChange{Key: c.Key, From: c.From, To: c.To, Applied: c.Live})
 	}
+	p.pending.set(problem.RestartNeeded.If(strings.Join(waiting, ", ")))
 	p.log.InfoContext(ctx, "reloaded", "file", next.File, "changes", len(changes))
 	return report, nil
 }

@@ -4,32 +4,72 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/dustin/go-humanize/english"
 
-	"skerry.dev/skerry/appliance/api/health"
+	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/blobstore"
 )
 
 // healthEvery is how often the process judges its entire status for the supervisor.
 const healthEvery = time.Minute
 
 // status returns the state of the appliance in one line, for systemctl status.
-func (p *process) status() string {
-	s := p.appliance.State()
+func (p *process) status() string { return stateLine(p.appliance.State(), p.serious.get()) }
+
+// stateLine describes a state, or else the most serious problem. It ends with the reasons of the remaining problems.
+// The state is more recent, so the problems that only repeat it are left out.
+func stateLine(s appliance.State, serious []problem.Problem) string {
+	inState := []problem.Reason{
+		problem.RequestsRefused, problem.NoQuorum, problem.LeaderUnreachable, problem.ReadOnly, problem.WritesRefused,
+		problem.DiskPressure,
+	}
+	rest := slices.DeleteFunc(slices.Clone(serious), func(p problem.Problem) bool {
+		return p.Node == "" && slices.Contains(inState, p.Reason)
+	})
+	var line string
 	switch {
 	case s.Reads != nil:
-		return fmt.Sprintf("%v: %s running", s.Reads, english.Plural(int(s.Running), "request", ""))
+		line = fmt.Sprintf("%v: %s running", s.Reads, english.Plural(int(s.Running), "request", ""))
 	case s.Writes != nil && s.LacksBlobs:
-		return fmt.Sprintf("neither blobs nor writes are served: %v", s.Writes)
+		line = fmt.Sprintf("neither blobs nor writes are served: %v", s.Writes)
 	case s.Writes != nil:
-		return fmt.Sprintf("reads are served, writes are not: %v; disk pressure %s", s.Writes, s.Pressure)
+		line = fmt.Sprintf("reads are served, writes are not: %v; disk pressure %s", s.Writes, s.Pressure)
+	case len(rest) == 0:
+		line = "reads and writes are served; disk pressure " + s.Pressure
+	default:
+		line, rest = fmt.Sprintf("%s: %s %s", rest[0].Reason, rest[0].Title, rest[0].Text), rest[1:]
+		if s.Pressure != blobstore.Normal.String() {
+			line += "; disk pressure " + s.Pressure
+		}
 	}
-	if finding := p.finding.Load(); finding != nil {
-		return *finding
+	var reasons []string
+	for _, p := range rest {
+		reasons = append(reasons, string(p.Reason))
 	}
-	return "reads and writes are served; disk pressure " + s.Pressure
+	if len(reasons) > 0 {
+		line += " (" + strings.Join(slices.Compact(reasons), ", ") + ")"
+	}
+	return line
+}
+
+// A problemList is a list that is replaced as a whole. The zero value is empty. It is safe for concurrent use.
+type problemList struct {
+	all atomic.Pointer[[]problem.Problem]
+}
+
+func (l *problemList) set(all []problem.Problem) { l.all.Store(&all) }
+
+func (l *problemList) get() []problem.Problem {
+	if all := l.all.Load(); all != nil {
+		return *all
+	}
+	return nil
 }
 
 // statusTicks returns a channel that gets a value whenever the supervisor may need a new status line, until ctx ends.
@@ -40,7 +80,7 @@ func (p *process) statusTicks(ctx context.Context) <-chan struct{} {
 	ticks := make(chan struct{}, 1)
 	pacer := wait.NewPacer(statusEvery, p.appliance.Activity)
 	go func() { // ends with ctx
-		for pacer.Next(ctx, p.finding.Load() == nil) {
+		for pacer.Next(ctx, len(p.serious.get()) == 0) {
 			select {
 			case ticks <- struct{}{}:
 			default:
@@ -50,7 +90,7 @@ func (p *process) statusTicks(ctx context.Context) <-chan struct{} {
 	return ticks
 }
 
-// watchHealth keeps p.finding up to date until ctx ends. It is apart from supervise, because the status may wait for a
+// watchHealth keeps p.serious up to date until ctx ends. It is apart from supervise, because the status may wait for a
 // disk or an object store.
 func (p *process) watchHealth(ctx context.Context) {
 	if p.supervisor.conn == nil {
@@ -64,21 +104,6 @@ func (p *process) watchHealth(ctx context.Context) {
 			continue
 		}
 		known, judged = now, time.Now()
-		p.finding.Store(firstFinding(p.appliance.Health(ctx)))
+		p.serious.set(problem.Serious(p.appliance.Problems(ctx)))
 	}
-}
-
-// firstFinding returns the most serious problem as a status line, or nil. It leaves out the problems that
-// [process.status] reads from memory, because that is more recent.
-func firstFinding(v health.Verdict, err error) *string {
-	if err != nil {
-		return new("the state is unknown: " + err.Error())
-	}
-	recent := []string{"RequestsRefused", "NoQuorum", "LeaderUnreachable", "ReadOnly", "WritesRefused", "DiskPressure"}
-	for _, f := range v.Findings {
-		if f.Level != health.Note && !slices.Contains(recent, f.Reason) {
-			return new(fmt.Sprintf("%s: %s %s", f.Reason, f.Title, f.Text))
-		}
-	}
-	return nil
 }

@@ -144,6 +144,7 @@ func newProcess(ctx context.Context, cfg Config, supervisor *supervisor, hangup 
 	conf.Values.Reread = p.reload
 	conf.Values.Verbosity = p.level.asked.Store
 	conf.Values.Process = p.describe
+	conf.Values.Problems = p.pending.get
 	conf.Values.Waiting = supervisor.status
 	conf.Values.Repairing = supervisor.repairing
 	p.inForce.Store(conf)

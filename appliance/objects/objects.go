@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/wait"
@@ -33,6 +34,8 @@ type Config struct {
 
 	Facts   Facts
 	Changed func(before, now *Effective) // is called after each reading of the objects
+	// Problems returns all problems of the registry, for the status of objects. It is nil offline.
+	Problems func(context.Context) []problem.Problem
 	// Brief returns the status of a Site or of a Rollout. If it is nil, they have none.
 	Brief func(kind, name string) resource.Brief
 	Check func(resource.Document) error // returns an error to refuse an object that a user applies

@@ -19,16 +19,16 @@ type operator struct{ objects *Objects }
 var _ api.ObjectOperator = operator{}
 
 // Object implements [api.ObjectOperator].
-func (o operator) Object(_ context.Context, kind, name string) ([]byte, error) {
+func (o operator) Object(ctx context.Context, kind, name string) ([]byte, error) {
 	k, r, err := o.find(kind, name)
 	if err != nil {
 		return nil, err
 	}
-	doc, err := o.objects.WithStatus(r, View{})
+	docs, err := o.objects.show(ctx, k, r)
 	if err != nil {
-		return nil, fmt.Errorf("%s/%s: %w", k.Short, name, err)
+		return nil, err
 	}
-	return doc, nil
+	return docs[0], nil
 }
 
 // Reveal implements [api.ObjectOperator].
@@ -52,19 +52,16 @@ func (o operator) find(kind, name string) (resource.Kind, meta.Resource, error) 
 }
 
 // Objects implements [api.ObjectOperator].
-func (o operator) Objects(_ context.Context, kind string) ([][]byte, error) {
+func (o operator) Objects(ctx context.Context, kind string) ([][]byte, error) {
 	k, ok := resource.KindOf(kind)
 	if !ok {
 		return nil, fmt.Errorf("%w: kind %q", meta.ErrNotFound, kind)
 	}
 	all, err := o.objects.list(k)
-	docs := make([][]byte, len(all))
-	for i := range all {
-		if err == nil {
-			docs[i], err = o.objects.WithStatus(all[i], View{})
-		}
+	if err != nil {
+		return nil, err
 	}
-	return docs, err
+	return o.objects.show(ctx, k, all...)
 }
 
 // ApplyObject implements [api.ObjectOperator].

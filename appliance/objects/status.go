@@ -1,6 +1,10 @@
 package objects
 
 import (
+	"context"
+	"fmt"
+
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -71,14 +75,49 @@ func (o *Objects) hasRepository(name meta.RepoName) bool {
 
 // Conditions returns the conditions of the Config object.
 func (o *Objects) Conditions() ([]resource.Condition, error) {
+	conditions, _, err := o.ConfigState()
+	return conditions, err
+}
+
+// ConfigState returns the conditions of the Config object, and the result of [resource.ConfigProblems].
+func (o *Objects) ConfigState() ([]resource.Condition, []problem.Problem, error) {
 	k, _ := resource.KindOf(resource.ConfigKind)
 	r, err := o.Get(k, resource.SingleName)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	doc, err := o.WithStatus(r, View{})
+	facts, err := o.Facts.Config(r.Doc, o.transitions.of(r.Kind))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return resource.Conditions(doc)
+	doc, err := resource.ConfigWithStatus(r.Doc, facts)
+	if err != nil {
+		return nil, nil, err
+	}
+	conditions, err := resource.Conditions(doc)
+	if err != nil {
+		return nil, nil, err
+	}
+	problems, err := resource.ConfigProblems(r.Doc, facts)
+	return conditions, problems, err
+}
+
+// show returns the documents of stored objects of one kind, as users see them.
+func (o *Objects) show(ctx context.Context, k resource.Kind, all ...meta.Resource) (docs [][]byte, err error) {
+	listed := k.Topic != "" && o.Problems != nil && len(all) > 0
+	var problems []problem.Problem
+	if listed {
+		problems = o.Problems(ctx)
+	}
+	for _, r := range all {
+		doc, err := o.WithStatus(r, View{})
+		if err == nil && listed {
+			doc, err = k.WithProblems(doc, r.Name, problems)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s/%s: %w", k.Short, r.Name, err)
+		}
+		docs = append(docs, doc)
+	}
+	return docs, nil
 }

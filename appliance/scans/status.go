@@ -9,6 +9,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
@@ -22,8 +23,8 @@ const (
 
 // state describes an edition. Only administrators get names, and problems that depend on other repositories.
 func (s *Service) state(spec resource.ScannerSpec, e *edition, admin bool) (state api.ScanState) {
-	problem := func(reason, message string, cause error) {
-		p := api.ScanProblem{Reason: reason, Message: message}
+	add := func(reason problem.Reason, cause error) {
+		p := api.ScanProblem{Reason: string(reason), Message: reason.Row().Title}
 		if admin {
 			p.Detail = datadir.NamedError(cause).Error()
 		}
@@ -39,18 +40,17 @@ func (s *Service) state(spec resource.ScannerSpec, e *edition, admin bool) (stat
 	paused := s.failures.last(task{})
 	switch {
 	case errors.Is(err, errNoDatabase):
-		problem("ScanDatabaseMissing", "The registry lacks the configured vulnerability database.", err)
+		add(problem.ScanDatabaseMissing, err)
 	case err != nil:
-		problem("ScanDatabaseUnusable", "The latest vulnerability database cannot be used.", err)
+		add(problem.ScanDatabaseUnusable, err)
 	default:
 		state.Updating = paused == nil && next.Layer != e.Database.Layer
 	}
 	if paused != nil {
-		problem("ScansPaused", "Vulnerability scans are paused.", paused)
+		add(problem.ScansPaused, paused)
 	}
 	if n, err := s.failures.ofLayers(); n > 0 && admin {
-		problem("ScanLayersUnread", "Some layers could not be scanned.",
-			fmt.Errorf("%s will be retried; %w", english.Plural(n, "layer", ""), err))
+		add(problem.ScanLayersUnread, fmt.Errorf("%s will be retried; %w", english.Plural(n, "layer", ""), err))
 	}
 	return state
 }
@@ -80,7 +80,7 @@ func (s *Service) Status(ctx context.Context) *api.ScansStatus {
 	repo, _ := spec.DatabaseTag()
 	if u, err := s.Meta.RepositoryUsage(repo); err == nil && u.Manifests > databasesMax {
 		a.Problems = append(a.Problems, api.ScanProblem{
-			Reason: "ScanDatabasesAccumulate", Message: "Old vulnerability databases take up space.",
+			Reason: string(problem.ScanDatabasesAccumulate), Message: problem.ScanDatabasesAccumulate.Row().Title,
 			Detail: fmt.Sprintf("%s has %d images with %s; list the old ones with skerry ls %[1]s --untagged, "+
 				"and delete them with skerry rm",
 				repo, u.Manifests, human.Size(u.Bytes)),

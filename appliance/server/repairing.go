@@ -10,10 +10,11 @@ import (
 	"sync"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
 // errCorrupt is the response to clients. It has no details, because no client can log in without the metadata.
-var errCorrupt = errors.New("the metadata of this node is corrupt (" + api.MetadataCorrupt +
+var errCorrupt = errors.New("the metadata of this node is corrupt (" + string(problem.MetadataCorrupt) +
 	"), and skerry status on its machine shows the repair")
 
 // Repairing stands in for a node whose metadata is corrupt. The node is alive and started, but not ready, so that no

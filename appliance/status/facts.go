@@ -3,7 +3,6 @@ package status
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"skerry.dev/skerry/appliance/build"
@@ -53,18 +52,12 @@ func (f Facts) Config(doc []byte, since resource.Since) (resource.ConfigFacts, e
 		return resource.ConfigFacts{}, err
 	}
 	pods := there.Workload
-	status := resource.ConfigFacts{
-		Version:    build.Version(),
-		Serving:    c.State != resource.Removed && p.Server.Refused() == nil,
-		Ephemeral:  p.Objects.Ephemeral() || pods != nil && pods.Ephemeral,
-		Bucket:     p.Storage.BucketFacts(),
-		Storage:    storage,
-		Cluster:    p.clusterAndCopies(),
-		Problems:   p.problems(),
-		Causes:     p.Cluster.Problems(),
-		Kubernetes: there,
-		Since:      since,
-	}
+	status := p.nodeFacts()
+	status.Version = build.Version()
+	status.Serving = c.State != resource.Removed && p.Server.Refused() == nil
+	status.Ephemeral = p.Objects.Ephemeral() || pods != nil && pods.Ephemeral
+	status.Bucket, status.Storage = p.Storage.BucketFacts(), storage
+	status.Kubernetes, status.Since = there, since
 	if c.State == resource.Managed && !p.Storage.Location.BySettings {
 		if status.Move, err = p.Storage.MoveOf(c.Storage); err != nil {
 			return status, err
@@ -73,9 +66,6 @@ func (f Facts) Config(doc []byte, since resource.Since) (resource.ConfigFacts, e
 	status.Overruled = p.Storage.Overruled(c.Storage)
 	if status.Trust, err = p.Objects.TrustProblem(); err != nil {
 		status.Image = err.Error()
-	}
-	if err := p.Server.WriteError(); err != nil {
-		status.Writes = text(err)
 	}
 	status.Image = cmp.Or(status.Image, there.Invalid[resource.ImageKind])
 	if pods == nil { // otherwise the Kubernetes cluster has Route objects
@@ -122,7 +112,7 @@ func (f Facts) Webhook(doc []byte) (resource.WebhookStatus, error) {
 	if err != nil {
 		return resource.WebhookStatus{}, err
 	}
-	return webhook.Status(f().Meta.DB, hook.UID)
+	return webhook.StatusOf(f().Objects, hook)
 }
 
 // circumstances are everything that the conditions of the objects depend on, except certificates. They are read from
@@ -164,19 +154,6 @@ func (f Facts) Key() any {
 		c.tried = now
 	}
 	return c
-}
-
-// ProblemsKey returns a text that changes with the problems that the parts keep in memory.
-func (p *Parts) ProblemsKey() string {
-	return fmt.Sprint(p.problems(), p.Cluster.Problems(), p.Cluster.Facts().Away, p.Storage.Status(),
-		p.Server.WriteError())
-}
-
-// problems returns what the parts of this node, and the other nodes, report as wrong. It reads only memory.
-func (p *Parts) problems() []resource.Problem {
-	all := slices.Concat(p.Cluster.SplitProblems(), p.integrityConditions(), p.ownProblems(), p.Storage.OtherDisks(),
-		p.Cluster.ClockProblems(), p.Members.Problems())
-	return append(all, p.peerProblems(all)...)
 }
 
 // text returns the text of an error, or "" for nil.

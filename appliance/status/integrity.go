@@ -6,49 +6,50 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/config/datadir"
-	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
 // IntegrityProblems returns the corruption and the read errors that this node has found. Each message names the node,
 // because the other nodes show it, too. If there are none, it reads only memory.
 func (p *Parts) IntegrityProblems() (all []peer.Problem) {
-	add := func(reason, message string) {
-		all = append(all, peer.Problem{Reason: reason, Message: "Node " + p.Settings.Node + " " + message})
+	add := func(reason problem.Reason, message string) {
+		all = append(all, peer.Problem{Reason: string(reason), Message: "Node " + p.Settings.Node + " " + message})
 	}
 	if p.Cluster.Node.Diverged() {
-		add(api.NodeDiverged, "has acknowledged changes that the leader lacks, so it serves only pulls, which are stale. "+
-			"Another node was reverted to a snapshot, or its disk has lost writes. Copy the missing images from "+
-			p.Settings.Node+", then remove it and let it join again: see \"A node has diverged\" in cluster-repair.md.")
+		add(problem.NodeDiverged, "has acknowledged changes that the leader lacks, so it serves only pulls, "+
+			"which are stale. Another node was reverted to a snapshot, or its disk has lost writes. "+
+			"Copy the missing images from "+p.Settings.Node+", then remove it and let it join again: "+
+			"see \"A node has diverged\" in cluster-repair.md.")
 	}
 	p.logProblems(add)
 	if others := p.Cluster.Differing(); len(others) > 0 {
-		add(api.MetadataDiffers, "has metadata that differs from "+firstOf(others)+", so no node deletes garbage. "+
+		add(problem.MetadataDiffers, "has metadata that differs from "+firstOf(others)+", so no node deletes garbage. "+
 			"Replace the node that differs from the others: see \"Nodes have different metadata\" in cluster-repair.md.")
 	}
 	scans := p.Meta.Integrity()
 	if scans.Corrupt != nil {
-		add(api.MetadataCorrupt, "has corrupt metadata. It repairs itself when its running requests have ended.")
+		add(problem.MetadataCorrupt, "has corrupt metadata. It repairs itself when its running requests have ended.")
 	}
 	if errors.Is(scans.Unknown, meta.ErrUnreadable) {
-		add(api.MetadataUnverified, "cannot verify its metadata, so it deletes no garbage: "+
+		add(problem.MetadataUnverified, "cannot verify its metadata, so it deletes no garbage: "+
 			datadir.Named(scans.Unknown.Error())+". Check the disk. After ten minutes, the metadata counts as corrupt.")
 	} else if scans.Unknown != nil {
-		add(api.MetadataUnverified, "is still verifying its metadata after the start. Deletion waits for the result.")
+		add(problem.MetadataUnverified, "is still verifying its metadata after the start. Deletion waits for the result.")
 	}
 	if errors.Is(scans.Suspended, meta.ErrInconsistent) {
-		add(api.DeletionSuspended, "deletes no garbage, because "+scans.Suspended.Error()+". Run \"skerry check\". "+
+		add(problem.DeletionSuspended, "deletes no garbage, because "+scans.Suspended.Error()+". Run \"skerry check\". "+
 			"Delete the affected images and push them again, or restore a backup. Then run \"skerry gc\".")
 	}
 	if corrupt := p.Meta.CorruptManifests(); len(corrupt) > 0 {
-		add(api.ManifestsCorrupt, "has manifests that do not match their digests: "+firstOf(corrupt)+". "+
+		add(problem.ManifestsCorrupt, "has manifests that do not match their digests: "+firstOf(corrupt)+". "+
 			"Push these images again, or delete them, and check the disk. "+
 			"Until then, this node makes no backups and sends no snapshots to other nodes.")
 	}
 	if unreadable := p.Storage.UnreadableBlobs(); len(unreadable) > 0 {
-		add(api.BlobsUnreadable, "gets read errors from its disk for "+firstOf(unreadable)+". Check the disk. "+
+		add(problem.BlobsUnreadable, "gets read errors from its disk for "+firstOf(unreadable)+". Check the disk. "+
 			"The files are kept, and replaced if another node has a replica. If the errors persist, push the images again.")
 	}
 	return all
@@ -61,19 +62,19 @@ func (p *Parts) clusterIntegrity() (all []api.IntegrityProblem) {
 		seen, _ := p.Cluster.LastStatus(n.ID)
 		problems = append(problems, seen.Integrity...)
 	}
-	for _, problem := range problems {
-		all = append(all, api.IntegrityProblem(problem))
+	for _, found := range problems {
+		all = append(all, api.IntegrityProblem(found))
 	}
 	for _, message := range p.Cluster.CorruptPeers() {
-		all = append(all, api.IntegrityProblem{Reason: api.MetadataCorrupt, Message: message})
+		all = append(all, api.IntegrityProblem{Reason: string(problem.MetadataCorrupt), Message: message})
 	}
 	return all
 }
 
-// integrityConditions returns clusterIntegrity for the condition Degraded.
-func (p *Parts) integrityConditions() (all []resource.Problem) {
-	for _, problem := range p.clusterIntegrity() {
-		all = append(all, resource.Problem(problem))
+// ofIntegrity converts problems of integrity. All of them degrade the registry, even those of a newer version.
+func ofIntegrity(found []api.IntegrityProblem) (all []problem.Problem) {
+	for _, f := range found {
+		all = append(all, problem.Reason(f.Reason).New(f.Message).WithLine(f.Message))
 	}
 	return all
 }

@@ -3,15 +3,15 @@ package status
 import (
 	"errors"
 
-	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/raft"
 )
 
 // logProblems calls add with the corruption and the read errors in the log of this node. It reads only memory.
-func (p *Parts) logProblems(add func(reason, message string)) {
+func (p *Parts) logProblems(add func(reason problem.Reason, message string)) {
 	if err := p.Cluster.Node.LogWarning(); err != nil {
-		add(api.LogUnverified, "cannot verify its metadata log: "+datadir.Named(err.Error())+". It keeps trying. "+
+		add(problem.LogUnverified, "cannot verify its metadata log: "+datadir.Named(err.Error())+". It keeps trying. "+
 			"Check its disk, or that of the leader if the error names it.")
 	}
 	damage := p.Cluster.Node.Damage()
@@ -27,6 +27,6 @@ func (p *Parts) logProblems(add func(reason, message string)) {
 	case errors.Is(damage, raft.ErrVoteLost):
 		remedy = "Remove the node, and let it join again with a new data directory"
 	}
-	add(api.LogCorrupt, "has a corrupt metadata log ("+datadir.Named(damage.Error())+"), so it serves only pulls, "+
+	add(problem.LogCorrupt, "has a corrupt metadata log ("+datadir.Named(damage.Error())+"), so it serves only pulls, "+
 		"which may be stale. Check its disk. "+remedy+"; see corruption.md.")
 }

@@ -16,7 +16,9 @@ import (
 	"skerry.dev/skerry/appliance/mirror/delta/exchange"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/openshift/updates"
+	"skerry.dev/skerry/appliance/scans"
 	"skerry.dev/skerry/appliance/server"
+	"skerry.dev/skerry/appliance/sites/node"
 	"skerry.dev/skerry/appliance/storage"
 	"skerry.dev/skerry/appliance/storage/backup"
 	"skerry.dev/skerry/appliance/storage/gc"
@@ -47,4 +49,6 @@ type Parts struct {
 	Deltas     *exchange.Sender
 	Webhooks   *webhook.Sender
 	Updates    *updates.Service
+	Sites      *node.Sites
+	Scans      *scans.Service
 }

@@ -7,6 +7,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/health"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/build"
 )
 
@@ -15,7 +16,8 @@ func (p *Parts) WithoutMetadata(message string) api.Status {
 	return api.Status{
 		Version: build.Version(), Node: p.Settings.Node, Started: p.Started, Address: p.Addr.String(),
 		WriteError: message, Partial: true, Repair: api.RepairStatus{Pending: true}, Conditions: []api.Condition{},
-		Integrity: []api.IntegrityProblem{{Reason: api.MetadataCorrupt, Message: message}},
+		Integrity: []api.IntegrityProblem{{Reason: string(problem.MetadataCorrupt), Message: message}},
+		Problems:  []problem.Problem{problem.MetadataCorrupt.New(message)},
 	}
 }
 

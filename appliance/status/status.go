@@ -9,6 +9,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/build"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
@@ -23,9 +24,9 @@ const (
 	stalledWait = 2 * time.Second
 )
 
-// Status returns the state of the registry, without the parts that are too costly for each scrape of the metrics. If
-// the disk does not respond, the status is partial.
-func (p *Parts) Status(ctx context.Context) (api.Status, error) {
+// ofNode returns the state of the registry without asking other nodes. Its Problems are only those of the parts. If the
+// disk does not respond, the status is partial.
+func (p *Parts) ofNode(ctx context.Context) (api.Status, error) {
 	limit := diskWait
 	switch {
 	case p.Storage.Stalled() != nil:
@@ -58,6 +59,7 @@ func (p *Parts) fromMemory() api.Status {
 		Cluster:    p.clusterStatus(),
 		Integrity:  p.clusterIntegrity(),
 		AuditError: p.Access.Audit.Failure(),
+		Problems:   p.nodeFacts().NodeProblems(),
 	}
 }
 
@@ -78,7 +80,9 @@ func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 	s := p.fromMemory()
 	if p.Cluster.DatabaseUnlinked() {
 		message := "Node " + p.Settings.Node + ": " + cluster.DatabaseLost + "."
-		s.Integrity = append(s.Integrity, api.IntegrityProblem{Reason: api.MetadataUnverified, Message: message})
+		lost := api.IntegrityProblem{Reason: string(problem.MetadataUnverified), Message: message}
+		s.Integrity = append(s.Integrity, lost)
+		s.Problems = append(s.Problems, problem.MetadataUnverified.New(message))
 	}
 	if err != nil {
 		s.Unknown = append(s.Unknown, "cannot list the corrupt layers: "+text(err))
@@ -89,7 +93,8 @@ func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 	if s.Contents, err = p.Meta.Stats(); err != nil {
 		return api.Status{}, err
 	}
-	if s.Conditions, err = p.Objects.Conditions(); err != nil {
+	var ofConfig []problem.Problem
+	if s.Conditions, ofConfig, err = p.Objects.ConfigState(); err != nil {
 		return api.Status{}, err
 	}
 	if s.Webhooks, err = p.Webhooks.Status(); err != nil {
@@ -111,6 +116,7 @@ func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 			s.Unknown = append(s.Unknown, "cannot list the Secrets and ConfigMaps in use: "+text(err))
 		}
 	}
+	s.Problems = slices.Concat(s.Problems, ofConfig, p.routeProblems(s.TLS), p.slowProblems())
 	return s, nil
 }
 

@@ -2,16 +2,34 @@ package status
 
 import (
 	"cmp"
+	"strings"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config/datadir"
-	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/tls"
 )
 
 // tlsProblems returns what is wrong with the certificates. It reads only memory.
-func (p *Parts) tlsProblems() (all []resource.Problem) {
+func (p *Parts) tlsProblems() (all []problem.Problem) {
 	for _, text := range p.TLS.Problems() {
-		all = append(all, resource.Problem{Reason: "CertificateDegraded", Message: datadir.Named(text)})
+		all = append(all, problem.CertificateDegraded.New(datadir.Named(text)))
+	}
+	return all
+}
+
+const guessedAddress = "the proxy does not send the address that clients use; set public-url"
+
+// routeProblems returns what is wrong with the ways by which clients come. None of it degrades the registry.
+func (p *Parts) routeProblems(s api.TLSStatus) (all []problem.Problem) {
+	if p.Access.Authority.Guesses() {
+		all = append(all, problem.TLSProblem.New(guessedAddress))
+	}
+	for _, c := range s.Certificates {
+		if c.From == tls.FromHosts && c.Error != "" {
+			all = append(all, problem.CertificateDegraded.New(c.Error).WithLine("").
+				Titled("The certificate for "+strings.Join(c.Names, ", ")+" has a problem."))
+		}
 	}
 	return all
 }
@@ -20,7 +38,7 @@ func (p *Parts) tlsProblems() (all []resource.Problem) {
 func (p *Parts) tlsStatus() api.TLSStatus {
 	s := api.TLSStatus{Mode: string(p.Settings.TLS)}
 	if p.Access.Authority.Guesses() {
-		s.Error = "the proxy does not send the address that clients use; set public-url"
+		s.Error = guessedAddress
 	}
 	if p.TLS == nil {
 		return s

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/blobstore"
-	"skerry.dev/skerry/kube/resource"
 )
 
 // disk returns the configuration of the local disk, which every kind of storage uses.
@@ -136,14 +136,14 @@ func (s *Store) LastUsage() (blobstore.Usage, error) {
 func (s *Store) LastPressure() blobstore.Pressure { return blobstore.Pressure(s.Pressure.Load()) }
 
 // shortage returns the problem if uploads are refused although the disk has free bytes. Otherwise it returns nil.
-func shortage(usage blobstore.Usage) *resource.Problem {
+func shortage(usage blobstore.Usage) *problem.Problem {
 	switch {
 	case usage.ByQuota:
-		return &resource.Problem{Reason: reasonQuota, Message: `the disk quota of the registry is used up: delete images ` +
-			`and then run "skerry gc --now", or raise the quota`}
+		return new(problem.DiskQuotaUsedUp.New(`the disk quota of the registry is used up: delete images ` +
+			`and then run "skerry gc --now", or raise the quota`))
 	case usage.ByInodes && usage.State >= blobstore.High:
-		return &resource.Problem{Reason: reasonInodes, Message: fmt.Sprintf("the disk has too few free inodes, of %d in "+
-			"all: find directories with many files with du --inodes -x, and delete files or enlarge the disk", usage.Inodes)}
+		return new(problem.NoInodes.New(fmt.Sprintf("the disk has too few free inodes, of %d in "+
+			"all: find directories with many files with du --inodes -x, and delete files or enlarge the disk", usage.Inodes)))
 	}
 	return nil
 }
@@ -152,7 +152,7 @@ func shortage(usage blobstore.Usage) *resource.Problem {
 // Otherwise it returns "".
 func (s *Store) Shortage() string {
 	if p := s.presence.shortage.Load(); p != nil {
-		return p.Message
+		return p.Text
 	}
 	return ""
 }

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/wait"
-	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
 )
@@ -143,11 +143,13 @@ func (s *Store) readNotes() {
 }
 
 // OtherDisks returns a problem for each other node whose disk cannot be used.
-func (s *Store) OtherDisks() (all []resource.Problem) {
+func (s *Store) OtherDisks() (all []problem.Problem) {
 	for _, n := range s.Cluster.Others() {
 		if _, since := s.notes.of(n.ID); !since.IsZero() {
-			all = append(all, resource.Problem{Reason: reasonMissing, Message: fmt.Sprintf(
-				"the disk for blobs of node %s cannot be used: run skerry status on %[1]s", n.Name)})
+			text := fmt.Sprintf("the disk for blobs of node %s cannot be used: run skerry status on %[1]s", n.Name)
+			p := problem.DiskMissing.New(text).On(n.Name)
+			p.Text = text // which names the node already
+			all = append(all, p)
 		}
 	}
 	return all

@@ -10,21 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/stall"
-	"skerry.dev/skerry/kube/resource"
-)
-
-// Reasons of the problems of a disk.
-const (
-	reasonMissing = "DiskMissing"
-	reasonFailed  = "DiskFailed"
-	reasonBlobs   = "BlobsMissing"
-	reasonInodes  = "NoInodes"
-	reasonQuota   = "DiskQuotaUsedUp"
-	reasonFiles   = "NoFileDescriptors"
 )
 
 const (
@@ -52,15 +42,15 @@ type missingError struct{ error }
 
 // presence is what a node knows about the directory of its blobs (ADR 58).
 type presence struct {
-	mu       sync.Mutex // held during a check; guards the next three
-	thorough time.Time  // of the last thorough check
-	tested   time.Time  // of the last periodic test write
-	logged   string     // the last problem in the log; "" after the disk is back
+	mu       sync.Mutex     // held during a check; guards the next three
+	thorough time.Time      // of the last thorough check
+	tested   time.Time      // of the last periodic test write
+	logged   problem.Reason // the last problem in the log; "" after the disk is back
 
-	trouble       atomic.Pointer[resource.Problem] // nil if the last check found nothing
-	shortage      atomic.Pointer[resource.Problem] // nil unless the inodes or a quota decide the pressure
-	measured      atomic.Pointer[measuredUsage]    // of the last check; never nil after New
-	noDescriptors atomic.Bool                      // the last check could not open a file
+	trouble       atomic.Pointer[problem.Problem] // nil if the last check found nothing
+	shortage      atomic.Pointer[problem.Problem] // nil unless the inodes or a quota decide the pressure
+	measured      atomic.Pointer[measuredUsage]   // of the last check; never nil after New
+	noDescriptors atomic.Bool                     // the last check could not open a file
 }
 
 // DiskError returns an error while the disk for blobs and uploads is missing, fails or hangs. It reads only memory.
@@ -78,18 +68,18 @@ func (s *Store) DescriptorError() error {
 // only memory.
 func (s *Store) LacksBlobs() bool {
 	p := s.presence.trouble.Load()
-	return p != nil && p.Reason != reasonFailed && s.Bucket == nil && len(s.Cluster.Others()) == 0
+	return p != nil && p.Reason != problem.DiskFailed && s.Bucket == nil && len(s.Cluster.Others()) == 0
 }
 
 // diskProblems returns what is wrong with the disk of this node. It reads only memory.
-func (s *Store) diskProblems() (all []resource.Problem) {
-	for _, p := range []*resource.Problem{s.presence.trouble.Load(), s.presence.shortage.Load()} {
+func (s *Store) diskProblems() (all []problem.Problem) {
+	for _, p := range []*problem.Problem{s.presence.trouble.Load(), s.presence.shortage.Load()} {
 		if p != nil {
 			all = append(all, *p)
 		}
 	}
 	if err := s.DescriptorError(); err != nil {
-		all = append(all, resource.Problem{Reason: reasonFiles, Message: err.Error()})
+		all = append(all, problem.NoFileDescriptors.New(err.Error()))
 	}
 	return all
 }
@@ -154,9 +144,9 @@ func (s *Store) loseDiskLocked(err error) {
 	if errors.Is(err, errUndecided) {
 		return
 	}
-	reason := reasonMissing
+	reason := problem.DiskMissing
 	if !errors.As(err, new(missingError)) {
-		reason = reasonFailed
+		reason = problem.DiskFailed
 		err = fmt.Errorf("%w; %s", err, diskRemedy(err))
 	}
 	if hint := datadir.SandboxHint(s.blobsDir(), err); hint != "" {
@@ -168,7 +158,7 @@ func (s *Store) loseDiskLocked(err error) {
 		size = self.Capacity
 	}
 	s.local.Detach(err, size)
-	s.presence.trouble.Store(&resource.Problem{Reason: reason, Message: s.local.Err().Error()})
+	s.presence.trouble.Store(new(reason.New(s.local.Err().Error())))
 	if s.presence.logged != reason {
 		s.presence.logged = reason
 		s.Log.Error("the disk for blobs cannot be used, nothing is written to it", "reason", reason, "err", err)
@@ -276,9 +266,7 @@ func (s *Store) compareBlobsLocked(repair bool) {
 	if len(s.Cluster.Others()) > 0 {
 		remedy = "the node fetches them from the other nodes"
 	}
-	p := &resource.Problem{
-		Reason: reasonBlobs, Message: fmt.Sprintf("most blobs of this node are missing in %s: %s", s.blobsDir(), remedy),
-	}
+	p := new(problem.BlobsMissing.New(fmt.Sprintf("most blobs of this node are missing in %s: %s", s.blobsDir(), remedy)))
 	if s.presence.trouble.Swap(p) == nil {
 		s.Log.Error("most blobs are missing", "dir", s.blobsDir(), "checked", found.expected, "found", found.present)
 	}

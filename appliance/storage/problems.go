@@ -1,12 +1,12 @@
 package storage
 
-import "skerry.dev/skerry/kube/resource"
+import "skerry.dev/skerry/appliance/api/problem"
 
 // Problems returns what is wrong with the storage of this node. It reads only memory.
-func (s *Store) Problems() []resource.Problem {
+func (s *Store) Problems() []problem.Problem {
 	all := s.diskProblems()
 	if why := s.bucketWriteError(); why != "" {
-		all = append(all, resource.Problem{Reason: "BucketWritesFail", Message: why})
+		all = append(all, problem.BucketWritesFail.New(why))
 	}
 	return all
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -173,7 +174,8 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 	}
 	w := s.desired()
 	o.outdated = o.outdated || asks(config) // the question came during this round
-	w.came.Trouble = lines(in.missing, w.wrong, o.amend(ctx, s, w), o.apply(ctx, w.apply, w.remove))
+	failed := slices.Concat(w.wrong, o.amend(ctx, s, w), o.apply(ctx, w.apply, w.remove))
+	w.came.Trouble, w.came.Failed = lines(in.missing, failed), lines(failed)
 	w.came.Trust = lines(o.apply(ctx, w.trust, nil))
 	w.came.Server = o.cfg.Cluster.Status().Server
 	w.came.Kinds = in.kinds()

@@ -2,7 +2,6 @@ package resource
 
 import (
 	"fmt"
-	"strings"
 
 	operatorv1 "github.com/openshift/api/operator/v1"
 )
@@ -49,32 +48,6 @@ func (c Cluster) progressing() *operatorv1.OperatorCondition {
 	}
 	p := condition("Progressing", true, "CopyingBlobs", fmt.Sprintf("Blobs of which copies are being made: %d", n))
 	return &p
-}
-
-// degraded calls add for each problem of the nodes and of the copies.
-func (c Cluster) degraded(add func(reason, text string)) {
-	if len(c.Away) > 0 {
-		add("NodesAway", fmt.Sprintf("%d of %d nodes do not respond: %s", len(c.Away), c.Nodes, strings.Join(c.Away, ", ")))
-	}
-	if len(c.Copied) > 0 {
-		add("NodeCopied", "Started a second time from a copy of the data directory, and rejected: "+
-			strings.Join(c.Copied, ", "))
-	}
-	if len(c.Clocks) > 0 {
-		add("ClocksDiffer", "Clocks differ from those of the other nodes: "+strings.Join(c.Clocks, ", "))
-	}
-	if c.Lost > 0 {
-		add("BlobsLost", fmt.Sprintf("Blobs that are on no node any more: %d. skerry status names the images: "+
-			"push them again, or restore a backup", c.Lost))
-	}
-	if c.Cut > 0 {
-		add("BlobsCutOff", fmt.Sprintf(
-			"Blobs that are only on nodes that do not respond: %d. Start one of these nodes, or push the images again", c.Cut))
-	}
-	if n := c.Few(); n > 0 {
-		add("CopiesMissing", fmt.Sprintf(
-			"Blobs with fewer copies, or in fewer zones, than topologySpreadConstraints ask for: %d", n))
-	}
 }
 
 // unmetReplicas returns a warning if spec.replicas differs from the number of nodes.

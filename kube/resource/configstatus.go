@@ -8,6 +8,8 @@ import (
 
 	registryv1 "github.com/openshift/api/imageregistry/v1"
 	operatorv1 "github.com/openshift/api/operator/v1"
+
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
 // ConfigFacts is the state of the node from which the status of a Config is computed.
@@ -32,16 +34,10 @@ type ConfigFacts struct {
 	Cluster      Cluster
 	// Problems are the other problems of the node. Causes explain the problems of Cluster, so the status lists them after
 	// those problems.
-	Problems, Causes []Problem
+	Problems, Causes []problem.Problem
 	// Kubernetes describes the Kubernetes cluster that has the objects. It is zero if the registry has its own objects.
 	Kubernetes Kubernetes
 	Since      Since
-}
-
-// A Problem makes the registry Degraded.
-type Problem struct {
-	Reason  string // one word in CamelCase, which troubleshooting.md explains
-	Message string // the cause and the remedy
 }
 
 // ConfigWithStatus returns a stored Config with the status that OpenShift's operator would give it.
@@ -76,7 +72,7 @@ func ConfigWithStatus(doc []byte, f ConfigFacts) ([]byte, error) {
 		controllerCondition("ImageConfigControllerDegraded", f.Image),
 		controllerCondition("ImageRegistryCertificatesControllerDegraded", cmp.Or(f.Trust, f.Kubernetes.Trust)),
 		unmetCondition(c.unmet(tree, f)))
-	f.Kubernetes.refuse(ConfigKind, "VerificationFailed", o.Status.Conditions)
+	f.Kubernetes.refuse(ConfigKind, string(problem.VerificationFailed), o.Status.Conditions)
 	o.Status.Conditions = append(o.Status.Conditions, f.Kubernetes.NodeCA.conditions()...)
 	if f.Bucket != nil && f.Bucket.Storage.Encrypted {
 		o.Status.Conditions = append(o.Status.Conditions, f.Bucket.encrypted())
@@ -107,7 +103,8 @@ func (c Config) conditions(f ConfigFacts) []operatorv1.OperatorCondition {
 		}
 	}
 	return []operatorv1.OperatorCondition{
-		c.available(f.Cluster), c.progressing(f), c.degraded(f), condition("Removed", false, "", ""),
+		c.available(f.Cluster), c.progressing(f), Degraded(append(f.NodeProblems(), c.notInForce(f)...)),
+		condition("Removed", false, "", ""),
 	}
 }
 
@@ -135,44 +132,17 @@ func (c Config) progressing(f ConfigFacts) operatorv1.OperatorCondition {
 	return condition("Progressing", false, "Ready", "The registry is ready")
 }
 
-func (c Config) degraded(f ConfigFacts) operatorv1.OperatorCondition {
-	var reasons, texts []string
-	add := func(reason, text string) {
-		reasons = append(reasons, reason)
-		texts = append(texts, text)
-	}
-	for _, p := range f.Problems {
-		add(p.Reason, p.Message)
-	}
-	switch { // before WritesRefused, which follows from these
-	case f.Cluster.CutFrom != "":
-		add("LeaderUnreachable", "This node is cut off from the leader "+f.Cluster.CutFrom+": its pulls may be stale")
-	case f.Cluster.Leaderless:
-		add("NoQuorum", "No quorum agrees on a leader: pushes and deletes are rejected, pulls may be stale")
-	}
-	if f.Writes != "" {
-		add("WritesRefused", f.Writes)
-	}
-	f.Cluster.degraded(add)
-	for _, p := range f.Causes {
-		add(p.Reason, p.Message)
-	}
-	if f.Move != nil && !f.Move.UnderWay {
-		add(f.Move.Reason, f.Move.Text)
-	}
-	var routes []string
-	for _, r := range c.Routes {
-		if text := f.Routes[r.Name]; text != "" {
-			routes = append(routes, fmt.Sprintf("route %s (host %s) not admitted: %s", r.Name, r.Hostname, text))
+// Degraded returns the condition Degraded for a list of problems. Its reason is that of the first one that degrades.
+func Degraded(all []problem.Problem) operatorv1.OperatorCondition {
+	var reason problem.Reason
+	var lines []string
+	for _, p := range all {
+		if p.Line != "" {
+			reason = cmp.Or(reason, p.Reason)
+			lines = append(lines, p.Line)
 		}
 	}
-	if routes = append(routes, f.Kubernetes.Routes...); len(routes) > 0 {
-		add("RouteDegraded", strings.Join(routes, ", "))
-	}
-	if len(reasons) == 0 {
-		return condition("Degraded", false, "", "")
-	}
-	return condition("Degraded", true, reasons[0], strings.Join(texts, "\n"))
+	return condition("Degraded", len(lines) > 0, string(reason), strings.Join(lines, "\n"))
 }
 
 func controllerCondition(kind, trouble string) operatorv1.OperatorCondition {

@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
 // SingleName is the name of the only object of a [Kind.Single] kind.
@@ -27,6 +29,9 @@ type Kind struct {
 	Namespace                    string // the namespace of all objects of the kind; "" if there is no fixed one
 	Many                         bool   // there can be several objects, although Namespace is ""
 	Namespaced                   bool   // each object has its own namespace, and is called NAMESPACE/NAME
+
+	// Topic is set if the status of an object is the list of its problems; see [Kind.WithProblems].
+	Topic problem.Topic
 
 	form *form[metav1.Object]
 }

@@ -23,6 +23,7 @@ type Kubernetes struct {
 	// Unknown has, by kind, the fields that are set but belong to a later version of the API.
 	Unknown map[string][]string `json:"unknown,omitempty"`
 	Trouble string              `json:"trouble,omitempty"` // the error of the last reading or change
+	Failed  string              `json:"failed,omitempty"`  // the part of Trouble that is not about references
 	Trust   string              `json:"trust,omitempty"`   // the problem of the trusted certificates
 	// Workload is the StatefulSet of the registry. It is nil if the registry runs outside the cluster.
 	Workload *Workload `json:"workload,omitempty"`
@@ -41,10 +42,11 @@ type NodeCA struct {
 	Rolling   bool  `json:"rolling,omitempty"`
 }
 
+const nodeCAMissing = "There is no DaemonSet node-ca: machines do not learn whose certificates to trust"
+
 // conditions returns the conditions that OpenShift's operator has for the DaemonSet. It returns nil if n is nil.
 func (n *NodeCA) conditions() []operatorv1.OperatorCondition {
 	const available, progressing = "NodeCADaemonAvailable", "NodeCADaemonProgressing"
-	const missing = "There is no DaemonSet node-ca: machines do not learn whose certificates to trust"
 	all := []operatorv1.OperatorCondition{
 		condition(available, true, "AsExpected", ""), condition(progressing, false, "AsExpected", ""),
 		controllerCondition("NodeCADaemonControllerDegraded", ""),
@@ -54,8 +56,8 @@ func (n *NodeCA) conditions() []operatorv1.OperatorCondition {
 		return nil
 	case n.Missing:
 		return []operatorv1.OperatorCondition{
-			condition(available, false, "NotFound", missing), condition(progressing, false, "NotFound", ""),
-			controllerCondition("NodeCADaemonControllerDegraded", missing),
+			condition(available, false, "NotFound", nodeCAMissing), condition(progressing, false, "NotFound", ""),
+			controllerCondition("NodeCADaemonControllerDegraded", nodeCAMissing),
 		}
 	case n.Available == 0:
 		all[0] = condition(available, false, "NoAvailableReplicas", "No pod of the DaemonSet node-ca is available")

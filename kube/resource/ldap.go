@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/meta"
 )
 
@@ -32,7 +33,8 @@ const (
 func ldapKind() Kind {
 	return Kind{
 		Name: LDAPKind, Group: "skerry.dev", Version: "v1", Plural: "ldapidentityproviders", Short: "ldap", Alias: "ldap",
-		Many: true,
+		Many:  true,
+		Topic: problem.Logins,
 		form: formOf(form[*LDAPObject]{
 			fields: ldapFields, validate: validateLDAP, mistakes: func(*LDAPObject, *problems) {}, warn: ldapWarnings,
 			references: ldapReferences,

@@ -9,6 +9,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/meta"
 )
@@ -25,6 +26,7 @@ const (
 func scannerKind() Kind {
 	return Kind{
 		Name: ScannerKind, Group: "skerry.dev", Version: "v1", Plural: "scanners", Short: "scanner", Many: true,
+		Topic: problem.Scans,
 		form: formOf(form[*ScannerObject]{
 			fields: scannerFields, validate: validateScanner, mistakes: scannerMistakes, warn: scannerWarnings,
 		}),

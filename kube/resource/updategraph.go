@@ -7,6 +7,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/meta"
 )
 
@@ -20,6 +21,7 @@ const updateGraphListMax = 16
 func updateGraphKind() Kind {
 	return Kind{
 		Name: UpdateGraphKind, Group: "skerry.dev", Version: "v1", Plural: "updategraphs", Short: "updategraph", Many: true,
+		Topic: problem.Kubernetes,
 		form: formOf(form[*UpdateGraphObject]{
 			fields:   func() []Field { return fields(Honoured, "", "spec.", "repositories keys graphData") },
 			validate: validateUpdateGraph,

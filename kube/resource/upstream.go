@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/meta"
@@ -21,6 +22,7 @@ const UpstreamKind = "Upstream"
 func upstreamKind() Kind {
 	return Kind{
 		Name: UpstreamKind, Group: "skerry.dev", Version: "v1", Plural: "upstreams", Short: "upstream", Many: true,
+		Topic: problem.Upstreams,
 		form: formOf(form[*UpstreamObject]{
 			fields: upstreamFields, validate: validateUpstream, mistakes: upstreamMistakes,
 		}),

@@ -36,6 +36,7 @@ const (
 	ImportEvent   = "Import"   // a tag got an image of another registry
 	PullEvent     = "Pull"     // a client pulls an image; only sent if Events names it
 	DegradedEvent = "Degraded" // the condition Degraded has another status or reason
+	ProblemEvent  = "Problem"  // a problem of skerry status begins or ends; only sent if Events names it
 )
 
 // The formats in which a [Webhook] gets its events.
@@ -95,7 +96,7 @@ type WebhookTrustedCA struct {
 type WebhookStatus struct {
 	// Waiting is the number of events that are not accepted yet.
 	Waiting int `json:"waiting"`
-	// Problem is the reason why the last delivery failed, or "" if it succeeded.
+	// Problem is the reason why the last delivery failed, or why the next one will.
 	Problem string `json:"problem,omitempty"`
 	// FailingSince is the time of the first failure of the event that is sent now.
 	FailingSince time.Time `json:"failingSince,omitzero"`
@@ -118,7 +119,7 @@ type DeadLetter struct {
 func (WebhookStatus) SwaggerDoc() map[string]string {
 	return map[string]string{
 		"waiting":         "the number of events that the program has not accepted yet",
-		"problem":         "the reason why the last delivery failed; absent if it succeeded",
+		"problem":         "the reason why the last delivery failed, or why the next one will; otherwise absent",
 		"failingSince":    "the time of the first failure of the event that is sent now",
 		"deadLetters":     "the number of events that were given up; see spec.sendAgain",
 		"lastDeadLetters": "the newest events that were given up",
@@ -153,8 +154,9 @@ func (WebhookSpec) SwaggerDoc() map[string]string {
 			"a status from 200 to 299.",
 		"events": "Push: a tag is new; TagMoved: a tag names another image; Delete: a tag was deleted; Import: a tag got " +
 			"an image of another registry; Degraded: the registry has a problem, such as a full disk or missing copies of " +
-			"blobs, or has recovered; Pull: a client pulls an image. If empty, all except Pull. The format Distribution has " +
-			"no Degraded, and ArgoCD has only Push, TagMoved and Import.",
+			"blobs, or has recovered; Problem: any warning or critical problem of skerry status begins or ends; " +
+			"Pull: a client pulls an image. If empty, all except Pull and Problem. The format Distribution has " +
+			"neither Degraded nor Problem, and ArgoCD has only Push, TagMoved and Import.",
 		"repositories": "patterns of the repositories whose events are sent, such as team/*; * matches any characters. " +
 			"If empty, all.",
 		"format": "CloudEvents (default); GitHub: for programs that expect the headers of GitHub; ArgoCD: for Argo CD " +
@@ -184,7 +186,7 @@ type Webhook struct {
 	Name, UID    string
 	Created      time.Time
 	URL          string
-	Events       []string // empty means all except PullEvent
+	Events       []string // empty means all except PullEvent and ProblemEvent
 	Repositories []string // patterns; empty means all
 	Format       string
 	SecretName   string // "" means that events are not signed, and have no further headers
@@ -200,12 +202,17 @@ func FormatHas(format, event string) bool {
 	if format == ArgoCD { // the updater takes each event for a new image, and refuses events without a tag
 		return event == PushEvent || event == TagMovedEvent || event == ImportEvent
 	}
-	return format != Distribution || event != DegradedEvent
+	return format != Distribution || event != DegradedEvent && event != ProblemEvent
 }
 
 // WantsHealth reports whether the webhook gets events about the state of the registry.
 func (w Webhook) WantsHealth() bool {
 	return FormatHas(w.Format, DegradedEvent) && (len(w.Events) == 0 || slices.Contains(w.Events, DegradedEvent))
+}
+
+// WantsProblems reports whether the webhook gets an event for each problem.
+func (w Webhook) WantsProblems() bool {
+	return FormatHas(w.Format, ProblemEvent) && slices.Contains(w.Events, ProblemEvent)
 }
 
 // Wants reports whether the webhook gets an event of a repository.
@@ -292,7 +299,7 @@ func validateWebhook(o *WebhookObject, p *problems) {
 	}
 	for i, event := range spec.Events {
 		oneOf(p, "spec.events["+itoa(i)+"]", event, PushEvent, TagMovedEvent, DeleteEvent, ImportEvent,
-			DegradedEvent, PullEvent)
+			DegradedEvent, ProblemEvent, PullEvent)
 	}
 	checkEach(p, "spec.repositories", spec.Repositories, naming.CheckRepositories)
 	oneOf(p, "spec.format", spec.Format, "", CloudEvents, Distribution, GitHub, ArgoCD)

@@ -19,6 +19,24 @@ groups:
             last line has the cause and the remedy. If it runs, see whether the scraper reaches it and may read
             /metrics.
 
+      # The listed reasons have alerts of their own. Nodes of version 1.2 report no reasons.
+      - alert: SkerryProblem
+        expr: >-
+          max by (job, level, reason) (
+            skerry_health_problems{
+              level!="note",
+              reason!~"RequestsRefused|WritesRefused|NoQuorum|NodesAway|CopiesMissing|MetadataCorrupt|LogCorrupt",
+              reason!~"AuditLogFailing|BackupFailed|BackupOverdue|LDAPRefused|PolicyInvalid|PolicyCertificateEnds",
+              reason!~"UpstreamFails|MirrorsBehind|BudgetLow|ScanDatabaseStale|RolloutDegraded|SitesHeld|SitesFailed"
+            } > 0
+            or (skerry_health_findings > 0 unless on (job, instance) skerry_health_problems))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Skerry reports a problem ({{ $labels.level }} {{ $labels.reason }}).
+          runbook: >-
+            Run skerry status: it has the cause, and names the section of troubleshooting.md with the remedy.
+
       - alert: SkerryReadsNotReady
         expr: skerry_health_ready{of="reads"} == 0
         for: 3m

@@ -605,6 +605,26 @@ tests:
         exp_samples: [{labels: '{alertname="SkerryLDAPRefused", directory="corp"}', value: 1}]
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 40m, exp_samples: []}
 
+  - name: problems without an alert of their own, such as a scanning node that is gone
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x90}
+      - {series: 'skerry_health_findings{job="skerry", instance="a", level="warning"}', values: 2x90}
+      - {series: 'skerry_health_problems{job="skerry", instance="a", level="warning", reason="StateUnknown"}', values: 0x90}
+      - {series: 'skerry_health_problems{job="skerry", instance="a", level="warning", reason="ScansUnavailable"}', values: 1x30 stale}
+      - {series: 'skerry_health_problems{job="skerry", instance="a", level="warning", reason="UpstreamFails"}', values: 1x90}
+      - {series: 'skerry_health_problems{job="skerry", instance="a", level="note", reason="CentreAway"}', values: 1x90}
+      - {series: 'skerry_health_findings{job="skerry", instance="old", level="critical"}', values: 0x49 1x40}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 10m, exp_samples: []}
+      - expr: count by (alertname, reason) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="SkerryProblem", reason="ScansUnavailable"}', value: 1}]
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 40m, exp_samples: []}
+      - expr: count by (alertname, level) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples: [{labels: '{alertname="SkerryProblem", level="critical"}', value: 1}]
+
   - name: events that a webhook has refused, until they are sent again
     interval: 1m
     input_series:

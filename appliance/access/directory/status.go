@@ -6,9 +6,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/auth/ldap"
-	"skerry.dev/skerry/kube/resource"
 )
 
 // Status returns the state of each directory, as this node sees it.
@@ -41,10 +41,11 @@ func (d *Directories) Status() (all []api.LDAPStatus) {
 
 // Problems returns a problem for each directory that refuses the registry's account, because that does not pass by
 // itself. It reads only memory.
-func (d *Directories) Problems() (all []resource.Problem) {
+func (d *Directories) Problems() (all []problem.Problem) {
 	for _, p := range d.set.Load().all {
 		if t := p.trouble.Load(); t != nil && errors.Is(t.err, ldap.ErrRefused) {
-			all = append(all, resource.Problem{Reason: "LDAPRefused", Message: t.err.Error()})
+			all = append(all, problem.LDAPRefused.New(t.err.Error()).About("ldap/"+p.spec.Name).
+				Titled("The directory "+p.spec.Name+" rejects the registry's bind credentials."))
 		}
 	}
 	return all

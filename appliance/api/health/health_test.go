@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/health"
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
 func well() api.Status {
@@ -31,7 +32,7 @@ func degrade(s *api.Status, reason, message string) {
 	s.Conditions[1] = api.Condition{Type: "Degraded", Status: "True", Reason: reason, Message: message}
 }
 
-func TestEachProblemIsAFinding(t *testing.T) {
+func TestTheProblemsOfAnOlderServer(t *testing.T) {
 	t.Parallel()
 	soon := time.Now().Add(time.Hour)
 	for want, change := range map[string]func(s *api.Status){
@@ -95,9 +96,9 @@ func TestEachProblemIsAFinding(t *testing.T) {
 		v := health.Judge(s, time.Now())
 		got := []string{string(v.Level)}
 		for _, f := range v.Findings {
-			got = append(got, f.Reason)
+			got = append(got, string(f.Reason))
 		}
-		if strings.Join(got, " ") != want || strings.Contains(v.Summary, "All is well") != (v.Level == health.OK) {
+		if strings.Join(got, " ") != want || strings.Contains(v.Summary, "All is well") != (v.Level == problem.OK) {
 			t.Errorf("want %s, got %+v", want, v)
 		}
 	}

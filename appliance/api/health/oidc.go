@@ -3,14 +3,15 @@ package health
 import (
 	"maps"
 	"slices"
+
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
-func issuers(failures map[string]string) (found []Finding) {
+func issuers(failures map[string]string) (found []problem.Problem) {
 	for _, url := range slices.Sorted(maps.Keys(failures)) {
-		found = append(found, Finding{
-			Warning, "OIDCFails", "Logins with the OIDC issuer " + url + " can fail.",
-			"Check its URL, its CA and the network. This node cannot fetch its keys: " + failures[url],
-		})
+		found = append(found, problem.OIDCFails.New(
+			"Check its URL, its CA and the network. This node cannot fetch its keys: "+failures[url]).About(url).
+			Titled("Logins with the OIDC issuer "+url+" can fail."))
 	}
 	return found
 }

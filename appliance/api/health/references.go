@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -15,7 +16,7 @@ const replacedShown = 7 * 24 * time.Hour
 
 // references returns the findings about the Secrets and ConfigMaps of a Kubernetes cluster. The part that needs a
 // missing object reports that itself.
-func references(k *api.KubernetesStatus, now time.Time) (all []Finding) {
+func references(k *api.KubernetesStatus, now time.Time) (all []problem.Problem) {
 	if k == nil {
 		return nil
 	}
@@ -25,22 +26,17 @@ func references(k *api.KubernetesStatus, now time.Time) (all []Finding) {
 		case r.State == resource.ReferenceUnreadable && k.Error == "": // an outage has its own finding
 			unreadable[r.Problem] = append(unreadable[r.Problem], r.Object)
 		case r.State == resource.ReferenceDeleted:
-			all = append(all, Finding{
-				Warning, "ClusterObjectDeleted",
-				r.Object + " was deleted in the Kubernetes cluster, and its copy stays in force.", r.Problem,
-			})
+			all = append(all, problem.ClusterObjectDeleted.New(r.Problem).About(r.Object).
+				Titled(r.Object+" was deleted in the Kubernetes cluster, and its copy stays in force."))
 		case r.State == resource.ReferenceFollowed && now.Sub(r.Replaced) < replacedShown:
-			all = append(all, Finding{
-				Note, "ClusterObjectWins", "The Kubernetes cluster's " + r.Object + " has replaced the registry's own.",
-				"Both existed, so " + r.From.String() + " is in force. Change it with kubectl.",
-			})
+			all = append(all, problem.ClusterObjectWins.New(
+				"Both existed, so "+r.From.String()+" is in force. Change it with kubectl.").About(r.Object).
+				Titled("The Kubernetes cluster's "+r.Object+" has replaced the registry's own."))
 		}
 	}
-	for _, problem := range slices.Sorted(maps.Keys(unreadable)) {
-		all = append(all, Finding{
-			Warning, "ClusterObjectUnreadable",
-			"Objects of the Kubernetes cluster may not be in force: " + strings.Join(unreadable[problem], ", ") + ".", problem,
-		})
+	for _, cause := range slices.Sorted(maps.Keys(unreadable)) {
+		all = append(all, problem.ClusterObjectUnreadable.New(cause).
+			Titled("Objects of the Kubernetes cluster may not be in force: "+strings.Join(unreadable[cause], ", ")+"."))
 	}
 	return all
 }

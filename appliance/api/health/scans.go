@@ -4,31 +4,31 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/kube/resource"
 )
 
-func scans(s *api.ScansStatus, now time.Time) (all []Finding) {
+const scanner = "scanner/" + resource.SingleName
+
+func scans(s *api.ScansStatus, now time.Time) (all []problem.Problem) {
 	if s == nil {
 		return nil
 	}
 	if s.Error != "" {
-		return []Finding{{Warning, "ScansUnavailable", "The results of vulnerability scans are unavailable.", s.Error}}
+		return []problem.Problem{problem.ScansUnavailable.New(s.Error).About(scanner)}
 	}
 	if s.Replaces != "" {
-		all = append(all, Finding{
-			Note, "ScanNodeReplaced", "Node " + s.Node + " scans, because " + s.Replaces + " has left the cluster.",
-			"To keep the scans there, run: " +
-				plain.Command("skerry", "patch", "scanner", "cluster", "-p", `{"spec":{"node":"`+s.Node+`"}}`),
-		})
+		all = append(all, problem.ScanNodeReplaced.New("To keep the scans there, run: "+
+			plain.Command("skerry", "patch", "scanner", "cluster", "-p", `{"spec":{"node":"`+s.Node+`"}}`)).
+			About(scanner).Titled("Node "+s.Node+" scans, because "+s.Replaces+" has left the cluster."))
 	}
 	for _, p := range s.Problems {
-		all = append(all, Finding{Warning, p.Reason, p.Message, p.Detail})
+		all = append(all, problem.Reason(p.Reason).New(p.Detail).Titled(p.Message).About(scanner))
 	}
 	if s.Database != nil && s.Database.Stale {
-		all = append(all, Finding{
-			Warning, "ScanDatabaseStale", "The vulnerability database is stale.",
-			s.Age(now) + "; import a new database, and check the clock",
-		})
+		all = append(all, problem.ScanDatabaseStale.New(s.Age(now)+"; import a new database, and check the clock").
+			About(scanner))
 	}
 	return all
 }

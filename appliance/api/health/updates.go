@@ -1,10 +1,14 @@
 package health
 
-import "skerry.dev/skerry/appliance/api"
+import (
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/kube/resource"
+)
 
-func updates(u *api.UpdatesStatus) []Finding {
+func updates(u *api.UpdatesStatus) []problem.Problem {
 	if u == nil || u.Problem == "" {
 		return nil
 	}
-	return []Finding{{Warning, "UpdateServiceFails", "The update service offers no updates of OpenShift.", u.Problem}}
+	return []problem.Problem{problem.UpdateServiceFails.New(u.Problem).About("updategraph/" + resource.SingleName)}
 }

@@ -9,14 +9,12 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/plain/human"
-	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
 const (
-	// stuckReason is the reason of the condition Degraded, and of the event.
-	stuckReason = "ScaleDownStuck"
 
 	// blockedAfter is the time without progress after which a known obstacle is reported. slowAfter applies if no
 	// obstacle is known; it is longer, because a large blob may be on its way.
@@ -36,7 +34,7 @@ func (m *Manager) Stuck() string {
 }
 
 // Problems returns a problem for each node that cannot leave the cluster. It reads only memory.
-func (m *Manager) Problems() (all []resource.Problem) {
+func (m *Manager) Problems() (all []problem.Problem) {
 	texts := []string{m.Stuck()}
 	for _, n := range m.Nodes.Others() {
 		seen, _ := m.Nodes.LastStatus(n.ID)
@@ -47,7 +45,7 @@ func (m *Manager) Problems() (all []resource.Problem) {
 	slices.Sort(texts) // so that all nodes report the same
 	for _, text := range texts {
 		if text != "" {
-			all = append(all, resource.Problem{Reason: stuckReason, Message: text})
+			all = append(all, problem.ScaleDownStuck.New(text))
 		}
 	}
 	return all
@@ -85,7 +83,7 @@ func (m *Manager) report(ctx context.Context, self meta.Node, p *progress, failu
 	}
 	p.reported = time.Now()
 	m.Log.WarnContext(ctx, "cannot leave the cluster yet", "blobs", rest.blobs, "err", text)
-	if err := m.Warn(ctx, stuckReason, text); err != nil {
+	if err := m.Warn(ctx, string(problem.ScaleDownStuck), text); err != nil {
 		m.Log.WarnContext(ctx, "cannot create an event", "err", err)
 	}
 }

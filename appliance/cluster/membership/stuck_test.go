@@ -61,7 +61,7 @@ func TestAScaleDownThatCannotFinishNamesBlobsAndCause(t *testing.T) {
 			if len(problems) != 2 || len(b.events) != 1 || strings.Count(log.String(), "level=WARN") != 1 {
 				w.t.Fatalf("%s: problems %v, events %q, log %s", cause, problems, b.events, &log)
 			}
-			for _, text := range []string{problems[0].Message, problems[1].Message, b.events[0], log.String()} {
+			for _, text := range []string{problems[0].Text, problems[1].Text, b.events[0], log.String()} {
 				if !strings.Contains(text, cause) || !strings.Contains(text, "1 (5 B): "+digest.FromString("layer").String()) {
 					w.t.Errorf("want %q and the blob in %q", cause, text)
 				}

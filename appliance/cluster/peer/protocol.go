@@ -3,6 +3,8 @@ package peer
 import (
 	"context"
 	"time"
+
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
 // These are the protocols of connections, as their method Peer() returns them.
@@ -104,8 +106,11 @@ type Status struct {
 	// Total is zero if its metadata has no checksums, as with older versions.
 	Total Total `json:"total,omitzero"`
 
-	// Problems has its other problems. Their messages do not name the node.
+	// Problems has its other problems that degrade the registry. Their messages do not name the node.
 	Problems []Problem `json:"problems,omitempty"`
+
+	// Local has the problems that only it can detect, and that do not degrade the registry. Version 1.2 sends none.
+	Local []problem.Problem `json:"local,omitempty"`
 
 	// Unhealthy is set while it cannot commit changes, so that it should not become the leader.
 	Unhealthy bool `json:"unhealthy,omitempty"`

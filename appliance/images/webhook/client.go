@@ -16,7 +16,6 @@ import (
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
-	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/tls"
 )
 
@@ -93,8 +92,8 @@ func (c *client) send(ctx context.Context, s *Sender, hook resource.Webhook, e e
 	if hook.SecretName == "" {
 		return c.post(r, secretsIn(r.URL))
 	}
-	data, err := s.Objects.Secret(hook.SecretName)
-	if err != nil && !errors.Is(err, meta.ErrNotFound) {
+	data, err := secretOf(s.Objects, hook)
+	if err != nil {
 		return err
 	}
 	return c.postSigned(ctx, r, body, hook.SecretName, data)
@@ -171,16 +170,9 @@ func excerpt(text string, secrets []string) string {
 
 // prepare opens the transport if the settings for it have changed.
 func (c *client) prepare(s *Sender, hook resource.Webhook) error {
-	var ca []byte
-	if hook.TrustedCA != "" {
-		data, err := s.Objects.ConfigMap(hook.TrustedCA)
-		if err != nil && !errors.Is(err, meta.ErrNotFound) {
-			return err
-		}
-		if ca = data[resource.CAKey]; len(ca) == 0 {
-			return fmt.Errorf("ConfigMap %s with the CA certificates of the webhook has no key %s; apply one",
-				hook.TrustedCA, resource.CAKey)
-		}
+	ca, err := caOf(s.Objects, hook)
+	if err != nil {
+		return err
 	}
 	if c.over != nil && c.ca == string(ca) && c.reach == hook.Addresses {
 		return nil

@@ -29,8 +29,9 @@ type event struct {
 	Size      int64         `json:"size,omitempty"` // of the manifest
 	Time      time.Time     `json:"time"`
 	Actor     string        `json:"actor,omitempty"`
-	Health    *health       `json:"health,omitempty"`  // only of [resource.DegradedEvent], which has no image
+	Health    *health       `json:"health,omitempty"`  // only of the events without an image
 	Request   *request      `json:"request,omitempty"` // only of [resource.PullEvent]
+	Change    *change       `json:"change,omitempty"`  // only of [resource.ProblemEvent]
 }
 
 // A request is the pull of a client, as the Distribution registry describes it.
@@ -91,7 +92,7 @@ type cloudEvent struct {
 	Subject         string    `json:"subject,omitempty"`
 	Time            time.Time `json:"time"`
 	DataContentType string    `json:"datacontenttype"`
-	Data            any       `json:"data"` // eventData or health
+	Data            any       `json:"data"` // eventData, health or a problem
 }
 
 type eventData struct {
@@ -109,12 +110,16 @@ const cloudEventType = "application/cloudevents+json; charset=utf-8"
 
 // name returns the last part of the type attribute of the CloudEvent.
 func (e event) name() string {
+	if e.Change != nil && e.Change.Resolved {
+		return "problem.resolved"
+	}
 	if e.Health != nil && e.Health.Reason == "" {
 		return "recovered"
 	}
 	return map[string]string{
 		resource.PushEvent: "push", resource.TagMovedEvent: "tag.moved", resource.DeleteEvent: "delete",
 		resource.ImportEvent: "import", resource.DegradedEvent: "degraded", resource.PullEvent: "pull",
+		resource.ProblemEvent: "problem",
 	}[e.Kind]
 }
 
@@ -148,7 +153,9 @@ func (e event) encode(format, scheme, host string) ([]byte, error) {
 		prefix += "image."
 	}
 	var data any = e.Health
-	if e.Health == nil {
+	if e.Change != nil {
+		data = e.Change.Problem
+	} else if e.Health == nil {
 		data = eventData{
 			Image: host + "/" + e.image(), Repository: e.Repo, Tag: e.Tag, Digest: e.Digest, PreviousDigest: e.Before,
 			MediaType: e.MediaType, Size: e.Size, Actor: e.Actor,

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
@@ -51,6 +52,8 @@ type state struct {
 	Degraded     string    `json:"degraded,omitempty"`  // the reason that was last reported; "" if there was none
 	Hold         hold      `json:"hold,omitzero"`
 	Dead         []dead    `json:"dead,omitempty"` // oldest first
+
+	Reported []problem.Problem `json:"reported,omitempty"` // the problems whose end was not reported yet
 }
 
 // A dead is an event that was given up.

@@ -66,11 +66,13 @@ func (s *Sender) lead(ctx context.Context) error {
 	defer running.Wait()
 	workers := map[string]*worker{} // by UID
 	health := watch{conditions: s.Objects.Conditions, settles: s.Settings.HealthTime}
+	problems := lasting{list: s.Objects.Problems, settles: s.Settings.HealthTime}
 	pacer := wait.NewPacer(min(lookEvery, health.settles), s.Meta.Changed)
 	for first := true; first || pacer.Next(ctx, len(workers) == 0); first = false {
 		ended := s.follow(ctx, workers, &running) || first
 		if len(workers) > 0 {
 			s.spreadHealth(ctx, &health, workers)
+			problems.spread(ctx, workers)
 		}
 		if ended {
 			if err := forget(ctx, s.Meta); err != nil && ctx.Err() == nil {
@@ -123,11 +125,12 @@ func (s *Sender) follow(ctx context.Context, workers map[string]*worker, running
 type worker struct {
 	*Sender
 	end     context.CancelFunc
-	changed chan struct{} // gets a value when hook or health has changed
+	changed chan struct{} // gets a value when a field below mu has changed
 
-	mu     sync.Mutex // guards hook and health
-	hook   resource.Webhook
-	health *health // nil until it is known; never changed, only replaced
+	mu       sync.Mutex // guards the next three fields
+	hook     resource.Webhook
+	health   *health   // nil until it is known; never changed, only replaced
+	problems *sighting // the same
 
 	// Only run uses these fields.
 	queue    *queue
@@ -243,6 +246,9 @@ func (w *worker) round(ctx context.Context) (pause time.Duration, err error) {
 		return 0, err
 	}
 	if err := w.report(ctx, hook); err != nil {
+		return 0, err
+	}
+	if err := w.reportProblems(ctx, hook); err != nil {
 		return 0, err
 	}
 	if hook.Suspend {
@@ -361,7 +367,7 @@ func (w *worker) giveUp(ctx context.Context, hook resource.Webhook, e event) (ti
 		w.queue.drop()
 		return time.Millisecond, w.queue.save(ctx)
 	}
-	problem := w.queue.state.Problem
-	w.Log.WarnContext(ctx, "event given up", "webhook", hook.Name, "event", e.ID, "err", problem)
-	return time.Millisecond, w.queue.deadLetterOldest(ctx, problem)
+	cause := w.queue.state.Problem
+	w.Log.WarnContext(ctx, "event given up", "webhook", hook.Name, "event", e.ID, "err", cause)
+	return time.Millisecond, w.queue.deadLetterOldest(ctx, cause)
 }

@@ -49,7 +49,7 @@ func Status(db *meta.DB, uid string) (resource.WebhookStatus, error) {
 // Status returns the state of the deliveries to all webhooks, in the order of their names.
 func (s *Sender) Status() (all []api.WebhookStatus, err error) {
 	for name, hook := range s.Objects.Effective().Webhooks.All() {
-		is, err := Status(s.Meta.DB, hook.UID)
+		is, err := StatusOf(s.Objects, hook)
 		if err != nil {
 			return nil, err
 		}

@@ -16,6 +16,7 @@ import (
 
 	"filippo.io/age"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/trust/encryption"
 )
@@ -185,6 +186,6 @@ func TestTheScheduleFollowsTheRecipients(t *testing.T) {
 		restart(second)
 		b.after(time.Minute, 0)
 		restart(encryption.Recipients{})
-		b.after(time.Minute, 1, reasonFailed)
+		b.after(time.Minute, 1, problem.BackupFailed)
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/meta"
@@ -88,12 +89,12 @@ func (b *box) restart() {
 }
 
 // after lets time pass, and wants the number of backups in that time, and the problems at its end.
-func (b *box) after(d time.Duration, backups int, reasons ...string) {
+func (b *box) after(d time.Duration, backups int, reasons ...problem.Reason) {
 	b.t.Helper()
 	<-time.After(d)
 	var made int
 	b.set(func() { made, b.backups = b.backups, 0 })
-	var got []string
+	var got []problem.Reason
 	for _, p := range b.Problems() {
 		got = append(got, p.Reason)
 	}
@@ -172,15 +173,15 @@ func TestAMissingDiskAndAHangingBackupAreProblems(t *testing.T) {
 		b.after(3*time.Hour, 2)
 		ok(t, os.Rename(b.path, b.path+".away"))
 		ok(t, os.Mkdir(b.path, 0o700))
-		b.after(day, 0, reasonFailed)
+		b.after(day, 0, problem.BackupFailed)
 		b.restart()
-		b.after(12*time.Hour, 0, reasonFailed, reasonOverdue)
+		b.after(12*time.Hour, 0, problem.BackupFailed, problem.BackupOverdue)
 		b.wantAge(37 * time.Hour)
 		ok(t, os.Remove(b.path)) // fails unless it is empty
 		ok(t, os.Rename(b.path+".away", b.path))
 		b.after(2*time.Minute, 1)
 		b.set(func() { b.hangs = true })
-		b.after(day, 1, reasonOverdue)
+		b.after(day, 1, problem.BackupOverdue)
 	})
 }
 
@@ -196,7 +197,7 @@ func TestAFailedCommandCountsOnlyForAKnownDirectory(t *testing.T) {
 		b.after(0, 1)
 		note("")
 		note("not mounted")
-		b.after(day, 1, reasonFailed)
+		b.after(day, 1, problem.BackupFailed)
 		note("")
 		b.after(0, 0)
 	})

@@ -9,20 +9,23 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config"
-	"skerry.dev/skerry/kube/resource"
 )
 
 // lateMax is how long after its time a scheduled backup must be complete, unless the next one is due earlier.
 const lateMax = 12 * time.Hour
 
-// The reasons of the problems.
-const (
-	reasonFailed   = "BackupFailed"
-	reasonOverdue  = "BackupOverdue"
-	reasonNotFreed = "BackupNotFreed"
-	reasonHeld     = "BackupDiskHeld"
-)
+// unusable begins the message about recipients that cannot be read.
+const unusable = "no backup can be made: "
+
+// RecipientProblems returns a problem if the recipients of backups cannot be read. It may read the disk.
+func (k *Keeper) RecipientProblems() []problem.Problem {
+	if _, err := k.recipients(); err != nil {
+		return problem.BackupProblem.If(unusable + err.Error())
+	}
+	return nil
+}
 
 // Status returns the state of the backups.
 func (k *Keeper) Status() *api.BackupStatus {
@@ -37,13 +40,13 @@ func (k *Keeper) Status() *api.BackupStatus {
 		}
 	}
 	if to, err := k.recipients(); err != nil {
-		s.Problems = append(s.Problems, "no backup can be made: "+err.Error())
+		s.Problems = append(s.Problems, unusable+err.Error())
 	} else if !to.Empty() {
 		s.Recipients = to.Names()
 		s.UnencryptedOn = k.olderNodes()
 	}
 	for _, p := range k.Problems() {
-		s.Problems = append(s.Problems, p.Message)
+		s.Problems = append(s.Problems, p.Text)
 	}
 	return s
 }
@@ -79,18 +82,18 @@ func (k *Keeper) last() *api.LastBackup {
 
 // Problems returns the backups that have failed or are overdue. It reads only memory, and its messages do not change
 // with the time.
-func (k *Keeper) Problems() (all []resource.Problem) {
+func (k *Keeper) Problems() (all []problem.Problem) {
 	h, r := k.state()
 	for _, o := range []outcome{h.Scheduled, h.Command} {
 		if o.Failure != "" {
-			all = append(all, resource.Problem{Reason: reasonFailed, Message: "the last backup has failed: " + o.Failure})
+			all = append(all, problem.BackupFailed.New("the last backup has failed: "+o.Failure))
 		}
 		if o.Warning != "" {
-			all = append(all, resource.Problem{Reason: reasonNotFreed, Message: o.Warning})
+			all = append(all, problem.BackupNotFreed.New(o.Warning))
 		}
 	}
 	if r.held != nil {
-		all = append(all, resource.Problem{Reason: reasonHeld, Message: r.held.Error()})
+		all = append(all, problem.BackupDiskHeld.New(r.held.Error()))
 	}
 	var cause string
 	switch {
@@ -105,7 +108,7 @@ func (k *Keeper) Problems() (all []resource.Problem) {
 	}
 	if k.late(h.Scheduled.Last, r) {
 		message := "the backup into " + r.settings.Dir + " is overdue: " + cause
-		all = append(all, resource.Problem{Reason: reasonOverdue, Message: message})
+		all = append(all, problem.BackupOverdue.New(message))
 	}
 	return all
 }
@@ -127,9 +130,9 @@ func (k *Keeper) Collectors() []prometheus.Collector {
 	gauge := func(name, help string, value func() float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "skerry_backup_" + name, Help: help}, value)
 	}
-	has := func(reasons ...string) func() float64 {
+	has := func(reasons ...problem.Reason) func() float64 {
 		return func() float64 {
-			if slices.ContainsFunc(k.Problems(), func(p resource.Problem) bool { return slices.Contains(reasons, p.Reason) }) {
+			if slices.ContainsFunc(k.Problems(), func(p problem.Problem) bool { return slices.Contains(reasons, p.Reason) }) {
 				return 1
 			}
 			return 0
@@ -144,7 +147,7 @@ func (k *Keeper) Collectors() []prometheus.Collector {
 				return -1
 			}),
 		gauge("failed", "1 if the last backup into a directory has failed, or could not remove old points.",
-			has(reasonFailed, reasonNotFreed)),
-		gauge("overdue", "1 if a scheduled backup of this node is overdue.", has(reasonOverdue)),
+			has(problem.BackupFailed, problem.BackupNotFreed)),
+		gauge("overdue", "1 if a scheduled backup of this node is overdue.", has(problem.BackupOverdue)),
 	}
 }

@@ -1,0 +1,126 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/kube/resource"
+)
+
+// endsSoon is the warning period for certificates.
+const endsSoon = 14 * 24 * time.Hour
+
+// OfFields returns the problems that the fields of a status show, and that no part reports itself. None of them
+// degrades the registry. The server adds them to its list.
+func OfFields(s api.Status, now time.Time) []problem.Problem {
+	return slices.Concat(
+		data(s), disk(s.Disk), certificates(s.TLS, now), upstreams(s.Upstreams), webhooks(s.Webhooks),
+		kubernetes(s.Kubernetes), references(s.Kubernetes, now), policy(s.Policy), updates(s.Updates),
+		directories(s.LDAP), issuers(s.OIDCErrors), sites(s.Sites), unknown(s.Unknown), repairs(s.Repair, now),
+		rates(s.RateWarnings), scans(s.Scans, now),
+	)
+}
+
+// unknown returns a finding for each check that could not run (I15).
+func unknown(checks []string) (all []problem.Problem) {
+	for _, check := range checks {
+		all = append(all, problem.StateUnknown.New(check))
+	}
+	return all
+}
+
+func data(s api.Status) (all []problem.Problem) {
+	remedy := "Run skerry check to list them."
+	if len(s.Lacking) > 0 {
+		remedy = "Push these images again: " + imagesIn(s.Lacking) + "."
+	}
+	if n := len(s.Quarantined); n > 0 {
+		all = append(all, problem.BlobsDamaged.New(remedy).
+			Titled(many(n, "layer is", "layers are")+" corrupt."))
+	}
+	if len(s.Missing) > 0 {
+		all = append(all, problem.BlobFilesMissing.New(remedy))
+	}
+	if e := s.Storage.Error; e != "" {
+		all = append(all, problem.StorageFails.New(e))
+	}
+	if e := s.Storage.RedirectError; e != "" {
+		all = append(all, problem.NoRedirects.New(e))
+	}
+	return all
+}
+
+func imagesIn(all []api.Lack) string {
+	const shown = 3
+	var names []string
+	for _, l := range all[:min(len(all), shown)] {
+		names = append(names, l.Image)
+	}
+	if more := len(all) - shown; more > 0 {
+		names = append(names, many(more, "other", "others"))
+	}
+	return strings.Join(names, ", ")
+}
+
+func disk(d api.DiskStatus) (all []problem.Problem) {
+	if n := len(d.Unreadable); n > 0 {
+		all = append(all, problem.FilesUnreadable.New("To correct this, "+d.Remedy).
+			Titled(many(n, "file", "files")+" cannot be read, for example "+d.Unreadable[0]+"."))
+	}
+	if d.Ephemeral != "" {
+		all = append(all, problem.DataEphemeral.New("The data directory is on "+d.Ephemeral+". Put it on a disk."))
+	}
+	if d.Pressure != "normal" {
+		used := 100 * float64(d.Total-d.Free) / float64(max(d.Total, 1))
+		all = append(all, problem.DiskPressure.New("Run skerry disk to see what takes the space.").
+			Titled(fmt.Sprintf("The disk is %.0f%% full.", used)))
+	}
+	if e := d.Evicted; e != nil && e.Error != "" {
+		all = append(all, problem.EvictionFails.New(e.Error))
+	}
+	return all
+}
+
+func certificates(s api.TLSStatus, now time.Time) (all []problem.Problem) {
+	for _, c := range s.Certificates {
+		subject := "The certificate for " + strings.Join(c.Names, ", ")
+		switch {
+		case c.Error != "": // the part reports it
+		case c.From == "acme": // it may be valid for only a few days, and a failed renewal sets Error
+		case c.NotAfter != nil && c.NotAfter.Sub(now) < endsSoon:
+			all = append(all, problem.CertificateEnds.New("Renew the certificate.").
+				Titled(subject+" ends on "+c.NotAfter.Format(time.DateOnly)+"."))
+		}
+	}
+	return all
+}
+
+func policy(p *api.ImagePolicyStatus) (all []problem.Problem) {
+	const imagePolicy = "configmap/" + resource.ImagePolicy
+	if p == nil {
+		return nil
+	}
+	if p.Error != "" {
+		all = append(all, problem.PolicyInvalid.New(strings.ReplaceAll(p.Error, "\n", "; ")).About(imagePolicy))
+	}
+	for _, c := range p.Ending {
+		all = append(all, problem.PolicyCertificateEnds.New(
+			"Then images with its signature are rejected by "+c.Scope+".").About(imagePolicy).
+			Titled("A certificate of the image policy expires on "+c.NotAfter.Format(time.DateOnly)+": "+c.Subject+"."))
+	}
+	return all
+}
+
+// many formats a number with its noun: 1 layer is, 1,284 layers are.
+func many(n int, one, more string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return humanize.Comma(int64(n)) + " " + more
+}

@@ -1,0 +1,99 @@
+package problem
+
+import "slices"
+
+// A Level is the seriousness of a problem, or of the state as a whole.
+type Level string
+
+// These are the levels, the most serious first.
+const (
+	Critical Level = "critical" // pulls or pushes fail, or data is in danger
+	Warning  Level = "warning"  // an administrator must act, but clients are served
+	Note     Level = "note"     // worth knowing; the state can still be OK
+	OK       Level = "ok"       // only of the state as a whole
+)
+
+func (l Level) rank() int { return slices.Index([]Level{Critical, Warning, Note, OK}, l) }
+
+// A Reason names a kind of problem. Programs read it, so a released one never changes.
+type Reason string
+
+// A Problem is one thing that is wrong. Callers get it from [Reason.New].
+type Problem struct {
+	Level  Level  `json:"level"`
+	Reason Reason `json:"reason"`
+	Title  string `json:"title"`            // the problem, in one sentence
+	Text   string `json:"text"`             // the cause or the remedy
+	Object string `json:"object,omitempty"` // what it is about, such as upstream/NAME
+	Node   string `json:"node,omitempty"`   // the other node that has it
+	Manual string `json:"manual,omitempty"` // the page and the section with the remedy
+
+	// Line is its line in the condition Degraded, or "" if it does not degrade the registry.
+	Line string `json:"-"`
+}
+
+// New returns a problem with the properties of its row. text is the cause or the remedy.
+func (r Reason) New(text string) Problem {
+	row := r.Row()
+	p := Problem{Level: row.Level, Reason: r, Title: row.Title, Text: text, Manual: row.Manual()}
+	if row.Has(Degrades) {
+		p.Line = text
+	}
+	return p
+}
+
+// If returns a list with the problem, or nil if text is "".
+func (r Reason) If(text string) []Problem {
+	if text == "" {
+		return nil
+	}
+	return []Problem{r.New(text)}
+}
+
+// Titled returns the problem with a more exact title than that of its row.
+func (p Problem) Titled(title string) Problem {
+	p.Title = title
+	return p
+}
+
+// About returns the problem with the object that it is about.
+func (p Problem) About(object string) Problem {
+	p.Object = object
+	return p
+}
+
+// WithLine returns the problem with another line for the condition Degraded. With "", it does not degrade.
+func (p Problem) WithLine(line string) Problem {
+	p.Line = line
+	return p
+}
+
+// On returns the problem of another node as this node lists it. It is at most a warning, because this node still works.
+func (p Problem) On(node string) Problem {
+	p.Node, p.Title, p.Text = node, "Node "+node+": "+p.Title, "node "+node+": "+p.Text
+	if p.Level == Critical {
+		p.Level = Warning
+	}
+	return p
+}
+
+// Same reports whether two problems have the same reason and object. Their texts and nodes may differ.
+func (p Problem) Same(other Problem) bool {
+	return p.Reason == other.Reason && p.Object == other.Object
+}
+
+// Hides reports whether p makes it unknown if the problems of a topic exist.
+func (p Problem) Hides(topic Topic) bool {
+	row := p.Reason.Row()
+	return row.Has(Unknown) && (row.Topic == topic || row.Topic == General)
+}
+
+// Sort puts the most serious problems first, and otherwise keeps their order.
+func Sort(all []Problem) {
+	slices.SortStableFunc(all, func(a, b Problem) int { return a.Level.rank() - b.Level.rank() })
+}
+
+// Serious returns the problems that need an administrator, which are all but the notes.
+func Serious(all []Problem) []Problem {
+	return slices.DeleteFunc(slices.Clone(all), func(p Problem) bool { return p.Level == Note })
+}

@@ -1,0 +1,81 @@
+package problem
+
+import "slices"
+
+// A Row describes all problems with one reason.
+type Row struct {
+	Reason Reason
+	Level  Level
+	Topic  Topic
+	Title  string
+	traits []Trait
+}
+
+// A Trait is an optional property of a [Row].
+type Trait int
+
+// These are the traits.
+const (
+	// Degrades sets the condition Degraded, which stops an upgrade of OpenShift. No new reason may have it (ADR 82).
+	Degrades Trait = iota
+	// Local means that other nodes cannot detect the problem, so this node tells them.
+	Local
+	// StopsPushes means that the problem explains [WritesRefused], which is then not listed.
+	StopsPushes
+	// Unknown means that the other problems of the topic could not be checked.
+	Unknown
+)
+
+// A Topic is a section of troubleshooting.md, by its anchor.
+type Topic string
+
+// These are the topics.
+const (
+	General      Topic = "settings-and-the-node"
+	Disk         Topic = "disk-and-blobs"
+	Cluster      Topic = "cluster"
+	Clock        Topic = "clock"
+	Certificates Topic = "certificates"
+	Backups      Topic = "backups"
+	Kubernetes   Topic = "kubernetes"
+	Logins       Topic = "logins"
+	Tokens       Topic = "tokens"
+	Upstreams    Topic = "upstreams-and-the-image-policy"
+	Webhooks     Topic = "webhooks"
+	Sites        Topic = "sites"
+	Scans        Topic = "scans"
+)
+
+// Page returns the key of the console's page for the topic, or "".
+func (t Topic) Page() string {
+	return map[Topic]string{
+		Disk: "disk", Cluster: "nodes", Clock: "nodes", Logins: "accounts", Tokens: "robots", Upstreams: "upstreams",
+		Webhooks: "webhooks", Sites: "sites",
+	}[t]
+}
+
+// Has reports whether the row has a trait.
+func (r Row) Has(t Trait) bool { return slices.Contains(r.traits, t) }
+
+// Manual returns the page and the section with the remedy.
+func (r Row) Manual() string { return "troubleshooting.md#" + string(r.Topic) }
+
+//nolint:gochecknoglobals // only the declarations in table.go write it
+var table []Row
+
+// row adds a row to the table. So a reason cannot exist without one.
+func row(r Reason, l Level, t Topic, title string, traits ...Trait) Reason {
+	table = append(table, Row{r, l, t, title, traits})
+	return r
+}
+
+// Rows returns the table.
+func Rows() []Row { return slices.Clone(table) }
+
+// Row returns the row of the reason. An unknown reason, as from a newer node, is a warning.
+func (r Reason) Row() Row {
+	if i := slices.IndexFunc(table, func(row Row) bool { return row.Reason == r }); i >= 0 {
+		return table[i]
+	}
+	return Row{Reason: r, Level: Warning, Topic: General, Title: "A newer version reports a problem."}
+}
