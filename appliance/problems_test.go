@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"html"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -44,6 +44,27 @@ func (n *node) problems() []problem.Problem {
 	return health.Judge(s, time.Now()).Findings
 }
 
+// overview returns the first page of the console, as the administrator sees it.
+func (n *node) overview() string {
+	n.t.Helper()
+	req, err := http.NewRequestWithContext(n.t.Context(), http.MethodGet, n.url+"/console/", nil)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	cookie, _ := n.signInFor("/console/")
+	req.Header.Set("Cookie", cookie)
+	resp, err := n.over.Do(req)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	page, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		n.t.Fatalf("the console responds with %s (%v)", resp.Status, err)
+	}
+	return string(page)
+}
+
 // views counts the problems by view and reason.
 func (w watched) views() map[string]map[problem.Reason]int {
 	w.t.Helper()
@@ -57,8 +78,7 @@ func (w watched) views() map[string]map[problem.Reason]int {
 	for _, p := range w.problems() {
 		all["status"][p.Reason]++
 	}
-	cookie, _ := w.signInFor("/console/")
-	page := html.UnescapeString(w.askFile(http.StatusOK, "/console/", "Cookie", cookie).body)
+	page := w.overview()
 	for _, row := range problem.Rows() {
 		all["console"][row.Reason] = strings.Count(page, ">"+string(row.Reason)+": see "+row.Manual())
 	}
