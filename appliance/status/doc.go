@@ -1,3 +1,3 @@
-// Package status asks the parts of a node for their state. [Parts.Status] is the answer for operators and for the
-// metrics, and [Facts] is the answer for the status of the configuration objects. Package health judges what it finds.
+// Package status asks the parts of a node for their state. A [Reporter] builds the status with its list of problems,
+// and [Facts] is the answer for the status of the configuration objects.
 package status

@@ -8,6 +8,8 @@
 // desired is a function without a client. It turns everything that was observed into everything that must be changed.
 // There is no state between two rounds, so it does not matter what happened in between, or which node runs them.
 //
+// The Registry copies the Secrets and ConfigMaps from a [Source], also those that its own objects name.
+//
 // The leader runs the rounds. While there is no leader, [ReportLeaderless] lets one of the other nodes write the health
 // of the registry into the status.
 //

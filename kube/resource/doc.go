@@ -9,8 +9,8 @@
 // A kind is one file and one row. zone.go is the smallest example.
 //
 //  1. Write a file with the name of the kind, the Go type of its objects, and a function that returns its [Kind]. The
-//     Kind has the short names, and a form with the fields and the validation. SwaggerDoc methods of the types have the
-//     text for skerry explain.
+//     Kind has the short names, and a form with the fields, the validation and the references to Secrets and
+//     ConfigMaps. SwaggerDoc methods of the types have the text for skerry explain.
 //  2. Add that function to the table in kind.go.
 //  3. Run go test ./kube/resource -run Reference -update, which adds the fields to the manual.
 //
