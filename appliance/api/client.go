@@ -43,7 +43,13 @@ func (c *Client) Authorize(r *http.Request) {
 
 // Status is [Operator.Status].
 func (c *Client) Status(ctx context.Context) (s Status, err error) {
-	return s, c.call(ctx, http.MethodGet, Prefix+"/status", nil, &s)
+	err = c.call(ctx, http.MethodGet, Prefix+"/status", nil, &s)
+	for i, u := range s.Upstreams {
+		if u.State == lineRejected {
+			s.Upstreams[i].State = LineRefused
+		}
+	}
+	return s, err
 }
 
 // Collect is [Operator.Collect].

@@ -15,7 +15,8 @@ const (
 	LineUnasked = "not asked"    // no downloads run; the registry serves its local content
 	LineFailing = "failing"      // the last request to the upstream has failed; the registry serves its local content
 
-	LineRefused = "credentials rejected" // the upstream answers, but does not accept the login
+	LineRefused  = "login refused"        // the upstream rejects the credentials
+	lineRejected = "credentials rejected" // what release 1.2.0 sends for LineRefused
 )
 
 // LineStatus is the state of a line. Rates are in bytes per second. A rate of 0 means unlimited or unknown.

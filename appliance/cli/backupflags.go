@@ -38,6 +38,11 @@ func backupByFlagsCommand() *cli.Command {
 // chooseBackupForm decides between the two forms of skerry backup. If the first argument is a subcommand, it returns
 // args with that word before all flags. Otherwise it replaces the command in app with [backupByFlagsCommand].
 func chooseBackupForm(app *cli.App, args []string) []string {
+	if len(args) == 2 && args[1] == "backup" { // a script with an empty variable must not continue without a backup
+		named(app.Commands, "backup").Action = func(*cli.Context) error {
+			return usagef("backup needs a target or a subcommand, for example: skerry backup create DIR/")
+		}
+	}
 	if len(args) < 3 || args[1] != "backup" || args[2] == "--help" || args[2] == "-h" || args[2] == completionFlag {
 		return args
 	}

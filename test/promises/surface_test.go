@@ -188,15 +188,13 @@ func routes(t *testing.T, released []string) (all []string) {
 	return all
 }
 
-// constants returns the constant strings in the package in dir that match a pattern.
-func constants(t *testing.T, dir string, pattern *regexp.Regexp) (all []string) {
+// sources parses the package in dir, without its tests.
+func sources(t *testing.T, fset *token.FileSet, dir string) (files []*ast.File) {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	fset := token.NewFileSet()
-	var files []*ast.File
 	for _, name := range names {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
@@ -207,6 +205,14 @@ func constants(t *testing.T, dir string, pattern *regexp.Regexp) (all []string) 
 		}
 		files = append(files, file)
 	}
+	return files
+}
+
+// constants returns the constant strings in the package in dir that match a pattern.
+func constants(t *testing.T, dir string, pattern *regexp.Regexp) (all []string) {
+	t.Helper()
+	fset := token.NewFileSet()
+	files := sources(t, fset, dir)
 	// Imports stay unresolved. The patterns need only constants of the package itself.
 	info := types.Info{Types: map[ast.Expr]types.TypeAndValue{}}
 	check := types.Config{Error: func(error) {}}
