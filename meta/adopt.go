@@ -36,7 +36,7 @@ type adoption struct {
 // MarkAdoptable allows [Store.AdoptTags] for the tags that exist now, until they are written again. It returns
 // [ErrLevel] if the cluster has an older node.
 func (s *Store) MarkAdoptable(ctx context.Context) error {
-	if err := s.RequireFleets(ctx); err != nil {
+	if err := s.Require(ctx, ManagedSites); err != nil {
 		return err
 	}
 	return s.PutSecret(ctx, adoptableSecret, strconv.AppendInt(nil, s.now().UnixMilli(), 10))

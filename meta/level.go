@@ -1,7 +1,6 @@
 package meta
 
 import (
-	"context"
 	"fmt"
 	"strings"
 )
@@ -26,15 +25,12 @@ func (s *Store) allowed(t *commandType, body stamped) error {
 	return nil
 }
 
-// require raises the cluster to the level of a command, which must change nothing else.
-func (s *Store) require(ctx context.Context, empty stamped) error {
+// level returns the highest level of any command that was applied.
+func (db *DB) level() (uint16, error) {
 	var c clusterRecord
-	err := s.view(func(tx *txn) (err error) {
+	err := db.view(func(tx *txn) (err error) {
 		c, err = getCluster(tx)
 		return err
 	})
-	if err != nil || c.level >= typeOf(empty).level {
-		return err
-	}
-	return s.propose(ctx, empty, nil)
+	return c.level, err
 }

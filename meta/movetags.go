@@ -57,11 +57,6 @@ func (s *Store) MoveTags(ctx context.Context, moves []TagMove, actor string) (er
 	return nil
 }
 
-// RequireMoveTags returns [ErrLevel] unless all nodes know [Store.MoveTags]. After a success, no older node can join.
-func (s *Store) RequireMoveTags(ctx context.Context) error {
-	return s.require(ctx, moveTags{stamp: s.stamp("")})
-}
-
 func (c *change) moveTags(cmd *moveTags) (any, error) {
 	if len(cmd.Moves) > movesMax {
 		return nil, ErrName

@@ -2,7 +2,6 @@ package meta
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 )
@@ -48,8 +47,8 @@ func (s *Store) PutNode(ctx context.Context, n Node, actor string) (NodeID, erro
 		if n == old {
 			return old.ID, nil
 		}
-		if old.Level < n.Level { // the time for going back begins again
-			if err := s.DeleteSecret(ctx, upgradedSecret); err != nil && !errors.Is(err, ErrNotFound) {
+		if old.Level < n.Level {
+			if err := s.noteUpgrade(ctx, old.Level); err != nil {
 				return 0, err
 			}
 		}

@@ -100,6 +100,11 @@ func (s *Store) propose(ctx context.Context, body stamped, reply any) error {
 
 // proposeAs is like propose, but can also propose a revision. t must be the type of body, or its revision.
 func (s *Store) proposeAs(ctx context.Context, t *commandType, body stamped, reply any) error {
+	return s.proposeFor(ctx, "", t, body, reply)
+}
+
+// replicate does the work of propose. Only proposeFor may call it.
+func (s *Store) replicate(ctx context.Context, t *commandType, body stamped, reply any) error {
 	if err := s.allowed(t, body); err != nil {
 		return err
 	}

@@ -32,12 +32,7 @@ func (s *Store) Founded(ctx context.Context) error {
 // database again. Commands that no user has asked for must wait until it returns nil. The first call after the upgrade
 // of the last node starts the time for going back.
 func (s *Store) upgradeFinal(ctx context.Context, t *commandType) error {
-	var cl clusterRecord
-	err := s.view(func(tx *txn) (err error) {
-		cl, err = getCluster(tx)
-		return err
-	})
-	if err != nil || cl.level >= t.level {
+	if level, err := s.level(); err != nil || level >= t.level {
 		return err
 	}
 	if err := s.allowed(t, nil); err != nil {

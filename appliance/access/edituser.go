@@ -97,7 +97,7 @@ func (o accounts) storeEdit(ctx context.Context, a meta.Account, actor string) e
 		}
 	}
 	if auth.Disabled(a) {
-		if err := o.access.Meta.RequireFleets(ctx); err != nil { // nodes below its level would let the user in
+		if err := o.access.Meta.Require(ctx, meta.DisabledUsers); err != nil { // older nodes would let the user in
 			return fmt.Errorf("disable %s: %w", a.Name, err)
 		}
 	}

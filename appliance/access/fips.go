@@ -18,7 +18,7 @@ const rehashAgain = 10 * time.Second
 func (a *Control) hashPassword(ctx context.Context, chosen string) (string, error) {
 	scheme := auth.HashPassword
 	if fips140.Enabled() {
-		switch err := a.Meta.RequireFleets(ctx); { // its level has PBKDF2; afterwards no older node can join
+		switch err := a.Meta.Require(ctx, meta.FIPSPasswords); {
 		case err == nil:
 			scheme = auth.HashPasswordFIPS
 		case !errors.Is(err, meta.ErrLevel):

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -211,6 +212,7 @@ func (c *Client) stream(ctx context.Context, path string, in any, each func(even
 		} else if err != nil {
 			return fmt.Errorf("read response: %w", err)
 		}
+		outcome.Warn(ctx, e.Warnings...)
 		if e.Failure != nil {
 			return e.Failure
 		}

@@ -166,11 +166,11 @@ func (h *handler) stream(ctx context.Context, w http.ResponseWriter, f func(send
 	}
 	err := f(send)
 	if err == nil {
-		send(event{Done: true})
+		send(event{Done: true, Warnings: outcome.Warnings(ctx)})
 		return
 	}
 	outcome.Of(ctx).Err = err
 	if ctx.Err() == nil {
-		send(event{Failure: h.failure(err)})
+		send(event{Failure: h.failure(err), Warnings: outcome.Warnings(ctx)})
 	}
 }

@@ -100,6 +100,8 @@ type Status struct {
 	Contents meta.Stats         `json:"contents"`
 	// Pruning is the state of the automatic deletion of tags and manifests.
 	Pruning PruningStatus `json:"pruning"`
+	// Rollback is absent if it is unknown, or if the registry is older than 1.3.0.
+	Rollback *meta.Rollback `json:"rollback,omitempty"`
 	// Clock describes a jump or a correction of the time of the registry. It is absent if there was no such event.
 	Clock string `json:"clock,omitempty"`
 	// FIPS is absent on older versions, and in a partial status.
@@ -389,4 +391,6 @@ type event struct {
 	Problem *meta.Problem `json:"problem,omitempty"`
 	Failure *Failure      `json:"failure,omitempty"`
 	Done    bool          `json:"done,omitempty"`
+
+	Warnings []string `json:"warnings,omitempty"` // only in the last event
 }

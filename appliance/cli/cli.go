@@ -129,7 +129,7 @@ func applySharedHandling(commands []*cli.Command) {
 			}
 		}
 		if usesContext(c) {
-			c.Action = inContext(c.Action)
+			c.Action = printingWarnings(inContext(c.Action))
 			shortenHelp(c)
 		}
 		applySharedHandling(c.Subcommands)

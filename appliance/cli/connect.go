@@ -81,7 +81,7 @@ func connect(c *cli.Context) (*api.Client, error) {
 		return nil, err
 	}
 	return &api.Client{
-		HTTP: &http.Client{Transport: transport},
+		HTTP: &http.Client{Transport: warningTransport{transport}},
 		Base: strings.TrimSuffix(c.String("server"), "/"),
 		User: name, Password: password,
 	}, nil
@@ -230,5 +230,5 @@ func connectSocket(data string) *api.Client {
 		return conn, err
 	}
 	transport := &http.Transport{DialContext: dial, ExpectContinueTimeout: time.Second}
-	return &api.Client{HTTP: &http.Client{Transport: transport}, Base: localBase}
+	return &api.Client{HTTP: &http.Client{Transport: warningTransport{transport}}, Base: localBase}
 }

@@ -17,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 func statusCommand() *cli.Command {
@@ -62,6 +63,7 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 		row(w, "Zone", s.Zone)
 	}
 	row(w, "Version", s.Version)
+	row(w, "Rollback", rollbackText(s.Rollback))
 	row(w, "Started", human.Time(s.Started))
 	row(w, "Reads", yes(s.ReadReady))
 	row(w, "Writes", yes(s.WriteReady), s.WriteError)
@@ -104,6 +106,19 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 		conditionRows(w, s.Conditions)
 	}
 	findingRows(w, verdict.Findings)
+}
+
+// rollbackText describes whether a rollback is possible. r may be nil.
+func rollbackText(r *meta.Rollback) string {
+	switch {
+	case r == nil:
+		return "unknown"
+	case !r.Possible:
+		return "not possible"
+	case r.Until == nil:
+		return "possible to " + r.To + ", until a day after the last node's upgrade"
+	}
+	return "possible to " + r.To + ", until " + r.Until.UTC().Format("2006-01-02 15:04 UTC")
 }
 
 // fipsRows shows the FIPS mode. f is nil if the registry is too old to report it.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/images/catalog"
@@ -145,7 +146,7 @@ func (c *console) visit(w http.ResponseWriter, r *http.Request) {
 	}
 	r, cancel := withTimeout(r, limit)
 	defer cancel()
-	v := &visit{console: c, w: w, r: r}
+	v := &visit{console: c, w: w, r: r.WithContext(outcome.WithWarnings(r.Context()))}
 	at, known := c.Authority.Address(r)
 	v.at, v.secure = at, known && at.Scheme == "https"
 	err := v.resume()

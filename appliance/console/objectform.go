@@ -252,7 +252,7 @@ func (v *visit) applyObject(k objectKind) error {
 		p.Deletes = v.previewRetention(doc)
 	}
 	p.Changes = a.Changes
-	p.Warnings = a.Warnings
+	p.Warnings = append(v.warnings(), a.Warnings...)
 	p.Open = true
 	return v.showObject(k, p)
 }

@@ -2,10 +2,13 @@ package console
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"time"
+
+	"skerry.dev/skerry/appliance/api/outcome"
 )
 
 const (
@@ -44,6 +47,9 @@ func (r result) Class() string {
 
 // done redirects to a page of the console, which shows the result.
 func (v *visit) done(to string, r result) error {
+	if warnings := v.warnings(); warnings != nil {
+		r.Sign, r.Lines = "warn", append(warnings, r.Lines...)
+	}
 	r.Title = shorten(r.Title)
 	if more := len(r.Lines) - linesMax; more > 0 {
 		r.Lines = append(r.Lines[:linesMax:linesMax], fmt.Sprintf("And %d more.", more))
@@ -58,6 +64,14 @@ func (v *visit) done(to string, r result) error {
 	v.setResult(v.Authority.Seal(cookieResult, text), resultSeconds)
 	v.leadTo(safeRedirectPath(to))
 	return nil
+}
+
+// warnings returns the warnings that the control API has given during this visit, as sentences.
+func (v *visit) warnings() (all []string) {
+	for _, text := range outcome.Warnings(v.r.Context()) {
+		all = append(all, inWords(errors.New(text)))
+	}
+	return all
 }
 
 func (v *visit) setResult(sealed string, seconds int) {

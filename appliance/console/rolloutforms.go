@@ -103,6 +103,7 @@ func (v *visit) pinRollout(pin api.RolloutPin, button, title string) error {
 		q.Lines = []string{p.Name + " will be pinned to " + human.Digest(p.Revision) + ", and will not follow pushes."}
 		q.Hidden = []hidden{{"revision", p.Revision.String()}}
 	}
+	q.Warning = strings.Join(v.warnings(), " ")
 	if p.Change != "" {
 		q.Lines = append(q.Lines, "Change at its sites: "+p.Change)
 	}

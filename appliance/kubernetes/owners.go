@@ -39,6 +39,14 @@ func (o operator) Owners(ctx context.Context) (*api.Owners, error) {
 	return s, err
 }
 
+// BlockedProjects returns the OpenShift projects that have locked repositories. It does not contact the cluster.
+func (i *Integration) BlockedProjects() ([]string, error) {
+	if i.kube == nil || i.kube.Lacks(kube.StreamsGroup) {
+		return nil, nil
+	}
+	return i.owners.Blocked()
+}
+
 func formerProject(e owner.Estate) api.FormerProject {
 	return api.FormerProject{
 		Namespace: e.Namespace, UID: e.UID, Locked: len(e.Locked), Retired: len(e.Retired), Blocks: e.Blocks,
@@ -75,6 +83,8 @@ func (o operator) Adopt(ctx context.Context, q api.AdoptRequest, actor string) (
 			continue
 		case err == nil && owners[e.Namespace] > 1 && !q.Empty:
 			err = errors.New("the name has had several owners; choose one with --from UID")
+		case err == nil && q.DryRun && q.Empty && len(e.Locked) > 0:
+			o.owners.Meta.Preview(ctx, meta.RetiredRepositories)
 		case err != nil, q.DryRun:
 		case q.Empty:
 			err = o.owners.Retire(ctx, e, actor)

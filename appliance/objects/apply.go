@@ -165,8 +165,14 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 	}
 	stored := meta.Resource{Kind: k.Name, Version: old.Version, Doc: next}
 	stored.Namespace, stored.Name = k.Place(d.Name)
+	if applied.Result != "unchanged" {
+		err = o.requireFeature(ctx, k, next, dryRun)
+	}
+	if err != nil {
+		return applied, err
+	}
 	if applied.Result != "unchanged" && !dryRun {
-		if err := o.prepare(ctx, k, old.Doc, next); err != nil {
+		if err := o.keepInForce(ctx, k, old.Doc, next); err != nil {
 			return applied, err
 		}
 		if stored, err = o.Meta.PutResource(ctx, stored); err != nil {
@@ -190,20 +196,6 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 	}
 	applied.Warnings, err = resource.Warnings(shown)
 	return applied, err
-}
-
-// prepare does what must be done before an object is stored. Sites and rollouts need all nodes to know them, because an
-// older leader would prune the images of rollouts.
-func (o *Objects) prepare(ctx context.Context, k resource.Kind, old, next []byte) error {
-	switch k.Name {
-	case resource.SiteKind:
-		return o.prepareSite(ctx, next)
-	case resource.RolloutKind:
-		return o.prepareRollout(ctx, next)
-	case resource.ScannerKind: // an older leader would evict the database; the kind has the level of fleets
-		return o.Meta.RequireFleets(ctx)
-	}
-	return o.keepInForce(ctx, k, old, next)
 }
 
 // keepInForce saves the Config that stays in force when the object becomes Unmanaged. It must run before the object is

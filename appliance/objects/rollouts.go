@@ -11,33 +11,54 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// prepareSite returns [meta.ErrLevel] unless all nodes know the fields of a Site.
-func (o *Objects) prepareSite(ctx context.Context, doc []byte) error {
-	s, err := resource.ReadSite(doc)
+// requireFeature returns [meta.ErrLevel] unless all nodes know the kind and the fields of an object. An older leader
+// would prune the images of rollouts, ignore a pin or an order, or evict the scan database. A dry run only warns if the
+// object would end the rollback.
+func (o *Objects) requireFeature(ctx context.Context, k resource.Kind, doc []byte, dryRun bool) (err error) {
+	var f meta.Feature
+	switch k.Name {
+	case resource.SiteKind:
+		f, err = siteFeature(doc)
+	case resource.RolloutKind:
+		f, err = rolloutFeature(doc)
+	case resource.ScannerKind:
+		f = meta.Scanners
+	default:
+		return nil
+	}
 	if err != nil {
 		return err
 	}
-	if s.Spec.Managed {
-		return o.Meta.RequireFleets(ctx)
+	if dryRun {
+		o.Meta.Preview(ctx, f)
+		return nil
 	}
-	return o.Meta.RequireMoveTags(ctx)
+	return o.Meta.Require(ctx, f)
 }
 
-// prepareRollout returns [meta.ErrLevel] unless all nodes know the fields of a Rollout. An older leader would ignore a
-// pin or an order, and send other images to the sites.
-func (o *Objects) prepareRollout(ctx context.Context, doc []byte) error {
-	r, err := resource.ReadRollout(doc)
-	if err != nil {
-		return err
+// siteFeature returns the newest feature that a Site uses.
+func siteFeature(doc []byte) (meta.Feature, error) {
+	s, err := resource.ReadSite(doc)
+	if s.Spec.Managed {
+		return meta.ManagedSites, err
 	}
+	return meta.Sites, err
+}
+
+// rolloutFeature returns the newest feature that a Rollout uses.
+func rolloutFeature(doc []byte) (meta.Feature, error) {
+	r, err := resource.ReadRollout(doc)
 	isNew := func(entry resource.RolloutImages) bool {
 		_, pattern := entry.Namespace()
 		return pattern || entry.Order != ""
 	}
-	if r.Spec.Revision != "" || slices.ContainsFunc(r.Spec.Images, isNew) {
-		return o.Meta.RequireFleets(ctx)
+	switch {
+	case r.Spec.Revision != "":
+		return meta.PinnedRollouts, err
+	case slices.ContainsFunc(r.Spec.Images, isNew):
+		return meta.OrderedRollouts, err
 	}
-	return o.Meta.RequireMoveTags(ctx)
+	return meta.Sites, err
 }
 
 // rolloutWarnings returns why an applied Rollout selects too much, or sends nothing. shown has its status.

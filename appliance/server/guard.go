@@ -15,9 +15,9 @@ import (
 const backupPath = api.Prefix + "/backup"
 
 // Guarded serves h, except for requests that [auth.Authority.CheckSender] refuses. The web console makes this check
-// itself, because it answers with a page. Guarded includes [Server.Audited].
+// itself, because it answers with a page. Guarded includes [Server.Audited], and sends warnings.
 func (s *Server) Guarded(h http.Handler) http.Handler {
-	h = s.Audited(h)
+	h = s.Audited(withWarnings(h))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path := r.URL.Path
 		err := s.Access.Authority.CheckSender(r)

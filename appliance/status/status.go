@@ -103,6 +103,9 @@ func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 	if s.RateWarnings, err = p.Objects.RateWarnings(); err != nil {
 		s.Unknown = append(s.Unknown, "cannot read the bandwidth limits: "+text(err))
 	}
+	if rollback, err := p.Meta.Rollback(); err == nil { // otherwise it is shown as unknown
+		s.Rollback = &rollback
+	}
 	s.Disk = p.diskStatus(usage)
 	s.Disk.Ephemeral = datadir.Volatile(p.Dir.Origin)
 	s.Disk.Evicted = p.Cache.Evictor.Status()

@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -63,6 +64,32 @@ func (o *Owners) Estates() (all []Estate, err error) {
 		return cmp.Or(strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.UID, b.UID))
 	})
 	return all, nil
+}
+
+// Blocked returns the names of the projects that cannot use a repository because it is locked. Unlike
+// [Owners.Estates], it reads only the repositories of namespaces with locks.
+func (o *Owners) Blocked() (names []string, err error) {
+	stored, err := deedKind.List(o.Meta.DB)
+	for _, r := range stored {
+		if !bytes.Contains(r.Doc, []byte(`"locks"`)) { // each scrape calls this, and a cluster has thousands of projects
+			continue
+		}
+		d, err := deedKind.Decode(r)
+		if err != nil {
+			return nil, err
+		}
+		if d.Owner.UID == "" {
+			continue
+		}
+		repos, err := o.repositories(r.Name)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(repos, func(n meta.Numbered) bool { _, locked := d.ownerOf(n.Number); return locked }) {
+			names = append(names, r.Name)
+		}
+	}
+	return names, err
 }
 
 // Refresh makes the record of a namespace match the cluster now. It returns [ErrNoProject] if there is no such project.

@@ -1,5 +1,7 @@
 // Package outcome passes the result of a request to the audit log, in cases where the status is not enough. A dry run
 // succeeds without any change, and a request that reports its progress gets the status 200 before it can fail.
+//
+// The package also carries warnings from the code that causes them to the user; see [Warn].
 package outcome
 
 import "context"

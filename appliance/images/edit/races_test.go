@@ -45,7 +45,7 @@ func index(name string) string {
 func overtaken(t *testing.T, otherTags ...string) (*edit.Editor, *http.Request) {
 	t.Helper()
 	store := metatest.Open(t)
-	if err := store.RequireMoveTags(t.Context()); err != nil { // as any conditional push does
+	if err := store.Require(t.Context(), meta.ConditionalTags); err != nil { // as any conditional push does
 		t.Fatal(err)
 	}
 	var noBlobs struct{ registry.Blobs }

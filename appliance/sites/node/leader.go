@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/meta"
@@ -33,6 +34,8 @@ type answer[A any] struct {
 	Value A      `json:"value"`
 	Error string `json:"error,omitempty"`
 	Kind  int    `json:"kind,omitempty"`
+
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // errorKinds returns the errors that decide the status of a response. New ones must be added at the end.
@@ -96,6 +99,7 @@ func onLeader[Q, A any](
 	if err != nil {
 		return a, fmt.Errorf("%w: ask the leader %s: %w", meta.ErrUnavailable, leader.Name, err)
 	}
+	outcome.Warn(ctx, got.Warnings...)
 	if got.Error == "" {
 		return got.Value, nil
 	}
@@ -116,13 +120,14 @@ func (s *Sites) AnswerNode(ctx context.Context, doc []byte) (any, error) {
 	if !known {
 		return nil, fmt.Errorf("%w: %.100q", peer.ErrUnknownCall, q.Call)
 	}
+	ctx = outcome.WithWarnings(ctx)
 	value, err := any(nil), errNoLeader
 	if s.Cluster.Leading() {
 		value, err = f(ctx, q.Value)
 	}
 	if err != nil {
 		kind := slices.IndexFunc(errorKinds(), func(kind error) bool { return errors.Is(err, kind) })
-		return answer[any]{Error: err.Error(), Kind: kind + 1}, nil
+		return answer[any]{Error: err.Error(), Kind: kind + 1, Warnings: outcome.Warnings(ctx)}, nil
 	}
-	return answer[any]{Value: value}, nil
+	return answer[any]{Value: value, Warnings: outcome.Warnings(ctx)}, nil
 }

@@ -1,0 +1,133 @@
+package meta
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"skerry.dev/skerry/appliance/api/outcome"
+)
+
+const (
+	// firstReleaseLevel is the level of release 1.0.
+	firstReleaseLevel = 8
+	// upgradedFromSecret is the name of the secret with the level that the nodes had before their last upgrade.
+	upgradedFromSecret = "upgraded-from"
+)
+
+// ReleaseBelow returns the newest release that cannot read data of a level, such as "1.2".
+func ReleaseBelow(level uint16) string {
+	switch {
+	case level > 12:
+		return "1.2"
+	case level > 11:
+		return "1.1"
+	}
+	return "1.0"
+}
+
+// A Rollback describes whether the release from before the last upgrade can be started again.
+type Rollback struct {
+	Possible bool `json:"possible"`
+	// To is that release, such as "1.2". It is absent unless a rollback is possible.
+	To string `json:"to,omitempty"`
+	// Until is when a possible rollback ends, unless a feature ends it earlier. It is absent until all nodes are upgraded.
+	Until *time.Time `json:"until,omitempty"`
+}
+
+// Rollback returns whether a rollback is possible now. It writes nothing.
+func (s *Store) Rollback() (Rollback, error) {
+	r, _, err := s.rollback()
+	return r, err
+}
+
+// rollback also returns the level of the older release.
+func (s *Store) rollback() (r Rollback, older uint16, err error) {
+	older = Level
+	for _, n := range s.Nodes() {
+		if !n.Gone() {
+			older = min(older, n.Level)
+		}
+	}
+	if older == Level {
+		end, begun := s.goBackEnd()
+		if !begun { // tryPulls begins it within minutes
+			end = s.now().Add(goBackTime)
+		}
+		if older, err = s.upgradedFrom(); err != nil || !s.now().Before(end) {
+			return Rollback{}, 0, err
+		}
+		r.Until = new(end.UTC().Truncate(time.Second))
+	}
+	if level, err := s.level(); err != nil || level > older {
+		return Rollback{}, 0, err
+	}
+	r.Possible, r.To = true, ReleaseBelow(older+1)
+	return r, older, nil
+}
+
+// Upgraded reports whether an older release has run the registry.
+func (db *DB) Upgraded() (bool, error) {
+	_, err := db.Secret(upgradedFromSecret)
+	if errors.Is(err, ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// upgradedFrom returns the level of the nodes before their last upgrade. Without a record, it is the previous level.
+func (db *DB) upgradedFrom() (uint16, error) {
+	v, err := db.Secret(upgradedFromSecret)
+	if errors.Is(err, ErrNotFound) {
+		return Level - 1, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	level, err := strconv.ParseUint(string(v), 10, 16)
+	return uint16(level), err
+}
+
+// noteUpgrade records that a node had an older level until now. The time for going back then begins again.
+func (s *Store) noteUpgrade(ctx context.Context, from uint16) error {
+	if err := s.DeleteSecret(ctx, upgradedSecret); err != nil && !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	return s.PutSecret(ctx, upgradedFromSecret, strconv.AppendUint(nil, uint64(from), 10))
+}
+
+// rollbackEndedBy returns the release to which a command of a level would end the rollback, or "". It ignores read
+// errors, because a warning must not fail a command.
+func (s *Store) rollbackEndedBy(level uint16) string {
+	if level <= firstReleaseLevel {
+		return ""
+	}
+	if have, err := s.level(); err != nil || have >= level {
+		return ""
+	}
+	if r, older, _ := s.rollback(); level > older {
+		return r.To
+	}
+	return ""
+}
+
+// proposeFor proposes a command, and warns if that has ended the rollback. Every command passes here, so no feature can
+// omit the warning. If feature is "", the type of the command determines it.
+func (s *Store) proposeFor(ctx context.Context, feature string, t *commandType, body stamped, reply any) error {
+	release := s.rollbackEndedBy(t.level)
+	err := s.replicate(ctx, t, body, reply)
+	if err == nil && release != "" {
+		feature = cmp.Or(feature, featureName(t), "the new data")
+		s.log.WarnContext(ctx, "rollback no longer possible", "version", release, "feature", feature)
+		warnOfRollback(ctx, release, feature)
+	}
+	return err
+}
+
+func warnOfRollback(ctx context.Context, release, feature string) {
+	outcome.Warn(ctx, fmt.Sprintf("after this change, a rollback to version %s needs a backup from before the upgrade, "+
+		"because that version does not support %s", release, feature))
+}
