@@ -24,11 +24,16 @@ func (c OIDCConfig) checkNamed(at *url.URL) error {
 	if !issuerName().MatchString(c.Name) {
 		return fmt.Errorf("name %q: expected up to 32 lowercase letters, digits and hyphens, such as github", c.Name)
 	}
-	public := []string{"token.actions.githubusercontent.com", "gitlab.com", "accounts.google.com"}
-	if len(c.RequiredClaims) == 0 && slices.Contains(public, strings.ToLower(at.Hostname())) {
+	if len(c.RequiredClaims) == 0 && IsPublicIssuer(at) {
 		return fmt.Errorf("anybody can get a token from %s: set required-claims to accept only your organization", at.Host)
 	}
 	return nil
+}
+
+// IsPublicIssuer reports whether an issuer is known to give tokens to anybody.
+func IsPublicIssuer(at *url.URL) bool {
+	public := []string{"token.actions.githubusercontent.com", "gitlab.com", "accounts.google.com"}
+	return slices.Contains(public, strings.ToLower(at.Hostname()))
 }
 
 // key identifies the issuer in URLs. With a colon, it is the prefix of a named issuer's users and groups. No account

@@ -48,7 +48,7 @@ func modeProblems(s api.Status) []problem.Problem {
 
 // slowProblems returns the problems that the parts cannot tell from memory.
 func (p *Parts) slowProblems() []problem.Problem {
-	return slices.Concat(p.Backups.RecipientProblems(), p.Access.TokenProblems())
+	return slices.Concat(p.Backups.RecipientProblems(), p.Access.TokenProblems(), p.upgradeSteps())
 }
 
 // list returns the final list for a status that has the problems of the parts. It is never nil.

@@ -27,6 +27,12 @@ func (w *world) estates() []owner.Estate {
 	return all
 }
 
+func (w *world) blocked() string {
+	names, err := w.node().Owners.Blocked()
+	w.must(err)
+	return strings.Join(names, " ")
+}
+
 // shop returns a world in which a project has pushed an image, and no Syncer runs.
 func shop(t *testing.T) (w *world, d string) {
 	t.Helper()
@@ -83,7 +89,11 @@ func TestRepositoriesThatOthersMayNeedAreOnlyLocked(t *testing.T) {
 			w.must(w.may(kube.Push, "shop/new"))
 			w.must(w.mayAs(kube.User{Name: "root"}, kube.Pull, "shop/app"))
 
+			before := w.blocked()
 			w.must(w.node().Owners.Adopt(t.Context(), w.estates()[0], "root"))
+			if after := w.blocked(); before != "shop" || after != "" {
+				t.Errorf("blocked projects: %q, and %q after the adoption; want shop, and none", before, after)
+			}
 			w.has("shop/app", "v", d)
 			w.names("shop/copy", "v", d)
 		})
@@ -115,6 +125,9 @@ func TestDataOfAnEarlierReleaseGetsItsOwners(t *testing.T) {
 	w.push("loaded/deep/app", "", "one") // no stream and no user of the cluster touches it
 	recorded("NamespaceOwner", "loaded")
 	stop()
+	if got := w.blocked(); got != "" {
+		t.Errorf("blocked projects: %q, but the locked repository has no project", got)
+	}
 	for _, namespace := range []string{"orphan", "future", "loaded"} {
 		w.reuse(namespace)
 	}

@@ -58,6 +58,13 @@ const (
 	OrderPushed  = "pushed"
 )
 
+// IsVersion reports whether a tag is a version for [OrderVersion]. A bare number is none, even with a suffix, because
+// it may be a commit or a date.
+func IsVersion(tag string) bool {
+	numbers, _, _ := strings.Cut(tag, "-")
+	return strings.ContainsAny(numbers, "v.") && len(ByVersion([]string{tag})) == 1
+}
+
 // RolloutImages selects tags of one repository, or of each repository in a namespace.
 type RolloutImages struct {
 	Repository string `json:"repository"`

@@ -176,6 +176,7 @@ func (r *replacement) nextOwner() {
 	}
 	r.gets(tokens["unseen"], "unseen/no/stream/manifests/v", http.StatusForbidden, "skerry kube adopt unseen")
 	r.prints("kube status", 0, "skerry kube adopt unseen")
+	r.prints("status", 0, "RepositoriesLocked")
 	r.prints("kube adopt --all --dry-run", 0, "would be adopted")
 	r.prints("kube adopt unseen", 0, "adopted")
 	r.gets(tokens["unseen"], "unseen/no/stream/manifests/v", http.StatusOK, "")

@@ -85,6 +85,7 @@ var (
 	NodeBehind         = row("NodeBehind", Warning, Cluster, "Pulls by tag are rejected.", Degrades)
 	NodeCopied         = row("NodeCopied", Warning, Cluster, "A node was started twice.", Degrades)
 	NodeRemoved        = row("NodeRemoved", Warning, Cluster, "This node was removed from the registry.", Degrades)
+	UpgradeUnfinished  = row("UpgradeUnfinished", Note, Cluster, "Some nodes run an older release.")
 	TwoRegistries      = row("TwoRegistries", Warning, Cluster, "The nodes belong to different registries.", Degrades)
 	AddressUnreachable = row("AddressUnreachable", Warning, Cluster, "Other nodes cannot reach this node.", Degrades)
 	DNSUnavailable     = row("DNSUnavailable", Warning, Cluster, "DNS does not respond.", Degrades)
@@ -149,6 +150,7 @@ var (
 var (
 	VerificationFailed = row("VerificationFailed", Warning, Kubernetes, "An object of the cluster is invalid.", Degrades)
 	ConfigNotApplied   = row("ConfigNotApplied", Warning, Kubernetes, "A part of the cluster's Config is not applied.")
+	RepositoriesLocked = row("RepositoriesLocked", Note, Kubernetes, "Some projects have locked repositories.")
 	NodeCAMissing      = row("NodeCADaemonControllerDegraded", Warning, Kubernetes, "The DaemonSet node-ca is missing.")
 
 	KubernetesAway = row("KubernetesAway", Warning, Kubernetes,
@@ -189,6 +191,8 @@ var (
 	LDAPCheck    = row("LDAPCheck", Warning, Logins, "Some users or roles are out of sync with a directory.")
 	LDAPInsecure = row("LDAPInsecure", Warning, Logins, "Passwords go to a directory in clear text.")
 	OIDCFails    = row("OIDCFails", Warning, Logins, "Logins with an OIDC issuer can fail.", Local)
+
+	OIDCIssuerPublic = row("OIDCIssuerPublic", Warning, Logins, "Strangers can log in with the OIDC issuer.", Local)
 )
 
 // These are the reasons about tokens.
@@ -232,6 +236,8 @@ var (
 	SitesHeld       = row("SitesHeld", Warning, Sites, "The sites get no changes, because this registry was restored.")
 	RolloutDegraded = row("RolloutDegraded", Warning, Sites, "A rollout accepts no new images.")
 	SitesFailed     = row("SitesFailed", Warning, Sites, "Some sites have failed.")
+
+	RolloutUnordered = row("RolloutUnordered", Note, Sites, "Other tags can displace the releases of a rollout.")
 )
 
 // These are the reasons about vulnerability scans.

@@ -2,7 +2,6 @@ package centre
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/opencontainers/go-digest"
 
@@ -86,16 +85,9 @@ func firstImages(ranked []sites.Image, n int) (chosen []sites.Image) {
 	return chosen
 }
 
-// isVersion reports whether a tag is a version. A bare number is none, even with a suffix, because it may be a commit
-// or a date.
-func isVersion(tag string) bool {
-	numbers, _, _ := strings.Cut(tag, "-")
-	return strings.ContainsAny(numbers, "v.") && len(resource.ByVersion([]string{tag})) == 1
-}
-
 // versions returns the images whose tags are versions, the highest first.
 func versions(images []sites.Image) []sites.Image {
-	return slices.DeleteFunc(byVersion(images), func(i sites.Image) bool { return !isVersion(string(i.Tag)) })
+	return slices.DeleteFunc(byVersion(images), func(i sites.Image) bool { return !resource.IsVersion(string(i.Tag)) })
 }
 
 // byVersion is like versions, but takes bare numbers for versions, as rollouts without an order do.

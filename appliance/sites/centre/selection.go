@@ -117,7 +117,7 @@ func (c *Centre) tagged(repo meta.RepoName, fits func(string) bool) (all []sites
 func (c *Centre) candidates(r *rollout, repo meta.RepoName, n int) (*candidates, error) {
 	all := &candidates{spec: r.Spec.Images[n], present: r.tags}
 	images, err := c.tagged(repo, func(tag string) bool {
-		return r.Fits[n](tag) && (all.spec.Order != resource.OrderVersion || isVersion(tag))
+		return r.Fits[n](tag) && (all.spec.Order != resource.OrderVersion || resource.IsVersion(tag))
 	})
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -82,7 +83,7 @@ func (c *Centre) describeUnreplaced(r *rollout, w api.Withdrawal) string {
 	case !slices.ContainsFunc(r.banned.without(r.images), inRepository):
 		return fmt.Sprintf("has no other image of %s, so its sites may be left with none; push a working version",
 			w.Repository)
-	case !isVersion(string(r.images[at].Tag)):
+	case !resource.IsVersion(string(r.images[at].Tag)):
 		return fmt.Sprintf("has no earlier image for %s, so its sites lose this tag", r.images[at])
 	}
 	return ""

@@ -1,0 +1,115 @@
+package status
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+const (
+	versionTagsMax = 1000 // how many tags of a repository are searched for a version
+	projectsMax    = 5    // how many projects a problem names
+)
+
+// upgradeSteps returns the open steps of the upgrade checklists that no other problem names. It reads only local data.
+func (p *Parts) upgradeSteps() []problem.Problem {
+	rollouts, err := unorderedRollouts(p.Meta)
+	projects, projectsErr := p.Kubernetes.BlockedProjects()
+	all := slices.Concat(publicIssuer(p.Settings.OIDC.Issuer), olderNodes(p.Meta.Nodes(), p.Cluster.Server),
+		lockedRepositories(projects), rollouts)
+	if err := errors.Join(err, projectsErr); err != nil {
+		all = append(all, problem.StateUnknown.New("cannot check the upgrade steps: "+text(err)))
+	}
+	return all
+}
+
+// publicIssuer checks the setting oidc-issuer, which cannot require claims.
+func publicIssuer(issuer string) []problem.Problem {
+	at, err := url.Parse(issuer)
+	if err != nil || !auth.IsPublicIssuer(at) {
+		return nil
+	}
+	return problem.OIDCIssuerPublic.If("Anybody can get a token from " + at.Host + ", and with it the roles of " +
+		auth.GroupAuthenticated + ". Move oidc-issuer to a file in oidc-issuer-files, and set required-claims.")
+}
+
+// olderNodes ignores the server self, because its record is out of date for a moment after an upgrade.
+func olderNodes(nodes []meta.Node, self string) []problem.Problem {
+	var older []string
+	for _, n := range nodes {
+		if !n.Gone() && n.Level < meta.Level && n.Server != self {
+			older = append(older, fmt.Sprintf("%s (%s)", n.Name, n.Version))
+		}
+	}
+	if older == nil {
+		return nil
+	}
+	return problem.UpgradeUnfinished.If("Upgrade " + strings.Join(older, ", ") +
+		". Until then, new features and protections can be missing.")
+}
+
+func lockedRepositories(projects []string) []problem.Problem {
+	if len(projects) == 0 {
+		return nil
+	}
+	names := strings.Join(projects[:min(len(projects), projectsMax)], ", ")
+	if more := len(projects) - projectsMax; more > 0 {
+		names += fmt.Sprintf(" and %d more", more)
+	}
+	return problem.RepositoriesLocked.If("Repositories in " + names + " are older than their project. " +
+		"Run skerry kube status, and then skerry kube adopt.")
+}
+
+// unorderedRollouts returns a problem for each rollout that selects the newest versions without an order. In a new
+// registry, that is a choice and not an open step.
+func unorderedRollouts(store *meta.Store) (all []problem.Problem, err error) {
+	if upgraded, err := store.Upgraded(); err != nil || !upgraded {
+		return nil, err
+	}
+	rollback, err := store.Rollback()
+	if err != nil {
+		return nil, err
+	}
+	caution := ""
+	if rollback.To == meta.ReleaseBelow(meta.OrderedRollouts.About().Level) {
+		caution = " This ends the rollback to " + rollback.To + ", so do it last."
+	}
+	stored, err := store.Resources(resource.RolloutKind)
+	for _, r := range stored {
+		if lacks, err := lacksOrder(store.DB, r.Doc); err != nil {
+			return all, err
+		} else if lacks {
+			remedy := "Run skerry rollout edit " + r.Name + ", and set order: version beside newest." + caution
+			all = append(all, problem.RolloutUnordered.New(remedy).About("rollout/"+r.Name))
+		}
+	}
+	return all, err
+}
+
+// lacksOrder reports whether a Rollout has an entry with newest and without order that matches a version tag.
+func lacksOrder(db *meta.DB, doc []byte) (bool, error) {
+	r, err := resource.ReadRollout(doc)
+	if err != nil {
+		return false, err
+	}
+	for n, entry := range r.Spec.Images {
+		if _, pattern := entry.Namespace(); pattern || entry.Newest == 0 || entry.Order != "" {
+			continue // patterns are as new as orders
+		}
+		tags, _, err := db.Tags(meta.RepoName(entry.Repository), "", versionTagsMax)
+		if err != nil && !meta.Absent(err) {
+			return false, err
+		}
+		if slices.ContainsFunc(tags, func(t meta.Tag) bool { return resource.IsVersion(string(t)) && r.Fits[n](string(t)) }) {
+			return true, nil
+		}
+	}
+	return false, nil
+}

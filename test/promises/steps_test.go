@@ -1,0 +1,27 @@
+package promises_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTheStatusAsksForTheOrderOfReleases(t *testing.T) {
+	r := upgraded(t, "1.1.0")
+	r.image(r.User+":"+r.Password, "fleet/app", "1.0.0", "release")
+	r.image(r.User+":"+r.Password, "fleet/ci", "build-1", "build")
+	for _, c := range []struct {
+		rollout string
+		open    bool
+	}{
+		{"fleet/app", false},
+		{"fleet/ci --newest 2", false},
+		{"fleet/app --newest 2", true},
+		{"fleet/app --newest 2 --order version", false},
+	} {
+		r.both("rollout create base --replace " + c.rollout)
+		out, _ := r.both("status")
+		if strings.Contains(out, "RolloutUnordered") != c.open || strings.Contains(out, "ends the rollback") != c.open {
+			t.Errorf("with %s, the step must be named: %v\n%s", c.rollout, c.open, out)
+		}
+	}
+}
