@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/kube/resource"
 )
 
 // A watched node has all views of its problems.
@@ -225,6 +226,8 @@ func TestTheProblemsOfANodeShowOnceOnTheOthers(t *testing.T) {
 		}
 	})
 	n := &node{t: t, a: nodes[0], url: "https://" + nodes[0].Addr().String(), password: password, over: client}
+	third := &node{t: t, a: nodes[2], url: "https://" + nodes[2].Addr().String(), password: password, over: client}
+	third.push("team/app", "1", []byte("layer")) // a node without blobs would accept a new directory
 	if err := os.Rename(filepath.Join(last.Data, "storage"), filepath.Join(last.Data, "lost")); err != nil {
 		t.Fatal(err)
 	}
@@ -241,4 +244,21 @@ func TestTheProblemsOfANodeShowOnceOnTheOthers(t *testing.T) {
 			t.Errorf("%s: %+v", state, c)
 		}
 	}
+}
+
+func TestUnusableSecretsOfKubernetesAreProblems(t *testing.T) {
+	t.Parallel()
+	silent := httptest.NewServer(http.NotFoundHandler())
+	atEnd(t, silent.Close)
+	w := watch(t, appliance.Config{Kubeconfig: kubeconfig(t, silent.URL)})
+	w.config("{replicas: 1, routes: [{name: r, hostname: r.example, secretName: tls}]}")
+	for _, name := range []string{"tls", resource.PullSecret} {
+		w.apply("apiVersion: v1\nkind: Secret\nmetadata: {name: " + name + "}\nstringData: {wrong-key: x}")
+	}
+	inPods := resource.Kubernetes{Kinds: []string{"Config"}, Workload: &resource.Workload{}}
+	if err := w.a.Note(t.Context(), inPods); err != nil {
+		t.Fatal(err)
+	}
+	w.agree(1, problem.RouteDegraded, problem.PullSecretInvalid)
+	w.wantCondition("Degraded", "False", "")
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -367,6 +368,22 @@ type Applied struct {
 	Changes  []resource.Change `json:"changes,omitempty"`
 	Warnings []string          `json:"warnings,omitempty"` // about degraded conditions, and fields without an effect
 	Document json.RawMessage   `json:"document"`           // the resulting object, with its status
+
+	// Namesake is an object of the Kubernetes cluster, as NAMESPACE/NAME. It replaces this Secret or ConfigMap as soon as
+	// another object names it.
+	Namesake string `json:"namesake,omitempty"`
+}
+
+// CheckNamesakes returns [ErrConflict] if one of the objects would be replaced by its namesake. It is for the dry run of
+// a caller that is about to name these objects.
+func CheckNamesakes(all ...Applied) error {
+	for _, a := range all {
+		if a.Namesake != "" {
+			return fmt.Errorf("%w: the Kubernetes cluster has %s, which would replace %s; use that object, or another name",
+				ErrConflict, a.Namesake, a.Object)
+		}
+	}
+	return nil
 }
 
 // A Failure is the body of every response whose status is not 2xx. It has the format of metav1.Status in Kubernetes.

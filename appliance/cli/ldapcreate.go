@@ -91,6 +91,9 @@ func createLDAP(c *cli.Context) error {
 	}
 	applied, err := applyAll(c, client, docs, true)
 	if err == nil {
+		err = api.CheckNamesakes(applied...)
+	}
+	if err == nil {
 		err = tryLDAP(c, client, args[0], q)
 	}
 	if err == nil && !c.Bool("dry-run") {

@@ -93,6 +93,10 @@ func (v *visit) storeSigningSecret(name, secret string, dryRun bool) error {
 	if err != nil {
 		return err
 	}
-	_, err = v.control().ApplyObject(v.r.Context(), api.ApplyRequest{Document: doc, DryRun: dryRun})
+	would, err := v.control().ApplyObject(v.r.Context(), api.ApplyRequest{Document: doc, DryRun: true})
+	if err := cmp.Or(err, api.CheckNamesakes(would)); err != nil || dryRun {
+		return err
+	}
+	_, err = v.control().ApplyObject(v.r.Context(), api.ApplyRequest{Document: doc})
 	return err
 }

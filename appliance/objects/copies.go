@@ -116,7 +116,7 @@ func (o *Objects) followNamed(ctx context.Context, k resource.Kind, doc []byte) 
 func (o *Objects) refresh(ctx context.Context, q resource.Search, deadline time.Time) (reading, error) {
 	have, found, err := o.compare(ctx, q, deadline)
 	switch {
-	case err != nil, found.Problem != "":
+	case err != nil, found.Doc == nil && found.Problem != "":
 		return reading{Problem: found.Problem}, err
 	case found.Doc == nil && have.Copied():
 		return reading{Namespace: found.At.Namespace, Orphan: have.Version}, nil
@@ -127,7 +127,7 @@ func (o *Objects) refresh(ctx context.Context, q resource.Search, deadline time.
 	if errors.Is(err, api.ErrInvalid) {
 		return reading{Problem: plain.Line(fmt.Sprintf("correct %s %s: %v", q.Kind, found.At, err))}, nil
 	}
-	return reading{}, err
+	return reading{Problem: found.Problem}, err
 }
 
 // compare returns the registry's object and the cluster's object for a reference. A failure of the cluster is in
@@ -137,6 +137,10 @@ func (o *Objects) compare(
 ) (have target, found resource.Found, err error) {
 	if have, err = o.target(q.Reference); err != nil {
 		return have, found, err
+	}
+	if q.Kind == resource.SecretKind && q.Name == o.Settings.Peers.SecretName {
+		found.Problem = "the Secret " + q.Name + " lets nodes join, so it is never copied; use another name"
+		return have, found, nil
 	}
 	limited, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()

@@ -228,3 +228,11 @@ func TestARegistryBesideTheClusterReadsNothingWithoutTheConfig(t *testing.T) {
 		t.Errorf("asked for %v; status %+v", there.asked, s)
 	}
 }
+
+func TestTheClusterSecretIsNeverCopied(t *testing.T) {
+	n := newNode(t, func(c *objects.Config) { c.Kubernetes, c.Settings.Peers.SecretName = &cluster{value: "x"}, "key" })
+	n.nameKey()
+	if s := n.round(); n.key() != "" || !strings.Contains(s.Problem, "never copied") {
+		t.Errorf("%+v", s)
+	}
+}

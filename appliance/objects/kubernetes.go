@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
@@ -50,7 +51,7 @@ const (
 // checkOurs returns [api.ErrConflict] if the object is one of the Kubernetes cluster. A change here would be
 // overwritten from there.
 func (o *Objects) checkOurs(ctx context.Context, verb string, k resource.Kind, name string) error {
-	if k.Name == resource.SecretKind || k.Name == resource.ConfigMapKind {
+	if k.Referable() {
 		return o.checkNotFollowed(ctx, verb, k, name)
 	}
 	there, err := o.ClusterObjects()
@@ -83,4 +84,21 @@ func (o *Objects) checkNotFollowed(ctx context.Context, verb string, k resource.
 			api.ErrConflict, r, have.From, found.Problem, plain.Command("skerry", "delete", r.String()))
 	}
 	return nil
+}
+
+// withNamesake adds a warning to the result of an apply if nothing names the Secret or ConfigMap yet, and the registry's
+// namespace has one with its name.
+func (o *Objects) withNamesake(ctx context.Context, applied api.Applied, r resource.Reference) (api.Applied, error) {
+	all, err := o.searches()
+	named := slices.ContainsFunc(all, func(q resource.Search) bool { return q.Reference == r })
+	if err != nil || len(all) == 0 || named {
+		return applied, err
+	}
+	_, found, err := o.compare(ctx, resource.Search{Reference: r}, time.Now().Add(requestReadMax))
+	if found.Doc != nil {
+		applied.Namesake = found.At.String()
+		applied.Warnings = append(applied.Warnings,
+			applied.Namesake+" of the Kubernetes cluster replaces it as soon as an object names it")
+	}
+	return applied, err
 }

@@ -84,15 +84,24 @@ func (o operator) apply(ctx context.Context, doc []byte, dryRun bool) (api.Appli
 		return api.Applied{}, err
 	}
 	applied, err := o.objects.Apply(ctx, doc, dryRun)
-	if err != nil || dryRun || !d.Kind.Refers() || o.objects.Kubernetes == nil {
+	switch {
+	case err != nil || o.objects.Kubernetes == nil:
 		return applied, err
+	case d.Kind.Referable():
+		return o.objects.withNamesake(ctx, applied, resource.Reference{Kind: d.Kind.Name, Name: d.Name})
+	case d.Kind.Refers() && !dryRun:
+		return o.withReferences(ctx, applied, d)
 	}
+	return applied, nil
+}
+
+// withReferences copies what a stored object names from the Kubernetes cluster, and updates the result of its apply.
+func (o operator) withReferences(ctx context.Context, applied api.Applied, d resource.Document) (api.Applied, error) {
 	warnings, err := o.objects.followNamed(ctx, d.Kind, applied.Document)
 	if err != nil { // the object is stored
 		warnings = append(warnings, "its Secrets and ConfigMaps are not read from the Kubernetes cluster yet: "+err.Error())
 	}
-	applied.Document, err = o.Object(ctx, d.Kind.Name, d.Name) // the status depends on the copies
-	if err != nil {
+	if applied.Document, err = o.Object(ctx, d.Kind.Name, d.Name); err != nil { // the status depends on the copies
 		return applied, err
 	}
 	applied.Warnings, err = resource.Warnings(applied.Document)

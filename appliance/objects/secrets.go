@@ -52,3 +52,23 @@ func (o *Objects) TrustProblemOf(image []byte) (string, error) {
 	}
 	return resource.CheckCertificates(name, data), nil
 }
+
+// RouteCertificateProblems describes each route whose Secret exists, but has no usable certificate.
+func (o *Objects) RouteCertificateProblems(routes []resource.Route) (all []string, err error) {
+	for _, r := range routes {
+		if r.Secret == "" || r.Hostname == "" {
+			continue
+		}
+		secret, err := o.Secret(r.Secret)
+		if errors.Is(err, meta.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if _, _, err := resource.RouteCertificate(secret, r.Hostname, o.Now()); err != nil {
+			all = append(all, fmt.Sprintf("route %s (host %s), Secret %s: %v", r.Name, r.Hostname, r.Secret, err))
+		}
+	}
+	return all, nil
+}

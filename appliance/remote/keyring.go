@@ -246,3 +246,12 @@ func matchLabels(pattern, host string) bool {
 	}
 	return true
 }
+
+// CheckKeyring returns an error if [ReadKeyring] would skip credentials in a Secret, or the entire Secret.
+func CheckKeyring(secret map[string][]byte) error {
+	if len(secret) > 0 && len(secret[dockerConfigJSON])+len(secret[dockerConfig]) == 0 {
+		return errors.New("it has no key " + dockerConfigJSON)
+	}
+	_, err := ReadKeyring(secret)
+	return err
+}

@@ -130,7 +130,7 @@ func (s *Service) ask(ctx context.Context, q question) (a answer, err error) {
 		cause = " (" + err.Error() + ")"
 	}
 	return answer{}, unavailableError("no results from the scanning node " + spec.Node +
-		"; start it, or select another node with skerry scanner edit" + cause)
+		"; start it, or select another node with skerry patch scanner cluster -p 'spec: {node: NAME}'" + cause)
 }
 
 func (s *Service) forward(ctx context.Context, node string, q question) (a answer, err error) {

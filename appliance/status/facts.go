@@ -68,8 +68,10 @@ func (f Facts) Config(doc []byte, since resource.Since) (resource.ConfigFacts, e
 		status.Image = err.Error()
 	}
 	status.Image = cmp.Or(status.Image, there.Invalid[resource.ImageKind])
-	if pods == nil { // otherwise the Kubernetes cluster has Route objects
+	if pods == nil {
 		status.Routes, err = p.Objects.RouteProblems(c.Routes)
+	} else { // the Kubernetes cluster has the routes, and reports their other problems
+		status.RouteCertificates, err = p.Objects.RouteCertificateProblems(c.Routes)
 	}
 	return status, err
 }

@@ -41,7 +41,9 @@ func (s Source) Find(ctx context.Context, q resource.Search) resource.Found {
 		object, err := s.Cluster.Objects(kindOf(k).resource()).Namespace(p.Namespace).Get(ctx, p.Name, metav1.GetOptions{})
 		switch {
 		case err == nil:
-			return asCopy(object, q.Reference)
+			found := asCopy(object, q.Reference)
+			found.Problem = cmp.Or(found.Problem, none.Problem)
+			return found
 		case apierrors.IsNotFound(err):
 			if p.Namespace == s.Home() || s.Cluster.Serves(configGroup) {
 				none.At = cmp.Or(none.At, p)

@@ -110,6 +110,9 @@ func (c Config) notInForce(f ConfigFacts) (all []problem.Problem) {
 	if f.Move != nil && !f.Move.UnderWay {
 		all = append(all, problem.Reason(f.Move.Reason).New(f.Move.Text))
 	}
+	for _, text := range f.RouteCertificates { // the router may have a certificate of its own
+		all = append(all, problem.RouteDegraded.New(text).WithLine(""))
+	}
 	var routes []string
 	for _, r := range c.Routes {
 		if text := f.Routes[r.Name]; text != "" {

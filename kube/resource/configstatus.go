@@ -28,6 +28,8 @@ type ConfigFacts struct {
 	Overruled string
 	// Routes has the problem of each route that is not served as specified, by name.
 	Routes map[string]string
+	// RouteCertificates has the problems of the Secrets of routes that a Kubernetes cluster serves.
+	RouteCertificates []string
 	// Image is the reason why image.config cannot be read. Trust is the problem of its additionalTrustedCA. Both are "" if
 	// there is no problem.
 	Image, Trust string

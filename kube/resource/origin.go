@@ -69,7 +69,7 @@ type Search struct {
 type Found struct {
 	Doc     []byte // as the registry stores it
 	At      Place  // where the object is, or else where users should create it
-	Problem string // why the object cannot be read, and the remedy
+	Problem string // why the object, or a preferred one, cannot be read; with the remedy
 }
 
 // A ReferenceState tells which object is in force for a [Reference].

@@ -25,6 +25,9 @@ func optionalReferences() []Reference {
 	return []Reference{{SecretKind, PullSecret}, {ConfigMapKind, ImagePolicy}}
 }
 
+// Referable reports whether a [Reference] can name objects of the kind.
+func (k Kind) Referable() bool { return k.Name == SecretKind || k.Name == ConfigMapKind }
+
 // Refers reports whether objects of the kind can have references.
 func (k Kind) Refers() bool { return k.form.references != nil }
 

@@ -95,6 +95,7 @@ func (f *configured) policyOutOfReach() {
 
 	f.kubectl(fmt.Sprintf(create, "insecureAcceptAnything", "skerry"))
 	f.shows(policy, "insecureAcceptAnything")
+	f.shows("status", "configmap/image-policy: cannot be read")
 	f.kubectl("create clusterrole reader --verb get --resource secrets,configmaps")
 	f.kubectl("-n openshift-config create rolebinding reader --clusterrole reader --serviceaccount skerry:skerry")
 	f.shows(policy, "reject")
@@ -110,6 +111,8 @@ func (f *configured) readsNothingElse() {
 	f.kubectl("create namespace openshift-image-registry")
 	f.kubectl("-n openshift-image-registry create secret generic foreign --from-literal secret=one")
 	f.kubectl("-n skerry create secret generic unnamed --from-literal secret=one")
+	f.says("ldap create unnamed --url ldaps://corp.example --bind-dn cn=a --bind-password-file "+f.CA, 1,
+		"has skerry/unnamed, which would replace secret/unnamed")
 	f.says(createWebhook+"foreign", 0, "there is no Secret foreign")
 	f.says(createWebhook+"skerry", 0, "the token of a service account")
 

@@ -179,15 +179,13 @@ func (d *Directories) clientConfig(spec resource.LDAP, password string, ca []byt
 	if password == "" && spec.SecretName != "" {
 		stored, err := d.value(resource.SecretKind, spec.SecretName, resource.BindPasswordKey, resource.SecretData)
 		if err != nil {
-			return c, fmt.Errorf("spec.bindPassword: %w; run skerry secret create generic %s --from-file %s=FILE", err,
-				spec.SecretName, resource.BindPasswordKey)
+			return c, fmt.Errorf("spec.bindPassword: %w", err)
 		}
 		c.BindPassword = plain.Password(stored)
 	}
 	if len(ca) == 0 && spec.CAName != "" {
 		if c.CA, err = d.value(resource.ConfigMapKind, spec.CAName, resource.LDAPCAKey, resource.ConfigMapData); err != nil {
-			return c, fmt.Errorf("spec.ca: %w; run skerry configmap create %s --from-file %s=FILE", err, spec.CAName,
-				resource.LDAPCAKey)
+			return c, fmt.Errorf("spec.ca: %w", err)
 		}
 	}
 	return c, nil
@@ -198,14 +196,16 @@ func (d *Directories) value(kind, name, key string, decode func([]byte) (map[str
 	k, _ := resource.KindOf(kind)
 	r, err := d.cfg.Meta.Resource(kind, k.Namespace, name)
 	if errors.Is(err, meta.ErrNotFound) {
-		return nil, fmt.Errorf("there is no %s/%s", k.Short, name)
+		create := map[string]string{resource.SecretKind: "secret create generic", resource.ConfigMapKind: "configmap create"}
+		return nil, fmt.Errorf("there is no %s/%s; run skerry %s %s --from-file %s=FILE",
+			k.Short, name, create[kind], name, key)
 	}
 	if err != nil {
 		return nil, err
 	}
 	data, err := decode(r.Doc)
 	if err == nil && len(data[key]) == 0 {
-		err = fmt.Errorf("%s/%s has no key %s", k.Short, name, key)
+		err = fmt.Errorf("%s/%s has no key %s; add it", k.Short, name, key)
 	}
 	return data[key], err
 }

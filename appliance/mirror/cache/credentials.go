@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
@@ -89,6 +90,19 @@ func (l credentials) of(ctx context.Context, repo meta.RepoName) remote.Keyring 
 		return k.Keyring
 	}
 	return append(k.Keyring[:len(k.Keyring):len(k.Keyring)], l.read(ctx, "Secret "+resource.PullSecret, own)...)
+}
+
+// PullSecretProblems returns a problem if the credentials for all upstreams cannot be read.
+func (c *Cache) PullSecretProblems() []problem.Problem {
+	const object = "secret/" + resource.PullSecret
+	data, err := c.Objects.Secret(resource.PullSecret)
+	if err == nil {
+		err = remote.CheckKeyring(data)
+	}
+	if err == nil || errors.Is(err, meta.ErrNotFound) {
+		return nil
+	}
+	return []problem.Problem{problem.PullSecretInvalid.New("correct " + object + ": " + err.Error()).About(object)}
 }
 
 // read returns the logins in secrets. It logs and skips what it cannot parse. name is the source of the secrets.

@@ -48,6 +48,9 @@ func (s Setup) SetUpUpstream(ctx context.Context, q api.UpstreamSetup, actor str
 	if err != nil {
 		return r, err
 	}
+	if err := api.CheckNamesakes(applied...); err != nil {
+		return r, err
+	}
 	if !q.SkipTest {
 		if r.Passed, err = s.test(ctx, q, t.host()); err != nil {
 			r.Problem = err.Error()

@@ -63,7 +63,8 @@ func startNode(t *testing.T) *node {
 	}, time.Time{})
 	c.Follow(n.store.DB, false)
 	log := slog.New(slog.DiscardHandler)
-	o := objects.New(objects.Config{Meta: n.store, Kubernetes: true})
+	var anyCluster struct{ objects.Kubernetes } // the default pruner runs only with one
+	o := objects.New(objects.Config{Meta: n.store, Kubernetes: anyCluster})
 	kept := &keep.List{Kubernetes: n, Rollouts: n, GraphData: o.GraphData, ScanDatabase: o.ScanDatabase}
 	kept.Components = func(keep.Search) keep.Guard {
 		return func(context.Context) (meta.InUse, error) { return nil, nil }
