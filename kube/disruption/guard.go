@@ -29,11 +29,15 @@ const (
 	tellEvery = 15 * time.Second
 )
 
+// applyAgain is the remedy for a missing object or permission.
+const applyAgain = " Apply the manifests or the chart of this version."
+
 // API reads and changes the pods of this StatefulSet. [kube.Cluster] implements it.
 type API interface {
 	OwnSet(ctx context.Context) (*kube.Set, error)
 	WatchSet(ctx context.Context, s *kube.Set, changed func())
 	HoldPod(ctx context.Context, value string) error
+	HoldPolicyGap(ctx context.Context) (string, error)
 	DeletePod(ctx context.Context, p kube.SetPod) error
 	WarnPod(ctx context.Context, reason, message string) error
 }
@@ -59,6 +63,9 @@ type Guard struct {
 	upAt   map[string]time.Time // by UID: when a pod was last up, or first seen
 	ledAt  time.Time            // when this node last had a leader, or a missing pod explained why it had none
 	toldAt time.Time            // of the last event; zero while this pod has no obstacle
+
+	policy   string    // the last result of policyProblem
+	policyAt time.Time // of policy
 }
 
 // New returns a Guard. It does nothing until [Guard.Run] is called.
@@ -121,8 +128,33 @@ func (g *Guard) round(ctx context.Context) error {
 		return err
 	}
 	report := s.report()
+	if s.guarded(s.set.Own) {
+		report.Inactive = g.policyProblem(ctx)
+	}
 	g.report.Store(&report)
 	return nil
+}
+
+// policyProblem returns why rolling updates may ignore the labels, or "". The labels do not depend on the result.
+func (g *Guard) policyProblem(ctx context.Context) string {
+	if time.Since(g.policyAt) < readEvery {
+		return g.policy
+	}
+	ctx, cancel := context.WithTimeout(ctx, callMax)
+	defer cancel()
+	const unknown = "Cannot check the admission policy that holds rolling updates: "
+	switch gap, err := g.cfg.API.HoldPolicyGap(ctx); {
+	case apierrors.IsForbidden(err):
+		g.policy = unknown + "the permission to list it is missing. Holds work if the policy exists." + applyAgain
+	case err != nil:
+		g.policy = unknown + err.Error() + "."
+	case gap != "":
+		g.policy = "Rolling updates are not held, because " + gap + "." + applyAgain
+	default:
+		g.policy = ""
+	}
+	g.policyAt = time.Now()
+	return g.policy
 }
 
 // observe returns the present state.
@@ -201,7 +233,7 @@ func (g *Guard) failed(ctx context.Context, err error) {
 	if !noSet && len(g.cfg.Observe(ctx).Members) > 1 {
 		r.Inactive = "Cannot hold or release this pod: " + err.Error() + "."
 		if apierrors.IsForbidden(err) {
-			r.Inactive += " Apply the manifests or the chart of this version."
+			r.Inactive += applyAgain
 		}
 	}
 	if before := g.report.Swap(&r); before.Inactive == "" && r.Inactive != "" && ctx.Err() == nil {

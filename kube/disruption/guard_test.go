@@ -164,3 +164,26 @@ func TestFragileStatesAreReported(t *testing.T) {
 		says(t, report().Inactive, "")
 	})
 }
+
+func TestAMissingOrUnknownPolicyIsReported(t *testing.T) {
+	inactive := func(w *world) string {
+		w.pass(35)
+		return w.pods[0].guard.Report().Inactive
+	}
+	inWorld(t, 3, func(w *world) {
+		w.policyGap = "it is missing"
+		says(t, inactive(w), "Rolling updates are not held, because it is missing. Apply the manifests")
+		w.policyGap, w.policyErr = "", errors.New("timeout")
+		says(t, inactive(w), "Cannot check the admission policy that holds rolling updates: timeout")
+		w.policyErr = apierrors.NewForbidden(kube.Resource{}.GroupResource(), "", errors.New("no"))
+		w.drain(w.pods[2])
+		says(t, inactive(w), "Holds work if the policy exists. Apply the manifests")
+		says(t, w.pods[0].Hold, "all")
+		w.policyErr = nil
+		says(t, inactive(w), "")
+	})
+	inWorld(t, 1, func(w *world) { // a single pod is never held
+		w.policyGap = "it is missing"
+		says(t, inactive(w), "")
+	})
+}

@@ -35,6 +35,9 @@ type world struct {
 	events   []string
 	created  int
 	taken    func() // called after Kubernetes has taken a ready pod
+
+	policyGap string
+	policyErr error
 }
 
 // A pod is a replica with its node. It implements [disruption.API].
@@ -240,4 +243,10 @@ func (p *pod) DeletePod(ctx context.Context, which kube.SetPod) error {
 
 func (p *pod) WarnPod(ctx context.Context, reason, message string) error {
 	return p.call(ctx, func() { p.w.events = append(p.w.events, reason+": "+message) })
+}
+
+func (p *pod) HoldPolicyGap(context.Context) (string, error) {
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	return p.w.policyGap, p.w.policyErr
 }

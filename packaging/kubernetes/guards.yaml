@@ -63,6 +63,29 @@ spec:
   policyName: holds.skerry.skerry.dev
   validationActions: [Deny]
 ---
+# The status warns if the policy or its binding is missing. The pods find both by their label.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: skerry:holds
+rules:
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+    verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: skerry:holds
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: skerry:holds
+subjects:
+  - kind: ServiceAccount
+    name: skerry
+    namespace: skerry
+---
 # A Role of its own outlives an apply of older manifests, as the policy does. So the pods can still drop their labels.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

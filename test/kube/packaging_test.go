@@ -27,6 +27,7 @@ func TestTheManifestsAreAccepted(t *testing.T) {
 		accepted(t, p, p.Kubectl("kustomize", filepath.Join(packaging, "openshift")))
 	})
 	t.Run("a kustomization of one's own is accepted", func(t *testing.T) { kustomized(t, p, packaging) })
+	t.Run("pods notice a missing policy for holds", func(t *testing.T) { holdPolicy(t, p, packaging) })
 	t.Run("what the chart makes is accepted", func(t *testing.T) { charts(t, p, packaging) })
 	t.Run("an upgrade of the chart leaves the number of nodes alone", func(t *testing.T) { upgraded(t, p, packaging) })
 	t.Run("values take effect, or are rejected", func(t *testing.T) { chartValues(t, packaging) })
