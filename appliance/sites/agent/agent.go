@@ -105,6 +105,7 @@ type term struct {
 	refusal  string          // why the last state was not taken
 	client   *client         // nil until the first sync with a login
 	reported sites.Report    // the last report that was sent
+	failed   failures        // of the last pass
 }
 
 func newTerm() term { return term{run: rand.Text()[:8], begun: map[string]bool{}} }

@@ -56,6 +56,7 @@ type job struct {
 	opens    time.Duration // until the next window; 0 if one is open
 	report   sites.RolloutReport
 	notes    []string // about parts that do not come, although nothing has failed
+	rejected []string // the problems of report that only a change of tags can find
 }
 
 func (j *job) fail(format string, args ...any) {
@@ -66,7 +67,7 @@ func (j *job) fail(format string, args ...any) {
 // be read. Other errors are also in the report. The caller must hold a.mu.
 func (a *Agent) pass(ctx context.Context) (*pass, error) { return a.newPass(ctx, false) }
 
-// newPass is [Agent.pass]. With lookOnly, it changes nothing.
+// newPass is [Agent.pass]. With lookOnly, it changes nothing, and reports the failures of the last pass.
 func (a *Agent) newPass(ctx context.Context, lookOnly bool) (p *pass, err error) {
 	p = &pass{Agent: a, now: a.Now()}
 	if p.login, err = a.login(loginSecret); p.login == nil {
@@ -76,10 +77,17 @@ func (a *Agent) newPass(ctx context.Context, lookOnly bool) (p *pass, err error)
 		return nil, err
 	}
 	unwritable := a.Writable()
-	p.frozen = lookOnly || unwritable != nil || p.l.paused(p.now)
+	idle := unwritable != nil || p.l.paused(p.now)
+	p.frozen = lookOnly || idle
 	err = p.apply(ctx)
 	if p.dirty && !lookOnly {
 		err = errors.Join(err, a.save(ctx, p.l))
+	}
+	switch {
+	case lookOnly && !idle:
+		err = cmp.Or(err, p.recall(a.term.failed))
+	case !lookOnly && ctx.Err() == nil:
+		a.term.failed = p.failures(err)
 	}
 	p.finish(unwritable, err)
 	return p, err
@@ -326,12 +334,12 @@ func (p *pass) move(ctx context.Context, j *job, moves []meta.TagMove) bool {
 		p.Log.InfoContext(ctx, "tags of a rollout changed", "rollout", j.Name, "tags", len(moves))
 		return true
 	case is:
-		j.fail("%v; no existing tag of the rollout moves until the rule at the site allows it", immutable)
+		j.reject(immutable.Error() + "; no existing tag of the rollout moves until the rule at the site allows it")
 	case errors.Is(err, meta.ErrConflict), errors.Is(err, meta.ErrNotFound): // a user was faster
 		j.report.Waits = "the tags of " + j.Name + " have not moved yet"
 		p.requestPass()
 	default:
-		j.fail("%v", err)
+		j.reject(err.Error())
 	}
 	return false
 }
