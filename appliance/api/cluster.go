@@ -56,6 +56,8 @@ type Member struct {
 	// Free and Capacity are the space for blobs at the last contact, in bytes.
 	Free     int64 `json:"freeBytes"`
 	Capacity int64 `json:"capacityBytes"`
+	// FreeUnknown is set if the member has not reported its free space, or could not measure it.
+	FreeUnknown bool `json:"freeUnknown,omitempty"`
 	// Behind is the number of log entries that the member had not applied at the last contact.
 	Behind uint64 `json:"behind"`
 	// ClockAhead is how many seconds the clock of the member was ahead of the median of all nodes.

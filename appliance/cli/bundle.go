@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -233,7 +234,7 @@ func loader(c *cli.Context, m *meter, dry bool) (l bundle.Loader, err error) {
 		return l, fmt.Errorf("%w; for a registry of another vendor, use --registry", err)
 	}
 	if err != nil || s.Policy == nil {
-		return l, err
+		return l, cmp.Or(err, s.Incomplete()) // a partial status omits the policy
 	}
 	l.Admit = func(ctx context.Context, a bundle.Arrival) (string, error) {
 		q := api.AdmitRequest{

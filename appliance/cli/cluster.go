@@ -96,8 +96,8 @@ func clusterMembers(c *cli.Context) error {
 	return show(c, all, func(w io.Writer) {
 		row(w, "NODE", "ZONE", "ADDRESS", "VOTE", "STATE", "SEEN", "BEHIND", "CLOCK", "FREE", "SIZE", "VERSION")
 		for _, m := range all {
-			row(w, m.Name, m.Zone, m.Address, vote(m), state(m), lastSeen(m), m.Behind, clockOf(m),
-				human.Size(m.Free), human.Size(m.Capacity), m.Version)
+			row(w, m.Name, m.Zone, m.Address, vote(m), state(m), lastSeen(m), measured(!m.Away(), m.Behind), clockOf(m),
+				measured(m.KnowsFree(), human.Size(m.Free)), measured(m.Capacity > 0, human.Size(m.Capacity)), m.Version)
 		}
 		for _, m := range all {
 			if m.Problem != "" {

@@ -151,7 +151,7 @@ func registryURL(c *cli.Context, client *api.Client) string {
 	if client.Base != localBase {
 		return client.Base
 	}
-	s, err := client.Status(c.Context)
+	s, err := client.FullStatus(c.Context)
 	if err != nil {
 		return "" // the path alone is still of use
 	}

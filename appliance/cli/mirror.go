@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -52,7 +53,7 @@ func mirrorStatus(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	s, err := client.Status(c.Context)
+	s, err := client.FullStatus(c.Context)
 	if err != nil {
 		return err
 	}
@@ -187,7 +188,7 @@ func planRows(w io.Writer, p api.MirrorPlan) {
 		if u.Left != nil {
 			left = human.Size(*u.Left)
 		}
-		if u.Images == 0 && len(u.Errors) > 0 {
+		if u.Unknown() {
 			row(w, u.Registry, "-", "-", "-", rate(u.Rate), left, "-", bound)
 			continue
 		}
@@ -199,12 +200,13 @@ func planRows(w io.Writer, p api.MirrorPlan) {
 		fresh += u.NewBytes
 	}
 	if len(p.Upstreams) > 1 {
-		row(w, "total", p.Images, human.Size(p.Bytes), human.Size(fresh), "", "", formatDuration(p.Seconds))
+		row(w, "total", p.Total(strconv.Itoa(p.Images)), p.Total(human.Size(p.Bytes)), p.Total(human.Size(fresh)), "", "",
+			p.Total(measured(p.Seconds != nil, formatDuration(p.Seconds))))
 	}
 	row(w)
 	if p.Disk != nil {
 		text := fmt.Sprintf("Disks: %s with all replicas, of %s usable",
-			human.Size(*p.Disk), human.Size(*p.DiskFree))
+			p.Total(human.Size(*p.Disk)), human.Size(*p.DiskFree))
 		if tooSmall(p) {
 			text += ": not enough"
 		}

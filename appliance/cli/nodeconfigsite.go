@@ -72,7 +72,7 @@ func plainHTTP(c *cli.Context, client *api.Client) (bool, error) {
 	if server := c.String("server"); server != "" {
 		return strings.HasPrefix(server, "http://"), nil
 	}
-	s, err := client.Status(c.Context)
+	s, err := client.FullStatus(c.Context)
 	return s.TLS.Mode == string(config.TLSOff), err
 }
 
@@ -118,7 +118,7 @@ func namedLikeAPod(m api.Member) bool { return strings.HasPrefix(m.Address, m.Na
 // podService returns the Service of the registry if it runs in pods, and nil otherwise. Only the DNS of the cluster
 // knows the names of pods, and machines do not ask it.
 func podService(c *cli.Context, client *api.Client) ([]nodeconfig.Endpoint, error) {
-	s, err := client.Status(c.Context)
+	s, err := client.FullStatus(c.Context)
 	if err != nil || s.Kubernetes == nil || s.Kubernetes.Source != kube.FromPod {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/screen"
 	"skerry.dev/skerry/kube/resource"
@@ -108,4 +109,12 @@ func bar(w io.Writer, what string, total int64) *progressbar.ProgressBar {
 		progressbar.OptionSetWidth(30),
 		progressbar.OptionThrottle(100*time.Millisecond),
 	)
+}
+
+// measured formats a value, or says that it is unknown.
+func measured(known bool, value any) string {
+	if !known {
+		return api.Unmeasured
+	}
+	return fmt.Sprint(value)
 }

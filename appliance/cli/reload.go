@@ -89,6 +89,9 @@ func fileProblems(c *cli.Context, client *api.Client) error {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "problem with the audit log:", plain.Line(s.AuditError))
 		err = errFound
 	}
+	if unknown := s.Incomplete(); unknown != nil {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning: cannot check the certificate files:", plain.Line(unknown.Error()))
+	}
 	var problems []string
 	if s.TLS.Mode != string(config.TLSACME) { // with ACME, the error is about the server and not about files
 		problems = append(problems, s.TLS.Error)

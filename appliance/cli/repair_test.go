@@ -3,6 +3,7 @@ package cli_test
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -27,6 +28,10 @@ func TestSystemdKeepsANodeThatWaitsForItsRepair(t *testing.T) {
 	}
 	hears("READY=1\nSTATUS=MetadataCorrupt: ")
 	hears("WATCHDOG=1")
+	out, err := exec.CommandContext(t.Context(), "skerry", "mirror", "status", "--data", data).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "is unknown: ") {
+		t.Errorf("mirror status takes a partial status for an empty list: %v: %s", err, out)
+	}
 	if err := os.Remove(filepath.Join(data, "repaired")); err != nil {
 		t.Fatal(err)
 	}

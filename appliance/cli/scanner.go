@@ -45,7 +45,7 @@ func createScanner(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	s, err := client.Status(c.Context)
+	s, err := client.FullStatus(c.Context)
 	if err != nil {
 		return fmt.Errorf("the scanner was accepted, but its state is unknown: %w", err)
 	}

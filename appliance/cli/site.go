@@ -266,7 +266,7 @@ func siteTable(w io.Writer, all []api.SiteStatus, wide bool) {
 			disk = fmt.Sprint(s.DiskPercent, " %")
 		}
 		cells := []any{
-			s.Name, stateWords(s.State), fmt.Sprintf("%d/%d", s.Ready, s.Images), toCome, readyBy(s), seen(s), disk,
+			s.Name, stateWords(s.State), s.ReadyText(s.Ready, s.Images), toCome, readyBy(s), seen(s), disk,
 		}
 		if wide {
 			cells = append(cells, cmp.Or(s.Version, noValue), cmp.Or(labelText(s.Labels), noValue))
@@ -346,14 +346,16 @@ func siteDetails(w io.Writer, s api.CentreStatus) {
 	if !s.PausedUntil.IsZero() {
 		field("Paused until:", human.Time(s.PausedUntil))
 	}
-	field("Images:", fmt.Sprintf("%d of %d ready, %s remaining", s.Ready, s.Images, human.Size(s.ToComeBytes)))
+	images := fmt.Sprintf("%d of %d ready, %s remaining", s.Ready, s.Images, human.Size(s.ToComeBytes))
+	field("Images:", measured(!s.Unreported(), images))
 	field("Ready by:", readyBy(s.SiteStatus))
 	field("Last contact:", seen(s.SiteStatus))
 	field("Last error:", s.Error)
 	field("Version:", s.Version)
 	field("Note:", s.Notes...)
 	for _, r := range s.Rollouts {
-		field("Rollout "+r.Name+":", fmt.Sprintf("%s, %d of %d images", r.State, r.Ready, r.Images))
+		ready := measured(!s.Unreported(), r.Ready)
+		field("Rollout "+r.Name+":", fmt.Sprintf("%s, %s of %d images", r.State, ready, r.Images))
 		field("  problem:", r.Problems...)
 		field("  missing:", r.Missing...)
 	}

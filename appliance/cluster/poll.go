@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -252,8 +253,16 @@ func (c *Cluster) Down(id meta.NodeID) bool {
 // Full reports whether the node refuses uploads because its disk is full.
 func (s NodeStatus) Full() bool { return s.Capacity > 0 && s.Free == 0 }
 
+// knowsFree reports whether Free was measured. A stalled node reports 0, so that it gets no copies.
+func (s NodeStatus) knowsFree() bool {
+	return s.Capacity > 0 && !slices.ContainsFunc(s.Problems, func(p peer.Problem) bool {
+		return p.Reason == "DiskStalled" || p.Reason == "MetadataStalled"
+	})
+}
+
 // AddStatus adds the state of n, as of the last poll, to m.
 func (c *Cluster) AddStatus(m *api.Member, n meta.Node) {
+	m.FreeUnknown = true
 	if m.Here {
 		m.Seen = time.Now()
 		m.Reachable = true
@@ -261,6 +270,7 @@ func (c *Cluster) AddStatus(m *api.Member, n meta.Node) {
 		m.Problem = c.verdict.Load().trouble
 		if usage, err := c.Usage(); err == nil {
 			m.Free, m.Capacity = usage.Free, usage.Total
+			m.FreeUnknown = false
 		}
 		return
 	}
@@ -274,6 +284,7 @@ func (c *Cluster) AddStatus(m *api.Member, n meta.Node) {
 	m.Seen = seen.At
 	m.Reachable = seen.cause == nil
 	m.Free = seen.Free
+	m.FreeUnknown = !seen.knowsFree()
 	m.Capacity = max(seen.Capacity, m.Capacity)
 	if !seen.clock.IsZero() {
 		m.ClockAhead = seen.ahead(c.Clock).Seconds()

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -55,7 +56,7 @@ func (v *visit) diskSection(rest string) error {
 	}
 	ctx := v.r.Context()
 	s, err := v.Operator.Status(ctx)
-	if err != nil {
+	if err = cmp.Or(err, s.Incomplete()); err != nil {
 		return err
 	}
 	members, err := v.Operator.Members(ctx)
@@ -97,16 +98,22 @@ func disksText(u api.DiskUsage, members []api.Member) string {
 		free = 0
 		nodes = 0
 		for _, m := range members {
-			if m.Capacity > 0 && (m.Reachable || m.Here) {
+			if m.KnowsFree() {
 				total = total + m.Capacity
 				free = free + m.Free
 				nodes = nodes + 1
 			}
 		}
 	}
+	if total == 0 {
+		return "The disk usage is unknown."
+	}
 	text := humanPercent(percent(total-free, total)) + " of " + human.Size(total) + " in use"
 	if nodes > 1 {
 		text += " on " + many(nodes, "node", "nodes")
+	}
+	if others := len(members) - nodes; others > 0 {
+		text += "; unknown on " + many(others, "other node", "other nodes")
 	}
 	return text + "."
 }

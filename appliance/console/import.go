@@ -129,22 +129,26 @@ func planReport(p api.MirrorPlan) (out report) {
 		out.Text = "No upstream has a mirror."
 		return out
 	}
-	out.Text = fmt.Sprintf("%s to download, of %s. Nothing was fetched.",
-		human.Size(p.Bytes), many(p.Images, "image", "images"))
+	size := human.Size(p.Bytes)
+	out.Text = fmt.Sprintf("%s to download, of %s. Nothing was fetched.", size, many(p.Images, "image", "images"))
+	if total := p.Total(size); total != size {
+		out.Text = "The download size is " + total + ", because some images could not be read. Nothing was fetched."
+	}
 	if p.Disk != nil && p.DiskFree != nil {
-		text := human.Size(*p.Disk) + " with all replicas, of " + human.Size(*p.DiskFree) + " usable"
+		text := p.Total(human.Size(*p.Disk)) + " with all replicas, of " + human.Size(*p.DiskFree) + " usable"
 		if *p.Disk > *p.DiskFree {
 			text += ": not enough"
 		}
 		out.Facts = append(out.Facts, fact{Name: "On the disks", Text: text})
 	}
-	out.Facts = append(out.Facts, fact{Name: "Duration", Text: formatEstimate(p.Seconds)})
+	out.Facts = append(out.Facts, fact{Name: "Duration", Text: p.Total(formatEstimate(p.Seconds))})
 	out.Columns = []string{"Registry", "Images", "To download", "Duration", "Limited by", "Not included"}
 	for _, u := range p.Upstreams {
-		out.add(row{Name: u.Registry, Cells: []string{
-			humanize.Comma(int64(u.Images)), human.Size(u.Bytes), formatEstimate(u.Seconds), cmp.Or(u.BoundBy, "no limit"),
-			strings.Join(u.Errors, "; "),
-		}})
+		cells := []string{humanize.Comma(int64(u.Images)), human.Size(u.Bytes), formatEstimate(u.Seconds)}
+		if u.Unknown() {
+			cells = []string{api.Unmeasured, api.Unmeasured, api.Unmeasured}
+		}
+		out.add(row{Name: u.Registry, Cells: append(cells, cmp.Or(u.BoundBy, "no limit"), strings.Join(u.Errors, "; "))})
 	}
 	return out
 }

@@ -167,8 +167,8 @@ func roleOf(m api.Member) string {
 
 // copiesFacts returns the numbers of all blobs, and of the blobs that lack copies or are damaged.
 func copiesFacts(s api.Status) []fact {
-	all := []fact{{Name: "Layers and manifests", Text: fmt.Sprintf("%s, %s", many(s.Contents.Blobs, "file", "files"),
-		human.Size(s.Contents.BlobBytes))}}
+	files := many(s.Contents.Blobs, "file", "files") + ", " + human.Size(s.Contents.BlobBytes)
+	all := measured(!s.Partial, fact{Name: "Layers and manifests", Text: files})
 	if c := s.Cluster; c != nil {
 		all = append(all,
 			countFact("Waiting for a replica", c.CopiesMissing),
@@ -176,7 +176,18 @@ func copiesFacts(s api.Status) []fact {
 			countFact("On no node", c.Lost),
 		)
 	}
-	return append(all, countFact("Corrupt here", len(s.Quarantined)))
+	listed := len(s.Quarantined) > 0 || !s.Partial && len(s.Unknown) == 0 && s.Storage.Error == ""
+	return append(all, measured(listed, countFact("Corrupt here", len(s.Quarantined)))...)
+}
+
+// measured returns the facts, or says of each that it is unknown.
+func measured(known bool, all ...fact) []fact {
+	for i := range all {
+		if !known {
+			all[i].Text = api.Unmeasured
+		}
+	}
+	return all
 }
 
 // postNodes handles the forms about nodes.

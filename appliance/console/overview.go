@@ -98,6 +98,7 @@ func (v *visit) forAdmin(p *overviewPage) error {
 	usage, err := v.Catalog.DiskUsage(ctx, v.viewer)
 	if err != nil { // the rest of the page is still useful
 		v.Log.WarnContext(ctx, "cannot measure the disk", "err", err)
+		p.Notices = append(p.Notices, notice{Sign: "warn", Title: "The disk usage is unknown.", Text: inWords(err)})
 		return nil
 	}
 	p.Disk = diskOf(usage)
@@ -156,7 +157,7 @@ func nodesOf(members []api.Member) (all []node) {
 		case m.Leader:
 			n.State.Text = "Leader"
 		}
-		if m.Capacity > 0 && (m.Here || !m.Seen.IsZero()) { // otherwise the free space is not known
+		if m.KnowsFree() {
 			used := m.Capacity - m.Free
 			n.Used = humanPercent(percent(used, m.Capacity))
 			n.Bar = newBar("sk-thin", n.Used+" in use", m.Capacity, share{"sk-own", used})

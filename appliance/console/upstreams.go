@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -58,7 +59,7 @@ func (v *visit) upstreamsSection(rest string) error {
 
 func (v *visit) upstreams() error {
 	s, err := v.Operator.Status(v.r.Context())
-	if err != nil {
+	if err = cmp.Or(err, s.Incomplete()); err != nil {
 		return err
 	}
 	objects, err := v.upstreamObjects()

@@ -31,7 +31,7 @@ func TestUpstreams(t *testing.T) {
 		}
 	}
 	text = as["admin"].follow("/console/upstreams/", url.Values{"do": {"plan"}})
-	if did := w.did.taken(); did != "plan []" || !strings.Contains(text, "14 GiB to download, of 38 images.") ||
+	if did := w.did.taken(); did != "plan []" || !strings.Contains(text, "size is at least 14 GiB, because") ||
 		!strings.Contains(text, "2 h 10 min") || !strings.Contains(text, `&lt;/script&gt;\u202e`) {
 		t.Errorf("the plan did %q:\n%s", did, text)
 	}
