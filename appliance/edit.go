@@ -15,6 +15,7 @@ func (a *Appliance) editor() *edit.Editor {
 		Now: a.cluster.Clock.Now, ClockWrong: a.cluster.Clock.Wrong, Keep: a.keep,
 		Grace:      func() time.Duration { return a.live.Now().Grace },
 		DraftRules: a.objects.DraftRetentionRules,
+		Retained:   func(err error) { a.gc.Retained(err) },
 		Rules:      a.objects.RetentionRules, Stream: a.kubernetes.CreateStream, Cache: a.cache,
 	})
 }

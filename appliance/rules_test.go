@@ -38,6 +38,9 @@ func TestAStoredRuleThatCanMatchNothingStopsAllRetention(t *testing.T) {
 		t.Errorf("retention: %v, want the cause", err)
 	}
 	n.want(http.StatusOK, http.MethodGet, "/v2/team/app/manifests/v1", "", nil)
+	if !strings.Contains(n.status(), "RetentionFails") {
+		t.Error("the status has no problem")
+	}
 	k, _ := resource.KindOf(resource.RetentionKind)
 	doc, err := n.client().Object(t.Context(), k, "cluster")
 	if err != nil || !strings.Contains(string(doc), cause) || !strings.Contains(n.status(), cause) {

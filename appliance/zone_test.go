@@ -92,6 +92,9 @@ func TestAZoneTakesInNoMoreThanItMay(t *testing.T) {
 		t.Errorf("%d bytes came into the zone: %+v (%v)", came, s.Zones, err)
 	}
 
+	at(0).zone("monthlyBytes: 1M")
+	soon(t, "the budget is a problem", func() bool { return strings.Contains(at(2).status(), "ZoneBudgetLow") })
+
 	at(0).zone("bytesPerSecond: 10k") // with this rate the next layer would take five minutes
 	if err := at(0).client().DeleteObject(t.Context(), api.ObjectName{Kind: "Zone", Name: "ship"}); err != nil {
 		t.Fatal(err)

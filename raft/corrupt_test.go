@@ -333,6 +333,9 @@ func TestLastingReadErrorIsReportedAndThenRepaired(t *testing.T) {
 		if err := errors.Join(n.LogWarning(), n.VerifyLog()); err != nil || n.Status().FirstIndex == 1 {
 			t.Errorf("after ten minutes: %v, %+v", err, n.Status())
 		}
+		if !n.LogRepairedWithin(time.Hour) || n.LogRepairedWithin(0) {
+			t.Error("the time of the repair is not recorded")
+		}
 		propose(t, n, "next")
 	})
 }

@@ -40,6 +40,7 @@ type logStore struct {
 	suspect     chan struct{}              // receives a value when a read has failed
 	faults      func(*os.File) io.ReaderAt // Config.faults
 	repairs     prometheus.Counter
+	repaired    atomic.Pointer[time.Time] // of the last repair; nil before the first
 	appends     prometheus.Histogram
 	stall       stall.Watch // of the appends, and of the main loop that makes them
 
@@ -109,6 +110,7 @@ func (s *logStore) rewriteLocked(check logCheck, cause error) error {
 		return fmt.Errorf("rewrite log: %w", err)
 	}
 	s.repairs.Inc()
+	s.repaired.Store(new(time.Now()))
 	s.log.log.Warn("log repaired, no change is lost", "first_index", r.first, "err", cause)
 	return nil
 }

@@ -210,3 +210,9 @@ func (u untilClosing) ReadAt(b []byte, offset int64) (int, error) {
 		return u.r.ReadAt(b, offset)
 	}
 }
+
+// LogRepairedWithin reports whether this node has repaired its log without a loss, since its start and within d.
+func (n *Node) LogRepairedWithin(d time.Duration) bool {
+	at := n.logs.repaired.Load()
+	return at != nil && time.Since(*at) < d
+}

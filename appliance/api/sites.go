@@ -249,6 +249,11 @@ type SitesSummary struct {
 	Failed   int             `json:"failed,omitempty"` // the number of sites
 	Degraded []RolloutStatus `json:"degraded,omitempty"`
 	Unknown  string          `json:"unknown,omitempty"` // why the other fields may lack a problem
+
+	// These are numbers of sites.
+	Total      int `json:"total,omitempty"`
+	Duplicated int `json:"duplicated,omitempty"` // in the state DuplicateLogin
+	LongAway   int `json:"longAway,omitempty"`   // in the state Away, and without a report for an hour
 }
 
 // The actions of a [CentreChange].

@@ -219,6 +219,8 @@ type ClusterStatus struct {
 	CopiesMissing int `json:"copiesMissing"`
 	Lost          int `json:"lost"`
 	Cut           int `json:"cut"`
+	// Uncounted is set until this node has counted the copies. The three numbers above are unknown until then.
+	Uncounted bool `json:"uncounted,omitempty"`
 }
 
 // DiskStatus is the state of the file system of the data directory. Sizes are in bytes.

@@ -67,8 +67,10 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 	row(w, "Started", human.Time(s.Started))
 	row(w, "Reads", yes(s.ReadReady))
 	row(w, "Writes", yes(s.WriteReady), s.WriteError)
-	row(w, "Disk", human.Size(s.Disk.Free)+" free of "+human.Size(s.Disk.Total), "pressure "+s.Disk.Pressure)
+	row(w, "Disk", measured(s.Disk.Total > 0, human.Size(s.Disk.Free)+" free of "+human.Size(s.Disk.Total)),
+		"pressure "+measured(s.Disk.Total > 0, s.Disk.Pressure))
 	if s.Partial {
+		row(w, "Contents", api.Unmeasured)
 		clusterRows(w, s.Cluster)
 		findingRows(w, verdict.Findings)
 		return

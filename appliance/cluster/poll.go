@@ -256,7 +256,7 @@ func (s NodeStatus) Full() bool { return s.Capacity > 0 && s.Free == 0 }
 // knowsFree reports whether Free was measured. A stalled node reports 0, so that it gets no copies.
 func (s NodeStatus) knowsFree() bool {
 	return s.Capacity > 0 && !slices.ContainsFunc(s.Problems, func(p peer.Problem) bool {
-		return p.Reason == "DiskStalled" || p.Reason == "MetadataStalled"
+		return p.Reason == string(problem.DiskStalled) || p.Reason == string(problem.MetadataStalled)
 	})
 }
 

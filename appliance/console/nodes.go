@@ -170,11 +170,11 @@ func copiesFacts(s api.Status) []fact {
 	files := many(s.Contents.Blobs, "file", "files") + ", " + human.Size(s.Contents.BlobBytes)
 	all := measured(!s.Partial, fact{Name: "Layers and manifests", Text: files})
 	if c := s.Cluster; c != nil {
-		all = append(all,
+		all = append(all, measured(!c.Uncounted,
 			countFact("Waiting for a replica", c.CopiesMissing),
 			countFact("On unreachable nodes", c.Cut),
 			countFact("On no node", c.Lost),
-		)
+		)...)
 	}
 	listed := len(s.Quarantined) > 0 || !s.Partial && len(s.Unknown) == 0 && s.Storage.Error == ""
 	return append(all, measured(listed, countFact("Corrupt here", len(s.Quarantined)))...)

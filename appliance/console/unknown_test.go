@@ -3,6 +3,8 @@ package console_test
 import (
 	"regexp"
 	"testing"
+
+	"skerry.dev/skerry/appliance/api"
 )
 
 func TestUnmeasuredValuesAreUnknown(t *testing.T) {
@@ -25,4 +27,7 @@ func TestUnmeasuredValuesAreUnknown(t *testing.T) {
 	shows("nodes/", "Layers and manifests unknown Corrupt here unknown")
 	shows("disk/", "is unknown: the disk hangs")
 	shows("upstreams/", "is unknown: the disk hangs")
+
+	w.status.Cluster = &api.ClusterStatus{Nodes: 3, Uncounted: true}
+	shows("nodes/", "On no node unknown")
 }

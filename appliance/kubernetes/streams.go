@@ -5,8 +5,10 @@ import (
 	"math"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/imagestream"
@@ -18,6 +20,20 @@ func (i *Integration) keepStreams(ctx context.Context) error {
 		Streams: i.streams, Blob: i.Storage.ReadBlob, Import: i.Import, Host: i.Objects.ImageHost,
 		Log: i.Log, Metrics: i.metrics, Busy: i.Busy, Migrated: auth.FromStreamsLoad,
 	}).Run(ctx)
+}
+
+// StreamProblems returns the changes and tags that are stuck. Only the leader knows them. It reads only memory.
+func (i *Integration) StreamProblems() (all []problem.Problem) {
+	rejected, unresolved := i.metrics.Stuck()
+	if rejected > 0 {
+		all = append(all, problem.StreamChangesRejected.New("Run: skerry kube status").
+			Titled("The cluster rejects "+english.Plural(rejected, "change", "")+" of image streams."))
+	}
+	if unresolved > 0 {
+		all = append(all, problem.StreamTagsBehind.New("Run: skerry kube check").
+			Titled(english.Plural(unresolved, "tag", "")+" cannot follow an image stream."))
+	}
+	return all
 }
 
 // waitingChanges returns the metric for the size of the outbox, which every node has.

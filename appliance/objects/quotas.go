@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -15,6 +16,8 @@ import (
 const (
 	// quotasMax is how many quotas package meta accepts.
 	quotasMax = 1000
+	// quotaHigh is the used share above which the status warns, as the alert SkerryQuotaHigh does.
+	quotaHigh = 0.8
 	// quotaActor is the actor in the records of changed quotas.
 	quotaActor = "system:quotas"
 )
@@ -152,4 +155,46 @@ func (o *Objects) quotaWaits(q meta.Quota) (string, error) {
 			quotasMax), nil
 	}
 	return fmt.Sprintf("not in force yet; the leader of the cluster reads it within %v", reconcileEvery), nil
+}
+
+// QuotaProblems returns at most one problem for the quotas that are used up, and one for those above 80 %.
+func (o *Objects) QuotaProblems() []problem.Problem {
+	all, err := o.Meta.Quotas()
+	if err != nil {
+		return problem.StateUnknown.If("cannot read the quotas: " + err.Error())
+	}
+	var full, high []string
+	for _, q := range all {
+		u, err := o.Meta.QuotaUsage(q)
+		switch used := max(share(u.Bytes, q.Bytes), share(u.Tags, q.Tags), share(u.Repositories, q.Repositories)); {
+		case err != nil:
+			return problem.StateUnknown.If("cannot measure the quota " + q.Name + ": " + err.Error())
+		case used >= 1:
+			full = append(full, q.Name)
+		case used > quotaHigh:
+			high = append(high, q.Name)
+		}
+	}
+	return append(problem.QuotaUsedUp.If(quotaText(full)), problem.QuotaHigh.If(quotaText(high))...)
+}
+
+// share returns the used part of a limit. A limit of 0 means none.
+func share(used, hard int64) float64 {
+	if hard <= 0 {
+		return 0
+	}
+	return float64(used) / float64(hard)
+}
+
+// quotaText lists the first quotas with the remedy, or returns "" if there are none.
+func quotaText(names []string) string {
+	const shown = 5
+	if len(names) == 0 {
+		return ""
+	}
+	text := strings.Join(names[:min(len(names), shown)], ", ")
+	if len(names) > shown {
+		text += fmt.Sprintf(" and %d more", len(names)-shown)
+	}
+	return text + ": delete unused images, or raise spec.hard. Run: skerry get resourcequota"
 }

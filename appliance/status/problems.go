@@ -48,7 +48,17 @@ func modeProblems(s api.Status) []problem.Problem {
 
 // slowProblems returns the problems that the parts cannot tell from memory.
 func (p *Parts) slowProblems() []problem.Problem {
-	return slices.Concat(p.Backups.RecipientProblems(), p.Access.TokenProblems(), p.upgradeSteps())
+	return slices.Concat(p.Backups.RecipientProblems(), p.Access.TokenProblems(), p.GC.Problems(),
+		p.Storage.CheckpointProblems(), p.Objects.QuotaProblems(), p.Kubernetes.StreamProblems(), p.logRepairs(),
+		p.upgradeSteps())
+}
+
+// logRepairs returns a note for a day after this node has repaired its log.
+func (p *Parts) logRepairs() []problem.Problem {
+	if !p.Cluster.Node.LogRepairedWithin(24 * time.Hour) {
+		return nil
+	}
+	return problem.LogRepaired.If("No change is lost. Check the disk and the memory.")
 }
 
 // list returns the final list for a status that has the problems of the parts. It is never nil.

@@ -1,6 +1,7 @@
 package imagestream
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,6 +16,8 @@ type Metrics struct {
 	followed   prometheus.Counter
 	refused    *prometheus.GaugeVec
 	unresolved prometheus.Gauge
+
+	rejectedNow, unresolvedNow atomic.Int64 // see [Metrics.Stuck]
 }
 
 // NewMetrics returns metrics with all counters at 0.
@@ -65,7 +68,20 @@ const (
 
 // refusedAre sets the numbers of refused changes, by reason.
 func (m *Metrics) refusedAre(n map[string]int) {
+	m.rejectedNow.Store(int64(n[reasonOther]))
 	for _, reason := range []string{reasonNamespace, reasonImpossible, reasonOther} {
 		m.refused.WithLabelValues(reason).Set(float64(n[reason]))
 	}
+}
+
+// unresolvedAre sets the number of tags that cannot follow their streams.
+func (m *Metrics) unresolvedAre(n int) {
+	m.unresolvedNow.Store(int64(n))
+	m.unresolved.Set(float64(n))
+}
+
+// Stuck returns the numbers of changes that the cluster rejects, and of tags that cannot follow their streams. It omits
+// changes that no stream is meant to get, such as those without a namespace. Both are 0 while no Syncer runs.
+func (m *Metrics) Stuck() (rejected, unresolved int) {
+	return int(m.rejectedNow.Load()), int(m.unresolvedNow.Load())
 }

@@ -79,6 +79,9 @@ func TestEveryLastingFailureIsReported(t *testing.T) {
 			one := w.push("team/app", "v", "one")
 			w.refuses("team/app", c.want)
 			w.until("the metric counts it", func() bool { return w.alerting() == 1 })
+			if rejected, _ := w.metrics.Stuck(); rejected != 1 {
+				t.Errorf("the status counts %d rejected changes, want 1", rejected)
+			}
 			w.answers("imagestreammappings", "team/app", 0)
 			w.has("team/app", "v", one)
 			w.until("the metric is 0 again", func() bool { return w.alerting() == 0 })

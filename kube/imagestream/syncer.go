@@ -88,7 +88,7 @@ func New(cfg Config) *Syncer {
 
 // Run synchronizes repositories and streams until ctx ends.
 func (s *Syncer) Run(ctx context.Context) error {
-	defer s.Metrics.unresolved.Set(0) // the next Syncer counts them
+	defer s.Metrics.unresolvedAre(0) // the next Syncer counts them
 	t := newSender(s)
 	_, index := s.Meta.StreamVersions()
 	g, ctx := errgroup.WithContext(ctx)

@@ -112,7 +112,7 @@ func (s *Syncer) postponeTag(a attempt, failure error) (first bool) {
 	}
 	u.retry = retry{time.Now().Add(rest), u.attempts + 1}
 	s.unresolved[a.target] = u
-	s.Metrics.unresolved.Set(float64(len(s.unresolved)))
+	s.Metrics.unresolvedAre(len(s.unresolved))
 	s.postponed.Notify()
 	return first
 }
@@ -122,7 +122,7 @@ func (s *Syncer) resolved(of target) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.unresolved, of)
-	s.Metrics.unresolved.Set(float64(len(s.unresolved)))
+	s.Metrics.unresolvedAre(len(s.unresolved))
 }
 
 // retryUnresolved has unresolved tags compared again when their image arrives or their pause ends, until ctx ends.

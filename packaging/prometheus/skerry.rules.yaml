@@ -27,6 +27,8 @@ groups:
               level!="note",
               reason!~"RequestsRefused|WritesRefused|NoQuorum|NodesAway|CopiesMissing|MetadataCorrupt|LogCorrupt",
               reason!~"AuditLogFailing|BackupFailed|BackupOverdue|LDAPRefused|PolicyInvalid|PolicyCertificateEnds",
+              reason!~"CollectionFails|PruningFails|ScrubOverdue|CheckpointsFail|QuotaHigh|QuotaUsedUp|ZoneBudgetLow",
+              reason!~"StreamChangesRejected|CriticalImagesInUse|SitesAway|SitesDuplicated",
               reason!~"UpstreamFails|MirrorsBehind|BudgetLow|ScanDatabaseStale|RolloutDegraded|SitesHeld|SitesFailed"
             } > 0
             or (skerry_health_findings > 0 unless on (job, instance) skerry_health_problems))

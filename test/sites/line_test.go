@@ -171,6 +171,7 @@ func TestACloneOfASiteIsADuplicateLogin(t *testing.T) {
 	clone := &registry{t: t, Server: skerry.Start(t, skerry.Options{Data: data, Env: []string{"SKERRY_DATA=" + data}})}
 	c.await("ship", "DuplicateLogin", "skerry site token --replace ship")
 	c.says(0, "Duplicate credentials", "site", "list")
+	c.says(0, "SitesDuplicated", "status")
 	s.Must("site", "join", c.URL, c.token("token", "ship", "--replace"))
 	c.await("ship", "Ready", "")
 	clone.awaitOwn("the centre does not know these credentials")

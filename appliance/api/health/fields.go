@@ -23,7 +23,7 @@ func OfFields(s api.Status, now time.Time) []problem.Problem {
 		data(s), disk(s.Disk), certificates(s.TLS, now), upstreams(s.Upstreams), webhooks(s.Webhooks),
 		kubernetes(s.Kubernetes), references(s.Kubernetes, now), policy(s.Policy), updates(s.Updates),
 		directories(s.LDAP), issuers(s.OIDCErrors), sites(s.Sites), unknown(s.Unknown), repairs(s.Repair, now),
-		rates(s.RateWarnings), scans(s.Scans, now),
+		rates(s.RateWarnings), scans(s.Scans, now), zones(s.Zones), backupAge(s.Backup),
 	)
 }
 
@@ -33,6 +33,15 @@ func unknown(checks []string) (all []problem.Problem) {
 		all = append(all, problem.StateUnknown.New(check))
 	}
 	return all
+}
+
+// backupAge returns only a note, because the owner may want no regular backups.
+func backupAge(b *api.BackupStatus) []problem.Problem {
+	const oldSeconds = 8 * 24 * 3600
+	if b == nil || b.Last == nil || b.Last.AgeSeconds == nil || *b.Last.AgeSeconds <= oldSeconds {
+		return nil
+	}
+	return problem.BackupOld.If("Make a backup, or set backup-dir.")
 }
 
 func data(s api.Status) (all []problem.Problem) {

@@ -47,6 +47,10 @@ func TestTheProblemsOfAnOlderServer(t *testing.T) {
 
 		"ok ScanNodeReplaced": func(s *api.Status) { s.Scans = &api.ScansStatus{Node: "n1", Replaces: "n4"} },
 
+		"ok BackupOld":                func(s *api.Status) { s.Backup.Last = &api.LastBackup{AgeSeconds: new(int64(1e6))} },
+		"warning SitesAway":           func(s *api.Status) { s.Sites = &api.SitesSummary{Total: 9, LongAway: 1} },
+		"warning CriticalImagesInUse": func(s *api.Status) { s.Scans = &api.ScansStatus{CriticalInUse: 1} },
+
 		"critical NoQuorum":        func(s *api.Status) { s.Cluster.Leader = "" },
 		"critical BlobsDamaged":    func(s *api.Status) { s.Quarantined = []digest.Digest{"sha256:0"} },
 		"critical BlobsLost":       func(s *api.Status) { s.Cluster.Lost = 1 },

@@ -47,6 +47,17 @@ func upstreams(upstreams []api.UpstreamStatus) (all []problem.Problem) {
 	return all
 }
 
+func zones(links []api.LineStatus) (all []problem.Problem) {
+	for _, z := range links {
+		if z.Monthly > 0 && max(z.Used, z.Forecast) > z.Monthly {
+			all = append(all, problem.ZoneBudgetLow.New("When the budget is spent, replication waits for the next month.").
+				About("zone/"+z.Name).
+				Titled(fmt.Sprintf("Zone %s: %s of %s used this month.", z.Name, human.Size(z.Used), human.Size(z.Monthly))))
+		}
+	}
+	return all
+}
+
 func webhooks(hooks []api.WebhookStatus) (all []problem.Problem) {
 	for _, hook := range hooks {
 		if hook.Problem != "" {

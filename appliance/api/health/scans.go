@@ -26,6 +26,10 @@ func scans(s *api.ScansStatus, now time.Time) (all []problem.Problem) {
 	for _, p := range s.Problems {
 		all = append(all, problem.Reason(p.Reason).New(p.Detail).Titled(p.Message).About(scanner))
 	}
+	if n := s.CriticalInUse; n > 0 { // not about the scanner, which works
+		all = append(all, problem.CriticalImagesInUse.New("Run: skerry scan").
+			Titled(many(n, "image in use has", "images in use have")+" a critical vulnerability that has a fix."))
+	}
 	if s.Database != nil && s.Database.Stale {
 		all = append(all, problem.ScanDatabaseStale.New(s.Age(now)+"; import a new database, and check the clock").
 			About(scanner))

@@ -30,6 +30,12 @@ func sites(s *api.SitesSummary) (all []problem.Problem) {
 		all = append(all, problem.RolloutDegraded.New(r.Problem).About("rollout/"+r.Name).
 			Titled("The rollout "+r.Name+" accepts no new images."))
 	}
+	if s.Duplicated > 0 {
+		all = append(all, problem.SitesDuplicated.New("Run: skerry site list --state DuplicateLogin"))
+	}
+	if 10*s.LongAway > s.Total {
+		all = append(all, problem.SitesAway.New("Run: skerry site list --state Away"))
+	}
 	if s.Failed > 0 {
 		all = append(all, problem.SitesFailed.New("Run: skerry site list").
 			Titled(many(s.Failed, "site has", "sites have")+" failed."))

@@ -48,6 +48,21 @@ var (
 		"The object store does not accept new layers.", Degrades)
 )
 
+// These are the reasons about maintenance and quotas.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	CollectionFails = row("CollectionFails", Warning, Disk, "The last garbage collection has failed.", Local)
+	PruningFails    = row("PruningFails", Warning, Disk, "The last run of the pruner has failed.", Local)
+	RetentionFails  = row("RetentionFails", Warning, Disk, "The retention rules cannot be applied.", Local)
+	ScrubFails      = row("ScrubFails", Warning, Disk, "The scheduled verification of the layers has failed.", Local)
+	ScrubOverdue    = row("ScrubOverdue", Warning, Disk, "The verification of the layers is overdue.", Local)
+	CheckpointsFail = row("CheckpointsFail", Warning, Disk, "The metadata cannot be saved.", Local)
+	LogRepaired     = row("LogRepaired", Note, Disk, "This node has repaired its metadata log.")
+	QuotaHigh       = row("QuotaHigh", Warning, Disk, "More than 80% of a quota is used.")
+	QuotaUsedUp     = row("QuotaUsedUp", Warning, Disk, "A quota is used up, so pushes that exceed it are rejected.")
+)
+
 // These are the reasons about damaged data.
 //
 //nolint:gochecknoglobals // never changed
@@ -107,8 +122,10 @@ var (
 
 	PodsHeld = row("PodsHeld", Warning, Cluster,
 		"Drains and updates wait, because the registry cannot spare a pod.")
+	ZoneBudgetLow = row("ZoneBudgetLow", Warning, Cluster,
+		"The monthly budget of a zone will not last.", Local)
 	HoldsInactive = row("HoldsInactive", Warning, Cluster,
-		"Drains and updates do not follow the state of the registry.")
+		"Drains and updates may not follow the state of the registry.")
 )
 
 // These are the reasons about the clock.
@@ -141,6 +158,7 @@ var (
 	BackupOverdue  = row("BackupOverdue", Warning, Backups, "A backup is overdue.", Degrades)
 	BackupNotFreed = row("BackupNotFreed", Warning, Backups, "Old backups were not deleted.", Degrades)
 	BackupDiskHeld = row("BackupDiskHeld", Warning, Backups, "The service holds the backup disk.", Degrades)
+	BackupOld      = row("BackupOld", Note, Backups, "The last good backup is older than 8 days.")
 	BackupProblem  = row("BackupProblem", Warning, Backups, "A backup needs attention.")
 )
 
@@ -165,6 +183,10 @@ var (
 		"For now nothing is pruned, until the cluster reports again which images it uses.")
 	ZoneUnknown = row("ZoneUnknown", Warning, Kubernetes,
 		"The zone of this machine in the cluster is unknown.", Local)
+	StreamChangesRejected = row("StreamChangesRejected", Warning, Kubernetes,
+		"The cluster rejects changes of image streams.", Local)
+	StreamTagsBehind = row("StreamTagsBehind", Warning, Kubernetes,
+		"Some tags cannot follow their image streams.", Local)
 	UpdateServiceFails = row("UpdateServiceFails", Warning, Kubernetes,
 		"The update service offers no updates of OpenShift.")
 )
@@ -236,6 +258,8 @@ var (
 	CentreAway      = row("CentreAway", Note, Sites, "This site has no contact with its centre.")
 	SitesHeld       = row("SitesHeld", Warning, Sites, "The sites get no changes, because this registry was restored.")
 	RolloutDegraded = row("RolloutDegraded", Warning, Sites, "A rollout accepts no new images.")
+	SitesAway       = row("SitesAway", Warning, Sites, "More than 10% of the sites have not reported for an hour.")
+	SitesDuplicated = row("SitesDuplicated", Warning, Sites, "Two registries use the credentials of one site.")
 	SitesFailed     = row("SitesFailed", Warning, Sites, "Some sites have failed.")
 
 	RolloutUnordered = row("RolloutUnordered", Note, Sites, "Other tags can displace the releases of a rollout.")
@@ -251,6 +275,8 @@ var (
 	ScanLayersUnread        = row("ScanLayersUnread", Warning, Scans, "Some layers could not be scanned.")
 	ScanNodeReplaced        = row("ScanNodeReplaced", Note, Scans, "Another node scans than the Scanner names.")
 
+	CriticalImagesInUse = row("CriticalImagesInUse", Warning, Scans,
+		"Images in use have a critical vulnerability that has a fix.")
 	ScansUnavailable = row("ScansUnavailable", Warning, Scans,
 		"The results of vulnerability scans are unavailable.", Unknown)
 	ScanDatabaseMissing = row("ScanDatabaseMissing", Warning, Scans,

@@ -43,6 +43,8 @@ type Config struct {
 	Grace func() time.Duration
 	// Rules returns the rules for [Editor.Retain].
 	Rules func() ([]resource.RetentionRule, error)
+	// Retained, if not nil, gets the result of each run that has rules and may change images.
+	Retained func(error)
 	// DraftRules is like Rules, with a policy that is not stored.
 	DraftRules func(ctx context.Context, draft []byte) ([]resource.RetentionRule, error)
 	// Stream creates an image stream in the Kubernetes cluster.

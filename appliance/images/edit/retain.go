@@ -41,14 +41,17 @@ type retention struct {
 
 // Retain implements [api.EditOperator]. Tags that no rule matches, protected tags and images of the Kubernetes cluster
 // stay. If the images of the cluster are unknown, Retain deletes nothing.
-func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (api.RetentionReport, error) {
-	report := api.RetentionReport{DryRun: q.DryRun, Images: []api.RetainedTag{}}
+func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (report api.RetentionReport, err error) {
+	report = api.RetentionReport{DryRun: q.DryRun, Images: []api.RetainedTag{}}
 	rules, err := e.rulesFor(r.Context(), q)
 	if err != nil || len(rules) == 0 {
 		return report, err
 	}
 	if err := e.ready(r.Context(), q.DryRun); err != nil {
 		return report, err
+	}
+	if !q.DryRun && e.Retained != nil {
+		defer func() { e.Retained(err) }()
 	}
 	since, err := e.Meta.PullsCounted()
 	if err != nil {

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"time"
 
 	"skerry.dev/skerry/appliance/api"
 )
@@ -36,8 +37,8 @@ func (s *Sites) Summary(ctx context.Context) *api.SitesSummary {
 	if !succeeded(err) {
 		return sum
 	}
-	if failed, err := s.Sites(ctx, api.SitesQuery{State: api.StateFailed}); succeeded(err) {
-		sum.Failed = len(failed)
+	if rows, err := s.Sites(ctx, api.SitesQuery{}); succeeded(err) {
+		countSites(sum, rows, s.Cluster.Clock.Now())
 	}
 	sum.Held = all.Hold != nil
 	for _, r := range all.Rollouts {
@@ -46,4 +47,19 @@ func (s *Sites) Summary(ctx context.Context) *api.SitesSummary {
 		}
 	}
 	return sum
+}
+
+// countSites adds the numbers of sites to a summary.
+func countSites(sum *api.SitesSummary, rows []api.SiteStatus, now time.Time) {
+	sum.Total = len(rows)
+	for _, row := range rows {
+		switch {
+		case row.State == api.StateFailed:
+			sum.Failed++
+		case row.State == api.StateDuplicateLogin:
+			sum.Duplicated++
+		case row.State == api.StateAway && now.Sub(row.Seen) > time.Hour:
+			sum.LongAway++
+		}
+	}
 }

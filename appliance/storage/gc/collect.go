@@ -57,6 +57,7 @@ func (g *Collector) collectHere(ctx context.Context, c meta.Collect) (report met
 	g.collecting.Lock()
 	defer g.collecting.Unlock()
 	defer g.metrics.gc.ended(c.DryRun, time.Now(), &err)
+	defer g.results.collect.ended(c.DryRun, &err)
 	c.InUse, c.Unsure = g.Keep.FromCollection(ctx)
 	if c.Unsure == nil && !c.Now {
 		c.Unsure = g.Cluster.Clock.Wrong()

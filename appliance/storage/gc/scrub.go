@@ -73,6 +73,10 @@ func (g *Collector) scrubAfter(
 	g.Log.InfoContext(ctx, "scrub finished", "blobs", report.Blobs, "bytes", report.Bytes,
 		"damaged", len(report.Damaged), "missing", len(report.Missing), "orphans", report.Orphans,
 		"unreadable", len(report.Unreadable), "corrupt_manifests", len(report.CorruptManifests))
+	if failed == nil {
+		g.results.scrub.failure.Store(nil)
+		g.results.scrubbedAt(time.Now())
+	}
 	return report, failed
 }
 

@@ -66,6 +66,7 @@ func (g *Collector) scrubLoop(ctx context.Context) error {
 	elsewhere := func() bool { return !g.Storage.MaintainsBlobs() }
 	for {
 		g.metrics.scrub.success.Set(float64(state.Done.Unix()))
+		g.results.scrubbedAt(now.Add(state.Done.Sub(now))) // monotonic, so that a step of the clock changes no age
 		if !g.Live.Wait(ctx, func(c config.Config) time.Duration { return max(least, state.wait(now, pause(c))) }) ||
 			!g.awaitWindow(ctx, "scrub", elsewhere) {
 			return nil
@@ -82,6 +83,7 @@ func (g *Collector) scrubLoop(ctx context.Context) error {
 		}
 		if err := g.scrubSlowly(ctx, &state); err != nil && !errors.Is(err, errClosed) && ctx.Err() == nil {
 			g.Log.WarnContext(ctx, "scrub stopped", "err", err)
+			g.results.scrub.ended(false, &err)
 			least = min(scrubRetry, pause(g.Live.Now()))
 		}
 		now = time.Now()

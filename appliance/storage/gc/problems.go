@@ -1,0 +1,91 @@
+package gc
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/kube/usage"
+	"skerry.dev/skerry/meta"
+)
+
+// scrubLate is how long after the end of its period a scrub is overdue.
+const scrubLate = time.Hour
+
+// results has the last result of each task in this process. It is safe for concurrent use.
+type results struct {
+	collect, prune, retain, scrub result
+
+	scrubbed atomic.Pointer[time.Time] // when the last scrub ended; nil until scrubLoop has read that
+}
+
+// A result is the error of a task's last run.
+type result struct{ failure atomic.Pointer[string] }
+
+// ended records a run. It ignores dry runs, runs that a user has ended, and causes that are problems of their own. err
+// is a pointer so that ended can be deferred.
+func (r *result) ended(dryRun bool, err *error) {
+	ignored := []error{
+		context.Canceled, api.ErrInvalid, usage.ErrUnknown, meta.ErrUnavailable, meta.ErrSuspended, errElsewhere,
+	}
+	switch {
+	case dryRun || slices.ContainsFunc(ignored, func(kind error) bool { return errors.Is(*err, kind) }):
+	case *err == nil:
+		r.failure.Store(nil)
+	default:
+		r.failure.Store(new(datadir.Named((*err).Error())))
+	}
+}
+
+// problems returns the failure, if there is one. command repeats the task.
+func (r *result) problems(reason problem.Reason, command string) []problem.Problem {
+	if cause := r.failure.Load(); cause != nil {
+		return reason.If(*cause + ". Correct the cause, and run on that node: " + command)
+	}
+	return nil
+}
+
+// scrubbedAt records the end of a scrub, unless a later one is known.
+func (r *results) scrubbedAt(at time.Time) {
+	if last := r.scrubbed.Load(); last == nil || at.After(*last) {
+		r.scrubbed.Store(&at)
+	}
+}
+
+// Retained records the result of applying the retention rules, for [Collector.Problems].
+func (g *Collector) Retained(err error) { g.results.retain.ended(false, &err) }
+
+// Problems returns the tasks that have failed. It omits those that this node does not schedule, because no later run
+// would clear them.
+func (g *Collector) Problems() (all []problem.Problem) {
+	r, leading := &g.results, g.Cluster.Leading()
+	if leading {
+		all = append(r.collect.problems(problem.CollectionFails, "skerry gc"),
+			r.prune.problems(problem.PruningFails, "skerry prune")...)
+	}
+	switch rules, err := g.Objects.RetentionRules(); {
+	case err != nil:
+		all = append(all, problem.RetentionFails.New(err.Error()))
+	case leading && len(rules) > 0:
+		all = append(all, r.retain.problems(problem.RetentionFails, "skerry prune --retention")...)
+	}
+	return append(all, g.scrubProblems()...)
+}
+
+func (g *Collector) scrubProblems() []problem.Problem {
+	if !g.Storage.MaintainsBlobs() {
+		return nil
+	}
+	if failed := g.results.scrub.problems(problem.ScrubFails, "skerry scrub"); failed != nil {
+		return failed
+	}
+	if at := g.results.scrubbed.Load(); at != nil && time.Since(*at)-scrubLate > g.Live.Now().ScrubPeriod {
+		return problem.ScrubOverdue.If("No scrub has ended within scrub-period. Run on that node: skerry scrub")
+	}
+	return nil
+}
