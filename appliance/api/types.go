@@ -376,8 +376,8 @@ type Applied struct {
 	Namesake string `json:"namesake,omitempty"`
 }
 
-// CheckNamesakes returns [ErrConflict] if one of the objects would be replaced by its namesake. It is for the dry run of
-// a caller that is about to name these objects.
+// CheckNamesakes returns [ErrConflict] if one of the objects would be replaced by its namesake. It is for the dry run
+// of a caller that is about to name these objects.
 func CheckNamesakes(all ...Applied) error {
 	for _, a := range all {
 		if a.Namesake != "" {

@@ -94,7 +94,10 @@ func (v *visit) storeSigningSecret(name, secret string, dryRun bool) error {
 		return err
 	}
 	would, err := v.control().ApplyObject(v.r.Context(), api.ApplyRequest{Document: doc, DryRun: true})
-	if err := cmp.Or(err, api.CheckNamesakes(would)); err != nil || dryRun {
+	if taken := api.CheckNamesakes(would); taken != nil {
+		return &api.Failure{Code: http.StatusConflict, Message: taken.Error()} // so that the form shows it
+	}
+	if err != nil || dryRun {
 		return err
 	}
 	_, err = v.control().ApplyObject(v.r.Context(), api.ApplyRequest{Document: doc})

@@ -86,8 +86,8 @@ func (o *Objects) checkNotFollowed(ctx context.Context, verb string, k resource.
 	return nil
 }
 
-// withNamesake adds a warning to the result of an apply if nothing names the Secret or ConfigMap yet, and the registry's
-// namespace has one with its name.
+// withNamesake adds a warning to the result of an apply if nothing names the Secret or ConfigMap yet, and the
+// registry's namespace has one with its name.
 func (o *Objects) withNamesake(ctx context.Context, applied api.Applied, r resource.Reference) (api.Applied, error) {
 	all, err := o.searches()
 	named := slices.ContainsFunc(all, func(q resource.Search) bool { return q.Reference == r })

@@ -50,7 +50,7 @@ func modeProblems(s api.Status) []problem.Problem {
 func (p *Parts) slowProblems() []problem.Problem {
 	return slices.Concat(p.Backups.RecipientProblems(), p.Access.TokenProblems(), p.GC.Problems(),
 		p.Storage.CheckpointProblems(), p.Objects.QuotaProblems(), p.Kubernetes.StreamProblems(), p.logRepairs(),
-		p.upgradeSteps())
+		p.Cache.PullSecretProblems(), p.upgradeSteps())
 }
 
 // logRepairs returns a note for a day after this node has repaired its log.
