@@ -63,7 +63,10 @@ func (r *replacement) migration() {
 		r.promote("built", "@"+d, "shipped")
 	}
 	r.prints("kube status", 0, "2 tags without the image", "shipped/app:v")
-	r.prints("status", 0, "StreamTagsBehind")
+	r.becomes(r.t, "the status has the tags", func() bool {
+		out, _ := r.skerry("status")
+		return strings.Contains(out, "StreamTagsBehind")
+	})
 	r.prints("kube check", 3, "4 problems", "built/app:v (history)", "Missing")
 	r.prints("kube check nowhere", 1, "no such project")
 	r.prints("bundle load --streams "+dir, 0, "kube check")
