@@ -36,7 +36,7 @@ func (db *DB) Checkpoint(index uint64, position []byte) (err error) {
 	if err == nil && written == 0 {
 		return nil
 	}
-	defer func() { db.metrics.checkpointed(begun, err) }()
+	defer func() { db.checkpointed(begun, err) }()
 	if err != nil {
 		return err
 	}
@@ -46,6 +46,20 @@ func (db *DB) Checkpoint(index uint64, position []byte) (err error) {
 		return err
 	}
 	db.setDurable(m)
+	return nil
+}
+
+// checkpointed records the result of a checkpoint that had something to write.
+func (db *DB) checkpointed(begun time.Time, err error) {
+	db.checkpointErr.Store(&err)
+	db.metrics.checkpointed(begun, err)
+}
+
+// CheckpointError returns the error of the last checkpoint, or nil. It reads only memory.
+func (db *DB) CheckpointError() error {
+	if err := db.checkpointErr.Load(); err != nil {
+		return *err
+	}
 	return nil
 }
 

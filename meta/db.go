@@ -93,6 +93,7 @@ type DB struct {
 	saving sync.Mutex // one checkpoint or install at a time, across their syncs; taken before writing
 
 	checkpointing atomic.Pointer[time.Time] // see Checkpointing
+	checkpointErr atomic.Pointer[error]     // see CheckpointError
 
 	writing sync.Mutex // one writer; held for a transaction, never across a sync of its pages
 	stale   error      // guarded by writing: why nothing may be written any more

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 // ProblemsKey returns a text that changes with the problems that the parts keep in memory.
@@ -46,11 +48,19 @@ func modeProblems(s api.Status) []problem.Problem {
 	return nil
 }
 
-// slowProblems returns the problems that the parts cannot tell from memory.
+// slowProblems returns the problems that may need the disk, or that no condition depends on.
 func (p *Parts) slowProblems() []problem.Problem {
 	return slices.Concat(p.Backups.RecipientProblems(), p.Access.TokenProblems(), p.GC.Problems(),
-		p.Storage.CheckpointProblems(), p.Objects.QuotaProblems(), p.Kubernetes.StreamProblems(), p.logRepairs(),
+		p.checkpointProblems(), p.Objects.QuotaProblems(), p.Kubernetes.StreamProblems(), p.logRepairs(),
 		p.Cache.PullSecretProblems(), p.upgradeSteps())
+}
+
+func (p *Parts) checkpointProblems() []problem.Problem {
+	err := p.Meta.CheckpointError()
+	if err == nil || errors.Is(err, meta.ErrDamaged) { // corruption is a problem of its own
+		return nil
+	}
+	return problem.CheckpointsFail.If(text(err) + ". No change is lost, but the log grows.")
 }
 
 // logRepairs returns a note for a day after this node has repaired its log.

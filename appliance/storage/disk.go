@@ -63,7 +63,6 @@ func (s *Store) diskLoop(ctx context.Context) error {
 		s.watchDisk()
 		s.pacer.checked()
 		s.dirWatch.followCheckpoint(s.Meta.Checkpointing(), s.testMetadataDisk)
-		s.watchCheckpoints()
 		full := s.LastPressure() >= blobstore.High
 		if now := time.Now(); full && now.Sub(purged) > purgeIdleEvery {
 			s.purgeIdle(ctx)

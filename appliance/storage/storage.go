@@ -64,7 +64,6 @@ type Store struct {
 	notes    notes
 	pacer    diskPacer
 	dirWatch dirWatch
-	unsaved  atomic.Pointer[unsaved]   // see watchCheckpoints
 	checkDue atomic.Pointer[time.Time] // of the first check of the bucket; nil until ExpectCheck
 
 	// Inquiries runs the parts of the status and of the metrics that read the disk.
