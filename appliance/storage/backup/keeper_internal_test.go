@@ -185,6 +185,22 @@ func TestAMissingDiskAndAHangingBackupAreProblems(t *testing.T) {
 	})
 }
 
+func TestADirectoryThatAnotherNodeUsesIsNoLongerMissing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBox(t)
+		ok(t, os.Rename(b.path, b.path+".away"))
+		b.restart()
+		b.after(0, 0, problem.BackupFailed)
+		ok(t, os.Rename(b.path+".away", b.path))
+		other := must(OpenDir(b.path))
+		defer other.Close()
+		ok(t, other.lock(true))
+		b.after(2*time.Minute, 0)
+		b.after(day, 0, problem.BackupOverdue)
+	})
+}
+
 func TestAFailedCommandCountsOnlyForAKnownDirectory(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

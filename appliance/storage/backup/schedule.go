@@ -31,6 +31,7 @@ type round struct {
 	since, next  time.Time
 	running      bool
 	busy         bool  // another process had the lock at the last attempt
+	missing      bool  // the last attempt could not use the directory for another reason
 	waitsForTime bool  // the clock has been in doubt since the start of the round
 	held         error // why umount would not free the disk of the last good backup
 }
@@ -82,6 +83,10 @@ func (k *Keeper) runDue(ctx context.Context, r *round) {
 	k.publish(*r)
 	retry, err := k.scheduled(ctx, r.settings)
 	r.running, r.busy = false, errors.Is(err, ErrBusy)
+	if r.busy && r.missing { // the directory is back, and another node may need hours for the backup
+		k.change(ctx, func(h *history) { h.Scheduled.Failure = "" })
+	}
+	r.missing = retry == lookAgain && !r.busy
 	if err == nil {
 		listed, _ := datadir.SandboxMount(r.settings.Dir)
 		r.held = datadir.CheckUnmountable(listed, k.cfg.Dir.Origin)
