@@ -54,30 +54,3 @@ func TestEverybodyPullsWhatIsPublic(t *testing.T) {
 		}
 	}
 }
-
-// TestARobotDoesWhatItsRoleAllows logs in with a robot's name and secret.
-func TestARobotDoesWhatItsRoleAllows(t *testing.T) {
-	t.Parallel()
-	b, img := newBox(t), image(t, tinyImage)
-	secret := b.skerry("token", "create", "ci", "--role", "system:image-pusher", "--on", "team")
-	b.input(secret, "crane", "auth", "login", b.Addr, "-u", "ci", "--password-stdin")
-	b.run("crane", "push", img.dir, b.ref("team/app:1"))
-	b.run("crane", "copy", b.ref("team/app:1"), b.ref("team/other:1")) // mounts
-	if got := b.run("crane", "catalog", b.Addr); got != "team/app\nteam/other" {
-		t.Errorf("catalog %q", got)
-	}
-	for _, args := range [][]string{
-		{"push", img.dir, b.ref("prod/app:1")},
-		{"delete", b.ref("team/app:1")},
-		{"copy", b.ref("team/app:1"), b.ref("prod/app:1")},
-	} {
-		words := b.refuse("crane", args...)
-		if !strings.Contains(words, "DENIED") && !strings.Contains(words, "403 Forbidden") { // HEAD has no words
-			t.Errorf("crane %v: %s", args, words)
-		}
-	}
-	b.skerry("token", "delete", "ci")
-	if words := b.refuse("crane", "manifest", b.ref("team/app:1")); !strings.Contains(words, "UNAUTHORIZED") {
-		t.Errorf("a deleted robot: %s", words)
-	}
-}

@@ -39,7 +39,7 @@ func TestInstallByTheManual(t *testing.T) {
 	t.Run("the pod is restricted", i.restricted)
 	t.Run("the Config describes the pods", i.described)
 	t.Run("the DaemonSet connects the machine", i.connectedByDaemonSet)
-	t.Run("pods pull with the secret of a robot", i.robotPulls)
+	t.Run("pods cannot pull without credentials", i.anonymousPulls)
 	t.Run("service accounts push and pull by their roles", i.accountPulls)
 	t.Run("pods pull without secrets", i.providerPulls)
 	t.Run("a Deployment follows a tag", i.triggers)

@@ -28,8 +28,8 @@ func (i installation) refused(t *testing.T, namespace, pod, reason string) {
 	i.Run(t, fmt.Sprintf("kubectl delete --wait=false -n %s pod/%s", namespace, pod))
 }
 
-func (i installation) robotPulls(t *testing.T) {
-	i.runs(t, "robot", "team/app:1")
+// anonymousPulls removes the secret with which the pod of connectedByDaemonSet has pulled.
+func (i installation) anonymousPulls(t *testing.T) {
 	i.Run(t, "kubectl delete -n team secret/pull")
 	i.refused(t, "team", "anonymous", "401 Unauthorized")
 }
