@@ -70,6 +70,8 @@ NETNS    = ip=iproute2 iptables=iptables $(EXT4)
 DIRECTORIES = /usr/sbin/slapd=slapd /usr/share/doc/samba-ad-dc=samba-ad-dc /usr/share/samba/setup/provision.ldif=samba-ad-provision \
            ip=iproute2
 ACME     = pebble=pebble pebble-challtestsrv=pebble /usr/sbin/knotd=knot
+# What test/tour runs.
+TOUR     = /usr/sbin/slapd=slapd age-keygen=age curl=curl
 PACKAGE  = debootstrap=debootstrap lintian=lintian rpm=rpm rpmlint=rpmlint systemd-analyze=systemd man=man-db \
            mandoc=mandoc zsh=zsh fish=fish skopeo=skopeo podman=podman runc=runc \
            ip=iproute2 nsenter=util-linux qemu-aarch64=qemu-user openssl=openssl curl=curl $(EXT4)
@@ -151,7 +153,7 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
 .DEFAULT_GOAL := check
-.PHONY: identities help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-start bench-catalog bench-kube bench-sites bench-files bench-logins bench-scans scans bench-idle boot boot-all conformance clients bundles acme sites sites-model streams-model sites-older directories storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
+.PHONY: identities help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-start bench-catalog bench-kube bench-sites bench-files bench-logins bench-scans scans bench-idle boot boot-all conformance clients bundles acme sites sites-model streams-model sites-older directories tour storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
 
 check: build lint unit ## the quick check of a change; lint needs micromamba
 
@@ -181,7 +183,7 @@ machine: ## what this machine lacks for make test-all
 
 packages: ## the Debian packages that tests need, if they are missing
 	@packaging/tools/packages $(RACE) $(DEBIAN) $(DOCKER) $(SYSTEMCA) $(FUSE) $(ACME) $(NETNS) $(NODE) $(BROWSER) $(PACKAGE) \
-	  $(PROXIES) $(UMOCI) $(READERS) $(RACK) $(PODS) $(DIRECTORIES) openssl=openssl age=age
+	  $(PROXIES) $(UMOCI) $(READERS) $(RACK) $(PODS) $(DIRECTORIES) $(TOUR) openssl=openssl age=age
 
 tools: ## the pinned programs that tests run, installed or built once and kept in ~/.cache/skerry-tools
 	@bin=$(LINTER) && bin=$(CRANE) && bin=$(PLANE) && bin=$(COREDNS) && bin=$(TRAEFIK) && bin=$(OC) && bin=$(PROMTOOL)
@@ -341,9 +343,13 @@ acme: build ## certificates from a real ACME server, and what happens without it
 	$(TAGGED),acme -timeout 10m ./test/acme
 
 directories: build ## logins by OpenLDAP and by Samba as a domain controller, on three nodes and with real clients; needs root
-	@packaging/tools/packages $(DIRECTORIES) $(DEBIAN) $(DOCKER)
+	@packaging/tools/packages $(DIRECTORIES) $(DEBIAN) $(DOCKER) $(TOUR)
 	oc=$(OC) && export PATH="$$oc:$$PATH" && \
-	$(TAGGED),directories $(AMONGROOT) -timeout 20m -parallel 4 ./test/directories
+	$(TAGGED),directories $(AMONGROOT) -timeout 20m -parallel 4 ./test/directories ./test/tour
+
+tour: build ## each feature once, by the manual, against a process; make directories, kubelet and vm include the tour
+	@packaging/tools/packages $(TOUR)
+	$(TAGGED),directories -v -timeout 20m ./test/tour
 
 identities: build ## the manual's OIDC examples with Dex and podman, and keyless signatures beside cosign; not in test-all
 	@packaging/tools/packages podman=podman curl=curl jq=jq
@@ -375,7 +381,7 @@ kube: build ## users, roles and objects of a real Kubernetes API server, and wha
 	$(TAGGED),kube $(AMONGROOT) -timeout 15m -parallel 4 ./test/kube
 
 kubelet: build ## the StatefulSet under a real kubelet, with containerd, kube-proxy and CoreDNS: good days and bad days
-	@packaging/tools/packages $(PODS)
+	@packaging/tools/packages $(PODS) $(TOUR)
 	plane=$(PLANE) && dns=$(COREDNS) && own=$(STANDINS) && clients=$(CRANE) && traefik=$(TRAEFIK) && \
 	export PATH="$$plane:$$dns:$$own:$$clients:$$traefik:$$PATH" && \
 	helm4=$(HELM4) && export HELM4="$$helm4/helm" && \
@@ -428,7 +434,7 @@ packaging: build ## installs the packages on a Debian root, runs the image, chec
 	PATH="$$bin:$$PATH" SKERRY_DEBIAN=$$root $(TAGGED),packaging $(ASROOT) -timeout 10m ./test/packaging
 
 vm: build ## the package on a virtual machine: upgrade, late and full disks, power cuts; needs root on amd64
-	@packaging/tools/packages debootstrap=debootstrap qemu-system-x86_64=qemu-system-x86 ssh=openssh-client $(EXT4)
+	@packaging/tools/packages debootstrap=debootstrap qemu-system-x86_64=qemu-system-x86 ssh=openssh-client $(EXT4) $(TOUR)
 	@rm -rf bin/vm
 	old=$$(mktemp -d) && trap 'rm -rf "$$old"' EXIT && git archive $(INSTALLED) | tar -x -C "$$old" && \
 	(cd "$$old" && $(filter-out GOFIPS140=%,$(DIST)) -out $(CURDIR)/bin/vm/old -version 1.2.3 -arch amd64 packages)

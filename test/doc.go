@@ -3,6 +3,8 @@
 // from outside.
 //
 //	skerry/       starts bin/skerry for a test, and stops, kills and restarts it
+//	peers/        an OIDC issuer, an LDAP directory and their CA
+//	tour/         each feature once, by the manual: from a shell, under the unit and in Kubernetes
 //	clients/      pushes and pulls with the clients that people use
 //	conformance/  the OCI distribution specification, section by section
 //	storage/      blobs in object stores, by the servers that can be had here

@@ -124,6 +124,11 @@ var ladder = map[string][]string{
 	"test/skerry":          {"test/clock"},
 	"test/storage":         {"blobstore", "blobstore/blobstoretest", "blobstore/object", "test/skerry"},
 	"test/tally":           {},
+	"test/peers":           {},
+	"test/tour": { // of the registry's code, only what makes test data
+		"appliance/openshift/release/releasetest", "appliance/scans/scan", "appliance/scans/scantest",
+		"test/kubelet/machine", "test/peers", "test/skerry",
+	},
 }
 
 // doors gives each outside dependency the packages that may import it. Where
@@ -132,7 +137,7 @@ var ladder = map[string][]string{
 var doors = map[string][]string{
 	"crypto/tls": {
 		"tls", "test/skerry", "test/bench", "test/conformance", "test/crash", "test/clients", "test/packaging",
-		"test/kubelet/machine",
+		"test/kubelet/machine", "test/peers",
 	},
 	"filippo.io/age":                         {"appliance/trust/encryption"},
 	"github.com/BurntSushi/toml":             {"appliance/nodeconfig"},
@@ -146,7 +151,7 @@ var doors = map[string][]string{
 	"github.com/coreos/go-oidc/":             {"appliance/auth"},
 	"github.com/go-asn1-ber/":                {"appliance/auth/ldap"},
 	"github.com/go-ldap/":                    {"appliance/auth/ldap"},
-	"github.com/go-jose/go-jose/":            {"appliance/auth", "kube"}, // tokens of ours; of service accounts
+	"github.com/go-jose/go-jose/":            {"appliance/auth", "kube", "test/peers"}, // our tokens; a cluster's; mocks
 	"cloud.google.com/":                      {"blobstore/object", "blobstore/object/gcs"},
 	"github.com/Azure/":                      {"blobstore/object", "blobstore/object/azure"},
 	"github.com/aws/":                        {"blobstore/object/s3"},

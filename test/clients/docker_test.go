@@ -18,6 +18,7 @@ import (
 	"oras.land/oras-go/v2/registry/remote/auth"
 	"oras.land/oras-go/v2/registry/remote/credentials"
 
+	"skerry.dev/skerry/test/peers"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -28,7 +29,7 @@ const farHost = "192.0.2.1"
 // A dockerSite is a Docker daemon and registries of several kinds.
 type dockerSite struct {
 	*box
-	issuer  *issuer
+	issuer  *peers.Issuer
 	plain   *skerry.Server
 	proxy   *url.URL // to the registry of the box
 	farAddr string   // of the registry of the box, through the proxy
@@ -36,7 +37,7 @@ type dockerSite struct {
 
 func newDockerSite(t *testing.T) *dockerSite {
 	t.Helper()
-	s := &dockerSite{box: newBox(t), issuer: newIssuer(t)}
+	s := &dockerSite{box: newBox(t), issuer: peers.NewIssuer(t, peers.Certify(t, t.TempDir()))}
 	s.Options.Args = []string{"--name", farHost}
 	s.Restart()
 	s.proxy = proxyTo(t, s.Addr)
@@ -47,7 +48,7 @@ func newDockerSite(t *testing.T) *dockerSite {
 	s.farAddr = net.JoinHostPort(farHost, port)
 	s.env = append(s.env, "HTTPS_PROXY="+s.proxy.String()) // is not used for 127.0.0.1
 	s.plain = skerry.Start(t, skerry.Options{Plain: true, Args: []string{
-		"--oidc-issuer", s.issuer.URL, "--oidc-audience", "skerry", "--oidc-ca", s.write("issuer.crt", s.issuer.ca()),
+		"--oidc-issuer", s.issuer.URL(), "--oidc-audience", "skerry", "--oidc-ca", s.issuer.CA,
 		"--oidc-groups-claim", "groups",
 	}})
 	s.write("etc/certs.d/"+s.farAddr+"/ca.crt", s.read(s.CA))
@@ -96,10 +97,11 @@ func TestDocker(t *testing.T) {
 	}
 	robot := on(s.plain.Options.Data, "token", "create", "ci", "--role", "system:image-pusher", "--on", "team")
 	on(s.plain.Options.Data, "role", "grant", "registry-editor", "--group", "devs", "--on", "team")
+	ann := map[string]any{"aud": "skerry", "sub": "ann", "groups": []string{"devs"}}
 	accounts := []account{
 		{"plain HTTP", s.plain.Addr, s.plain.User, s.plain.Password, nil},
 		{"robot", s.plain.Addr, "ci", robot, nil},
-		{"OIDC", s.plain.Addr, "ann", s.issuer.token(t, "ann", "devs"), nil},
+		{"OIDC", s.plain.Addr, "ann", s.issuer.Token(t, ann), nil},
 		{"certificate not verified", s.Addr, s.User, s.Password, s.proxy},
 		{"own CA", s.farAddr, s.User, s.Password, s.proxy},
 	}

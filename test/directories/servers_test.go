@@ -4,16 +4,9 @@ package directories_test
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"fmt"
-	"math/big"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,6 +19,7 @@ import (
 
 	goldap "github.com/go-ldap/ldap/v3"
 
+	"skerry.dev/skerry/test/peers"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -65,7 +59,7 @@ type server struct {
 }
 
 const (
-	adminPassword  = "Passw0rd.admin"
+	adminPassword  = peers.AdminPassword
 	searchPassword = "Passw0rd.search"
 )
 
@@ -106,71 +100,14 @@ func (s *server) run(command ...string) {
 }
 
 // certify writes ca.crt, and tls.crt with tls.key for 127.0.0.1.
-func (s *server) certify() {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(s.t, err)
-	ca := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "corp-CA"}, IsCA: true, BasicConstraintsValid: true,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0), KeyUsage: x509.KeyUsageCertSign,
-	}
-	leaf := &x509.Certificate{
-		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "dc1"}, NotBefore: ca.NotBefore, NotAfter: ca.NotAfter,
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, KeyUsage: x509.KeyUsageDigitalSignature,
-	}
-	s.roots = x509.NewCertPool()
-	for name, template := range map[string]*x509.Certificate{"ca.crt": ca, "tls.crt": leaf} {
-		der, err := x509.CreateCertificate(rand.Reader, template, ca, key.Public(), key)
-		must(s.t, err)
-		text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-		if path := s.write(name, string(text)); template == ca {
-			s.ca = path
-			s.roots.AppendCertsFromPEM(text)
-		}
-	}
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	must(s.t, err)
-	s.write("tls.key", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))
+func (s *server) certify() peers.Certificate {
+	c := peers.Certify(s.t, s.dir)
+	s.ca, s.roots = c.CA, c.Roots
+	return c
 }
 
-const slapdConf = `include /etc/ldap/schema/core.schema
-include /etc/ldap/schema/cosine.schema
-include /etc/ldap/schema/nis.schema
-include /etc/ldap/schema/inetorgperson.schema
-modulepath /usr/lib/ldap
-moduleload back_mdb
-moduleload memberof
-moduleload ppolicy
-allow bind_anon_dn
-TLSCertificateFile DIR/tls.crt
-TLSCertificateKeyFile DIR/tls.key
-database mdb
-dbnosync
-suffix dc=corp,dc=example
-rootdn cn=admin,dc=corp,dc=example
-rootpw ` + adminPassword + `
-directory DIR
-security simple_bind=128
-access to attrs=userPassword by anonymous auth
-access to * by users read by anonymous auth
-overlay memberof
-overlay ppolicy
-ppolicy_default cn=policy,dc=corp,dc=example
-ppolicy_use_lockout
-`
-
 // slapdBase has a user and a group that are older than the overlay memberof.
-const slapdBase = `dn: dc=corp,dc=example
-objectClass: domain
-
-dn: cn=policy,dc=corp,dc=example
-objectClass: device
-objectClass: pwdPolicy
-pwdAttribute: userPassword
-pwdLockout: TRUE
-pwdMaxFailure: 12
-pwdMaxAge: 100000000
-
-dn: cn=brief,dc=corp,dc=example
+const slapdBase = `dn: cn=brief,dc=corp,dc=example
 objectClass: device
 objectClass: pwdPolicy
 pwdAttribute: userPassword
@@ -193,10 +130,7 @@ func startSlapd(t testing.TB, port int) *server {
 		top:    "dc=corp,dc=example",
 		domain: "corp.example", admin: "cn=admin,dc=corp,dc=example", searcher: "cn=skerry,ou=Services,dc=corp,dc=example",
 	}
-	s.certify()
-	conf := s.write("slapd.conf", strings.ReplaceAll(slapdConf, "DIR", s.dir))
-	s.run("slapadd", "-f", conf, "-l", s.write("base.ldif", slapdBase))
-	s.command = []string{"slapd", "-d", "stats", "-f", conf, "-h", "ldap://" + s.plain + " ldaps://" + s.secure}
+	s.command = peers.Slapd(t, s.certify(), slapdBase, "ldap://"+s.plain+" ldaps://"+s.secure)
 	s.begin()
 	return s
 }

@@ -9,11 +9,12 @@ import (
 	"skerry.dev/skerry/test/kubelet/machine"
 )
 
-// Three pods become one, because the machine takes no new pods. The status and the events explain each step.
-func TestFailuresAreExplained(t *testing.T) {
+// The tour turns all features on. Then three pods become one, because the machine takes no new pods. The status
+// and the events explain each step.
+func TestTourAndExplainedFailures(t *testing.T) {
 	t.Parallel()
 	m := machine.Start(t)
-	r := m.Install(t, 3)
+	r := tourTheChart(t, m)
 	r.Admit(t, "team")
 	r.Push(t, "team/app:1")
 	t.Run("a mistyped tag is not found", func(t *testing.T) { mistypedTags(t, m, r) })

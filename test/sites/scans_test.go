@@ -3,45 +3,18 @@
 package sites_test
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/appliance/scans/scantest"
 	"skerry.dev/skerry/test/skerry"
 )
-
-// pushTyped pushes a manifest with one layer.
-func (r *registry) pushTyped(t *testing.T, name, configType, layerType string, layer []byte) {
-	repo, tag, _ := strings.Cut(name, ":")
-	send := func(method, path, mediaType string, body []byte) {
-		status, _, text := r.Do(method, "/v2/"+repo+path, http.Header{"Content-Type": {mediaType}}, bytes.NewReader(body))
-		if status != http.StatusCreated {
-			t.Fatalf("%s: %d %s", path, status, text)
-		}
-	}
-	blob := func(mediaType string, content []byte) ocispec.Descriptor {
-		d := digest.FromBytes(content)
-		send(http.MethodPost, "/blobs/uploads/?digest="+d.String(), "application/octet-stream", content)
-		return ocispec.Descriptor{MediaType: mediaType, Digest: d, Size: int64(len(content))}
-	}
-	m := ocispec.Manifest{
-		MediaType: ocispec.MediaTypeImageManifest, Config: blob(configType, []byte("{}")),
-		Layers: []ocispec.Descriptor{blob(layerType, layer)},
-	}
-	m.SchemaVersion = 2
-	text, _ := json.Marshal(m) // it has only plain fields
-	send(http.MethodPut, "/manifests/"+tag, m.MediaType, text)
-}
 
 func (r *registry) awaitOutput(text string, args ...string) {
 	r.Await(text, func() error {
@@ -58,10 +31,10 @@ func TestScansWithADatabaseFromEverySource(t *testing.T) {
 	vendor.Must("role", "grant", "system:image-puller", "--group", "system:unauthenticated", "--on", "*")
 	publish := func(days int) {
 		db := scantest.Database(t, time.Now().Add(-time.Duration(days)*24*time.Hour), scantest.Advisories()...)
-		vendor.pushTyped(t, "trivy/db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType, db)
+		vendor.PushTyped("trivy/db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType, db)
 	}
 	c := start(t, skerry.Options{})
-	c.pushTyped(t, "team/pay:4.2", ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayerGzip,
+	c.PushTyped("team/pay:4.2", ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayerGzip,
 		scantest.Layer(t, append(scantest.Debian(), scantest.Spring4Shell(t))...))
 	gate := []string{"scan", "team/pay:4.2", "--fail-on", "critical", "--timeout", "60s"}
 	c.says(1, "scans are off", gate...)

@@ -7,9 +7,11 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"strings"
 	"time"
 
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
 // Run runs the program with args and the variables of the server, and returns its output and its exit code.
@@ -74,6 +76,19 @@ func (s *Server) want(want int, method, path string, body []byte) ([]byte, error
 func (s *Server) Push(repo, tag string, layer []byte) error {
 	config := fmt.Appendf(nil, `{"architecture":"amd64","os":"linux","rootfs":{"type":"layers","diff_ids":[%q]}}`,
 		digest.FromBytes(layer))
+	return s.push(repo, tag, ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayer, config, layer)
+}
+
+// PushTyped pushes REPOSITORY:TAG with an empty configuration and one layer. It fails the test on an error.
+func (s *Server) PushTyped(name, configType, layerType string, layer []byte) {
+	s.t.Helper()
+	repo, tag, _ := strings.Cut(name, ":")
+	if err := s.push(repo, tag, configType, layerType, []byte("{}"), layer); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *Server) push(repo, tag, configType, layerType string, config, layer []byte) error {
 	for _, blob := range [][]byte{layer, config} {
 		path := "/v2/" + repo + "/blobs/uploads/?digest=" + digest.FromBytes(blob).String()
 		if _, err := s.want(http.StatusCreated, http.MethodPost, path, blob); err != nil {
@@ -81,9 +96,9 @@ func (s *Server) Push(repo, tag string, layer []byte) error {
 		}
 	}
 	manifest := fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":"application/vnd.oci.image.manifest.v1+json",`+
-		`"config":{"mediaType":"application/vnd.oci.image.config.v1+json","digest":%q,"size":%d},`+
-		`"layers":[{"mediaType":"application/vnd.oci.image.layer.v1.tar","digest":%q,"size":%d}]}`,
-		digest.FromBytes(config), len(config), digest.FromBytes(layer), len(layer))
+		`"config":{"mediaType":%q,"digest":%q,"size":%d},`+
+		`"layers":[{"mediaType":%q,"digest":%q,"size":%d}]}`,
+		configType, digest.FromBytes(config), len(config), layerType, digest.FromBytes(layer), len(layer))
 	_, err := s.want(http.StatusCreated, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, manifest)
 	return err
 }

@@ -93,7 +93,7 @@ func New(t testing.TB, o Options) *Server {
 	}
 	t.Cleanup(func() {
 		s.Kill()
-		if t.Failed() {
+		if t.Failed() && s.proc != nil {
 			log := s.Log()
 			t.Logf("log of skerry:\n%s", log[max(0, len(log)-shownMax):])
 		}

@@ -31,6 +31,7 @@ type machine struct {
 	t             *testing.T
 	image, dir    string
 	ssh, registry string // the forwarded ports
+	tunnels       int    // how many were opened
 
 	qemu    *exec.Cmd // nil while the power is off
 	monitor io.Writer
@@ -103,13 +104,36 @@ func (m *machine) cutPower() {
 	}
 }
 
+// login returns an ssh command for root, with further options or a script.
+func (m *machine) login(ctx context.Context, args ...string) *exec.Cmd {
+	return exec.CommandContext(ctx, "ssh", append([]string{
+		"-F", "none", "-i", m.image + "/key", "-p", m.ssh, "-oBatchMode=yes", "-oIdentitiesOnly=yes", "-oLogLevel=error",
+		"-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", "-oConnectTimeout=20",
+		"-oKexAlgorithms=curve25519-sha256", "root@127.0.0.1",
+	}, args...)...)
+}
+
+// tunnel returns a loopback address of the machine that leads to a server of the test, until the power is cut.
+func (m *machine) tunnel(server string) string {
+	m.t.Helper()
+	m.tunnels++
+	port := 6000 + m.tunnels
+	address := fmt.Sprint("127.0.0.1:", port)
+	ssh := m.login(m.t.Context(), "-N", "-R", address+":"+server)
+	ssh.Stderr = os.Stderr
+	if err := ssh.Start(); err != nil {
+		m.t.Fatal(err)
+	}
+	m.t.Cleanup(func() { _ = ssh.Wait() }) // the end of the test has killed it
+	m.await(fmt.Sprintf("grep ':%04X ' /proc/net/tcp", port))
+	return address
+}
+
 // try runs a shell script as root in the machine.
 func (m *machine) try(input []byte, script string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(m.t.Context()), timeout) // the cleanup needs it
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "ssh", "-F", "none", "-i", m.image+"/key", "-p", m.ssh, "-oBatchMode=yes",
-		"-oIdentitiesOnly=yes", "-oLogLevel=error", "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null",
-		"-oConnectTimeout=20", "-oKexAlgorithms=curve25519-sha256", "root@127.0.0.1", "set -e; "+script)
+	cmd := m.login(ctx, "set -e; "+script)
 	cmd.Stdin = bytes.NewReader(input)
 	out, err := cmd.CombinedOutput()
 	return strings.TrimSpace(string(out)), err

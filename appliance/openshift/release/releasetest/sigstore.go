@@ -29,11 +29,16 @@ func NewSigner(t testing.TB) Signer {
 	return Signer{key}
 }
 
-// Policy returns the file of a release that requires signatures in the scopes.
-func (s Signer) Policy(t testing.TB, annotations string, scopes ...string) map[string]string {
+// PublicKey returns the key that verifies the signatures, in PEM.
+func (s Signer) PublicKey(t testing.TB) []byte {
 	der, err := x509.MarshalPKIXPublicKey(&s.key.PublicKey)
 	must(t, err)
-	key := base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}))
+	return pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})
+}
+
+// Policy returns the file of a release that requires signatures in the scopes.
+func (s Signer) Policy(t testing.TB, annotations string, scopes ...string) map[string]string {
+	key := base64.StdEncoding.EncodeToString(s.PublicKey(t))
 	return map[string]string{"release-manifests/policy.yaml": fmt.Sprintf("---\nkind: ClusterImagePolicy\n"+
 		"metadata: {name: openshift, annotations: {%s}}\nspec:\n  scopes: %s\n"+
 		"  policy: {rootOfTrust: {policyType: PublicKey, publicKey: {keyData: %s}}}\n",

@@ -1,0 +1,64 @@
+package tour
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/scans/scan"
+	"skerry.dev/skerry/appliance/scans/scantest"
+)
+
+func quota(w *tour) {
+	w.follow("skerry quota create team --hard storage=10Mi")
+	w.shows(`"used"`, w.manual("skerry get resourcequota")+" -o json")
+	w.await(push(w.ann, "team/web:small"))
+	w.rejected(http.StatusForbidden, "exceeded quota team", func() error {
+		return w.ann.Push("team/web", "large", make([]byte, 10<<20))
+	})
+}
+
+func retention(w *tour) {
+	for n := 1; n <= 11; n++ {
+		w.await(push(w.ci, fmt.Sprint("team/web:build-", n)))
+	}
+	w.follow("skerry retention create builds")
+	w.says(0, "Would delete 1 of 11 tags", w.manual("skerry prune --retention --dry-run"))
+	w.run("skerry prune --retention")
+	w.rejected(http.StatusNotFound, "", pull(w.ann, "team/web:build-1"))
+	w.await(pull(w.ann, "team/web:build-2"))
+	w.await(pull(w.ann, "team/web:small"))
+	w.notified("dev.skerry.delete team/web:build-1 ")
+}
+
+func files(w *tour) {
+	curl := func(start string) string {
+		return w.manual(start, "-u ann", "--fail --cacert ca.crt -u 'ann:"+w.ann.Password+"'",
+			"skerry.example:5000", w.registry.Address)
+	}
+	w.write("tool.tar.gz", "the tool")
+	w.follow("skerry upload team/tool:1.4 tool.tar.gz")
+	w.run("rm tool.tar.gz")
+	w.shows("the tool", curl("curl -u ann -O")+"; cat tool.tar.gz")
+	w.shows("tool.tar.gz: OK", curl("curl -u ann -s"))
+	w.says(0, "status 401", "curl -s -w 'status %{http_code}' --cacert ca.crt "+w.ann.URL+"/files/team/tool:1.4/")
+}
+
+// scans imports its database from the upstream.
+func scans(w *tour) {
+	w.upstream.PushTyped("aquasecurity/trivy-db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType,
+		scantest.Database(w.t, time.Now().Add(-time.Hour), scantest.Advisories()...))
+	for image, file := range map[string]scantest.File{
+		"team/pay:4.2": scantest.Spring4Shell(w.t), "team/pay:4.3": scantest.Node("harmless", "1.0.0"),
+	} {
+		w.ci.PushTyped(image, ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayerGzip, scantest.Layer(w.t, file))
+	}
+	w.follow("skerry import ghcr.io/aquasecurity/trivy-db:2", "ghcr.io", w.upstreamAddr)
+	w.follow("skerry scanner create")
+	const gate = "skerry scan team/pay:4.2 --fail-on high"
+	w.says(3, "CVE-2022-22965", w.manual(gate))
+	w.follow(gate, "4.2", "4.3")
+	w.says(0, "team/pay:4.2", w.manual("skerry scan --id CVE-2022-22965"))
+}
