@@ -137,7 +137,7 @@ func TestOnlyAPreparedDirectoryIsWritten(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.add(1, "a")
-	wantError(t, Init(t.Context(), s.path, Owner{}), "already initialized")
+	wantError(t, Init(t.Context(), s.path, Owner{}), "already initialized: make backups with skerry backup create")
 	ok(t, os.Remove(filepath.Join(s.path, dirMark)))
 	ok(t, Init(t.Context(), s.path, Owner{}))
 	s.want("a", 1)

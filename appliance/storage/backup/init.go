@@ -59,7 +59,7 @@ func (d *Dir) prepare(ctx context.Context) error {
 		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name })
 	}
 	if has(dirMark) {
-		return errors.New("it is already initialized: run the command without --init")
+		return errors.New("it is already initialized: make backups with skerry backup create")
 	}
 	ours := []string{dirPoints, dirBlobs, dirDamaged, dirIncoming}
 	for _, e := range entries {
