@@ -57,7 +57,7 @@ func (w *world) use(ctx context.Context, f meta.Feature) error {
 	case meta.AddedSignatures:
 		w.must(w.SetTagRules(ctx, []meta.TagRule{{Repositories: "a", Tags: "*"}}, ""))
 		two.Tags = []meta.Tag{meta.AttachedTags(one.Digest)[1]}
-		w.push(manifest("a", "first signature", two.Tags))
+		w.push(manifest("a", "first signature", two.Tags)) //nolint:contextcheck // ctx collects only the last warning
 	default:
 		return w.Require(ctx, f)
 	}

@@ -76,10 +76,7 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 		return
 	}
 	evictionRows(w, s.Disk.Evicted)
-	row(w, "TLS", s.TLS.Mode, s.TLS.Error)
-	for _, c := range s.TLS.Certificates {
-		row(w, "Certificate", strings.Join(c.Names, " "), c.From, until(c.NotAfter), c.Error)
-	}
+	tlsRows(w, s.TLS)
 	fipsRows(w, s.FIPS)
 	if s.Storage.Kind != string(config.StorageLocal) {
 		row(w, "Blobs in", s.Storage.Location, s.Storage.Error)
@@ -121,6 +118,13 @@ func rollbackText(r *meta.Rollback) string {
 		return "possible to " + r.To + ", until a day after the last node's upgrade"
 	}
 	return "possible to " + r.To + ", until " + r.Until.UTC().Format("2006-01-02 15:04 UTC")
+}
+
+func tlsRows(w io.Writer, s api.TLSStatus) {
+	row(w, "TLS", s.Mode, s.Error)
+	for _, c := range s.Certificates {
+		row(w, "Certificate", strings.Join(c.Names, " "), c.From, until(c.NotAfter), c.Error)
+	}
 }
 
 // fipsRows shows the FIPS mode. f is nil if the registry is too old to report it.

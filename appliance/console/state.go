@@ -78,10 +78,3 @@ func lastBackup(b *api.BackupStatus) string {
 	}
 	return "last backup " + human.Ago(time.Duration(*b.Last.AgeSeconds)*time.Second)
 }
-
-func inTime(d time.Duration) string {
-	if days := int(d.Hours() / 24); days > 0 {
-		return "in " + many(days, "day", "days")
-	}
-	return "today"
-}

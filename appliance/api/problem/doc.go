@@ -1,6 +1,6 @@
-// Package problem has one type and one table for everything that the registry knows to be wrong. Package status collects
-// the problems of all parts into one list. The command, the console, the metrics, the webhooks, systemd and the status
-// of objects show that list, so they cannot disagree.
+// Package problem has one type and one table for everything that the registry knows to be wrong. Package status
+// collects the problems of all parts into one list. The command, the console, the metrics, the webhooks, systemd and
+// the status of objects show that list, so they cannot disagree.
 //
 // # Adding a problem
 //
