@@ -97,13 +97,13 @@ func (w *tour) replace(example string, pairs []string) string {
 func (w *tour) try(code int, text, script string) (string, error) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), patience)
 	defer cancel()
-	var out, problems bytes.Buffer
+	var out, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", script)
 	cmd.Env = []string{"HOME=" + w.home, "PATH=" + w.home + ":" + os.Getenv("PATH"), "SKERRY_CONFIG=/dev/null"}
 	cmd.Dir, cmd.WaitDelay = w.home, 10*time.Second
-	cmd.Stdout, cmd.Stderr = &out, &problems
+	cmd.Stdout, cmd.Stderr = &out, &stderr
 	err := cmd.Run()
-	if all := out.String() + problems.String(); cmd.ProcessState.ExitCode() != code || !strings.Contains(all, text) {
+	if all := out.String() + stderr.String(); cmd.ProcessState.ExitCode() != code || !strings.Contains(all, text) {
 		return "", errors.Join(fmt.Errorf("%s: want exit code %d and %q:\n%s", script, code, text, all), err)
 	}
 	return strings.TrimSpace(out.String()), nil

@@ -31,6 +31,7 @@ func steps() []step {
 		{"audit log", "access.md", auditLog, prepareAuditLog},
 		{"scheduled backup", "backup.md", scheduledBackup, prepareBackups},
 		{"encrypted backup", "backup.md", encryptedBackup, nil},
+		{"problems", "webhooks.md", problems, nil},
 		{"status", "", status, nil},
 	}
 }

@@ -30,6 +30,14 @@ func webhook(w *tour) {
 	w.notified("dev.skerry.push team/app:announced by dev1")
 }
 
+// problems causes a problem, and ends it before its event is due.
+func problems(w *tour) {
+	w.follow("skerry webhook create ops", "ops.example.com/hook", w.use.IP+" --secret-name absent")
+	w.shows("WebhookFails - there is no Secret absent", "skerry status")
+	w.shows("NoProblem", "skerry get scanner")
+	w.run("skerry delete webhook/ops")
+}
+
 // notified waits for an event with a valid signature, given as a prefix of "TYPE SUBJECT by ACTOR".
 func (w *tour) notified(event string) {
 	w.t.Helper()

@@ -66,3 +66,12 @@ func TestAReasonOfANewerVersionIsAWarning(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 }
+
+func TestOnlyReleasedReasonsDegrade(t *testing.T) {
+	released := strings.ReplaceAll(read(t, "../../../test/promises/values.txt"), "\n", ",")
+	for _, row := range problem.Rows() {
+		if row.Has(problem.Degrades) && !strings.Contains(released, " "+string(row.Reason)+",") {
+			t.Errorf("%s would stop upgrades of OpenShift, which no release has done for it", row.Reason)
+		}
+	}
+}
