@@ -23,7 +23,7 @@ func (a *Appliance) diskUse() (catalog.Disk, error) {
 		Node: a.cfg.Node, Total: usage.Total, Free: usage.Free, Reserve: usage.Reserve, Inodes: usage.Inodes,
 		FreeInodes: usage.Inodes - usage.Files, Metadata: a.dir.Join(datadir.Meta), Log: a.dir.Join(datadir.Raft),
 		Spare:   a.dir.Join(datadir.Spare),
-		Problem: a.storage.Shortage(),
+		Problem: a.storage.Shortage(), FreeUnknown: !usage.Measured(),
 	}
 	if broken := a.storage.DiskError(); broken != nil {
 		d.Problem = broken.Error()

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/health"
@@ -244,6 +246,12 @@ func TestTheProblemsOfANodeShowOnceOnTheOthers(t *testing.T) {
 			t.Errorf("%s: %+v", state, c)
 		}
 	}
+	if status := third.status(); !strings.Contains(status, `"freeUnknown":true`) {
+		t.Errorf("the missing disk has a free space: %s", status)
+	}
+	if page := third.overview(); !strings.Contains(page, "An unknown part") {
+		t.Error("the console shows a usage for the missing disk")
+	}
 }
 
 func TestUnusableSecretsOfKubernetesAreProblems(t *testing.T) {
@@ -261,4 +269,35 @@ func TestUnusableSecretsOfKubernetesAreProblems(t *testing.T) {
 	}
 	w.agree(1, problem.RouteDegraded, problem.PullSecretInvalid)
 	w.wantCondition("Degraded", "False", "")
+}
+
+func TestALostLayerStaysAProblemAfterARestart(t *testing.T) {
+	t.Parallel()
+	w, content := watch(t, appliance.Config{}), []byte("layer")
+	w.push("team/app", "1", content)
+	hex := digest.FromBytes(content).Encoded()
+	if err := os.Remove(filepath.Join(w.data, "storage", "blobs", "sha256", hex[:2], hex)); err != nil {
+		t.Fatal(err)
+	}
+	w.do(http.MethodGet, blobPath("team/app", content), "", nil)
+	w.agree(1, problem.BlobFilesMissing)
+	w.stop()
+	w.node = metered(t, appliance.Config{Data: w.data})
+	listed := func() bool { return slices.ContainsFunc(w.problems(), problem.BlobFilesMissing.New("").Same) }
+	if !listed() {
+		t.Error("the restart has ended the problem")
+	}
+	w.push("team/app", "1", content)
+	if listed() {
+		t.Error("the push has not ended the problem")
+	}
+}
+
+func TestAReadOnlyNodeShowsOnTheOthers(t *testing.T) {
+	t.Parallel()
+	nodes, client, password := startThree(t, func(i int, c *appliance.Config) { c.ReadOnly = i == 2 })
+	n := &node{t: t, a: nodes[0], url: "https://" + nodes[0].Addr().String(), password: password, over: client}
+	soon(t, "the first node lists it", func() bool {
+		return slices.ContainsFunc(n.problems(), problem.ReadOnly.New("").Same)
+	})
 }

@@ -34,7 +34,7 @@ func (a *Appliance) newScans() *scans.Service {
 // roomForScans ends one percent below the limit for uploads, so that scans give way before a push is rejected.
 func (a *Appliance) roomForScans() (int64, error) {
 	usage, err := a.storage.Usage()
-	if err := cmp.Or(a.dir.Unwritable(), err); err != nil {
+	if err := cmp.Or(a.dir.Unwritable(), a.storage.DiskError(), err); err != nil {
 		return 0, err
 	}
 	room := min(usage.Free, usage.Total*int64(a.cfg.DiskHigh-1)/100-usage.Used)

@@ -52,6 +52,9 @@ type Usage struct {
 	ByQuota bool
 }
 
+// Measured reports whether the disk could be measured. Otherwise only Total may be set, to the last known size.
+func (u Usage) Measured() bool { return u.Used > 0 || u.Free > 0 }
+
 // Above returns how many bytes and files must be deleted so that at most percent of the disk is in use.
 func (u Usage) Above(percent int) (bytes, files int64) {
 	return max(0, u.Used-u.Total/100*int64(percent)), max(0, u.Files-u.Inodes*int64(percent)/100)

@@ -255,6 +255,8 @@ type DiskUsage struct {
 	Quarantine int64  `json:"quarantineBytes"`
 	Metadata   int64  `json:"metadataBytes"`
 	Log        int64  `json:"logBytes"`
+	// FreeUnknown is set if the disk could not be measured. Free, Reserve and Other mean nothing then.
+	FreeUnknown bool `json:"freeUnknown,omitempty"`
 	// ImagesHere is set if this disk has the blobs of all images. Otherwise, Blobs is the size of the blobs on this disk.
 	ImagesHere bool  `json:"imagesHere"`
 	Blobs      int64 `json:"blobBytes,omitempty"`

@@ -237,8 +237,9 @@ type Withdrawn struct {
 // CentreStatus is the state of this registry as a site. Seen is the time of the last answer of the centre.
 type CentreStatus struct {
 	SiteStatus
-	Centre      string    `json:"centre,omitempty"` // the URL
-	Error       string    `json:"error,omitempty"`  // why the last request to the centre has failed
+	Centre      string    `json:"centre,omitempty"`   // the URL
+	Error       string    `json:"error,omitempty"`    // why the last request to the centre has failed
+	Rejected    bool      `json:"rejected,omitempty"` // Error is about the site's credentials
 	PausedUntil time.Time `json:"pausedUntil,omitzero"`
 }
 

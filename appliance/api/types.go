@@ -229,6 +229,8 @@ type DiskStatus struct {
 	Free     int64  `json:"freeBytes"`
 	Reserve  int64  `json:"reserveBytes"`
 	Pressure string `json:"pressure"`
+	// FreeUnknown is set if the disk could not be measured. Free and Pressure mean nothing then.
+	FreeUnknown bool `json:"freeUnknown,omitempty"`
 	// Evicted describes the evictions since the start of the node. It is absent if no eviction was needed.
 	Evicted *EvictionStatus `json:"evicted,omitempty"`
 	// Unreadable lists up to 100 files in the data directory that the registry has no permission to read. Remedy is the

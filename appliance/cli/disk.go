@@ -95,10 +95,13 @@ func diskUsageRows(w io.Writer, u api.DiskUsage) {
 		diskRow{"Quarantine", u.Quarantine, "corrupt blobs, kept for the time in scrub-period", false},
 		diskRow{"Metadata", u.Metadata, "repositories, manifests, tags and users", true},
 		diskRow{"Log", u.Log, "the latest changes, in files of 64 MiB", true},
-		diskRow{"Reserve", u.Reserve, "released when the disk is full", true},
-		diskRow{"Other files", u.Other, "not part of this registry", true},
-		diskRow{"Free", u.Free, fmt.Sprintf("of %s", human.Size(u.Total)), true},
+		diskRow{"Reserve", u.Reserve, "released when the disk is full", !u.FreeUnknown},
+		diskRow{"Other files", u.Other, "not part of this registry", !u.FreeUnknown},
+		diskRow{"Free", u.Free, fmt.Sprintf("of %s", human.Size(u.Total)), !u.FreeUnknown},
 	))
+	if u.FreeUnknown {
+		row(w, "Free", api.Unmeasured)
+	}
 	if u.Problem != "" && u.Inodes > 0 {
 		row(w, "Free inodes", u.FreeInodes, fmt.Sprintf("of %d", u.Inodes))
 	}

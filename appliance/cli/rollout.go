@@ -133,8 +133,8 @@ func showBriefs(c *cli.Context, v any, items []json.RawMessage) error {
 	return show(c, v, func(w io.Writer) {
 		row(w, "NAME", "STATE", "AGE", "MESSAGE")
 		for _, o := range all {
-			row(w, strings.ToLower(o.Kind)+"/"+o.Metadata.Name, stateWords(o.Status.State), since(o.Metadata.Created),
-				o.Status.Problem)
+			state := measured(o.Status.State != "", stateWords(o.Status.State))
+			row(w, strings.ToLower(o.Kind)+"/"+o.Metadata.Name, state, since(o.Metadata.Created), o.Status.Problem)
 		}
 	})
 }

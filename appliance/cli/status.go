@@ -43,6 +43,7 @@ func status(c *cli.Context) error {
 		return err
 	}
 	verdict := health.Judge(s, time.Now())
+	s.Problems = verdict.Findings // an older server sends none
 	judged := struct {
 		api.Status
 
@@ -67,8 +68,9 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 	row(w, "Started", human.Time(s.Started))
 	row(w, "Reads", yes(s.ReadReady))
 	row(w, "Writes", yes(s.WriteReady), s.WriteError)
-	row(w, "Disk", measured(s.Disk.Total > 0, human.Size(s.Disk.Free)+" free of "+human.Size(s.Disk.Total)),
-		"pressure "+measured(s.Disk.Total > 0, s.Disk.Pressure))
+	known := s.Disk.Total > 0 && !s.Disk.FreeUnknown
+	row(w, "Disk", measured(known, human.Size(s.Disk.Free)+" free of "+human.Size(s.Disk.Total)),
+		"pressure "+measured(known, s.Disk.Pressure))
 	if s.Partial {
 		row(w, "Contents", api.Unmeasured)
 		clusterRows(w, s.Cluster)

@@ -253,10 +253,11 @@ func (c *Cluster) Down(id meta.NodeID) bool {
 // Full reports whether the node refuses uploads because its disk is full.
 func (s NodeStatus) Full() bool { return s.Capacity > 0 && s.Free == 0 }
 
-// knowsFree reports whether Free was measured. A stalled node reports 0, so that it gets no copies.
+// knowsFree reports whether Free was measured. A node without a working disk reports 0, so that it gets no copies.
 func (s NodeStatus) knowsFree() bool {
+	unmeasured := []problem.Reason{problem.DiskStalled, problem.MetadataStalled, problem.DiskMissing, problem.DiskFailed}
 	return s.Capacity > 0 && !slices.ContainsFunc(s.Problems, func(p peer.Problem) bool {
-		return p.Reason == string(problem.DiskStalled) || p.Reason == string(problem.MetadataStalled)
+		return slices.Contains(unmeasured, problem.Reason(p.Reason))
 	})
 }
 
@@ -270,7 +271,7 @@ func (c *Cluster) AddStatus(m *api.Member, n meta.Node) {
 		m.Problem = c.verdict.Load().trouble
 		if usage, err := c.Usage(); err == nil {
 			m.Free, m.Capacity = usage.Free, usage.Total
-			m.FreeUnknown = false
+			m.FreeUnknown = !usage.Measured()
 		}
 		return
 	}

@@ -46,7 +46,11 @@ func diskOf(u api.DiskUsage) *disk {
 		shares = append(shares, share{l.Class, l.Bytes})
 		says = append(says, l.Name+" "+humanPercent(percent(l.Bytes, u.Total)))
 	}
-	d.Lines = append(d.Lines, diskLine{"sk-free", "Free", u.Free})
+	if u.FreeUnknown {
+		d.Used = "An unknown part"
+	} else {
+		d.Lines = append(d.Lines, diskLine{"sk-free", "Free", u.Free})
+	}
 	d.Bar = newBar("", "Disk: "+strings.Join(says, ", "), u.Total, shares...)
 	return d
 }

@@ -105,7 +105,7 @@ func disksText(u api.DiskUsage, members []api.Member) string {
 			}
 		}
 	}
-	if total == 0 {
+	if total == 0 || len(members) <= 1 && u.FreeUnknown {
 		return "The disk usage is unknown."
 	}
 	text := humanPercent(percent(total-free, total)) + " of " + human.Size(total) + " in use"

@@ -227,7 +227,7 @@ func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	}
 	if err != nil {
 		p.log.ErrorContext(ctx, "reload failed, nothing has changed", "err", err)
-		p.pending.set(problem.ReloadFailed.If(err.Error() + "; correct this, and run skerry reload"))
+		p.pending.set(problem.ReloadFailed.If(diagnose.Hide(err.Error()) + "; correct this, and run skerry reload"))
 		return report, fmt.Errorf("%w: nothing has changed:\n%w", api.ErrInvalid, err)
 	}
 	p.conf = next

@@ -45,6 +45,9 @@ func newHider(secrets []string) hider {
 	return hider{strings.NewReplacer(pairs...), secretForms()}
 }
 
+// Hide removes everything from a text that has the form of a secret, such as the password in a URL.
+func Hide(text string) string { return string(newHider(nil).hide([]byte(text))) }
+
 // encodedForms returns s as logs, JSON and URLs write it.
 func encodedForms(s string) []string {
 	quoted, text := strconv.Quote(s), []byte(nil)

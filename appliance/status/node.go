@@ -46,11 +46,23 @@ func (p *Parts) ownProblems() []problem.Problem {
 		p.Access.Problems(), p.processProblems())
 }
 
-func (p *Parts) processProblems() []problem.Problem {
+// processProblems are about this node, so that each node with such a problem is listed.
+func (p *Parts) processProblems() (all []problem.Problem) {
 	if p.Settings.Problems == nil {
 		return nil
 	}
-	return p.Settings.Problems()
+	for _, own := range p.Settings.Problems() {
+		all = append(all, own.About("node/"+p.Settings.Node))
+	}
+	return all
+}
+
+// readOnlyAlone returns a problem for the other nodes if a setting of this node makes it read-only.
+func (p *Parts) readOnlyAlone() []problem.Problem {
+	if !p.Objects.Live.Now().ReadOnly {
+		return nil
+	}
+	return problem.ReadOnly.If("it has the setting read-only, and rejects pushes")
 }
 
 // stallProblems returns the components of this node that hang or fall behind.

@@ -114,7 +114,7 @@ func (r *Reporter) Problems(ctx context.Context) []problem.Problem {
 func (r *Reporter) AddHealth(s *peer.Status) {
 	p, last := r.parts(), r.local.Load()
 	p.addHealth(s)
-	s.Local = limited(append(onlyLocal(p.processProblems()), last.problems...))
+	s.Local = limited(slices.Concat(onlyLocal(p.processProblems()), p.readOnlyAlone(), last.problems))
 	if time.Now().After(last.until) {
 		select {
 		case r.wantLocal <- struct{}{}:

@@ -66,7 +66,7 @@ func (p *Parts) fromMemory() api.Status {
 func (p *Parts) diskStatus(usage blobstore.Usage) api.DiskStatus {
 	return api.DiskStatus{
 		Total: usage.Total, Free: usage.Free, Reserve: usage.Reserve, Pressure: usage.State.String(),
-		LacksBlobs: p.Storage.LacksBlobs(),
+		LacksBlobs: p.Storage.LacksBlobs(), FreeUnknown: !usage.Measured(),
 	}
 }
 

@@ -18,8 +18,6 @@ import (
 const (
 	// sourcesMax limits the repositories that are searched for images with a damaged blob.
 	sourcesMax = 100
-	// missingMax limits the missing blobs that each status looks for.
-	missingMax = 100
 	// tagsPage is the number of tags that are read at a time.
 	tagsPage = 1000
 )
@@ -178,32 +176,6 @@ func (s *Store) Damaged(ctx context.Context) (n int, err error) {
 
 // UnreadableBlobs returns the blobs for which this disk returns read errors. It reads only memory.
 func (s *Store) UnreadableBlobs() []digest.Digest { return s.local.Unreadable() }
-
-// NoteMissing records the blobs that a scrub did not find, in place of those of the scrub before.
-func (s *Store) NoteMissing(ds []digest.Digest) {
-	s.missing.Store(new(slices.Clone(ds[:min(len(ds), missingMax)])))
-}
-
-// Missing returns the blobs that the last scrub, a check or a pull did not find and that are still missing, except the
-// blobs in known. A restart forgets them. In a cluster Missing returns none, because the replicator reports them.
-func (s *Store) Missing(ctx context.Context, known []digest.Digest) []digest.Digest {
-	if s.Bucket == nil && len(s.Cluster.Others()) > 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
-	defer cancel()
-	all := s.Copies.Missing(ctx)
-	for _, d := range *cmp.Or(s.missing.Load(), new([]digest.Digest)) {
-		if _, err := s.Blobs.Stat(ctx, d); !errors.Is(err, blobstore.ErrNotFound) || slices.Contains(all, d) {
-			continue
-		}
-		if missed, err := s.Missed(d); missed || err != nil {
-			all = append(all, d)
-		}
-	}
-	all = slices.DeleteFunc(all, func(d digest.Digest) bool { return slices.Contains(known, d) })
-	return all[:min(len(all), missingMax)]
-}
 
 // Quarantined returns the blobs in quarantine. While [Store.Err] or [Store.DiskError] reports why they cannot be
 // listed, it returns none.

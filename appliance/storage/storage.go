@@ -73,10 +73,11 @@ type Store struct {
 	Pressure     atomic.Int64                    // the blobstore.Pressure of the disk, checked every second
 	removing     sync.RWMutex                    // read-locked to remove blobs, write-locked during a backup
 	missing      atomic.Pointer[[]digest.Digest] // blobs that the last scrub did not find; nil before it
-	Unreadable   datadir.UnreadableFiles         // files that pulls cannot read
-	availability []availability                  // as of the last poll of the nodes; owned by NodesPolled
-	reconsider   chan struct{}                   // wakes moveLoop or credentialLoop after the objects were read
-	verdict      atomic.Pointer[verdict]         // on spec.storage; nil until moveLoop has checked it
+	missingFile  missingFile
+	Unreadable   datadir.UnreadableFiles // files that pulls cannot read
+	availability []availability          // as of the last poll of the nodes; owned by NodesPolled
+	reconsider   chan struct{}           // wakes moveLoop or credentialLoop after the objects were read
+	verdict      atomic.Pointer[verdict] // on spec.storage; nil until moveLoop has checked it
 }
 
 // New opens the disk, but not yet the location of the blobs. Every node needs the disk for uploads, and the metadata
@@ -104,6 +105,7 @@ func (s *Store) Open(ctx context.Context, c *cluster.Cluster, o *objects.Objects
 	s.Meta = c.Meta
 	s.watchDisk() // with the metadata, a directory without a mark can be recognized
 	s.readNotes()
+	s.recallMissing()
 	if err := s.openLocation(ctx); err != nil {
 		return err
 	}

@@ -175,6 +175,7 @@ func TestACloneOfASiteIsADuplicateLogin(t *testing.T) {
 	s.Must("site", "join", c.URL, c.token("token", "ship", "--replace"))
 	c.await("ship", "Ready", "")
 	clone.awaitOwn("the centre does not know these credentials")
+	clone.says(0, "CentreRejectsLogin", "status")
 }
 
 func TestATypoInAFilterKeepsTheImages(t *testing.T) {

@@ -20,7 +20,9 @@ func sites(s *api.SitesSummary) (all []problem.Problem) {
 	if own.State == api.StateFailed {
 		all = append(all, problem.SiteFailed.New(own.Problem+". Run: skerry site show"))
 	}
-	if own.Error != "" {
+	if own.Rejected {
+		all = append(all, problem.CentreRejectsLogin.New(own.Error))
+	} else if own.Error != "" {
 		all = append(all, problem.CentreAway.New(own.Error))
 	}
 	if s.Held {

@@ -253,14 +253,15 @@ var (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	SitesUnknown    = row("SitesUnknown", Warning, Sites, "The state of the rollouts is unknown.", Unknown)
-	SiteFailed      = row("SiteFailed", Warning, Sites, "This site cannot get all images of its centre.")
-	CentreAway      = row("CentreAway", Note, Sites, "This site has no contact with its centre.")
-	SitesHeld       = row("SitesHeld", Warning, Sites, "The sites get no changes, because this registry was restored.")
-	RolloutDegraded = row("RolloutDegraded", Warning, Sites, "A rollout accepts no new images.")
-	SitesAway       = row("SitesAway", Warning, Sites, "More than 10% of the sites have not reported for an hour.")
-	SitesDuplicated = row("SitesDuplicated", Warning, Sites, "Two registries use the credentials of one site.")
-	SitesFailed     = row("SitesFailed", Warning, Sites, "Some sites have failed.")
+	SitesUnknown       = row("SitesUnknown", Warning, Sites, "The state of the rollouts is unknown.", Unknown)
+	SiteFailed         = row("SiteFailed", Warning, Sites, "This site cannot get all images of its centre.")
+	CentreAway         = row("CentreAway", Note, Sites, "This site has no contact with its centre.")
+	CentreRejectsLogin = row("CentreRejectsLogin", Warning, Sites, "The centre rejects the credentials of this site.")
+	SitesHeld          = row("SitesHeld", Warning, Sites, "The sites get no changes, because this registry was restored.")
+	RolloutDegraded    = row("RolloutDegraded", Warning, Sites, "A rollout accepts no new images.")
+	SitesAway          = row("SitesAway", Warning, Sites, "More than 10% of the sites have not reported for an hour.")
+	SitesDuplicated    = row("SitesDuplicated", Warning, Sites, "Two registries use the credentials of one site.")
+	SitesFailed        = row("SitesFailed", Warning, Sites, "Some sites have failed.")
 
 	RolloutUnordered = row("RolloutUnordered", Note, Sites, "Other tags can displace the releases of a rollout.")
 )

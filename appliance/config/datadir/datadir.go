@@ -31,6 +31,7 @@ const (
 	Pulls           = "pulls"            // the times of the last pulls of cached blobs
 	Logins          = "logins"           // keyed hashes of the passwords that were verified
 	Scans           = "scans"            // the data of package scans
+	Missing         = "missing"          // the blobs whose files were not found
 	Scrub           = "scrub"            // the progress of the scrub
 	Socket          = "skerry.sock"      // the socket of the control API, for the owner of the directory
 	Storage         = "storage"          // the data of package blobstore

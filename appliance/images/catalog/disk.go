@@ -23,6 +23,8 @@ type Disk struct {
 	Uploads, Quarantine, Metadata, Spare, Log string
 	// Blobs is the directory of the blobs, or "" if the disk has all blobs of the registry, so that their sizes are known.
 	Blobs string
+
+	FreeUnknown bool // the disk could not be measured
 }
 
 // DiskUsage implements [api.ImagesOperator].
@@ -39,7 +41,7 @@ func (c *Catalog) DiskUsage(ctx context.Context, v api.Viewer) (u api.DiskUsage,
 		return u, err
 	}
 	u = api.DiskUsage{
-		Node: d.Node, Total: d.Total, Free: d.Free, Reserve: d.Reserve,
+		Node: d.Node, Total: d.Total, Free: d.Free, Reserve: d.Reserve, FreeUnknown: d.FreeUnknown,
 		Inodes: d.Inodes, FreeInodes: d.FreeInodes, Problem: d.Problem,
 		Images: api.ImageBytes{Live: images.Live, Cached: images.Cached, Deleted: images.Deleted, Remote: images.Remote},
 	}
@@ -59,7 +61,9 @@ func (c *Catalog) DiskUsage(ctx context.Context, v api.Viewer) (u api.DiskUsage,
 		}
 		blobs = u.Blobs
 	}
-	u.Other = max(0, u.Total-u.Free-u.Reserve-u.Uploads-u.Quarantine-u.Metadata-u.Log-blobs)
+	if !u.FreeUnknown {
+		u.Other = max(0, u.Total-u.Free-u.Reserve-u.Uploads-u.Quarantine-u.Metadata-u.Log-blobs)
+	}
 	return u, nil
 }
 

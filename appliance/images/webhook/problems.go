@@ -3,6 +3,7 @@ package webhook
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 // These keep the state of a webhook and its events below the size limit of a record.
@@ -145,4 +147,17 @@ func (w *worker) reportProblems(ctx context.Context, hook resource.Webhook) erro
 	s := w.queue.state
 	s.Reported = after(s.Reported, changes)
 	return w.queue.setState(ctx, s)
+}
+
+// problemsLevel is the level of the first version that sends [resource.ProblemEvent].
+const problemsLevel = 13
+
+// checkNodes returns an error if the webhook wants problems, and a node would not send them as the leader.
+func checkNodes(nodes []meta.Node, hook resource.Webhook) error {
+	for _, n := range nodes {
+		if hook.WantsProblems() && !n.Gone() && n.Level < problemsLevel {
+			return fmt.Errorf("node %s cannot send the event %s; upgrade it", n.Name, resource.ProblemEvent)
+		}
+	}
+	return nil
 }

@@ -57,7 +57,7 @@ func StatusOf(o *objects.Objects, hook resource.Webhook) (resource.WebhookStatus
 	s, err := Status(o.Meta.DB, hook.UID)
 	_, badSecret := secretOf(o, hook)
 	_, badCA := caOf(o, hook)
-	if bad := cmp.Or(badCA, badSecret); bad != nil {
+	if bad := cmp.Or(badCA, badSecret, checkNodes(o.Meta.Nodes(), hook)); bad != nil {
 		s.Problem = bad.Error()
 	}
 	return s, err

@@ -78,6 +78,9 @@ func (c *Cache) outages() map[string]remote.Outage {
 			continue
 		}
 		for name, o := range c.savedOutages(recordName(n.ID)) {
+			if o.Refused { // only its next login tells that node of new credentials
+				o.Error += ", and pull through node " + n.Name
+			}
 			if known, is := all[name]; !is || worse(o, known) {
 				all[name] = o
 			}

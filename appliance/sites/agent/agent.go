@@ -102,6 +102,7 @@ type term struct {
 	centre   sites.Peer      // newer than in the ledger; zero until this leader has an answer
 	contact  time.Time       // of the last answer
 	failure  string          // of the last sync
+	rejected bool            // failure is about the credentials
 	refusal  string          // why the last state was not taken
 	client   *client         // nil until the first sync with a login
 	reported sites.Report    // the last report that was sent

@@ -128,7 +128,8 @@ func (a *Agent) sync(ctx context.Context, p *pass) (every time.Duration, failed 
 		err = cmp.Or(err, taken)
 	}
 	before := a.term.failure
-	a.term.failure = ""
+	refused, is := errors.AsType[*api.Failure](err)
+	a.term.failure, a.term.rejected = "", is && refused.Code == http.StatusUnauthorized
 	if err != nil {
 		a.term.failure = err.Error()
 	}

@@ -233,6 +233,9 @@ type disk struct{ *Sites }
 // Usage implements [agent.Disk].
 func (d disk) Usage() (free, total int64) {
 	usage, _ := d.Storage.Blobs.Usage() // the status reports a disk that fails
+	if !usage.Measured() {
+		return 0, 0
+	}
 	return usage.Free, usage.Total
 }
 
