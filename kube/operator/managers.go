@@ -28,7 +28,18 @@ func (s *statefulSet) scaled() bool {
 	if !s.applied() {
 		return s.replicas() > 1
 	}
-	return !s.agreed()
+	return !s.agreed() || s.scalePending()
+}
+
+// scalePending reports whether kubectl scale has set a number that no round has taken over completely. That number can
+// equal agreedNote, if an earlier one has reached only the Config.
+func (s *statefulSet) scalePending() bool {
+	for _, m := range s.Metadata.ManagedFields {
+		if m.Subresource == "scale" && has(m.FieldsV1, "f:spec", "f:replicas") {
+			return true
+		}
+	}
+	return false
 }
 
 // applied reports whether this operator has set a field of the spec. Without a field, it reports whether it has ever

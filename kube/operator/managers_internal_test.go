@@ -87,3 +87,17 @@ func TestFieldsOfManifestsAreReleased(t *testing.T) {
 		}
 	}
 }
+
+// A round has given 5 to the Config, and a conflict has kept it from the annotation. Then the user scales back to 3.
+func TestAScaleBackToTheNotedNumberIsKept(t *testing.T) {
+	s := inPods(t, `{"replicas": 5}`)
+	s.set = setOf(t, 3, file(t, kube.Manager, "Apply", `{"f:spec": {"f:template": {}}}`))
+	s.set.Metadata.Annotations = map[string]string{agreedNote: "3"}
+	scale := setOf(t, 3, file(t, "kubectl", "Update", `{"f:spec": {"f:replicas": {}}}`)).Metadata.ManagedFields
+	scale[len(scale)-1].Subresource = "scale"
+	s.set.Metadata.ManagedFields = append(s.set.Metadata.ManagedFields, scale[len(scale)-1])
+	w := s.desired()
+	if got := field(t, w.apply, "StatefulSet", "spec/replicas"); got != "" || w.follow["spec"] == nil {
+		t.Errorf("the StatefulSet gets %q replicas, and the Config %v", got, w.follow)
+	}
+}

@@ -23,8 +23,8 @@ type statefulSet struct {
 		Generation      int64
 		Annotations     map[string]string
 		ManagedFields   []struct {
-			Manager, Operation string
-			FieldsV1           map[string]any
+			Manager, Operation, Subresource string
+			FieldsV1                        map[string]any
 		}
 	}
 	Spec struct {
