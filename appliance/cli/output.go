@@ -111,7 +111,7 @@ func bar(w io.Writer, what string, total int64) *progressbar.ProgressBar {
 	)
 }
 
-// measured formats a value, or says that it is unknown.
+// measured formats a value. It returns "unknown" if known is false.
 func measured(known bool, value any) string {
 	if !known {
 		return api.Unmeasured

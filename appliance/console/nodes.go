@@ -180,7 +180,7 @@ func copiesFacts(s api.Status) []fact {
 	return append(all, measured(listed, countFact("Corrupt here", len(s.Quarantined)))...)
 }
 
-// measured returns the facts, or says of each that it is unknown.
+// measured returns the facts. Their texts are "unknown" if known is false.
 func measured(known bool, all ...fact) []fact {
 	for i := range all {
 		if !known {

@@ -20,7 +20,7 @@ func (p *Parts) tlsProblems() (all []problem.Problem) {
 
 const guessedAddress = "the proxy does not send the address that clients use; set public-url"
 
-// routeProblems returns what is wrong with the ways by which clients come. None of it degrades the registry.
+// routeProblems returns the problems of the proxy and of route certificates. They do not degrade the registry.
 func (p *Parts) routeProblems(s api.TLSStatus) (all []problem.Problem) {
 	if p.Access.Authority.Guesses() {
 		all = append(all, problem.TLSProblem.New(guessedAddress))

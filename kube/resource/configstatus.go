@@ -105,7 +105,7 @@ func (c Config) conditions(f ConfigFacts) []operatorv1.OperatorCondition {
 		}
 	}
 	return []operatorv1.OperatorCondition{
-		c.available(f.Cluster), c.progressing(f), Degraded(append(f.NodeProblems(), c.notInForce(f)...)),
+		c.available(f.Cluster), c.progressing(f), degraded(append(f.NodeProblems(), c.notInForce(f)...)),
 		condition("Removed", false, "", ""),
 	}
 }
@@ -134,8 +134,8 @@ func (c Config) progressing(f ConfigFacts) operatorv1.OperatorCondition {
 	return condition("Progressing", false, "Ready", "The registry is ready")
 }
 
-// Degraded returns the condition Degraded for a list of problems. Its reason is that of the first one that degrades.
-func Degraded(all []problem.Problem) operatorv1.OperatorCondition {
+// degraded returns the condition Degraded for a list of problems. Its reason is that of the first one that degrades.
+func degraded(all []problem.Problem) operatorv1.OperatorCondition {
 	var reason problem.Reason
 	var lines []string
 	for _, p := range all {

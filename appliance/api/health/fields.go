@@ -16,8 +16,8 @@ import (
 // endsSoon is the warning period for certificates.
 const endsSoon = 14 * 24 * time.Hour
 
-// OfFields returns the problems that the fields of a status show, and that no part reports itself. None of them
-// degrades the registry. The server adds them to its list.
+// OfFields derives problems from the fields of a status, for the server's list. It omits those that a part reports.
+// None of them degrades the registry.
 func OfFields(s api.Status, now time.Time) []problem.Problem {
 	return slices.Concat(
 		data(s), disk(s.Disk), certificates(s.TLS, now), upstreams(s.Upstreams), webhooks(s.Webhooks),

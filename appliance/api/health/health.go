@@ -16,7 +16,7 @@ type Verdict struct {
 	Findings []problem.Problem `json:"findings"` // the most serious first
 }
 
-// Judge returns the verdict on a status. It says that all is well only if no finding is more than a note.
+// Judge returns the verdict on a status. Its level is OK unless there is a warning or a critical problem.
 func Judge(s api.Status, now time.Time) Verdict {
 	all := slices.Clone(s.Problems)
 	if all == nil {

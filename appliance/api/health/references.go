@@ -11,7 +11,7 @@ import (
 	"skerry.dev/skerry/kube/resource"
 )
 
-// replacedShown is how long a note says that an object of the Kubernetes cluster has replaced one of the registry.
+// replacedShown is how long the note ClusterObjectWins is listed.
 const replacedShown = 7 * 24 * time.Hour
 
 // references returns the findings about the Secrets and ConfigMaps of a Kubernetes cluster. The part that needs a

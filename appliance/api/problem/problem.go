@@ -24,7 +24,7 @@ type Problem struct {
 	Reason Reason `json:"reason"`
 	Title  string `json:"title"`            // the problem, in one sentence
 	Text   string `json:"text"`             // the cause or the remedy
-	Object string `json:"object,omitempty"` // what it is about, such as upstream/NAME
+	Object string `json:"object,omitempty"` // the affected object, such as upstream/NAME
 	Node   string `json:"node,omitempty"`   // the other node that has it
 	Manual string `json:"manual,omitempty"` // the page and the section with the remedy
 
