@@ -13,6 +13,9 @@ import (
 // be the largest cost of an idle node, and the interval cannot change when a node joins. So an idle single node parks
 // the loop: it sends an empty request, and does not take the rejection until the loop is needed (ADR 120).
 
+// parkGap is the time between two parkings. Without it, the next parking could overtake a waiting snapshot.
+const parkGap = time.Millisecond
+
 // mainLoopUsers counts the operations that need the main loop.
 type mainLoopUsers struct {
 	running atomic.Int64
@@ -45,7 +48,7 @@ func (n *Node) parkLoop() {
 	for n.pause(time.Second) {
 		lastWork := time.Now()
 		for idle := true; idle; {
-			idle = n.mainLoop.idle() && n.leadsAlone() && n.park(wait.RestTime(lastWork))
+			idle = n.mainLoop.idle() && n.leadsAlone() && n.park(wait.RestTime(lastWork)) && n.pause(parkGap)
 		}
 	}
 }
