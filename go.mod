@@ -7,9 +7,6 @@ toolchain go1.26.8
 // A build with GOFIPS140 would start in FIPS mode. Only the operator turns it on.
 godebug fips140=off
 
-// Helm imports this validator, which would slow down each start. Skerry never calls it.
-replace github.com/santhosh-tekuri/jsonschema/v6 => ./packaging/noschema
-
 require (
 	cloud.google.com/go/auth v0.24.8
 	cloud.google.com/go/storage v1.72.0
