@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"os"
 	"testing"
-	"time"
 
 	hraft "github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/metadb"
@@ -50,27 +49,13 @@ func ReadTerm(dir string) (uint64, error) {
 
 // AddVoter makes another node a member. Joining has no public face yet.
 func (n *Node) AddVoter(id, address string) error {
-	n.mainLoop.begin()
-	defer n.mainLoop.end()
 	return n.raft.AddVoter(hraft.ServerID(id), hraft.ServerAddress(address), 0, 0).Error()
 }
 
 // Drain waits until everything before it went through the state machine, or
 // was refused by it.
 func (n *Node) Drain() error {
-	n.mainLoop.begin()
-	defer n.mainLoop.end()
 	return n.raft.Barrier(0).Error()
-}
-
-// Parked reports whether the main loop takes no request. It needs fake time.
-func (n *Node) Parked() bool {
-	select {
-	case n.screened <- hraft.RPC{RespChan: make(chan hraft.RPCResponse, 1)}:
-		return false
-	case <-time.After(time.Nanosecond):
-		return true
-	}
 }
 
 // Unready has the node forget that it is ready to lead, as after a barrier that was refused.

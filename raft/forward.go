@@ -232,8 +232,6 @@ func (n *Node) await(ctx context.Context, trouble <-chan struct{}, begin start) 
 	if err := ctx.Err(); err != nil || timeout <= 0 {
 		return nil, errors.Join(err, context.DeadlineExceeded)
 	}
-	n.mainLoop.begin()
-	defer n.mainLoop.end()
 	f := untilClosed(begin(timeout), n.closing)
 	done := make(chan error, 1)
 	go func() { done <- f.Error() }()

@@ -2,7 +2,6 @@ package raft_test
 
 import (
 	"context"
-	"math/rand/v2"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -11,29 +10,7 @@ import (
 	"skerry.dev/skerry/raft"
 )
 
-func TestParkedNodeDelaysNothing(t *testing.T) {
-	inFakeTime(t, func(t *testing.T) {
-		n, _ := newHome(t).ready(t)
-		random := rand.New(rand.NewPCG(1, 2))
-		after := func(idle time.Duration, do func()) {
-			<-time.After(idle + time.Microsecond)
-			if idle > 3*time.Second && !n.Parked() {
-				t.Errorf("the main loop runs after %v without work", idle)
-			}
-			began := time.Now()
-			do()
-			if took := time.Since(began); took > 0 {
-				t.Errorf("after %v without work, an operation waited for %v", idle, took)
-			}
-		}
-		for range 20 {
-			after(time.Duration(random.IntN(120))*100*time.Millisecond, func() { propose(t, n, "c") })
-		}
-		after(7*time.Second, func() { closeNode(t, n) })
-	})
-}
-
-func TestParkedNodeTruncatesItsLog(t *testing.T) {
+func TestIdleNodeTruncatesItsLog(t *testing.T) {
 	inFakeTime(t, func(t *testing.T) {
 		h := newHome(t)
 		h.cfg.SnapshotThreshold = 2
@@ -48,13 +25,10 @@ func TestParkedNodeTruncatesItsLog(t *testing.T) {
 	})
 }
 
-func TestNodeWithAMemberIsNotParked(t *testing.T) {
+func TestFormerSingleNodeNeedsAQuorum(t *testing.T) {
 	inFakeTime(t, func(t *testing.T) {
 		first, second := newMember(t, "n1.d1", false), newMember(t, "n2.d2", true)
 		<-time.After(7 * time.Second)
-		if !first.node.Parked() {
-			t.Error("the main loop of a single node runs")
-		}
 		if err := first.node.AddVoter("n2.d2", second.cfg.Address); err != nil {
 			t.Fatal(err)
 		}

@@ -129,8 +129,6 @@ func (n *Node) recoverLeadership() {
 // cutLog makes raft take a checkpoint and truncate its log. Right after a change of the configuration, raft refuses
 // that. The next attempt follows soon.
 func (n *Node) cutLog() {
-	n.mainLoop.begin()
-	defer n.mainLoop.end()
 	if err := n.raft.Snapshot().Error(); err != nil {
 		n.cfg.Log.Debug("cannot truncate log", "err", err)
 	}

@@ -40,8 +40,6 @@ type Node struct {
 	leader         *leader
 	transport      hraft.Transport
 	heartbeats     *heartbeatTransport // transport, or nil without a Listener
-	incoming       <-chan hraft.RPC    // requests of other nodes, for screen
-	screened       chan hraft.RPC      // requests for the main loop
 	raft           *hraft.Raft
 	proposals      prometheus.Histogram
 	replayed       uint64              // in the log at Start, the last entry that reaches the state machine
@@ -60,14 +58,13 @@ type Node struct {
 	unverified  atomic.Pointer[error] // why the last verification of the log failed
 	rejected    atomic.Pointer[error] // why the last entries of the leader were rejected
 	counted     byteCount
-	mainLoop    mainLoopUsers
 
 	closing   chan struct{}       // closed by Close
 	down      chan struct{}       // closed by Close when raft has ended
 	shutdown  func() hraft.Future // ends raft without waiting; may be repeated
 	closeOnce sync.Once
 	closeErr  error
-	watching  sync.WaitGroup // the goroutines of watch, screen, parkLoop and verifyLoop
+	watching  sync.WaitGroup // the goroutines of watch, screen and verifyLoop
 }
 
 // decidesAlone reports whether this node has been the only voter since it was started.

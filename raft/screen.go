@@ -14,7 +14,7 @@ func (n *Node) screen() {
 	for {
 		var rpc hraft.RPC
 		select {
-		case rpc = <-n.incoming:
+		case rpc = <-n.heartbeats.idTransport.Consumer():
 		case <-n.down:
 			return
 		}
@@ -22,10 +22,8 @@ func (n *Node) screen() {
 			rpc.Respond(nil, err)
 			continue
 		}
-		n.mainLoop.begin()
 		select {
-		case n.screened <- rpc:
-			n.mainLoop.end()
+		case n.heartbeats.screened <- rpc:
 		case <-n.down:
 			return
 		}

@@ -29,7 +29,6 @@ func Start(cfg Config, sm StateMachine) (_ *Node, err error) {
 		closing: make(chan struct{}), down: make(chan struct{}),
 		changed: make(chan struct{}, 1), changing: make(chan struct{}, 1),
 	}
-	n.mainLoop.recent = make(chan struct{}, 1)
 	n.leaderReads = &readBatcher{ask: n.confirm}
 	n.forwardedReads = &readBatcher{ask: n.ask}
 	defer func() {
@@ -252,8 +251,8 @@ func (n *Node) run() error {
 	if n.heartbeats != nil {
 		raft := running(n.raft)
 		n.heartbeats.raft.Store(&raft)
+		n.watching.Go(n.screen)
 	}
-	n.watching.Go(n.screen)
 	changes := make(chan hraft.Observation, 1) // one is enough, because watch reads the current state after each value
 	n.raft.RegisterObserver(hraft.NewObserver(changes, false, func(o *hraft.Observation) bool {
 		switch o.Data.(type) {
@@ -265,7 +264,6 @@ func (n *Node) run() error {
 	n.watching.Add(1)
 	go n.watch(changes, n.autopilot)
 	n.watching.Go(n.verifyLoop)
-	n.watching.Go(n.parkLoop)
 	if n.Halted() == nil {
 		n.campaign()
 	}

@@ -23,12 +23,10 @@ const (
 // messages was measurable here, because a follower processes one batch after the other.
 func (n *Node) newTransport() hraft.Transport {
 	address := hraft.ServerAddress(n.cfg.Address)
-	n.screened = make(chan hraft.RPC)
 	if n.cfg.Listener == nil {
 		_, t := hraft.NewInmemTransport(address)
 		t.Connect(address, t) // for campaign
-		n.incoming = t.Consumer()
-		return localTransport{t, n.screened}
+		return t
 	}
 	n.heartbeats = &heartbeatTransport{
 		idTransport: idTransport{hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{
@@ -41,22 +39,12 @@ func (n *Node) newTransport() hraft.Transport {
 		})},
 		applied: n.fsm.applied, tail: n.logs.tail, newest: &n.logs.newest, stall: &n.logs.stall, closing: n.closing,
 		wanted: newWatermark(0), lost: newWatermark(0), asked: newWatermark(0),
-		silence: 2 * n.cfg.Election, stallMax: stallElections * n.cfg.Election, screened: n.screened,
+		silence: 2 * n.cfg.Election, stallMax: stallElections * n.cfg.Election, screened: make(chan hraft.RPC),
 		last: map[hraft.ServerID]heartbeat{}, failing: map[hraft.ServerID]time.Time{},
 		told: map[hraft.ServerID]notice{}, awaited: map[hraft.ServerID]uint64{},
 	}
-	n.incoming = n.heartbeats.idTransport.Consumer()
 	return n.heartbeats
 }
-
-// A localTransport is the transport of a node without a network.
-type localTransport struct {
-	*hraft.InmemTransport
-	screened chan hraft.RPC
-}
-
-// Consumer implements hraft.Transport. It returns the requests that screen has passed.
-func (t localTransport) Consumer() <-chan hraft.RPC { return t.screened }
 
 // streams provides the connections to other nodes. A connection to this node itself uses no network.
 type streams struct {
