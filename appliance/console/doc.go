@@ -12,6 +12,10 @@
 // Pages work without JavaScript, and load nothing from other servers. Templates escape all text. Text that users have
 // typed or pushed also goes through the template function text, which makes control characters visible.
 //
+// Each page has a file in templates, with one block element per line. components.html has cards, tables and form
+// groups. A line break between inline elements shows as a space; {{- and -}} remove it. They also keep a table cell
+// empty, so that narrow screens hide it.
+//
 // The files in static are embedded. console.css is a subset of PatternFly with the same class names, so the PatternFly
 // manual applies. A test checks that console.css has rules for all classes in the templates.
 package console

@@ -19,7 +19,7 @@ import (
 
 // commands returns the texts of a page that have a copy button.
 func commands(page string) (all []string) {
-	for _, m := range regexp.MustCompile(`<code>([^<]*)</code><button`).FindAllStringSubmatch(page, -1) {
+	for _, m := range regexp.MustCompile(`<code>([^<]*)</code>\s*<button`).FindAllStringSubmatch(page, -1) {
 		all = append(all, html.UnescapeString(m[1]))
 	}
 	return all

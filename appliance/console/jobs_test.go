@@ -29,7 +29,7 @@ func TestAFailedImportSaysWhyAndKeepsItsInput(t *testing.T) {
 			synctest.Wait()
 			_, page, _ = as["admin"].get(head.Get("Location"))
 			wantText(t, page, "The other registry has hung up.")
-			link := regexp.MustCompile(`href="([^"]*)"><span[^>]*>Back to the form`).FindStringSubmatch(page)
+			link := regexp.MustCompile(`href="([^"]*)">\s*<span[^>]*>Back to the form`).FindStringSubmatch(page)
 			if link == nil {
 				t.Fatalf("no way back to the form:\n%s", content(page))
 			}

@@ -28,6 +28,6 @@ func TestImagesOfOnePlatformLookDifferent(t *testing.T) {
 	put("index", fmt.Sprintf(`{"manifests":[`+windows+`"10.0.17763.1"}},`+windows+`"10.0.17763.1"}},`+
 		windows+`"10.0.26100.2","os.features":["win32k"]}}]}`, gzip, zstd, missing), gzip, zstd, missing)
 	_, page, _ := as["admin"].get("/console/images/web/win:index")
-	wantText(t, page, "Layers of windows/amd64:10.0.17763.1<", ">windows/amd64:10.0.17763.1 (zstd)<",
+	wantText(t, page, "Layers of windows/amd64:10.0.17763.1\n<", ">windows/amd64:10.0.17763.1 (zstd)<",
 		">windows/amd64:10.0.26100.2 (win32k)<")
 }

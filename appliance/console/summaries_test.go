@@ -73,8 +73,8 @@ var markup = regexp.MustCompile(`<[^>]*>`)
 func cell(page, name string, column int) string {
 	for _, row := range strings.Split(page, "<tr ") {
 		cells := strings.Split(markup.ReplaceAllString("<"+strings.ReplaceAll(row, "<td ", "\t<"), ""), "\t")
-		if cells[0] == name {
-			return cells[column]
+		if strings.TrimSpace(cells[0]) == name {
+			return strings.TrimSpace(cells[column])
 		}
 	}
 	return ""

@@ -4,6 +4,7 @@ import (
 	"embed"
 	"fmt"
 	"html/template"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,6 +20,37 @@ var templates embed.FS
 
 // parsePages parses the embedded templates. It panics if a template is invalid.
 func parsePages() *template.Template {
+	pages := template.New("").Funcs(templateFuncs()).Option("missingkey=error")
+	files, _ := templates.ReadDir("templates") // cannot fail for embedded files
+	for _, f := range files {
+		text, _ := templates.ReadFile("templates/" + f.Name())
+		template.Must(pages.New(f.Name()).Parse(unindent(string(text))))
+	}
+	return pages
+}
+
+// unindent removes the indentation of a template, which would only make pages larger.
+func unindent(text string) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		b.WriteString(strings.TrimLeft(line, " "))
+	}
+	return b.String()
+}
+
+// dict turns pairs of names and values into the argument of a template.
+func dict(pairs ...any) (map[any]any, error) {
+	if len(pairs)%2 != 0 {
+		return nil, fmt.Errorf("argument %v has no value", pairs[len(pairs)-1])
+	}
+	values := map[any]any{}
+	for pair := range slices.Chunk(pairs, 2) {
+		values[pair[0]] = pair[1]
+	}
+	return values, nil
+}
+
+func templateFuncs() template.FuncMap {
 	icons := map[string]string{}
 	text, _ := static.ReadFile("static/icons.txt") // cannot fail for an embedded file
 	for line := range strings.Lines(string(text)) {
@@ -35,7 +67,8 @@ func parsePages() *template.Template {
 		head := `<svg class="sk-icon` + class + `" viewBox="0 0 24 24" ` + attribute + `>`
 		return template.HTML(head + shapes + `</svg>`), nil
 	}
-	return template.Must(template.New("").Funcs(template.FuncMap{
+	return template.FuncMap{
+		"dict": dict,
 		"icon": func(name string) (template.HTML, error) { return drawn(name, "", `aria-hidden="true"`) },
 		// sign is an icon in the colour of a state: ok, warn, bad or dim.
 		"sign": func(name, state string) (template.HTML, error) {
@@ -54,7 +87,8 @@ func parsePages() *template.Template {
 		"role":   roleName,
 		// siteLabel is the label for the state of a site or of a rollout.
 		"siteLabel": siteLabel,
-		// These functions return the attributes of table cells. Narrow screens show data-label next to the value.
+		// These functions return the attributes of rows and cells. Narrow screens show data-label next to the value.
+		"row":     func() template.HTMLAttr { return `class="pf-v6-c-table__tr" role="row"` },
 		"column":  func() template.HTMLAttr { return `class="pf-v6-c-table__th" scope="col" role="columnheader"` },
 		"figures": func() template.HTMLAttr { return `class="pf-v6-c-table__th sk-num" scope="col" role="columnheader"` },
 		"head":    func() template.HTMLAttr { return `class="pf-v6-c-table__th" scope="row" role="rowheader"` },
@@ -65,5 +99,5 @@ func parsePages() *template.Template {
 		"named": func(column string) template.HTMLAttr {
 			return template.HTMLAttr(`class="pf-v6-c-table__td sk-l" role="cell" data-label="` + column + `"`)
 		},
-	}).ParseFS(templates, "templates/*.html"))
+	}
 }

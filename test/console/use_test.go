@@ -102,7 +102,7 @@ func testKeyboardAlone(t *testing.T, r *registry) {
 	b.do("go to the end", chromedp.Evaluate[chromedp.Void](`document.querySelector("main").focus()`))
 	b.tabTo("textContent", "Delete")
 	b.enter()
-	get(b, "focus on Undo", chromedp.Poll[bool](`document.activeElement.textContent === "Undo"`))
+	get(b, "focus on Undo", chromedp.Poll[bool](`document.activeElement.textContent.trim() === "Undo"`))
 	b.focused("textContent")
 	b.enter()
 	b.says("1 tag was restored: pr-1204.")
@@ -153,7 +153,7 @@ func testListsFollowWhatIsTyped(t *testing.T, r *registry) {
 	b.signIn("mira", password)
 	b.visit("/console/images/")
 	b.do("type", chromedp.SendKeys(chromedp.CSS("#q"), "gate"))
-	rows := `[...document.querySelectorAll("[data-list] tbody th")].map(e => e.textContent).join(" ")`
+	rows := `[...document.querySelectorAll("[data-list] tbody th")].map(e => e.textContent.trim()).join(" ")`
 	get(b, "list", chromedp.Poll[bool](rows+` === "web/gateway"`))
 	if at := b.path(); !strings.Contains(at, "q=gate") {
 		t.Errorf("the address does not follow: %s", at)

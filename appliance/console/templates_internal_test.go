@@ -1,0 +1,56 @@
+package console
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+)
+
+func templateSources(t *testing.T) map[string]string {
+	t.Helper()
+	files, err := templates.ReadDir("templates")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sources := map[string]string{}
+	for _, f := range files {
+		text, err := templates.ReadFile("templates/" + f.Name())
+		if err != nil {
+			t.Fatal(err)
+		}
+		sources[f.Name()] = string(text)
+	}
+	return sources
+}
+
+func TestTemplateLinesAreShort(t *testing.T) {
+	for name, text := range templateSources(t) {
+		for i, line := range strings.Split(text, "\n") {
+			if n := utf8.RuneCountInString(line); n > 160 {
+				t.Errorf("%s:%d has %d characters, want at most 160", name, i+1, n)
+			}
+		}
+	}
+}
+
+func TestComponentsAreClosedInOrder(t *testing.T) {
+	pages, calls := parsePages(), regexp.MustCompile(`template "([^"]+)"`)
+	for file, text := range templateSources(t) {
+		var expected []string // the innermost first
+		for _, call := range calls.FindAllStringSubmatch(text, -1) {
+			switch name := call[1]; {
+			case pages.Lookup(name+"-end") != nil:
+				expected = slices.Insert(expected, 0, name+"-end")
+			case slices.Index(expected, name) == 0:
+				expected = expected[1:]
+			case strings.HasSuffix(name, "-end"):
+				t.Errorf("%s has %s, want %v", file, name, expected)
+			}
+		}
+		if len(expected) > 0 {
+			t.Errorf("%s lacks %v", file, expected)
+		}
+	}
+}
