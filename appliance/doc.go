@@ -1,7 +1,7 @@
 // Package appliance joins the parts of a node. [Open] opens them, from the disk up to the listeners. [Appliance.Run]
 // runs them, and [Appliance.Close] closes them in reverse order.
 //
-//	cli/         the commands; main calls it    early
+//	cli/         the commands; main calls it    backupcmd · bundlecmd · nodecmd · cmdutil · early
 //	daemon/      the process; it calls Open     settings
 //	console/     the web pages
 //	status/      the state of the parts, for operators and for the objects

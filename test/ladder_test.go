@@ -172,7 +172,7 @@ var doors = map[string][]string{
 		"kube/imageapi", "kube/imagestream", "kube/operator", "kube/resource", "kube/userapi",
 	},
 	"github.com/pires/go-proxyproto": {"appliance/server"},
-	"github.com/urfave/cli/":         {"appliance/cli"},
+	"github.com/urfave/cli/":         {"appliance/cli", "appliance/cli/*"},
 	"go.etcd.io/bbolt":               {"meta", "appliance/scans/match", "appliance/scans/scantest"},
 	"go.opentelemetry.io/":           {"appliance/trace"},
 	"go.uber.org/zap":                {"tls"},
@@ -226,12 +226,20 @@ func checkImports(t *testing.T, name string, imports []string) {
 		if isOurs && !allows(ours) && !slices.Contains(everywhere, ours) {
 			t.Errorf("%s must not import %s", name, ours)
 		}
+		if isCommandPackage(ours) && name != "appliance/cli" {
+			t.Errorf("%s must not import the commands in %s: move shared code to appliance/cli/cmdutil", name, ours)
+		}
 		for prefix, keepers := range doors {
 			if strings.HasPrefix(imp, prefix) && !among(keepers, name) {
 				t.Errorf("%s must not import %s: only %s may", name, imp, strings.Join(keepers, ", "))
 			}
 		}
 	}
+}
+
+// isCommandPackage reports whether a package has a family of commands, such as appliance/cli/bundlecmd.
+func isCommandPackage(name string) bool {
+	return path.Dir(name) == "appliance/cli" && strings.HasSuffix(name, "cmd")
 }
 
 // rule returns which packages of ours a package may import, besides those that all may.

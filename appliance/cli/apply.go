@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -26,13 +27,13 @@ func applyCommand() *cli.Command {
 			"have several objects. If one object has an error, nothing is changed. A field that is left\n" +
 			"out gets its default value. FILE - means standard input. To change an object:\n" +
 			"   skerry get config.imageregistry -o yaml > config.yaml; edit config.yaml; skerry apply -f config.yaml",
-		Flags: connectFlags(
+		Flags: cmdutil.ConnectFlags(
 			&cli.StringSliceFlag{
 				Name: "filename", Aliases: []string{"f"},
 				Usage: "read objects from `FILE`, or from a directory of .yaml, .yml and .json files (repeatable)",
 			},
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what would change, but change nothing"},
-			outputFlag(),
+			cmdutil.OutputFlag(),
 		),
 		Action: apply,
 	}
@@ -41,7 +42,7 @@ func applyCommand() *cli.Command {
 func apply(c *cli.Context) error {
 	files := objectFiles(c)
 	if len(files) == 0 {
-		return usagef("specify the file with the objects, for example skerry apply -f config.yaml")
+		return cmdutil.Usagef("specify the file with the objects, for example skerry apply -f config.yaml")
 	}
 	var docs []resource.Part
 	for _, name := range files {
@@ -58,7 +59,7 @@ func apply(c *cli.Context) error {
 	if docs = ownObjects(c, docs, files); len(docs) == 0 {
 		return errors.New("nothing was applied: no object is for the registry")
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -75,7 +76,7 @@ func ownObjects(c *cli.Context, docs []resource.Part, files []string) (own []res
 	w := tabwriter.NewWriter(c.App.ErrWriter, 0, 4, 3, ' ', 0)
 	for _, doc := range docs {
 		if name, is := doc.ForCluster(); is {
-			row(w, "Skipped", name, doc.Place)
+			cmdutil.Row(w, "Skipped", name, doc.Place)
 		} else {
 			own = append(own, doc)
 		}
@@ -174,7 +175,7 @@ func readObjects(c *cli.Context, name string) (docs []resource.Part, err error) 
 		}
 		return docs, err
 	}
-	file, err := readFile(c, name)
+	file, err := cmdutil.ReadFile(c, name)
 	if err != nil {
 		return nil, err
 	}
@@ -195,37 +196,21 @@ func showApplied(c *cli.Context, all []api.Applied) error {
 	if len(all) == 0 {
 		return nil
 	}
-	return show(c, all, func(w io.Writer) {
+	return cmdutil.Show(c, all, func(w io.Writer) {
 		for _, a := range all {
 			text := a.Object + " " + a.Result
 			if a.DryRun {
 				text += " (dry run)"
 			}
-			row(w, text)
+			cmdutil.Row(w, text)
 			for _, change := range a.Changes {
 				if a.DryRun || a.Result == "configured" {
-					row(w, "  "+change.Path+": "+or(change.From, "-")+" → "+or(change.To, "-"))
+					cmdutil.Row(w, "  "+change.Path+": "+cmp.Or(change.From, "-")+" → "+cmp.Or(change.To, "-"))
 				}
 			}
 			for _, warning := range a.Warnings {
-				row(w, "  note: "+warning)
+				cmdutil.Row(w, "  note: "+warning)
 			}
 		}
 	})
-}
-
-func or(s, instead string) string {
-	if s == "" {
-		return instead
-	}
-	return s
-}
-
-// readFile reads a text file that a user wrote. The name - means standard input.
-func readFile(c *cli.Context, name string) ([]byte, error) {
-	if name == "-" {
-		text, err := plain.ReadAll(c.App.Reader, "standard input", plain.FileBytesMax)
-		return plain.Text(text), err
-	}
-	return plain.ReadFile(name)
 }

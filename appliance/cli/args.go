@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config/setting"
 )
 
@@ -103,9 +104,9 @@ func flagBeforeCommand(commands []*cli.Command, args []string) error {
 				return nil
 			}
 			if args[1] == "create" && (arg == "-f" || arg == "--filename") { // as with kubectl
-				return usagef("to create objects from a file, run skerry apply -f FILE")
+				return cmdutil.Usagef("to create objects from a file, run skerry apply -f FILE")
 			}
-			return usagef("write the flag %s after the name of the command, for example skerry ls --data DIR", arg)
+			return cmdutil.Usagef("write the flag %s after the name of the command, for example skerry ls --data DIR", arg)
 		}
 		cmd := named(commands, arg)
 		if cmd == nil || len(cmd.Subcommands) == 0 {
@@ -151,12 +152,12 @@ func unknownCommand(c *cli.Context) error {
 		words = typed
 	}
 	if hint := guessHint(c.App.Commands, words); hint != "" {
-		return usagef("%s; %s", text, hint)
+		return cmdutil.Usagef("%s; %s", text, hint)
 	}
 	if near := setting.Near(word, names); len(near) > 0 {
 		text += "; did you mean " + strings.Join(near, " or ") + "?"
 	}
-	return usagef("%s", text)
+	return cmdutil.Usagef("%s", text)
 }
 
 // completionFlag is the flag that the completion scripts append to the command line.

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config/setting"
 	"skerry.dev/skerry/appliance/daemon"
 	"skerry.dev/skerry/appliance/daemon/settings"
@@ -26,21 +26,12 @@ const (
 	exitFound = 3
 )
 
-// errFound is returned by a command that did its work and found problems. The command has printed the problems already,
-// so [Run] only sets the exit code.
-var errFound = errors.New("problems were found")
-
-// usageError marks a mistake in the command line.
-type usageError struct{ error }
-
-func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
-
 // Run runs one command line and returns the exit code. args[0] must be the name of the program.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	stdout = screen.New(stdout)
 	stderr = screen.New(stderr)
 	app := newApp(stdout, stderr)
-	app.Metadata[metaArgs] = args
+	app.Metadata[cmdutil.MetaArgs] = args
 	args = chooseBackupForm(app, byName(args))
 	if completes(args) {
 		completeFlags("", app.Commands)
@@ -54,13 +45,13 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		stderr = screen.New(daemon.Queued(queue.NewLane(), screen.Raw(stderr)))
 	}
 	stderr = daemon.ErrorOutput(stderr)
-	var usage usageError
+	var usage cmdutil.UsageError
 	var mistakes setting.Mistakes
 	var invalid settings.InvalidError
 	switch {
 	case err == nil:
 		return exitOK
-	case errors.Is(err, errFound):
+	case errors.Is(err, cmdutil.ErrFound):
 		return exitFound
 	case errors.As(err, &invalid):
 		_, _ = fmt.Fprintln(stderr, err)
@@ -81,9 +72,6 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	_, _ = fmt.Fprintf(stderr, "skerry: %v\n", err)
 	return exitFail
 }
-
-// metaArgs is the key of the original command line, a []string, in the metadata of the app.
-const metaArgs = "args"
 
 // metaQueue is the key of the *stall.Queue in front of the standard error, if the command uses one.
 const metaQueue = "queue"
@@ -123,13 +111,13 @@ func applySharedHandling(commands []*cli.Command) {
 		} else if strings.TrimSpace(c.ArgsUsage) == "" {
 			c.Action = func(c *cli.Context) error {
 				if c.NArg() > 0 {
-					return usagef("%s takes no arguments, got %q", c.Command.FullName(), c.Args().Slice())
+					return cmdutil.Usagef("%s takes no arguments, got %q", c.Command.FullName(), c.Args().Slice())
 				}
 				return action(c)
 			}
 		}
-		if usesContext(c) {
-			c.Action = printingWarnings(inContext(c.Action))
+		if cmdutil.UsesContext(c) {
+			c.Action = cmdutil.WithWarnings(cmdutil.InContext(c.Action))
 			shortenHelp(c)
 		}
 		applySharedHandling(c.Subcommands)
@@ -140,14 +128,15 @@ func onUsageError(_ *cli.Context, err error, _ bool) error {
 	text := err.Error()
 	if flag, unknown := strings.CutPrefix(text, "flag provided but not defined: -"); unknown {
 		if len(flag) == 1 {
-			return usagef("unknown flag -%s", flag)
+			return cmdutil.Usagef("unknown flag -%s", flag)
 		}
-		return usagef("unknown flag --%s", flag)
+		return cmdutil.Usagef("unknown flag --%s", flag)
 	}
 	if wrong, is := strings.CutSuffix(text, ": parse error"); is {
-		return usagef("%s; see the help of the command for an example", strings.Replace(wrong, "flag -", "flag --", 1))
+		return cmdutil.Usagef("%s; see the help of the command for an example",
+			strings.Replace(wrong, "flag -", "flag --", 1))
 	}
-	return usageError{err}
+	return cmdutil.Usage(err)
 }
 
 // noCommand runs when no command matches.
@@ -160,30 +149,4 @@ func noCommand(c *cli.Context) error {
 		return err
 	}
 	return cli.ShowSubcommandHelp(c)
-}
-
-// wantArgs returns the arguments, one for each of names. It returns a usage error if their number differs, or if an
-// argument is empty. Scripts pass an empty argument when a variable is not set.
-func wantArgs(c *cli.Context, names ...string) ([]string, error) {
-	if c.NArg() != len(names) {
-		return nil, usagef("%s needs %s, got %d arguments", c.Command.FullName(), strings.Join(names, " and "), c.NArg())
-	}
-	args := c.Args().Slice()
-	if i := slices.Index(args, ""); i >= 0 {
-		return nil, usagef("%s needs %s, got an empty argument", c.Command.FullName(), names[i])
-	}
-	return args, nil
-}
-
-// eachArg calls do for each argument, and returns all errors. It continues after an error, as kubectl does.
-func eachArg(c *cli.Context, do func(name string) error) error {
-	args, err := wantArgs(c, slices.Repeat([]string{c.Command.ArgsUsage}, max(c.NArg(), 1))...)
-	if err != nil {
-		return err
-	}
-	errs := make([]error, len(args))
-	for i, name := range args {
-		errs[i] = do(name)
-	}
-	return errors.Join(errs...)
 }

@@ -5,6 +5,8 @@ import (
 	"io"
 
 	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
 func clockCommand() *cli.Command {
@@ -18,7 +20,7 @@ func clockCommand() *cli.Command {
 			Description: "Run it if skerry status reports ClockBehind or ClockJumped, and you have checked the clock. Stored\n" +
 				"times in the future are reset to the present, and age-based rules and grace periods resume. The\n" +
 				"command deletes nothing.",
-			Flags:  connectFlags(),
+			Flags:  cmdutil.ConnectFlags(),
 			Action: acceptClock,
 		}},
 	}
@@ -27,12 +29,12 @@ func clockCommand() *cli.Command {
 // clockRows adds a problem of the registry's clock to the status. It adds nothing if text is empty.
 func clockRows(w io.Writer, text string) {
 	if text != "" {
-		row(w, "Clock", text+". Age-based rules and grace periods are paused.")
+		cmdutil.Row(w, "Clock", text+". Age-based rules and grace periods are paused.")
 	}
 }
 
 func acceptClock(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/plain/human"
 )
@@ -20,7 +21,7 @@ func clusterCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{
 				Name: "members", Usage: "list the nodes", ArgsUsage: " ",
-				Flags: connectFlags(outputFlag()), Action: clusterMembers,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: clusterMembers,
 			},
 			{
 				Name: "token", Usage: "manage the tokens that let nodes join",
@@ -30,7 +31,7 @@ func clusterCommand() *cli.Command {
 						Description: "Keep the token secret: until it expires, a node can join with it and read all data. To join a\n" +
 							"node:\n" +
 							"   skerry serve --data DIR --join ADDRESS --token TOKEN",
-						Flags: connectFlags(
+						Flags: cmdutil.ConnectFlags(
 							&cli.StringFlag{
 								Name: "expires", Value: "1h", Usage: "let the token expire after this `TIME`, for example 30m, 1h or 2d",
 							},
@@ -39,11 +40,11 @@ func clusterCommand() *cli.Command {
 					},
 					{
 						Name: "list", Usage: "list the join tokens", ArgsUsage: " ",
-						Flags: connectFlags(outputFlag()), Action: clusterInvitations,
+						Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: clusterInvitations,
 					},
 					{
 						Name: "delete", Usage: "revoke join tokens", ArgsUsage: "ID…",
-						Flags: connectFlags(), Action: clusterRevoke,
+						Flags: cmdutil.ConnectFlags(), Action: clusterRevoke,
 					},
 				},
 			},
@@ -57,22 +58,22 @@ func clusterCommand() *cli.Command {
 				Name: "digest", Usage: "print a digest of the metadata of this node", ArgsUsage: " ",
 				Description: "Compare the output of two nodes. If the index is the same but the digest differs, one node is\n" +
 					"corrupt.",
-				Flags: connectFlags(outputFlag()), Action: clusterDigest,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: clusterDigest,
 			},
 			{
 				Name: "drain", Usage: "copy the blobs of a node to other nodes, so that it can be removed", ArgsUsage: "NODE",
-				Flags: connectFlags(), Action: clusterChange("NODE", clusterDrain),
+				Flags: cmdutil.ConnectFlags(), Action: clusterChange("NODE", clusterDrain),
 				BashComplete: completeNames(nodes),
 			},
 			{
 				Name: "activate", Usage: "use a drained node again", ArgsUsage: "NODE",
-				Flags: connectFlags(), Action: clusterChange("NODE", clusterActivate),
+				Flags: cmdutil.ConnectFlags(), Action: clusterChange("NODE", clusterActivate),
 				BashComplete: completeNames(nodes),
 			},
 			{
 				Name: "remove", Usage: "remove a node from the cluster permanently", ArgsUsage: "NODE",
 				Description: "A removed node cannot return with its old data directory. It can join again with an empty one.",
-				Flags: connectFlags(
+				Flags: cmdutil.ConnectFlags(
 					&cli.BoolFlag{
 						Name:  "force",
 						Usage: "remove the node even if it has the only replica of some blobs; use this if its disk is lost",
@@ -85,7 +86,7 @@ func clusterCommand() *cli.Command {
 }
 
 func clusterMembers(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -93,16 +94,17 @@ func clusterMembers(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, all, func(w io.Writer) {
-		row(w, "NODE", "ZONE", "ADDRESS", "VOTE", "STATE", "SEEN", "BEHIND", "CLOCK", "FREE", "SIZE", "VERSION")
+	return cmdutil.Show(c, all, func(w io.Writer) {
+		cmdutil.Row(w, "NODE", "ZONE", "ADDRESS", "VOTE", "STATE", "SEEN", "BEHIND", "CLOCK", "FREE", "SIZE", "VERSION")
 		for _, m := range all {
-			row(w, m.Name, m.Zone, m.Address, vote(m), state(m), lastSeen(m), measured(!m.Away(), m.Behind), clockOf(m),
-				measured(m.KnowsFree(), human.Size(m.Free)), measured(m.Capacity > 0, human.Size(m.Capacity)), m.Version)
+			cmdutil.Row(w, m.Name, m.Zone, m.Address, vote(m), state(m), lastSeen(m), cmdutil.Measured(!m.Away(), m.Behind),
+				clockOf(m), cmdutil.Measured(m.KnowsFree(), human.Size(m.Free)),
+				cmdutil.Measured(m.Capacity > 0, human.Size(m.Capacity)), m.Version)
 		}
 		for _, m := range all {
 			if m.Problem != "" {
-				row(w)
-				row(w, m.Problem)
+				cmdutil.Row(w)
+				cmdutil.Row(w, m.Problem)
 			}
 		}
 	})
@@ -114,7 +116,7 @@ func clusterSecret(c *cli.Context) error {
 }
 
 func clusterDigest(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -122,7 +124,7 @@ func clusterDigest(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, d, func(w io.Writer) { row(w, d.Index, d.Digest) })
+	return cmdutil.Show(c, d, func(w io.Writer) { cmdutil.Row(w, d.Index, d.Digest) })
 }
 
 func vote(m api.Member) string {
@@ -184,7 +186,7 @@ func clusterInvite(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -202,7 +204,7 @@ func clusterInvite(c *cli.Context) error {
 }
 
 func clusterInvitations(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -210,14 +212,14 @@ func clusterInvitations(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, all, func(w io.Writer) {
-		row(w, "ID", "EXPIRES", "BY")
+	return cmdutil.Show(c, all, func(w io.Writer) {
+		cmdutil.Row(w, "ID", "EXPIRES", "BY")
 		for _, i := range all {
 			expires := human.Time(i.Expires)
 			if i.Expired {
 				expires += " (expired)"
 			}
-			row(w, i.ID, expires, i.Actor)
+			cmdutil.Row(w, i.ID, expires, i.Actor)
 		}
 	})
 }
@@ -226,11 +228,11 @@ func clusterInvitations(c *cli.Context) error {
 // name of that argument in usage errors.
 func clusterChange(what string, change func(c *cli.Context, client *api.Client, name string) error) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		args, err := wantArgs(c, what)
+		args, err := cmdutil.WantArgs(c, what)
 		if err != nil {
 			return err
 		}
-		client, err := connect(c)
+		client, err := cmdutil.Connect(c)
 		if err != nil {
 			return err
 		}
@@ -239,25 +241,26 @@ func clusterChange(what string, change func(c *cli.Context, client *api.Client, 
 }
 
 func clusterRevoke(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
-	return eachArg(c, func(id string) error {
-		return succeeded(c, withListHint(client.RevokeInvitation(c.Context, id), "cluster token list"),
+	return cmdutil.EachArg(c, func(id string) error {
+		return cmdutil.Succeeded(c, cmdutil.WithListHint(client.RevokeInvitation(c.Context, id), "cluster token list"),
 			"Revoked the join token %s.", id)
 	})
 }
 
 func clusterDrain(c *cli.Context, client *api.Client, name string) error {
-	return succeeded(c, client.DrainMember(c.Context, name, false),
+	return cmdutil.Succeeded(c, client.DrainMember(c.Context, name, false),
 		"Node %s is draining: the other nodes copy its blobs.", name)
 }
 
 func clusterActivate(c *cli.Context, client *api.Client, name string) error {
-	return succeeded(c, client.DrainMember(c.Context, name, true), "Node %s is in use again.", name)
+	return cmdutil.Succeeded(c, client.DrainMember(c.Context, name, true), "Node %s is in use again.", name)
 }
 
 func clusterRemove(c *cli.Context, client *api.Client, name string) error {
-	return succeeded(c, client.RemoveMember(c.Context, name, c.Bool("force")), "Removed node %s from the cluster.", name)
+	return cmdutil.Succeeded(c, client.RemoveMember(c.Context, name, c.Bool("force")),
+		"Removed node %s from the cluster.", name)
 }

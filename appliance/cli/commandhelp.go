@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
 // connectedHelp is the help of a command with connection flags, which alone have a category. Their names follow it.
@@ -49,7 +51,7 @@ func optionsCommand() *cli.Command {
 		Action: func(c *cli.Context) error {
 			var b strings.Builder
 			b.WriteString("Commands use the registry of the current context, or else the one on this machine.\n\n")
-			for _, f := range connectFlags() {
+			for _, f := range cmdutil.ConnectFlags() {
 				name, usage, _ := strings.Cut(f.String(), "\t")
 				fmt.Fprintf(&b, "   %s\n      %s\n", name, usage)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/meta"
 )
 
@@ -33,7 +34,7 @@ const (
 // the registry does not answer.
 func completeImages(names imageNames) cli.BashCompleteFunc {
 	return func(c *cli.Context) {
-		client, err := connect(c)
+		client, err := cmdutil.Connect(c)
 		if err != nil {
 			return
 		}

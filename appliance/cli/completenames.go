@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/daemon/settings"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -21,7 +22,7 @@ type nameList func(context.Context, *api.Client) ([]string, error)
 // registry does not answer.
 func completeNames(list nameList) cli.BashCompleteFunc {
 	return func(c *cli.Context) {
-		client, err := connect(c)
+		client, err := cmdutil.Connect(c)
 		if err != nil {
 			return
 		}
@@ -141,11 +142,11 @@ func flagValues(group, flag string) cli.BashCompleteFunc {
 
 // completeContexts completes the names of contexts.
 func completeContexts(c *cli.Context) {
-	all, err := readContexts()
+	all, err := cmdutil.ReadContexts()
 	if err != nil {
 		return
 	}
-	names := []string{localContext}
+	names := []string{cmdutil.LocalContext}
 	for _, r := range all.Remotes {
 		names = append(names, r.Name)
 	}

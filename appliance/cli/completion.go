@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
 //go:embed completion.bash
@@ -27,7 +29,7 @@ func completionCommand() *cli.Command {
 			"   source <(skerry completion bash)",
 		BashComplete: completeWords("bash", "zsh", "fish"),
 		Action: func(c *cli.Context) error {
-			args, err := wantArgs(c, "SHELL")
+			args, err := cmdutil.WantArgs(c, "SHELL")
 			if err != nil {
 				return err
 			}
@@ -44,7 +46,7 @@ func completionCommand() *cli.Command {
 				names := strings.Join(commandsWithCompletion(newApp(io.Discard, io.Discard).Commands), " ")
 				script += strings.ReplaceAll(fishCompletion, "COMMANDS", names)
 			default:
-				return usagef("shell %q: expected bash, zsh or fish", args[0])
+				return cmdutil.Usagef("shell %q: expected bash, zsh or fish", args[0])
 			}
 			_, err = fmt.Fprint(c.App.Writer, script)
 			return err

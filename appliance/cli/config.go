@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config/setting"
 	"skerry.dev/skerry/appliance/daemon/settings"
 )
@@ -24,7 +25,7 @@ func configCommand() *cli.Command {
 				Description: "Shows what skerry serve would use here with the same flags. If the registry was started with\n" +
 					"flags, repeat them. -o yaml prints a configuration file. Secrets are never printed. The\n" +
 					"registry does not have to run.",
-				Flags:  append(serveFlags(), outputFlag()),
+				Flags:  append(serveFlags(), cmdutil.OutputFlag()),
 				Action: configShow,
 			},
 			{
@@ -42,7 +43,7 @@ func configCommand() *cli.Command {
 				Name:      "reference",
 				Usage:     "list every setting with its default and meaning",
 				ArgsUsage: " ",
-				Flags:     []cli.Flag{outputFlag("markdown")},
+				Flags:     []cli.Flag{cmdutil.OutputFlag("markdown")},
 				Action:    configReference,
 			},
 			{
@@ -86,12 +87,12 @@ func configShow(c *cli.Context) error {
 			shown[i].Value = s.Value.Texts()
 		}
 	}
-	return show(c, shown, conf.WriteRows)
+	return cmdutil.Show(c, shown, conf.WriteRows)
 }
 
 func configValidate(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("%s takes at most one file", c.Command.FullName())
+		return cmdutil.Usagef("%s takes at most one file", c.Command.FullName())
 	}
 	from := settingSources(c)
 	from.File = cmp.Or(c.Args().First(), from.File)
@@ -136,10 +137,10 @@ func configReference(c *cli.Context) error {
 	for i, s := range table {
 		rows[i] = referenceRow{s.Key, s.Flag(), s.Variable(), s.Shown(), s.Live, s.Meaning}
 	}
-	return show(c, rows, func(w io.Writer) {
-		row(w, "KEY", "DEFAULT", "RELOAD", "MEANING")
+	return cmdutil.Show(c, rows, func(w io.Writer) {
+		cmdutil.Row(w, "KEY", "DEFAULT", "RELOAD", "MEANING")
 		for _, r := range rows {
-			row(w, r.Key, r.Default, yes(r.Reload), r.Meaning)
+			cmdutil.Row(w, r.Key, r.Default, yes(r.Reload), r.Meaning)
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
 )
@@ -25,14 +26,14 @@ func copyCommand() *cli.Command {
 			"additional disk space. Without a tag in TARGET, the copy gets the tag of SOURCE:\n" +
 			"   skerry copy team/app:1.0 prod/app\n\n" +
 			"To copy images from other registries, use skerry import.",
-		Flags:        connectFlags(outputFlag()),
+		Flags:        cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		BashComplete: completeImages(repositoriesAndTags),
 		Action: func(c *cli.Context) error {
-			args, err := wantArgs(c, "SOURCE", "TARGET")
+			args, err := cmdutil.WantArgs(c, "SOURCE", "TARGET")
 			if err != nil {
 				return err
 			}
-			client, err := connect(c)
+			client, err := cmdutil.Connect(c)
 			if err != nil {
 				return err
 			}
@@ -42,9 +43,9 @@ func copyCommand() *cli.Command {
 			}
 			i, err := client.CopyImage(c.Context, api.CopyRequest{Source: source, Target: args[1]})
 			if err != nil {
-				return unknown(err, "image", args[0], "ls")
+				return cmdutil.NameNotFound(err, "image", args[0], "ls")
 			}
-			return errors.Join(show(c, i, func(w io.Writer) { taggedRows(w, i) }), notCopied(c, i))
+			return errors.Join(cmdutil.Show(c, i, func(w io.Writer) { taggedRows(w, i) }), notCopied(c, i))
 		},
 	}
 }
@@ -57,11 +58,11 @@ func tagAddCommand() *cli.Command {
 		Description: "IMAGE is REPOSITORY:TAG or REPOSITORY@DIGEST. NEW is a tag for the same repository, or\n" +
 			"REPOSITORY:TAG. If the tag exists, it points to the image afterwards:\n" +
 			"   skerry tag create team/app:1.0 stable",
-		Flags:        connectFlags(outputFlag()),
+		Flags:        cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		BashComplete: completeImages(repositoriesAndTags),
 		Action: func(c *cli.Context) error {
 			if c.NArg() < 2 {
-				return usagef("%s needs IMAGE and NEW, got %d arguments", c.Command.FullName(), c.NArg())
+				return cmdutil.Usagef("%s needs IMAGE and NEW, got %d arguments", c.Command.FullName(), c.NArg())
 			}
 			return addTags(c, c.Args().First(), c.Args().Tail())
 		},
@@ -70,7 +71,7 @@ func tagAddCommand() *cli.Command {
 
 // addTags gives an image several tags. If the registry refuses a tag, the earlier tags stay set, and are shown.
 func addTags(c *cli.Context, source string, targets []string) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -79,14 +80,14 @@ func addTags(c *cli.Context, source string, targets []string) error {
 	}
 	repo, _, _, err := remote.Cut(source)
 	if err != nil {
-		return usageError{err}
+		return cmdutil.Usage(err)
 	}
 	var all []api.CopiedImage
 	for _, target := range targets {
 		if !strings.ContainsAny(target, ":/") {
 			target = repo + ":" + target
 		} else if _, tag, _, err := remote.Cut(target); err != nil || tag == "" {
-			return usagef("%q: expected TAG or REPOSITORY:TAG", target)
+			return cmdutil.Usagef("%q: expected TAG or REPOSITORY:TAG", target)
 		}
 		var i api.CopiedImage
 		if i, err = client.CopyImage(c.Context, api.CopyRequest{Source: source, Target: target}); err != nil {
@@ -95,19 +96,20 @@ func addTags(c *cli.Context, source string, targets []string) error {
 		all = append(all, i)
 	}
 	if err != nil && len(all) == 0 {
-		return unknown(err, "image", source, plain.Command("ls", repo))
+		return cmdutil.NameNotFound(err, "image", source, plain.Command("ls", repo))
 	}
-	return errors.Join(show(c, all, func(w io.Writer) { taggedRows(w, all...) }), cmp.Or(err, notCopied(c, all...)))
+	return errors.Join(cmdutil.Show(c, all, func(w io.Writer) { taggedRows(w, all...) }),
+		cmp.Or(err, notCopied(c, all...)))
 }
 
-// notCopied lists the parts that copies have left out, as [notCarried] does.
+// notCopied lists the parts that copies have left out, as [cmdutil.ReportLeftOut] does.
 func notCopied(c *cli.Context, all ...api.CopiedImage) error {
 	var lacking []string
 	for _, i := range all {
-		printNotes(c, i.Notes)
+		cmdutil.PrintNotes(c, i.Notes)
 		lacking = append(lacking, i.Lacking...)
 	}
-	return notCarried(c, lacking)
+	return cmdutil.ReportLeftOut(c, lacking)
 }
 
 func tagRevertCommand() *cli.Command {
@@ -117,29 +119,30 @@ func tagRevertCommand() *cli.Command {
 		ArgsUsage: "REPOSITORY:TAG [REVISION]",
 		Description: "REVISION is a number from the first column of skerry tag history. Without it, the tag gets the\n" +
 			"image that it had before the present one.",
-		Flags:        connectFlags(outputFlag()),
+		Flags:        cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		BashComplete: completeRevision,
 		Action: func(c *cli.Context) error {
 			q := api.RevertRequest{Image: c.Args().First()}
 			if c.NArg() < 1 || c.NArg() > 2 {
-				return usagef("%s needs REPOSITORY:TAG and at most one revision, got %d arguments",
+				return cmdutil.Usagef("%s needs REPOSITORY:TAG and at most one revision, got %d arguments",
 					c.Command.FullName(), c.NArg())
 			}
 			if c.NArg() == 2 {
 				var err error
 				if q.Revision, err = strconv.ParseInt(c.Args().Get(1), 10, 64); err != nil || q.Revision < 1 {
-					return usagef("revision %q: expected a number from the first column of skerry tag history", c.Args().Get(1))
+					return cmdutil.Usagef("revision %q: expected a number from the first column of skerry tag history",
+						c.Args().Get(1))
 				}
 			}
-			client, err := connect(c)
+			client, err := cmdutil.Connect(c)
 			if err != nil {
 				return err
 			}
 			i, err := client.RevertTag(c.Context, q)
 			if err != nil {
-				return unknown(err, "tag", q.Image, "ls")
+				return cmdutil.NameNotFound(err, "tag", q.Image, "ls")
 			}
-			return show(c, i, func(w io.Writer) { taggedRows(w, i) })
+			return cmdutil.Show(c, i, func(w io.Writer) { taggedRows(w, i) })
 		},
 	}
 }
@@ -158,12 +161,12 @@ func taggedRows(w io.Writer, all ...api.CopiedImage) {
 		case i.Digest:
 			was = "unchanged"
 		}
-		row(w, name, i.Digest, was)
+		cmdutil.Row(w, name, i.Digest, was)
 	}
 	for _, i := range all {
 		if i.Manifests > 0 {
-			row(w, fmt.Sprintf("Copied %s and linked %s.",
-				count(i.Manifests, "manifest"), count(i.Blobs, "blob")))
+			cmdutil.Row(w, fmt.Sprintf("Copied %s and linked %s.",
+				cmdutil.Count(i.Manifests, "manifest"), cmdutil.Count(i.Blobs, "blob")))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -78,8 +79,8 @@ func createSecretCommand() *cli.Command {
 }
 
 func createFlags(more ...cli.Flag) []cli.Flag {
-	return append(connectFlags(more...),
-		&cli.BoolFlag{Name: "replace", Usage: "replace an object with this name"}, dryRunFlag(), outputFlag())
+	return append(cmdutil.ConnectFlags(more...),
+		&cli.BoolFlag{Name: "replace", Usage: "replace an object with this name"}, dryRunFlag(), cmdutil.OutputFlag())
 }
 
 func dataFlags() []cli.Flag {
@@ -98,7 +99,7 @@ func dataFlags() []cli.Flag {
 // apiVersion, kind and metadata.
 func createObject(kind string, fields func(c *cli.Context, name string) (map[string]any, error)) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		args, err := wantArgs(c, "NAME")
+		args, err := cmdutil.WantArgs(c, "NAME")
 		if err != nil {
 			return err
 		}
@@ -125,7 +126,7 @@ func createNamed(
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -133,7 +134,7 @@ func createNamed(
 		switch _, err := client.Object(c.Context, k, name); {
 		case err == nil:
 			return fmt.Errorf("%s/%s already exists; add --replace to replace it", k.Short, name)
-		case !isAbsent(err):
+		case !cmdutil.IsNotFound(err):
 			return err
 		}
 	}

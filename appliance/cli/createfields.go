@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/tls/certfile"
 )
@@ -43,12 +44,12 @@ func quotaFields(c *cli.Context, name string) (map[string]any, error) {
 	for _, text := range c.StringSlice("hard") {
 		key, value, is := strings.Cut(text, "=")
 		if !is {
-			return nil, usagef("--hard %q: expected RESOURCE=QUANTITY, for example storage=10Gi", text)
+			return nil, cmdutil.Usagef("--hard %q: expected RESOURCE=QUANTITY, for example storage=10Gi", text)
 		}
 		hard[key] = value
 	}
 	if len(hard) == 0 {
-		return nil, usagef("give the limits, for example --hard storage=10Gi")
+		return nil, cmdutil.Usagef("give the limits, for example --hard storage=10Gi")
 	}
 	spec := map[string]any{"hard": hard}
 	if repository := c.String("repository"); repository != "" {
@@ -95,7 +96,7 @@ func fromData(c *cli.Context) (map[string][]byte, error) {
 	data := map[string][]byte{}
 	add := func(key string, value []byte) error {
 		if _, twice := data[key]; twice {
-			return usagef("the key %q is given twice", key)
+			return cmdutil.Usagef("the key %q is given twice", key)
 		}
 		data[key] = value
 		return nil
@@ -116,14 +117,14 @@ func fromData(c *cli.Context) (map[string][]byte, error) {
 	for _, text := range wholeTextsOf(c, "from-literal") {
 		key, value, named := strings.Cut(text, "=")
 		if !named {
-			return nil, usagef("--from-literal %q: expected KEY=VALUE", text)
+			return nil, cmdutil.Usagef("--from-literal %q: expected KEY=VALUE", text)
 		}
 		if err := add(key, []byte(value)); err != nil {
 			return nil, err
 		}
 	}
 	if len(data) == 0 {
-		return nil, usagef("give the content with --from-file or --from-literal")
+		return nil, cmdutil.Usagef("give the content with --from-file or --from-literal")
 	}
 	return data, nil
 }
@@ -131,7 +132,7 @@ func fromData(c *cli.Context) (map[string][]byte, error) {
 // fromPair reads a certificate and its key.
 func fromPair(c *cli.Context) (map[string][]byte, error) {
 	if c.String("cert") == "" || c.String("key") == "" {
-		return nil, usagef("give --cert and --key")
+		return nil, cmdutil.Usagef("give --cert and --key")
 	}
 	pair, err := certfile.ReadPair(c.String("cert"), c.String("key"), time.Now())
 	if err != nil {
@@ -155,7 +156,7 @@ func fromLogin(c *cli.Context) (map[string][]byte, error) {
 	password := c.String("docker-password")
 	if file := c.String("from-file"); file != "" {
 		if server != "" || name != "" {
-			return nil, usagef("--from-file already has the credentials; omit --docker-server and --docker-username")
+			return nil, cmdutil.Usagef("--from-file already has the credentials; omit --docker-server and --docker-username")
 		}
 		text, err := readValue(strings.TrimPrefix(file, key+"="))
 		if err != nil {
@@ -173,7 +174,7 @@ func fromLogin(c *cli.Context) (map[string][]byte, error) {
 		return nil, fmt.Errorf("%s has no credentials; give --docker-server and --docker-username instead", file)
 	}
 	if server == "" || name == "" {
-		return nil, usagef("give --docker-server and --docker-username, or --from-file")
+		return nil, cmdutil.Usagef("give --docker-server and --docker-username, or --from-file")
 	}
 	var err error
 	switch in, ok := c.App.Reader.(*os.File); {

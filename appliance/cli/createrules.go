@@ -1,6 +1,10 @@
 package cli
 
-import "github.com/urfave/cli/v2"
+import (
+	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/cli/cmdutil"
+)
 
 func createRetentionCommand() *cli.Command {
 	return &cli.Command{
@@ -30,7 +34,8 @@ func retentionFields(c *cli.Context, _ string) (map[string]any, error) {
 		}
 	}
 	if !c.IsSet("repositories") || len(keep) == 0 {
-		return nil, usagef("give the repositories and what to keep, for example --repositories 'team/*' --keep-newest 10")
+		return nil, cmdutil.Usagef("give the repositories and what to keep, " +
+			"for example --repositories 'team/*' --keep-newest 10")
 	}
 	rule := map[string]any{"repositories": c.StringSlice("repositories"), "tags": c.StringSlice("tags"), "keep": keep}
 	return map[string]any{"spec": map[string]any{"rules": []any{rule}, "suspend": c.Bool("suspend")}}, nil
@@ -56,7 +61,7 @@ func createWebhookCommand() *cli.Command {
 
 func webhookFields(c *cli.Context, _ string) (map[string]any, error) {
 	if c.String("url") == "" {
-		return nil, usagef("give the endpoint, for example --url https://ci.example.com/hook")
+		return nil, cmdutil.Usagef("give the endpoint, for example --url https://ci.example.com/hook")
 	}
 	return map[string]any{"spec": map[string]any{
 		"url": c.String("url"), "events": c.StringSlice("events"), "repositories": c.StringSlice("repositories"),

@@ -11,6 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
+
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
 const (
@@ -61,7 +63,7 @@ func credentialCommand() *cli.Command {
 			"program under the name skerry-credential-provider, which runs this command.",
 		Action: func(c *cli.Context) error {
 			if in, ok := c.App.Reader.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
-				return usagef("%s is for kubelet, which writes a CredentialProviderRequest to it", c.Command.FullName())
+				return cmdutil.Usagef("%s is for kubelet, which writes a CredentialProviderRequest to it", c.Command.FullName())
 			}
 			answer, err := answerCredential(c.App.Reader)
 			if err != nil {

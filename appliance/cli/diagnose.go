@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/diagnose"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/plain/screen"
@@ -29,25 +30,25 @@ func diagnoseCommand() *cli.Command {
 			"tokens and private keys are hidden, but names of images, users and hosts are not. If a node is\n" +
 			"unreachable, the command prints a warning and the archive has the reason. If no registry runs on --data,\n" +
 			"the archive is built from the files there.",
-		Flags:  connectFlags(),
+		Flags:  cmdutil.ConnectFlags(),
 		Action: runDiagnose,
 	}
 }
 
 func runDiagnose(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("%s takes at most one file", c.Command.FullName())
+		return cmdutil.Usagef("%s takes at most one file", c.Command.FullName())
 	}
-	if err := notToTerminal(c, c.Args().First()); err != nil {
+	if err := cmdutil.RejectTerminalOutput(c, c.Args().First()); err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
 	archive, err := client.Diagnose(c.Context)
 	failure, _ := errors.AsType[*api.Failure](err)
-	if errors.Is(err, errNotRunning) || failure != nil && failure.Reason == server.ReasonStarting {
+	if errors.Is(err, cmdutil.ErrNotRunning) || failure != nil && failure.Reason == server.ReasonStarting {
 		archive, err = diagnoseFiles(c, err)
 	}
 	if err != nil {
@@ -75,7 +76,7 @@ func runDiagnose(c *cli.Context) error {
 // diagnoseFile returns the default name of an archive about the registry at a URL.
 func diagnoseFile(base string, at time.Time) string {
 	host, _ := os.Hostname() // after an error, the file name has no host
-	if u, err := url.Parse(base); err == nil && base != localBase {
+	if u, err := url.Parse(base); err == nil && base != cmdutil.LocalBase {
 		host = u.Hostname()
 	}
 	return fmt.Sprintf("skerry-diagnose-%s-%s.tar.gz", host, at.UTC().Format("20060102T150405Z"))
@@ -84,7 +85,7 @@ func diagnoseFile(base string, at time.Time) string {
 // diagnoseFiles builds an archive from the files of a registry that is not running. found is the error of the attempt
 // to connect.
 func diagnoseFiles(c *cli.Context, found error) ([]byte, error) {
-	conf, err := machineConfig(c) // after an error, conf has the settings that could be read
+	conf, err := cmdutil.MachineConfig(c) // after an error, conf has the settings that could be read
 	if c.IsSet("data") {
 		conf.Values.Data = c.String("data")
 	}

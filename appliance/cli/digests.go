@@ -8,6 +8,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
@@ -28,7 +29,7 @@ func wholeDigest(ctx context.Context, client *api.Client, name string) (string, 
 	}
 	image, err := client.Image(ctx, repo, reference)
 	if err != nil {
-		return "", withListHint(err, plain.Command("ls", repo))
+		return "", cmdutil.WithListHint(err, plain.Command("ls", repo))
 	}
 	return repo + "@" + image.Digest.String(), nil
 }
@@ -40,7 +41,7 @@ func deletedDigest(ctx context.Context, client *api.Client, name string) (string
 		return name, nil
 	}
 	if len(hash) < shortMin {
-		return "", usagef("%s: give at least %d characters of the digest", name, shortMin)
+		return "", cmdutil.Usagef("%s: give at least %d characters of the digest", name, shortMin)
 	}
 	deleted, err := client.Deleted(ctx, repo)
 	if err != nil {
@@ -52,7 +53,7 @@ func deletedDigest(ctx context.Context, client *api.Client, name string) (string
 			continue
 		}
 		if whole != "" {
-			return "", usagef("%s: more than one deleted image has this digest: give more of it", name)
+			return "", cmdutil.Usagef("%s: more than one deleted image has this digest: give more of it", name)
 		}
 		whole = d.Digest
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
@@ -19,11 +20,11 @@ func diskCommand() *cli.Command {
 			"other repositories share some of its layers.\n\n" +
 			"The registry writes nothing to DATA/storage while the disk with its blobs is missing there. If that\n" +
 			"disk is lost, mount a new one, and run this command with --accept on the same machine.",
-		Flags: connectFlags(
+		Flags: cmdutil.ConnectFlags(
 			&cli.IntFlag{Name: "limit", Aliases: []string{"n"}, Value: 10, Usage: "list the `N` largest repositories"},
 			&cli.BoolFlag{Name: "accept", Usage: "continue with the disk that is at DATA/storage now, even if it is empty"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "with --accept: do not ask"},
-			outputFlag(),
+			cmdutil.OutputFlag(),
 		),
 		Action: disk,
 	}
@@ -41,9 +42,9 @@ func disk(c *cli.Context) error {
 	}
 	n := c.Int("limit")
 	if n < 1 || n > api.PageMax {
-		return usagef("--limit %d: expected a number from 1 to %d", n, api.PageMax)
+		return cmdutil.Usagef("--limit %d: expected a number from 1 to %d", n, api.PageMax)
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -55,15 +56,15 @@ func disk(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, diskReport{u, largest.Items}, func(w io.Writer) {
+	return cmdutil.Show(c, diskReport{u, largest.Items}, func(w io.Writer) {
 		diskUsageRows(w, u)
 		if len(largest.Items) == 0 {
 			return
 		}
-		row(w)
-		row(w, "REPOSITORY", "SIZE", "FREES")
+		cmdutil.Row(w)
+		cmdutil.Row(w, "REPOSITORY", "SIZE", "FREES")
 		for _, r := range largest.Items {
-			row(w, r.Name, human.Size(r.Bytes), human.Size(r.OwnBytes))
+			cmdutil.Row(w, r.Name, human.Size(r.Bytes), human.Size(r.OwnBytes))
 		}
 	})
 }
@@ -83,12 +84,12 @@ func diskUsageRows(w io.Writer, u api.DiskUsage) {
 		{"Cached images", u.Images.Cached, "can be fetched from upstream again", false},
 	}
 	if !u.ImagesHere {
-		row(w, "THE REGISTRY", "SIZE")
+		cmdutil.Row(w, "THE REGISTRY", "SIZE")
 		printRows(w, rows)
-		row(w)
+		cmdutil.Row(w)
 		rows = nil
 	}
-	row(w, "DISK OF "+u.Node, "SIZE")
+	cmdutil.Row(w, "DISK OF "+u.Node, "SIZE")
 	printRows(w, append(rows,
 		diskRow{"Blob replicas", u.Blobs, "for images of this registry", false},
 		diskRow{"Uploads", u.Uploads, "skerry gc --now frees interrupted ones", false},
@@ -100,20 +101,20 @@ func diskUsageRows(w io.Writer, u api.DiskUsage) {
 		diskRow{"Free", u.Free, fmt.Sprintf("of %s", human.Size(u.Total)), !u.FreeUnknown},
 	))
 	if u.FreeUnknown {
-		row(w, "Free", api.Unmeasured)
+		cmdutil.Row(w, "Free", api.Unmeasured)
 	}
 	if u.Problem != "" && u.Inodes > 0 {
-		row(w, "Free inodes", u.FreeInodes, fmt.Sprintf("of %d", u.Inodes))
+		cmdutil.Row(w, "Free inodes", u.FreeInodes, fmt.Sprintf("of %d", u.Inodes))
 	}
 	if u.Problem != "" {
-		row(w, "Problem", "", u.Problem)
+		cmdutil.Row(w, "Problem", "", u.Problem)
 	}
 }
 
 func printRows(w io.Writer, rows []diskRow) {
 	for _, r := range rows {
 		if r.always || r.bytes > 0 {
-			row(w, r.name, human.Size(r.bytes), r.remedy)
+			cmdutil.Row(w, r.name, human.Size(r.bytes), r.remedy)
 		}
 	}
 }

@@ -8,19 +8,20 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/daemon/settings"
 )
 
 // acceptDisk runs skerry disk --accept. It only writes two marker files, so the registry does not have to run.
 func acceptDisk(c *cli.Context) error {
-	if err := useContext(c); err != nil {
+	if err := cmdutil.UseContext(c); err != nil {
 		return err
 	}
 	if c.String("server") != "" {
-		return usagef("--accept works only on the machine of the registry: run it there, with --data")
+		return cmdutil.Usagef("--accept works only on the machine of the registry: run it there, with --data")
 	}
-	data, err := dataDir(c)
+	data, err := cmdutil.DataDir(c)
 	if err != nil {
 		return err
 	}
@@ -64,12 +65,12 @@ func confirmDisk(c *cli.Context, dir string, disk datadir.Disk) error {
 	if c.Bool("yes") {
 		return nil
 	}
-	yes, asked, err := ask(c, loss+" Continue?")
+	yes, asked, err := cmdutil.Ask(c, loss+" Continue?")
 	switch {
 	case err != nil:
 		return err
 	case !asked:
-		return usagef("%s Nothing was changed. To continue, repeat this with --yes", loss)
+		return cmdutil.Usagef("%s Nothing was changed. To continue, repeat this with --yes", loss)
 	case !yes:
 		return errors.New("not confirmed: nothing was changed")
 	}

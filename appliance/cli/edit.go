@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -22,7 +23,7 @@ func editCommand() *cli.Command {
 		ArgsUsage: "KIND [NAME] | KIND/NAME",
 		Description: "Opens the object in the editor of $KUBE_EDITOR or $EDITOR, or in vi, and applies it when the editor\n" +
 			"exits. If the object has an error, your changes are kept in a file.",
-		Flags:        connectFlags(outputFlag()),
+		Flags:        cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		BashComplete: completeObjects(),
 		Action:       edit,
 	}
@@ -33,7 +34,7 @@ func edit(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/files"
 	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/appliance/plain/human"
@@ -32,8 +33,8 @@ func uploadCommand() *cli.Command {
 			"Without a tag, the files get only a digest. The command rejects a tag that has an image. After an\n" +
 			"interruption, run the same command again to continue. The command skips and lists symbolic links\n" +
 			"that lead out of the directory or form a loop. It uploads all other files and exits with 3.",
-		Flags: connectFlags(append(fromFlags(),
-			&cli.BoolFlag{Name: "replace", Usage: "remove all other files from the tag"}, outputFlag(),
+		Flags: cmdutil.ConnectFlags(append(fromFlags(),
+			&cli.BoolFlag{Name: "replace", Usage: "remove all other files from the tag"}, cmdutil.OutputFlag(),
 		)...),
 		Action: uploadFiles,
 	}
@@ -52,7 +53,7 @@ func downloadCommand() *cli.Command {
 			"A file gets its name only after its digest was compared. After an interruption, run the same\n" +
 			"command again to continue. The command skips and lists names that would lead out of DIR. It\n" +
 			"writes all other files and exits with 3.",
-		Flags:        connectFlags(append(fromFlags(), outputFlag())...),
+		Flags:        cmdutil.ConnectFlags(append(fromFlags(), cmdutil.OutputFlag())...),
 		Action:       downloadFiles,
 		BashComplete: completeImages(repositoriesAndTags),
 	}
@@ -66,7 +67,7 @@ func fromFlags() []cli.Flag {
 			Name:  "platform",
 			Usage: "with --from, use the image for `PLATFORM`, for example linux/arm64 (default: this machine's)",
 		},
-		authFileFlag(), insecureFlag(),
+		cmdutil.AuthFileFlag(), cmdutil.InsecureFlag(),
 	}
 }
 
@@ -78,13 +79,13 @@ type uploaded struct {
 
 func uploadFiles(c *cli.Context) error {
 	if c.NArg() < 2 {
-		return usagef("%s needs REPOSITORY[:TAG] and at least one file or directory", c.Command.FullName())
+		return cmdutil.Usagef("%s needs REPOSITORY[:TAG] and at least one file or directory", c.Command.FullName())
 	}
 	repo, tag, err := uploadTarget(c, c.Args().First())
 	if err != nil {
-		return usageError{err}
+		return cmdutil.Usage(err)
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -93,25 +94,27 @@ func uploadFiles(c *cli.Context) error {
 		return err
 	}
 	defer chosen.Close()
-	read := newMeter(c, "read")
-	sent := newMeter(c, "upload")
+	read := cmdutil.NewMeter(c, "read")
+	sent := cmdutil.NewMeter(c, "upload")
 	report, err := files.Uploader{
-		To: target(client), Repository: repo, Tag: tag, Replace: c.Bool("replace"), Reading: read.show, Sending: sent.show,
+		To: cmdutil.BundleTarget(client), Repository: repo, Tag: tag, Replace: c.Bool("replace"), Reading: read.Show,
+		Sending: sent.Show,
 	}.Upload(c.Context, chosen)
-	read.end()
+	read.End()
 	if err != nil {
 		skippedRows(c.App.ErrWriter, report)
-		return sent.broken(err)
+		return sent.Fail(err)
 	}
-	sent.end()
+	sent.End()
 	image := repo + ":" + tag
 	if tag == "" {
 		image = repo + "@" + report.Digest.String()
 	}
 	result := uploaded{report, registryURL(c, client) + fileset.Path(image, "")}
 	return showFiles(c, result, report, func(w io.Writer) {
-		row(w, "Uploaded", count(report.Files, "file")+", "+human.Size(report.Bytes)+"   "+report.Digest.String())
-		row(w, "URL", result.URL)
+		cmdutil.Row(w, "Uploaded", cmdutil.Count(report.Files, "file")+", "+human.Size(report.Bytes)+"   "+
+			report.Digest.String())
+		cmdutil.Row(w, "URL", result.URL)
 	})
 }
 
@@ -148,7 +151,7 @@ func withoutFileHost(c *cli.Context, text string) string {
 
 // registryURL returns the URL at which clients reach the registry. Through the socket, only the status tells it.
 func registryURL(c *cli.Context, client *api.Client) string {
-	if client.Base != localBase {
+	if client.Base != cmdutil.LocalBase {
 		return client.Base
 	}
 	s, err := client.FullStatus(c.Context)
@@ -170,24 +173,24 @@ func chooseFiles(c *cli.Context, paths []string) (*files.Selection, error) {
 	}
 	platform, err := bundle.ParsePlatform(cmp.Or(c.String("platform"), "linux/"+runtime.GOARCH))
 	if err != nil {
-		return nil, usageError{err}
+		return nil, cmdutil.Usage(err)
 	}
-	from, err := registries(c)
+	from, err := cmdutil.Registries(c)
 	if err != nil {
 		return nil, err
 	}
 	if image.Layers, err = from.Layers(c.Context, image.Name, platform, c.IsSet("platform")); err != nil {
 		return nil, err
 	}
-	m := newMeter(c, "fetch")
-	defer m.end()
-	image.From, image.Progress = from, m.show
+	m := cmdutil.NewMeter(c, "fetch")
+	defer m.End()
+	image.From, image.Progress = from, m.Show
 	return image.Extract(c.Context, paths)
 }
 
 func downloadFiles(c *cli.Context) error {
 	if c.NArg() < 1 || c.NArg() > 2 {
-		return usagef("%s needs REPOSITORY:TAG[/PATH] and at most one directory, got %d arguments",
+		return cmdutil.Usagef("%s needs REPOSITORY:TAG[/PATH] and at most one directory, got %d arguments",
 			c.Command.FullName(), c.NArg())
 	}
 	dir := cmp.Or(c.Args().Get(1), ".")
@@ -200,8 +203,8 @@ func downloadFiles(c *cli.Context) error {
 		return err
 	}
 	return showFiles(c, report, report, func(w io.Writer) {
-		text := count(report.Files, "file") + ", " + human.Size(report.Bytes) + "   " + report.Digest.String()
-		row(w, "Downloaded", strings.TrimSpace(text))
+		text := cmdutil.Count(report.Files, "file") + ", " + human.Size(report.Bytes) + "   " + report.Digest.String()
+		cmdutil.Row(w, "Downloaded", strings.TrimSpace(text))
 	})
 }
 
@@ -209,10 +212,10 @@ func downloadTag(c *cli.Context, dir string) (report files.Report, err error) {
 	text := withoutFileHost(c, c.Args().First())
 	at, err := fileset.Parse(text)
 	if err != nil {
-		return report, usagef("%s: %w", text, err)
+		return report, cmdutil.Usagef("%s: %w", text, err)
 	}
 	if at.ByDigest {
-		client, err := connect(c)
+		client, err := cmdutil.Connect(c)
 		if err != nil {
 			return report, err
 		}
@@ -222,15 +225,15 @@ func downloadTag(c *cli.Context, dir string) (report files.Report, err error) {
 		}
 		_, at.Reference, _ = strings.Cut(whole, "@")
 	}
-	from, err := registries(c)
+	from, err := cmdutil.Registries(c)
 	if err != nil {
 		return report, err
 	}
-	m := newMeter(c, "download")
-	if report, err = (files.Downloader{From: from, Progress: m.show}).Download(c.Context, at, dir); err != nil {
-		return report, m.broken(err)
+	m := cmdutil.NewMeter(c, "download")
+	if report, err = (files.Downloader{From: from, Progress: m.Show}).Download(c.Context, at, dir); err != nil {
+		return report, m.Fail(err)
 	}
-	m.end()
+	m.End()
 	return report, nil
 }
 
@@ -243,21 +246,21 @@ func downloadFromImage(c *cli.Context, dir string) (files.Report, error) {
 	return chosen.Save(c.Context, dir)
 }
 
-// showFiles prints the result of an upload or a download. If files were skipped, it returns [errFound].
+// showFiles prints the result of an upload or a download. If files were skipped, it returns [cmdutil.ErrFound].
 func showFiles(c *cli.Context, result any, report files.Report, rows func(w io.Writer)) error {
-	err := show(c, result, func(w io.Writer) {
+	err := cmdutil.Show(c, result, func(w io.Writer) {
 		rows(w)
 		skippedRows(w, report)
 	})
-	printNotes(c, report.Notes)
+	cmdutil.PrintNotes(c, report.Notes)
 	if err == nil && len(report.Skipped) > 0 {
-		return errFound
+		return cmdutil.ErrFound
 	}
 	return err
 }
 
 func skippedRows(w io.Writer, report files.Report) {
 	for _, s := range report.Skipped {
-		row(w, "Skipped", s.Name+": "+s.Why)
+		cmdutil.Row(w, "Skipped", s.Name+": "+s.Why)
 	}
 }

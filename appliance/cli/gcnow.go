@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
@@ -38,20 +39,22 @@ func confirmLoss(c *cli.Context, r api.CollectReport) error {
 	if r.Manifests == 0 {
 		return nil
 	}
-	loss := count(r.Manifests, "deleted manifest") +
+	loss := cmdutil.Count(r.Manifests, "deleted manifest") +
 		" can be undeleted now, and not afterwards (skerry deleted lists them)."
 	if c.Bool("yes") {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, loss)
 		return nil
 	}
-	yes, asked, err := ask(c, loss+fmt.Sprintf(" Free %s?", human.Size(r.Bytes+r.UploadBytes)))
+	yes, asked, err := cmdutil.Ask(c, loss+fmt.Sprintf(" Free %s?", human.Size(r.Bytes+r.UploadBytes)))
 	switch {
 	case err != nil:
 		return err
 	case !asked && r.Bytes+r.UploadBytes == 0:
-		return usagef("%s Nothing was changed. This would free no disk space; to do it anyway, repeat this with --yes", loss)
+		return cmdutil.Usagef("%s Nothing was changed. This would free no disk space; to do it anyway, "+
+			"repeat this with --yes", loss)
 	case !asked:
-		return usagef("%s Nothing was changed. To free %s, repeat this with --yes", loss, human.Size(r.Bytes+r.UploadBytes))
+		return cmdutil.Usagef("%s Nothing was changed. To free %s, repeat this with --yes", loss,
+			human.Size(r.Bytes+r.UploadBytes))
 	case !yes:
 		return errors.New("not confirmed: nothing was changed")
 	}
@@ -59,29 +62,30 @@ func confirmLoss(c *cli.Context, r api.CollectReport) error {
 }
 
 func showFreed(c *cli.Context, r api.CollectReport) error {
-	return show(c, r, func(w io.Writer) {
+	return cmdutil.Show(c, r, func(w io.Writer) {
 		verb, lost := "Freed", "Permanently deleted"
 		if r.DryRun {
 			verb = "Would free"
 			lost = "Would be permanently deleted"
 		}
-		row(w, verb, human.Size(r.Bytes+r.UploadBytes), count(r.Blobs, "blob")+", "+count(r.Uploads, "interrupted upload"))
-		row(w, lost, count(r.Manifests, "deleted manifest"))
-		row(w, "In use", count(r.Kept, "blob"))
+		cmdutil.Row(w, verb, human.Size(r.Bytes+r.UploadBytes),
+			cmdutil.Count(r.Blobs, "blob")+", "+cmdutil.Count(r.Uploads, "interrupted upload"))
+		cmdutil.Row(w, lost, cmdutil.Count(r.Manifests, "deleted manifest"))
+		cmdutil.Row(w, "In use", cmdutil.Count(r.Kept, "blob"))
 		if r.Waiting > 0 {
-			row(w, "Kept for running pushes", human.Size(r.WaitingBytes), "to "+strings.Join(r.Pushing, ", "))
+			cmdutil.Row(w, "Kept for running pushes", human.Size(r.WaitingBytes), "to "+strings.Join(r.Pushing, ", "))
 		}
 		if r.InUse > 0 {
-			row(w, "Deleted, but in use", count(r.InUse, "manifest"), "skerry undelete restores them")
+			cmdutil.Row(w, "Deleted, but in use", cmdutil.Count(r.InUse, "manifest"), "skerry undelete restores them")
 		}
 		if r.Unsure != "" {
-			row(w, "Deleted manifests are kept", r.Unsure)
+			cmdutil.Row(w, "Deleted manifests are kept", r.Unsure)
 		}
 		if r.BackupRuns {
-			row(w, "Backup is running", "this node frees its space when the backup ends")
+			cmdutil.Row(w, "Backup is running", "this node frees its space when the backup ends")
 		}
 		if r.Away != nil {
-			row(w, "Not reached", strings.Join(r.Away, ", "), "frees its space when it is reachable again")
+			cmdutil.Row(w, "Not reached", strings.Join(r.Away, ", "), "frees its space when it is reachable again")
 		}
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
 // typed runs a command line that needs no registry, and returns all its output.
@@ -79,7 +81,7 @@ func TestEveryHelpTeachesOneForm(t *testing.T) {
 			}
 		}
 		last := help[strings.LastIndex(strings.TrimSpace(help), "\n")+1:]
-		if usesContext(c) && (!strings.Contains(last, "--server, ") || strings.Contains(help, "$SKERRY_SERVER")) {
+		if cmdutil.UsesContext(c) && (!strings.Contains(last, "--server, ") || strings.Contains(help, "$SKERRY_SERVER")) {
 			t.Errorf("the connection flags of%s are not in the last line:\n%s", name, help)
 		}
 	})
@@ -123,7 +125,7 @@ func TestServerHasTheSameFormsEverywhere(t *testing.T) {
 		"r.example/console/": "https://r.example", "https://console": "https://console",
 		"https://r.example/prefix/": "https://r.example/prefix",
 	} {
-		if got := baseURL(given); got != want {
+		if got := cmdutil.BaseURL(given); got != want {
 			t.Errorf("%s: %s, want %s", given, got, want)
 		}
 	}

@@ -6,6 +6,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/cli/backupcmd"
+	"skerry.dev/skerry/appliance/cli/bundlecmd"
+	"skerry.dev/skerry/appliance/cli/nodecmd"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -26,7 +29,7 @@ func groups() []group {
 		{"Find vulnerabilities", []*cli.Command{scanCommand(), scannerCommand()}},
 		{"Work with files", []*cli.Command{uploadCommand(), downloadCommand()}},
 		{"Get images from other registries", []*cli.Command{
-			upstreamCommand(), importCommand(), mirrorCommand(), bundleCommand(), readyCommand(),
+			upstreamCommand(), importCommand(), mirrorCommand(), bundlecmd.Command(), bundlecmd.ReadyCommand(),
 		}},
 		{"Send images to sites", []*cli.Command{siteCommand(), rolloutCommand()}},
 		{"Manage access", []*cli.Command{userCommand(), tokenCommand(), roleCommand(), ldapCommand(), whoAmICommand()}},
@@ -36,11 +39,12 @@ func groups() []group {
 			secretCommand(), configMapCommand(),
 		}},
 		{"Set up clients", []*cli.Command{
-			loginCommand(), logoutCommand(), contextCommand(), trustCommand(), nodeConfigCommand(), nodeSyncCommand(),
+			loginCommand(), logoutCommand(), contextCommand(),
+			nodecmd.TrustCommand(), nodecmd.ConfigCommand(), nodecmd.SyncCommand(),
 			kubeconfigCommand(), credentialCommand(),
 		}},
 		{"Maintain the data", []*cli.Command{
-			diskCommand(), pruneCommand(), gcCommand(), backupCommand(), restoreCommand(),
+			diskCommand(), pruneCommand(), gcCommand(), backupcmd.Command(), backupcmd.RestoreCommand(),
 		}},
 		{"Manage clusters", []*cli.Command{clusterCommand(), kubeCommand()}},
 		{"Find and repair problems", []*cli.Command{checkCommand(), scrubCommand(), clockCommand(), diagnoseCommand()}},

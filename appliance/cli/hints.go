@@ -2,14 +2,13 @@ package cli
 
 import (
 	"cmp"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
-	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -107,7 +106,7 @@ func conceptHint(word string) string {
 
 // typedWords returns the words of the command line before the first flag.
 func typedWords(c *cli.Context) (words []string) {
-	args, _ := c.App.Metadata[metaArgs].([]string)
+	args, _ := c.App.Metadata[cmdutil.MetaArgs].([]string)
 	for _, arg := range args[1:] {
 		if strings.HasPrefix(arg, "-") {
 			break
@@ -122,19 +121,10 @@ func unknownKind(c *cli.Context, arg string, err error) error {
 	verb := c.Command.Name
 	if strings.ContainsAny(arg, "/:@") && (verb == "delete" || verb == "get") {
 		command := map[string]string{"delete": "rm", "get": "show"}[verb]
-		return usagef("%w\nFor an image, run: %s", err, plain.Command("skerry", command, arg))
+		return cmdutil.Usagef("%w\nFor an image, run: %s", err, plain.Command("skerry", command, arg))
 	}
 	if hint := guessHint(c.App.Commands, []string{cmp.Or(commonVerb(verb), "edit"), arg}); hint != "" {
-		return usagef("there are no objects of kind %q; %s", arg, hint)
+		return cmdutil.Usagef("there are no objects of kind %q; %s", arg, hint)
 	}
-	return usageError{err}
-}
-
-// namesImage reports whether an argument is no file, and looks like an image with a tag or a digest.
-func namesImage(arg string) bool {
-	if _, err := os.Stat(arg); err == nil || strings.HasPrefix(arg, "/") || strings.HasPrefix(arg, ".") {
-		return false
-	}
-	_, tag, d, err := remote.Cut(arg)
-	return err == nil && (tag != "" || d != "")
+	return cmdutil.Usage(err)
 }

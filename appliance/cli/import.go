@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
@@ -29,7 +30,7 @@ func importCommand() *cli.Command {
 			"A * in IMAGE selects all matching repositories in the registry's catalog, with all their tags.\n" +
 			"REPOSITORY is then their new prefix. A second run copies only the changes:\n" +
 			"   skerry import 'harbor.example/team/*' 'team/*' --dry-run",
-		Flags: connectFlags(outputFlag(),
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(),
 			&cli.BoolFlag{Name: "dry-run", Usage: "show the images and the size of the download, and copy nothing"},
 			&cli.StringSliceFlag{Name: "tags", Usage: "copy tags that match `PATTERN`, for example 'v1.*' (repeatable)"},
 			&cli.StringFlag{Name: "tag-regex", Usage: "copy tags that match the regular `EXPRESSION` completely"},
@@ -49,12 +50,12 @@ func importCommand() *cli.Command {
 
 func importImages(c *cli.Context) error {
 	if c.NArg() < 1 || c.NArg() > 2 {
-		return usagef("specify an image, and optionally a target repository")
+		return cmdutil.Usagef("specify an image, and optionally a target repository")
 	}
 	if _, tag, _, _ := remote.Cut(c.Args().First()); strings.ContainsAny(tag, "*?[") {
-		return usagef("a tag cannot be a pattern: specify the repository, and select tags with --tags 'v1.*'")
+		return cmdutil.Usagef("a tag cannot be a pattern: specify the repository, and select tags with --tags 'v1.*'")
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -66,33 +67,33 @@ func importImages(c *cli.Context) error {
 	q.Filter.Tags = c.StringSlice("tags")
 	q.Filter.TagRegex = c.String("tag-regex")
 	q.Filter.Semver = c.String("semver")
-	m := newMeter(c, "import")
-	r, err := client.Import(c.Context, q, func(p api.ImportReport) { m.show(p.Bytes, p.TotalBytes) })
+	m := cmdutil.NewMeter(c, "import")
+	r, err := client.Import(c.Context, q, func(p api.ImportReport) { m.Show(p.Bytes, p.TotalBytes) })
 	if err != nil {
-		return m.broken(err)
+		return m.Fail(err)
 	}
-	m.end()
+	m.End()
 	if len(r.Also) > 0 {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Other registries also have an image with this name: %s\n",
 			strings.Join(r.Also, ", "))
 	}
-	err = show(c, r, func(w io.Writer) {
+	err = cmdutil.Show(c, r, func(w io.Writer) {
 		if q.IsPattern() {
 			printImportedRepositories(w, r.Images)
 		} else {
-			row(w, "REPOSITORY", "TAG", "DIGEST")
+			cmdutil.Row(w, "REPOSITORY", "TAG", "DIGEST")
 			for _, i := range r.Images {
-				row(w, i.Repository, i.Tag, i.Digest)
+				cmdutil.Row(w, i.Repository, i.Tag, i.Digest)
 			}
 		}
 		size := human.Size(r.Bytes) + " transferred"
 		if q.DryRun {
 			size = human.Size(r.TotalBytes) + " to transfer (dry run)"
 		}
-		row(w, count(len(r.Images), "image")+", "+size)
+		cmdutil.Row(w, cmdutil.Count(len(r.Images), "image")+", "+size)
 	})
-	printNotes(c, r.Notes)
-	return errors.Join(err, notCarried(c, r.Lacking))
+	cmdutil.PrintNotes(c, r.Notes)
+	return errors.Join(err, cmdutil.ReportLeftOut(c, r.Lacking))
 }
 
 // printImportedRepositories prints the number of tags for each repository.
@@ -101,26 +102,8 @@ func printImportedRepositories(w io.Writer, images []api.ImportedImage) {
 	for _, i := range images {
 		tags[i.Repository]++
 	}
-	row(w, "REPOSITORY", "TAGS")
+	cmdutil.Row(w, "REPOSITORY", "TAGS")
 	for _, repo := range slices.Sorted(maps.Keys(tags)) {
-		row(w, repo, tags[repo])
-	}
-}
-
-// notCarried lists on standard error the requested images that were left out. It returns errFound if there are any.
-func notCarried(c *cli.Context, all []string) error {
-	for _, why := range all {
-		_, _ = fmt.Fprintf(c.App.ErrWriter, "Left out: %s\n", why)
-	}
-	if len(all) > 0 {
-		return errFound
-	}
-	return nil
-}
-
-// printNotes prints messages that do not change the exit code on standard error.
-func printNotes(c *cli.Context, notes []string) {
-	for _, note := range notes {
-		_, _ = fmt.Fprintf(c.App.ErrWriter, "Note: %s\n", note)
+		cmdutil.Row(w, repo, tags[repo])
 	}
 }

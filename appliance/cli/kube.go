@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
@@ -19,11 +20,11 @@ func kubeCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{
 				Name: "status", Usage: "list the differences between repositories and image streams", ArgsUsage: " ",
-				Flags: connectFlags(outputFlag()), Action: kubeStatus,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: kubeStatus,
 			},
 			{
 				Name: "retry", Usage: "send the rejected changes again, and compare all tags", ArgsUsage: " ",
-				Flags: connectFlags(), Action: kubeRetry,
+				Flags: cmdutil.ConnectFlags(), Action: kubeRetry,
 			},
 			kubeCheckCommand(), kubeAdoptCommand(),
 		},
@@ -31,7 +32,7 @@ func kubeCommand() *cli.Command {
 }
 
 func kubeStatus(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -39,27 +40,28 @@ func kubeStatus(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, s, func(w io.Writer) {
+	return cmdutil.Show(c, s, func(w io.Writer) {
 		kubernetesRows(w, &s.Kubernetes)
-		row(w, "Image streams", streamsState(s))
+		cmdutil.Row(w, "Image streams", streamsState(s))
 		if s.NamelessCount > 0 {
-			row(w, "", count(s.NamelessCount, "repository")+" without a stream, because of the name: "+firstOf(s))
+			cmdutil.Row(w, "", cmdutil.Count(s.NamelessCount, "repository")+" without a stream, because of the name: "+
+				firstOf(s))
 		}
 		if s.Tags != nil {
-			row(w, "Tags", tagsState(s.Tags))
+			cmdutil.Row(w, "Tags", tagsState(s.Tags))
 		}
 		owners := cmp.Or(s.Owners, new(api.Owners))
 		for _, warning := range owners.Warnings {
-			row(w, "Projects", warning)
+			cmdutil.Row(w, "Projects", warning)
 		}
-		row(w)
-		row(w, "API", "SERVED", "SO")
+		cmdutil.Row(w)
+		cmdutil.Row(w, "API", "SERVED", "SO")
 		for _, a := range s.APIs {
-			row(w, a.Group, yes(a.Served), a.Use)
+			cmdutil.Row(w, a.Group, yes(a.Served), a.Use)
 		}
 		rejectedRows(w, s.Rejected)
 		if s.Tags != nil && len(s.Tags.First) > 0 {
-			row(w)
+			cmdutil.Row(w)
 			streamFindingRows(w, s.Tags.First)
 		}
 		formerRows(w, owners.Former)
@@ -70,14 +72,14 @@ func rejectedRows(w io.Writer, all []api.RejectedChange) {
 	if len(all) == 0 {
 		return
 	}
-	row(w)
-	row(w, "REFUSED", "CHANGE", "WHEN", "WHY")
+	cmdutil.Row(w)
+	cmdutil.Row(w, "REFUSED", "CHANGE", "WHEN", "WHY")
 	for _, a := range all {
 		name := string(a.Repository)
 		if a.Tag != "" {
 			name += ":" + string(a.Tag)
 		}
-		row(w, name, a.Change, human.Time(a.Time), a.Problem)
+		cmdutil.Row(w, name, a.Change, human.Time(a.Time), a.Problem)
 	}
 }
 
@@ -86,7 +88,7 @@ func tagsState(t *api.StreamTags) string {
 	case t.Error != "":
 		return "unknown: " + t.Error
 	case t.Behind > 0:
-		return count(t.Behind, "tag") + " without the image that the stream names; run skerry kube check"
+		return cmdutil.Count(t.Behind, "tag") + " without the image that the stream names; run skerry kube check"
 	}
 	return "follow their image streams"
 }
@@ -95,7 +97,7 @@ func streamsState(s api.Streams) string {
 	switch {
 	case s.Error != "":
 		return "get no changes: " + s.Error + "; if a permission is missing, apply access.yaml again; " +
-			count(s.Waiting, "change") + " to send"
+			cmdutil.Count(s.Waiting, "change") + " to send"
 	case !s.Kept:
 		return "none: the cluster has no API image.openshift.io, or has not responded yet"
 	case s.Waiting == 0 && s.Tags != nil && (s.Tags.Behind > 0 || s.Tags.Error != ""):
@@ -103,9 +105,9 @@ func streamsState(s api.Streams) string {
 	case s.Waiting == 0:
 		return "have every change"
 	case s.Oldest == nil:
-		return "lack " + count(s.Waiting, "change") + " that the cluster rejects"
+		return "lack " + cmdutil.Count(s.Waiting, "change") + " that the cluster rejects"
 	}
-	return count(s.Waiting, "change") + " to send, the first since " + human.Time(*s.Oldest)
+	return cmdutil.Count(s.Waiting, "change") + " to send, the first since " + human.Time(*s.Oldest)
 }
 
 func firstOf(s api.Streams) string {
@@ -120,13 +122,13 @@ func firstOf(s api.Streams) string {
 }
 
 func kubeRetry(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
 	n, err := client.RetryStreams(c.Context)
 	if err == nil {
-		_, err = fmt.Fprintln(c.App.Writer, count(n, "change"), "to send again")
+		_, err = fmt.Fprintln(c.App.Writer, cmdutil.Count(n, "change"), "to send again")
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
 // formerShown is how many former projects the table of skerry kube status lists.
@@ -18,7 +19,7 @@ func kubeAdoptCommand() *cli.Command {
 		Name: "adopt", Usage: "give a project the repositories of an earlier project of its name", ArgsUsage: "[NAMESPACE]",
 		Description: "Run the command after a project was restored or created again for the same team. Its members can\n" +
 			"then pull all these images. The exit code is 3 if a project did not get all repositories.",
-		Flags: connectFlags(
+		Flags: cmdutil.ConnectFlags(
 			&cli.BoolFlag{Name: "all", Usage: "adopt for every project, for example in a new cluster"},
 			&cli.StringFlag{Name: "from", Usage: "choose the earlier project by its `UID`, if the name has had several"},
 			&cli.BoolFlag{
@@ -26,7 +27,7 @@ func kubeAdoptCommand() *cli.Command {
 				Usage: "retire the locked repositories instead, so that the project starts empty; prevents a rollback to 1.2",
 			},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only list the projects"},
-			outputFlag(),
+			cmdutil.OutputFlag(),
 		),
 		Action: kubeAdopt,
 	}
@@ -38,9 +39,9 @@ func kubeAdopt(c *cli.Context) error {
 		DryRun: c.Bool("dry-run"),
 	}
 	if c.NArg() > 1 || q.All == (q.Namespace != "") {
-		return usagef("give either one namespace or --all")
+		return cmdutil.Usagef("give either one namespace or --all")
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -48,9 +49,9 @@ func kubeAdopt(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	err = show(c, all, func(w io.Writer) { adoptionRows(w, q, all) })
+	err = cmdutil.Show(c, all, func(w io.Writer) { adoptionRows(w, q, all) })
 	if err == nil && slices.ContainsFunc(all, func(a api.Adoption) bool { return a.Error != "" }) {
-		return errFound
+		return cmdutil.ErrFound
 	}
 	return err
 }
@@ -61,23 +62,23 @@ func adoptionRows(w io.Writer, q api.AdoptRequest, all []api.Adoption) {
 		done = "retired"
 	}
 	if len(all) == 0 {
-		row(w, "No repository needs to be "+done+".")
+		cmdutil.Row(w, "No repository needs to be "+done+".")
 		return
 	}
 	if q.DryRun {
 		done = "would be " + done
 	}
-	row(w, "PROJECT", "FORMER UID", "REPOSITORIES", "RESULT")
+	cmdutil.Row(w, "PROJECT", "FORMER UID", "REPOSITORIES", "RESULT")
 	for _, a := range all {
 		repositories := a.Locked
 		if !q.Empty {
 			repositories += a.Retired
 		}
-		row(w, a.Namespace, a.UID, repositories, cmp.Or(a.Error, done))
+		cmdutil.Row(w, a.Namespace, a.UID, repositories, cmp.Or(a.Error, done))
 	}
 	if !q.Empty && !q.DryRun {
-		row(w)
-		row(w, "Tags that were deleted with a project stay deleted; see skerry deleted and skerry undelete.")
+		cmdutil.Row(w)
+		cmdutil.Row(w, "Tags that were deleted with a project stay deleted; see skerry deleted and skerry undelete.")
 	}
 }
 
@@ -89,16 +90,16 @@ func formerRows(w io.Writer, all []api.FormerProject) {
 	blocks := func(p api.FormerProject) bool { return p.Blocks }
 	harmless := slices.DeleteFunc(slices.Clone(all), blocks)
 	all = append(slices.DeleteFunc(slices.Clone(all), func(p api.FormerProject) bool { return !blocks(p) }), harmless...)
-	row(w)
-	row(w, "FORMER PROJECT", "UID", "LOCKED", "RETIRED", "TO DO")
+	cmdutil.Row(w)
+	cmdutil.Row(w, "FORMER PROJECT", "UID", "LOCKED", "RETIRED", "TO DO")
 	for _, p := range all[:min(len(all), formerShown)] {
 		advice := "nothing"
 		if p.Blocks {
 			advice = "skerry kube adopt " + p.Namespace + ", with --empty if the project has another team now"
 		}
-		row(w, p.Namespace, p.UID, p.Locked, p.Retired, advice)
+		cmdutil.Row(w, p.Namespace, p.UID, p.Locked, p.Retired, advice)
 	}
 	if len(all) > formerShown {
-		row(w, "and "+count(len(all)-formerShown, "further project")+"; --output json lists all")
+		cmdutil.Row(w, "and "+cmdutil.Count(len(all)-formerShown, "further project")+"; --output json lists all")
 	}
 }

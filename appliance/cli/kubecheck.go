@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
 // streamsAtOnce is how many image streams are checked concurrently.
@@ -20,12 +21,12 @@ func kubeCheckCommand() *cli.Command {
 		Description: "The command checks each tag and each item of its history, with all platforms and layers. It asks\n" +
 			"upstream registries for the parts that are not here, and downloads no layer. The exit code is 3 if a\n" +
 			"reference is missing, locked or outdated, or could not be checked.",
-		Flags: connectFlags(outputFlag()), Action: kubeCheck,
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: kubeCheck,
 	}
 }
 
 func kubeCheck(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -45,17 +46,18 @@ func kubeCheck(c *cli.Context) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	err = show(c, sum, func(w io.Writer) {
+	err = cmdutil.Show(c, sum, func(w io.Writer) {
 		result := "all can be pulled."
 		if len(sum.Findings) > 0 {
-			result = count(len(sum.Findings), "problem") + "."
+			result = cmdutil.Count(len(sum.Findings), "problem") + "."
 			streamFindingRows(w, sum.Findings)
-			row(w)
+			cmdutil.Row(w)
 		}
-		row(w, "Checked "+count(sum.References, "reference")+" of "+count(sum.Streams, "image stream")+": "+result)
+		cmdutil.Row(w, "Checked "+cmdutil.Count(sum.References, "reference")+" of "+
+			cmdutil.Count(sum.Streams, "image stream")+": "+result)
 	})
 	if err == nil && len(sum.Findings) > 0 {
-		return errFound
+		return cmdutil.ErrFound
 	}
 	return err
 }
@@ -84,7 +86,7 @@ func checkStreams(ctx context.Context, client *api.Client, streams []api.StreamI
 }
 
 func streamFindingRows(w io.Writer, all []api.StreamFinding) {
-	row(w, "REFERENCE", "IMAGE", "STATE", "WHY")
+	cmdutil.Row(w, "REFERENCE", "IMAGE", "STATE", "WHY")
 	for _, f := range all {
 		name := string(f.Repository)
 		if f.Tag != "" {
@@ -93,6 +95,6 @@ func streamFindingRows(w io.Writer, all []api.StreamFinding) {
 		if f.History {
 			name += " (history)"
 		}
-		row(w, name, f.Digest, f.State, f.Problem)
+		cmdutil.Row(w, name, f.Digest, f.State, f.Problem)
 	}
 }

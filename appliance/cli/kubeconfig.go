@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -26,7 +27,7 @@ func kubeconfigCommand() *cli.Command {
 			"   skerry login registry.example:5000 --username ann\n" +
 			"   skerry kubeconfig > registry.kubeconfig\n" +
 			"   kubectl --kubeconfig registry.kubeconfig get imagestreams -n team",
-		Flags: connectFlags(&cli.StringFlag{
+		Flags: cmdutil.ConnectFlags(&cli.StringFlag{
 			Name: "namespace", Aliases: []string{"n"}, Value: "default",
 			Usage: "let oc and kubectl use `NAMESPACE` by default",
 		}),
@@ -46,10 +47,10 @@ type kubeconfigFile struct {
 
 func kubeconfig(c *cli.Context) error {
 	if c.String("server") == "" {
-		return usagef("oc and kubectl cannot use the socket of this machine; run skerry login HOST:PORT first, " +
+		return cmdutil.Usagef("oc and kubectl cannot use the socket of this machine; run skerry login HOST:PORT first, " +
 			"or name the registry with --server")
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -58,11 +59,11 @@ func kubeconfig(c *cli.Context) error {
 		return err
 	}
 	if server.Scheme != "https" {
-		return usagef("oc and kubectl send credentials only over https, but the address is %s; enable TLS (setting tls), "+
-			"or specify a TLS proxy with --server", client.Base)
+		return cmdutil.Usagef("oc and kubectl send credentials only over https, but the address is %s; enable TLS (setting "+
+			"tls), or specify a TLS proxy with --server", client.Base)
 	}
 	if client.Password == "" {
-		return usagef("no credentials for %s; run skerry login %s first", server.Host, plain.Command(server.Host))
+		return cmdutil.Usagef("no credentials for %s; run skerry login %s first", server.Host, plain.Command(server.Host))
 	}
 	if err := checkLogin(c, client, server.Host); err != nil {
 		return err
@@ -120,7 +121,7 @@ func checkLogin(c *cli.Context, client *api.Client, host string) error {
 // the system suffice.
 func trustedCA(host, file string) ([]byte, error) {
 	if file == "" {
-		return foreignCAs(host)
+		return cmdutil.ForeignCAs(host)
 	}
-	return readCAFile(file)
+	return cmdutil.ReadCAFile(file)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
@@ -24,16 +25,16 @@ func userTestCommand() *cli.Command {
 		Name: "test", Usage: "show each step of an LDAP user's login", ArgsUsage: "NAME",
 		Description: "On a terminal, the command asks for the password of the user. Otherwise it reads standard input.\n" +
 			"With an empty password, it tests all other steps. It changes nothing.",
-		Flags: connectFlags(outputFlag()), Action: userTest, BashComplete: completeNames(accounts),
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: userTest, BashComplete: completeNames(accounts),
 	}
 }
 
 func userTest(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -46,7 +47,7 @@ func userTest(c *cli.Context) error {
 		return err
 	}
 	if isData(c) {
-		err = show(c, r, nil)
+		err = cmdutil.Show(c, r, nil)
 	} else {
 		_, err = io.WriteString(c.App.Writer, stepsText(r))
 	}
@@ -55,7 +56,7 @@ func userTest(c *cli.Context) error {
 
 // testedPassword asks for the password of a user, or reads a line of standard input. The result may be empty.
 func testedPassword(c *cli.Context, prompt string) (string, error) {
-	if in, is := c.App.Reader.(*os.File); is && isTerminal(in) {
+	if in, is := c.App.Reader.(*os.File); is && cmdutil.IsTerminal(in) {
 		return askHidden(c, in, prompt)
 	}
 	line, err := bufio.NewReader(io.LimitReader(plain.Reader(c.App.Reader), secretMax)).ReadString('\n')
@@ -69,15 +70,15 @@ func testedPassword(c *cli.Context, prompt string) (string, error) {
 func stepsText(r api.LDAPReport) string {
 	var steps, rest strings.Builder
 	for _, s := range r.Steps {
-		row(&steps, s.Name, s.Text, fmt.Sprintf("%d ms", s.Milliseconds))
+		cmdutil.Row(&steps, s.Name, s.Text, fmt.Sprintf("%d ms", s.Milliseconds))
 	}
 	for _, text := range r.Warnings {
-		row(&rest, "warning: "+text)
+		cmdutil.Row(&rest, "warning: "+text)
 	}
 	if r.Problem == "" && r.Account != "" {
-		row(&rest, permissionsText(r))
+		cmdutil.Row(&rest, permissionsText(r))
 	}
-	return layOut(steps.String(), 0) + rest.String()
+	return cmdutil.LayOut(steps.String(), 0) + rest.String()
 }
 
 func permissionsText(r api.LDAPReport) string {
@@ -137,29 +138,29 @@ func ldapRows(w io.Writer, all []api.LDAPStatus) {
 			text += fmt.Sprintf(" This node remembers %s until it restarts, at most until %s.",
 				english.Plural(d.Remembered, "login", ""), d.Until.Local().Format("2 January"))
 		}
-		row(w, "LDAP", d.Name+": "+text)
+		cmdutil.Row(w, "LDAP", d.Name+": "+text)
 	}
 }
 
 func userToLDAP(c *cli.Context, name string) error {
 	if c.Bool("generate") || c.String("password-file") != "" || c.Bool("password-stdin") {
-		return usagef("with --ldap, the directory has the password; leave out the other password flags")
+		return cmdutil.Usagef("with --ldap, the directory has the password; leave out the other password flags")
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
-	err = unknown(client.SetLDAP(c.Context, name, c.String("ldap")), "user", name, "user list")
-	return succeeded(c, err, "%s now logs in with the password of %s.", name, c.String("ldap"))
+	err = cmdutil.NameNotFound(client.SetLDAP(c.Context, name, c.String("ldap")), "user", name, "user list")
+	return cmdutil.Succeeded(c, err, "%s now logs in with the password of %s.", name, c.String("ldap"))
 }
 
 // withoutOtherLogins leaves out the providers of an OAuth object that are no directories, and names them on standard
-// error. It returns errFound if there are any.
+// error. It returns cmdutil.ErrFound if there are any.
 func withoutOtherLogins(c *cli.Context, docs []resource.Part) (own []resource.Part, skipped error) {
 	for _, doc := range docs {
 		if note, is := doc.OtherLogin(); is {
-			row(c.App.ErrWriter, "Skipped: "+note)
-			skipped = errFound
+			cmdutil.Row(c.App.ErrWriter, "Skipped: "+note)
+			skipped = cmdutil.ErrFound
 		} else {
 			own = append(own, doc)
 		}

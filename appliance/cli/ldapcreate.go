@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/tls/certfile"
@@ -19,7 +20,6 @@ import (
 const (
 	bindPasswordKey = "bindPassword"
 	directoryCAKey  = "ca.crt"
-	serverCAFlag    = "server-ca"
 )
 
 func createLDAPCommand() *cli.Command {
@@ -33,7 +33,7 @@ func createLDAPCommand() *cli.Command {
 			"Roles name its groups as NAME:GROUP. skerry explain ldap.spec shows all fields.",
 		Flags: append(flags,
 			&cli.StringFlag{
-				Name: serverCAFlag, EnvVars: env("CA"),
+				Name: cmdutil.ServerCAFlag, EnvVars: cmdutil.EnvVars("CA"),
 				Usage: "trust the CA certificate in `FILE` for --server (default: the system's CAs)",
 			},
 			text("url", "the `URL` of the directory, such as ldaps://HOST/BASE?uid; ldap:// uses StartTLS"),
@@ -49,14 +49,6 @@ func createLDAPCommand() *cli.Command {
 	}
 }
 
-// caFlag returns the name of the flag that has the CA certificate for --server.
-func caFlag(c *cli.Context) string {
-	if slices.ContainsFunc(c.Command.Flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), serverCAFlag) }) {
-		return serverCAFlag
-	}
-	return "ca"
-}
-
 // A newObject is an object that a command is about to create.
 type newObject struct {
 	object
@@ -65,7 +57,7 @@ type newObject struct {
 }
 
 func createLDAP(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
@@ -77,7 +69,7 @@ func createLDAP(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -115,9 +107,9 @@ func ldapInputs(c *cli.Context) (q api.LDAPTest, err error) {
 	file := c.String("bind-password-file")
 	switch {
 	case c.String("url") == "":
-		return q, usagef("specify the directory, for example with --url ldaps://corp.example")
+		return q, cmdutil.Usagef("specify the directory, for example with --url ldaps://corp.example")
 	case (c.String("bind-dn") == "") != (file == ""):
-		return q, usagef("give --bind-dn and --bind-password-file, or neither")
+		return q, cmdutil.Usagef("give --bind-dn and --bind-password-file, or neither")
 	case file != "":
 		text, err := plain.ReadFile(file)
 		if err != nil {
@@ -174,7 +166,7 @@ func ldapObjects(c *cli.Context, name string, q api.LDAPTest) (all []newObject, 
 // ConfigMap that has other content.
 func checkFree(c *cli.Context, client *api.Client, o newObject) error {
 	doc, err := client.Object(c.Context, o.kind, o.name)
-	if isAbsent(err) {
+	if cmdutil.IsNotFound(err) {
 		return nil
 	}
 	var old struct{ Data, StringData map[string]string } // a Secret is shown with hidden values in stringData

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
 func userConfirmLeftCommand() *cli.Command {
@@ -13,16 +15,16 @@ func userConfirmLeftCommand() *cli.Command {
 		Description: "If most users of a directory are missing, the registry suspects a wrong setting and keeps them.\n" +
 			"skerry user list shows them as missing. This command confirms that they have left.\n" +
 			"It deletes nothing. A user who is found again gets access back.",
-		Flags: connectFlags(outputFlag()), Action: userConfirmLeft,
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: userConfirmLeft,
 	}
 }
 
 func userConfirmLeft(c *cli.Context) error {
-	args, err := wantArgs(c, "DIRECTORY")
+	args, err := cmdutil.WantArgs(c, "DIRECTORY")
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -31,12 +33,12 @@ func userConfirmLeft(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, left, func(w io.Writer) {
+	return cmdutil.Show(c, left, func(w io.Writer) {
 		if len(left.Users) == 0 {
-			row(w, "No user of "+directory+" is marked as missing. Nothing was changed.")
+			cmdutil.Row(w, "No user of "+directory+" is marked as missing. Nothing was changed.")
 		}
 		for _, name := range left.Users {
-			row(w, "Suspended the user "+name+".")
+			cmdutil.Row(w, "Suspended the user "+name+".")
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -29,12 +30,12 @@ func TestInputIsLimited(t *testing.T) {
 	c := cli.NewContext(&cli.App{Reader: strings.NewReader(strings.Repeat("#", plain.FileBytesMax+1))}, flags, nil)
 	second := func(_ any, err error) error { return err }
 	for name, err := range map[string]error{
-		"standard input": second(readFile(c, "-")),
+		"standard input": second(cmdutil.ReadFile(c, "-")),
 		"a value":        second(readValue(large)),
 		"a password":     second(readSecret(strings.NewReader(strings.Repeat("x", secretMax+1)))),
 		"an object":      second(applyOne(c, nil, make([]byte, 1<<20+1), true)),
 		"a patch":        second(readPatch(c)),
-		"the contexts":   second(readContexts()),
+		"the contexts":   second(cmdutil.ReadContexts()),
 	} {
 		if err == nil || !strings.Contains(err.Error(), "limit") {
 			t.Errorf("%s: %.200v", name, err)

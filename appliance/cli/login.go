@@ -15,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -29,11 +30,11 @@ func loginCommand() *cli.Command {
 			"   skerry login registry.example:5000 --username ann",
 		Flags: []cli.Flag{
 			&cli.StringFlag{
-				Name: "username", Aliases: []string{"u"}, EnvVars: env("USERNAME"), Usage: "log in as `USER`",
+				Name: "username", Aliases: []string{"u"}, EnvVars: cmdutil.EnvVars("USERNAME"), Usage: "log in as `USER`",
 			},
 			&cli.BoolFlag{Name: "password-stdin", Usage: "read the password from standard input"},
 			&cli.StringFlag{
-				Name: "password-file", EnvVars: env("PASSWORD_FILE"),
+				Name: "password-file", EnvVars: cmdutil.EnvVars("PASSWORD_FILE"),
 				Usage: "read the password from `FILE` (default: $SKERRY_PASSWORD)",
 			},
 			&cli.StringFlag{
@@ -41,7 +42,7 @@ func loginCommand() *cli.Command {
 				Usage: "log in with this bearer `TOKEN` instead of a name and a password; - reads it from standard input",
 			},
 			&cli.StringFlag{
-				Name: "ca", EnvVars: env("CA"),
+				Name: "ca", EnvVars: cmdutil.EnvVars("CA"),
 				Usage: "trust the CA certificate in `FILE` (default: the CAs of the system, of podman and of docker)",
 			},
 			&cli.StringFlag{Name: "context", Usage: "store the credentials as context `NAME` (default: HOST[:PORT])"},
@@ -63,7 +64,7 @@ func logoutCommand() *cli.Command {
 }
 
 func login(c *cli.Context) error {
-	args, err := wantArgs(c, "HOST[:PORT]")
+	args, err := cmdutil.WantArgs(c, "HOST[:PORT]")
 	if err != nil {
 		return err
 	}
@@ -71,23 +72,23 @@ func login(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r := savedLogin{Name: c.String("context"), Server: server.String()}
+	r := cmdutil.SavedLogin{Name: c.String("context"), Server: server.String()}
 	if r.Name == "" {
 		r.Name = server.Host
 	}
-	if r.Name == localContext {
-		return usagef("the context %s is the registry on this machine; choose another name", localContext)
+	if r.Name == cmdutil.LocalContext {
+		return cmdutil.Usagef("the context %s is the registry on this machine; choose another name", cmdutil.LocalContext)
 	}
 	if ca := c.String("ca"); ca != "" {
 		if r.CA, err = filepath.Abs(ca); err != nil {
 			return err
 		}
 	}
-	all, err := readContexts() // fail before the user types a password
+	all, err := cmdutil.ReadContexts() // fail before the user types a password
 	if err != nil {
 		return err
 	}
-	transport, err := transportTo(server.Host, r.CA)
+	transport, err := cmdutil.TransportTo(server.Host, r.CA)
 	if err != nil {
 		return err
 	}
@@ -104,17 +105,17 @@ func login(c *cli.Context) error {
 		r.Password = client.Password
 	}
 	current := all.Current
-	all.remove(r.Name)
+	all.Remove(r.Name)
 	all.Remotes = append(all.Remotes, r)
-	slices.SortFunc(all.Remotes, func(a, b savedLogin) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all.Remotes, func(a, b cmdutil.SavedLogin) int { return strings.Compare(a.Name, b.Name) })
 	all.Current = r.Name
-	if err := all.write(); err != nil {
+	if err := all.Write(); err != nil {
 		return err
 	}
 	_, _ = fmt.Fprintf(c.App.ErrWriter, "Logged in to %s.\n", server.Host)
 	if current != r.Name {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Commands use this registry now. To go back, run skerry context use %s.\n",
-			plain.Command((&contexts{Current: current}).current()))
+			plain.Command((&cmdutil.Contexts{Current: current}).CurrentName()))
 	}
 	return nil
 }
@@ -135,11 +136,11 @@ func loginFailed(err error, host, name string, stored bool) error {
 
 // serverURL parses HOST[:PORT] or a URL. The default scheme is https.
 func serverURL(s string) (*url.URL, error) {
-	s = baseURL(s)
+	s = cmdutil.BaseURL(s)
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Path != "" || u.RawQuery != "" || u.User != nil ||
-		!hostPattern().MatchString(u.Host) {
-		return nil, usagef("registry %q: expected HOST or HOST:PORT", s)
+		!cmdutil.HostPattern().MatchString(u.Host) {
+		return nil, cmdutil.Usagef("registry %q: expected HOST or HOST:PORT", s)
 	}
 	return u, nil
 }
@@ -150,16 +151,17 @@ func newLogin(c *cli.Context, host string) (name, password string, stored bool, 
 	name = c.String("username")
 	given := 0
 	for _, flag := range []string{"token", "password-stdin", "password-file"} {
-		if onCommandLine(c, flag) {
+		if cmdutil.OnCommandLine(c, flag) {
 			given++
 		}
 	}
 	if given > 1 {
-		return "", "", false, usagef("choose one of --token, --password-stdin and --password-file")
+		return "", "", false, cmdutil.Usagef("choose one of --token, --password-stdin and --password-file")
 	}
 	switch token := c.String("token"); {
-	case token != "" && (onCommandLine(c, "username") || onCommandLine(c, "u")):
-		return "", "", false, usagef("--token logs in without --username; for a token with a name, use --password-stdin")
+	case token != "" && (cmdutil.OnCommandLine(c, "username") || cmdutil.OnCommandLine(c, "u")):
+		return "", "", false, cmdutil.Usagef("--token logs in without --username; for a token with a name, " +
+			"use --password-stdin")
 	case token == "-":
 		password, err = readSecret(c.App.Reader)
 		return "", password, false, err
@@ -168,16 +170,16 @@ func newLogin(c *cli.Context, host string) (name, password string, stored bool, 
 	case c.Bool("password-stdin"):
 		password, err = readSecret(c.App.Reader)
 	default:
-		password, err = givenPassword(c.String("password-file"))
+		password, err = cmdutil.GivenPassword(c.String("password-file"))
 	}
 	if err != nil || password != "" {
 		if err == nil && name == "" {
-			err = usagef("specify the user with --username")
+			err = cmdutil.Usagef("specify the user with --username")
 		}
 		return name, password, false, err
 	}
 	if name == "" {
-		if name, password, stored = usualLogin(host, ""); stored {
+		if name, password, stored = cmdutil.RuntimeLogin(host, ""); stored {
 			return name, password, true, nil
 		}
 	}
@@ -189,7 +191,7 @@ func newLogin(c *cli.Context, host string) (name, password string, stored bool, 
 func askLogin(c *cli.Context, host, name string) (_, password string, err error) {
 	in, ok := c.App.Reader.(*os.File)
 	if !ok || !term.IsTerminal(int(in.Fd())) {
-		return "", "", usagef("no credentials for %s: give --username and --password-stdin, or --token", host)
+		return "", "", cmdutil.Usagef("no credentials for %s: give --username and --password-stdin, or --token", host)
 	}
 	if name == "" {
 		_, _ = fmt.Fprint(c.App.ErrWriter, "Username: ")
@@ -209,9 +211,9 @@ func askLogin(c *cli.Context, host, name string) (_, password string, err error)
 
 func logout(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("%s takes at most one context", c.Command.FullName())
+		return cmdutil.Usagef("%s takes at most one context", c.Command.FullName())
 	}
-	all, err := readContexts()
+	all, err := cmdutil.ReadContexts()
 	if err != nil {
 		return err
 	}
@@ -223,9 +225,9 @@ func logout(c *cli.Context) error {
 		return errors.New("the current context is the registry on this machine, which needs no credentials; " +
 			"run skerry context list to see the others")
 	}
-	if _, err := all.find(name); err != nil {
+	if _, err := all.Find(name); err != nil {
 		return err
 	}
-	all.remove(name)
-	return succeeded(c, all.write(), "Logged out of %s.", name)
+	all.Remove(name)
+	return cmdutil.Succeeded(c, all.Write(), "Logged out of %s.", name)
 }

@@ -2,10 +2,8 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -14,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
@@ -32,7 +31,7 @@ func lsCommand() *cli.Command {
 			"   skerry ls team/app                   # the tags of a repository\n" +
 			"   skerry ls 'team/app:1.*'             # the tags that match\n" +
 			"   skerry ls --sort size --limit 10     # the largest repositories",
-		Flags: connectFlags(
+		Flags: cmdutil.ConnectFlags(
 			&cli.StringFlag{
 				Name: "sort", Value: "name", Usage: "sort by `KEY`: name, size or pushed; the largest or newest first",
 			},
@@ -48,7 +47,7 @@ func lsCommand() *cli.Command {
 			},
 			&cli.IntFlag{Name: "limit", Aliases: []string{"n"}, Usage: "list at most `N` items; 0 lists all"},
 			&cli.BoolFlag{Name: "no-trunc", Usage: "print full digests, platforms and user names"},
-			outputFlag(),
+			cmdutil.OutputFlag(),
 		),
 		Action:       list,
 		BashComplete: completeImages(repositoriesOnly),
@@ -70,7 +69,7 @@ func tagListCommand() *cli.Command {
 		Name: "list", Aliases: []string{"ls"}, Usage: "list the tags of a repository, as skerry ls does",
 		ArgsUsage: "REPOSITORY", Flags: ls.Flags, BashComplete: ls.BashComplete,
 		Action: func(c *cli.Context) error {
-			if _, err := wantArgs(c, "REPOSITORY"); err != nil {
+			if _, err := cmdutil.WantArgs(c, "REPOSITORY"); err != nil {
 				return err
 			}
 			return list(c)
@@ -80,14 +79,14 @@ func tagListCommand() *cli.Command {
 
 func list(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("%s takes one repository, namespace or pattern, got %q; put patterns in quotes",
+		return cmdutil.Usagef("%s takes one repository, namespace or pattern, got %q; put patterns in quotes",
 			c.Command.FullName(), c.Args().Slice())
 	}
 	f, err := filterFlags(c)
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -117,8 +116,8 @@ func list(c *cli.Context) error {
 				return showRepositories(c, found, err)
 			}
 		}
-		if err = listTags(c, client, f, name); isAbsent(err) {
-			return withListHint(err, "ls")
+		if err = listTags(c, client, f, name); cmdutil.IsNotFound(err) {
+			return cmdutil.WithListHint(err, "ls")
 		}
 		return err
 	}
@@ -132,27 +131,27 @@ func filterFlags(c *cli.Context) (f api.Filter, err error) {
 	switch f.Sort {
 	case api.ByName, api.BySize, api.ByPushed:
 	default:
-		return f, usagef("--sort %q: expected name, size or pushed", f.Sort)
+		return f, cmdutil.Usagef("--sort %q: expected name, size or pushed", f.Sort)
 	}
 	for flag, at := range map[string]*time.Time{"older-than": &f.Before, "not-pulled": &f.Idle} {
 		if c.String(flag) == "" {
 			continue
 		}
-		d, err := ageFlag(c, flag)
+		d, err := cmdutil.AgeFlag(c, flag)
 		if err != nil || d == 0 {
-			return f, cmp.Or(err, usagef("--%s: must be longer than 0", flag))
+			return f, cmp.Or(err, cmdutil.Usagef("--%s: must be longer than 0", flag))
 		}
 		*at = time.Now().Add(-d)
 	}
 	if c.String("larger-than") != "" {
-		n, err := sizeFlag(c, "larger-than")
+		n, err := cmdutil.SizeFlag(c, "larger-than")
 		if err != nil {
 			return f, err
 		}
 		f.Larger = n
 	}
 	if n := c.Int("limit"); n < 0 {
-		return f, usagef("--limit %d: expected a number above 0", n)
+		return f, cmdutil.Usagef("--limit %d: expected a number above 0", n)
 	} else if n > 0 {
 		f.Limit = min(n, api.PageMax)
 	}
@@ -165,13 +164,13 @@ func listedName(c *cli.Context, text string) (name, tags string, err error) {
 		return "", "", nil
 	}
 	if name, err = remote.Clean(text); err != nil {
-		return "", "", usageError{err}
+		return "", "", cmdutil.Usage(err)
 	}
 	name = withoutHost(c, name)
 	if i := strings.LastIndexByte(name, ':'); i >= 0 {
 		name, tags = name[:i], name[i+1:]
 		if strings.ContainsAny(name, "*?") {
-			return "", "", usagef("%q: give the full name of the repository before the pattern for its tags", text)
+			return "", "", cmdutil.Usagef("%q: give the full name of the repository before the pattern for its tags", text)
 		}
 	}
 	return name, tags, nil
@@ -189,11 +188,6 @@ func withoutHost(c *cli.Context, name string) string {
 		return rest
 	}
 	return name
-}
-
-func isAbsent(err error) bool {
-	var f *api.Failure
-	return errors.As(err, &f) && f.Code == http.StatusNotFound
 }
 
 // pages calls next for each page of a list, until next returns no token or limit items were read. A limit of 0 means
@@ -227,10 +221,10 @@ func showRepositories(c *cli.Context, all []api.Repository, err error) error {
 		return err
 	}
 	noteIfEmpty(c, len(all), "repositories")
-	return show(c, all, func(w io.Writer) {
-		row(w, "REPOSITORY", "TAGS", "SIZE", "PUSHED", "LAST PULL", "BY")
+	return cmdutil.Show(c, all, func(w io.Writer) {
+		cmdutil.Row(w, "REPOSITORY", "TAGS", "SIZE", "PUSHED", "LAST PULL", "BY")
 		for _, r := range all {
-			row(w, r.Name, r.Tags, human.Size(r.Bytes), human.ShortAge(r.Pushed), pullAge(r.LastPulled, r.Uncounted),
+			cmdutil.Row(w, r.Name, r.Tags, human.Size(r.Bytes), human.ShortAge(r.Pushed), pullAge(r.LastPulled, r.Uncounted),
 				shorten(c, r.PushedBy, 16))
 		}
 	})
@@ -239,7 +233,7 @@ func showRepositories(c *cli.Context, all []api.Repository, err error) error {
 func listTags(c *cli.Context, client *api.Client, f api.Filter, repo string) error {
 	q := api.TagsQuery{Filter: f, Repository: meta.RepoName(repo), Untagged: c.Bool("untagged")}
 	if q.Untagged && f.Match != "" {
-		return usagef("--untagged and a pattern for tags exclude each other: choose one")
+		return cmdutil.Usagef("--untagged and a pattern for tags exclude each other: choose one")
 	}
 	all, err := pages(c.Int("limit"), func(token string) ([]api.TaggedImage, string, error) {
 		q.Continue = token
@@ -250,10 +244,10 @@ func listTags(c *cli.Context, client *api.Client, f api.Filter, repo string) err
 		return err
 	}
 	noteIfEmpty(c, len(all), "images")
-	return show(c, all, func(w io.Writer) {
-		row(w, "TAG", "DIGEST", "SIZE", "PUSHED", "LAST PULL", "PLATFORMS")
+	return cmdutil.Show(c, all, func(w io.Writer) {
+		cmdutil.Row(w, "TAG", "DIGEST", "SIZE", "PUSHED", "LAST PULL", "PLATFORMS")
 		for _, t := range all {
-			row(w, shortTag(c, t.Tag), shortDigest(c, t.Digest), human.Size(t.Bytes), human.ShortAge(t.Pushed),
+			cmdutil.Row(w, shortTag(c, t.Tag), shortDigest(c, t.Digest), human.Size(t.Bytes), human.ShortAge(t.Pushed),
 				pullAge(t.LastPulled, t.Uncounted), platforms(c, t))
 		}
 	})
@@ -279,7 +273,7 @@ func noteIfEmpty(c *cli.Context, n int, what string) {
 
 // shortDigest returns the first 12 characters of the hash, or all with --no-trunc.
 func shortDigest(c *cli.Context, d digest.Digest) string {
-	if untruncated(c) {
+	if cmdutil.Untruncated(c) {
 		return d.String()
 	}
 	return human.Digest(d)
@@ -290,7 +284,7 @@ func shortTag(c *cli.Context, t meta.Tag) string {
 	if t == "" {
 		return "<none>"
 	}
-	if untruncated(c) {
+	if cmdutil.Untruncated(c) {
 		return string(t)
 	}
 	return human.Tag(t)
@@ -298,7 +292,7 @@ func shortTag(c *cli.Context, t meta.Tag) string {
 
 // shorten cuts text to n characters, unless --no-trunc is set.
 func shorten(c *cli.Context, text string, n int) string {
-	if r := []rune(text); len(r) > n && !untruncated(c) {
+	if r := []rune(text); len(r) > n && !cmdutil.Untruncated(c) {
 		return string(r[:n-1]) + "…"
 	}
 	return text
@@ -312,7 +306,7 @@ func platforms(c *cli.Context, t api.TaggedImage) string {
 		return api.ArtifactLabel(t.Kind, t.Tag, t.Type)
 	}
 	all := strings.Join(t.Platforms, ",")
-	if len(all) <= platformsMax || untruncated(c) {
+	if len(all) <= platformsMax || cmdutil.Untruncated(c) {
 		return all
 	}
 	return fmt.Sprintf("%s and %d more", t.Platforms[0], len(t.Platforms)-1)

@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/daemon"
@@ -32,7 +33,7 @@ func gcCommand() *cli.Command {
 			"If the disk is full, run skerry gc --now. It removes deleted images and interrupted uploads\n" +
 			"immediately. Afterwards, these images cannot be undeleted, so the command asks first. Running pushes\n" +
 			"are safe.",
-		Flags: connectFlags(outputFlag(), dryRunFlag(),
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(), dryRunFlag(),
 			&cli.BoolFlag{Name: "now", Usage: "do not wait for the grace period"},
 			&cli.BoolFlag{
 				Name: "yes", Aliases: []string{"y"}, Usage: "with --now: do not ask before deleted images are lost permanently",
@@ -47,7 +48,7 @@ func dryRunFlag() cli.Flag {
 }
 
 func gc(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -58,20 +59,20 @@ func gc(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, r, func(w io.Writer) {
+	return cmdutil.Show(c, r, func(w io.Writer) {
 		verb := "Removed"
 		if r.DryRun {
 			verb = "Would remove"
 		}
-		row(w, verb, count(r.Blobs, "blob"), human.Size(r.Bytes))
-		row(w, "", count(r.Manifests, "manifest"))
-		row(w, "Within the grace period", count(r.Waiting, "blob"), human.Size(r.WaitingBytes))
-		row(w, "In use", count(r.Kept, "blob"))
+		cmdutil.Row(w, verb, cmdutil.Count(r.Blobs, "blob"), human.Size(r.Bytes))
+		cmdutil.Row(w, "", cmdutil.Count(r.Manifests, "manifest"))
+		cmdutil.Row(w, "Within the grace period", cmdutil.Count(r.Waiting, "blob"), human.Size(r.WaitingBytes))
+		cmdutil.Row(w, "In use", cmdutil.Count(r.Kept, "blob"))
 		if r.InUse > 0 {
-			row(w, "Deleted, but in use", count(r.InUse, "manifest"), "skerry undelete restores them")
+			cmdutil.Row(w, "Deleted, but in use", cmdutil.Count(r.InUse, "manifest"), "skerry undelete restores them")
 		}
 		if r.Unsure != "" {
-			row(w, "Deleted manifests are kept", r.Unsure)
+			cmdutil.Row(w, "Deleted manifests are kept", r.Unsure)
 		}
 	})
 }
@@ -89,7 +90,7 @@ func pruneCommand() *cli.Command {
 			"nothing.\n\n" +
 			"With --retention, the command deletes tags by the rules of the RetentionPolicy objects instead,\n" +
 			"and shows the reason for each tag. To see the result first, add --dry-run.",
-		Flags: connectFlags(outputFlag(), dryRunFlag(),
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(), dryRunFlag(),
 			&cli.IntFlag{Name: "keep-tag-revisions", Usage: "keep `N` revisions of each tag"},
 			&cli.StringFlag{
 				Name: "keep-younger-than", Usage: "keep revisions and images that are younger than `DURATION`, for example 72h",
@@ -109,7 +110,7 @@ func prune(c *cli.Context) error {
 	if c.Bool("retention") {
 		return retain(c)
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -119,7 +120,7 @@ func prune(c *cli.Context) error {
 		q.KeepTagRevisions = &n
 	}
 	if c.IsSet("keep-younger-than") {
-		d, err := ageFlag(c, "keep-younger-than")
+		d, err := cmdutil.AgeFlag(c, "keep-younger-than")
 		if err != nil {
 			return err
 		}
@@ -129,18 +130,19 @@ func prune(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, r, func(w io.Writer) {
-		row(w, "REPOSITORY", "TAG", "DIGEST", "SIZE", "WHY")
+	return cmdutil.Show(c, r, func(w io.Writer) {
+		cmdutil.Row(w, "REPOSITORY", "TAG", "DIGEST", "SIZE", "WHY")
 		for _, items := range [][]meta.PrunedItem{r.Revisions, r.Manifests} {
 			for _, i := range items {
-				row(w, i.Repo, i.Tag, i.Digest, human.Size(i.Size), i.Why)
+				cmdutil.Row(w, i.Repo, i.Tag, i.Digest, human.Size(i.Size), i.Why)
 			}
 		}
 		verb := "deleted"
 		if r.DryRun {
 			verb = "would delete"
 		}
-		row(w, verb+" "+count(len(r.Revisions), "tag revision")+" and "+count(len(r.Manifests), "manifest"))
+		cmdutil.Row(w, verb+" "+cmdutil.Count(len(r.Revisions), "tag revision")+" and "+
+			cmdutil.Count(len(r.Manifests), "manifest"))
 	})
 }
 
@@ -151,7 +153,7 @@ func scrubCommand() *cli.Command {
 		ArgsUsage: " ",
 		Description: "Moves corrupt blobs to quarantine, so that clients do not get them. Push or restore these\n" +
 			"images again. The exit code is 3 if blobs are corrupt or missing.",
-		Flags: connectFlags(outputFlag(),
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(),
 			&cli.StringFlag{
 				Name: "rate", Usage: "read at most `BYTES` per second, for example 20MB (default: no limit)",
 			},
@@ -161,44 +163,44 @@ func scrubCommand() *cli.Command {
 }
 
 func scrub(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
 	var q api.ScrubRequest
 	if c.String("rate") != "" {
-		if q.BytesPerSecond, err = sizeFlag(c, "rate"); err != nil {
+		if q.BytesPerSecond, err = cmdutil.SizeFlag(c, "rate"); err != nil {
 			return err
 		}
 	}
 	var b *progressbar.ProgressBar
 	r, err := client.Scrub(c.Context, q, func(p api.ScrubReport) {
 		if b == nil {
-			b = bar(c.App.ErrWriter, "scrub", p.TotalBytes)
+			b = cmdutil.NewBar(c.App.ErrWriter, "scrub", p.TotalBytes)
 		}
 		_ = b.Set64(p.Bytes)
 	})
 	if err != nil {
 		return err
 	}
-	err = show(c, r, func(w io.Writer) {
-		row(w, "Verified", count(r.Blobs, "blob"), human.Size(r.Bytes))
-		row(w, "Orphans removed", r.Orphans)
+	err = cmdutil.Show(c, r, func(w io.Writer) {
+		cmdutil.Row(w, "Verified", cmdutil.Count(r.Blobs, "blob"), human.Size(r.Bytes))
+		cmdutil.Row(w, "Orphans removed", r.Orphans)
 		for _, d := range r.Missing {
-			row(w, "Missing", d)
+			cmdutil.Row(w, "Missing", d)
 		}
 		for _, d := range r.Damaged {
-			row(w, "Corrupt", d)
+			cmdutil.Row(w, "Corrupt", d)
 		}
 		for _, d := range r.Unreadable {
-			row(w, "Unreadable", d)
+			cmdutil.Row(w, "Unreadable", d)
 		}
 		for _, name := range r.CorruptManifests {
-			row(w, "Corrupt manifest", name)
+			cmdutil.Row(w, "Corrupt manifest", name)
 		}
 	})
 	if err == nil && len(r.Missing)+len(r.Damaged)+len(r.Unreadable)+len(r.CorruptManifests) > 0 {
-		return errFound
+		return cmdutil.ErrFound
 	}
 	return err
 }
@@ -210,7 +212,7 @@ func checkCommand() *cli.Command {
 		ArgsUsage: " ",
 		Description: "Works with a running registry or a stopped one. If it finds problems, it prints them and exits\n" +
 			"with 3. It does not read the blobs; use skerry scrub for that.",
-		Flags: connectFlags(outputFlag(), &cli.BoolFlag{
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(), &cli.BoolFlag{
 			Name: "repair", Usage: "first rebuild the metadata of a stopped registry, if it does not open",
 		}),
 		Action: check,
@@ -218,7 +220,7 @@ func checkCommand() *cli.Command {
 }
 
 func check(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -227,37 +229,38 @@ func check(c *cli.Context) error {
 	found := func(p meta.Problem) { problems = append(problems, p) }
 	if c.Bool("repair") {
 		if c.String("server") != "" {
-			return usagef("--repair works only on the machine of the registry: stop it, and run this there with --data")
+			return cmdutil.Usagef("--repair works only on the machine of the registry: stop it, and run this there with --data")
 		}
 		err = checkStopped(c, found)
-	} else if err = client.Check(c.Context, found); errors.Is(err, errNotRunning) {
+	} else if err = client.Check(c.Context, found); errors.Is(err, cmdutil.ErrNotRunning) {
 		err = checkStopped(c, found)
 	}
 	if err != nil {
 		return err
 	}
-	err = show(c, problems, func(w io.Writer) {
+	err = cmdutil.Show(c, problems, func(w io.Writer) {
 		for _, p := range problems {
-			row(w, p.Invariant, p.Where, p.What)
+			cmdutil.Row(w, p.Invariant, p.Where, p.What)
 		}
-		row(w, fmt.Sprintf("%s found in %s", count(len(problems), "problem"), time.Since(began).Round(time.Millisecond)))
+		cmdutil.Row(w, fmt.Sprintf("%s found in %s", cmdutil.Count(len(problems), "problem"),
+			time.Since(began).Round(time.Millisecond)))
 	})
 	if err == nil && len(problems) > 0 {
-		return errFound
+		return cmdutil.ErrFound
 	}
 	return err
 }
 
 // checkStopped checks the data directory of a registry that is not running.
 func checkStopped(c *cli.Context, found func(meta.Problem)) error {
-	data, err := dataDir(c)
+	data, err := cmdutil.DataDir(c)
 	if err != nil {
 		return err
 	}
 	if err := (datadir.Mounts{Notes: settings.MountNotes()}).Check(data); errors.Is(err, datadir.ErrNotMounted) {
 		return fmt.Errorf("no data to check: %w", err)
 	}
-	from, err := storage(c)
+	from, err := cmdutil.StorageSettings(c)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/cli/backupcmd"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/daemon/settings"
 )
 
@@ -31,7 +33,7 @@ func manCommand() *cli.Command {
 				date = time.Now().UTC().Format(time.DateOnly)
 			}
 			if _, err := time.Parse(time.DateOnly, date); err != nil {
-				return usagef("date %q: expected a date such as 2026-11-28", date)
+				return cmdutil.Usagef("date %q: expected a date such as 2026-11-28", date)
 			}
 			m := manual{w: c.App.Writer, told: map[string]bool{}}
 			m.page(c.App, date)
@@ -61,7 +63,7 @@ func (m manual) page(app *cli.App, date string) {
 		}
 	})
 	m.section("ALIASES")
-	all := append([]*cli.Command{backupByFlagsCommand()}, app.Commands...)
+	all := append([]*cli.Command{backupcmd.ByFlagsCommand()}, app.Commands...)
 	walkCommands(app.Name, all, false, func(name string, c *cli.Command, hidden bool) {
 		if hidden {
 			m.command(name, &cli.Command{Usage: c.Usage, ArgsUsage: c.ArgsUsage, Flags: c.Flags})

@@ -12,24 +12,26 @@ import (
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
-func metered(w io.Writer, args ...string) *meter {
+func metered(w io.Writer, args ...string) *cmdutil.Meter {
 	app := newApp(io.Discard, w)
-	app.Metadata[metaArgs] = args
-	return newMeter(cli.NewContext(app, nil, nil), "load")
+	app.Metadata[cmdutil.MetaArgs] = args
+	return cmdutil.NewMeter(cli.NewContext(app, nil, nil), "load")
 }
 
 // Without a terminal, the progress is JSON, and its last line names the command that resumes the transfer.
 func TestProgressInAFile(t *testing.T) {
 	var out bytes.Buffer
 	m := metered(&out, "skerry", "bundle", "load", "a disk", "--to=it's", "")
-	m.show(1<<20, 3<<20)
+	m.Show(1<<20, 3<<20)
 	for _, pause := range []time.Duration{time.Second, 8 * time.Second, 16 * time.Second} {
-		m.waits(errors.New("it is away"), pause)
+		m.ShowWait(errors.New("it is away"), pause)
 	}
 	stopped := errors.New("stopped")
-	if err := m.broken(stopped); !errors.Is(err, stopped) {
+	if err := m.Fail(stopped); !errors.Is(err, stopped) {
 		t.Error(err)
 	}
 	want := `{"doing":"load","doneBytes":1048576,"totalBytes":3145728}
@@ -44,13 +46,13 @@ func TestProgressInAFile(t *testing.T) {
 func TestProgressOnATerminal(t *testing.T) {
 	ours, theirs := terminal(t)
 	m := metered(theirs, "skerry", "bundle", "load", "disk")
-	m.show(1<<20, 4<<20)
+	m.Show(1<<20, 4<<20)
 	for _, done := range []int64{5 << 20, 6 << 20} { // the total of an import grows during the transfer
 		time.Sleep(150 * time.Millisecond) //nolint:forbidigo // the bar is drawn ten times a second
-		m.show(done, 12<<20)
+		m.Show(done, 12<<20)
 	}
-	m.waits(errors.New("it is away"), time.Minute)
-	_ = m.broken(errors.New("stopped"))
+	m.ShowWait(errors.New("it is away"), time.Minute)
+	_ = m.Fail(errors.New("stopped"))
 	text := make([]byte, 4096)
 	n, err := io.ReadAtLeast(ours, text, 1)
 	for err == nil && !strings.Contains(string(text[:n]), "bundle load disk") {

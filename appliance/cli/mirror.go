@@ -17,6 +17,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
@@ -27,7 +28,7 @@ func mirrorCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{
 				Name: "status", Usage: "list the upstreams and the bytes received this month", ArgsUsage: " ",
-				Flags: connectFlags(outputFlag()), Action: mirrorStatus,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: mirrorStatus,
 			},
 			{
 				Name: "plan", Usage: "estimate the bytes, disk space and time that a mirror needs",
@@ -37,7 +38,7 @@ func mirrorCommand() *cli.Command {
 					"quay.io/team/app:v1. The command changes nothing. The exit code is 3 if an upstream is\n" +
 					"unreachable or the disks are too small.\n" +
 					"   skerry mirror plan upstreams.yaml && skerry apply -f upstreams.yaml",
-				Flags: connectFlags(outputFlag(),
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(),
 					&cli.StringSliceFlag{
 						Name: "platform", Usage: "count only `OS/ARCH`, for example linux/arm64 (repeatable; default: all)",
 					},
@@ -49,7 +50,7 @@ func mirrorCommand() *cli.Command {
 }
 
 func mirrorStatus(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -57,13 +58,13 @@ func mirrorStatus(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, s.Upstreams, func(w io.Writer) {
-		row(w, "NAME", "STATE", "RATE", "SPEED", "THIS MONTH", "SAVED", "FORECAST", "LIMIT", "NOTE")
+	return cmdutil.Show(c, s.Upstreams, func(w io.Writer) {
+		cmdutil.Row(w, "NAME", "STATE", "RATE", "SPEED", "THIS MONTH", "SAVED", "FORECAST", "LIMIT", "NOTE")
 		for _, u := range s.Upstreams {
-			row(w, u.Name, u.State, rate(u.Rate), rate(u.Speed), human.Size(u.Used), human.Size(u.Saved), human.Size(u.Forecast),
-				sizeOrDash(u.Monthly), upstreamNote(u))
+			cmdutil.Row(w, u.Name, u.State, rate(u.Rate), rate(u.Speed), human.Size(u.Used), human.Size(u.Saved),
+				human.Size(u.Forecast), sizeOrDash(u.Monthly), upstreamNote(u))
 			for _, why := range u.Failing {
-				row(w, "", "", "", "", "", "", "", "", "not mirrored: "+strings.ReplaceAll(why, "\n", "; "))
+				cmdutil.Row(w, "", "", "", "", "", "", "", "", "not mirrored: "+strings.ReplaceAll(why, "\n", "; "))
 			}
 		}
 	})
@@ -93,7 +94,7 @@ func lineNote(l api.LineStatus, what string) string {
 // deltaRow adds the deltas of this node to the status, if it has made any.
 func deltaRow(w io.Writer, d *api.DeltaStatus) {
 	if d != nil {
-		row(w, "Deltas", fmt.Sprintf("%s made since the start, sent %s; %s on this disk",
+		cmdutil.Row(w, "Deltas", fmt.Sprintf("%s made since the start, sent %s; %s on this disk",
 			humanize.Comma(d.Made), english.Plural(int(d.Sent), "time", ""), human.Size(d.Bytes)))
 	}
 }
@@ -105,7 +106,7 @@ func zoneRows(w io.Writer, all []api.LineStatus) {
 		if z.Monthly > 0 {
 			month += " of " + human.Size(z.Monthly)
 		}
-		row(w, "Into zone", z.Name, z.State, month, lineNote(z, "copies"))
+		cmdutil.Row(w, "Into zone", z.Name, z.State, month, lineNote(z, "copies"))
 	}
 }
 
@@ -114,7 +115,7 @@ func upstreamRows(w io.Writer, all []api.UpstreamStatus) {
 	for _, u := range all {
 		finding := u.State == api.LineFailing || u.State == api.LineRefused // these states are among the findings
 		if note := upstreamNote(u); note != "" && !finding {
-			row(w, "Upstream", u.Name, u.State, note)
+			cmdutil.Row(w, "Upstream", u.Name, u.State, note)
 		}
 	}
 }
@@ -134,14 +135,14 @@ func mirrorPlan(c *cli.Context) error {
 			q.Upstreams = append(q.Upstreams, string(doc.Text))
 		}
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
 	var b *progressbar.ProgressBar
 	p, err := client.PlanMirror(c.Context, q, func(p api.MirrorPlan) {
 		if b == nil {
-			b = bar(c.App.ErrWriter, "to come", -1)
+			b = cmdutil.NewBar(c.App.ErrWriter, "to come", -1)
 		}
 		_ = b.Set64(p.Bytes)
 	})
@@ -151,12 +152,12 @@ func mirrorPlan(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := show(c, p, func(w io.Writer) { planRows(w, p) }); err != nil {
+	if err := cmdutil.Show(c, p, func(w io.Writer) { planRows(w, p) }); err != nil {
 		return err
 	}
 	unasked := slices.ContainsFunc(p.Upstreams, func(u api.UpstreamPlan) bool { return len(u.Errors) > 0 })
 	if unasked || tooSmall(p) {
-		return errFound
+		return cmdutil.ErrFound
 	}
 	return nil
 }
@@ -179,20 +180,20 @@ func tooSmall(p api.MirrorPlan) bool { return p.Disk != nil && *p.Disk > *p.Disk
 
 func planRows(w io.Writer, p api.MirrorPlan) {
 	if len(p.Upstreams) == 0 {
-		row(w, "Nothing is mirrored: name images, or a file with Upstream objects that have spec.mirror.")
+		cmdutil.Row(w, "Nothing is mirrored: name images, or a file with Upstream objects that have spec.mirror.")
 		return
 	}
-	row(w, "REGISTRY", "IMAGES", "DOWNLOAD", "NEW ON DISK", "RATE", "LEFT THIS MONTH", "TIME", "LIMITED BY")
+	cmdutil.Row(w, "REGISTRY", "IMAGES", "DOWNLOAD", "NEW ON DISK", "RATE", "LEFT THIS MONTH", "TIME", "LIMITED BY")
 	for _, u := range p.Upstreams {
 		left, bound := "-", cmp.Or(u.BoundBy, "-")
 		if u.Left != nil {
 			left = human.Size(*u.Left)
 		}
 		if u.Unknown() {
-			row(w, u.Registry, "-", "-", "-", rate(u.Rate), left, "-", bound)
+			cmdutil.Row(w, u.Registry, "-", "-", "-", rate(u.Rate), left, "-", bound)
 			continue
 		}
-		row(w, u.Registry, u.Images, human.Size(u.Bytes), human.Size(u.NewBytes), rate(u.Rate), left,
+		cmdutil.Row(w, u.Registry, u.Images, human.Size(u.Bytes), human.Size(u.NewBytes), rate(u.Rate), left,
 			formatDuration(u.Seconds), bound)
 	}
 	fresh := int64(0)
@@ -200,24 +201,24 @@ func planRows(w io.Writer, p api.MirrorPlan) {
 		fresh += u.NewBytes
 	}
 	if len(p.Upstreams) > 1 {
-		row(w, "total", p.Total(strconv.Itoa(p.Images)), p.Total(human.Size(p.Bytes)), p.Total(human.Size(fresh)), "", "",
-			p.Total(measured(p.Seconds != nil, formatDuration(p.Seconds))))
+		cmdutil.Row(w, "total", p.Total(strconv.Itoa(p.Images)), p.Total(human.Size(p.Bytes)), p.Total(human.Size(fresh)),
+			"", "", p.Total(cmdutil.Measured(p.Seconds != nil, formatDuration(p.Seconds))))
 	}
-	row(w)
+	cmdutil.Row(w)
 	if p.Disk != nil {
 		text := fmt.Sprintf("Disks: %s with all replicas, of %s usable",
 			p.Total(human.Size(*p.Disk)), human.Size(*p.DiskFree))
 		if tooSmall(p) {
 			text += ": not enough"
 		}
-		row(w, text)
+		cmdutil.Row(w, text)
 	}
 	if p.Seconds == nil {
-		row(w, "Time: unknown until spec.link.bytesPerSecond is set or a download has been measured")
+		cmdutil.Row(w, "Time: unknown until spec.link.bytesPerSecond is set or a download has been measured")
 	}
 	for _, u := range p.Upstreams {
 		for _, e := range u.Errors {
-			row(w, "Not included: "+strings.ReplaceAll(e, "\n", "; "))
+			cmdutil.Row(w, "Not included: "+strings.ReplaceAll(e, "\n", "; "))
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -36,7 +37,7 @@ func (n noun) verbs(own ...*cli.Command) []*cli.Command {
 
 func (n noun) list() *cli.Command {
 	return &cli.Command{
-		Name: "list", Usage: "list " + n.many, ArgsUsage: " ", Flags: connectFlags(outputFlag()),
+		Name: "list", Usage: "list " + n.many, ArgsUsage: " ", Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		Action: func(c *cli.Context) error {
 			c.App.Metadata[metaKind] = n.kind
 			return get(c)
@@ -67,7 +68,7 @@ func (n noun) adapt(generic *cli.Command, usage, arguments string) *cli.Command 
 		Name: generic.Name, Usage: usage, ArgsUsage: arguments, Flags: generic.Flags, BashComplete: completeKind(n.kind, ""),
 		Action: func(c *cli.Context) error {
 			if c.NArg() == 0 && c.App.Metadata[metaName] == nil {
-				return usagef("%s needs the name of %s", c.Command.Name, n.one)
+				return cmdutil.Usagef("%s needs the name of %s", c.Command.Name, n.one)
 			}
 			c.App.Metadata[metaKind] = n.kind
 			return generic.Action(c)

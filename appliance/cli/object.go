@@ -14,6 +14,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -26,8 +27,8 @@ func getCommand() *cli.Command {
 		Description: "KIND is for example config.imageregistry, imagepruner, image.config, upstream, secret or\n" +
 			"configmap. Values of secrets are hidden. --show-secrets shows them, and the registry logs\n" +
 			"this.",
-		Flags: connectFlags(
-			outputFlag(),
+		Flags: cmdutil.ConnectFlags(
+			cmdutil.OutputFlag(),
 			&cli.BoolFlag{Name: "show-secrets", Usage: "show the secret values of the named objects"},
 		),
 		Action:       get,
@@ -41,9 +42,9 @@ func get(c *cli.Context) error {
 		return err
 	}
 	if c.Bool("show-secrets") && len(named) == 0 {
-		return usagef("--show-secrets needs the name of an object")
+		return cmdutil.Usagef("--show-secrets needs the name of an object")
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -90,7 +91,7 @@ func getAll(c *cli.Context, client *api.Client, kinds []resource.Kind) ([]json.R
 	items := []json.RawMessage{}
 	for n, k := range kinds {
 		docs, err := client.Objects(c.Context, k)
-		if err != nil && (n == 0 || !isAbsent(err)) {
+		if err != nil && (n == 0 || !cmdutil.IsNotFound(err)) {
 			return nil, err
 		}
 		items = append(items, docs...)
@@ -135,7 +136,7 @@ func objectArgs(c *cli.Context) (kinds []resource.Kind, named []object, err erro
 		return resource.Kinds(), nil, nil
 	}
 	if len(args) == 0 || slices.Contains(args, "") {
-		return nil, nil, usagef("%s needs %s", c.Command.FullName(), c.Command.ArgsUsage)
+		return nil, nil, cmdutil.Usagef("%s needs %s", c.Command.FullName(), c.Command.ArgsUsage)
 	}
 	if word, _, joined := strings.Cut(args[0], "/"); !joined {
 		k, err := resource.FindKind(word)
@@ -150,14 +151,14 @@ func objectArgs(c *cli.Context) (kinds []resource.Kind, named []object, err erro
 	for _, arg := range args {
 		word, name, _ := strings.Cut(arg, "/")
 		if name == "" {
-			return nil, nil, usagef("%q: expected KIND/NAME", arg)
+			return nil, nil, cmdutil.Usagef("%q: expected KIND/NAME", arg)
 		}
 		k, err := resource.FindKind(word)
 		if err != nil {
 			return nil, nil, unknownKind(c, arg, err)
 		}
 		if k.Namespaced && !strings.Contains(name, "/") {
-			return nil, nil, usagef("specify the namespace, too, for example %s/team/%s", k.Short, name)
+			return nil, nil, cmdutil.Usagef("specify the namespace, too, for example %s/team/%s", k.Short, name)
 		}
 		if !slices.ContainsFunc(kinds, func(other resource.Kind) bool { return other.Name == k.Name }) {
 			kinds = append(kinds, k)
@@ -229,12 +230,12 @@ func showObjects(c *cli.Context, v any, items []json.RawMessage) error {
 	if err != nil {
 		return err
 	}
-	return show(c, v, func(w io.Writer) {
+	return cmdutil.Show(c, v, func(w io.Writer) {
 		head := []any{"NAME", "STATE", "AVAILABLE", "PROGRESSING", "DEGRADED", "AGE"}
 		if wide {
 			head = append(head, "VERSION", "MESSAGE")
 		}
-		row(w, head...)
+		cmdutil.Row(w, head...)
 		for _, s := range rows {
 			k, _ := resource.FindKind(s.Kind)
 			cells := []any{
@@ -244,7 +245,7 @@ func showObjects(c *cli.Context, v any, items []json.RawMessage) error {
 			if wide {
 				cells = append(cells, s.Metadata.Version, s.message())
 			}
-			row(w, cells...)
+			cmdutil.Row(w, cells...)
 		}
 	})
 }
@@ -257,7 +258,7 @@ func tableOf[T any](c *cli.Context, items []json.RawMessage) (rows []T, wide boo
 			return nil, false, fmt.Errorf("read response: %w", err)
 		}
 	}
-	return rows, untruncated(c), nil
+	return rows, cmdutil.Untruncated(c), nil
 }
 
 func since(t time.Time) string {
@@ -286,7 +287,7 @@ func deleteCommand() *cli.Command {
 		ArgsUsage: "KIND NAME… | KIND/NAME…",
 		Description: "The objects config.imageregistry, imagepruner and image.config are reset to their defaults\n" +
 			"instead.",
-		Flags:        connectFlags(),
+		Flags:        cmdutil.ConnectFlags(),
 		BashComplete: completeObjects(),
 		Action: func(c *cli.Context) error {
 			_, named, err := objectArgs(c)
@@ -294,9 +295,9 @@ func deleteCommand() *cli.Command {
 				return err
 			}
 			if len(named) == 0 {
-				return usagef("delete needs the names of objects")
+				return cmdutil.Usagef("delete needs the names of objects")
 			}
-			client, err := connect(c)
+			client, err := cmdutil.Connect(c)
 			if err != nil {
 				return err
 			}
@@ -327,13 +328,13 @@ func explainCommand() *cli.Command {
 		Usage:     "describe the fields of a configuration object",
 		ArgsUsage: "KIND[.FIELD...]", BashComplete: completeWords(kinds()...),
 		Action: func(c *cli.Context) error {
-			args, err := wantArgs(c, "KIND[.FIELD...]")
+			args, err := cmdutil.WantArgs(c, "KIND[.FIELD...]")
 			if err != nil {
 				return err
 			}
 			text, err := resource.Explain(args[0])
 			if err != nil {
-				return usageError{err}
+				return cmdutil.Usage(err)
 			}
 			_, err = io.WriteString(c.App.Writer, text)
 			return err

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/screen"
 )
@@ -31,7 +32,7 @@ func passwdCommand() *cli.Command {
 }
 
 func userPasswd(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
@@ -39,26 +40,27 @@ func userPasswd(c *cli.Context) error {
 		return userToLDAP(c, args[0])
 	}
 	if c.Bool("generate") && (c.String("password-file") != "" || c.Bool("password-stdin")) {
-		return usagef("--generate creates the password; leave out --password-file and --password-stdin")
+		return cmdutil.Usagef("--generate creates the password; leave out --password-file and --password-stdin")
 	}
 	password, err := newPassword(c)
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
 	// A script that captures the output may still have the terminal as its input.
 	in, is := c.App.Reader.(*os.File)
-	if password == "" && !c.Bool("generate") && is && isTerminal(in) && isTerminal(screen.Raw(c.App.Writer)) {
+	if password == "" && !c.Bool("generate") && is && cmdutil.IsTerminal(in) &&
+		cmdutil.IsTerminal(screen.Raw(c.App.Writer)) {
 		if password, err = askNewPassword(c, in, args[0]); err != nil {
 			return err
 		}
 	}
 	made, err := client.SetPassword(c.Context, args[0], api.PasswordRequest{Password: password})
 	if err != nil {
-		return unknown(err, "user", args[0], "user list")
+		return cmdutil.NameNotFound(err, "user", args[0], "user list")
 	}
 	warnOfPassword(c, password)
 	if made == "" {
@@ -74,7 +76,7 @@ func userPasswd(c *cli.Context) error {
 // renewLogin puts the new password into the contexts that have the login of client. It reports whether there was such a
 // context, and whether it was saved.
 func renewLogin(client *api.Client, password string) bool {
-	all, err := readContexts()
+	all, err := cmdutil.ReadContexts()
 	if err != nil {
 		return false
 	}
@@ -84,7 +86,7 @@ func renewLogin(client *api.Client, password string) bool {
 			all.Remotes[i].Password, found = password, true
 		}
 	}
-	return found && all.write() == nil
+	return found && all.Write() == nil
 }
 
 // askNewPassword prompts twice for a password at the terminal in, without echo. It never returns an empty password.

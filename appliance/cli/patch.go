@@ -2,13 +2,13 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 
 	"github.com/urfave/cli/v2"
 	"sigs.k8s.io/yaml"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/patch"
 	"skerry.dev/skerry/kube/resource"
@@ -29,13 +29,13 @@ func patchCommand() *cli.Command {
 		Description: "The patch has only the fields that change, in JSON or YAML. null resets a field to its default:\n" +
 			"   skerry patch config.imageregistry -p '{\"spec\": {\"readOnly\": true}}'\n" +
 			"   skerry patch upstream quay.io -p 'spec: {offline: null}'",
-		Flags: connectFlags(
+		Flags: cmdutil.ConnectFlags(
 			&cli.StringFlag{Name: "patch", Aliases: []string{"p"}, Usage: "change the fields in `PATCH`"},
 			&cli.StringFlag{Name: "patch-file", Usage: "read the patch from `FILE`; - means standard input"},
 			&cli.StringFlag{
 				Name: "type", Value: "merge", Usage: "the `FORMAT` of the patch: merge (RFC 7386) or json (RFC 6902)",
 			},
-			dryRunFlag(), outputFlag(),
+			dryRunFlag(), cmdutil.OutputFlag(),
 		),
 		BashComplete: completeObjects(),
 		Action:       patchObject,
@@ -51,7 +51,7 @@ func patchObject(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func patchOnce(
 	}
 	patched, err := change(doc)
 	if err != nil {
-		return nil, usageError{fmt.Errorf("the patch does not fit %s: %w", o.kind.Short, err)}
+		return nil, cmdutil.Usagef("the patch does not fit %s: %w", o.kind.Short, err)
 	}
 	return applyAll(c, client, []resource.Part{{Text: patched}}, c.Bool("dry-run"))
 }
@@ -84,14 +84,14 @@ func readPatch(c *cli.Context) (change patch.Func, err error) {
 	text := []byte(c.String("patch"))
 	if file := c.String("patch-file"); file != "" {
 		if len(text) > 0 {
-			return nil, usagef("--patch and --patch-file: choose one")
+			return nil, cmdutil.Usagef("--patch and --patch-file: choose one")
 		}
-		if text, err = readFile(c, file); err != nil {
+		if text, err = cmdutil.ReadFile(c, file); err != nil {
 			return nil, err
 		}
 	}
 	if len(text) == 0 {
-		return nil, usagef(`give the patch, for example -p '{"spec": {"readOnly": true}}'`)
+		return nil, cmdutil.Usagef(`give the patch, for example -p '{"spec": {"readOnly": true}}'`)
 	}
 	read := patch.Merge
 	switch format := c.String("type"); format {
@@ -99,10 +99,10 @@ func readPatch(c *cli.Context) (change patch.Func, err error) {
 	case "json":
 		read = patch.JSON
 	default:
-		return nil, usagef("--type %q: expected merge or json", format)
+		return nil, cmdutil.Usagef("--type %q: expected merge or json", format)
 	}
 	if len(text) > patchBytesMax {
-		return nil, usagef("the patch is over the limit of %s", plain.Bytes(patchBytesMax))
+		return nil, cmdutil.Usagef("the patch is over the limit of %s", plain.Bytes(patchBytesMax))
 	}
 	if err = plain.CheckTyped(text); err == nil {
 		text, err = yaml.YAMLToJSONStrict(text)
@@ -111,7 +111,7 @@ func readPatch(c *cli.Context) (change patch.Func, err error) {
 		change, err = read(text)
 	}
 	if err != nil {
-		return nil, usageError{fmt.Errorf("read patch: %w", err)}
+		return nil, cmdutil.Usagef("read patch: %w", err)
 	}
 	return change, nil
 }
@@ -128,5 +128,5 @@ func oneObject(c *cli.Context) (o object, err error) {
 	case len(named) == 0 && len(kinds) == 1 && kinds[0].Single():
 		return object{kinds[0], "cluster"}, nil
 	}
-	return o, usagef("%s needs the name of one object", c.Command.FullName())
+	return o, cmdutil.Usagef("%s needs the name of one object", c.Command.FullName())
 }

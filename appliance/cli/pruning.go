@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
@@ -17,30 +18,30 @@ func pruningRows(w io.Writer, p api.PruningStatus) {
 		if r.Rules == 1 {
 			verb = " deletes tags "
 		}
-		rules := count(r.Rules, "rule") + verb + human.Time(r.Next) + ": skerry prune --retention --dry-run"
+		rules := cmdutil.Count(r.Rules, "rule") + verb + human.Time(r.Next) + ": skerry prune --retention --dry-run"
 		if r.Error != "" {
 			rules = "no tag is deleted: " + r.Error
 		}
-		defer row(w, "Retention", rules)
+		defer cmdutil.Row(w, "Retention", rules)
 	}
 	switch {
 	case p.Error != "":
-		row(w, "Pruning", "nothing is deleted: "+p.Error)
+		cmdutil.Row(w, "Pruning", "nothing is deleted: "+p.Error)
 	case p.Active && p.Next != nil:
-		row(w, "Pruning", fmt.Sprintf("keeps %s of each tag, and images younger than %s (skerry get imagepruner)",
-			count(p.KeepTagRevisions, "revision"), human.TrimDuration(p.KeepYoungerThan)))
-		row(w, "", fmt.Sprintf("deletes %s and %s %s",
-			count(p.Revisions, "tag revision"), count(p.Manifests, "manifest"), human.Time(*p.Next)))
+		cmdutil.Row(w, "Pruning", fmt.Sprintf("keeps %s of each tag, and images younger than %s (skerry get imagepruner)",
+			cmdutil.Count(p.KeepTagRevisions, "revision"), human.TrimDuration(p.KeepYoungerThan)))
+		cmdutil.Row(w, "", fmt.Sprintf("deletes %s and %s %s",
+			cmdutil.Count(p.Revisions, "tag revision"), cmdutil.Count(p.Manifests, "manifest"), human.Time(*p.Next)))
 		for _, name := range p.Images {
-			row(w, "", name)
+			cmdutil.Row(w, "", name)
 		}
 		if more := p.Manifests - len(p.Images); more > 0 {
-			row(w, "", fmt.Sprintf("and %d more: skerry prune --dry-run", more))
+			cmdutil.Row(w, "", fmt.Sprintf("and %d more: skerry prune --dry-run", more))
 		}
 	case p.Unset:
-		row(w, "Pruning", "off: "+nothing)
-		row(w, "", "apply an ImagePruner to change this")
+		cmdutil.Row(w, "Pruning", "off: "+nothing)
+		cmdutil.Row(w, "", "apply an ImagePruner to change this")
 	case p.KeepYoungerThan != "": // an older registry does not report pruning
-		row(w, "Pruning", "suspended by the ImagePruner: "+nothing)
+		cmdutil.Row(w, "Pruning", "suspended by the ImagePruner: "+nothing)
 	}
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
 // A quotaSummary has the fields of a ResourceQuota that a table shows.
@@ -27,12 +29,12 @@ func showQuotas(c *cli.Context, v any, items []json.RawMessage) error {
 	if err != nil {
 		return err
 	}
-	return show(c, v, func(w io.Writer) {
+	return cmdutil.Show(c, v, func(w io.Writer) {
 		head := []any{"NAME", "RESOURCE", "USED", "HARD", "AGE"}
 		if wide {
 			head = append(head, "VERSION")
 		}
-		row(w, append(head, "MESSAGE")...)
+		cmdutil.Row(w, append(head, "MESSAGE")...)
 		for _, q := range all {
 			for _, resource := range slices.Sorted(maps.Keys(q.Status.Hard)) {
 				cells := []any{
@@ -42,7 +44,7 @@ func showQuotas(c *cli.Context, v any, items []json.RawMessage) error {
 				if wide {
 					cells = append(cells, q.Metadata.Version)
 				}
-				row(w, append(cells, q.Status.Waiting)...)
+				cmdutil.Row(w, append(cells, q.Status.Waiting)...)
 			}
 		}
 	})

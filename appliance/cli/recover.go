@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/daemon"
 	"skerry.dev/skerry/appliance/daemon/settings"
@@ -25,12 +26,12 @@ func clusterRecoverCommand() *cli.Command {
 			"--yes, the command changes nothing and shows what this node has. Run it on each remaining\n" +
 			"node, and continue with the node whose log has the highest term. If terms are equal, take the\n" +
 			"highest index. In Kubernetes, stop the nodes with the setting maintenance, which keeps the pods\n" +
-			"running. The page " + podSteps + " of the manual has all steps. They start with:\n" +
+			"running. The page " + cmdutil.PodBackupPage + " of the manual has all steps. They start with:\n" +
 			"   kubectl -n skerry set env statefulset/skerry SKERRY_MAINTENANCE=true\n" +
 			"   for n in 0 1 2; do kubectl -n skerry delete --ignore-not-found pod skerry-$n; done\n" +
 			"   kubectl -n skerry exec skerry-0 -- skerry cluster recover",
 		Flags: []cli.Flag{
-			dataFlag(),
+			cmdutil.DataFlag(),
 			&cli.BoolFlag{Name: "yes", Usage: "do the recovery; data that only other nodes had is lost"},
 		},
 		Action: clusterRecover,
@@ -41,7 +42,7 @@ func clusterRecoverCommand() *cli.Command {
 var errNotYet = errors.New("not asked for")
 
 func clusterRecover(c *cli.Context) error {
-	data, err := dataDir(c)
+	data, err := cmdutil.DataDir(c)
 	if err != nil {
 		return err
 	}
@@ -70,15 +71,15 @@ func clusterRecover(c *cli.Context) error {
 	case err == nil:
 		_, err = fmt.Fprintf(c.App.Writer, "\nDone: this node is a registry of its own now. %s\n", next)
 	}
-	return adviseInPod(err)
+	return cmdutil.AdviseInPod(err)
 }
 
 // afterRecovery returns the command that does the recovery, and the steps that follow it. others are the names of the
 // nodes that are given up.
 func afterRecovery(data string, others []string) (command, next string) {
-	p, ok := ownPod()
+	p, ok := cmdutil.OwnPod()
 	if !ok {
-		return "skerry cluster recover --data " + plain.Command(absolute(data)) + " --yes",
+		return "skerry cluster recover --data " + plain.Command(cmdutil.Absolute(data)) + " --yes",
 			`Start it as before. On every other node, before it is started again:
 
   rm -r DATA
@@ -89,7 +90,7 @@ with a token for each from this node: skerry cluster token create`
 	return p.Kubectl("exec", p.Name, "--", "skerry", "cluster", "recover", "--yes"),
 		"Give the other pods new volumes, start this pod, and then the others:\n\n  " + strings.Join([]string{
 			p.Empty(others...),
-			switchMaintenance(p, "-"),
+			cmdutil.SwitchMaintenance(p, "-"),
 			p.Kubectl("wait", "--for=create", "pod/"+p.Name),
 			p.Kubectl("wait", "--for=condition=Ready", "--timeout=10m", "pod/"+p.Name),
 			p.Replace(others...),

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/service"
 	"skerry.dev/skerry/appliance/plain"
@@ -25,36 +26,36 @@ func reloadCommand() *cli.Command {
 			"error, no setting changes and the exit code is 1. In any case, the registry reopens the audit\n" +
 			"log and reads the certificate files again. If it cannot use them, it keeps the old ones, and the\n" +
 			"exit code is 3. SIGHUP does the same without a report.",
-		Flags:  connectFlags(outputFlag()),
+		Flags:  cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		Action: reload,
 	}
 }
 
 func reload(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		signalService(c)
 		return err
 	}
 	r, err := client.Reload(c.Context)
-	if errors.Is(err, errNotRunning) {
+	if errors.Is(err, cmdutil.ErrNotRunning) {
 		signalService(c)
 	}
 	if err != nil {
 		return err
 	}
-	err = show(c, r, func(w io.Writer) {
+	err = cmdutil.Show(c, r, func(w io.Writer) {
 		if len(r.Changes) == 0 {
-			row(w, "nothing has changed in the settings")
+			cmdutil.Row(w, "nothing has changed in the settings")
 			return
 		}
-		row(w, "KEY", "FROM", "TO", "")
+		cmdutil.Row(w, "KEY", "FROM", "TO", "")
 		for _, x := range r.Changes {
 			came := "took effect"
 			if !x.Applied {
 				came = "needs a restart"
 			}
-			row(w, x.Key, x.From, x.To, came)
+			cmdutil.Row(w, x.Key, x.From, x.To, came)
 		}
 	})
 	if err != nil {
@@ -79,7 +80,8 @@ func signalService(c *cli.Context) {
 	}
 }
 
-// fileProblems prints the problems of the audit log and of the certificate files. It returns errFound if there are any.
+// fileProblems prints the problems of the audit log and of the certificate files. It returns cmdutil.ErrFound if there
+// are any.
 func fileProblems(c *cli.Context, client *api.Client) error {
 	s, err := client.Status(c.Context)
 	if err != nil {
@@ -87,7 +89,7 @@ func fileProblems(c *cli.Context, client *api.Client) error {
 	}
 	if s.AuditError != "" {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "problem with the audit log:", plain.Line(s.AuditError))
-		err = errFound
+		err = cmdutil.ErrFound
 	}
 	if unknown := s.Incomplete(); unknown != nil {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning: cannot check the certificate files:", plain.Line(unknown.Error()))
@@ -104,7 +106,7 @@ func fileProblems(c *cli.Context, client *api.Client) error {
 	for _, problem := range problems {
 		if problem != "" {
 			_, _ = fmt.Fprintln(c.App.ErrWriter, "problem with the certificate files:", plain.Line(problem))
-			err = errFound
+			err = cmdutil.ErrFound
 		}
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
@@ -45,7 +46,7 @@ func tagDeleteCommand() *cli.Command {
 		Action: func(c *cli.Context) error {
 			for _, name := range c.Args().Slice() {
 				if _, tag, d, err := remote.Cut(name); err != nil || tag == "" || d != "" {
-					return usagef("%q: expected REPOSITORY:TAG; skerry rm deletes digests and repositories", name)
+					return cmdutil.Usagef("%q: expected REPOSITORY:TAG; skerry rm deletes digests and repositories", name)
 				}
 			}
 			return rm.Action(c)
@@ -76,13 +77,13 @@ func imagesCommand(
 	) (api.ImagesReport, error),
 ) *cli.Command {
 	command.ArgsUsage = "IMAGE…"
-	command.Flags = connectFlags(outputFlag(), dryRunFlag())
+	command.Flags = cmdutil.ConnectFlags(cmdutil.OutputFlag(), dryRunFlag())
 	command.BashComplete = completeImages(repositoriesAndTags)
 	command.Action = func(c *cli.Context) error {
 		if c.NArg() == 0 {
-			return usagef("%s needs at least one image, for example team/app:1.0, got none", c.Command.FullName())
+			return cmdutil.Usagef("%s needs at least one image, for example team/app:1.0, got none", c.Command.FullName())
 		}
-		client, err := connect(c)
+		client, err := cmdutil.Connect(c)
 		if err != nil {
 			return err
 		}
@@ -96,7 +97,7 @@ func imagesCommand(
 		if err != nil {
 			return err
 		}
-		err = show(c, r, func(w io.Writer) {
+		err = cmdutil.Show(c, r, func(w io.Writer) {
 			changedRows(w, r, verb)
 			freedRows(w, r, q.Images)
 		})
@@ -124,7 +125,7 @@ func changedRows(w io.Writer, r api.ImagesReport, verb string) {
 			if i.Kept {
 				cells = append(cells, "the tag only: the image is still needed")
 			}
-			row(w, cells...)
+			cmdutil.Row(w, cells...)
 		}
 	}
 }
@@ -141,9 +142,9 @@ func freedRows(w io.Writer, r api.ImagesReport, names []string) {
 		frees = "This would free "
 	}
 	if r.FreedBytes > 0 {
-		row(w, frees+human.Size(r.FreedBytes)+" at the first garbage collection after "+until+".")
+		cmdutil.Row(w, frees+human.Size(r.FreedBytes)+" at the first garbage collection after "+until+".")
 	} else {
-		row(w, frees+"no disk space, because other tags or images need the same layers.")
+		cmdutil.Row(w, frees+"no disk space, because other tags or images need the same layers.")
 	}
 	if r.DryRun {
 		return
@@ -153,7 +154,7 @@ func freedRows(w io.Writer, r api.ImagesReport, names []string) {
 	if len(names) > 5 {
 		undo = "skerry undelete, with the same names"
 	}
-	row(w, "To undo this until "+until+", run: "+undo)
+	cmdutil.Row(w, "To undo this until "+until+", run: "+undo)
 }
 
 // namedIn reports whether a name or pattern matches one of the images.

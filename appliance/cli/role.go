@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
@@ -36,18 +37,18 @@ func roleCommand() *cli.Command {
 			},
 			{
 				Name: "list", Usage: "list the granted roles", ArgsUsage: " ",
-				Flags: connectFlags(outputFlag()), Action: roleList,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: roleList,
 			},
 			{
 				Name: "names", Usage: "list the available roles", ArgsUsage: " ",
-				Flags: []cli.Flag{outputFlag()}, Action: roleNames,
+				Flags: []cli.Flag{cmdutil.OutputFlag()}, Action: roleNames,
 			},
 		},
 	}
 }
 
 func subjectFlags() []cli.Flag {
-	return connectFlags(
+	return cmdutil.ConnectFlags(
 		&cli.StringFlag{Name: "user", Usage: "for the user `NAME`: a local user, a client certificate or an OIDC user"},
 		&cli.StringFlag{Name: "group", Usage: "for the group `NAME`"},
 		&cli.StringFlag{Name: "token", Usage: "for the token `NAME`"},
@@ -57,13 +58,13 @@ func subjectFlags() []cli.Flag {
 
 // grantOf reads ROLE and the flags.
 func grantOf(c *cli.Context) (g api.Grant, err error) {
-	args, err := wantArgs(c, "ROLE")
+	args, err := cmdutil.WantArgs(c, "ROLE")
 	if err != nil {
 		return g, err
 	}
 	g.Role, g.On = args[0], c.String("on")
 	if g.On == "" {
-		return g, usagef("specify the repositories, for example with --on team")
+		return g, cmdutil.Usagef("specify the repositories, for example with --on team")
 	}
 	named := 0
 	for flag, kind := range map[string]meta.SubjectKind{
@@ -75,7 +76,7 @@ func grantOf(c *cli.Context) (g api.Grant, err error) {
 		}
 	}
 	if named != 1 {
-		return g, usagef("specify one of --user, --group and --token")
+		return g, cmdutil.Usagef("specify one of --user, --group and --token")
 	}
 	return g, nil
 }
@@ -85,11 +86,11 @@ func roleGrant(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
-	err = succeeded(c, client.Grant(c.Context, g), "Granted the role %s to %s.", g.Role, g.Subject)
+	err = cmdutil.Succeeded(c, client.Grant(c.Context, g), "Granted the role %s to %s.", g.Role, g.Subject)
 	if err != nil || g.Kind == meta.SubjectToken {
 		return err
 	}
@@ -121,16 +122,16 @@ func roleRevoke(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
-	return succeeded(c, withListHint(client.Revoke(c.Context, g), "role list"),
+	return cmdutil.Succeeded(c, cmdutil.WithListHint(client.Revoke(c.Context, g), "role list"),
 		"Revoked the role %s from %s.", g.Role, g.Subject)
 }
 
 func roleList(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -138,20 +139,20 @@ func roleList(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, grants, func(w io.Writer) {
-		row(w, "ROLE", "KIND", "WHO", "ON", "SINCE", "BY")
+	return cmdutil.Show(c, grants, func(w io.Writer) {
+		cmdutil.Row(w, "ROLE", "KIND", "WHO", "ON", "SINCE", "BY")
 		for _, g := range grants {
-			row(w, g.Role, g.Kind, g.Subject, g.On, human.Time(g.Created), g.Actor)
+			cmdutil.Row(w, g.Role, g.Kind, g.Subject, g.On, human.Time(g.Created), g.Actor)
 		}
 	})
 }
 
 func roleNames(c *cli.Context) error {
 	roles := access.Roles()
-	return show(c, roles, func(w io.Writer) {
-		row(w, "ROLE", "PERMISSIONS")
+	return cmdutil.Show(c, roles, func(w io.Writer) {
+		cmdutil.Row(w, "ROLE", "PERMISSIONS")
 		for _, r := range roles {
-			row(w, r.Name, r.Summary)
+			cmdutil.Row(w, r.Name, r.Summary)
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -23,32 +24,32 @@ func rolloutCommand() *cli.Command {
 			createRolloutCommand(),
 			{
 				Name: "list", Usage: "list the rollouts with their progress", ArgsUsage: " ",
-				Flags: connectFlags(outputFlag()), Action: rolloutStatus,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: rolloutStatus,
 			},
 			{
 				Name: "show", Usage: "show a rollout with its images and sites", ArgsUsage: "NAME",
-				Flags: connectFlags(outputFlag()), Action: rolloutShow, BashComplete: completeKind("rollout", ""),
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: rolloutShow, BashComplete: completeKind("rollout", ""),
 			},
 			{
 				Name: "status", Usage: "the same as skerry rollout list, or skerry rollout show", ArgsUsage: "[NAME]", Hidden: true,
-				Flags: connectFlags(outputFlag()), Action: rolloutStatus,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: rolloutStatus,
 			},
 			{
 				Name: "pause", Usage: "pause the downloads and tag changes of a rollout", ArgsUsage: "NAME",
-				Flags: connectFlags(outputFlag()), Action: rolloutPause,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: rolloutPause,
 			},
 			{
 				Name: "resume", Usage: "resume a rollout, or accept a change that a guard has stopped", ArgsUsage: "[NAME]",
-				Flags: connectFlags(
+				Flags: cmdutil.ConnectFlags(
 					&cli.BoolFlag{Name: "restored", Usage: "let a restored centre change its sites again"},
-					&cli.BoolFlag{Name: "yes", Usage: "with --restored, do not ask for confirmation"}, outputFlag(),
+					&cli.BoolFlag{Name: "yes", Usage: "with --restored, do not ask for confirmation"}, cmdutil.OutputFlag(),
 				), Action: rolloutResume,
 			},
 			{
 				Name: "withdraw", Usage: "remove an image from all sites", ArgsUsage: "IMAGE",
 				Description: "IMAGE is REPOSITORY:TAG or REPOSITORY@DIGEST. Sites remove the image at their next contact,\n" +
 					"unless pods use it there. They get the previous version instead. The image stays in this registry.",
-				Flags:  connectFlags(&cli.BoolFlag{Name: "lift", Usage: "allow the image again"}, outputFlag()),
+				Flags:  cmdutil.ConnectFlags(&cli.BoolFlag{Name: "lift", Usage: "allow the image again"}, cmdutil.OutputFlag()),
 				Action: rolloutWithdraw,
 			},
 		}, pinCommands()...)...),
@@ -72,7 +73,7 @@ func createRolloutCommand() *cli.Command {
 		),
 		Action: func(c *cli.Context) error {
 			if c.NArg() < 2 {
-				return usagef("give the name of the rollout, and at least one repository")
+				return cmdutil.Usagef("give the name of the rollout, and at least one repository")
 			}
 			return createNamed(c, "rollout", c.Args().First(), rolloutFields)
 		},
@@ -82,14 +83,14 @@ func createRolloutCommand() *cli.Command {
 func rolloutFields(c *cli.Context, _ string) (map[string]any, error) {
 	var spec resource.RolloutSpec
 	if c.IsSet("newest") && c.Int("newest") < 1 {
-		return nil, usagef("--newest %d: expected at least 1", c.Int("newest"))
+		return nil, cmdutil.Usagef("--newest %d: expected at least 1", c.Int("newest"))
 	}
 	if order := c.String("order"); c.IsSet("order") && order != resource.OrderVersion && order != resource.OrderPushed {
-		return nil, usagef("--order %q: expected version or pushed", order)
+		return nil, cmdutil.Usagef("--order %q: expected version or pushed", order)
 	}
 	for _, filter := range []string{"semver", "tag-regex"} {
 		if c.IsSet(filter) && c.String(filter) == "" {
-			row(c.App.ErrWriter, "warning: --"+filter+" is empty, so it excludes no tag")
+			cmdutil.Row(c.App.ErrWriter, "warning: --"+filter+" is empty, so it excludes no tag")
 		}
 	}
 	for _, image := range c.Args().Tail() {
@@ -110,11 +111,11 @@ func rolloutFields(c *cli.Context, _ string) (map[string]any, error) {
 	}
 	if c.IsSet("sites") {
 		if strings.TrimSpace(c.String("sites")) == "" { // scripts pass an empty value when a variable is not set
-			return nil, usagef("--sites is empty; to select all sites, leave it out")
+			return nil, cmdutil.Usagef("--sites is empty; to select all sites, leave it out")
 		}
 		var err error
 		if spec.Sites, _, err = resource.ParseSelector(c.String("sites")); err != nil {
-			return nil, usagef("--sites %v", err)
+			return nil, cmdutil.Usagef("--sites %v", err)
 		}
 	}
 	return map[string]any{"spec": spec}, nil
@@ -130,17 +131,17 @@ func showBriefs(c *cli.Context, v any, items []json.RawMessage) error {
 	if err != nil {
 		return err
 	}
-	return show(c, v, func(w io.Writer) {
-		row(w, "NAME", "STATE", "AGE", "MESSAGE")
+	return cmdutil.Show(c, v, func(w io.Writer) {
+		cmdutil.Row(w, "NAME", "STATE", "AGE", "MESSAGE")
 		for _, o := range all {
-			state := measured(o.Status.State != "", stateWords(o.Status.State))
-			row(w, strings.ToLower(o.Kind)+"/"+o.Metadata.Name, state, since(o.Metadata.Created), o.Status.Problem)
+			state := cmdutil.Measured(o.Status.State != "", stateWords(o.Status.State))
+			cmdutil.Row(w, strings.ToLower(o.Kind)+"/"+o.Metadata.Name, state, since(o.Metadata.Created), o.Status.Problem)
 		}
 	})
 }
 
 func rolloutShow(c *cli.Context) error {
-	if _, err := wantArgs(c, "NAME"); err != nil {
+	if _, err := cmdutil.WantArgs(c, "NAME"); err != nil {
 		return err
 	}
 	return rolloutStatus(c)
@@ -148,9 +149,9 @@ func rolloutShow(c *cli.Context) error {
 
 func rolloutStatus(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("specify one rollout, or none for all")
+		return cmdutil.Usagef("specify one rollout, or none for all")
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -158,26 +159,26 @@ func rolloutStatus(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, all, func(w io.Writer) {
-		row(w, "ROLLOUT", "STATE", "SITES READY", "IMAGES", "SIZE", "PROBLEM")
+	return cmdutil.Show(c, all, func(w io.Writer) {
+		cmdutil.Row(w, "ROLLOUT", "STATE", "SITES READY", "IMAGES", "SIZE", "PROBLEM")
 		var pins []api.RolloutPinned
 		for _, r := range all.Rollouts {
 			if r.Pinned != "" {
 				pins = append(pins, api.RolloutPinned{Name: r.Name, Revision: r.Pinned})
 			}
-			row(w, r.Name, r.State, fmt.Sprintf("%d/%d", r.Ready, r.Sites), r.Images, human.Size(r.Bytes), r.Problem)
+			cmdutil.Row(w, r.Name, r.State, fmt.Sprintf("%d/%d", r.Ready, r.Sites), r.Images, human.Size(r.Bytes), r.Problem)
 		}
 		section(w, "These rollouts do not follow pushes:", pins)
 		for _, r := range all.Rollouts {
 			section(w, "Images:", r.Names)
 			if len(r.Table) > 0 {
-				row(w)
+				cmdutil.Row(w)
 				siteTable(w, r.Table, c.String("output") == "wide")
 			}
 		}
 		section(w, "Withdrawn:", all.Withdrawals)
 		if all.Hold != nil {
-			row(w)
+			cmdutil.Row(w)
 			showHold(w, all.Hold)
 		}
 	})
@@ -186,17 +187,17 @@ func rolloutStatus(c *cli.Context) error {
 // section writes a title and a list below it, unless the list is empty.
 func section[T any](w io.Writer, title string, items []T) {
 	if len(items) > 0 {
-		row(w)
-		row(w, title)
+		cmdutil.Row(w)
+		cmdutil.Row(w, title)
 	}
 	for _, item := range items {
-		row(w, fmt.Sprint("  ", item))
+		cmdutil.Row(w, fmt.Sprint("  ", item))
 	}
 }
 
 func showHold(w io.Writer, h *api.Hold) {
-	row(w, "The centre was restored to its state of "+h.Backup.UTC().Format(time.DateTime)+" UTC. Secrets of sites that "+
-		"were replaced or deleted since then are valid again: revoke them again.")
+	cmdutil.Row(w, "The centre was restored to its state of "+h.Backup.UTC().Format(time.DateTime)+" UTC. Secrets of "+
+		"sites that were replaced or deleted since then are valid again: revoke them again.")
 	section(w, "Sites report these withdrawals, which the centre lacks. Repeat them with skerry rollout withdraw:",
 		h.Withdrawals)
 	section(w, "Sites have these revisions, which the centre lacks. After the resume, they go back to its images:",
@@ -206,13 +207,13 @@ func showHold(w io.Writer, h *api.Hold) {
 	section(w, "The credentials of these sites were rejected. Give them new tokens with skerry site token --replace:",
 		h.Refused)
 	if h.Silent > 0 {
-		row(w)
-		row(w, "Sites that have not reported since the restore, and may know more: "+fmt.Sprint(h.Silent))
+		cmdutil.Row(w)
+		cmdutil.Row(w, "Sites that have not reported since the restore, and may know more: "+fmt.Sprint(h.Silent))
 	}
 }
 
 func rolloutPause(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
@@ -221,16 +222,16 @@ func rolloutPause(c *cli.Context) error {
 
 func rolloutResume(c *cli.Context) error {
 	if !c.Bool("restored") {
-		args, err := wantArgs(c, "NAME")
+		args, err := cmdutil.WantArgs(c, "NAME")
 		if err != nil {
 			return err
 		}
 		return changeRollout(c, api.RolloutChange{Name: args[0]}, "Resumed the rollout "+args[0]+".")
 	}
 	if c.NArg() > 0 {
-		return usagef("--restored is for all rollouts; leave out the name")
+		return cmdutil.Usagef("--restored is for all rollouts; leave out the name")
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -242,11 +243,11 @@ func rolloutResume(c *cli.Context) error {
 		showHold(c.App.ErrWriter, all.Hold)
 	}
 	if all.Hold != nil && !c.Bool("yes") {
-		switch yes, asked, err := ask(c, "Let the centre change its sites again?"); {
+		switch yes, asked, err := cmdutil.Ask(c, "Let the centre change its sites again?"); {
 		case err != nil:
 			return err
 		case !asked:
-			return usagef("nothing was changed; to let the centre change its sites again, repeat this with --yes")
+			return cmdutil.Usagef("nothing was changed; to let the centre change its sites again, repeat this with --yes")
 		case !yes:
 			return errors.New("not confirmed: nothing was changed")
 		}
@@ -255,7 +256,7 @@ func rolloutResume(c *cli.Context) error {
 }
 
 func changeRollout(c *cli.Context, q api.RolloutChange, success string) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -263,12 +264,12 @@ func changeRollout(c *cli.Context, q api.RolloutChange, success string) error {
 	if err != nil {
 		return err
 	}
-	err = show(c, r, func(w io.Writer) {
+	err = cmdutil.Show(c, r, func(w io.Writer) {
 		if r.Accepted != "" {
-			row(w, "Accepted: "+r.Accepted+".")
+			cmdutil.Row(w, "Accepted: "+r.Accepted+".")
 		}
 		if r.Waits == "" {
-			row(w, success)
+			cmdutil.Row(w, success)
 		}
 	})
 	if err == nil && r.Waits != "" {
@@ -278,11 +279,11 @@ func changeRollout(c *cli.Context, q api.RolloutChange, success string) error {
 }
 
 func rolloutWithdraw(c *cli.Context) error {
-	args, err := wantArgs(c, "IMAGE")
+	args, err := cmdutil.WantArgs(c, "IMAGE")
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -290,16 +291,16 @@ func rolloutWithdraw(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, r, func(w io.Writer) {
+	return cmdutil.Show(c, r, func(w io.Writer) {
 		for _, image := range r.Withdrawals {
 			if image.Lifted {
-				row(w, "Sites may have "+image.String()+" again.")
+				cmdutil.Row(w, "Sites may have "+image.String()+" again.")
 			} else {
-				row(w, "Withdrew "+image.String()+". Sites remove it at their next contact.")
+				cmdutil.Row(w, "Withdrew "+image.String()+". Sites remove it at their next contact.")
 			}
 		}
 		for _, warning := range r.Warnings {
-			row(w, "warning: "+warning)
+			cmdutil.Row(w, "warning: "+warning)
 		}
 		section(w, "These rollouts change:", r.Changes)
 		section(w, "The same image remains under these names, unless you also withdraw them:", r.Elsewhere)

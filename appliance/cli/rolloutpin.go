@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
@@ -15,35 +16,35 @@ func pinCommands() []*cli.Command {
 	return []*cli.Command{
 		{
 			Name: "history", Usage: "list the last ten revisions of a rollout", ArgsUsage: "NAME",
-			Flags: connectFlags(outputFlag()), Action: rolloutHistory,
+			Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: rolloutHistory,
 		},
 		{
 			Name: "promote", Usage: "pin a rollout to the current revision of another one", ArgsUsage: "FROM TO",
 			Description: "The sites of TO get exactly the images of FROM. The windows of TO apply.",
-			Flags:       connectFlags(outputFlag()), Action: rolloutPromote,
+			Flags:       cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: rolloutPromote,
 		},
 		{
 			Name: "undo", Usage: "pin a rollout to its previous revision", ArgsUsage: "NAME",
-			Flags: connectFlags(outputFlag()), Action: pinAction(api.PinUndo),
+			Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: pinAction(api.PinUndo),
 		},
 		{
 			Name: "pin", Usage: "keep a rollout at one revision, whatever is pushed", ArgsUsage: "NAME [REVISION]",
 			Description: "skerry rollout history lists the revisions. The default is the current one.",
-			Flags:       connectFlags(outputFlag()), Action: rolloutPin,
+			Flags:       cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: rolloutPin,
 		},
 		{
 			Name: "unpin", Usage: "let a rollout follow pushes again", ArgsUsage: "NAME",
-			Flags: connectFlags(outputFlag()), Action: pinAction(api.PinClear),
+			Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: pinAction(api.PinClear),
 		},
 	}
 }
 
 func rolloutHistory(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -51,16 +52,16 @@ func rolloutHistory(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, all, func(w io.Writer) {
-		row(w, "REVISION", "AGE", "CHANGE")
+	return cmdutil.Show(c, all, func(w io.Writer) {
+		cmdutil.Row(w, "REVISION", "AGE", "CHANGE")
 		for _, r := range all {
-			row(w, human.Digest(r.Revision), since(r.Created), r.Summary())
+			cmdutil.Row(w, human.Digest(r.Revision), since(r.Created), r.Summary())
 		}
 	})
 }
 
 func rolloutPromote(c *cli.Context) error {
-	args, err := wantArgs(c, "FROM", "TO")
+	args, err := cmdutil.WantArgs(c, "FROM", "TO")
 	if err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func rolloutPin(c *cli.Context) error {
 	if c.NArg() < 2 {
 		return pinAction(api.PinSet)(c)
 	}
-	args, err := wantArgs(c, "NAME", "REVISION")
+	args, err := cmdutil.WantArgs(c, "NAME", "REVISION")
 	if err != nil {
 		return err
 	}
@@ -81,7 +82,7 @@ func rolloutPin(c *cli.Context) error {
 // pinAction returns a command whose only argument is the name of the rollout.
 func pinAction(action string) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		args, err := wantArgs(c, "NAME")
+		args, err := cmdutil.WantArgs(c, "NAME")
 		if err != nil {
 			return err
 		}
@@ -90,7 +91,7 @@ func pinAction(action string) cli.ActionFunc {
 }
 
 func changePin(c *cli.Context, q api.RolloutPin) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -98,13 +99,13 @@ func changePin(c *cli.Context, q api.RolloutPin) error {
 	if err != nil {
 		return err
 	}
-	err = show(c, p, func(w io.Writer) {
-		row(w, p.String())
+	err = cmdutil.Show(c, p, func(w io.Writer) {
+		cmdutil.Row(w, p.String())
 		if q.Action == api.PinUndo {
-			row(w, "To follow pushes again, run skerry rollout unpin "+p.Name)
+			cmdutil.Row(w, "To follow pushes again, run skerry rollout unpin "+p.Name)
 		}
 		if p.Paused {
-			row(w, "The rollout is paused, so its sites change nothing until skerry rollout resume "+p.Name)
+			cmdutil.Row(w, "The rollout is paused, so its sites change nothing until skerry rollout resume "+p.Name)
 		}
 	})
 	if err == nil && p.Waits != "" {

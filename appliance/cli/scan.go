@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
@@ -24,7 +25,7 @@ func scanCommand() *cli.Command {
 			"With --fail-on, the command exits with 3 for a finding, an incomplete scan or a stale database,\n" +
 			"and with 1 if there is no result. Promote the digest that it prints, because a tag can move.\n" +
 			"An ID that the database lacks also exits with 3. skerry scanner create turns scans on.",
-		Flags: connectFlags(
+		Flags: cmdutil.ConnectFlags(
 			&cli.StringFlag{Name: "id", Usage: "search for the vulnerability with this `ID` or alias"},
 			&cli.StringFlag{Name: "package", Usage: "search for the package with this `NAME`"},
 			&cli.StringFlag{
@@ -33,7 +34,7 @@ func scanCommand() *cli.Command {
 			&cli.BoolFlag{Name: "fixable", Usage: "with --fail-on, count only findings that have a fix"},
 			&cli.StringSliceFlag{Name: "allow", Usage: "with --fail-on, accept these `STATES`: incomplete, stale"},
 			&cli.StringFlag{Name: "timeout", Value: "10m", Usage: "wait up to `TIME` for a result that is not ready"},
-			outputFlag(),
+			cmdutil.OutputFlag(),
 		),
 		Action: scanImages, BashComplete: completeImages(repositoriesAndTags),
 	}
@@ -50,9 +51,9 @@ func scanImages(c *cli.Context) error {
 	}
 	timeout, err := plain.Duration(c.String("timeout"))
 	if err != nil {
-		return usagef("--timeout %w", err)
+		return cmdutil.Usagef("--timeout %w", err)
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -61,7 +62,7 @@ func scanImages(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := show(c, report, func(w io.Writer) { scanRows(w, q, report, untruncated(c)) }); err != nil {
+	if err := cmdutil.Show(c, report, func(w io.Writer) { scanRows(w, q, report, cmdutil.Untruncated(c)) }); err != nil {
 		return err
 	}
 	warnOfScans(c, report.Problems)
@@ -70,7 +71,7 @@ func scanImages(c *cli.Context) error {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "failed:", plain.Line(failure))
 	}
 	if len(failures) > 0 {
-		return errFound
+		return cmdutil.ErrFound
 	}
 	return err
 }
@@ -79,22 +80,22 @@ func scanQuery(c *cli.Context) (api.ScanQuery, error) {
 	q := api.ScanQuery{ID: strings.TrimSpace(c.String("id")), Package: strings.TrimSpace(c.String("package"))}
 	for flag, value := range map[string]string{"id": q.ID, "package": q.Package} {
 		if c.IsSet(flag) && (value == "" || strings.ContainsAny(value, "*?,")) {
-			return q, usagef("--%s %q: expected one name, without a pattern", flag, value)
+			return q, cmdutil.Usagef("--%s %q: expected one name, without a pattern", flag, value)
 		}
 	}
 	if c.NArg() == 0 {
 		return q, nil
 	}
-	args, err := wantArgs(c, "IMAGE")
+	args, err := cmdutil.WantArgs(c, "IMAGE")
 	if err != nil {
 		return q, err
 	}
 	if strings.HasPrefix(args[0], "CVE-") || strings.HasPrefix(args[0], "GHSA-") {
-		return q, usagef("to search for a vulnerability, run %s", plain.Command("skerry", "scan", "--id", args[0]))
+		return q, cmdutil.Usagef("to search for a vulnerability, run %s", plain.Command("skerry", "scan", "--id", args[0]))
 	}
 	repo, reference, err := cutImage(args[0])
 	if err != nil {
-		return q, usageError{err}
+		return q, cmdutil.Usage(err)
 	}
 	q.Repository, q.Reference = meta.RepoName(repo), reference
 	return q, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
 // A scanGate decides the exit code of skerry scan.
@@ -23,16 +24,16 @@ func scanGateOf(c *cli.Context) (scanGate, error) {
 	switch {
 	case !c.IsSet("fail-on"):
 		if g.fixable || len(g.allow) > 0 {
-			return g, usagef("--fixable and --allow need --fail-on")
+			return g, cmdutil.Usagef("--fixable and --allow need --fail-on")
 		}
 	case !slices.Contains([]string{"low", "medium", "high", "critical"}, g.severity):
-		return g, usagef("--fail-on %q: expected low, medium, high or critical", c.String("fail-on"))
+		return g, cmdutil.Usagef("--fail-on %q: expected low, medium, high or critical", c.String("fail-on"))
 	case c.IsSet("package") && !c.IsSet("id"):
-		return g, usagef("--package lists no findings, so it cannot be used with --fail-on")
+		return g, cmdutil.Usagef("--package lists no findings, so it cannot be used with --fail-on")
 	}
 	for _, state := range g.allow {
 		if state != "incomplete" && state != "stale" {
-			return g, usagef("--allow %q: expected incomplete or stale", state)
+			return g, cmdutil.Usagef("--allow %q: expected incomplete or stale", state)
 		}
 	}
 	return g, nil
@@ -82,10 +83,10 @@ func (g scanGate) failures(r api.ScanReport) (all []string) {
 		}
 	}
 	if affected > 0 {
-		all = append(all, fmt.Sprintf("findings of severity %s or above in %s", g.severity, count(affected, "image")))
+		all = append(all, fmt.Sprintf("findings of severity %s or above in %s", g.severity, cmdutil.Count(affected, "image")))
 	}
 	if n := r.Images.Incomplete; n > 0 && !slices.Contains(g.allow, "incomplete") {
-		all = append(all, "the scan of "+count(n, "image")+" is incomplete; to accept that, add --allow incomplete")
+		all = append(all, "the scan of "+cmdutil.Count(n, "image")+" is incomplete; to accept that, add --allow incomplete")
 	}
 	if r.Database.Stale && !slices.Contains(g.allow, "stale") {
 		all = append(all, "the database is stale; import a new one, or add --allow stale")

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
@@ -41,7 +42,7 @@ func createScanner(c *cli.Context) error {
 	if err := createNamed(c, "scanner", resource.SingleName, scannerFields); err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -59,14 +60,14 @@ func createScanner(c *cli.Context) error {
 
 func scannerFields(c *cli.Context, _ string) (map[string]any, error) {
 	if c.String("database") == "" {
-		return nil, usagef("give the tag of the database, for example --database aquasecurity/trivy-db:2")
+		return nil, cmdutil.Usagef("give the tag of the database, for example --database aquasecurity/trivy-db:2")
 	}
 	spec := map[string]any{
 		"database": withoutHost(c, c.String("database")), "node": c.String("node"),
 		"repositories": c.StringSlice("repositories"),
 	}
 	if c.IsSet("stale-after") {
-		age, err := ageFlag(c, "stale-after")
+		age, err := cmdutil.AgeFlag(c, "stale-after")
 		if err != nil {
 			return nil, err
 		}
@@ -89,8 +90,8 @@ func scansRow(w io.Writer, s *api.ScansStatus) {
 	switch {
 	case s == nil:
 	case s.Error != "":
-		row(w, "Scans", "on "+s.Node+": unknown")
+		cmdutil.Row(w, "Scans", "on "+s.Node+": unknown")
 	default:
-		row(w, "Scans", fmt.Sprintf("on %s; covered: %s; database: %s", s.Node, s.Images, s.Age(time.Now())))
+		cmdutil.Row(w, "Scans", fmt.Sprintf("on %s; covered: %s; database: %s", s.Node, s.Images, s.Age(time.Now())))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
@@ -31,35 +32,35 @@ func scanRows(w io.Writer, q api.ScanQuery, r api.ScanReport, wide bool) {
 			scanPlatformRows(w, p, wide)
 		}
 	}
-	row(w, "Database", r.Age(time.Now()))
+	cmdutil.Row(w, "Database", r.Age(time.Now()))
 	if q.Repository == "" {
-		row(w, "Covered", covered)
+		cmdutil.Row(w, "Covered", covered)
 		return
 	}
 	for _, i := range r.Items {
-		row(w, "Image", string(i.Repository)+"@"+i.Digest.String())
-		row(w, "Coverage", coverageText(i))
+		cmdutil.Row(w, "Image", string(i.Repository)+"@"+i.Digest.String())
+		cmdutil.Row(w, "Coverage", coverageText(i))
 		if len(i.AbsentPlatforms) > 0 {
-			row(w, "Not stored", strings.Join(i.AbsentPlatforms, ", ")+" (not scanned)")
+			cmdutil.Row(w, "Not stored", strings.Join(i.AbsentPlatforms, ", ")+" (not scanned)")
 		}
-		row(w, "Use", scanUseText(i.Use))
+		cmdutil.Row(w, "Use", scanUseText(i.Use))
 	}
 }
 
 func scanListRows(w io.Writer, all []*api.ScannedImage, wide bool) {
-	row(w, "IMAGE", "COVERAGE", "FINDINGS", "USE")
+	cmdutil.Row(w, "IMAGE", "COVERAGE", "FINDINGS", "USE")
 	for _, i := range all {
 		for _, name := range scannedNames(i, wide) {
-			row(w, name, coverageText(i), i.Summary(), scanUseText(i.Use))
+			cmdutil.Row(w, name, coverageText(i), i.Summary(), scanUseText(i.Use))
 		}
 	}
-	row(w)
+	cmdutil.Row(w)
 }
 
 func scanMatchRows(w io.Writer, q api.ScanQuery, all []*api.ScannedImage, wide bool) {
-	defer row(w)
+	defer cmdutil.Row(w)
 	if !anyMatch(all) {
-		row(w, "No match for "+cmp.Or(q.ID, q.Package)+" in the packages that could be checked.")
+		cmdutil.Row(w, "No match for "+cmp.Or(q.ID, q.Package)+" in the packages that could be checked.")
 		return
 	}
 	write := func(image, pkg, version, fixedIn, use, path string) {
@@ -71,7 +72,7 @@ func scanMatchRows(w io.Writer, q api.ScanQuery, all []*api.ScannedImage, wide b
 		if wide {
 			cells = append(cells, path)
 		}
-		row(w, cells...)
+		cmdutil.Row(w, cells...)
 	}
 	write("IMAGE", "PACKAGE", "VERSION", "FIXED IN", "USE", "PATH")
 	for _, i := range all {
@@ -85,19 +86,19 @@ func scanMatchRows(w io.Writer, q api.ScanQuery, all []*api.ScannedImage, wide b
 
 func scanPlatformRows(w io.Writer, p api.ScannedPlatform, wide bool) {
 	if name := strings.TrimSpace(p.Platform + " " + p.OS); name != "" {
-		row(w, "Platform", name)
+		cmdutil.Row(w, "Platform", name)
 	}
-	row(w, "Findings", p.Summary())
+	cmdutil.Row(w, "Findings", p.Summary())
 	for _, gap := range p.Gaps {
-		row(w, "Not checked", gap.Message)
+		cmdutil.Row(w, "Not checked", gap.Message)
 	}
 	if p.FixedOnly {
-		row(w, "Note", "this distribution lists only the vulnerabilities that it has fixed")
+		cmdutil.Row(w, "Note", "this distribution lists only the vulnerabilities that it has fixed")
 	}
 	if p.Truncated {
-		row(w, "Note", "the lists are truncated; the numbers of findings are complete")
+		cmdutil.Row(w, "Note", "the lists are truncated; the numbers of findings are complete")
 	}
-	row(w)
+	cmdutil.Row(w)
 	scanFindingRows(w, p.Findings, wide)
 	unassessedRows(w, p.Unassessed, wide)
 }
@@ -110,27 +111,27 @@ func scanFindingRows(w io.Writer, all []api.ScanFinding, wide bool) {
 	if wide {
 		head = append(head, "PATH", "TITLE")
 	}
-	row(w, head...)
+	cmdutil.Row(w, head...)
 	for _, f := range all {
 		cells := []any{f.ID, f.Severity, packageText(f), f.Version, cmp.Or(f.FixedIn, "-"), cmp.Or(f.Path, "-"), f.Title}
-		row(w, cells[:len(head)]...)
+		cmdutil.Row(w, cells[:len(head)]...)
 	}
-	row(w)
+	cmdutil.Row(w)
 }
 
 func unassessedRows(w io.Writer, all []api.ScanPackage, wide bool) {
 	if len(all) == 0 {
 		return
 	}
-	row(w, "NOT ASSESSED", "REASON")
+	cmdutil.Row(w, "NOT ASSESSED", "REASON")
 	for n, p := range all {
 		if n == unassessedShown && !wide {
-			row(w, fmt.Sprintf("and %d more; -o wide lists all", len(all)-n))
+			cmdutil.Row(w, fmt.Sprintf("and %d more; -o wide lists all", len(all)-n))
 			break
 		}
-		row(w, p.Label(), p.Unassessed)
+		cmdutil.Row(w, p.Label(), p.Unassessed)
 	}
-	row(w)
+	cmdutil.Row(w)
 }
 
 // scannedNames returns a name for each tag, or the digest of an image without one.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/daemon"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/screen"
@@ -25,16 +26,16 @@ func TestTextOfOthersCommandsNoTerminal(t *testing.T) {
 	for _, format := range []string{"table", "json", "yaml"} {
 		var out, told bytes.Buffer
 		app := &cli.App{
-			Name: "test", Writer: screen.New(&out), ErrWriter: screen.New(&told), Flags: []cli.Flag{outputFlag()},
+			Name: "test", Writer: screen.New(&out), ErrWriter: screen.New(&told), Flags: []cli.Flag{cmdutil.OutputFlag()},
 			Action: func(c *cli.Context) error {
 				daemon.NewLogger(c.App.ErrWriter, format, slog.LevelInfo).Info(evil, "tag", evil)
 				daemon.NewLogger(c.App.ErrWriter, "text", slog.LevelInfo).Info(evil, "tag", evil)
-				newMeter(c, evil).show(1, 2)
-				return errors.Join(notCarried(c, []string{evil}),
-					show(c, map[string]string{"tag": evil}, func(w io.Writer) { row(w, "TAG", evil, "END") }))
+				cmdutil.NewMeter(c, evil).Show(1, 2)
+				return errors.Join(cmdutil.ReportLeftOut(c, []string{evil}),
+					cmdutil.Show(c, map[string]string{"tag": evil}, func(w io.Writer) { cmdutil.Row(w, "TAG", evil, "END") }))
 			},
 		}
-		if err := app.Run([]string{"test", "--output", format}); !errors.Is(err, errFound) {
+		if err := app.Run([]string{"test", "--output", format}); !errors.Is(err, cmdutil.ErrFound) {
 			t.Fatal(err)
 		}
 		for what, text := range map[string]string{"output": out.String(), "told": told.String()} {

@@ -1,21 +1,18 @@
 package cli
 
 import (
-	"errors"
-	"fmt"
-	"os"
 	"slices"
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config/setting"
 	"skerry.dev/skerry/appliance/daemon/settings"
 )
 
 func configFlag() cli.Flag {
 	return &cli.StringFlag{
-		Name: "config", EnvVars: env("CONFIG"),
+		Name: "config", EnvVars: cmdutil.EnvVars("CONFIG"),
 		Usage: "read settings from `FILE` (default: " + settings.DefaultFile + " when it exists)",
 	}
 }
@@ -64,65 +61,9 @@ func given(c *cli.Context) func(key string) ([]string, bool) {
 	}
 }
 
-// otherVariables returns the environment variables that commands read apart from the settings, so that they are not
-// reported as unknown settings.
-func otherVariables(commands []*cli.Command) []string {
-	names := []string{"SKERRY_PASSWORD", "SKERRY_CONTEXTS"}
-	for _, c := range commands {
-		for _, f := range c.Flags {
-			if f, ok := f.(cli.DocGenerationFlag); ok {
-				names = append(names, f.GetEnvVars()...)
-			}
-		}
-		names = append(names, otherVariables(c.Subcommands)...)
-	}
-	return names
-}
-
-// env returns the environment variable of a flag. It returns nil if the variable is set but empty. An empty variable
-// counts as not set, but urfave/cli would use its value.
-func env(name string) []string {
-	name = "SKERRY_" + name
-	if value, set := os.LookupEnv(name); set && value == "" {
-		return nil
-	}
-	return []string{name}
-}
-
-// dataDir returns the data directory for a command: the value of --data or SKERRY_DATA, or else the one in the
-// configuration file. So the administrator of an installed service needs no flag. dataDir ignores mistakes in other
-// keys, because the command does not use them.
-func dataDir(c *cli.Context) (string, error) {
-	if c.IsSet("data") {
-		return c.String("data"), settings.CheckDataPath(c.String("data"))
-	}
-	conf, err := machineConfig(c)
-	var mistakes setting.Mistakes
-	if err != nil && (!errors.As(err, &mistakes) || mistakes.About("data") || mistakes.About("")) {
-		return "", fmt.Errorf("find the data directory (--data sets it): %w", err)
-	}
-	return conf.Values.Data, settings.CheckDataPath(conf.Values.Data)
-}
-
-// storage returns the storage settings from the variables and the configuration file. It is for commands that open the
-// blobs without a running registry.
-func storage(c *cli.Context) (config.Storage, error) {
-	conf, err := machineConfig(c)
-	if err != nil {
-		return config.Storage{}, fmt.Errorf("find the blobs: %w", err)
-	}
-	return conf.Values.Storage, nil
-}
-
 // settingSources returns the sources of the configuration for a command that has [serveFlags].
 func settingSources(c *cli.Context) settings.Sources {
-	return settings.Sources{File: c.String("config"), Flags: given(c), OtherVariables: otherVariables(c.App.Commands)}
-}
-
-// machineConfig reads the configuration from the variables and the file only. It is for commands that do not have
-// [serveFlags].
-func machineConfig(c *cli.Context) (*settings.Configuration, error) {
-	return settings.Read(settings.Sources{
-		File: os.Getenv("SKERRY_CONFIG"), OtherVariables: otherVariables(c.App.Commands),
-	})
+	return settings.Sources{
+		File: c.String("config"), Flags: given(c), OtherVariables: cmdutil.OtherVariables(c.App.Commands),
+	}
 }

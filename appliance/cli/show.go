@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
@@ -25,13 +26,13 @@ func showCommand() *cli.Command {
 		ArgsUsage: "REPOSITORY[:TAG] | REPOSITORY@DIGEST",
 		Description: "Without a tag, describes the tag latest. The table has the layers and the configuration of one\n" +
 			"platform. With -o json, the output has those of all platforms.",
-		Flags: connectFlags(
+		Flags: cmdutil.ConnectFlags(
 			&cli.StringFlag{
 				Name:  "platform",
 				Usage: "show layers and configuration for `PLATFORM`, for example linux/arm64 (default: this machine's)",
 			},
 			&cli.BoolFlag{Name: "no-trunc", Usage: "print full digests"},
-			outputFlag(),
+			cmdutil.OutputFlag(),
 		),
 		Action:       showImage,
 		BashComplete: completeImages(repositoriesAndTags),
@@ -39,26 +40,26 @@ func showCommand() *cli.Command {
 }
 
 func showImage(c *cli.Context) error {
-	args, err := wantArgs(c, "IMAGE")
+	args, err := cmdutil.WantArgs(c, "IMAGE")
 	if err != nil {
 		return err
 	}
 	repo, reference, err := cutImage(args[0])
 	if err != nil {
-		return usageError{err}
+		return cmdutil.Usage(err)
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
 	repo = withoutHost(c, repo)
 	image, err := client.Image(c.Context, repo, reference)
-	if isAbsent(err) {
+	if cmdutil.IsNotFound(err) {
 		tags, err2 := client.Tags(c.Context, api.TagsQuery{Filter: api.Filter{Limit: 1}, Repository: meta.RepoName(repo)})
 		if err2 == nil && len(tags.Items) > 0 {
-			return withListHint(err, plain.Command("ls", repo))
+			return cmdutil.WithListHint(err, plain.Command("ls", repo))
 		}
-		return withListHint(err, "ls")
+		return cmdutil.WithListHint(err, "ls")
 	}
 	if err != nil {
 		return err
@@ -67,7 +68,7 @@ func showImage(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, image, func(w io.Writer) {
+	return cmdutil.Show(c, image, func(w io.Writer) {
 		imageRows(w, image)
 		platformRows(c, w, image.Platforms)
 		if chosen != nil {
@@ -124,31 +125,31 @@ func imageRows(w io.Writer, i api.Image) {
 	if i.Tag != "" {
 		name += ":" + string(i.Tag)
 	}
-	row(w, "Image", name)
-	row(w, "Digest", i.Digest)
+	cmdutil.Row(w, "Image", name)
+	cmdutil.Row(w, "Digest", i.Digest)
 	if i.Type != "" {
-		row(w, "Type", api.ArtifactLabel(i.Kind, i.Tag, i.Type))
+		cmdutil.Row(w, "Type", api.ArtifactLabel(i.Kind, i.Tag, i.Type))
 	}
-	row(w, "Size", human.Size(i.Bytes))
-	row(w, "Pushed", strings.TrimSuffix(human.Time(i.Pushed)+" by "+i.PushedBy, " by "))
-	row(w, "Last pull", lastPull(i))
+	cmdutil.Row(w, "Size", human.Size(i.Bytes))
+	cmdutil.Row(w, "Pushed", strings.TrimSuffix(human.Time(i.Pushed)+" by "+i.PushedBy, " by "))
+	cmdutil.Row(w, "Last pull", lastPull(i))
 	switch i.InUse {
 	case "yes":
-		row(w, "In use", "yes, in the Kubernetes cluster")
+		cmdutil.Row(w, "In use", "yes, in the Kubernetes cluster")
 	case "no":
-		row(w, "In use", "no, not in the Kubernetes cluster")
+		cmdutil.Row(w, "In use", "no, not in the Kubernetes cluster")
 	case "unknown":
-		row(w, "In use", "unknown: the Kubernetes cluster is unreachable")
+		cmdutil.Row(w, "In use", "unknown: the Kubernetes cluster is unreachable")
 	}
 	if i.StreamError != "" {
-		row(w, "Image stream", "does not have this image, because the Kubernetes cluster rejects it: "+i.StreamError)
+		cmdutil.Row(w, "Image stream", "does not have this image, because the Kubernetes cluster rejects it: "+i.StreamError)
 	}
 	for n, node := range i.Nodes {
 		title := ""
 		if n == 0 {
 			title = "Nodes"
 		}
-		row(w, title, fmt.Sprintf("%s has %d of %d blobs", node.Node, node.Blobs, node.Of))
+		cmdutil.Row(w, title, fmt.Sprintf("%s has %d of %d blobs", node.Node, node.Blobs, node.Of))
 	}
 }
 
@@ -156,33 +157,33 @@ func lastPull(i api.Image) string {
 	if i.LastPulled.IsZero() {
 		return pullAge(i.LastPulled, i.Uncounted)
 	}
-	return human.Time(i.LastPulled) + ", " + count(i.Pulls, "pull")
+	return human.Time(i.LastPulled) + ", " + cmdutil.Count(i.Pulls, "pull")
 }
 
 func platformRows(c *cli.Context, w io.Writer, all []api.Platform) {
 	if len(all) < 2 {
 		return
 	}
-	row(w)
-	row(w, "PLATFORM", "DIGEST", "SIZE", "LAYERS")
+	cmdutil.Row(w)
+	cmdutil.Row(w, "PLATFORM", "DIGEST", "SIZE", "LAYERS")
 	for _, p := range all {
 		if p.Missing {
-			row(w, p.Name(), shortDigest(c, p.Digest), "-", "not in this registry")
+			cmdutil.Row(w, p.Name(), shortDigest(c, p.Digest), "-", "not in this registry")
 			continue
 		}
-		row(w, p.Name(), shortDigest(c, p.Digest), human.Size(p.Bytes), len(p.Layers))
+		cmdutil.Row(w, p.Name(), shortDigest(c, p.Digest), human.Size(p.Bytes), len(p.Layers))
 	}
 }
 
 // chosenRows shows the configuration and the layers of one platform.
 func chosenRows(c *cli.Context, w io.Writer, p api.Platform) {
-	row(w)
+	cmdutil.Row(w)
 	if p.Platform != "" {
-		row(w, "Platform", p.Name())
+		cmdutil.Row(w, "Platform", p.Name())
 	}
 	if run := p.Config; run != nil {
 		if !run.Created.IsZero() {
-			row(w, "Created", human.Time(run.Created))
+			cmdutil.Row(w, "Created", human.Time(run.Created))
 		}
 		for _, f := range []struct {
 			name  string
@@ -195,12 +196,12 @@ func chosenRows(c *cli.Context, w io.Writer, p api.Platform) {
 			{"Ports", strings.Join(run.ExposedPorts, " ")},
 		} {
 			if f.value != "" {
-				row(w, f.name, f.value)
+				cmdutil.Row(w, f.name, f.value)
 			}
 		}
 		title := "Labels"
 		for _, name := range slices.Sorted(maps.Keys(run.Labels)) {
-			row(w, title, name+"="+run.Labels[name])
+			cmdutil.Row(w, title, name+"="+run.Labels[name])
 			title = ""
 		}
 	}
@@ -211,20 +212,20 @@ func chosenRows(c *cli.Context, w io.Writer, p api.Platform) {
 func layerRows(c *cli.Context, w io.Writer, all []api.Layer) {
 	files := slices.DeleteFunc(slices.Clone(all), func(l api.Layer) bool { return l.File == "" })
 	if len(files) > 0 {
-		row(w)
-		row(w, "FILE", "SIZE", "DIGEST")
+		cmdutil.Row(w)
+		cmdutil.Row(w, "FILE", "SIZE", "DIGEST")
 	}
 	for _, l := range files {
-		row(w, l.File, human.Size(l.Bytes), shortDigest(c, l.Digest))
+		cmdutil.Row(w, l.File, human.Size(l.Bytes), shortDigest(c, l.Digest))
 	}
 	if len(files) == len(all) {
 		return
 	}
-	row(w)
-	row(w, "LAYER", "SIZE")
+	cmdutil.Row(w)
+	cmdutil.Row(w, "LAYER", "SIZE")
 	for _, l := range all {
 		if l.File == "" {
-			row(w, shortDigest(c, l.Digest), human.Size(l.Bytes))
+			cmdutil.Row(w, shortDigest(c, l.Digest), human.Size(l.Bytes))
 		}
 	}
 }
@@ -232,17 +233,17 @@ func layerRows(c *cli.Context, w io.Writer, all []api.Layer) {
 // aboutRows shows the history of the tag, and the referrers of the image.
 func aboutRows(c *cli.Context, w io.Writer, i api.Image) {
 	if len(i.History) > 0 {
-		row(w)
-		row(w, "HISTORY", "DIGEST", "WHEN", "BY")
+		cmdutil.Row(w)
+		cmdutil.Row(w, "HISTORY", "DIGEST", "WHEN", "BY")
 		for _, e := range i.History {
-			row(w, e.Change, shortDigest(c, e.Digest), human.ShortAge(e.Time), e.By)
+			cmdutil.Row(w, e.Change, shortDigest(c, e.Digest), human.ShortAge(e.Time), e.By)
 		}
 	}
 	if len(i.Referrers) > 0 {
-		row(w)
-		row(w, "REFERRER", "DIGEST")
+		cmdutil.Row(w)
+		cmdutil.Row(w, "REFERRER", "DIGEST")
 		for _, r := range i.Referrers {
-			row(w, api.ArtifactLabel(r.Kind, r.Tag, r.Type), shortDigest(c, r.Digest))
+			cmdutil.Row(w, api.ArtifactLabel(r.Kind, r.Tag, r.Type), shortDigest(c, r.Digest))
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config/setting"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
@@ -39,7 +40,7 @@ func centreSiteCommands() []*cli.Command {
 	return []*cli.Command{
 		{
 			Name: "create", Usage: "at the centre: add a site, and print its token", ArgsUsage: "NAME",
-			Flags: connectFlags(
+			Flags: cmdutil.ConnectFlags(
 				&cli.StringSliceFlag{Name: "label", Aliases: []string{"l"}, Usage: "give the site a `KEY=VALUE` (repeatable)"},
 				&cli.StringSliceFlag{
 					Name: "platform", Usage: "send only `OS/ARCH`, for example linux/arm64 (repeatable; default: all)",
@@ -47,25 +48,26 @@ func centreSiteCommands() []*cli.Command {
 				&cli.StringFlag{Name: "every", Usage: "let the site poll for changes at this `INTERVAL` (default: 5m)"},
 				&cli.StringFlag{Name: "time-zone", Usage: "the `ZONE` of the site's windows (default: UTC)"},
 				&cli.BoolFlag{Name: "managed", Usage: "let rollouts take over preloaded images, and remove old ones sooner"},
-				disk(), outputFlag(),
+				disk(), cmdutil.OutputFlag(),
 			), Action: siteAdd,
 		},
 		{
 			Name: "token", Usage: "at the centre: print a new token for a site", ArgsUsage: "NAME",
-			Flags: connectFlags(
-				&cli.BoolFlag{Name: "replace", Usage: "revoke the credentials of a site that has joined"}, disk(), outputFlag(),
+			Flags: cmdutil.ConnectFlags(
+				&cli.BoolFlag{Name: "replace", Usage: "revoke the credentials of a site that has joined"}, disk(),
+				cmdutil.OutputFlag(),
 			), Action: siteToken,
 		},
 		{
 			Name: "list", Usage: "at the centre: list the sites, those with problems first", ArgsUsage: " ",
-			Flags: connectFlags(
+			Flags: cmdutil.ConnectFlags(
 				&cli.StringFlag{Name: "selector", Aliases: []string{"l"}, Usage: "list only sites with these `LABELS`"},
-				&cli.StringFlag{Name: "state", Usage: "list only sites in this `STATE`, for example Failed"}, outputFlag(),
+				&cli.StringFlag{Name: "state", Usage: "list only sites in this `STATE`, for example Failed"}, cmdutil.OutputFlag(),
 			), Action: siteList,
 		},
 		{
 			Name: "show", Usage: "show a site; without a name, show this registry as a site", ArgsUsage: "[NAME]",
-			Flags: connectFlags(outputFlag()), Action: siteShow,
+			Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: siteShow,
 		},
 	}
 }
@@ -76,19 +78,20 @@ func ownSiteCommands() []*cli.Command {
 		{
 			Name: "join", Usage: "at a site: get images from a centre from now on", ArgsUsage: "URL TOKEN",
 			Description: "skerry site create prints the token at the centre. If TOKEN is -, it is read from standard input.",
-			Flags: connectFlags(
+			Flags: cmdutil.ConnectFlags(
 				&cli.BoolFlag{Name: "disk", Usage: "get the images by disk; URL is optional, and only for the image policy"},
-				outputFlag(),
+				cmdutil.OutputFlag(),
 			), Action: siteJoin,
 		},
 		{
 			Name: "pause", Usage: "at a site: stop all changes by the centre", ArgsUsage: " ",
-			Flags: connectFlags(&cli.StringFlag{
+			Flags: cmdutil.ConnectFlags(&cli.StringFlag{
 				Name: "for", Usage: "resume after this `TIME`, for example 8h (default: after skerry site resume)",
-			}, outputFlag()), Action: sitePause,
+			}, cmdutil.OutputFlag()), Action: sitePause,
 		},
 		{
-			Name: "resume", Usage: "at a site: resume changes by the centre", ArgsUsage: " ", Flags: connectFlags(outputFlag()),
+			Name: "resume", Usage: "at a site: resume changes by the centre", ArgsUsage: " ",
+			Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 			Action: func(c *cli.Context) error {
 				return changeCentre(c, api.CentreChange{Action: api.CentreResume}, func(s api.CentreStatus) string {
 					return "The site " + s.Name + " follows its centre again."
@@ -97,7 +100,7 @@ func ownSiteCommands() []*cli.Command {
 		},
 		{
 			Name: "leave", Usage: "at a site: stop following the centre; all images are kept", ArgsUsage: " ",
-			Flags: connectFlags(outputFlag()),
+			Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 			Action: func(c *cli.Context) error {
 				return changeCentre(c, api.CentreChange{Action: api.CentreLeave}, func(s api.CentreStatus) string {
 					return "Left the centre; all images are kept. At the centre, run: skerry site delete " + s.Name
@@ -108,7 +111,7 @@ func ownSiteCommands() []*cli.Command {
 }
 
 func siteAdd(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
@@ -121,7 +124,7 @@ func siteAdd(c *cli.Context) error {
 		key, value, is := strings.Cut(text, "=")
 		labels[key] = value
 		if !is {
-			return usagef("--label %q: expected KEY=VALUE, for example kind=ship", text)
+			return cmdutil.Usagef("--label %q: expected KEY=VALUE, for example kind=ship", text)
 		}
 	}
 	spec := map[string]any{"platforms": c.StringSlice("platform"), "timeZone": c.String("time-zone")}
@@ -138,13 +141,13 @@ func siteAdd(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
 	if _, err := client.Object(c.Context, k, args[0]); err == nil {
 		return fmt.Errorf("the site %s already exists; for a new token, run skerry site token %[1]s", args[0])
-	} else if !isAbsent(err) {
+	} else if !cmdutil.IsNotFound(err) {
 		return err
 	}
 	if _, err := applyAll(c, client, []resource.Part{{Text: doc}}, false); err != nil {
@@ -154,11 +157,11 @@ func siteAdd(c *cli.Context) error {
 }
 
 func siteToken(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -168,14 +171,14 @@ func siteToken(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, t, func(w io.Writer) {
+	return cmdutil.Show(c, t, func(w io.Writer) {
 		valid, where := "once", "--disk"
 		if !t.Expires.IsZero() {
 			valid, where = "once, within 7 days", "URL"
 		}
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "The token of %s works %s. At the site, run: skerry site join %s TOKEN\n",
 			t.Site, valid, where)
-		row(w, t.Token)
+		cmdutil.Row(w, t.Token)
 	})
 }
 
@@ -184,9 +187,9 @@ func siteJoin(c *cli.Context) error {
 		return siteJoinByDisk(c)
 	}
 	if c.NArg() == 1 && strings.HasPrefix(c.Args().First(), "sks1.") {
-		return usagef("give the URL of the centre before the token; for an air-gapped site, add --disk")
+		return cmdutil.Usagef("give the URL of the centre before the token; for an air-gapped site, add --disk")
 	}
-	args, err := wantArgs(c, "URL", "TOKEN")
+	args, err := cmdutil.WantArgs(c, "URL", "TOKEN")
 	if err == nil && args[1] == "-" {
 		args[1], err = readSecret(c.App.Reader)
 	}
@@ -205,7 +208,7 @@ func sitePause(c *cli.Context) error {
 	if c.IsSet("for") {
 		d, err := setting.ParsePeriod(c.String("for"))
 		if err != nil {
-			return usagef("--for %q: expected a time such as 8h or 3d", c.String("for"))
+			return cmdutil.Usagef("--for %q: expected a time such as 8h or 3d", c.String("for"))
 		}
 		q.Seconds = max(int64(d/time.Second), 1)
 		until = "for " + c.String("for")
@@ -217,9 +220,9 @@ func sitePause(c *cli.Context) error {
 
 func changeCentre(c *cli.Context, q api.CentreChange, success func(api.CentreStatus) string) error {
 	if q.Action != api.CentreJoin && c.NArg() > 0 {
-		return usagef("this command has no arguments; run it at the site")
+		return cmdutil.Usagef("this command has no arguments; run it at the site")
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -227,11 +230,11 @@ func changeCentre(c *cli.Context, q api.CentreChange, success func(api.CentreSta
 	if err != nil {
 		return err
 	}
-	return show(c, s, func(w io.Writer) { row(w, success(s)) })
+	return cmdutil.Show(c, s, func(w io.Writer) { cmdutil.Row(w, success(s)) })
 }
 
 func siteList(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -239,10 +242,10 @@ func siteList(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, all, func(w io.Writer) {
+	return cmdutil.Show(c, all, func(w io.Writer) {
 		siteTable(w, all, c.String("output") == "wide")
 		if len(all) == 0 && !c.IsSet("selector") && !c.IsSet("state") {
-			row(c.App.ErrWriter, "This registry has no sites. To add one, run skerry site create. "+
+			cmdutil.Row(c.App.ErrWriter, "This registry has no sites. To add one, run skerry site create. "+
 				"At a site, run skerry site show.")
 		}
 	})
@@ -256,7 +259,7 @@ func siteTable(w io.Writer, all []api.SiteStatus, wide bool) {
 	if wide {
 		head = append(head, "VERSION", "LABELS")
 	}
-	row(w, append(head, "PROBLEM")...)
+	cmdutil.Row(w, append(head, "PROBLEM")...)
 	for _, s := range all {
 		toCome, disk := noValue, noValue
 		if s.ToComeBytes > 0 {
@@ -271,7 +274,7 @@ func siteTable(w io.Writer, all []api.SiteStatus, wide bool) {
 		if wide {
 			cells = append(cells, cmp.Or(s.Version, noValue), cmp.Or(labelText(s.Labels), noValue))
 		}
-		row(w, append(cells, s.Problem)...)
+		cmdutil.Row(w, append(cells, s.Problem)...)
 	}
 }
 
@@ -310,9 +313,9 @@ func labelText(labels map[string]string) string {
 
 func siteShow(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("specify one site, or none for this registry")
+		return cmdutil.Usagef("specify one site, or none for this registry")
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -325,14 +328,14 @@ func siteShow(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, s, func(w io.Writer) { siteDetails(w, s) })
+	return cmdutil.Show(c, s, func(w io.Writer) { siteDetails(w, s) })
 }
 
 func siteDetails(w io.Writer, s api.CentreStatus) {
 	field := func(name string, texts ...string) {
 		for _, text := range texts {
 			if text != "" && text != noValue {
-				row(w, name, text)
+				cmdutil.Row(w, name, text)
 			}
 		}
 	}
@@ -347,14 +350,14 @@ func siteDetails(w io.Writer, s api.CentreStatus) {
 		field("Paused until:", human.Time(s.PausedUntil))
 	}
 	images := fmt.Sprintf("%d of %d ready, %s remaining", s.Ready, s.Images, human.Size(s.ToComeBytes))
-	field("Images:", measured(!s.Unreported(), images))
+	field("Images:", cmdutil.Measured(!s.Unreported(), images))
 	field("Ready by:", readyBy(s.SiteStatus))
 	field("Last contact:", seen(s.SiteStatus))
 	field("Last error:", s.Error)
 	field("Version:", s.Version)
 	field("Note:", s.Notes...)
 	for _, r := range s.Rollouts {
-		ready := measured(!s.Unreported(), r.Ready)
+		ready := cmdutil.Measured(!s.Unreported(), r.Ready)
 		field("Rollout "+r.Name+":", fmt.Sprintf("%s, %s of %d images", r.State, ready, r.Images))
 		field("  problem:", r.Problems...)
 		field("  missing:", r.Missing...)
@@ -366,13 +369,13 @@ func siteDetails(w io.Writer, s api.CentreStatus) {
 func keptDetails(w io.Writer, k api.SiteKept) {
 	list := func(title string, total int, names []string, meaning string) {
 		if total > 0 {
-			row(w, title, fmt.Sprint(total, meaning))
+			cmdutil.Row(w, title, fmt.Sprint(total, meaning))
 		}
 		for _, name := range names {
-			row(w, "", name)
+			cmdutil.Row(w, "", name)
 		}
 		if total > len(names) {
-			row(w, "", fmt.Sprintf("and %d more; run skerry site show at the site", total-len(names)))
+			cmdutil.Row(w, "", fmt.Sprintf("and %d more; run skerry site show at the site", total-len(names)))
 		}
 	}
 	list("Local tags:", k.LocalTagCount, k.LocalTags,
@@ -380,6 +383,6 @@ func keptDetails(w io.Writer, k api.SiteKept) {
 	list("Leftovers:", k.LeftoverCount, k.Leftovers,
 		" from former rollouts; with spec.managed, they are removed once another rollout replaces them")
 	if k.ReclaimableBytes > 0 {
-		row(w, "Reclaimable:", human.Size(k.ReclaimableBytes)+" of deleted images; run skerry gc --now at the site")
+		cmdutil.Row(w, "Reclaimable:", human.Size(k.ReclaimableBytes)+" of deleted images; run skerry gc --now at the site")
 	}
 }

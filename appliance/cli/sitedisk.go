@@ -16,6 +16,7 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/carrier"
@@ -28,16 +29,16 @@ func diskSiteCommands() []*cli.Command {
 			Name: "write", Usage: "at the centre: write the images that sites lack to a disk", ArgsUsage: "DIR SITE...",
 			Description: "The command first reads the reports in DIR. Then it replaces the images in DIR, so list all\n" +
 				"sites of the disk in one command. After an interruption, run it again to continue.",
-			Flags: connectFlags(&cli.BoolFlag{
+			Flags: cmdutil.ConnectFlags(&cli.BoolFlag{
 				Name: "all", Usage: "also write the images and layers that the sites have by their last reports",
-			}, outputFlag()), Action: siteWrite,
+			}, cmdutil.OutputFlag()), Action: siteWrite,
 		},
 		{
 			Name: "read", Usage: "read a disk: at a site its images, at the centre the reports", ArgsUsage: "DIR",
 			Description: "A site also writes its report into DIR. After an interruption, run the command again to continue.",
-			Flags: connectFlags(&cli.StringFlag{
+			Flags: cmdutil.ConnectFlags(&cli.StringFlag{
 				Name: "report", Usage: "for a full or read-only disk: the report is in `FILE` and FILE.sig, not in DIR",
-			}, outputFlag()), Action: siteRead,
+			}, cmdutil.OutputFlag()), Action: siteRead,
 		},
 	}
 }
@@ -52,15 +53,15 @@ type diskWritten struct {
 
 func siteWrite(c *cli.Context) error {
 	if c.NArg() < 2 || c.Args().First() == "" {
-		return usagef("%s needs a directory and at least one site", c.Command.FullName())
+		return cmdutil.Usagef("%s needs a directory and at least one site", c.Command.FullName())
 	}
 	d := carrier.Disk(c.Args().First())
 	result := diskWritten{Sites: slices.Compact(slices.Sorted(slices.Values(c.Args().Tail())))}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
-	from, err := registries(c)
+	from, err := cmdutil.Registries(c)
 	if err != nil {
 		return err
 	}
@@ -75,11 +76,11 @@ func siteWrite(c *cli.Context) error {
 	if _, err := os.Stat(string(d)); err != nil {
 		result.Notes = append(result.Notes, "the directory "+string(d)+" is new; check that it is on the disk")
 	}
-	m := newMeter(c, "write")
-	if result.Written, err = d.Write(c.Context, bundle.Creator{From: from, Progress: m.show}, content); err != nil {
-		return m.broken(err)
+	m := cmdutil.NewMeter(c, "write")
+	if result.Written, err = d.Write(c.Context, bundle.Creator{From: from, Progress: m.Show}, content); err != nil {
+		return m.Fail(err)
 	}
-	m.end()
+	m.End()
 	result.Notes = slices.Concat(result.Notes, content.Notes, result.Foreign)
 	if content.Held {
 		result.Notes = append(result.Notes, "the disk has only the withdrawals, because "+sites.HeldProblem)
@@ -89,17 +90,17 @@ func siteWrite(c *cli.Context) error {
 		result.Notes = append(result.Notes, "the earlier images for "+strings.Join(others, ", ")+
 			" are no longer on the disk; if it travels there too, list all sites in one command")
 	}
-	err = show(c, result, func(w io.Writer) {
+	err = cmdutil.Show(c, result, func(w io.Writer) {
 		for _, r := range result.Reports {
-			row(w, "Report", r.Name+": "+cmp.Or(ignored(r), fmt.Sprintf("%d of %d images", r.Ready, r.Images)))
+			cmdutil.Row(w, "Report", r.Name+": "+cmp.Or(ignored(r), fmt.Sprintf("%d of %d images", r.Ready, r.Images)))
 		}
-		row(w, "Wrote", fmt.Sprintf("%s: %s, %s, for %s", d, count(result.Images, "image"), human.Size(result.Bytes),
-			strings.Join(result.Sites, ", ")))
+		cmdutil.Row(w, "Wrote", fmt.Sprintf("%s: %s, %s, for %s", d, cmdutil.Count(result.Images, "image"),
+			human.Size(result.Bytes), strings.Join(result.Sites, ", ")))
 		for _, note := range result.Notes {
-			row(w, "Note", note)
+			cmdutil.Row(w, "Note", note)
 		}
 	})
-	return errors.Join(err, notCarried(c, result.Lacking))
+	return errors.Join(err, cmdutil.ReportLeftOut(c, result.Lacking))
 }
 
 func ignored(r api.SiteReported) string {
@@ -138,14 +139,14 @@ func readReports(c *cli.Context, client *api.Client, d carrier.Disk) (all []api.
 func siteRead(c *cli.Context) error {
 	if file := c.String("report"); file != "" {
 		if info, err := os.Stat(file); err == nil && info.IsDir() || strings.HasSuffix(file, "/") {
-			return usagef("--report %q is a directory: expected a file, for example %s",
+			return cmdutil.Usagef("--report %q is a directory: expected a file, for example %s",
 				file, filepath.Join(file, "report.json"))
 		}
 		if c.NArg() == 0 {
 			return readReportFile(c)
 		}
 	}
-	args, err := wantArgs(c, "DIR")
+	args, err := cmdutil.WantArgs(c, "DIR")
 	if err != nil {
 		return err
 	}
@@ -157,7 +158,7 @@ func siteRead(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -172,7 +173,7 @@ func siteRead(c *cli.Context) error {
 	switch {
 	case err == nil:
 		return readAtSite(c, client, d, s.Name)
-	case !isAbsent(err):
+	case !cmdutil.IsNotFound(err):
 		return err
 	case own.CentreKey == "":
 		return errors.New("this registry is not a site and has no sites; run skerry site join --disk TOKEN first")
@@ -183,9 +184,9 @@ func siteRead(c *cli.Context) error {
 // readReportFile gives a centre the report of --report, for which it needs no disk.
 func readReportFile(c *cli.Context) error {
 	if _, err := os.Stat(c.String("report")); err != nil {
-		return usagef("%v; at a site, also specify the directory of the disk", err)
+		return cmdutil.Usagef("%v; at a site, also specify the directory of the disk", err)
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -204,7 +205,7 @@ func readAtCentre(c *cli.Context, client *api.Client, d carrier.Disk) error {
 			refused = errors.Join(refused, fmt.Errorf("%s: %s", r.Name, ignored(r)))
 		}
 	}
-	return errors.Join(show(c, all, func(w io.Writer) { siteTable(w, rows, false) }), refused)
+	return errors.Join(cmdutil.Show(c, all, func(w io.Writer) { siteTable(w, rows, false) }), refused)
 }
 
 // diskRead is the result of site read at a site.
@@ -230,13 +231,14 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 	}
 	var loaded bundle.LoadReport
 	if failed == nil {
-		m := newMeter(c, "load")
+		m := cmdutil.NewMeter(c, "load")
 		room := func(ctx context.Context, sizes map[digest.Digest]int64) (string, error) {
 			answer, err := client.CentreDisk(ctx, api.CentreDiskRequest{Blobs: sizes})
 			return answer.Full, err
 		}
-		loaded, failed = d.Load(c.Context, bundle.Loader{To: target(client), Progress: m.show}, room, got.Missing)
-		m.end()
+		loaded, failed = d.Load(c.Context, bundle.Loader{To: cmdutil.BundleTarget(client), Progress: m.Show}, room,
+			got.Missing)
+		m.End()
 		q = (api.CentreDiskRequest{})
 		if failed != nil {
 			q.Failure = failed.Error()
@@ -260,21 +262,21 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 	if failed == nil && len(got.Missing) > 0 {
 		first := got.Missing[0]
 		failed = fmt.Errorf("the disk lacks %s that this site needs, such as %s:%s; take the report to the centre, "+
-			"and write another disk", count(len(got.Missing), "image"), first.Repository, first.Tag)
+			"and write another disk", cmdutil.Count(len(got.Missing), "image"), first.Repository, first.Tag)
 	}
-	return errors.Join(show(c, result, func(w io.Writer) {
+	return errors.Join(cmdutil.Show(c, result, func(w io.Writer) {
 		siteDetails(w, result.CentreStatus)
-		row(w, "Loaded:", human.Size(result.LoadedBytes))
+		cmdutil.Row(w, "Loaded:", human.Size(result.LoadedBytes))
 		switch {
 		case result.Report == "":
 		case c.String("report") != "" && len(got.Report.Revisions) > 0:
-			row(w, "Report:", fmt.Sprintf("%s, %[1]s.sig and %[1]s%s; take them to the centre, and run "+
+			cmdutil.Row(w, "Report:", fmt.Sprintf("%s, %[1]s.sig and %[1]s%s; take them to the centre, and run "+
 				"skerry site read --report FILE there", result.Report, carrier.RevisionsSuffix))
 		case c.String("report") != "":
-			row(w, "Report:", fmt.Sprintf("%s and %[1]s.sig; take both to the centre, and run "+
+			cmdutil.Row(w, "Report:", fmt.Sprintf("%s and %[1]s.sig; take both to the centre, and run "+
 				"skerry site read --report FILE there", result.Report))
 		default:
-			row(w, "Report:", result.Report+"; take it to the centre, and run skerry site read there")
+			cmdutil.Row(w, "Report:", result.Report+"; take it to the centre, and run skerry site read there")
 		}
 	}), failed)
 }
@@ -284,7 +286,7 @@ func siteJoinByDisk(c *cli.Context) error {
 	if c.NArg() == 2 {
 		names = []string{"URL", "TOKEN"}
 	}
-	args, err := wantArgs(c, names...)
+	args, err := cmdutil.WantArgs(c, names...)
 	if err != nil {
 		return err
 	}
@@ -309,7 +311,7 @@ func siteJoinByDisk(c *cli.Context) error {
 
 // hasImagePolicy reports whether the registry is known to have an image policy.
 func hasImagePolicy(c *cli.Context) bool {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return false
 	}

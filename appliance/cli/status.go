@@ -14,6 +14,8 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/cli/backupcmd"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
@@ -28,13 +30,13 @@ func statusCommand() *cli.Command {
 		Description: "The first line is the state, and the problems are at the end. With -o wide, or in a Kubernetes\n" +
 			"cluster, the command also lists the conditions of the Config. The exit code is 0 if the registry\n" +
 			"responds.",
-		Flags:  connectFlags(outputFlag()),
+		Flags:  cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		Action: status,
 	}
 }
 
 func status(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -49,30 +51,30 @@ func status(c *cli.Context) error {
 
 		Health health.Verdict `json:"health"`
 	}{s, verdict}
-	return show(c, judged, func(w io.Writer) { statusRows(w, s, verdict, c.String("output") == "wide") })
+	return cmdutil.Show(c, judged, func(w io.Writer) { statusRows(w, s, verdict, c.String("output") == "wide") })
 }
 
 func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
-	row(w, "State", verdict.Summary)
-	row(w, "Node", s.Node)
+	cmdutil.Row(w, "State", verdict.Summary)
+	cmdutil.Row(w, "Node", s.Node)
 	if s.Repair.Pending { // the rest is unknown
 		findingRows(w, verdict.Findings)
 		return
 	}
-	row(w, "Images", cmp.Or(s.Host, "HOST")+"/…") // an older registry does not report its host
+	cmdutil.Row(w, "Images", cmp.Or(s.Host, "HOST")+"/…") // an older registry does not report its host
 	if s.Zone != "" {
-		row(w, "Zone", s.Zone)
+		cmdutil.Row(w, "Zone", s.Zone)
 	}
-	row(w, "Version", s.Version)
-	row(w, "Rollback", rollbackText(s.Rollback))
-	row(w, "Started", human.Time(s.Started))
-	row(w, "Reads", yes(s.ReadReady))
-	row(w, "Writes", yes(s.WriteReady), s.WriteError)
+	cmdutil.Row(w, "Version", s.Version)
+	cmdutil.Row(w, "Rollback", rollbackText(s.Rollback))
+	cmdutil.Row(w, "Started", human.Time(s.Started))
+	cmdutil.Row(w, "Reads", yes(s.ReadReady))
+	cmdutil.Row(w, "Writes", yes(s.WriteReady), s.WriteError)
 	known := s.Disk.Total > 0 && !s.Disk.FreeUnknown
-	row(w, "Disk", measured(known, human.Size(s.Disk.Free)+" free of "+human.Size(s.Disk.Total)),
-		"pressure "+measured(known, s.Disk.Pressure))
+	cmdutil.Row(w, "Disk", cmdutil.Measured(known, human.Size(s.Disk.Free)+" free of "+human.Size(s.Disk.Total)),
+		"pressure "+cmdutil.Measured(known, s.Disk.Pressure))
 	if s.Partial {
-		row(w, "Contents", api.Unmeasured)
+		cmdutil.Row(w, "Contents", api.Unmeasured)
 		clusterRows(w, s.Cluster)
 		findingRows(w, verdict.Findings)
 		return
@@ -81,12 +83,12 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 	tlsRows(w, s.TLS)
 	fipsRows(w, s.FIPS)
 	if s.Storage.Kind != string(config.StorageLocal) {
-		row(w, "Blobs in", s.Storage.Location, s.Storage.Error)
+		cmdutil.Row(w, "Blobs in", s.Storage.Location, s.Storage.Error)
 	}
 	clusterRows(w, s.Cluster)
 	kubernetesRows(w, s.Kubernetes)
 	if s.Policy != nil && s.Policy.Error == "" {
-		row(w, "Image policy", "in force")
+		cmdutil.Row(w, "Image policy", "in force")
 	}
 	upstreamRows(w, s.Upstreams)
 	zoneRows(w, s.Zones)
@@ -95,13 +97,13 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 	contentRows(w, s)
 	scansRow(w, s.Scans)
 	pruningRows(w, s.Pruning)
-	backupRows(w, s.Backup)
+	backupcmd.StatusRows(w, s.Backup)
 	clockRows(w, s.Clock)
 	for _, d := range s.Quarantined {
-		row(w, "Quarantined", d)
+		cmdutil.Row(w, "Quarantined", d)
 	}
 	for _, l := range s.Lacking {
-		row(w, "Push again", l.Image)
+		cmdutil.Row(w, "Push again", l.Image)
 	}
 	if s.Kubernetes != nil || wide {
 		conditionRows(w, s.Conditions)
@@ -123,9 +125,9 @@ func rollbackText(r *meta.Rollback) string {
 }
 
 func tlsRows(w io.Writer, s api.TLSStatus) {
-	row(w, "TLS", s.Mode, s.Error)
+	cmdutil.Row(w, "TLS", s.Mode, s.Error)
 	for _, c := range s.Certificates {
-		row(w, "Certificate", strings.Join(c.Names, " "), c.From, until(c.NotAfter), c.Error)
+		cmdutil.Row(w, "Certificate", strings.Join(c.Names, " "), c.From, until(c.NotAfter), c.Error)
 	}
 }
 
@@ -134,43 +136,43 @@ func fipsRows(w io.Writer, f *api.FIPSStatus) {
 	switch {
 	case f == nil:
 	case f.Mode == "off":
-		row(w, "FIPS mode", f.Mode)
+		cmdutil.Row(w, "FIPS mode", f.Mode)
 	default:
-		row(w, "FIPS mode", f.Mode+", with Go Cryptographic Module "+f.Module)
+		cmdutil.Row(w, "FIPS mode", f.Mode+", with Go Cryptographic Module "+f.Module)
 		for _, feature := range f.Outside {
-			row(w, "Outside FIPS", feature)
+			cmdutil.Row(w, "Outside FIPS", feature)
 		}
 	}
 }
 
 func contentRows(w io.Writer, s api.Status) {
-	row(w, "Repositories", s.Contents.Repositories)
-	row(w, "Tags", s.Contents.Tags)
-	row(w, "Manifests", s.Contents.Manifests)
-	row(w, "Blobs", s.Contents.Blobs, human.Size(s.Contents.BlobBytes))
-	row(w, "Metadata", human.Size(s.Contents.DatabaseBytes))
+	cmdutil.Row(w, "Repositories", s.Contents.Repositories)
+	cmdutil.Row(w, "Tags", s.Contents.Tags)
+	cmdutil.Row(w, "Manifests", s.Contents.Manifests)
+	cmdutil.Row(w, "Blobs", s.Contents.Blobs, human.Size(s.Contents.BlobBytes))
+	cmdutil.Row(w, "Metadata", human.Size(s.Contents.DatabaseBytes))
 }
 
 // findingRows lists the problems of the registry, each with its cause or remedy.
 func findingRows(w io.Writer, all []problem.Problem) {
 	for _, f := range all {
-		row(w)
-		row(w, strings.ToUpper(string(f.Level))+": "+f.Title)
-		row(w, "   "+string(f.Reason)+" - "+f.Text)
+		cmdutil.Row(w)
+		cmdutil.Row(w, strings.ToUpper(string(f.Level))+": "+f.Title)
+		cmdutil.Row(w, "   "+string(f.Reason)+" - "+f.Text)
 		if f.Manual != "" && f.Level != problem.Note {
-			row(w, "   See "+f.Manual)
+			cmdutil.Row(w, "   See "+f.Manual)
 		}
 	}
 }
 
 func conditionRows(w io.Writer, all []api.Condition) {
-	row(w)
-	row(w, "CONDITION", "STATUS", "SINCE", "REASON", "MESSAGE")
+	cmdutil.Row(w)
+	cmdutil.Row(w, "CONDITION", "STATUS", "SINCE", "REASON", "MESSAGE")
 	for _, c := range all {
 		lines := strings.Split(c.Message, "\n")
-		row(w, c.Type, c.Status, human.Time(c.Since), c.Reason, lines[0])
+		cmdutil.Row(w, c.Type, c.Status, human.Time(c.Since), c.Reason, lines[0])
 		for _, line := range lines[1:] {
-			row(w, "", "", "", "", line)
+			cmdutil.Row(w, "", "", "", "", line)
 		}
 	}
 }
@@ -178,7 +180,7 @@ func conditionRows(w io.Writer, all []api.Condition) {
 // evictionRows shows how many cached blobs were evicted. e may be nil.
 func evictionRows(w io.Writer, e *api.EvictionStatus) {
 	if e != nil && e.Blobs > 0 {
-		row(w, "Evicted", count(e.Blobs, "cached blob")+", "+human.Size(e.Bytes), "last "+human.Time(e.Last))
+		cmdutil.Row(w, "Evicted", cmdutil.Count(e.Blobs, "cached blob")+", "+human.Size(e.Bytes), "last "+human.Time(e.Last))
 	}
 }
 
@@ -197,9 +199,9 @@ func clusterRows(w io.Writer, c *api.ClusterStatus) {
 	if c.Halted {
 		leader = "this node does not vote, and rejects changes"
 	}
-	row(w, "Cluster", fmt.Sprintf("%d of %d nodes reachable", c.Nodes-len(c.Away), c.Nodes), leader)
+	cmdutil.Row(w, "Cluster", fmt.Sprintf("%d of %d nodes reachable", c.Nodes-len(c.Away), c.Nodes), leader)
 	if len(c.Away) > 0 {
-		row(w, "Away", strings.Join(c.Away, " "))
+		cmdutil.Row(w, "Away", strings.Join(c.Away, " "))
 	}
 }
 
@@ -212,18 +214,18 @@ func kubernetesRows(w io.Writer, k *api.KubernetesStatus) {
 	if k.Error != "" {
 		state = "unreachable"
 	}
-	row(w, "Kubernetes", k.Server, "by "+k.Source, state)
+	cmdutil.Row(w, "Kubernetes", k.Server, "by "+k.Source, state)
 	if k.InUseError == "" && k.InUseStale == "" {
-		row(w, "", count(k.ImagesInUse, "image")+" in use in the cluster, not pruned")
+		cmdutil.Row(w, "", cmdutil.Count(k.ImagesInUse, "image")+" in use in the cluster, not pruned")
 	}
 	if k.ImageHost != "" {
-		row(w, "", "configure its nodes to reach this registry as "+k.ImageHost)
+		cmdutil.Row(w, "", "configure its nodes to reach this registry as "+k.ImageHost)
 	}
 	if k.Namespace != "" {
-		row(w, "", "follows Secrets and ConfigMaps in the namespace "+k.Namespace)
+		cmdutil.Row(w, "", "follows Secrets and ConfigMaps in the namespace "+k.Namespace)
 	}
 	for _, r := range k.References {
-		row(w, "", r.Object+": "+referenceText(r))
+		cmdutil.Row(w, "", r.Object+": "+referenceText(r))
 	}
 }
 
@@ -264,13 +266,13 @@ func versionCommand() *cli.Command {
 		Name:      "version",
 		Usage:     "print the version and build of this program",
 		ArgsUsage: " ",
-		Flags:     []cli.Flag{outputFlag()},
+		Flags:     []cli.Flag{cmdutil.OutputFlag()},
 		Action: func(c *cli.Context) error {
 			v := map[string]string{
 				"version": appliance.Version(), "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH,
 			}
-			return show(c, v, func(w io.Writer) {
-				row(w, "skerry", v["version"], v["platform"], v["go"])
+			return cmdutil.Show(c, v, func(w io.Writer) {
+				cmdutil.Row(w, "skerry", v["version"], v["platform"], v["go"])
 			})
 		},
 	}

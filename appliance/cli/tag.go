@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
@@ -29,55 +30,56 @@ func tagCommand() *cli.Command {
 			tagRevertCommand(),
 			{
 				Name: "history", Usage: "list the images that a tag named, newest first", ArgsUsage: "REPOSITORY:TAG",
-				Flags: connectFlags(outputFlag()), Action: tagHistory, BashComplete: completeImages(repositoriesAndTags),
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: tagHistory,
+				BashComplete: completeImages(repositoriesAndTags),
 			},
 			{
 				Name: "rules", Usage: "list the rules for immutable tags", ArgsUsage: " ",
-				Flags: connectFlags(outputFlag()), Action: tagRules,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: tagRules,
 			},
 			{
 				Name: "protect", Usage: "make matching tags immutable", ArgsUsage: "REPOSITORIES TAGS",
 				Description: "Patterns match entire names. * matches any characters, ? matches one character.\n" +
 					"   skerry tag protect 'prod/*' 'v*' --except '*-rc*'",
-				Flags: connectFlags(
+				Flags: cmdutil.ConnectFlags(
 					&cli.StringFlag{Name: "except", Usage: "do not protect tags that match `PATTERN`"},
 				), Action: tagProtect,
 			},
 			{
 				Name: "unprotect", Usage: "delete the rule with these patterns", ArgsUsage: "REPOSITORIES TAGS",
-				Flags: connectFlags(), Action: tagUnprotect,
+				Flags: cmdutil.ConnectFlags(), Action: tagUnprotect,
 			},
 		},
 	}
 }
 
 func tagHistory(c *cli.Context) error {
-	args, err := wantArgs(c, "REPOSITORY:TAG")
+	args, err := cmdutil.WantArgs(c, "REPOSITORY:TAG")
 	if err != nil {
 		return err
 	}
 	repo, tag, _, err := remote.Cut(args[0])
 	if err != nil || tag == "" {
-		return usagef("%q: expected REPOSITORY:TAG", args[0])
+		return cmdutil.Usagef("%q: expected REPOSITORY:TAG", args[0])
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
 	history, err := client.History(c.Context, repo, tag)
 	if err != nil {
-		return unknown(err, "tag", repo+":"+tag, plain.Command("ls", repo))
+		return cmdutil.NameNotFound(err, "tag", repo+":"+tag, plain.Command("ls", repo))
 	}
-	return show(c, history, func(w io.Writer) {
-		row(w, "GENERATION", "CHANGE", "DIGEST", "WHEN", "WHO")
+	return cmdutil.Show(c, history, func(w io.Writer) {
+		cmdutil.Row(w, "GENERATION", "CHANGE", "DIGEST", "WHEN", "WHO")
 		for _, e := range history {
-			row(w, e.Generation, e.Change, e.Digest, human.Time(e.Time), e.Actor)
+			cmdutil.Row(w, e.Generation, e.Change, e.Digest, human.Time(e.Time), e.Actor)
 		}
 	})
 }
 
 func tagRules(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -85,27 +87,27 @@ func tagRules(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, rules, func(w io.Writer) {
-		row(w, "REPOSITORIES", "TAGS", "EXCEPT")
+	return cmdutil.Show(c, rules, func(w io.Writer) {
+		cmdutil.Row(w, "REPOSITORIES", "TAGS", "EXCEPT")
 		for _, r := range rules {
-			row(w, r.Repositories, r.Tags, r.Except)
+			cmdutil.Row(w, r.Repositories, r.Tags, r.Except)
 		}
 	})
 }
 
 func tagProtect(c *cli.Context) error {
-	args, err := wantArgs(c, "REPOSITORIES", "TAGS")
+	args, err := cmdutil.WantArgs(c, "REPOSITORIES", "TAGS")
 	if err != nil {
 		return err
 	}
 	if err := naming.CheckTagRule(args[0], args[1], c.String("except")); err != nil {
-		return usagef("%v", err)
+		return cmdutil.Usagef("%v", err)
 	}
 	err = changeRules(c, func(rules []meta.TagRule, repos, tags string) ([]meta.TagRule, error) {
 		rules = slices.DeleteFunc(rules, sameRule(repos, tags))
 		return append(rules, meta.TagRule{Repositories: repos, Tags: tags, Except: c.String("except")}), nil
 	})
-	if err := succeeded(c, err, "Protected the tags %s in %s.", args[1], args[0]); err != nil {
+	if err := cmdutil.Succeeded(c, err, "Protected the tags %s in %s.", args[1], args[0]); err != nil {
 		return err
 	}
 	return noteUnmatched(c, args[0])
@@ -113,7 +115,7 @@ func tagProtect(c *cli.Context) error {
 
 // noteUnmatched prints a note if a pattern matches no repository yet. Users easily write team when they mean team/*.
 func noteUnmatched(c *cli.Context, pattern string) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -137,7 +139,7 @@ func tagUnprotect(c *cli.Context) error {
 		}
 		return rest, nil
 	})
-	return succeeded(c, err, "Removed the rule for the tags %s in %s.", c.Args().Get(1), c.Args().First())
+	return cmdutil.Succeeded(c, err, "Removed the rule for the tags %s in %s.", c.Args().Get(1), c.Args().First())
 }
 
 func sameRule(repos, tags string) func(meta.TagRule) bool {
@@ -145,11 +147,11 @@ func sameRule(repos, tags string) func(meta.TagRule) bool {
 }
 
 func changeRules(c *cli.Context, change func(rules []meta.TagRule, repos, tags string) ([]meta.TagRule, error)) error {
-	args, err := wantArgs(c, "REPOSITORIES", "TAGS")
+	args, err := cmdutil.WantArgs(c, "REPOSITORIES", "TAGS")
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -166,7 +168,7 @@ func deletedCommand() *cli.Command {
 		Description: "Without REPOSITORY, lists all repositories. Give a name from the first column to skerry\n" +
 			"undelete. A restored manifest gets its tags back. After the time in GONE, it cannot be\n" +
 			"restored.",
-		Flags:        connectFlags(outputFlag()),
+		Flags:        cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		Action:       listDeleted,
 		BashComplete: completeImages(repositoriesOnly),
 	}
@@ -174,9 +176,9 @@ func deletedCommand() *cli.Command {
 
 func listDeleted(c *cli.Context) error {
 	if c.NArg() > 1 {
-		return usagef("%s needs one repository, or none for all", c.Command.FullName())
+		return cmdutil.Usagef("%s needs one repository, or none for all", c.Command.FullName())
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -184,10 +186,10 @@ func listDeleted(c *cli.Context) error {
 	if err != nil {
 		return fmt.Errorf("list deleted tags of %s: %w", cmp.Or(c.Args().First(), "all repositories"), err)
 	}
-	return show(c, deleted, func(w io.Writer) {
-		row(w, "NAME", "TAGS", "DELETED", "BY", "WHY", "GONE")
+	return cmdutil.Show(c, deleted, func(w io.Writer) {
+		cmdutil.Row(w, "NAME", "TAGS", "DELETED", "BY", "WHY", "GONE")
 		for _, d := range deleted {
-			row(w, deletedName(d), joinTags(d.Tags), human.Time(d.Time), d.Actor, d.Reason, human.Time(d.Until))
+			cmdutil.Row(w, deletedName(d), joinTags(d.Tags), human.Time(d.Time), d.Actor, d.Reason, human.Time(d.Until))
 		}
 	})
 }

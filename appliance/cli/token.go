@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config/setting"
 	"skerry.dev/skerry/appliance/plain/human"
 )
@@ -24,7 +25,7 @@ func tokenCommand() *cli.Command {
 					"Every user of this registry can create personal tokens, which are called USER/NAME. Such a\n" +
 					"token never has more permissions than its owner. Administrators of a namespace can create\n" +
 					"tokens for it, which are called NAMESPACE/NAME.",
-				Flags: connectFlags(
+				Flags: cmdutil.ConnectFlags(
 					&cli.StringFlag{
 						Name: "expires", Value: "90d", Usage: "let the token expire after this `TIME`: for example 90d, 12h or never",
 					},
@@ -34,19 +35,19 @@ func tokenCommand() *cli.Command {
 			},
 			{
 				Name: "list", Usage: "list tokens", ArgsUsage: " ",
-				Flags: connectFlags(outputFlag()), Action: tokenList,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: tokenList,
 			},
 			tokenShowCommand(),
 			{
 				Name: "delete", Usage: "delete tokens and revoke their access immediately", ArgsUsage: "NAME…",
-				Flags: connectFlags(), Action: tokenDelete, BashComplete: completeNames(tokens),
+				Flags: cmdutil.ConnectFlags(), Action: tokenDelete, BashComplete: completeNames(tokens),
 			},
 		},
 	}
 }
 
 func tokenCreate(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
@@ -54,7 +55,7 @@ func tokenCreate(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -75,13 +76,13 @@ func parseExpires(s string, now time.Time) (time.Time, error) {
 	}
 	d, err := setting.ParsePeriod(s)
 	if err != nil {
-		return time.Time{}, usagef("--expires %q: expected a duration such as 90d or 12h, or never", s)
+		return time.Time{}, cmdutil.Usagef("--expires %q: expected a duration such as 90d or 12h, or never", s)
 	}
 	return now.Add(d), nil
 }
 
 func tokenList(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -89,8 +90,8 @@ func tokenList(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, tokens, func(w io.Writer) {
-		row(w, "NAME", "EXPIRES", "CREATED", "BY", "ROLES")
+	return cmdutil.Show(c, tokens, func(w io.Writer) {
+		cmdutil.Row(w, "NAME", "EXPIRES", "CREATED", "BY", "ROLES")
 		for _, t := range tokens {
 			expires := "never"
 			if !t.Expires.IsZero() {
@@ -99,18 +100,18 @@ func tokenList(c *cli.Context) error {
 			if t.Expired {
 				expires += " (expired)"
 			}
-			row(w, t.Name, expires, human.Time(t.Created), t.Actor, rolesOf(t))
+			cmdutil.Row(w, t.Name, expires, human.Time(t.Created), t.Actor, rolesOf(t))
 		}
 	})
 }
 
 func tokenDelete(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
-	return eachArg(c, func(name string) error {
-		err := unknown(client.DeleteToken(c.Context, name), "token", name, "token list")
-		return succeeded(c, err, "Deleted the token %s.", name)
+	return cmdutil.EachArg(c, func(name string) error {
+		err := cmdutil.NameNotFound(client.DeleteToken(c.Context, name), "token", name, "token list")
+		return cmdutil.Succeeded(c, err, "Deleted the token %s.", name)
 	})
 }

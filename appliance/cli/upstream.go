@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/mirror/setup"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/tls/certfile"
@@ -23,7 +24,7 @@ func upstreamCommand() *cli.Command {
 		Subcommands: n.verbs(
 			&cli.Command{
 				Name: "list", Usage: "list the upstreams with their state and traffic", ArgsUsage: " ",
-				Flags: connectFlags(outputFlag()), Action: mirrorStatus,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: mirrorStatus,
 			},
 			&cli.Command{
 				Name: "create", Usage: "make this registry a cache of another one", ArgsUsage: "NAME",
@@ -42,13 +43,13 @@ func upstreamCommand() *cli.Command {
 				Name: "edit", Usage: "change the credentials, the CA or other settings of an upstream", ArgsUsage: "NAME",
 				Description: "Without flags, opens the upstream in an editor, for its mirrors and limits.\n" +
 					"--plain-http=false requires TLS again.",
-				Flags: connectFlags(upstreamFlags(
-					&cli.BoolFlag{Name: "anonymous", Usage: "remove the credentials"}, dryRunFlag(), outputFlag(),
+				Flags: cmdutil.ConnectFlags(upstreamFlags(
+					&cli.BoolFlag{Name: "anonymous", Usage: "remove the credentials"}, dryRunFlag(), cmdutil.OutputFlag(),
 				)...), Action: upstreamEdit(n.edit().Action), BashComplete: completeKind(n.kind, ""),
 			},
 			&cli.Command{
 				Name: "test", Usage: "test the connection to an upstream, and its credentials", ArgsUsage: "NAME",
-				Flags: connectFlags(outputFlag()), Action: upstreamTest, BashComplete: completeKind(n.kind, ""),
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: upstreamTest, BashComplete: completeKind(n.kind, ""),
 			},
 		),
 	}
@@ -86,9 +87,9 @@ func upstreamCreate(c *cli.Context) error {
 	q.Force = !changesConnection(c) // scripts prepare registries that have no network yet
 	t, err := setup.ParseTarget(q.Name, q.Registry)
 	if err != nil {
-		return usageError{err}
+		return cmdutil.Usage(err)
 	}
-	if err := setUpUpstream(c, q); !isAbsent(err) {
+	if err := setUpUpstream(c, q); !cmdutil.IsNotFound(err) {
 		return err
 	}
 	if changesConnection(c) {
@@ -110,18 +111,18 @@ func upstreamEdit(editor cli.ActionFunc) cli.ActionFunc {
 		case changesConnection(c):
 			return setUpUpstream(c, q)
 		case q.DryRun:
-			return usagef("--dry-run needs a flag that changes the upstream")
+			return cmdutil.Usagef("--dry-run needs a flag that changes the upstream")
 		}
 		return editor(c)
 	}
 }
 
 func upstreamTest(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -132,17 +133,17 @@ func upstreamTest(c *cli.Context) error {
 	if r.Problem != "" {
 		return errors.New(failedTest(r, "run skerry upstream edit "+r.Name))
 	}
-	return show(c, r, func(w io.Writer) { row(w, r.Passed) })
+	return cmdutil.Show(c, r, func(w io.Writer) { cmdutil.Row(w, r.Passed) })
 }
 
 // upstreamRequest reads NAME, the flags, and the files that they name.
 func upstreamRequest(c *cli.Context) (q api.UpstreamSetup, err error) {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return q, err
 	}
 	for flag, meant := range map[string]string{"ca": "ca", "username": "username", "u": "username"} {
-		if onCommandLine(c, flag) && c.String("server") == "" {
+		if cmdutil.OnCommandLine(c, flag) && c.String("server") == "" {
 			_, _ = fmt.Fprintf(c.App.ErrWriter, "warning: --%s is only for --server; did you mean --upstream-%[1]s?\n", meant)
 		}
 	}
@@ -170,11 +171,11 @@ func upstreamRequest(c *cli.Context) (q api.UpstreamSetup, err error) {
 func upstreamPassword(c *cli.Context, user string) (password string, err error) {
 	switch file := c.String("upstream-password-file"); {
 	case user == "":
-		return "", usagef("give the user name with --upstream-username")
+		return "", cmdutil.Usagef("give the user name with --upstream-username")
 	case file == "" || file == "-":
 		password, err = testedPassword(c, "Password of "+user+": ")
 	default:
-		password, err = givenPassword(file)
+		password, err = cmdutil.GivenPassword(file)
 	}
 	if typo := plain.CheckUTF8([]byte(password)); typo != nil { // the request would carry another character
 		return "", fmt.Errorf("read password: %w", typo)
@@ -187,7 +188,7 @@ func upstreamPassword(c *cli.Context, user string) (password string, err error) 
 
 // setUpUpstream sends q. It prints the result of the test to standard error, and the objects to standard output.
 func setUpUpstream(c *cli.Context, q api.UpstreamSetup) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -196,9 +197,9 @@ func setUpUpstream(c *cli.Context, q api.UpstreamSetup) error {
 	case err != nil:
 		return err
 	case r.Problem == "":
-		row(c.App.ErrWriter, cmp.Or(r.Passed, "The connection was not tested."))
+		cmdutil.Row(c.App.ErrWriter, cmp.Or(r.Passed, "The connection was not tested."))
 	case q.Force:
-		row(c.App.ErrWriter, "warning: "+failedTest(r, "run skerry upstream edit "+r.Name))
+		cmdutil.Row(c.App.ErrWriter, "warning: "+failedTest(r, "run skerry upstream edit "+r.Name))
 	default:
 		return fmt.Errorf("%s\nNothing was stored. To store the settings anyway, add --skip-test", failedTest(r, "use"))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 )
@@ -41,25 +42,25 @@ func userCommand() *cli.Command {
 			userConfirmLeftCommand(),
 			{
 				Name: "list", Usage: "list users", ArgsUsage: " ",
-				Flags: connectFlags(outputFlag()), Action: userList,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: userList,
 			},
 			{
 				Name: "delete", Usage: "delete users and their granted roles", ArgsUsage: "NAME…",
-				Flags: connectFlags(), Action: userDelete, BashComplete: completeNames(accounts),
+				Flags: cmdutil.ConnectFlags(), Action: userDelete, BashComplete: completeNames(accounts),
 			},
 		},
 	}
 }
 
-// passwordFlags is like connectFlags, for commands that set a password. Here --password-file has the new password, and
-// --login-password-file has the password of the login.
+// passwordFlags is like cmdutil.ConnectFlags, for commands that set a password. Here --password-file has the new
+// password, and --login-password-file has the password of the login.
 func passwordFlags(more ...cli.Flag) []cli.Flag {
-	flags := slices.DeleteFunc(connectFlags(), func(f cli.Flag) bool {
+	flags := slices.DeleteFunc(cmdutil.ConnectFlags(), func(f cli.Flag) bool {
 		return slices.Contains(f.Names(), "password-file")
 	})
 	return append(append(flags,
 		&cli.StringFlag{
-			Name: "login-password-file", EnvVars: env("PASSWORD_FILE"),
+			Name: "login-password-file", EnvVars: cmdutil.EnvVars("PASSWORD_FILE"),
 			Usage: "read the password of --username from `FILE` (default: $SKERRY_PASSWORD)",
 		},
 		&cli.StringFlag{Name: "password-file", Usage: "read the new password from `FILE`"},
@@ -67,18 +68,11 @@ func passwordFlags(more ...cli.Flag) []cli.Flag {
 	), more...)
 }
 
-// setsPassword reports whether the command has [passwordFlags], so that --password-file has a new password.
-func setsPassword(c *cli.Context) bool {
-	return slices.ContainsFunc(c.Command.Flags, func(f cli.Flag) bool {
-		return slices.Contains(f.Names(), "login-password-file")
-	})
-}
-
 // newPassword reads the new password from --password-file or standard input. It returns "" if neither flag is set.
 func newPassword(c *cli.Context) (string, error) {
 	file := c.String("password-file")
 	if file != "" && c.Bool("password-stdin") {
-		return "", usagef("--password-file and --password-stdin: choose one")
+		return "", cmdutil.Usagef("--password-file and --password-stdin: choose one")
 	}
 	from := c.App.Reader
 	switch {
@@ -126,7 +120,7 @@ func tellSecret(c *cli.Context, secret, what string) error {
 }
 
 func userAdd(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
@@ -134,7 +128,7 @@ func userAdd(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -152,7 +146,7 @@ func userAdd(c *cli.Context) error {
 }
 
 func userList(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -161,12 +155,12 @@ func userList(c *cli.Context) error {
 		return err
 	}
 	logins := slices.ContainsFunc(users, func(u api.User) bool { return u.LDAP != "" || u.Disabled })
-	return show(c, users, func(w io.Writer) {
+	return cmdutil.Show(c, users, func(w io.Writer) {
 		line := func(cells ...any) {
 			if !logins { // all accounts are local and enabled
 				cells = slices.Delete(cells, 2, 3)
 			}
-			row(w, cells...)
+			cmdutil.Row(w, cells...)
 		}
 		line("NAME", "ADMIN", "LOGIN", "GROUPS", "CREATED")
 		for _, u := range users {
@@ -180,16 +174,17 @@ func userList(c *cli.Context) error {
 }
 
 func userDelete(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
 	users, _ := client.Users(c.Context) // only for a warning, which must not prevent the deletion
-	return eachArg(c, func(name string) error {
-		err := unknown(client.DeleteUser(c.Context, name), "user", name, "user list")
+	return cmdutil.EachArg(c, func(name string) error {
+		err := cmdutil.NameNotFound(client.DeleteUser(c.Context, name), "user", name, "user list")
 		if err == nil && slices.ContainsFunc(users, func(u api.User) bool { return u.Name == name && u.LDAP != "" }) {
-			row(c.App.ErrWriter, "Warning: "+name+" can log in again if the directory allows it. Disable the user there.")
+			cmdutil.Row(c.App.ErrWriter, "Warning: "+name+
+				" can log in again if the directory allows it. Disable the user there.")
 		}
-		return succeeded(c, err, "Deleted the user %s.", name)
+		return cmdutil.Succeeded(c, err, "Deleted the user %s.", name)
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -15,7 +16,7 @@ func userEditCommand() *cli.Command {
 		Name: "edit", Usage: "change a user's groups or administrator flag, or disable the user", ArgsUsage: "NAME",
 		Description: "The user keeps the password, roles and tokens. Changes take effect on the next request.\n" +
 			"   skerry user edit ann --add-group ops --remove-group dev",
-		Flags: connectFlags(
+		Flags: cmdutil.ConnectFlags(
 			&cli.StringSliceFlag{Name: "add-group", Usage: "add the user to `GROUP` (repeatable)"},
 			&cli.StringSliceFlag{Name: "remove-group", Usage: "remove the user from `GROUP` (repeatable)"},
 			&cli.BoolFlag{Name: "admin", Usage: "give the user all permissions; --admin=false revokes them"},
@@ -34,19 +35,20 @@ func userEditOf(c *cli.Context) (api.UserEdit, error) {
 	}
 	switch {
 	case c.IsSet("disable") && c.IsSet("enable"):
-		return q, usagef("--disable and --enable: choose one")
+		return q, cmdutil.Usagef("--disable and --enable: choose one")
 	case c.IsSet("disable"):
 		q.Disabled = new(c.Bool("disable"))
 	case c.IsSet("enable"):
 		q.Disabled = new(!c.Bool("enable"))
 	case q.Admin == nil && len(q.AddGroups)+len(q.RemoveGroups) == 0:
-		return q, usagef("specify a change: --add-group, --remove-group, --admin, --admin=false, --disable or --enable")
+		return q, cmdutil.Usagef("specify a change: --add-group, --remove-group, --admin, --admin=false, " +
+			"--disable or --enable")
 	}
 	return q, nil
 }
 
 func userEdit(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
@@ -54,7 +56,7 @@ func userEdit(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -66,9 +68,9 @@ func userEdit(c *cli.Context) error {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "Warning:", plain.Line(warning))
 	}
 	if !edited.Changed {
-		return succeeded(c, nil, "The user %s is unchanged.", args[0])
+		return cmdutil.Succeeded(c, nil, "The user %s is unchanged.", args[0])
 	}
-	return succeeded(c, nil, "Changed the user %s.", args[0])
+	return cmdutil.Succeeded(c, nil, "Changed the user %s.", args[0])
 }
 
 // warnOfPassword prints a warning if a new password is very short.

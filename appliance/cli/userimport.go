@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -21,7 +22,7 @@ func userImportCommand() *cli.Command {
 			"standard input. The users have no permissions until you grant a role:\n" +
 			"   skerry user import /etc/registry/htpasswd --group developers\n" +
 			"   skerry role grant system:image-pusher --group developers --on '*'",
-		Flags: connectFlags(outputFlag(),
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(),
 			&cli.StringSliceFlag{Name: "group", Usage: "add the users to `GROUP` (repeatable)"},
 		),
 		Action: userImport,
@@ -68,11 +69,11 @@ func readHtpasswd(text []byte) (all []importedUser) {
 }
 
 func userImport(c *cli.Context) error {
-	args, err := wantArgs(c, "FILE")
+	args, err := cmdutil.WantArgs(c, "FILE")
 	if err != nil {
 		return err
 	}
-	text, err := readFile(c, args[0])
+	text, err := cmdutil.ReadFile(c, args[0])
 	if err != nil {
 		return err
 	}
@@ -80,7 +81,7 @@ func userImport(c *cli.Context) error {
 	if len(all) == 0 {
 		return fmt.Errorf("%s has no users; expected a line NAME:HASH for each", args[0])
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -117,7 +118,7 @@ func importUser(c *cli.Context, client *api.Client, u *importedUser) error {
 	return err
 }
 
-// showImportedUsers prints the results. It returns errFound if a line was skipped.
+// showImportedUsers prints the results. It returns cmdutil.ErrFound if a line was skipped.
 func showImportedUsers(c *cli.Context, all []importedUser) error {
 	created := 0
 	for _, u := range all {
@@ -125,22 +126,22 @@ func showImportedUsers(c *cli.Context, all []importedUser) error {
 			created++
 		}
 	}
-	err := show(c, all, func(w io.Writer) {
-		row(w, "LINE", "NAME", "RESULT")
+	err := cmdutil.Show(c, all, func(w io.Writer) {
+		cmdutil.Row(w, "LINE", "NAME", "RESULT")
 		for _, u := range all {
 			if u.Created {
-				row(w, u.Line, u.Name, "created")
+				cmdutil.Row(w, u.Line, u.Name, "created")
 			} else {
-				row(w, u.Line, u.Name, "skipped: "+u.Reason)
+				cmdutil.Row(w, u.Line, u.Name, "skipped: "+u.Reason)
 			}
 		}
 	})
 	if created > 0 {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Created %s. Give permissions with skerry role grant.\n",
-			count(created, "user"))
+			cmdutil.Count(created, "user"))
 	}
 	if err == nil && created < len(all) {
-		return errFound
+		return cmdutil.ErrFound
 	}
 	return err
 }

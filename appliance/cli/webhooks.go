@@ -6,6 +6,8 @@ import (
 	"io"
 
 	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
 // A webhookSummary has the fields of a Webhook that a table shows.
@@ -29,12 +31,12 @@ func showWebhooks(c *cli.Context, v any, items []json.RawMessage) error {
 	if err != nil {
 		return err
 	}
-	return show(c, v, func(w io.Writer) {
+	return cmdutil.Show(c, v, func(w io.Writer) {
 		head := []any{"NAME", "WAITING", "DEAD LETTERS", "AGE"}
 		if wide {
 			head = append(head, "VERSION")
 		}
-		row(w, append(head, "MESSAGE")...)
+		cmdutil.Row(w, append(head, "MESSAGE")...)
 		for _, hook := range all {
 			cells := []any{
 				"webhook/" + hook.Metadata.Name, hook.Status.Waiting, hook.Status.DeadLetters, since(hook.Metadata.Created),
@@ -46,7 +48,7 @@ func showWebhooks(c *cli.Context, v any, items []json.RawMessage) error {
 			if hook.Spec.Suspend {
 				suspended = "suspended"
 			}
-			row(w, append(cells, cmp.Or(suspended, hook.Status.Problem))...)
+			cmdutil.Row(w, append(cells, cmp.Or(suspended, hook.Status.Problem))...)
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/meta"
 )
 
@@ -17,26 +18,26 @@ func whoAmICommand() *cli.Command {
 	return &cli.Command{
 		Name: "whoami", Usage: "show your user name, groups and effective permissions", ArgsUsage: " ",
 		Description: "For the permissions of others, run skerry user show or skerry token show.",
-		Flags:       connectFlags(outputFlag()), Action: whoAmI,
+		Flags:       cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: whoAmI,
 	}
 }
 
 func userShowCommand() *cli.Command {
 	return &cli.Command{
 		Name: "show", Usage: "show the effective permissions of a user", ArgsUsage: "NAME",
-		Flags: connectFlags(outputFlag()), Action: userShow, BashComplete: completeNames(accounts),
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: userShow, BashComplete: completeNames(accounts),
 	}
 }
 
 func tokenShowCommand() *cli.Command {
 	return &cli.Command{
 		Name: "show", Usage: "show the effective permissions of a token", ArgsUsage: "NAME",
-		Flags: connectFlags(outputFlag()), Action: tokenShow, BashComplete: completeNames(tokens),
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: tokenShow, BashComplete: completeNames(tokens),
 	}
 }
 
 func whoAmI(c *cli.Context) error {
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -44,15 +45,15 @@ func whoAmI(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, i, func(w io.Writer) { identityRows(w, i) })
+	return cmdutil.Show(c, i, func(w io.Writer) { identityRows(w, i) })
 }
 
 func userShow(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -60,15 +61,15 @@ func userShow(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return show(c, i, func(w io.Writer) { identityRows(w, i) })
+	return cmdutil.Show(c, i, func(w io.Writer) { identityRows(w, i) })
 }
 
 func tokenShow(c *cli.Context) error {
-	args, err := wantArgs(c, "NAME")
+	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
 		return err
 	}
-	client, err := connect(c)
+	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
 	}
@@ -88,36 +89,36 @@ func tokenShow(c *cli.Context) error {
 	i := api.Identity{
 		Name: t.Name, Kind: meta.SubjectToken, Active: !t.Inactive, Permissions: t.Permissions, Incomplete: caller.Incomplete,
 	}
-	return show(c, i, func(w io.Writer) { identityRows(w, i) })
+	return cmdutil.Show(c, i, func(w io.Writer) { identityRows(w, i) })
 }
 
 func identityRows(w io.Writer, i api.Identity) {
-	row(w, i.Kind+":", i.Name)
+	cmdutil.Row(w, i.Kind+":", i.Name)
 	if i.Method != "" {
-		row(w, "Authentication:", i.Method)
+		cmdutil.Row(w, "Authentication:", i.Method)
 	}
 	if len(i.Groups) > 0 {
-		row(w, "Groups:", strings.Join(i.Groups, ", "))
+		cmdutil.Row(w, "Groups:", strings.Join(i.Groups, ", "))
 	}
-	row(w)
+	cmdutil.Row(w)
 	switch {
 	case !i.Active && i.Kind == meta.SubjectToken:
-		row(w, "No permissions: the token has expired, or its owner cannot log in.")
+		cmdutil.Row(w, "No permissions: the token has expired, or its owner cannot log in.")
 	case !i.Active:
-		row(w, "No permissions: the user cannot log in. skerry user list shows the reason.")
+		cmdutil.Row(w, "No permissions: the user cannot log in. skerry user list shows the reason.")
 	case len(i.Permissions) == 0:
-		row(w, "No role of this registry applies.")
+		cmdutil.Row(w, "No role of this registry applies.")
 	default:
-		row(w, "REPOSITORIES", "PERMISSIONS", "FROM GROUP")
+		cmdutil.Row(w, "REPOSITORIES", "PERMISSIONS", "FROM GROUP")
 	}
 	for _, p := range i.Permissions {
 		if p.Within != "" {
 			p.On += " within " + p.Within
 		}
-		row(w, p.On, strings.Join(p.Actions, ", "), cmp.Or(p.Group, "-"))
+		cmdutil.Row(w, p.On, strings.Join(p.Actions, ", "), cmp.Or(p.Group, "-"))
 	}
 	if i.Active && i.Incomplete {
-		row(w, "The Kubernetes cluster can allow more; see kubectl auth can-i --list.")
+		cmdutil.Row(w, "The Kubernetes cluster can allow more; see kubectl auth can-i --list.")
 	}
 }
 

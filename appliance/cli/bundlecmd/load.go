@@ -1,0 +1,284 @@
+package bundlecmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/airgap/archive"
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
+)
+
+func bundleLoadCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "load",
+		Usage:     "load the images of a bundle into the registry",
+		ArgsUsage: "DIR|FILE...",
+		Description: "Loads bundles of Skerry, and directories and tar archives of other programs: OCI image\n" +
+			"layouts, output of docker save, podman save and skopeo sync, archives of oc-mirror and hauler,\n" +
+			"and the data of distribution's registry, or of OpenShift's mirror registry. Archives may be\n" +
+			"compressed with gzip, zstd, xz or bzip2. If an archive is split into parts, name one part. If\n" +
+			"DIR or FILE has archives, all are loaded. Images keep their source in the name: quay.io/team/app\n" +
+			"becomes REGISTRY/quay.io/team/app, and nginx becomes REGISTRY/docker.io/library/nginx. After\n" +
+			"an interruption, run the same command again to continue. The command skips and lists images\n" +
+			"that are corrupt, that the image policy rejects, or that need an earlier archive. It loads all\n" +
+			"other images and exits with 3. With --registry, it loads into a registry of any vendor, and\n" +
+			"prints mirror sets for OpenShift:\n" +
+			"   skerry bundle load /media/disk --registry harbor.example/mirror",
+		Flags: anyRegistryFlags(
+			trustedKeyFlag(), toFlag(), maxDepthFlag(), nameFlag(), cmdutil.OutputFlag(),
+			&cli.StringFlag{Name: "mirror-sets", Usage: "with --registry, write the objects for OpenShift to `FILE`"},
+			&cli.BoolFlag{
+				Name:  "streams",
+				Usage: "load the images that image streams list from the volume of OpenShift's integrated registry",
+			},
+		),
+		Action: bundleLoad,
+	}
+}
+
+func toFlag() cli.Flag {
+	return &cli.StringFlag{Name: "to", Usage: "put `PREFIX` before all repository names"}
+}
+
+func nameFlag() cli.Flag {
+	return &cli.StringFlag{
+		Name: "name", Usage: "load images without a name as `REPOSITORY` (default: the name of the file)",
+	}
+}
+
+// openSource opens the bundle that the arguments name, or the archives and directories of other programs.
+func openSource(c *cli.Context) (bundle.Source, error) {
+	names := c.Args().Slice()
+	if len(names) > 1 { // a shell has expanded disk/*
+		names = slices.DeleteFunc(names, func(name string) bool { return archive.SystemFile(filepath.Base(name)) })
+	}
+	if len(names) == 0 {
+		return nil, cmdutil.Usagef("%s needs DIR|FILE", c.Command.FullName())
+	}
+	if dir, is := bundle.DirOf(names...); is { // the arguments are files of a bundle, as in disk/*
+		return openBundle(c, dir)
+	}
+	if i := slices.IndexFunc(names, bundle.IsBundle); i >= 0 {
+		if len(names) > 1 {
+			return nil, cmdutil.Usagef("%s is a bundle: load it separately", names[i])
+		}
+		return openBundle(c, names[0])
+	}
+	if c.String("key") != "" {
+		return nil, fmt.Errorf("%s is not a bundle, so it has no signature for --key to verify: "+
+			"use --key '' to load it", names[0])
+	}
+	return archive.OpenAs(c.String("name"), names...)
+}
+
+func bundleLoad(c *cli.Context) error {
+	if c.Bool("streams") {
+		return bundleLoadStreams(c)
+	}
+	from, err := openSource(c)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	m := cmdutil.NewMeter(c, "load")
+	l, err := loader(c, m, false)
+	if err != nil {
+		return err
+	}
+	l.Progress = m.Show
+	r, err := l.Load(c.Context, from)
+	if err != nil {
+		printDamaged(c, r.Damaged)
+		return m.Fail(err)
+	}
+	m.End()
+	result := loaded{LoadReport: r}
+	var unwritten error
+	if c.IsSet("registry") {
+		result.MirrorSets, unwritten = mirrorSets(c, l, from, r.Complete())
+	}
+	asTable := false
+	err = cmdutil.Show(c, result, func(w io.Writer) {
+		asTable = true
+		result.print(w)
+		printAssignedNames(w, from, l)
+		result.printNextSteps(c, w, from)
+	})
+	if err == nil && asTable && result.MirrorSets != "" && c.String("mirror-sets") == "" {
+		_, err = fmt.Fprint(c.App.Writer, "---\n", result.MirrorSets)
+	}
+	cmdutil.PrintNotes(c, archiveNotes(from))
+	printDamaged(c, r.Damaged)
+	for _, one := range r.Rejected {
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "Rejected: %s: %s\n", one.Name, plain.Line(one.Why))
+	}
+	if err = cmp.Or(err, unwritten); err == nil && !r.Complete() {
+		return cmdutil.ErrFound
+	}
+	return err
+}
+
+// loaded is the result of bundle load.
+type loaded struct {
+	bundle.LoadReport
+	MirrorSets string `json:"mirrorSets,omitempty"` // YAML; only with --registry
+}
+
+func (r loaded) print(w io.Writer) {
+	cmdutil.Row(w, "Loaded", cmdutil.Count(r.Manifests, "manifest"), cmdutil.Count(r.Tags, "tag")+" changed")
+	cmdutil.Row(w, "Sent", cmdutil.Count(r.Blobs, "blob"), human.Size(r.Bytes))
+	cmdutil.Row(w, "There before", cmdutil.Count(r.Present, "blob"))
+	for _, tag := range r.Kept {
+		cmdutil.Row(w, "Kept", tag, "a newer bundle has set it")
+	}
+	printPartialIndexes(w, r.Partial)
+	printPolicyRefusals(w, r.Refused)
+	printRefusedTags(w, r.Untagged)
+	printMissingBase(w, r.Lacking)
+}
+
+func (r loaded) printNextSteps(c *cli.Context, w io.Writer, from bundle.Source) {
+	if r.MirrorSets != "" {
+		cmdutil.Row(w, "Next", "on OpenShift, apply "+cmp.Or(c.String("mirror-sets"), "the objects below"))
+	}
+	if c.IsSet("registry") {
+		return
+	}
+	if r.Manifests > 0 {
+		nextStep(w, from, c.String("to"))
+	}
+	if step := graphDataStep(c, from, r.LoadReport); step != "" {
+		cmdutil.Row(w, "Next", step)
+	}
+}
+
+// printDamaged lists the damaged images on standard error.
+func printDamaged(c *cli.Context, all []bundle.Refusal) {
+	if len(all) == 0 {
+		return
+	}
+	w := tabwriter.NewWriter(c.App.ErrWriter, 0, 4, 3, ' ', 0)
+	for _, r := range all {
+		cmdutil.Row(w, "Corrupt", r.Name, r.Why)
+	}
+	_ = w.Flush() // if the write fails, the exit code still shows the problem
+}
+
+// printAssignedNames lists the names given to images that had no name in the archive, and explains how to choose other
+// names.
+func printAssignedNames(w io.Writer, from bundle.Source, l bundle.Loader) {
+	a, is := from.(*archive.Archive)
+	if !is || len(a.Named) == 0 {
+		return
+	}
+	for _, name := range a.Named {
+		cmdutil.Row(w, "Named", l.Into(name), "the archive has no name for it")
+	}
+	cmdutil.Row(w, "", "to choose the names, save the images by their names, as in docker save NAME:TAG, "+
+		"or load with --name")
+}
+
+// nextStep suggests skerry node-config if a loaded repository begins with the host name of another registry. Without
+// that step, container runtimes would still pull such images from the other registry.
+func nextStep(w io.Writer, from bundle.Source, prefix string) {
+	foreign := func(r bundle.Repository) bool {
+		host, _, nested := strings.Cut(strings.TrimPrefix(prefix+"/"+r.Name, "/"), "/")
+		return nested && strings.Contains(host, ".")
+	}
+	if slices.ContainsFunc(from.Repositories(), foreign) {
+		cmdutil.Row(w, "Next", "run skerry node-config on the nodes, so that they pull these images from here")
+	}
+}
+
+// printPartialIndexes lists the indexes of which only some platforms are in the source.
+func printPartialIndexes(w io.Writer, all []bundle.Partial) {
+	for _, p := range all {
+		cmdutil.Row(w, "Partial", p.Name, p.String())
+	}
+}
+
+// printPolicyRefusals lists the images that the image policy refuses, and the remedy.
+func printPolicyRefusals(w io.Writer, all []bundle.Refusal) {
+	for _, r := range all {
+		cmdutil.Row(w, "Refused", r.Name, r.Why)
+	}
+	if len(all) > 0 {
+		cmdutil.Row(w, "", "sign the images and create the bundle again, or change the ConfigMap image-policy; "+
+			"then load it again")
+	}
+}
+
+// printRefusedTags lists the images whose tags the registry refuses, and the remedy.
+func printRefusedTags(w io.Writer, all []bundle.Refusal) {
+	for _, r := range all {
+		cmdutil.Row(w, "No tag", r.Name, r.Why)
+	}
+	if len(all) > 0 {
+		cmdutil.Row(w, "", "these images are available by digest; load this again once their tags can be set")
+	}
+}
+
+// printMissingBase lists the images that depend on an earlier archive, and the remedy.
+func printMissingBase(w io.Writer, all []string) {
+	for _, name := range all {
+		cmdutil.Row(w, "Lacking", name, "neither the archive nor the registry has it")
+	}
+	if len(all) > 0 {
+		cmdutil.Row(w, "", "load the earlier archives first, and then this one again")
+	}
+}
+
+func bundleDiffCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "diff",
+		Usage:       "show what skerry bundle load would change",
+		ArgsUsage:   "DIR|FILE...",
+		Description: "Compares the bundle or archive with the registry, and changes nothing.",
+		Flags:       anyRegistryFlags(trustedKeyFlag(), toFlag(), maxDepthFlag(), nameFlag(), cmdutil.OutputFlag()),
+		Action:      bundleDiff,
+	}
+}
+
+func bundleDiff(c *cli.Context) error {
+	from, err := openSource(c)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	l, err := loader(c, cmdutil.NewMeter(c, "diff"), true)
+	if err != nil {
+		return err
+	}
+	d, err := l.Diff(c.Context, from)
+	if err != nil {
+		return err
+	}
+	err = cmdutil.Show(c, d, func(w io.Writer) {
+		cmdutil.Row(w, "IMAGE", "IS", "WILL BE")
+		for _, n := range d.Names {
+			cmdutil.Row(w, n.Name, cmp.Or(n.Was, "-"), n.Will)
+		}
+		cmdutil.Row(w, fmt.Sprintf("%d new or changed, %d unchanged; at most %d blobs of %s to send",
+			len(d.Names), d.Same, d.Blobs, human.Size(d.Bytes)))
+		printDropped(w, d.Dropped)
+		printPartialIndexes(w, d.Partial)
+		printPolicyRefusals(w, d.Refused)
+		printAssignedNames(w, from, l)
+	})
+	cmdutil.PrintNotes(c, archiveNotes(from))
+	printDamaged(c, d.Damaged)
+	if err == nil && len(d.Damaged) > 0 {
+		return cmdutil.ErrFound
+	}
+	return err
+}

@@ -1,0 +1,166 @@
+package cmdutil
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/build"
+	"skerry.dev/skerry/appliance/nodeconfig"
+	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/tls"
+)
+
+// ThisRegistry is a placeholder host for the registry that a command connects to. [registryTransport] replaces it.
+const ThisRegistry = "this.registry"
+
+// AuthFileFlag returns the flag --authfile, which [Registries] reads.
+func AuthFileFlag() cli.Flag {
+	return &cli.StringFlag{
+		Name: "authfile", EnvVars: []string{"REGISTRY_AUTH_FILE"},
+		Usage: "read credentials for other registries from `FILE` (default: the credentials of podman and docker)",
+	}
+}
+
+// InsecureFlag returns the flag --insecure, which [Registries] reads.
+func InsecureFlag() cli.Flag {
+	return &cli.StringSliceFlag{
+		Name: "insecure", Usage: "allow plain HTTP and any certificate for the registry at `HOST[:PORT]` (repeatable)",
+	}
+}
+
+// Registries returns the sources of images for a command: the registry that it connects to, and other registries with
+// the user's logins.
+func Registries(c *cli.Context) (r bundle.Registries, err error) {
+	client, err := Connect(c)
+	if err != nil {
+		return r, err
+	}
+	r = bundle.Registries{Here: ThisRegistry, Insecure: c.StringSlice("insecure")}
+	r.Mirrors = configuredMirrors()
+	if r.Logins, err = ReadLogins(c.String("authfile")); err != nil {
+		return r, err
+	}
+	network := remote.NewNetwork()
+	r.Client, err = remote.New(remote.Config{
+		Name: "skerry-bundle", Agent: "skerry/" + build.Version(), Trust: TrustAdvice,
+		Transport: func(host string, insecure, sent bool) (http.RoundTripper, error) {
+			if host == ThisRegistry {
+				return bundle.OrCached{RoundTripper: registryTransport{client}}, nil
+			}
+			t, err := ForeignTransport(host, insecure)
+			if err != nil {
+				return nil, err
+			}
+			if !sent {
+				return network.Over(t, ""), nil
+			}
+			return network.Over(t, host), nil
+		},
+	})
+	return r, err
+}
+
+// TrustAdvice returns how a user lets commands trust the CA of the registry called host. See [ForeignCAs].
+func TrustAdvice(host string) string {
+	return fmt.Sprintf("to trust its CA, save the certificate as ~/.config/containers/certs.d/%s/ca.crt; "+
+		"if the registry is a Skerry, run: skerry trust --server https://%[1]s podman", host)
+}
+
+// registryTransport sends requests for [ThisRegistry] to the address of client, with the login of client.
+type registryTransport struct{ client *api.Client }
+
+// RoundTrip implements [http.RoundTripper].
+func (t registryTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	base, err := url.Parse(t.client.Base)
+	if err != nil {
+		return nil, err
+	}
+	to := r.Clone(r.Context())
+	to.URL.Scheme, to.URL.Host, to.Host = base.Scheme, base.Host, base.Host
+	t.client.Authorize(to)
+	answer, err := t.client.HTTP.Transport.RoundTrip(to)
+	if err != nil {
+		return nil, err
+	}
+	answer.Request = r // the caller must see the placeholder host, or the answer looks redirected
+	return answer, nil
+}
+
+// ForeignTransport returns a transport that also trusts the CAs that podman and docker trust for host.
+func ForeignTransport(host string, insecure bool) (*http.Transport, error) {
+	ca, err := ForeignCAs(host)
+	if err != nil {
+		return nil, err
+	}
+	return tls.ForeignTransport(ca, insecure)
+}
+
+// ForeignCAs returns the CA certificates that podman and docker trust for a host.
+func ForeignCAs(host string) (ca []byte, err error) {
+	for _, dir := range []string{
+		filepath.Join(homeDir(), ".config/containers/certs.d"), "/etc/containers/certs.d", "/usr/share/containers/certs.d",
+		"/etc/docker/certs.d",
+	} {
+		files, err := filepath.Glob(filepath.Join(dir, "*", "*.crt"))
+		if err != nil {
+			return nil, err
+		}
+		for _, file := range files {
+			if !naming.SameHost(filepath.Base(filepath.Dir(file)), host) {
+				continue
+			}
+			text, err := plain.ReadFile(file)
+			if err != nil {
+				return nil, fmt.Errorf("read CA certificate: %w", err)
+			}
+			ca = append(append(ca, text...), '\n')
+		}
+	}
+	return ca, nil
+}
+
+// BundleTarget returns the registry of client as the destination of a bundle.
+func BundleTarget(client *api.Client) bundle.Target {
+	return bundle.Target{
+		HTTP: &http.Client{Transport: registryTransport{client}}, Base: "https://" + ThisRegistry,
+		Local: client.Base == LocalBase,
+		Changer: func(ctx context.Context, repository, tag string) (string, error) {
+			history, err := client.History(ctx, repository, tag)
+			if IsForbidden(err) {
+				return "", nil
+			}
+			if err != nil || len(history) == 0 {
+				return "", err
+			}
+			return history[0].Actor, nil
+		},
+	}
+}
+
+// configuredMirrors returns the mirrors of podman. It reads them only when an image of another registry is needed.
+func configuredMirrors() *bundle.Mirrors {
+	read := sync.OnceValues(func() (nodeconfig.PullSources, error) {
+		return nodeconfig.Machine{}.PullSources(homeDir(), os.Getenv("CONTAINERS_REGISTRIES_CONF"))
+	})
+	return &bundle.Mirrors{Configured: func(repository, reference string) (all []bundle.Place, err error) {
+		sources, err := read()
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range sources.Of(repository, reference) {
+			all = append(all, bundle.Place(s))
+		}
+		return all, nil
+	}}
+}

@@ -1,0 +1,282 @@
+package nodecmd
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/nodeconfig"
+)
+
+// ConfigCommand returns skerry node-config.
+func ConfigCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "node-config",
+		Usage:     "configure container runtimes to pull through this registry",
+		ArgsUsage: "[containerd|podman|docker|k3s|rke2|k0s|talos|openshift]... | install-config",
+		Description: "Prints the configuration files for the container runtimes of a machine. With them, a runtime\n" +
+			"pulls images from this registry first, and from the upstream if the registry is unreachable.\n" +
+			"The command also says whether a restart is needed. The files for podman also work for buildah,\n" +
+			"skopeo and CRI-O. For openshift, it prints objects for oc apply, and for talos a patch for\n" +
+			"talosctl. Without arguments, it finds the installed runtimes. With install-config, it prints the\n" +
+			"mirrors and the CA for the installer of OpenShift.\n" +
+			"   skerry node-config install-config >> install-config.yaml\n" +
+			"   skerry node-config --install            # on a machine of the registry\n" +
+			"   skerry node-config --server https://registry.example:5000 --ca ca.crt containerd",
+		Flags: cmdutil.ConnectFlags(
+			&cli.StringFlag{
+				Name: "zone", EnvVars: cmdutil.EnvVars("ZONE"),
+				Usage: "prefer registry nodes in `ZONE` (default: on a node of the registry, the zone of the node)",
+			},
+			&cli.StringSliceFlag{
+				Name:  "host",
+				Usage: "pull from `HOST[:PORT]`, for example a load balancer, instead of the registry's nodes (repeatable)",
+			},
+			&cli.StringSliceFlag{
+				Name: "upstream",
+				Usage: "configure only the upstream `NAME`, or a registry whose images are here (repeatable; default: all, " +
+					"for containerd and K3s also future ones)",
+			},
+			&cli.BoolFlag{Name: "no-cluster-catalogs", Usage: "print no ClusterCatalog, for OpenShift before 4.18"},
+			&cli.BoolFlag{Name: "install", Usage: "write the files on this machine, and keep a copy of the old files"},
+			&cli.BoolFlag{Name: "remove", Usage: "restore the files from before --install"},
+			&cli.StringFlag{
+				Name: "root", Usage: "write below `DIR` instead of /, for example in an image that you build; runs no programs",
+			},
+		),
+		Action: nodeConfig,
+	}
+}
+
+func nodeConfig(c *cli.Context) error {
+	var machine nodeconfig.Machine
+	if root := c.String("root"); root != "" {
+		var err error
+		if machine.Root, err = filepath.Abs(root); err != nil {
+			return err
+		}
+	}
+	runtimes, err := runtimesOf(c, machine)
+	if err != nil {
+		return err
+	}
+	if c.Bool("install") && c.Bool("remove") {
+		return cmdutil.Usagef("--install and --remove: leave out one of them")
+	}
+	if c.Bool("remove") {
+		return removeNodeConfig(c, machine, runtimes)
+	}
+	site, err := siteOf(c, runtimes)
+	if err != nil {
+		return err
+	}
+	client, err := cmdutil.Connect(c)
+	if err != nil {
+		return err
+	}
+	if err := addHere(c, client, &site); err != nil {
+		return err
+	}
+	if err := hostsAlone(site); err != nil {
+		return err
+	}
+	if slices.Contains(runtimes, nodeconfig.K0s) {
+		if site.K0s, err = machine.K0s(); err != nil {
+			return refused(nodeconfig.K0s, err)
+		}
+	}
+	if c.Bool("install") {
+		return installNodeConfig(c, machine, site, runtimes)
+	}
+	return printPlans(c, site, runtimes)
+}
+
+// printPlans prints the plan of each runtime.
+func printPlans(c *cli.Context, site nodeconfig.Site, runtimes []nodeconfig.Runtime) error {
+	for i, r := range runtimes {
+		p := site.Plan(r)
+		if r == nodeconfig.InstallConfig && len(p.Files) == 0 {
+			return errNoRelease
+		}
+		if i > 0 {
+			_, _ = fmt.Fprintln(c.App.Writer)
+		}
+		if err := printPlan(c, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runtimesOf returns the runtimes that the arguments name. Without arguments, it returns the runtimes on this machine;
+// with --remove, only those that an earlier --install has configured.
+func runtimesOf(c *cli.Context, machine nodeconfig.Machine) (runtimes []nodeconfig.Runtime, err error) {
+	writes := c.Bool("install") || c.Bool("remove")
+	if slices.Contains(c.Args().Slice(), string(nodeconfig.InstallConfig)) {
+		if writes || c.NArg() > 1 {
+			return nil, cmdutil.Usagef("install-config only prints a part of install-config.yaml: " +
+				"leave out runtimes, --install and --remove")
+		}
+		return []nodeconfig.Runtime{nodeconfig.InstallConfig}, nil
+	}
+	for _, name := range c.Args().Slice() {
+		r := nodeconfig.Runtime(name)
+		if name == "cri-o" || name == "crio" {
+			r = nodeconfig.Podman
+		}
+		if !slices.Contains(nodeconfig.Runtimes(), r) {
+			return nil, cmdutil.Usagef("runtime %q: expected one of %v, or install-config", name, nodeconfig.Runtimes())
+		}
+		runtimes = append(runtimes, r)
+	}
+	if writes && slices.Contains(runtimes, nodeconfig.OpenShift) {
+		return nil, cmdutil.Usagef("openshift needs cluster objects, not files: print them for oc apply -f -")
+	}
+	if writes && slices.Contains(runtimes, nodeconfig.Talos) {
+		return nil, cmdutil.Usagef("talos has no files to write: print its patch, for talosctl patch machineconfig")
+	}
+	if len(runtimes) == 0 && c.Bool("remove") {
+		return machine.Installed(), nil
+	}
+	if len(runtimes) == 0 {
+		runtimes = machine.Runtimes()
+	}
+	if len(runtimes) == 0 {
+		return nil, cmdutil.Usagef("no container runtime found: specify one of %v", nodeconfig.Runtimes())
+	}
+	return runtimes, nil
+}
+
+// printPlan writes the files of a plan to standard output, and its notes to standard error.
+func printPlan(c *cli.Context, p nodeconfig.Plan) error {
+	for i, f := range p.Files {
+		if i > 0 {
+			_, _ = fmt.Fprintln(c.App.Writer)
+		}
+		if f.Path != "" {
+			what := ""
+			if f.Shared() {
+				what = ", merged with its existing content"
+			}
+			_, _ = fmt.Fprintf(c.App.Writer, "# %s%s\n", f.Path, what)
+		}
+		if _, err := c.App.Writer.Write(f.Content); err != nil {
+			return err
+		}
+	}
+	printActivation(c, p.Runtime, append(p.Notes, p.Needs)...)
+	return nil
+}
+
+// printActivation prints on standard error how a change takes effect in a runtime, and then the notes.
+func printActivation(c *cli.Context, r nodeconfig.Runtime, notes ...string) {
+	_, _ = fmt.Fprintf(c.App.ErrWriter, "%s: %s.\n", r, r.Effect())
+	for _, n := range notes {
+		if strings.Contains(n, "\n") { // a full stop would become part of the line to paste
+			_, _ = fmt.Fprintf(c.App.ErrWriter, "  note: %s\n", n)
+		} else if n != "" {
+			_, _ = fmt.Fprintf(c.App.ErrWriter, "  note: %s.\n", n)
+		}
+	}
+}
+
+func installNodeConfig(
+	c *cli.Context, machine nodeconfig.Machine, site nodeconfig.Site, runtimes []nodeconfig.Runtime,
+) error {
+	here := machine.Root == ""
+	if here {
+		if err := checkEndpoints(c, site); err != nil {
+			return fmt.Errorf("nothing was written: %w", err)
+		}
+	}
+	var plans []nodeconfig.Plan
+	for _, r := range runtimes {
+		plans = append(plans, site.Plan(r))
+	}
+	all, err := installAll(c, machine, plans)
+	for _, done := range all {
+		r := done.plan.Runtime
+		conflicts, lost := machine.Conflicts(r)
+		if tellChanges(c, r, done.changes) {
+			printActivation(c, r, slices.Concat(done.plan.Notes, done.needs, conflicts)...)
+		} else if len(conflicts) > 0 {
+			printActivation(c, r, conflicts...)
+		}
+		if lost && site.Named && err == nil {
+			err = cmdutil.ErrFound // other settings make pulls from a named upstream bypass this registry
+		}
+	}
+	return err
+}
+
+// installed is a plan whose files have been written.
+type installed struct {
+	plan    nodeconfig.Plan
+	changes []nodeconfig.Change
+	needs   []string // changes that the runtime's own configuration still needs
+}
+
+// installAll writes the files of each plan. If one plan fails, the files of all plans are restored. For that, each plan
+// is installed inside the check of the plan before it.
+func installAll(c *cli.Context, machine nodeconfig.Machine, plans []nodeconfig.Plan) (all []installed, err error) {
+	if len(plans) == 0 {
+		return nil, nil
+	}
+	var others error
+	now := installed{plan: plans[0], needs: []string{plans[0].Needs}}
+	now.changes, err = machine.Install(now.plan, func() (err error) {
+		if machine.Root == "" {
+			if now.needs, err = checkWithRuntime(c.Context, now.plan.Runtime); err != nil {
+				return err
+			}
+		}
+		all, others = installAll(c, machine, plans[1:])
+		return others
+	})
+	switch {
+	case others != nil:
+		return nil, err // err names the failed runtime already
+	case err != nil:
+		return nil, refused(now.plan.Runtime, err)
+	}
+	return append([]installed{now}, all...), nil
+}
+
+func removeNodeConfig(c *cli.Context, machine nodeconfig.Machine, runtimes []nodeconfig.Runtime) error {
+	var left error
+	for _, r := range runtimes {
+		changes, err := machine.Remove(r)
+		if err != nil {
+			return refused(r, err)
+		}
+		if tellChanges(c, r, changes) {
+			printActivation(c, r)
+		}
+		if slices.ContainsFunc(changes, func(f nodeconfig.Change) bool { return f.Done == nodeconfig.Left }) {
+			left = cmdutil.ErrFound
+		}
+	}
+	return left
+}
+
+// tellChanges prints the result for each file, and reports whether any file has changed.
+func tellChanges(c *cli.Context, r nodeconfig.Runtime, changes []nodeconfig.Change) (changed bool) {
+	for _, f := range changes {
+		cmdutil.Row(c.App.Writer, r, f.Done, f.Path)
+		changed = changed || f.Done != nodeconfig.Unchanged && f.Done != nodeconfig.Left
+	}
+	return changed
+}
+
+func refused(r nodeconfig.Runtime, err error) error {
+	if errors.Is(err, fs.ErrPermission) {
+		err = fmt.Errorf("%w: run it as root (with sudo)", err)
+	}
+	return fmt.Errorf("node-config for %s: %w", r, err)
+}

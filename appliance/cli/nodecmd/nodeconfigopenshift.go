@@ -1,0 +1,88 @@
+package nodecmd
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/nodeconfig"
+	"skerry.dev/skerry/appliance/remote"
+)
+
+// errNoRelease is the error of node-config install-config for a registry from which nothing can be installed.
+var errNoRelease = errors.New("the registry has no release of OpenShift, and no upstream for quay.io: " +
+	"load a release with skerry bundle load, or leave out --upstream")
+
+// addCatalogs adds the operator catalogs to site, and the source registries of archives of oc-mirror.
+func addCatalogs(c *cli.Context, client *api.Client, site *nodeconfig.Site) error {
+	setup, err := client.Catalogs(c.Context)
+	for _, host := range setup.Registries {
+		known := slices.ContainsFunc(site.Upstreams, func(u nodeconfig.Upstream) bool {
+			return u.Registry == host || u.Name == host
+		})
+		if !known && !site.Named && cmdutil.HostPattern().MatchString(host) {
+			site.Upstreams = append(site.Upstreams, nodeconfig.Upstream{Name: remote.Place(host), Registry: host})
+		}
+	}
+	slices.SortStableFunc(setup.Catalogs, func(a, b api.Catalog) int { return a.Since.Compare(b.Since) })
+	for _, catalog := range setup.Catalogs {
+		image := catalog.Image()
+		if catalog.Filtered {
+			site.FilteredCatalogs = append(site.FilteredCatalogs, image)
+		}
+		site.Catalogs = append(site.Catalogs, image)
+		if catalog.FileBased && !c.Bool("no-cluster-catalogs") {
+			site.ClusterCatalogs = append(site.ClusterCatalogs, image)
+		}
+	}
+	return err
+}
+
+// addUpdates adds the update service of the registry to site.
+func addUpdates(c *cli.Context, client *api.Client, site *nodeconfig.Site) error {
+	u, err := client.UpdateSetup(c.Context)
+	if f := new(api.Failure); errors.As(err, &f) && f.Code == http.StatusNotFound {
+		return nil // an older server has no update service
+	}
+	site.Updates = nodeconfig.Updates(u)
+	return err
+}
+
+// addReleases adds the releases of OpenShift in the registry to site. It warns of releases that are not complete.
+func addReleases(c *cli.Context, client *api.Client, site *nodeconfig.Site) error {
+	warn := func(format string, args ...any) {
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "Warning: "+format+".\n", args...)
+	}
+	releases, err := client.Releases(c.Context)
+	if f := new(api.Failure); errors.As(err, &f) && f.Code == http.StatusNotFound {
+		warn("the server is too old to find releases of OpenShift. If oc-mirror or oc adm release mirror has brought " +
+			"a release, its mirrors are missing here: upgrade the server before you apply this")
+		return nil
+	}
+	for _, r := range releases {
+		if r.Problem != "" {
+			warn("%s:%s gets no mirrors: %s. Load the release again, or delete the tag", r.Repository, r.Tag, r.Problem)
+		}
+		release := nodeconfig.Release{
+			Repository: string(r.Repository), Components: map[string][]string{}, Digest: r.Digest.String(),
+			Signatures: r.Signatures,
+		}
+		for _, s := range r.Sources {
+			release.Components[s.Name] = nil
+			for _, repository := range s.Repositories {
+				release.Components[s.Name] = append(release.Components[s.Name], string(repository))
+			}
+			if s.Missing > 0 && !site.Fetches(s.Name) {
+				warn("%s:%s lacks %d of its %d components from %s. Load the release again",
+					r.Repository, r.Tag, s.Missing, s.Components, s.Name)
+			}
+		}
+		site.Releases = append(site.Releases, release)
+	}
+	return err
+}
