@@ -63,7 +63,6 @@ func (p *Peers) open(l net.Listener, public *cryptotls.Config) *muxListener {
 		clients: make(chan net.Conn), closed: make(chan struct{}), arriving: map[*pendingConn]struct{}{},
 	}
 	d.setPublicConfig(public)
-	unsentSum() // now, because an idle process lowers its memory limit
 	p.mu.Lock()
 	closed := p.closed
 	if !closed {

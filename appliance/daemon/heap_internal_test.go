@@ -3,7 +3,6 @@ package daemon
 import (
 	"log/slog"
 	"math"
-	"math/rand/v2"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
@@ -51,31 +50,4 @@ func TestALargeHeapDoesNotDouble(t *testing.T) {
 		}
 	}
 	runtime.KeepAlive(live)
-}
-
-func TestOnlyAnIdleHeapIsPacedByALimit(t *testing.T) {
-	const configured = 1 << 40
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(configured))
-	defer debug.SetGCPercent(debug.SetGCPercent(100))
-	random := rand.New(rand.NewPCG(1, 2))
-	pauses := []time.Duration{time.Second, time.Minute, 2 * time.Minute, time.Hour}
-	p := heapPacer{collected: time.Now()}
-	var earlier time.Duration
-	for range 200 {
-		pause := pauses[random.IntN(len(pauses))]
-		started := random.IntN(10) == 0
-		p.started.Store(started)
-		p.pace(p.collected.Add(pause))
-		if started {
-			earlier, pause = time.Hour, time.Hour
-		}
-		idle := min(earlier, pause) >= 2*time.Minute
-		if limit := debug.SetMemoryLimit(-1); limit > configured || (limit < configured) != idle {
-			t.Fatalf("after pauses of %v and %v, the limit is %d", earlier, pause, limit)
-		}
-		if !idle && bytesOf("/gc/gogc:percent") < growthPercent {
-			t.Fatalf("after pauses of %v and %v, nothing starts a collection", earlier, pause)
-		}
-		earlier = pause
-	}
 }

@@ -53,7 +53,7 @@ func Serve(ctx context.Context, cfg Config) error {
 }
 
 func serveUnder(ctx context.Context, cfg Config, supervisor *supervisor) (err error) {
-	heap := paceHeap()
+	paceHeap()
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
@@ -95,7 +95,7 @@ func serveUnder(ctx context.Context, cfg Config, supervisor *supervisor) (err er
 	}
 	p.log.InfoContext(ctx, "serving", serving...)
 	defer time.AfterFunc(startRush, returnProgramPages).Stop()
-	defer time.AfterFunc(startTail, heap.endStart).Stop()
+	defer time.AfterFunc(startTail, returnProgramPages).Stop()
 	if err = p.runAppliance(ctx); err == nil {
 		p.log.InfoContext(ctx, "stopped") // after a crash, the log lacks this line
 	}
