@@ -13,6 +13,10 @@ import (
 // wakeMax is how long a request waits for the check of a disk, which may hang.
 const wakeMax = 250 * time.Millisecond
 
+// testWriteEvery is how often the disk is tested by a write. A hung write counts as a stall after at most 32 seconds,
+// so a node without pushes notices a hung disk within 90 seconds.
+const testWriteEvery = 55 * time.Second
+
 // A diskPacer times the checks of the disk. They are rarer on an idle node. A request then waits for a new check, so
 // that its response does not depend on an old one (I15).
 type diskPacer struct {
@@ -20,6 +24,7 @@ type diskPacer struct {
 	request chan struct{}                 // has a value if a request has begun since the last pause; immutable
 	mounted chan struct{}                 // has a value if the mounts have changed since the last pause; immutable
 	check   atomic.Pointer[chan struct{}] // closed after the next check; nil unless the node is idle
+	tested  atomic.Pointer[time.Time]     // the last test write; nil before the first one
 
 	lastWork time.Time // owned by the caller of next
 }
@@ -65,6 +70,23 @@ func (p *diskPacer) checked() {
 	}
 }
 
+// noteTestWrite records that a test write has succeeded.
+func (p *diskPacer) noteTestWrite() { p.tested.Store(new(time.Now())) }
+
+// untilTestWrite returns the time until the next test write is due.
+func (p *diskPacer) untilTestWrite() time.Duration {
+	last := p.tested.Load()
+	if last == nil {
+		return 0
+	}
+	return testWriteEvery - time.Since(*last)
+}
+
+// restTime returns the pause of an idle node. It ends when a test write is due. A failed one is repeated each second.
+func (p *diskPacer) restTime() time.Duration {
+	return min(wait.RestTime(p.lastWork), max(p.untilTestWrite(), time.Second))
+}
+
 // next waits until the next check is due. It returns false if ctx ends first. It notifies activity if the node is busy
 // or has requests. Closing changed ends a rest.
 func (p *diskPacer) next(ctx context.Context, busy bool, changed <-chan struct{}, activity *wait.Signal) bool {
@@ -90,7 +112,7 @@ func (p *diskPacer) next(ctx context.Context, busy bool, changed <-chan struct{}
 		p.noteRequest() // more requests are likely to follow
 	case <-changed:
 	case <-p.mounted:
-	case <-time.After(wait.RestTime(p.lastWork)):
+	case <-time.After(p.restTime()):
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil

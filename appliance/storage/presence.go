@@ -17,13 +17,8 @@ import (
 	"skerry.dev/skerry/blobstore/stall"
 )
 
-const (
-	// thoroughEvery is how often the blobs on the disk are compared with the metadata. In a cluster, the disk is also
-	// tested by a write then, so that the other nodes can take over.
-	thoroughEvery = time.Minute
-	// singleTestEvery is the least time between the test writes of a single node, because they wear out flash memory.
-	singleTestEvery = 5*time.Minute + thoroughEvery/2
-)
+// thoroughEvery is how often the blobs on the disk are compared with the metadata.
+const thoroughEvery = time.Minute
 
 // errUndecided is the state of a directory without a known mark until the metadata is open.
 var errUndecided = errors.New("it has not been compared with the metadata yet")
@@ -42,9 +37,8 @@ type missingError struct{ error }
 
 // presence is what a node knows about the directory of its blobs (ADR 58).
 type presence struct {
-	mu       sync.Mutex     // held during a check; guards the next three
+	mu       sync.Mutex     // held during a check; guards the next two
 	thorough time.Time      // of the last thorough check
-	tested   time.Time      // of the last periodic test write
 	logged   problem.Reason // the last problem in the log; "" after the disk is back
 
 	trouble       atomic.Pointer[problem.Problem] // nil if the last check found nothing
@@ -90,7 +84,7 @@ func (s *Store) checkDisk() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	thorough := time.Since(p.thorough) >= thoroughEvery-time.Second/2 // the last one ended after its tick
-	write := thorough && (time.Since(p.tested) >= singleTestEvery || s.Meta == nil || !s.Cluster.SingleNode())
+	write := s.Meta == nil || s.pacer.untilTestWrite() <= 0
 	attached, err := s.attachDisk(write)
 	exhausted := datadir.NoDescriptors(err)
 	if before := p.noDescriptors.Swap(exhausted); exhausted && !before {
@@ -104,7 +98,7 @@ func (s *Store) checkDisk() {
 		return
 	}
 	if write {
-		p.tested = time.Now()
+		s.pacer.noteTestWrite()
 	}
 	if p.logged != "" {
 		s.Log.Info("the disk for blobs is in use again", "dir", s.blobsDir())
