@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,15 +18,16 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// idleSettle is how long the work of a start lasts.
-const idleSettle = 20 * time.Second
+const (
+	idleSettle = 20 * time.Second // how long the work of a start lasts
+	probeEvery = 5 * time.Second  // as the readiness probe of the StatefulSet
+)
 
-// An idleBench measures what servers cost without clients.
+// An idleBench measures what servers cost without pulls and pushes.
 type idleBench struct {
-	dir    string
-	kills  int
-	settle time.Duration // of single servers
-	span   time.Duration // of the measurement of single servers
+	dir   string
+	kills int
+	span  time.Duration // of a measurement
 }
 
 // benchIdle prints the costs of an idle server, and the failover and traffic of three idle nodes.
@@ -34,11 +36,10 @@ func benchIdle(ctx context.Context, opts Options, stdout, progress io.Writer) (e
 	if err != nil {
 		return err
 	}
-	// A new registry runs its first jobs within ten minutes. The span has two disk tests.
-	b := idleBench{settle: 11 * time.Minute, span: 12 * time.Minute, kills: 30}
+	// Go collects garbage every two minutes, so the span must be a multiple of that.
+	b := idleBench{span: 2 * time.Minute, kills: 30}
 	if opts.Quick {
 		b.kills = 3
-		b.settle = idleSettle
 		b.span = 30 * time.Second
 	}
 	if b.dir, err = makeWorkspace(opts.Dir, "idle-"); err != nil {
@@ -46,9 +47,9 @@ func benchIdle(ctx context.Context, opts Options, stdout, progress io.Writer) (e
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
 	if opts.Rows.MatchString("single") {
-		fmt.Fprintln(progress, "watching single servers for", b.settle+b.span)
-		const head = "| One server | CPU a second | Wake-ups a second | Syncs an hour | Written an hour |\n" +
-			"|---|---|---|---|---|\n"
+		fmt.Fprintln(progress, "watching single servers for", idleSettle+b.span)
+		const head = "| One server | CPU a second | Without probes | Wake-ups a second | Syncs an hour | " +
+			"Written an hour |\n|---|---|---|---|---|---|\n"
 		if err := sideBySide(ctx, kinds, head, b.single, stdout); err != nil {
 			return err
 		}
@@ -107,9 +108,10 @@ func sideBySide(
 	return nil
 }
 
-// single returns the row of a kind. The syncs are those of a second server, because strace adds CPU time.
+// single returns the row of a kind, from three servers. One gets probes, and one gets no request. The third has its
+// syncs counted, because strace adds CPU time.
 func (b idleBench) single(ctx context.Context, kind Kind) (string, error) {
-	var servers [2]*Server
+	var servers [3]*Server
 	for i := range servers {
 		s, err := start(ctx, kind, filepath.Join(b.dir, fmt.Sprint(kind.Name, i)), clientOptions{TLS: true})
 		if err != nil {
@@ -122,17 +124,42 @@ func (b idleBench) single(ctx context.Context, kind Kind) (string, error) {
 		s.client.close()
 		servers[i] = s
 	}
-	if err := rest(ctx, b.settle); err != nil {
+	if err := rest(ctx, idleSettle); err != nil {
 		return "", err
 	}
-	var used idleCost
-	synced, err := syncs(ctx, servers[1], b.dir, func() (err error) {
-		used, err = costDuring(ctx, servers[:1], b.span)
-		return err
+	var probed, quiet idleCost
+	synced, err := syncs(ctx, servers[2], b.dir, func() error {
+		g, ctx := errgroup.WithContext(ctx)
+		g.Go(func() error { return probeDuring(ctx, servers[0], b.span) })
+		for i, cost := range []*idleCost{&probed, &quiet} {
+			g.Go(func() (err error) {
+				*cost, err = costDuring(ctx, servers[i:i+1], b.span)
+				return err
+			})
+		}
+		return g.Wait()
 	})
 	seconds, hours := b.span.Seconds(), b.span.Hours()
-	return fmt.Sprintf("| %s | %.2f ms | %.1f | %.0f | %s |\n", kind.Name, 1000*used.cpu.Seconds()/seconds,
-		float64(used.wakeups)/seconds, float64(synced)/hours, cmp.Or(size(float64(used.written)/hours), "0")), err
+	return fmt.Sprintf("| %s | %.2f ms | %.2f ms | %.1f | %.0f | %s |\n", kind.Name,
+		1000*probed.cpu.Seconds()/seconds, 1000*quiet.cpu.Seconds()/seconds, float64(probed.wakeups)/seconds,
+		float64(synced)/hours, cmp.Or(size(float64(probed.written)/hours), "0")), err
+}
+
+// probeDuring probes the readiness of s as a kubelet does: without credentials, and each time on a new connection.
+func probeDuring(ctx context.Context, s *Server, span time.Duration) error {
+	kubelet := newClient(strings.TrimPrefix(s.client.base, "https://"), clientOptions{TLS: true})
+	probe := request{method: http.MethodGet, path: s.kind.ready[len(s.kind.ready)-1]}
+	for range span / probeEvery {
+		next := time.Now().Add(probeEvery)
+		if _, err := kubelet.expect(ctx, probe, http.StatusOK, io.Discard); err != nil {
+			return s.explain(err)
+		}
+		kubelet.close()
+		if err := rest(ctx, time.Until(next)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // failover returns the row with the times from the kill of an idle leader to the next acknowledged write.
@@ -161,7 +188,7 @@ func (b idleBench) clusters(ctx context.Context, kinds []Kind, out io.Writer) er
 	fmt.Fprint(out, "| Three nodes | Joined by | Traffic a day | CPU a second |\n|---|---|---|---|\n")
 	for _, kind := range kinds {
 		for _, way := range []string{"token", "peers"} {
-			span := min(b.span, 5*time.Minute)
+			span := min(b.span, time.Minute)
 			used, err := b.cluster(ctx, kind, way, span)
 			if err != nil {
 				return fmt.Errorf("measure %s, joined by %s: %w", kind.Name, way, err)
