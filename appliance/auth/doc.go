@@ -12,7 +12,7 @@
 // signature. The permissions always come from the current policy.
 //
 // Passwords that people choose are stored as bcrypt hashes, or as PBKDF2 in FIPS mode. Secrets that Skerry generates
-// have 130 random bits, so a fast hash is safe for them (ADR 8).
+// have 130 random bits, so a fast hash is safe for them (ADR 11).
 // A wrong password takes the same time whether its account exists or not.
 //
 // Failed logins of other clients do not lock out a client with the right credentials. Generated secrets and signatures

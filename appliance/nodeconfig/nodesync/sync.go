@@ -4,7 +4,7 @@
 //	read the Service and the CA → try them → write /etc/hosts and certs.d → check that the runtime reads certs.d
 //
 // Only an address and a CA that work are written. The files outlast the process, because a machine needs them at a
-// cold start (ADR 110).
+// cold start (ADR 41).
 package nodesync
 
 import (

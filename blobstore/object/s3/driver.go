@@ -1,5 +1,5 @@
 // Package s3 is the driver for Amazon S3 and compatible services. It implements the storage driver of distribution
-// with the AWS SDK (ADR 78).
+// with the AWS SDK (ADR 17).
 package s3
 
 import "skerry.dev/skerry/blobstore/object/backend"
