@@ -110,6 +110,18 @@ func (m *memory) away(s *site, k *contact, now time.Time) bool {
 	return time.Since(m.began) > s.awayTimeout() || now.Sub(k.Seen) > s.awayTimeout()+seenEvery+pages*saveEvery
 }
 
+// predates reports whether a connected site made a report before this term. An earlier leader may have sent the site
+// another state since, and may have lost the later reports.
+func (m *memory) predates(k *contact, now time.Time) bool {
+	if k.Disk {
+		return false
+	}
+	if !k.Written.IsZero() && now.Sub(k.Seen) > time.Since(m.began) { // a disk has brought the report
+		return true
+	}
+	return k.heard.IsZero()
+}
+
 // turn gives a site a turn to fetch for a rollout, or ends its turn, and reports whether the site has one.
 func (m *memory) turn(r *rollout, s *site, wants bool) bool {
 	holders, now := m.turns[r.Name], time.Now()

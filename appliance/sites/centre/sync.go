@@ -65,7 +65,7 @@ func (c *Centre) Sync(ctx context.Context, q Sync) (state sites.State, err error
 	c.reported.Notify()
 	state.Turns = c.memory.giveTurns(s, rollouts, r)
 	c.mu.Unlock()
-	if urgent { // the next leader must not show the site as ready
+	if urgent { // the next leader must know what the site has lost
 		if err := c.save(ctx, pageOf(s.name)); err != nil {
 			c.Log.WarnContext(ctx, "cannot save the reports of sites", "err", err)
 		}

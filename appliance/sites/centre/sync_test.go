@@ -63,3 +63,41 @@ func TestARepeatedDiskOutdatesAReportThatCameOverTheLink(t *testing.T) {
 		}
 	})
 }
+
+func TestARollbackAfterACrashDoesNotReviveAnEarlierReport(t *testing.T) {
+	sitestest.Run(t, func(w *sitestest.World) {
+		shop := w.NewSite("shop", nil)
+		shop.Join(false)
+		w.Centre.EditRollout("all", func(spec *resource.RolloutSpec) {
+			spec.Images = []resource.RolloutImages{{Repository: "app"}}
+		})
+		publish := func(r release, messages int64) {
+			w.Must(w.Centre.Push("app", r.Image, "stable"))
+			w.Pass(time.Second)
+			shop.Messages.Store(messages)
+			shop.Restart()
+			w.Pass(time.Second)
+		}
+		want := func(when, state string) {
+			if row, err := w.Centre.Site(w.T.Context(), "shop"); err != nil || row.State != state {
+				w.T.Errorf("%s: the site is %s (%v), want %s", when, row.State, err, state)
+			}
+		}
+		good, bad := releases[0], releases[1]
+		w.Must(w.Centre.Push("app", bad.Image, bad.tag)) // so the site can move the tag without a download
+		publish(good, sitestest.Plenty)
+		w.Pass(5 * time.Second) // the report is saved
+		want("before the crash", api.StateReady)
+		disk, err := shop.Agent.ReadDisk(w.T.Context(), api.CentreDiskRequest{})
+		w.Must(err)
+		publish(bad, 4) // the state and its revision arrive, and the next report is lost
+		w.Centre.Restart()
+		publish(good, 0)
+		want("after the rollback", api.StateWaiting)
+		_, err = w.Centre.Report(w.T.Context(), disk.Report)
+		w.Must(err)
+		want("after an old report on a disk", api.StateWaiting)
+		publish(good, sitestest.Plenty)
+		want("after a new report", api.StateReady)
+	})
+}

@@ -97,6 +97,13 @@ func (t *table) lastContact(s *site) (k *contact, away bool) {
 	return k, k != nil && !k.Disk && t.centre.memory.away(s, k, t.now)
 }
 
+// predates is [memory.predates].
+func (t *table) predates(k *contact) bool {
+	t.centre.mu.Lock()
+	defer t.centre.mu.Unlock()
+	return t.centre.memory.predates(k, t.now)
+}
+
 // doubt lets a row wait if the site may have changed since its last report.
 func (t *table) doubt(row *api.SiteStatus, last *contact) {
 	if last.outdated(t.epoch) {
@@ -104,6 +111,10 @@ func (t *table) doubt(row *api.SiteStatus, last *contact) {
 	}
 	if last.overtaken && row.State == api.StateReady {
 		sites.Worsen(row, api.StateWaiting, "the site has not reported since it got another state")
+	}
+	if row.State == api.StateReady && t.predates(last) {
+		sites.Worsen(row, api.StateWaiting,
+			"the state is unknown until the site reports again, because the centre has restarted or has a new leader")
 	}
 	if last.Restored {
 		sites.Worsen(row, api.StateWaiting, "the site was restored; the report on its next disk counts")
