@@ -42,6 +42,7 @@ func TestAQuotaHoldsFromItsObjectToItsDeletion(t *testing.T) {
 		}
 	}
 	refused("v1", "exceeded quota team: ")
+	refused("v1", "old revisions of tags count until an ImagePruner deletes them")
 	n.want(http.StatusCreated, http.MethodPut, "/v2/team/app/manifests/v2", manifestType, manifestOf([]byte("first")))
 
 	shown := n.want(http.StatusOK, http.MethodGet, quotaPath, "", nil)

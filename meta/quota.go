@@ -182,7 +182,11 @@ func (e *QuotaError) Error() string {
 	if e.Asked > 0 {
 		text += fmt.Sprintf(", %s more needed", amount(e.Asked))
 	}
-	return text + "; delete " + remove + ", or ask " + cmp.Or(e.Contact, "an administrator") + " for a higher " + higher
+	text += "; delete " + remove + ", or ask " + cmp.Or(e.Contact, "an administrator") + " for a higher " + higher
+	if remove == "images" {
+		text += "; old revisions of tags count until an ImagePruner deletes them"
+	}
+	return text
 }
 
 // quotasOf returns the quotas that apply to a repository.

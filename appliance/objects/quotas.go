@@ -196,5 +196,6 @@ func quotaText(names []string) string {
 	if len(names) > shown {
 		text += fmt.Sprintf(" and %d more", len(names)-shown)
 	}
-	return text + ": delete unused images, or raise spec.hard. Run: skerry get resourcequota"
+	return text + ": delete unused images, or raise spec.hard. " +
+		"Old revisions of tags use storage until an ImagePruner deletes them. Run: skerry get resourcequota"
 }
