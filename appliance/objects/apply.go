@@ -190,12 +190,19 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 		return applied, err
 	}
 	applied.Document = shown
-	if k.Name == resource.RolloutKind {
-		applied.Warnings, err = o.rolloutWarnings(d, old.Doc, shown, dryRun)
-		return applied, err
-	}
-	applied.Warnings, err = resource.Warnings(shown)
+	applied.Warnings, err = o.warnings(d, old.Doc, shown, dryRun)
 	return applied, err
+}
+
+// warnings returns the warnings for an applied object. shown has its status.
+func (o *Objects) warnings(d resource.Document, old, shown []byte, dryRun bool) ([]string, error) {
+	switch d.Kind.Name {
+	case resource.RolloutKind:
+		return o.rolloutWarnings(d, old, shown, dryRun)
+	case resource.ScannerKind:
+		return o.scannerWarnings(shown)
+	}
+	return resource.Warnings(shown)
 }
 
 // keepInForce saves the Config that stays in force when the object becomes Unmanaged. It must run before the object is

@@ -79,6 +79,9 @@ func (o *Objects) rolloutWarnings(d resource.Document, old, shown []byte, dryRun
 		stops = []string{r.Status.State + ": " + r.Status.Problem}
 	}
 	all, err := d.RolloutWarnings(old)
+	if spec, err := o.Scanner(); err == nil && o.mixesDatabase(r, spec) { // the status reports an unreadable Scanner
+		all = append(all, mixedWarning(r, spec))
+	}
 	return append(all, stops...), err
 }
 
@@ -88,6 +91,13 @@ func (o *Objects) hasRepositoryFor(entry resource.RolloutImages) bool {
 	if !pattern {
 		return o.hasRepository(meta.RepoName(name))
 	}
-	next, _, err := o.Meta.Repositories(name+"/", 1)
-	return err != nil || len(next) > 0 && strings.HasPrefix(string(next[0]), name+"/")
+	return o.hasRepositoryBelow(name, "")
+}
+
+// hasRepositoryBelow reports whether a namespace has a repository other than except. It returns true after an error.
+func (o *Objects) hasRepositoryBelow(namespace string, except meta.RepoName) bool {
+	next, _, err := o.Meta.Repositories(namespace+"/", 2)
+	return err != nil || slices.ContainsFunc(next, func(repo meta.RepoName) bool {
+		return repo != except && strings.HasPrefix(string(repo), namespace+"/")
+	})
 }

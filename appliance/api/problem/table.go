@@ -276,6 +276,8 @@ var (
 	ScanLayersUnread        = row("ScanLayersUnread", Warning, Scans, "Some layers could not be scanned.")
 	ScanNodeReplaced        = row("ScanNodeReplaced", Note, Scans, "Another node scans than the Scanner names.")
 
+	RolloutMixesDatabase = row("RolloutMixesDatabase", Warning, Scans,
+		"A rollout mixes the vulnerability database with other images.")
 	CriticalImagesInUse = row("CriticalImagesInUse", Warning, Scans,
 		"Images in use have a critical vulnerability that has a fix.")
 	ScansUnavailable = row("ScansUnavailable", Warning, Scans,
