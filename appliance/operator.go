@@ -93,5 +93,13 @@ func (o operator) Check(ctx context.Context, found func(meta.Problem)) error {
 func (o operator) TagRules(context.Context) ([]meta.TagRule, error) { return o.a.meta.TagRules() }
 
 func (o operator) SetTagRules(ctx context.Context, was string, rules []meta.TagRule, actor string) error {
-	return o.a.objects.SetTagRules(ctx, was, rules, actor)
+	added, err := o.a.objects.SetTagRules(ctx, was, rules, actor)
+	if err != nil {
+		return err
+	}
+	for _, rule := range added {
+		o.a.cache.WarnAboutRule(ctx, rule)
+		o.a.sites.AsSite.WarnAboutRule(ctx, rule)
+	}
+	return nil
 }

@@ -13,15 +13,17 @@ import (
 // rulesLock is the lock for changes of the rules for immutable tags.
 const rulesLock = "tag-rules"
 
-// SetTagRules implements [api.Operator].
-func (o *Objects) SetTagRules(ctx context.Context, was string, rules []meta.TagRule, actor string) error {
+// SetTagRules is [api.Operator.SetTagRules]. It also returns the rules that are new.
+func (o *Objects) SetTagRules(
+	ctx context.Context, was string, rules []meta.TagRule, actor string,
+) (added []meta.TagRule, err error) {
 	for i, r := range rules {
 		if r.Repositories == "" || r.Tags == "" {
-			return fmt.Errorf("%w: rule %d needs a pattern for repositories and one for tags; * matches all",
+			return nil, fmt.Errorf("%w: rule %d needs a pattern for repositories and one for tags; * matches all",
 				api.ErrInvalid, i+1)
 		}
 	}
-	return o.Meta.Locked(ctx, rulesLock, func(ctx context.Context) error {
+	err = o.Meta.Locked(ctx, rulesLock, func(ctx context.Context) error {
 		now, err := o.Meta.TagRules()
 		if err != nil {
 			return err
@@ -29,12 +31,13 @@ func (o *Objects) SetTagRules(ctx context.Context, was string, rules []meta.TagR
 		if was != "" && was != api.TagRulesVersion(now) {
 			return fmt.Errorf("%w: the rules were changed meanwhile; try again", api.ErrConflict)
 		}
-		for _, r := range rules {
-			err := naming.CheckTagRule(r.Repositories, r.Tags, r.Except)
-			if err != nil && !slices.Contains(now, r) { // a stored rule must not block other changes
+		added = slices.DeleteFunc(slices.Clone(rules), func(r meta.TagRule) bool { return slices.Contains(now, r) })
+		for _, r := range added { // a stored rule must not block other changes
+			if err := naming.CheckTagRule(r.Repositories, r.Tags, r.Except); err != nil {
 				return fmt.Errorf("%w: %w", api.ErrInvalid, err)
 			}
 		}
 		return o.Meta.SetTagRules(ctx, rules, actor)
 	})
+	return added, err
 }

@@ -106,10 +106,19 @@ func (h *front) refresh(w http.ResponseWriter, r *http.Request, t target) {
 		if errors.Is(err, remote.ErrStale) && remote.Rejected(err) {
 			w.Header()["Warning"] = valueUnconfirmed
 		}
+		if immutable, is := errors.AsType[*meta.ImmutableError](err); is {
+			w.Header().Set("Warning", immutableWarning(immutable.Rule))
+		}
 		if age > 0 {
 			w.Header()["Age"] = []string{strconv.Itoa(int(age.Seconds()))}
 		}
 	}
+}
+
+// immutableWarning returns the header Warning for a cached tag that a rule keeps from following its upstream.
+func immutableWarning(rule meta.TagRule) string {
+	text := "Response is Stale: the tag is immutable by rule '" + rule.Repositories + "' '" + rule.Tags + "'"
+	return "110 skerry " + strconv.QuoteToASCII(text)
 }
 
 // warnStale adds the warning that an answer may be stale.

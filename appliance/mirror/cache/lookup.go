@@ -184,8 +184,8 @@ func (l lookup) after(err error, freshFor time.Duration) lookup {
 	var said *remote.Error
 	pause := absentFor
 	switch {
-	case errors.Is(err, remote.ErrStale), graph.Incomplete(err): // the upstream has responded
-		pause = freshFor
+	case errors.Is(err, remote.ErrStale), graph.Incomplete(err), errors.As(err, new(*meta.ImmutableError)):
+		pause = freshFor // the upstream has responded
 	case errors.As(err, &said):
 		pause = max(pause, said.RetryAfter)
 	case errors.Is(err, errNoLeader):

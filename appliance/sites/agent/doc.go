@@ -12,6 +12,7 @@
 //
 // A pass uses no network. Beside it, a download fetches the images that the pass has found missing. The agent removes
 // only images that a rollout has brought or adopted, and changes only tags that a rollout has changed last (I11).
+// An immutable tag is left out of a removal. A move or a withdrawal of such a tag fails.
 //
 // Only the leader may call the methods of an [Agent], except those that say otherwise.
 package agent

@@ -40,6 +40,9 @@ type pass struct {
 	scanned   bool                         // a removal has asked for approval
 	suspended error                        // why it was denied
 
+	rules     []meta.TagRule
+	immutable []sites.Image // leftovers whose tags these rules protect
+
 	report sites.Report
 	kept   api.SiteKept // with all names
 }
@@ -99,6 +102,9 @@ func (p *pass) apply(ctx context.Context) error {
 		return err
 	}
 	p.link = p.Line.Connect(p.login, limits)
+	if p.rules, err = p.Meta.TagRules(); err != nil {
+		return err
+	}
 	if err := p.plan(); err != nil {
 		return err
 	}

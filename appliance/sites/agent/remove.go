@@ -106,12 +106,27 @@ func (p *pass) removeWithTags(ctx context.Context, ref sites.Ref) (stays string,
 	if len(drops) > 0 && p.frozen {
 		return notRemoved, nil
 	}
-	if len(drops) > 0 {
-		if err := p.Meta.MoveTags(ctx, drops, sites.Actor); err != nil {
-			return "", err
-		}
+	if err := p.dropWithdrawn(ctx, drops); err != nil {
+		return "", err
 	}
 	return p.remove(ctx, ref)
+}
+
+// dropWithdrawn deletes the tags of a withdrawn image. If some are protected, it deletes the others and fails.
+func (p *pass) dropWithdrawn(ctx context.Context, drops []meta.TagMove) error {
+	var allowed []meta.TagMove
+	var denied error
+	for _, drop := range drops {
+		if err := p.protection(drop.Repo, drop.Tag); err != nil {
+			denied = fmt.Errorf("%w; run skerry tag unprotect at the site", err)
+		} else {
+			allowed = append(allowed, drop)
+		}
+	}
+	if len(allowed) == 0 {
+		return denied
+	}
+	return errors.Join(denied, p.Meta.MoveTags(ctx, allowed, sites.Actor))
 }
 
 // notRemoved is why an image stays in a pass that changes nothing.
@@ -210,10 +225,13 @@ func (p *pass) stillNeeded(ctx context.Context, j *job, i sites.Image) string {
 	return ""
 }
 
-// drops returns the deletions of the tags that only earlier revisions of a rollout named.
+// drops returns the deletions of the mutable tags that only earlier revisions of a rollout named.
 func (p *pass) drops(ctx context.Context, j *job) (all []meta.TagMove) {
 	for _, i := range j.Leftovers {
-		if !p.withdrawn[i.Ref()] && p.lingers(i) && p.stillNeeded(ctx, j, i) == "" && p.tagInUse(ctx, i) == "" {
+		if p.withdrawn[i.Ref()] || p.protection(i.Repository, i.Tag) != nil {
+			continue
+		}
+		if p.lingers(i) && p.stillNeeded(ctx, j, i) == "" && p.tagInUse(ctx, i) == "" {
 			all = append(all, meta.TagMove{Repo: i.Repository, Tag: i.Tag, Was: i.Digest})
 		}
 	}
@@ -255,6 +273,9 @@ func (p *pass) tidyOne(ctx context.Context, j *job, i sites.Image) (done bool, e
 	case why != "":
 		p.note(i, why)
 		return false, nil
+	case p.lingers(i) && p.protection(i.Repository, i.Tag) != nil:
+		p.immutable = append(p.immutable, i)
+		return len(p.immutable) > immutableMax, nil
 	case p.lingers(i) && p.suspended != nil:
 		p.note(i, p.suspended.Error())
 		return false, nil
@@ -263,7 +284,7 @@ func (p *pass) tidyOne(ctx context.Context, j *job, i sites.Image) (done bool, e
 		return false, nil
 	case p.ours(i): // the next image of the tag is withdrawn, or another rollout has not moved the tag yet
 		return false, nil
-	case p.named.Manifest(i.Repository, i.Digest):
+	case p.named.Manifest(i.Repository, i.Digest), p.hasProtectedTag(i.Ref()): // that tag is a leftover of its own
 		return true, nil
 	}
 	stays, err := p.remove(ctx, i.Ref())

@@ -50,6 +50,7 @@ func (p *pass) finish(unwritable, failed error) {
 	for _, j := range p.jobs {
 		r.Notes = append(r.Notes, j.summary()...)
 	}
+	r.Notes = append(r.Notes, p.immutableNotes()...)
 	if r.Unlisted = p.l.unlisted(); r.Unlisted {
 		r.Notes = append(r.Notes, unlistedNote)
 	}
