@@ -66,6 +66,7 @@ func TestScansWithADatabaseFromEverySource(t *testing.T) {
 	s.Options.Ready = 4 * time.Minute // no client waits for this scan, so it has the lowest priority
 	s.Must("scanner", "create", "--database", "trivy/db:2")
 	c.Must("rollout", "create", "pay", "trivy/db:2", "team/pay:4.2")
+	c.says(0, "RolloutMixesDatabase", "status")
 	s.awaitOutput("rollout (from the centre)", "scan", "--id", "CVE-2022-22965")
 	c.says(0, "rollout pay", "scan", "--id", "CVE-2022-22965")
 
