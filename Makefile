@@ -1,6 +1,6 @@
 # make test       Skerry's own tests; they need Go and make, and no root
 # make test-all   also the race detector, lint, and tests that need root or other people's programs
-# make help       every target with its one line
+# make help       all targets, in groups
 #
 # Every tool is pinned here or in a go.mod that packaging/tools/install builds.
 
@@ -153,21 +153,34 @@ RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON)
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
 .DEFAULT_GOAL := check
-.PHONY: identities help check build run cluster-demo test test-all test-rest tally machine packages tools unit system race lint fmt vuln fuzz bench bench-peers bench-cluster bench-crowd bench-cache bench-deltas bench-thin-line bench-sender bad-deltas bench-bundle bench-load load-distribution bench-start bench-catalog bench-kube bench-sites bench-files bench-logins bench-scans scans bench-idle boot boot-all conformance clients bundles acme sites sites-model streams-model sites-older directories tour storage kube kubelet drains alerts console crash powerloss corruption corruption-slice upgrades cluster chaos dist image packaging vm clean
+.PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
 
-check: build lint unit ## the quick check of a change; lint needs micromamba
-
-build: ## the static binary, bin/skerry, reproducible
-	$(BUILD) -ldflags="-s -w -X $(LINKED).stamp=$(COMMIT) -X $(LINKED).committed=$(COMMITTED)" -o bin/skerry .
+##@ Start here
 
 run: build ## build, and serve https://localhost:5000 with its data under ./data
 	bin/skerry serve --data $(DATA) --listen $(LISTEN)
 
+test: build tally ## unit tests, the real binary, conformance, crashes, sites and old data; ends with "N passed, N failed"
+	@$(TALLY) $(OWN)
+
+build: ## the static binary, bin/skerry, reproducible
+	@[ -e bin/skerry ] || echo "Building bin/skerry. The first build on a machine takes several minutes."
+	@$(SAME) packaging/tools/progress $(GO) build -v $(THRIFTY) \
+	  -ldflags="-s -w -X $(LINKED).stamp=$(COMMIT) -X $(LINKED).committed=$(COMMITTED)" -o bin/skerry .
+
+check: build lint unit ## the quick check of a change; lint needs micromamba
+
 cluster-demo: build ## build, and serve one registry by three nodes on 127.0.0.1:5001 to 5003, with data under ./data/demo
 	@packaging/demo/cluster bin/skerry $(DATA)/demo $(PORT)
 
-test: build tally ## unit tests, the real binary, conformance, crashes, sites and old data; ends with "N passed, N failed"
-	@$(TALLY) $(OWN)
+##@ Develop
+
+fmt: ## rewrite the files as lint wants them formatted
+	bin=$(LINTER) && $$bin/golangci-lint fmt
+
+lint: ## vet, gofumpt and the linters of .golangci.yml; no fixes, only findings
+	bin=$(LINTER) && export $(SAME) $(LINTED) && nice $$bin/golangci-lint run --allow-parallel-runners --timeout 20m && \
+	cd packaging/build && nice $$bin/golangci-lint run --allow-parallel-runners --timeout 20m
 
 test-all: machine build tally ## make test, the race detector, lint, and all that needs root or other people's programs
 	@$(TALLY) $(OWN) $(REST)
@@ -191,15 +204,34 @@ tools: ## the pinned programs that tests run, installed or built once and kept i
 	@bin=$$(packaging/tools/install test/clients/crictl) && bin=$$(packaging/tools/install test/storage/servers)
 	@bin=$$(packaging/tools/install test/clients/verifier)
 
+upgrades: ## the programs that nodes are upgraded from and to: of UPGRADE_FROM, else test/cluster/upgraded-from
+	@test/cluster/programs env $(BUILD)
+
+clean: ## what build, dist and run made; the data of make run stays
+	rm -rf bin dist
+
+help: ## this list
+	@awk -F ':.*## ' '/^##@ /{printf "%s%s:\n", gap, substr($$0, 5); gap = "\n"} \
+	  /^[a-z-]+:.*## /{printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
+##@ Stages of make test
+
 # These tests must not read /etc/skerry/skerry.yaml, which belongs to a registry of this machine.
 $(subst +, ,$(OWN)): export SKERRY_CONFIG = /dev/null
 
 unit: build ## the tests without a tag: units, commands, old data, ladder and tidy
-	$(HEAP) $(TEST) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
+	@$(HEAP) $(TEST) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
 
-system: build ## unit tests that need root, git or openssl: full and failing disks, other users, the last release
-	@packaging/tools/packages $(EXT4) openssl=openssl age=age
-	$(TAGGED),system,sites $(AMONGROOT) -shuffle=on -timeout 15m -run "^($$($(SYSTEMS)))\$$" $$(ls $(SYSTEM) | $(FOLDERS))
+sites: build ## a centre and its sites: rollouts, crashes, withdrawals, restores and logins
+	@$(HEAP) $(TAGGED),sites -timeout 10m -parallel 4 ./test/sites
+
+crash: build ## kill it at the worst instants and look at what is left
+	@$(HEAP) $(TAGGED),crash -timeout 15m ./test/crash
+
+conformance: build ## the OCI distribution specification, section by section, against bin/skerry
+	@$(HEAP) $(TAGGED),conformance -timeout 15m ./test/conformance
+
+##@ Further stages of make test-all
 
 # In Go 1.26, all timers of a synctest bubble share one context of the race detector, which crashes if two threads fire
 # them at once. So one thread runs the tests, except in appliance: it has no bubbles, and its nodes have real deadlines.
@@ -208,20 +240,146 @@ race: ## unit tests with goroutines under the race detector (COUNT times)
 	$(RACED) -cpu=1 $$(echo "$(RACY)" | grep -Fvx ./appliance)
 	$(RACED) ./appliance
 
-lint: ## vet, gofumpt and the linters of .golangci.yml; no fixes, only findings
-	bin=$(LINTER) && export $(SAME) $(LINTED) && nice $$bin/golangci-lint run --allow-parallel-runners --timeout 20m && \
-	cd packaging/build && nice $$bin/golangci-lint run --allow-parallel-runners --timeout 20m
+system: build ## unit tests that need root, git or openssl: full and failing disks, other users, the last release
+	@packaging/tools/packages $(EXT4) openssl=openssl age=age
+	$(TAGGED),system,sites $(AMONGROOT) -shuffle=on -timeout 15m -run "^($$($(SYSTEMS)))\$$" $$(ls $(SYSTEM) | $(FOLDERS))
 
-fmt: ## rewrite the files as lint wants them formatted
-	bin=$(LINTER) && $$bin/golangci-lint fmt
+clients: build ## skopeo, podman, buildah, docker, ctr, crictl, crane, regctl, helm, cosign, oc, flux, trivy and oras-go against bin/skerry
+	@packaging/tools/packages $(DEBIAN) $(READERS) $(PROXIES) $(DOCKER) $(SYSTEMCA) $(UMOCI)
+	bin=$(CRANE) && regctl=$(REGCTL) && far=$(FAR) && traefik=$(TRAEFIK) && oc=$(OC) && more=$(MORE) && \
+	talos=$(TALOS) && ko=$(KO) && sigstore=$(SIGSTORE) && SIGSTORE_SKOPEO=$$sigstore/skopeo \
+	PATH="$$bin:$$regctl:$$far:$$traefik:$$oc:$$more:$$talos:$$ko:$$PATH" \
+	$(TAGGED),clients -timeout 20m ./test/clients
 
-vuln: ## known vulnerabilities that our code reaches (asks vuln.go.dev)
-	@bin=$(DEV) && $$bin/govulncheck ./...
+storage: build ## blobs in S3, Google Cloud Storage and Azure, as versitygw, SeaweedFS, Garage, fake-gcs-server and Azurite serve them
+	@packaging/tools/packages $(NODE)
+	stores=$(STORES) && PATH="$$stores:$$PATH" $(TAGGED),storage -timeout 20m -parallel 4 ./test/storage
+
+cluster: build upgrades ## several nodes in network namespaces: lose, cut, pause, replace and upgrade them, with clients between them; chaos
+	@packaging/tools/packages $(DEBIAN) $(NETNS)
+	bin=$(CRANE) && export PATH="$$bin:$$PATH" && $(TAGGED),cluster $(AMONGROOT) -timeout 30m -parallel 4 ./test/cluster
+
+kube: build ## users, roles and objects of a real Kubernetes API server, and what happens without it
+	@packaging/tools/packages $(DEBIAN)
+	plane=$(PLANE) && own=$(STANDINS) && clients=$(CRANE) && oc=$(OC) && \
+	export PATH="$$plane:$$own:$$clients:$$oc:$$PATH" && \
+	$(TAGGED),kube $(AMONGROOT) -timeout 15m -parallel 4 ./test/kube
+
+kubelet: build ## the StatefulSet under a real kubelet, with containerd, kube-proxy and CoreDNS: good days and bad days
+	@packaging/tools/packages $(PODS) $(TOUR)
+	plane=$(PLANE) && dns=$(COREDNS) && own=$(STANDINS) && clients=$(CRANE) && traefik=$(TRAEFIK) && \
+	export PATH="$$plane:$$dns:$$own:$$clients:$$traefik:$$PATH" && \
+	helm4=$(HELM4) && export HELM4="$$helm4/helm" && \
+	$(TAGGED),kubelet $(AMONGROOT) -timeout 25m -parallel 8 ./test/kubelet
+
+console: build ## the web console in a real browser: large and small, light and dark, without JavaScript, by keyboard
+	@packaging/tools/packages $(NODE) $(BROWSER)
+	bin=$$(packaging/tools/npm test/console/axe) && AXE="$${bin%/.bin}/axe-core/axe.min.js" $(TAGGED),console -timeout 20m ./test/console
+
+directories: build ## logins by OpenLDAP and by Samba as a domain controller, on three nodes and with real clients; needs root
+	@packaging/tools/packages $(DIRECTORIES) $(DEBIAN) $(DOCKER) $(TOUR)
+	oc=$(OC) && export PATH="$$oc:$$PATH" && \
+	$(TAGGED),directories $(AMONGROOT) -timeout 20m -parallel 4 ./test/directories ./test/tour
+
+acme: build ## certificates from a real ACME server, and what happens without it
+	@packaging/tools/packages $(ACME)
+	$(TAGGED),acme -timeout 10m ./test/acme
+
+alerts: ## alert rules, that they fire and when, and the dashboard's queries, by promtool
+	bin=$(PROMTOOL) && PATH="$$bin:$$PATH" $(TAGGED),alerts ./test/alerts
+
+boot: build ## one QEMU machine boots from files by the manual's recipe; dnsmasq and Kea check their configurations
+	@packaging/tools/packages $(RACK)
+	$(BOOT) -skip 'UEFI|SecureBoot' ./test/boot
+
+powerloss: build ## cut the power of its disk, a FUSE file system, and look at what is left
+	@packaging/tools/packages $(FUSE)
+	$(TAGGED),crash -timeout 30m ./test/crash/powerloss
+	$(TAGGED),crash $(ASROOT) -timeout 15m ./test/crash/volume
+
+corruption-slice: build ## the first ten of these faults
+	@packaging/tools/packages $(FUSE)
+	$(TAGGED),crash -timeout 15m ./test/corruption
+
+packaging: build ## installs the packages on a Debian root, runs the image, checks unit, manual and completions
+	@packaging/tools/packages $(PACKAGE)
+	@rm -rf bin/packaging && mkdir bin/packaging
+	@openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out bin/packaging/key.pem
+	$(DIST) -out ../../bin/packaging/new -version 1.2.4 release
+	$(DIST) -out ../../bin/packaging/again -version 1.2.4 -key ../../bin/packaging/key.pem release
+	$(DIST) -out ../../bin/packaging/old -version 1.2.3 -arch $$($(GO) env GOARCH) packages
+	cd packaging/build && $(TEST) ./...
+	root=$$(packaging/tools/debian) && bin=$(CRANE) && \
+	PATH="$$bin:$$PATH" SKERRY_DEBIAN=$$root $(TAGGED),packaging $(ASROOT) -timeout 10m ./test/packaging
+
+##@ Long and special tests, outside make test-all
 
 fuzz: ## every fuzz target for a minute each (FUZZTIME)
 	@$(GO) list ./... | while read -r p; do \
 	  $(GO) test -list '^Fuzz' $$p | grep ^Fuzz | while read -r f; do \
 	    $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$p || exit 1; done || exit 1; done
+
+load-distribution: build ## the test of bundle load --registry with Debian's Distribution; make clients uses version 3
+	@packaging/tools/packages $(DEBIAN)
+	bin=$(CRANE) && regctl=$(REGCTL) && far=$$(packaging/tools/debian-registry) && PATH="$$bin:$$regctl:$$far:$$PATH" \
+	$(TAGGED),clients -run LoadsIntoDistribution ./test/clients
+
+scans: build ## the findings of vulnerability scans beside those of Trivy, on the same database
+	@packaging/tools/packages $(SCANS)
+	more=$(MORE) && PATH="$$more:$$PATH" $(TAGGED),scans -v -timeout 20m ./test/scans
+
+bad-deltas: build ## 1,000 damaged and hostile deltas from mock senders; make clients sends one of each kind
+	$(TAGGED),clients -v -run AfterABadDelta -timeout 1h ./test/clients -args -bad-deltas 1000
+
+boot-all: build ## the same with a BIOS, with UEFI, and with Secure Boot
+	@packaging/tools/packages $(RACK) $(UEFI)
+	$(BOOT) -v ./test/boot
+
+tour: build ## each feature once, by the manual, against a process; make directories, kubelet and vm include the tour
+	@packaging/tools/packages $(TOUR)
+	$(TAGGED),directories -v -timeout 20m ./test/tour
+
+identities: build ## the manual's OIDC examples with Dex and podman, and keyless signatures beside cosign; not in test-all
+	@packaging/tools/packages podman=podman curl=curl jq=jq
+	bin=$(CRANE) && dex=$$(packaging/tools/install test/identities/dex) && export PATH="$$bin:$$dex:$$PATH" && \
+	DEX_WEB=$$($(GO) list -C test/identities/dex -m -f '{{.Dir}}' github.com/dexidp/dex)/web \
+	$(TAGGED),identities ./test/identities ./appliance/trust
+
+sites-model: ## random changes and faults at a centre and three sites, in fake time (SEED, SEEDS); make unit runs 200 seeds
+	$(HEAP) $(TEST) -v -run 'TestModel$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(SEEDS)
+
+streams-model: ## random pushes, oc operations, new owners and outages with image streams (SEED); make unit runs 4 of these 1,000 seeds
+	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./kube/imagestream -args -seed $(or $(SEED),1) -seeds 1000
+
+sites-older: build ## centres and sites of release 1.1.0 with this version, in both directions
+	@test/cluster/release 1.1.0 a6dced86727f74afd94b8ef5899d9453792e83a1 env $(BUILD)
+	$(TAGGED),sites,older -run Older -timeout 10m ./test/sites
+
+drains: build ## drain, update and lose machines of a Kubernetes cluster under pulls and pushes; about 10 minutes
+	@packaging/tools/packages $(PODS)
+	plane=$(PLANE) && dns=$(COREDNS) && export PATH="$$plane:$$dns:$$PATH" && \
+	$(TAGGED),kubelet,drains $(AMONGROOT) -v -timeout 30m -run TestDrains ./test/kubelet
+
+bundles: build ## carry gigabytes over an air gap while everything is killed; wants 15 GB of disk
+	$(TAGGED),bundle -v -timeout 20m ./test/bundle
+
+corruption: build ## flipped bits, lost blocks and read errors in each kind of file (FAULTS, SEED); prints the outcomes
+	@packaging/tools/packages $(FUSE)
+	$(TAGGED),crash -v -timeout 0 ./test/corruption -args -faults $(FAULTS) -seed $(or $(SEED),1) -workers 8
+
+chaos: build ## an hour of chaos (CHAOS) among three nodes (NODES); it tells its SEED, to repeat it
+	@packaging/tools/packages $(NETNS)
+	CHAOS=$(CHAOS) SEED=$(SEED) NODES=$(NODES) FAULT='$(FAULT)' $(TAGGED),cluster $(ASROOT) -v -run 'TestChaos$$' -timeout 0 ./test/cluster
+
+vm: build ## the package on a virtual machine: upgrade, late and full disks, power cuts; needs root on amd64
+	@packaging/tools/packages debootstrap=debootstrap qemu-system-x86_64=qemu-system-x86 ssh=openssh-client $(EXT4) $(TOUR)
+	@rm -rf bin/vm
+	old=$$(mktemp -d) && trap 'rm -rf "$$old"' EXIT && git archive $(INSTALLED) | tar -x -C "$$old" && \
+	(cd "$$old" && $(filter-out GOFIPS140=%,$(DIST)) -out $(CURDIR)/bin/vm/old -version 1.2.3 -arch amd64 packages)
+	$(DIST) -out ../../bin/vm/new -version 1.2.4 -arch amd64 packages
+	image=$$(test/vm/image) && SKERRY_VM=$$image $(TAGGED),vm -v -timeout 1h ./test/vm
+
+##@ Benchmarks
 
 bench: ## compare Go benchmarks with the commit BASE (default main)
 	@bin=$(DEV) && PATH="$$bin:$$PATH" packaging/tools/benchcmp $(or $(BASE),main)
@@ -262,11 +420,6 @@ bench-load: build ## skerry bundle load beside skopeo sync, both into Debian's D
 	far=$$(packaging/tools/debian-registry) && \
 	$(GO) run -buildvcs=false ./test/bench -bundle -distribution $$far/registry $(BENCH)
 
-load-distribution: build ## the test of bundle load --registry with Debian's Distribution; make clients uses version 3
-	@packaging/tools/packages $(DEBIAN)
-	bin=$(CRANE) && regctl=$(REGCTL) && far=$$(packaging/tools/debian-registry) && PATH="$$bin:$$regctl:$$far:$$PATH" \
-	$(TAGGED),clients -run LoadsIntoDistribution ./test/clients
-
 bench-start: build ## the CPU and memory to start a command or a delta worker (BEFORE: the path of an earlier program)
 	@packaging/tools/packages /usr/bin/time=time
 	$(TAGGED),bench -run '^$$' -bench CommandStart -benchtime 100x ./test/bench
@@ -288,10 +441,6 @@ bench-scans: build ## a first scan beside Trivy, and 10,000 images with a databa
 	@packaging/tools/packages $(SCANS)
 	more=$(MORE) && PATH="$$more:$$PATH" $(TAGGED),scans -v -run '^$$' -bench . -benchtime 1x -timeout 30m ./test/scans
 
-scans: build ## the findings of vulnerability scans beside those of Trivy, on the same database
-	@packaging/tools/packages $(SCANS)
-	more=$(MORE) && PATH="$$more:$$PATH" $(TAGGED),scans -v -timeout 20m ./test/scans
-
 bench-logins: build ## the server's CPU for the requests of a user of a directory, beside those of a local account
 	@packaging/tools/packages /usr/sbin/slapd=slapd
 	$(GO) run -buildvcs=false ./test/bench -logins -rounds 30 -slice 200ms -json '' $(BENCH)
@@ -303,117 +452,7 @@ bench-idle: build ## CPU, wake-ups and writes of an idle node beside distributio
 bench-sites: build ## what 10,000 simulated sites cost a centre; then kills, cuts, restores and old disks (BENCH='-rounds 100')
 	$(TAGGED),sites,bench -v -run TestLongRun -timeout 0 ./test/sites -args $(BENCH)
 
-conformance: build ## the OCI distribution specification, section by section, against bin/skerry
-	$(HEAP) $(TAGGED),conformance -timeout 15m ./test/conformance
-
-clients: build ## skopeo, podman, buildah, docker, ctr, crictl, crane, regctl, helm, cosign, oc, flux, trivy and oras-go against bin/skerry
-	@packaging/tools/packages $(DEBIAN) $(READERS) $(PROXIES) $(DOCKER) $(SYSTEMCA) $(UMOCI)
-	bin=$(CRANE) && regctl=$(REGCTL) && far=$(FAR) && traefik=$(TRAEFIK) && oc=$(OC) && more=$(MORE) && \
-	talos=$(TALOS) && ko=$(KO) && sigstore=$(SIGSTORE) && SIGSTORE_SKOPEO=$$sigstore/skopeo \
-	PATH="$$bin:$$regctl:$$far:$$traefik:$$oc:$$more:$$talos:$$ko:$$PATH" \
-	$(TAGGED),clients -timeout 20m ./test/clients
-
-bad-deltas: build ## 1,000 damaged and hostile deltas from mock senders; make clients sends one of each kind
-	$(TAGGED),clients -v -run AfterABadDelta -timeout 1h ./test/clients -args -bad-deltas 1000
-
-upgrades: ## the programs that nodes are upgraded from and to: of UPGRADE_FROM, else test/cluster/upgraded-from
-	@test/cluster/programs env $(BUILD)
-
-cluster: build upgrades ## several nodes in network namespaces: lose, cut, pause, replace and upgrade them, with clients between them; chaos
-	@packaging/tools/packages $(DEBIAN) $(NETNS)
-	bin=$(CRANE) && export PATH="$$bin:$$PATH" && $(TAGGED),cluster $(AMONGROOT) -timeout 30m -parallel 4 ./test/cluster
-
-alerts: ## alert rules, that they fire and when, and the dashboard's queries, by promtool
-	bin=$(PROMTOOL) && PATH="$$bin:$$PATH" $(TAGGED),alerts ./test/alerts
-
-console: build ## the web console in a real browser: large and small, light and dark, without JavaScript, by keyboard
-	@packaging/tools/packages $(NODE) $(BROWSER)
-	bin=$$(packaging/tools/npm test/console/axe) && AXE="$${bin%/.bin}/axe-core/axe.min.js" $(TAGGED),console -timeout 20m ./test/console
-
-boot: build ## one QEMU machine boots from files by the manual's recipe; dnsmasq and Kea check their configurations
-	@packaging/tools/packages $(RACK)
-	$(BOOT) -skip 'UEFI|SecureBoot' ./test/boot
-
-boot-all: build ## the same with a BIOS, with UEFI, and with Secure Boot
-	@packaging/tools/packages $(RACK) $(UEFI)
-	$(BOOT) -v ./test/boot
-
-acme: build ## certificates from a real ACME server, and what happens without it
-	@packaging/tools/packages $(ACME)
-	$(TAGGED),acme -timeout 10m ./test/acme
-
-directories: build ## logins by OpenLDAP and by Samba as a domain controller, on three nodes and with real clients; needs root
-	@packaging/tools/packages $(DIRECTORIES) $(DEBIAN) $(DOCKER) $(TOUR)
-	oc=$(OC) && export PATH="$$oc:$$PATH" && \
-	$(TAGGED),directories $(AMONGROOT) -timeout 20m -parallel 4 ./test/directories ./test/tour
-
-tour: build ## each feature once, by the manual, against a process; make directories, kubelet and vm include the tour
-	@packaging/tools/packages $(TOUR)
-	$(TAGGED),directories -v -timeout 20m ./test/tour
-
-identities: build ## the manual's OIDC examples with Dex and podman, and keyless signatures beside cosign; not in test-all
-	@packaging/tools/packages podman=podman curl=curl jq=jq
-	bin=$(CRANE) && dex=$$(packaging/tools/install test/identities/dex) && export PATH="$$bin:$$dex:$$PATH" && \
-	DEX_WEB=$$($(GO) list -C test/identities/dex -m -f '{{.Dir}}' github.com/dexidp/dex)/web \
-	$(TAGGED),identities ./test/identities ./appliance/trust
-
-sites: build ## a centre and its sites: rollouts, crashes, withdrawals, restores and logins
-	$(HEAP) $(TAGGED),sites -timeout 10m -parallel 4 ./test/sites
-
-sites-model: ## random changes and faults at a centre and three sites, in fake time (SEED, SEEDS); make unit runs 200 seeds
-	$(HEAP) $(TEST) -v -run 'TestModel$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(SEEDS)
-
-streams-model: ## random pushes, oc operations, new owners and outages with image streams (SEED); make unit runs 4 of these 1,000 seeds
-	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./kube/imagestream -args -seed $(or $(SEED),1) -seeds 1000
-
-sites-older: build ## centres and sites of release 1.1.0 with this version, in both directions
-	@test/cluster/release 1.1.0 a6dced86727f74afd94b8ef5899d9453792e83a1 env $(BUILD)
-	$(TAGGED),sites,older -run Older -timeout 10m ./test/sites
-
-storage: build ## blobs in S3, Google Cloud Storage and Azure, as versitygw, SeaweedFS, Garage, fake-gcs-server and Azurite serve them
-	@packaging/tools/packages $(NODE)
-	stores=$(STORES) && PATH="$$stores:$$PATH" $(TAGGED),storage -timeout 20m -parallel 4 ./test/storage
-
-kube: build ## users, roles and objects of a real Kubernetes API server, and what happens without it
-	@packaging/tools/packages $(DEBIAN)
-	plane=$(PLANE) && own=$(STANDINS) && clients=$(CRANE) && oc=$(OC) && \
-	export PATH="$$plane:$$own:$$clients:$$oc:$$PATH" && \
-	$(TAGGED),kube $(AMONGROOT) -timeout 15m -parallel 4 ./test/kube
-
-kubelet: build ## the StatefulSet under a real kubelet, with containerd, kube-proxy and CoreDNS: good days and bad days
-	@packaging/tools/packages $(PODS) $(TOUR)
-	plane=$(PLANE) && dns=$(COREDNS) && own=$(STANDINS) && clients=$(CRANE) && traefik=$(TRAEFIK) && \
-	export PATH="$$plane:$$dns:$$own:$$clients:$$traefik:$$PATH" && \
-	helm4=$(HELM4) && export HELM4="$$helm4/helm" && \
-	$(TAGGED),kubelet $(AMONGROOT) -timeout 25m -parallel 8 ./test/kubelet
-
-drains: build ## drain, update and lose machines of a Kubernetes cluster under pulls and pushes; about 10 minutes
-	@packaging/tools/packages $(PODS)
-	plane=$(PLANE) && dns=$(COREDNS) && export PATH="$$plane:$$dns:$$PATH" && \
-	$(TAGGED),kubelet,drains $(AMONGROOT) -v -timeout 30m -run TestDrains ./test/kubelet
-
-bundles: build ## carry gigabytes over an air gap while everything is killed; wants 15 GB of disk
-	$(TAGGED),bundle -v -timeout 20m ./test/bundle
-
-crash: build ## kill it at the worst instants and look at what is left
-	$(HEAP) $(TAGGED),crash -timeout 15m ./test/crash
-
-powerloss: build ## cut the power of its disk, a FUSE file system, and look at what is left
-	@packaging/tools/packages $(FUSE)
-	$(TAGGED),crash -timeout 30m ./test/crash/powerloss
-	$(TAGGED),crash $(ASROOT) -timeout 15m ./test/crash/volume
-
-corruption: build ## flipped bits, lost blocks and read errors in each kind of file (FAULTS, SEED); prints the outcomes
-	@packaging/tools/packages $(FUSE)
-	$(TAGGED),crash -v -timeout 0 ./test/corruption -args -faults $(FAULTS) -seed $(or $(SEED),1) -workers 8
-
-corruption-slice: build ## the first ten of these faults
-	@packaging/tools/packages $(FUSE)
-	$(TAGGED),crash -timeout 15m ./test/corruption
-
-chaos: build ## an hour of chaos (CHAOS) among three nodes (NODES); it tells its SEED, to repeat it
-	@packaging/tools/packages $(NETNS)
-	CHAOS=$(CHAOS) SEED=$(SEED) NODES=$(NODES) FAULT='$(FAULT)' $(TAGGED),cluster $(ASROOT) -v -run 'TestChaos$$' -timeout 0 ./test/cluster
+##@ Release
 
 dist: ## all files of a release for amd64 and arm64, in dist/ (VERSION, else git describe; SIGNING_KEY signs them)
 	@rm -f dist/skerry_* dist/SHA256SUMS*
@@ -422,27 +461,5 @@ dist: ## all files of a release for amd64 and arm64, in dist/ (VERSION, else git
 image: ## the image for both architectures as an OCI layout, dist/image (VERSION)
 	$(DIST) -out ../../dist -version '$(VERSION)' image
 
-packaging: build ## installs the packages on a Debian root, runs the image, checks unit, manual and completions
-	@packaging/tools/packages $(PACKAGE)
-	@rm -rf bin/packaging && mkdir bin/packaging
-	@openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out bin/packaging/key.pem
-	$(DIST) -out ../../bin/packaging/new -version 1.2.4 release
-	$(DIST) -out ../../bin/packaging/again -version 1.2.4 -key ../../bin/packaging/key.pem release
-	$(DIST) -out ../../bin/packaging/old -version 1.2.3 -arch $$($(GO) env GOARCH) packages
-	cd packaging/build && $(TEST) ./...
-	root=$$(packaging/tools/debian) && bin=$(CRANE) && \
-	PATH="$$bin:$$PATH" SKERRY_DEBIAN=$$root $(TAGGED),packaging $(ASROOT) -timeout 10m ./test/packaging
-
-vm: build ## the package on a virtual machine: upgrade, late and full disks, power cuts; needs root on amd64
-	@packaging/tools/packages debootstrap=debootstrap qemu-system-x86_64=qemu-system-x86 ssh=openssh-client $(EXT4) $(TOUR)
-	@rm -rf bin/vm
-	old=$$(mktemp -d) && trap 'rm -rf "$$old"' EXIT && git archive $(INSTALLED) | tar -x -C "$$old" && \
-	(cd "$$old" && $(filter-out GOFIPS140=%,$(DIST)) -out $(CURDIR)/bin/vm/old -version 1.2.3 -arch amd64 packages)
-	$(DIST) -out ../../bin/vm/new -version 1.2.4 -arch amd64 packages
-	image=$$(test/vm/image) && SKERRY_VM=$$image $(TAGGED),vm -v -timeout 1h ./test/vm
-
-clean: ## what build, dist and run made; the data of make run stays
-	rm -rf bin dist
-
-help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+vuln: ## known vulnerabilities that our code reaches (asks vuln.go.dev)
+	@bin=$(DEV) && $$bin/govulncheck ./...

@@ -8,8 +8,8 @@
 //
 // A target is run as "make -o build STAGE JSON=-json", so
 // that the go test commands in it report events, which tally reads. What passed
-// is told in one line per package, what failed with its whole output. The last
-// line, which also goes to FILE, is
+// is told in one line per package, what failed with its whole output. After 20 s
+// without output, a line shows the progress. The last line, which also goes to FILE, is
 //
 //	N passed, N failed
 //

@@ -5,7 +5,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"strings"
@@ -18,8 +17,12 @@ func main() {
 	atOnce := flag.Int("at-once", 2, "run at most `N` stages at the same time")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	passed, failed := run(ctx, &lines{to: os.Stdout}, flag.Args(), *atOnce)
+	out := &lines{to: os.Stdout}
+	var progress sync.WaitGroup
+	progress.Go(func() { out.showProgress(ctx) }) // ended by stop
+	passed, failed := run(ctx, out, flag.Args(), *atOnce)
 	stop()
+	progress.Wait()
 	line := fmt.Sprintf("%d passed, %d failed\n", passed, failed)
 	if *summary != "" {
 		if err := os.WriteFile(*summary, []byte(line), 0o644); err != nil {
@@ -63,18 +66,6 @@ func run(ctx context.Context, out *lines, groups []string, atOnce int) (passed, 
 		out.printf("--- FAIL: %s\n", f)
 	}
 	return passed, failed
-}
-
-// lines writes whole texts to one writer, for several stages at once.
-type lines struct {
-	mu sync.Mutex // held for one write
-	to io.Writer
-}
-
-func (l *lines) printf(format string, args ...any) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	fmt.Fprintf(l.to, format, args...)
 }
 
 // program is what stages are run with: the make that runs tally, if one does.

@@ -82,6 +82,9 @@ func (c *count) line(out *lines, line string) {
 	if e.Action == "build-output" {
 		out.printf("%s", e.Output)
 	}
+	if e.Test != "" && (e.Action == "pass" || e.Action == "fail") {
+		out.ended.Add(1)
+	}
 	if p := c.add(e); p != nil {
 		report(out, p)
 	}

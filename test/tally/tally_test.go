@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"io"
 	"os"
 	"os/exec"
@@ -8,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // TestEveryWayToEndIsCounted runs go test on packages that end in each of the
@@ -135,4 +138,26 @@ exit 1
 	if !end.MatchString(out.String()) {
 		t.Errorf("the output does not end with both failures:\n%s", &out)
 	}
+}
+
+func TestProgressIsShownOnlyAfterSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var got strings.Builder
+		out := &lines{to: &got}
+		time.AfterFunc(15*time.Second, func() {
+			var c count
+			c.line(out, `{"Action": "pass", "Package": "p", "Test": "TestOne"}`)
+			c.line(out, "a message\n")
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		out.showProgress(ctx)
+		const want = `a message
+... compiling and testing for 35s: 1 tests done
+... compiling and testing for 55s: 1 tests done
+`
+		if got.String() != want {
+			t.Errorf("got:\n%s\nwant:\n%s", &got, want)
+		}
+	})
 }
