@@ -19,6 +19,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/await"
 )
 
 // A member is an appliance of several, on loopback.
@@ -78,17 +79,8 @@ func (m *member) do(method, path string, body io.Reader, auth func(*http.Request
 	return resp.StatusCode, b
 }
 
-// within tries for a while.
-func within(t *testing.T, what string, f func() error) {
-	t.Helper()
-	err := f()
-	for end := time.Now().Add(time.Minute); err != nil; err = f() {
-		if time.Now().After(end) {
-			t.Fatalf("%s: %v", what, err)
-		}
-		<-time.After(20 * time.Millisecond)
-	}
-}
+// within polls until a function returns nil.
+var within = await.Within(time.Minute).Every(20 * time.Millisecond).Success
 
 // TestAWrongClockIsNotTheClusters has the second of three nodes an hour off: what it
 // makes that has an end is good on the others, and theirs there.

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
@@ -15,23 +13,11 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/await"
 )
 
-// freeAddresses returns n addresses that nobody listens on. Their host is a loopback address of its own, because the
-// system may give a free port of 127.0.0.1 to another test at any time.
-func freeAddresses(t *testing.T, n int) (all []string) {
-	t.Helper()
-	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(254), rand.IntN(255), 1+rand.IntN(254))
-	for range n {
-		l, err := net.Listen("tcp", host+":0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = l.Close() }() // together, so that they differ
-		all = append(all, l.Addr().String())
-	}
-	return all
-}
+// freeAddresses returns addresses for nodes.
+var freeAddresses = await.OwnAddresses
 
 // TestNodesWithOneConfigurationBecomeOneCluster starts three at once.
 func TestNodesWithOneConfigurationBecomeOneCluster(t *testing.T) {

@@ -212,13 +212,10 @@ func TestAPartInUseOutlivesItsImage(t *testing.T) {
 	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, url), AuditLog: audit})
 	rests := n.part("team/app", "rests")
 	image := n.listing("team/app", "1", n.part("team/app", "runs"), rests)
-	for range 200 { // until the cluster was looked at
-		q := api.ImagesRequest{Images: []string{"team/app"}, DryRun: true}
-		if _, err := n.client().DeleteImages(t.Context(), q, silent); err == nil {
-			break
-		}
-		time.Sleep(100 * time.Millisecond) //nolint:forbidigo // the cluster is looked at in real time
-	}
+	within(t, "the first read of the cluster", func() error {
+		_, err := n.client().DeleteImages(t.Context(), api.ImagesRequest{Images: []string{"team/app"}, DryRun: true}, silent)
+		return err
+	})
 	n.want(http.StatusAccepted, http.MethodDelete, "/v2/team/app/manifests/"+image.String(), "", nil)
 	n.wantManifests(http.StatusOK, "team/app", runs)
 	n.wantManifests(http.StatusNotFound, "team/app", rests)

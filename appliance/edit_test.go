@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -262,16 +261,10 @@ func TestImagesOfTheKubernetesClusterStay(t *testing.T) {
 	n.push("team/app", "rests", []byte("rests"))
 	var r api.ImagesReport
 	var err error
-	for range 200 { // until the cluster was looked at
+	eventually(t, "the first read of the cluster", func() bool {
 		r, err = n.client().DeleteImages(t.Context(), api.ImagesRequest{Images: []string{"team/app"}}, silent)
-		if err == nil {
-			break
-		}
-		if !strings.Contains(err.Error(), "nothing was deleted") {
-			t.Fatal(err)
-		}
-		time.Sleep(100 * time.Millisecond) //nolint:forbidigo // the cluster is looked at in real time
-	}
+		return err == nil || !strings.Contains(err.Error(), "nothing was deleted")
+	})
 	if got := edited(r); err != nil || got != "not team/app:runs, team/app[rests]; 1 manifests" {
 		t.Errorf("deleted %s, %v", got, err)
 	}

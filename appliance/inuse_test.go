@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/refused"
 )
 
@@ -92,13 +93,10 @@ func TestPruningWaitsForNewsOfTheCluster(t *testing.T) {
 	becomes := func(what string, is func(error) bool) {
 		t.Helper()
 		var err error
-		for range 400 {
-			if _, err = node.Prune(t.Context(), api.PruneRequest{}); is(err) {
-				return
-			}
-			time.Sleep(100 * time.Millisecond) //nolint:forbidigo // the cluster is looked at in real time
-		}
-		t.Fatalf("not until %s: %v", what, err)
+		await.Within(40*time.Second).Showing(func() string { return fmt.Sprint(err) }).Until(t, what, func() bool {
+			_, err = node.Prune(t.Context(), api.PruneRequest{})
+			return is(err)
+		})
 	}
 	prunes := func(err error) bool { return err == nil }
 	becomes("all is known", prunes)
@@ -132,15 +130,7 @@ func TestNothingIsPrunedWhereOnlyAnotherNodeHasAKubeconfig(t *testing.T) {
 	const want = "second has a kubeconfig, and first, which leads, has none"
 	says := func(what string, ask func() string) { // they hear of each other within seconds
 		t.Helper()
-		text := ask()
-		for range 200 {
-			if strings.Contains(text, want) {
-				return
-			}
-			time.Sleep(100 * time.Millisecond) //nolint:forbidigo // nodes talk in real time
-			text = ask()
-		}
-		t.Errorf("%s: %q", what, text)
+		await.Within(20*time.Second).Showing(ask).Until(t, what, func() bool { return strings.Contains(ask(), want) })
 	}
 	prune := func(c *api.Client) string {
 		_, err := c.Prune(t.Context(), api.PruneRequest{})

@@ -162,12 +162,7 @@ func TestANodeIsEmptyWhenOthersHaveWhatItHad(t *testing.T) {
 	if err := leaving.BeginLeaving(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); leaving.Empty(t.Context()) != nil; {
-		if time.Now().After(end) {
-			t.Fatal("it does not get rid of what it has:", leaving.Empty(t.Context()))
-		}
-		time.Sleep(10 * time.Millisecond) //nolint:forbidigo // nodes work beside the test, over real connections
-	}
+	within(t, "the leaving node hands over its blob", func() error { return leaving.Empty(t.Context()) })
 	c.stops[1]()
 	if status := do(0, http.MethodGet, "/v2/team/app/blobs/"+d, nil); status != http.StatusOK {
 		t.Errorf("the other one has it not: %d", status)

@@ -65,12 +65,7 @@ func TestAnIssuersUsersComeIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	const path = "/v2/team/app/manifests/v1"
-	for range 100 { // the keys are fetched beside the start
-		if n.as(token, "GET", path, nil).status == http.StatusOK {
-			break
-		}
-		time.Sleep(20 * time.Millisecond) //nolint:forbidigo // another server: there is nothing else to wait for
-	}
+	eventually(t, "the keys are fetched", func() bool { return n.as(token, "GET", path, nil).status == http.StatusOK })
 	n.sees(200, token, "GET", path, nil)
 	n.sees(403, token, "DELETE", path, nil)
 	n.sees(200, n.ticket(token, "repository:team/app:pull"), "GET", path, nil)

@@ -20,6 +20,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/await"
 )
 
 // A line is between a node and another registry, which is a node, too. It counts what comes,
@@ -132,20 +133,8 @@ func (n *node) putImage(repo, tag string, config, layer []byte) digest.Digest {
 	return digest.FromBytes(m)
 }
 
-// soon waits for what happens by itself.
-func soon(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	deadline := time.After(5 * time.Minute)
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for !is() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("not within 5 minutes: %s", what)
-		}
-	}
-}
+// soon is like eventually, for slow background work.
+var soon = await.Within(5 * time.Minute).Until
 
 func TestAnImageOfAnotherRegistryIsFetchedThroughAndStays(t *testing.T) {
 	t.Parallel()

@@ -22,6 +22,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/test/await"
 )
 
 // A fragile is a node whose files a test corrupts. Unlike start, its start does not wait for Open.
@@ -104,12 +105,17 @@ func (f *fragile) start() {
 // await is like eventually, with time for several elections and polls.
 func (f *fragile) await(what string, is func() bool) {
 	f.t.Helper()
-	for end := time.Now().Add(2 * time.Minute); !is(); <-time.After(50 * time.Millisecond) {
-		if time.Now().After(end) || f.t.Failed() {
-			_, status := f.local(http.MethodGet, api.Prefix+"/status", nil)
-			f.t.Fatalf("%s waited in vain: %s\n%s", f.cfg.Node, what, status)
-		}
+	status := func() string {
+		_, body := f.local(http.MethodGet, api.Prefix+"/status", nil)
+		return body
 	}
+	await.Within(2*time.Minute).Showing(status).Until(f.t, f.cfg.Node+": "+what, func() bool {
+		ok := is()
+		if !ok && f.t.Failed() {
+			f.t.Fatalf("%s: %s: the test has failed already\n%s", f.cfg.Node, what, status())
+		}
+		return ok
+	})
 }
 
 // send returns the status 0 if there is no response.

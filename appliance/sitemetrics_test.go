@@ -2,6 +2,7 @@ package appliance_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/await"
 )
 
 // joinedSite starts a registry that is the site ship of n.
@@ -30,16 +32,15 @@ func (n *node) joinedSite() *node {
 // reaches waits until a metric has a value.
 func (n *node) reaches(want float64, name string, labels ...string) {
 	n.t.Helper()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); <-tick.C {
+	value := func() string { return fmt.Sprint("it is ", n.value(name, labels...)) }
+	await.Within(2*time.Minute).Showing(value).Until(n.t, fmt.Sprintf("%s %v is %v", name, labels, want), func() bool {
 		for _, m := range n.scrape()[name].GetMetric() {
 			if matches(m, labels) && m.GetGauge().GetValue()+m.GetCounter().GetValue() == want {
-				return
+				return true
 			}
 		}
-	}
-	n.t.Fatalf("%s %v is %v, want %v", name, labels, n.value(name, labels...), want)
+		return false
+	})
 }
 
 func TestMetricsOfACentreAndItsSite(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/await"
 )
 
 // inBucket is a Config whose blobs are in a bucket.
@@ -44,16 +45,13 @@ func (n *node) storageIs(location string) {
 // until waits for a status, over reopenings.
 func (n *node) until(what string, is func(status string) bool) {
 	n.t.Helper()
-	last := ""
-	for begun := time.Now(); ; <-time.After(20 * time.Millisecond) {
+	await.Within(time.Minute).Every(20*time.Millisecond).Success(n.t, what, func() error {
 		status, body := n.do(http.MethodGet, "/apis/skerry.dev/v1/status", "", nil)
-		if last = body; status == http.StatusOK && is(body) {
-			return
+		if status != http.StatusOK || !is(body) {
+			return fmt.Errorf("%d %s", status, body)
 		}
-		if time.Since(begun) > time.Minute {
-			n.t.Fatalf("waited in vain: %s\n%s", what, last)
-		}
-	}
+		return nil
+	})
 }
 
 func (n *node) pull(content []byte) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -33,13 +32,13 @@ func TestAnImageStreamThatRepeatsATagDoesNotKeepIt(t *testing.T) {
 		n.push("team/app", tag, []byte(tag))
 	}
 	q := api.ImagesRequest{Images: []string{"team/app:removed", "team/app:runs", "team/app:promoted"}}
-	r, err := n.client().DeleteImages(t.Context(), q, silent)
-	for tries := 0; err != nil && tries < 600; tries++ {
-		time.Sleep(50 * time.Millisecond) //nolint:forbidigo // the cluster is looked at in real time
+	var r api.ImagesReport
+	within(t, "the first read of the cluster", func() (err error) {
 		r, err = n.client().DeleteImages(t.Context(), q, silent)
-	}
-	if got := edited(r); err != nil || len(r.Refused) != 2 || !strings.Contains(got, "team/app[removed]") {
-		t.Errorf("deleted %s, %v", got, err)
+		return err
+	})
+	if got := edited(r); len(r.Refused) != 2 || !strings.Contains(got, "team/app[removed]") {
+		t.Errorf("deleted %s", got)
 	}
 	n.apply(retentionHead + `  - {repositories: ["*"], keep: {mostRecentlyPushedCount: 1}}`)
 	if got := decided(n.retain(false), true); !slices.Equal(got, []string{"team/app:old"}) {

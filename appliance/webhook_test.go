@@ -20,6 +20,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/test/await"
 )
 
 // A receiver is a program that gets events.
@@ -94,14 +95,7 @@ func (r *receiver) events(t *testing.T) (all []string) {
 // waitFor returns as soon as f does not fail, and fails the test after 30 seconds.
 func waitFor(t *testing.T, f func() error) {
 	t.Helper()
-	var err error
-	for range 300 {
-		if err = f(); err == nil {
-			return
-		}
-		wait.For(t.Context(), 100*time.Millisecond)
-	}
-	t.Fatal(err)
+	await.Within(30*time.Second).Success(t, "the expected state", f)
 }
 
 // gets waits until the receiver has got exactly these events.

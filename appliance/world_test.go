@@ -23,6 +23,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/mirror/delta/child"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/await"
 )
 
 const manifestType = "application/vnd.oci.image.manifest.v1+json"
@@ -208,35 +209,8 @@ func manifestOf(content []byte) []byte {
 
 const mib = 1 << 20
 
-// looks is how often eventually looks.
-const looks = 150
-
-// eventually waits for what a background loop brings about. Between two looks are a
-// tenth of a second and a sync of the disk: 15 s and a bit where there is nothing else
-// to do, and more on a machine whose processors and disk are busy, as what is waited
-// for takes more there.
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	pace, err := os.Create(filepath.Join(t.TempDir(), "pace"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer pace.Close()
-	begun := time.Now()
-	for range looks {
-		if is() {
-			return
-		}
-		<-time.After(100 * time.Millisecond)
-		if _, err := pace.WriteAt([]byte("x"), 0); err != nil {
-			t.Fatal(err)
-		}
-		if err := pace.Sync(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Fatalf("waited in vain, %d looks in %s: %s", looks, time.Since(begun), what)
-}
+// eventually polls until a condition is true.
+var eventually = await.Within(30 * time.Second).Until
 
 // checkClean fails the test when the data violates an invariant.
 func checkClean(t *testing.T, data string) {

@@ -26,6 +26,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"skerry.dev/skerry/kube"
+	"skerry.dev/skerry/test/await"
 )
 
 const issuer = "https://issuer.test"
@@ -276,13 +277,10 @@ func (w *world) run() {
 
 func (w *world) until(what string, is func(kube.Status) bool) {
 	w.t.Helper()
-	for range 1000 {
-		if is(w.Status()) {
-			return
-		}
-		time.Sleep(10 * time.Millisecond) //nolint:forbidigo // Run works beside the test, over a real connection
-	}
-	w.t.Fatalf("not until %s: %+v", what, w.Status())
+	status := func() string { return fmt.Sprintf("%+v", w.Status()) }
+	await.Within(15*time.Second).Every(10*time.Millisecond).Showing(status).Until(w.t, what, func() bool {
+		return is(w.Status())
+	})
 }
 
 // token is one of a service account, changed by change before it is signed.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/raft"
+	"skerry.dev/skerry/test/await"
 )
 
 func copyFile(tb testing.TB, from, to string) {
@@ -35,20 +36,8 @@ func cutting(tb testing.TB) home {
 	return h
 }
 
-// eventually waits for something that happens beside the test.
-func eventually(tb testing.TB, what string, ok func() bool) {
-	tb.Helper()
-	ctx := soon(tb)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			tb.Fatalf("not within the time: %s", what)
-		}
-	}
-}
+// eventually polls until a condition is true.
+var eventually = await.Within(time.Minute).Every(5 * time.Millisecond).Until
 
 func TestLogIsCutBehindCheckpointsOnly(t *testing.T) {
 	inFakeTime(t, func(t *testing.T) {

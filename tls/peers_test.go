@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/refused"
 	"skerry.dev/skerry/tls"
 )
@@ -79,12 +80,8 @@ func (l *logged) holds(tb testing.TB, words ...string) {
 		}
 		return false
 	}
-	for end := time.Now().Add(5 * time.Second); !has(); {
-		if time.Now().After(end) {
-			tb.Fatalf("no line with %q in the log:\n%s", words, l)
-		}
-		<-time.After(5 * time.Millisecond)
-	}
+	what := fmt.Sprintf("a line with %q in the log", words)
+	await.Within(5*time.Second).Every(5*time.Millisecond).Showing(l.String).Until(tb, what, has)
 }
 
 // founder is the first node of a cluster.

@@ -2,7 +2,6 @@ package tls
 
 import (
 	"bytes"
-	"context"
 	cryptotls "crypto/tls"
 	"errors"
 	"io"
@@ -17,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // A bulkListener puts a bulkConn below TLS, as the listener of a node does, and keeps the sockets.
@@ -100,18 +101,8 @@ type readFunc func([]byte) (int, error)
 
 func (f readFunc) Read(p []byte) (int, error) { return f(p) }
 
-func until(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for !holds() {
-		select {
-		case <-ctx.Done():
-			t.Fatal("waited in vain until", what)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
-}
+// until polls until a condition is true.
+var until = await.Within(time.Minute).Every(20 * time.Millisecond).Until
 
 // These tests are not parallel, because they look at the buffers of the whole process.
 func TestACrowdOfSlowClientsHoldsLittleMemory(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/await"
 )
 
 // The tokens of the cluster. The signature of accountToken is never checked.
@@ -136,13 +137,10 @@ func startWithOpenShift(t *testing.T, to string) (*visitor, *openShift) {
 // until waits until a page has a text.
 func (v *visitor) until(page, want string) {
 	v.Helper()
-	for began := time.Now(); time.Since(began) < time.Minute; {
-		if _, text := v.get(page); strings.Contains(text, want) {
-			return
-		}
-		time.Sleep(10 * time.Millisecond) //nolint:forbidigo // the registry asks the cluster beside the test
-	}
-	v.Fatalf("%s never has %q", page, want)
+	await.Within(time.Minute).Every(10*time.Millisecond).Until(v, fmt.Sprintf("%s has %q", page, want), func() bool {
+		_, text := v.get(page)
+		return strings.Contains(text, want)
+	})
 }
 
 func TestSignInWithOpenShift(t *testing.T) {

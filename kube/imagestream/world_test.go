@@ -24,6 +24,7 @@ import (
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/kube/owner"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/await"
 )
 
 // A world is a registry's metadata beside a cluster that knows image streams, and no more of
@@ -250,13 +251,10 @@ func (w *world) names(repo meta.RepoName, tag meta.Tag, want string) {
 
 func (w *world) until(what string, is func() bool) {
 	w.t.Helper()
-	for range 6000 {
-		if is() {
-			return
-		}
-		time.Sleep(10 * time.Millisecond) //nolint:forbidigo // it speaks over a real connection
+	streams := func() string {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return fmt.Sprint(w.streams)
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.t.Fatalf("not until %s: %v", what, w.streams)
+	await.Within(time.Minute).Every(10*time.Millisecond).Showing(streams).Until(w.t, what, is)
 }

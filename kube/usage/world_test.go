@@ -19,6 +19,7 @@ import (
 
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/kube/usage"
+	"skerry.dev/skerry/test/await"
 )
 
 // A world is a Watch of a cluster whose API server is the test's. test/kube has the real one.
@@ -84,16 +85,14 @@ func (w *world) change(f func()) {
 // until waits until the images are as is wants them.
 func (w *world) until(what string, is func(usage.Images, error) bool) usage.Images {
 	w.t.Helper()
-	for range 1000 {
-		all, _, err := w.Images(time.Now())
-		if is(all, err) {
-			return all
-		}
-		time.Sleep(10 * time.Millisecond) //nolint:forbidigo // it works beside the test, over a real connection
-	}
-	all, _, err := w.Images(time.Now())
-	w.t.Fatalf("not until %s: %q, %v", what, slices.Sorted(slices.Values(all.Names())), err)
-	return nil
+	var all usage.Images
+	var err error
+	last := func() string { return fmt.Sprintf("%q, %v", slices.Sorted(slices.Values(all.Names())), err) }
+	await.Within(20*time.Second).Every(10*time.Millisecond).Showing(last).Until(w.t, what, func() bool {
+		all, _, err = w.Images(time.Now())
+		return is(all, err)
+	})
+	return all
 }
 
 func known(_ usage.Images, err error) bool { return err == nil }

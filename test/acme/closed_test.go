@@ -21,6 +21,7 @@ import (
 	"syscall"
 	"testing"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -107,7 +108,7 @@ func TestEachExternalAccountIsRegisteredOnce(t *testing.T) {
 // in a zone of their own. A wildcard alias covers those of all other names.
 func (p *pebble) knot() {
 	p.t.Helper()
-	n := freePorts(p.t, 1)[0]
+	n := await.FreePorts(p.t, 1)[0]
 	const zone = "$TTL 10\n@ SOA ns root 1 60 60 60 1\n@ NS ns\nns A 127.0.0.1\n"
 	p.write("site.example.zone", zone+"_acme-challenge.alias CNAME alias.proofs.example.\n"+
 		"* CNAME balancer.provider.example.\n")

@@ -26,6 +26,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // patience is how long anything may take that has to happen.
@@ -51,7 +53,7 @@ type pebble struct {
 func newPebble(t *testing.T, life time.Duration) *pebble {
 	t.Helper()
 	p := &pebble{t: t, dir: t.TempDir(), life: life}
-	ports := freePorts(t, 6)
+	ports := await.FreePorts(t, 6)
 	addr := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports[i]) }
 	p.http, p.tls = ports[0], ports[1]
 	p.listen, p.management, p.dns = addr(2), addr(3), addr(4)
@@ -60,20 +62,6 @@ func newPebble(t *testing.T, life time.Duration) *pebble {
 	p.program("pebble-challtestsrv", "-defaultIPv4", "127.0.0.1", "-defaultIPv6", "", "-dns01", p.dns,
 		"-http01", "", "-https01", "", "-tlsalpn01", "", "-management", addr(5))
 	return p
-}
-
-// freePorts finds ports that nobody listens on at present.
-func freePorts(t *testing.T, n int) (ports []int) {
-	t.Helper()
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
-	}
-	return ports
 }
 
 // start runs the server and waits until it answers.
@@ -204,24 +192,8 @@ func probe(c *http.Client, url string) error {
 	return nil
 }
 
-// eventually waits until there is no error any more.
-func eventually(t *testing.T, what string, try func() error) {
-	t.Helper()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	end := time.After(patience)
-	for {
-		err := try()
-		if err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-end:
-			t.Fatalf("%s: not after %s: %v", what, patience, err)
-		}
-	}
-}
+// eventually polls until a function returns nil.
+var eventually = await.Within(patience).Every(50 * time.Millisecond).Success
 
 func port(n int) string { return "127.0.0.1:" + strconv.Itoa(n) }
 

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // A Trio is three nodes on this machine that are one registry. It is owned by one
@@ -187,17 +189,7 @@ func (t *Trio) holders(hex string) (all []int) {
 
 // until tries ten times a second until it works.
 func until(ctx context.Context, try func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	for {
-		err := try()
-		if err == nil {
-			return nil
-		}
-		if late := rest(ctx, 100*time.Millisecond); late != nil {
-			return errors.Join(late, err)
-		}
-	}
+	return await.Within(patience).Every(100*time.Millisecond).Poll(ctx, try)
 }
 
 // benchCluster measures three nodes beside one and prints a table.

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"skerry.dev/skerry/test/await"
 )
 
 const (
@@ -88,7 +90,7 @@ func benchLogins(ctx context.Context, opts Options, stdout, progress io.Writer) 
 
 // startSlapd starts a directory with the user staff, and waits until it listens.
 func startSlapd(ctx context.Context, dir string) (addr string, stop func(), err error) {
-	if addr, err = freeAddress(); err != nil {
+	if addr, err = await.FindAddress(); err != nil {
 		return "", nil, err
 	}
 	if err := os.WriteFile(filepath.Join(dir, "slapd.conf"), []byte(slapdConfig), 0o600); err != nil {

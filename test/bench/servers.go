@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -12,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // A Kind knows how to run one of the programs compared. Its answers are pure.
@@ -68,7 +69,7 @@ func start(ctx context.Context, kind Kind, dir string, opts clientOptions) (_ *S
 	}
 	addr, err := kind.addr, error(nil)
 	if addr == "" {
-		addr, err = freeAddress()
+		addr, err = await.FindAddress()
 	}
 	if err != nil {
 		return nil, err
@@ -174,15 +175,6 @@ func (s *Server) explain(err error) error {
 		return nil
 	}
 	return fmt.Errorf("%w; log of %s: %s", err, s.kind.Name, tail(s.logPath))
-}
-
-// freeAddress returns a loopback address nobody listens on at this instant.
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", fmt.Errorf("find a free port: %w", err)
-	}
-	return l.Addr().String(), l.Close()
 }
 
 // tail returns the last kilobyte of a file.

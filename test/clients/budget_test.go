@@ -12,6 +12,7 @@ import (
 
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -77,16 +78,12 @@ func (o outpost) came() (bytes int64, state string) {
 // until waits until so many bytes came.
 func (o outpost) until(bytes int64) {
 	o.t.Helper()
-	for end := time.Now().Add(time.Minute); ; {
-		is, state := o.came()
-		if is >= bytes {
-			return
+	await.Within(time.Minute).Every(100*time.Millisecond).Success(o.t, "the download", func() error {
+		if is, state := o.came(); is < bytes {
+			return fmt.Errorf("%d bytes of %d came: %s", is, bytes, state)
 		}
-		if time.Now().After(end) {
-			o.t.Fatalf("%d bytes of %d came within a minute: %s", is, bytes, state)
-		}
-		time.Sleep(100 * time.Millisecond) //nolint:forbidigo // another process
-	}
+		return nil
+	})
 }
 
 // within says whether a figure is what it should be, but for a part of it.

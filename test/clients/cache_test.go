@@ -10,8 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/line"
 	"skerry.dev/skerry/test/refused"
 	"skerry.dev/skerry/test/skerry"
@@ -137,19 +137,12 @@ func TestCacheKeepsNothingWrong(t *testing.T) {
 // awaitImage waits until an image can be had.
 func (s site) awaitImage(name string) {
 	s.t.Helper()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.After(patience); ; {
-		_, words, err := s.try("", "skopeo", "inspect", "--cert-dir", s.certs(), "docker://"+s.ref(name))
-		if err == nil {
-			return
+	await.Within(patience).Success(s.t, "the image "+name, func() error {
+		if _, words, err := s.try("", "skopeo", "inspect", "--cert-dir", s.certs(), "docker://"+s.ref(name)); err != nil {
+			return fmt.Errorf("%w: %s", err, words)
 		}
-		select {
-		case <-tick.C:
-		case <-end:
-			s.t.Fatalf("%s cannot be had after %v: %s", name, patience, words)
-		}
-	}
+		return nil
+	})
 }
 
 // TestFetchesGoOnAfterKills has the registry killed again and again while an image comes, at points that differ from

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // patience is how long containerd may take to start and to stop.
@@ -85,25 +87,17 @@ func (b *box) containerdWith(dir, keys, tables string) (socket string) {
 			b.t.Errorf("remove containerd's files: %v\n%s", err, out)
 		}
 	})
-	await(b.t, socket)
+	awaitFile(b.t, socket)
 	return socket
 }
 
-// await waits until there is a file.
-func await(t *testing.T, path string) {
+// awaitFile waits until there is a file.
+func awaitFile(t *testing.T, path string) {
 	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.After(patience); ; {
-		if _, err := os.Stat(path); err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-end:
-			t.Fatalf("no %s after %s", path, patience)
-		}
-	}
+	await.Within(patience).Success(t, "a new file", func() error {
+		_, err := os.Stat(path)
+		return err
+	})
 }
 
 // asRoot is a command as root runs it.

@@ -26,6 +26,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/mirror/delta/deltatest"
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/line"
 	"skerry.dev/skerry/test/skerry"
 )
@@ -96,11 +97,7 @@ func recorded(t *testing.T, cache *skerry.Server, path string) {
 
 func (s ship) until(what string, is func() bool) {
 	s.t.Helper()
-	for end := time.Now().Add(starved); !is(); <-time.After(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			s.t.Fatalf("waited in vain until %s", what)
-		}
-	}
+	await.Within(starved).Every(5*time.Millisecond).Until(s.t, what, is)
 }
 
 func (s ship) push(version int, layer []byte) {

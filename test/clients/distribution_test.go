@@ -41,7 +41,7 @@ func distributionIn(t *testing.T, dir string) *http.Transport {
 			t.Logf("log of distribution's registry:\n%s", &log)
 		}
 	})
-	await(t, socket)
+	awaitFile(t, socket)
 	return &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", socket)
 	}}

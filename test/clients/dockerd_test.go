@@ -49,6 +49,6 @@ exec "$@"`
 		}
 	})
 	b.env = append(b.env, "DOCKER_HOST=unix://"+socket)
-	await(b.t, socket)
+	awaitFile(b.t, socket)
 	b.run("docker", "version")
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/line"
 	"skerry.dev/skerry/test/skerry"
 )
@@ -111,15 +112,7 @@ func (s *smallSite) later() {
 // soon waits until something is so.
 func (s *smallSite) soon(what string, is func() bool) {
 	s.t.Helper()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for range 600 {
-		if is() {
-			return
-		}
-		<-tick.C
-	}
-	s.t.Fatalf("not within a minute: %s\n%s", what, s.status())
+	await.Within(90*time.Second).Every(100*time.Millisecond).Showing(s.status).Until(s.t, what, is)
 }
 
 // status is what an operator sees of near.

@@ -4,6 +4,7 @@ package clients
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -18,6 +19,7 @@ import (
 
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -97,7 +99,7 @@ func (b *box) proxy(p proxy, plain string) (at []string) {
 		"/etc/traefik", b.mkdir("proxy"), "Host(`registry.example`)", "Host(`127.0.0.1`)",
 	}
 	for _, port := range []string{"443", "8443", "9443"} {
-		addr := freeAddress(b.t)
+		addr := await.FreeAddress(b.t)
 		at = append(at, addr)
 		changes = append(changes, "listen "+port, "listen "+addr, "bind :"+port, "bind "+addr,
 			"registry.example:"+port, "https://"+addr, `":`+port+`"`, addr)
@@ -153,7 +155,7 @@ func (s *dockerSite) useTerseProxies() {
 	changes := []string{"CERT", leaf, "PASS", "proxy_pass http://" + s.plain.Addr}
 	var at []string
 	for i := range names {
-		at = append(at, freeAddress(s.t))
+		at = append(at, await.FreeAddress(s.t))
 		changes = append(changes, fmt.Sprint("ADDR", i+1), at[i])
 	}
 	s.startProxy(nginx(), s.write("terse/nginx.conf", strings.NewReplacer(changes...).Replace(terse)))
@@ -184,17 +186,6 @@ func (s *dockerSite) useTerseProxies() {
 		s.run("docker", "push", ref)
 		s.run("docker", "pull", ref)
 	}
-}
-
-// freeAddress returns an address of the loopback interface that nothing listens on.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // through pushes and pulls by addr, and has a client of another address fail there.
@@ -246,20 +237,15 @@ func (b *box) answers(addr string) {
 	b.t.Helper()
 	c := b.Client()
 	defer c.CloseIdleConnections()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	var last string
-	for range 1000 {
+	await.Within(30*time.Second).Success(b.t, "the registry at "+addr, func() error {
 		resp, err := c.Get("https://" + addr + "/v2/")
-		if err == nil {
-			_ = resp.Body.Close()
-			if last = resp.Status; resp.StatusCode == http.StatusUnauthorized {
-				return
-			}
-		} else {
-			last = err.Error()
+		if err != nil {
+			return err
 		}
-		<-tick.C
-	}
-	b.t.Fatalf("the registry does not answer at %s: %s", addr, last)
+		_ = resp.Body.Close()
+		if resp.StatusCode != http.StatusUnauthorized {
+			return errors.New(resp.Status)
+		}
+		return nil
+	})
 }

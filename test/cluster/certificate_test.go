@@ -23,6 +23,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -105,7 +106,7 @@ func TestACertificateIsTheSamePersonOnEveryNode(t *testing.T) {
 	bob := &person{t: t, address: "127.0.0.3", show: []cryptotls.Certificate{sign("bob")}}
 	nobody := &person{t: t, address: "127.0.0.4"}
 	begin := func(p *person) (at string) {
-		soon(t, "the node hears of the grant", func() error {
+		await.Within(patience).Success(t, "the node hears of the grant", func() error {
 			status, location := p.send(l.nodes[1], http.MethodPost, "/v2/team/app/blobs/uploads/", nil)
 			if at = location; status != http.StatusAccepted {
 				return fmt.Errorf("an upload starts with %d", status)
@@ -135,7 +136,7 @@ func TestACertificateIsTheSamePersonOnEveryNode(t *testing.T) {
 	if status, _ := ann.send(l.nodes[2], http.MethodPut, end, []byte("world")); status != http.StatusCreated {
 		t.Errorf("it ends with %d", status)
 	}
-	soon(t, "one node records who it was", func() error { // the record follows the answer
+	await.Within(patience).Success(t, "one node records who it was", func() error { // the record follows the answer
 		var said []string
 		for _, n := range l.nodes {
 			for line := range strings.Lines(n.Log()) {

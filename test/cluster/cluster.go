@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -239,14 +240,5 @@ func (n *node) wipe() {
 // eventually calls try until it succeeds. It fails the test after patience.
 func (c *cluster) eventually(what string, try func() error) {
 	c.t.Helper()
-	end := time.Now().Add(patience)
-	began := time.Now()
-	err := try()
-	for ; err != nil && time.Now().Before(end); err = try() {
-		skerry.Rest(began)
-		began = time.Now()
-	}
-	if err != nil {
-		c.t.Fatalf("%s: %v", what, err)
-	}
+	await.Within(patience).Success(c.t, what, try)
 }

@@ -4,9 +4,7 @@ package cluster
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -116,7 +115,7 @@ func (d *demo) pull(node int, name string) {
 // TestTheDemoIsOneRegistryAndGoesOn follows the steps that the demo suggests, and then starts the demo a second time.
 func TestTheDemoIsOneRegistryAndGoesOn(t *testing.T) {
 	t.Parallel()
-	image, data, port := t.TempDir(), t.TempDir(), freePorts(t)
+	image, data, port := t.TempDir(), t.TempDir(), await.FreePorts(t, 3)[0]
 	writeLayout(t, image, 2, 100<<10)
 	d := startDemo(t, data, port)
 	d.logIn(1)
@@ -145,25 +144,4 @@ func TestTheDemoIsOneRegistryAndGoesOn(t *testing.T) {
 	d = startDemo(t, data, port)
 	d.logIn(2)
 	d.pull(2, "team/app:2")
-}
-
-// freePorts returns the first of three consecutive ports that are free at this moment.
-func freePorts(t *testing.T) int {
-	t.Helper()
-	var failed error
-	for port := 20000 + os.Getpid()%10000; port < 32000; port += 3 {
-		failed = nil
-		for i := range 3 {
-			l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+i))
-			if err == nil {
-				err = l.Close()
-			}
-			failed = errors.Join(failed, err)
-		}
-		if failed == nil {
-			return port
-		}
-	}
-	t.Fatal(failed)
-	return 0
 }

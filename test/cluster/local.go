@@ -8,8 +8,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -35,7 +35,7 @@ func newLocal(t testing.TB, nodes int, args ...string) *local {
 		s.Restart()
 		l.nodes = append(l.nodes, s)
 	}
-	soon(t, "all nodes vote", func() error {
+	await.Within(patience).Success(t, "all nodes vote", func() error {
 		var all []member
 		if err := json.Unmarshal([]byte(command(t, l.nodes[0], "cluster", "members", "-o", "json")), &all); err != nil {
 			return err
@@ -59,18 +59,4 @@ func command(t testing.TB, s *skerry.Server, args ...string) string {
 		t.Fatalf("skerry %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 	return strings.TrimSpace(string(out))
-}
-
-// soon calls try until it succeeds. It fails the test after patience.
-func soon(t testing.TB, what string, try func() error) {
-	t.Helper()
-	began := time.Now()
-	err := try()
-	for end := began.Add(patience); err != nil && time.Now().Before(end); err = try() {
-		skerry.Rest(began)
-		began = time.Now()
-	}
-	if err != nil {
-		t.Fatalf("%s: %v", what, err)
-	}
 }

@@ -36,7 +36,7 @@ type author struct {
 
 func (a *author) send(status int, method, path string, body []byte) {
 	repeated := false
-	await(a.t, method+" "+path, func() error {
+	eventually(a.t, method+" "+path, func() error {
 		got, _, err := a.node.request(method, path, body)
 		if repeated && method == http.MethodDelete && got.status == http.StatusNotFound {
 			return nil // an earlier attempt has taken effect, but an election has lost its result
@@ -80,7 +80,7 @@ func (a *author) push(repo, tag string, subject *ocispec.Descriptor) ocispec.Des
 // record adds the present response to the model. Its body must contain a text.
 func (a *author) record(path, text string) {
 	var got response
-	await(a.t, path, func() (err error) {
+	eventually(a.t, path, func() (err error) {
 		got, _, err = a.node.request(http.MethodGet, path, nil)
 		if got.status == http.StatusServiceUnavailable { // during an election
 			return fmt.Errorf("status %d: %s", got.status, got.body)

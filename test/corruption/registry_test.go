@@ -22,6 +22,7 @@ import (
 
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -38,17 +39,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// await calls try until it returns nil.
-func await(t *testing.T, what string, try func() error) {
-	t.Helper()
-	began := time.Now()
-	for err := try(); err != nil; err = try() {
-		if time.Since(began) > timeout {
-			t.Fatalf("wait for %s: %v", what, err)
-		}
-		time.Sleep(10*time.Millisecond + time.Since(began)/5) //nolint:forbidigo // it polls another process
-	}
-}
+// eventually polls until a function returns nil.
+var eventually = await.Within(timeout).Every(10 * time.Millisecond).WithBackoff().Success
 
 // A node is a server with a client that logs in by a token, because the hash of a password costs more than a trial.
 type node struct {
@@ -156,7 +148,7 @@ func newRegistry(t *testing.T, size int, random *rand.Rand) *registry {
 	r.start(t)
 	a.release("v2")
 	for _, n := range r.nodes {
-		await(t, "the images", func() error { return r.model.compare(n).err() })
+		eventually(t, "the images", func() error { return r.model.compare(n).err() })
 	}
 	// After a crash, a corrupt last append looks like a torn one. So the model has nothing of the last append.
 	a.model = model{}
@@ -164,7 +156,7 @@ func newRegistry(t *testing.T, size int, random *rand.Rand) *registry {
 	r.killed = r.save(t, (*skerry.Server).Kill)
 
 	r.start(t)
-	await(t, "a leader", func() error { return first.probe("/readyz/writes") })
+	eventually(t, "a leader", func() error { return first.probe("/readyz/writes") })
 	r.stopped = r.save(t, (*skerry.Server).Stop)
 	return r
 }
@@ -205,7 +197,7 @@ func (r *registry) start(t *testing.T) {
 		must(t, n.Launch())
 	}
 	for _, n := range r.nodes {
-		await(t, "the start", func() error { return n.probe("/readyz") })
+		eventually(t, "the start", func() error { return n.probe("/readyz") })
 	}
 }
 
@@ -252,7 +244,7 @@ func readDir(t *testing.T, dir string) (state dirState) {
 		state[name] = fileState{info.Mode(), max(info.Size(), int64(len(content))), bytes.TrimRight(content, "\x00")}
 		return err
 	}
-	await(t, "the files", func() error { // a running node renames files
+	eventually(t, "the files", func() error { // a running node renames files
 		state = dirState{}
 		return fs.WalkDir(os.DirFS(dir), ".", read)
 	})

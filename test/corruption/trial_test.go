@@ -116,7 +116,7 @@ func (x *trial) start(nodes ...*node) {
 		n.client.CloseIdleConnections()
 	}
 	for _, n := range nodes {
-		await(x.t, "the start", func() error {
+		eventually(x.t, "the start", func() error {
 			if n == x.victim && (n.exited() || strings.Contains(n.Log(), "cannot repair metadata yet")) {
 				return nil
 			}
@@ -153,8 +153,8 @@ func (x *trial) judgeRunning() {
 func (x *trial) judge() {
 	x.read(x.victim)
 	if x.mustRepair() {
-		await(x.t, "the repair", func() error { return x.read(x.victim).err() })
-		await(x.t, "a garbage collection", x.victim.collect)
+		eventually(x.t, "the repair", func() error { return x.read(x.victim).err() })
+		eventually(x.t, "a garbage collection", x.victim.collect)
 	} else if x.victim.collect() != nil && x.nodes == 1 {
 		x.note(refused)
 	}
@@ -163,13 +163,13 @@ func (x *trial) judge() {
 	}
 	for _, n := range x.all {
 		if n != x.victim && x.file != blobFile {
-			await(x.t, "an intact node", func() error { return x.read(n).err() })
+			eventually(x.t, "an intact node", func() error { return x.read(n).err() })
 		}
 	}
 	x.findBlobs()
 	x.noteLog()
 	if x.outcome == refused && x.nodes == 1 {
-		await(x.t, "the reason for the refusal", func() error {
+		eventually(x.t, "the reason for the refusal", func() error {
 			if !complaint.MatchString(x.victim.Log()) {
 				return os.ErrNotExist
 			}

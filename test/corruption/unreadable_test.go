@@ -42,7 +42,7 @@ func mountUnreadable(t *testing.T, dir, file string, offset int) {
 	})
 	must(t, err)
 	t.Cleanup(func() {
-		await(t, "the unmount", server.Unmount)
+		eventually(t, "the unmount", server.Unmount)
 		must(t, held.Close())
 		must(t, os.RemoveAll(below))
 	})

@@ -78,7 +78,7 @@ func (s *server) agePassword(dn string) {
 	} else {
 		s.set(dn, "pwdPolicySubentry", "cn=brief,"+s.top)
 	}
-	await(s.t, "the end of the password", func() error {
+	eventually(s.t, "the end of the password", func() error {
 		if s.as(dn, passwordOf(name), func(*goldap.Conn) error { return nil }) == nil {
 			return os.ErrDeadlineExceeded
 		}

@@ -70,7 +70,7 @@ exec dockerd --storage-driver vfs --bridge none --iptables=false --ip6tables=fal
 			d.t.Logf("log of dockerd:\n%s", log.String()[max(0, log.Len()-2000):])
 		}
 	})
-	await(d.t, "dockerd", func() error {
+	eventually(d.t, "dockerd", func() error {
 		if out, err := d.try("docker", "version"); err != nil {
 			return errors.New(out)
 		}
@@ -192,7 +192,7 @@ func TestRealClientsPushWithOneBindInAnHour(t *testing.T) {
 	// The machine's clock alone ends the hour, as after a suspend. Clients that have a token cause no bind.
 	n.SetClock(61 * time.Minute)
 	d.push("third")
-	await(t, "the next binds", func() error {
+	eventually(t, "the next binds", func() error {
 		if d.binds("job")+d.binds("podman")+d.binds("skopeo") < 6 {
 			return os.ErrDeadlineExceeded
 		}

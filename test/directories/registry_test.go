@@ -97,7 +97,7 @@ func (w *world) wants(code int, text, input string, args ...string) string {
 func (w *world) shows(text string, args ...string) {
 	w.t.Helper()
 	for i := range w.nodes {
-		await(w.t, fmt.Sprintf("%q on node %d", text, i), func() error {
+		eventually(w.t, fmt.Sprintf("%q on node %d", text, i), func() error {
 			if out, _ := w.on(i, "", args...); !strings.Contains(out, text) {
 				return errors.New(out)
 			}
@@ -175,7 +175,7 @@ func (w *world) gets(name, password string, status int, text string) {
 // answers repeats a request until it gets a status and a text. A refusal is a 429 while earlier ones fill the limits.
 func (w *world) answers(status int, text string, send func() answer) {
 	w.t.Helper()
-	await(w.t, fmt.Sprintf("status %d and %q", status, text), func() error {
+	eventually(w.t, fmt.Sprintf("status %d and %q", status, text), func() error {
 		if a := send(); a.status != status || !strings.Contains(a.body, text) {
 			return fmt.Errorf("status %d: %.300s", a.status, a.body)
 		}
@@ -244,7 +244,7 @@ func (w *world) ways(node int, p *person) string {
 func (w *world) opens(p *person, want string) {
 	w.t.Helper()
 	for i := range w.nodes {
-		await(w.t, fmt.Sprintf("the ways %q of %s on node %d", want, p.name, i), func() error {
+		eventually(w.t, fmt.Sprintf("the ways %q of %s on node %d", want, p.name, i), func() error {
 			if got := w.ways(i, p); got != want {
 				return fmt.Errorf("open are %q", got)
 			}
@@ -267,7 +267,7 @@ func (w *world) reads(node int, namespace string) bool {
 func (w *world) awaitReads(namespace string, want bool) {
 	w.t.Helper()
 	for i := range w.nodes {
-		await(w.t, fmt.Sprintf("dev1 reads %s: %t", namespace, want), func() error {
+		eventually(w.t, fmt.Sprintf("dev1 reads %s: %t", namespace, want), func() error {
 			if w.reads(i, namespace) != want {
 				return errors.New("not yet")
 			}

@@ -19,8 +19,8 @@ import (
 
 	goldap "github.com/go-ldap/ldap/v3"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/peers"
-	"skerry.dev/skerry/test/skerry"
 )
 
 // patience is how long a test waits for any event.
@@ -72,20 +72,8 @@ func must(t testing.TB, err error) {
 	}
 }
 
-func await(t testing.TB, what string, try func() error) {
-	t.Helper()
-	for end := time.Now().Add(patience); ; {
-		began := time.Now()
-		err := try()
-		if err == nil {
-			return
-		}
-		if began.After(end) {
-			t.Fatalf("wait for %s: %v", what, err)
-		}
-		skerry.Rest(began)
-	}
-}
+// eventually polls until a function returns nil.
+var eventually = await.Within(patience).Success
 
 func (s *server) write(name, content string) string {
 	path := filepath.Join(s.dir, name)
@@ -191,7 +179,7 @@ func (s *server) start() {
 	s.process.Stdout, s.process.Stderr = log, log
 	s.process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	must(s.t, s.process.Start())
-	await(s.t, "the directory", func() error {
+	eventually(s.t, "the directory", func() error {
 		return s.as(s.admin, adminPassword, func(*goldap.Conn) error { return nil })
 	})
 }
@@ -340,7 +328,7 @@ func (s *server) enable(user string) {
 func (s *server) outdate(dn, password string) {
 	s.t.Helper()
 	s.change(dn, "pwdPolicySubentry=cn=brief,"+s.top, "pwdLastSet=0")
-	await(s.t, "the end of the password", func() error {
+	eventually(s.t, "the end of the password", func() error {
 		if s.as(dn, password, func(*goldap.Conn) error { return nil }) == nil {
 			return os.ErrDeadlineExceeded
 		}
@@ -359,7 +347,7 @@ func (s *server) changePassword(dn string) {
 		return
 	}
 	began := time.Now().Unix()
-	await(s.t, "the next second", func() error {
+	eventually(s.t, "the next second", func() error {
 		if time.Now().Add(-100*time.Millisecond).Unix() <= began {
 			return os.ErrDeadlineExceeded
 		}

@@ -257,7 +257,7 @@ func (w *world) settle() {
 	w.disable("stays1")
 	w.shows("corp: disabled there", "user", "list")
 	w.enable("stays1")
-	await(w.t, "the next check", func() error {
+	eventually(w.t, "the next check", func() error {
 		if out := w.must("user", "list"); strings.Contains(out, "disabled there") {
 			return fmt.Errorf("%s", out)
 		}
@@ -361,7 +361,7 @@ func (w *world) brake() {
 	for _, name := range everybody {
 		w.disable(name)
 	}
-	await(w.t, "all accounts to stop", func() error {
+	eventually(w.t, "all accounts to stop", func() error {
 		if out := w.must("user", "list"); strings.Count(out, "disabled there") != strings.Count(out, "\n")-2 {
 			return fmt.Errorf("%s", out)
 		}

@@ -106,7 +106,7 @@ func TestALoginIsKnownForAnHourAndKeptFor30Days(t *testing.T) {
 // renews logs dev1 in, and waits until the directory has accepted the login again.
 func (l *lone) renews(password string) {
 	before := l.directories.Status()[0].Until
-	await(l.t, "a new bind", func() error {
+	eventually(l.t, "a new bind", func() error {
 		_, err := l.authority.Authenticate(basic("dev1", password))
 		if err != nil || l.directories.Status()[0].Until.Equal(before) {
 			return fmt.Errorf("no bind yet: %w", err)
@@ -124,7 +124,7 @@ func TestALateNoEndsARememberedLogin(t *testing.T) {
 	must(t, l.process.Process.Signal(syscall.SIGSTOP))
 	l.tries(right, nil, 1)
 	must(t, l.process.Process.Signal(syscall.SIGCONT))
-	await(t, "the answer of the directory", func() error {
+	eventually(t, "the answer of the directory", func() error {
 		if s := l.directories.Status()[0]; s.Remembered > 0 {
 			return fmt.Errorf("%+v", s)
 		}
@@ -185,7 +185,7 @@ func TestManySpellingsOfAGroupPushNoOlderRoleOut(t *testing.T) {
 	}
 	grant("corp:old hands", "team")
 	granted := time.Now().UnixMilli()
-	await(t, "the next millisecond", func() error {
+	eventually(t, "the next millisecond", func() error {
 		if time.Now().UnixMilli() == granted {
 			return os.ErrDeadlineExceeded
 		}

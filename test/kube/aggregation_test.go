@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/kube/plane"
 	"skerry.dev/skerry/test/skerry"
 )
@@ -49,18 +50,17 @@ func (c *streamCluster) prints(t *testing.T, want string, args ...string) {
 // clientPrints is prints for kubectl or oc.
 func (c *streamCluster) clientPrints(t *testing.T, want, client string, args ...string) {
 	t.Helper()
-	var out string
-	for range 50 { // the API server learns of new roles and resources with a delay
+	// The API server learns of new roles and resources with a delay.
+	await.Within(time.Minute).Success(t, client+" "+strings.Join(args, " "), func() error {
 		text, err := c.run(client, append([]string{
 			"--kubeconfig", os.DevNull, "--server", c.plane.URL, "--insecure-skip-tls-verify", "--token", c.dev,
 			"--namespace", "team",
 		}, args...)...)
-		if out = fmt.Sprint(text, err); strings.Contains(out, want) {
-			return
+		if out := fmt.Sprint(text, err); !strings.Contains(out, want) {
+			return fmt.Errorf("no %q in\n%s", want, out)
 		}
-		skerry.Rest(time.Now())
-	}
-	t.Errorf("%s %s: no %q in\n%s", client, strings.Join(args, " "), want, out)
+		return nil
+	})
 }
 
 // TestImageStreamsOfAPlainCluster is one story: every part begins with what the one before left.

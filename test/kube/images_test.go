@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // A fact is something that OpenShift's API for images does, and where that is known from:
@@ -84,15 +86,12 @@ func TestImageAPI(t *testing.T) {
 // gone: {ns}-other was deleted, and what was in it.
 func (a *imageAPI) gone(t *testing.T) {
 	a = a.in(t)
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(pause) { //nolint:forbidigo // another program
-		status, answer := a.do("", "GET", "/api/v1/namespaces/{ns}-other", "")
-		if status == http.StatusNotFound {
-			break
+	await.Within(time.Minute).Every(pause).Success(t, "the deletion of the namespace", func() error {
+		if status, answer := a.do("", "GET", "/api/v1/namespaces/{ns}-other", ""); status != http.StatusNotFound {
+			return fmt.Errorf("%d %v", status, answer)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the namespace does not go: %v", answer)
-		}
-	}
+		return nil
+	})
 	status, answer := a.do("", "GET", "/apis/image.openshift.io/v1/namespaces/{ns}-other/imagestreams/mine", "")
 	if status != http.StatusNotFound {
 		t.Errorf("its stream is still there: %d %v", status, answer)

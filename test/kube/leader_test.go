@@ -4,6 +4,7 @@ package kube
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -71,8 +73,8 @@ func TestStreamsOutliveTheirLeaders(t *testing.T) {
 // pushSomewhere pushes an image to team/app:live, by whichever node takes it.
 func pushSomewhere(t *testing.T, nodes []*skerry.Server, name string) (digest string) {
 	t.Helper()
-	var err error
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
+	await.Within(time.Minute).Every(100*time.Millisecond).Success(t, "a push to any node", func() error {
+		err := errors.New("no node runs")
 		for _, n := range nodes {
 			select {
 			case <-n.Done():
@@ -80,11 +82,10 @@ func pushSomewhere(t *testing.T, nodes []*skerry.Server, name string) (digest st
 			default:
 			}
 			if digest, err = pushImage(n, n.Client(), "team/app", "live", name); err == nil {
-				return digest
+				break
 			}
 		}
-		time.Sleep(100 * time.Millisecond) //nolint:forbidigo // other programs
-	}
-	t.Fatalf("nobody takes a push: %v", err)
-	return ""
+		return err
+	})
+	return digest
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/kube/plane"
 	"skerry.dev/skerry/test/skerry"
 )
@@ -60,16 +61,7 @@ func (o objects) condition(object, kind, status, reason string) {
 
 func eventually(t *testing.T, try func() error) {
 	t.Helper()
-	end := time.Now().Add(40 * time.Second)
-	began := time.Now()
-	err := try()
-	for ; err != nil && time.Now().Before(end); err = try() {
-		skerry.Rest(began)
-		began = time.Now()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	await.Within(40*time.Second).Success(t, "the expected state", try)
 }
 
 // pushGets waits until the begin of an upload is answered like this.

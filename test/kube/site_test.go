@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/kube/plane"
 	"skerry.dev/skerry/test/skerry"
 )
@@ -158,11 +159,7 @@ func (s *site) get(token string) int {
 // ends waits until something is over, which may take as long as answers count.
 func (s *site) ends(what string, over func() bool) {
 	s.t.Helper()
-	for deadline := time.Now().Add(40 * time.Second); !over(); time.Sleep(time.Second) { //nolint:forbidigo // real time
-		if time.Now().After(deadline) {
-			s.t.Fatalf("%s that was taken back still holds", what)
-		}
-	}
+	await.Within(40*time.Second).Every(time.Second).Until(s.t, what+" that was taken back ends", over)
 }
 
 // layout is an image of nothing but a name.

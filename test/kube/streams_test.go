@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/kube/plane"
 	"skerry.dev/skerry/test/skerry"
 )
@@ -89,12 +90,7 @@ func (s *streamSite) kubectl(args ...string) (string, error) {
 func (s *streamSite) becomes(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	began := time.Now()
-	for look := began; !is(); look = time.Now() {
-		if time.Since(began) > 90*time.Second {
-			t.Fatalf("not within %v: %s\n%s", time.Since(began), what, s.kube("status"))
-		}
-		skerry.Rest(look)
-	}
+	await.Within(90*time.Second).Showing(func() string { return s.kube("status") }).Until(t, what, is)
 	t.Logf("%v: %s", time.Since(began).Round(100*time.Millisecond), what)
 }
 

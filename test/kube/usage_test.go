@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/kube/plane"
 	"skerry.dev/skerry/test/skerry"
 )
@@ -166,12 +167,7 @@ func (s *site) skerry(command string, args ...string) string {
 
 func (s *site) becomes(what string, so func() bool) {
 	s.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !so(); {
-		time.Sleep(200 * time.Millisecond) //nolint:forbidigo // other programs
-		if time.Now().After(deadline) {
-			s.t.Fatalf("not until %s:\n%s", what, s.status())
-		}
-	}
+	await.Within(time.Minute).Every(200*time.Millisecond).Showing(s.status).Until(s.t, what, so)
 }
 
 // put pushes a manifest and returns its digest.

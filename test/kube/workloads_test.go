@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/kube/plane"
 	"skerry.dev/skerry/test/skerry"
 )
@@ -82,16 +83,7 @@ func program(t *testing.T) string { return filepath.Join(skerry.ModuleRoot(t), "
 // soon tries until something works.
 func (s *site) soon(t *testing.T, what string, try func() error) {
 	t.Helper()
-	const pause = 200 * time.Millisecond
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(pause) { //nolint:forbidigo // real time
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("no %s: %v", what, err)
-		}
-	}
+	await.Within(20*time.Second).Every(200*time.Millisecond).Success(t, what, try)
 }
 
 // A follower is a workload that follows a tag, and where it has its image.

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // bootScript makes namespaces a machine, and systemd its first process.
@@ -102,14 +104,7 @@ func (m *machine) property(name string) string {
 
 func (m *machine) eventually(what string, try func() error) {
 	m.t.Helper()
-	end := time.Now().Add(patience)
-	err := try()
-	for ; err != nil && time.Now().Before(end); err = try() {
-		time.Sleep(50 * time.Millisecond) //nolint:forbidigo // another machine: there is nothing else to wait for
-	}
-	if err != nil {
-		m.t.Fatalf("%s: %v", what, err)
-	}
+	await.Within(patience).Every(50*time.Millisecond).Success(m.t, what, try)
 }
 
 // bootInstalled starts a machine, and installs the package on it.

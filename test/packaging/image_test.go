@@ -14,10 +14,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -34,7 +34,7 @@ func TestTheImageServes(t *testing.T) {
 	p.input(s.Password, "podman", "login", "--cert-dir", p.certs, "-u", s.User, "--password-stdin", s.Addr)
 	p.run("podman", "pull", "-q", "--cert-dir", p.certs, ref)
 
-	addr := "127.0.0.1:" + port(t)
+	addr := await.FreeAddress(t)
 	p.serve(ref, addr)
 	for _, name := range []string{"trust/ca.crt", "admin-password"} {
 		p.run("podman", "cp", "skerry:/var/lib/skerry/"+name, filepath.Join(p.home, filepath.Base(name)))
@@ -133,21 +133,18 @@ func (p *podman) serve(ref, addr string) {
 	client := &http.Client{Transport: &http.Transport{ // the CA is inside, and is asked for below
 		TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}, //nolint:gosec // is it there?
 	}}
-	end := time.Now().Add(patience)
-	for {
+	log := func() string { return p.run("podman", "logs", "skerry") }
+	await.Within(patience).Showing(log).Success(p.t, "a ready container", func() error {
 		resp, err := client.Get("https://" + addr + "/readyz")
-		if err == nil {
-			_ = resp.Body.Close()
-			if resp.StatusCode == http.StatusOK {
-				return
-			}
-			err = fmt.Errorf("it says %s", resp.Status)
+		if err != nil {
+			return err
 		}
-		if time.Now().After(end) {
-			p.t.Fatalf("the container does not become ready: %v\n%s", err, p.run("podman", "logs", "skerry"))
+		_ = resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			return errors.New(resp.Status)
 		}
-		time.Sleep(20 * time.Millisecond) //nolint:forbidigo // another process: there is nothing else to wait for
-	}
+		return nil
+	})
 }
 
 // wantLogin asks the container, by a name, with the CA and the password that were in it.

@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // data is where installed registries keep everything.
@@ -122,7 +124,7 @@ func (s *system) wantInstalled(version string) {
 func (s *system) configure() (ref string) {
 	s.t.Helper()
 	const file = "/etc/skerry/skerry.yaml"
-	addr := "127.0.0.1:" + port(s.t)
+	addr := await.FreeAddress(s.t)
 	s.run("sed", "-i", `s/^#listen: .*/listen: `+addr+`/; s/^#disk-\(soft\|high\|critical\): .*/disk-\1: 100/`, file)
 	if out := s.run("skerry", "config", "show"); !strings.Contains(out, addr) {
 		s.t.Fatalf("the configuration is not what was written:\n%s", out)

@@ -4,7 +4,6 @@ package packaging
 
 import (
 	"bytes"
-	"errors"
 	"net"
 	"os"
 	"os/exec"
@@ -215,20 +214,6 @@ func (v *service) stop() {
 	case <-time.After(patience):
 		v.t.Fatalf("it does not stop")
 	}
-}
-
-// port is a port of this machine that was free just now.
-func port(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, p, err := net.SplitHostPort(l.Addr().String())
-	if err := errors.Join(err, l.Close()); err != nil {
-		t.Fatal(err)
-	}
-	return p
 }
 
 // skopeo runs skopeo from outside, with the registry's own CA and account.

@@ -84,14 +84,6 @@ func (s *Server) TryDo(method, path string, header http.Header, body io.Reader) 
 	return resp.StatusCode, resp.Header, b, nil
 }
 
-// Rest pauses between two polls of another process. began is the start of the last poll. A poll that starts a program
-// uses more CPU than the work that it waits for. So the pause is four times as long as the poll, but at least 50 ms and
-// at most a second.
-func Rest(began time.Time) {
-	const least, most = 50 * time.Millisecond, time.Second
-	time.Sleep(min(max(least, 4*time.Since(began)), most)) //nolint:forbidigo // there is nothing else to wait for
-}
-
 // ready polls /readyz until the server is ready, the process ends, or Options.Ready has passed.
 func (s *Server) ready() error {
 	ctx, cancel := context.WithTimeout(context.Background(), s.Options.Ready)

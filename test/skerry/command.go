@@ -8,10 +8,11 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // Run runs the program with args and the variables of the server, and returns its output and its exit code.
@@ -39,17 +40,7 @@ func (s *Server) Must(args ...string) string {
 // Await calls try until it returns nil. The test fails if that takes longer than a start may take.
 func (s *Server) Await(what string, try func() error) {
 	s.t.Helper()
-	for end := time.Now().Add(s.Options.Ready); ; {
-		began := time.Now()
-		err := try()
-		if err == nil {
-			return
-		}
-		if began.After(end) {
-			s.t.Fatalf("wait for %s: %v", what, err)
-		}
-		Rest(began)
-	}
+	await.Within(s.Options.Ready).Success(s.t, what, try)
 }
 
 // A StatusError is an unexpected answer of the server.

@@ -20,6 +20,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/blobstore/blobstoretest"
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -426,12 +427,8 @@ func TestRegistryStartsWhileTheStoreIsAway(t *testing.T) {
 
 func (c client) until(what string, is func() bool) {
 	c.t.Helper()
-	const patience = 2 * time.Minute // a busy machine takes its time
-	for begun := time.Now(); !is(); <-time.After(100 * time.Millisecond) {
-		if time.Since(begun) > patience {
-			c.t.Fatalf("not in time: %s\n%s", what, c.command("status"))
-		}
-	}
+	status := func() string { return c.command("status") }
+	await.Within(2*time.Minute).Every(100*time.Millisecond).Showing(status).Until(c.t, what, is)
 }
 
 // TestBlobsAreNotLookedForElsewhere has the storage changed under a data directory.

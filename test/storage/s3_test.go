@@ -16,6 +16,7 @@ import (
 
 	"skerry.dev/skerry/blobstore/object"
 	"skerry.dev/skerry/blobstore/object/backend"
+	"skerry.dev/skerry/test/await"
 )
 
 // openSeaweedFS makes a bucket in the SeaweedFS of all tests.
@@ -39,7 +40,7 @@ func runSeaweedFS(t *testing.T, dir string) (end func() string) {
 		accessKey, secretKey), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	addr := freeAddr(t)
+	addr := await.OwnAddresses(t, 1)[0]
 	host, port, _ := net.SplitHostPort(addr)
 	first, err := strconv.Atoi(port)
 	if err != nil {
@@ -102,7 +103,7 @@ func openGarage(t *testing.T) *place {
 	t.Helper()
 	const region = "garage"
 	id, key := "GK"+strings.Repeat("5", 24), strings.Repeat("6", 64) // it accepts no others
-	dir, addr := t.TempDir(), freeAddr(t)
+	dir, addr := t.TempDir(), await.OwnAddresses(t, 1)[0]
 	host, _, _ := net.SplitHostPort(addr)
 	config := filepath.Join(dir, "garage.toml")
 	if err := os.WriteFile(config, fmt.Appendf(nil, `

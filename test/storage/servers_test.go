@@ -16,7 +16,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -26,6 +25,7 @@ import (
 
 	"skerry.dev/skerry/blobstore/object"
 	"skerry.dev/skerry/blobstore/object/backend"
+	"skerry.dev/skerry/test/await"
 )
 
 const (
@@ -82,7 +82,7 @@ func on(t *testing.T, stores []store, test func(*testing.T, *place)) {
 
 func openS3(t *testing.T) *place {
 	t.Helper()
-	dir, addr := t.TempDir(), freeAddr(t)
+	dir, addr := t.TempDir(), await.OwnAddresses(t, 1)[0]
 	if err := os.Mkdir(filepath.Join(dir, bucket), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +96,7 @@ func openS3(t *testing.T) *place {
 
 func openGCS(t *testing.T) *place {
 	t.Helper()
-	addr := freeAddr(t)
+	addr := await.OwnAddresses(t, 1)[0]
 	host, port, _ := net.SplitHostPort(addr)
 	p := startProxy(t, "http://"+addr, nil)
 	run(t, addr, "fake-gcs-server", "-scheme", "http", "-host", host, "-port", port, "-backend", "memory",
@@ -161,7 +161,7 @@ func (s *shared) begin(t *testing.T, run func(dir string) (end func() string)) {
 func azurite(t *testing.T) (url, ca string) {
 	t.Helper()
 	azuriteShared.begin(t, func(dir string) (end func() string) {
-		addr := freeAddr(t)
+		addr := await.OwnAddresses(t, 1)[0]
 		cert, key := certificate(t, dir, addr)
 		host, port, _ := net.SplitHostPort(addr)
 		end = launch(t, addr, "azurite-blob", "--cert", cert, "--key", key, "--blobHost", host, "--blobPort", port,
@@ -200,22 +200,6 @@ func makeContainer(t *testing.T, url string, by *http.Client) (name string) {
 		t.Fatalf("create container: %v", err)
 	}
 	return name
-}
-
-// hosts counts the servers of this process.
-var hosts atomic.Int32
-
-// freeAddr returns the address of a server to come. Each has its own host on the loopback interface. Otherwise another
-// test could take the port before the server does.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	n := hosts.Add(1)
-	l, err := net.Listen("tcp", fmt.Sprintf("127.1.%d.%d:0", n/250, 1+n%250))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // run starts a server, waits until it listens at addr, and ends it with the test.

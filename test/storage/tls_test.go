@@ -21,6 +21,7 @@ import (
 
 	"skerry.dev/skerry/blobstore/object"
 	"skerry.dev/skerry/blobstore/object/backend"
+	"skerry.dev/skerry/test/await"
 )
 
 // placesTLS are places for a process of its own, over TLS where addresses that clients
@@ -71,7 +72,7 @@ func certificate(t *testing.T, dir, addr string) (cert, key string) {
 
 func openGCSTLS(t *testing.T) *place {
 	t.Helper()
-	addr := freeAddr(t)
+	addr := await.OwnAddresses(t, 1)[0]
 	cert, key := certificate(t, t.TempDir(), addr)
 	host, port, _ := net.SplitHostPort(addr)
 	url := "https://" + addr
@@ -85,7 +86,7 @@ func openGCSTLS(t *testing.T) *place {
 
 func openS3TLS(t *testing.T) *place {
 	t.Helper()
-	dir, addr := t.TempDir(), freeAddr(t)
+	dir, addr := t.TempDir(), await.OwnAddresses(t, 1)[0]
 	cert, key := certificate(t, t.TempDir(), addr)
 	if err := os.Mkdir(filepath.Join(dir, bucket), 0o700); err != nil {
 		t.Fatal(err)

@@ -8,15 +8,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -39,7 +40,9 @@ type machine struct {
 
 func newMachine(t *testing.T) *machine {
 	t.Helper()
-	m := &machine{t: t, image: os.Getenv("SKERRY_VM"), dir: t.TempDir(), ssh: freePort(t), registry: freePort(t)}
+	m := &machine{t: t, image: os.Getenv("SKERRY_VM"), dir: t.TempDir()}
+	ports := await.FreePorts(t, 2)
+	m.ssh, m.registry = strconv.Itoa(ports[0]), strconv.Itoa(ports[1])
 	if m.image == "" {
 		t.Fatal("SKERRY_VM is not set: run make vm")
 	}
@@ -151,17 +154,12 @@ func (m *machine) run(script string) string {
 // await repeats a script until it succeeds.
 func (m *machine) await(script string) {
 	m.t.Helper()
-	for end := time.Now().Add(timeout); ; {
-		began := time.Now()
-		out, err := m.try(nil, script)
-		if err == nil {
-			return
+	await.Within(timeout).Success(m.t, script, func() error {
+		if out, err := m.try(nil, script); err != nil {
+			return fmt.Errorf("%w\n%s", err, out)
 		}
-		if began.After(end) {
-			m.t.Fatalf("%s: %v\n%s", script, err, out)
-		}
-		skerry.Rest(began)
-	}
+		return nil
+	})
 }
 
 // install installs the package that make vm has built into a directory.
@@ -178,15 +176,4 @@ func (m *machine) install(dir string) {
 	if out, err := m.try(deb, "cat >skerry.deb; dpkg -i skerry.deb; sync; systemctl is-active skerry"); err != nil {
 		m.t.Fatalf("install %s: %v\n%s", files[0], err, out)
 	}
-}
-
-func freePort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	_, port, _ := net.SplitHostPort(l.Addr().String())
-	return port
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/cluster/peer"
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/tls"
 )
 
@@ -180,7 +181,9 @@ func TestCutCommandsDoNothing(t *testing.T) {
 		_, _ = io.WriteString(c, "POST /peer/v1/commands HTTP/1.1\r\nHost: a\r\n"+head)
 		_ = c.Close()
 	}
-	within(t, "both failed", func() bool { return strings.Count(a.log.String(), "unexpected EOF") == 2 })
+	await.Within(10*time.Second).Every(2*time.Millisecond).Until(t, "both failed", func() bool {
+		return strings.Count(a.log.String(), "unexpected EOF") == 2
+	})
 	select {
 	case c := <-did:
 		t.Errorf("proposed %q", c)

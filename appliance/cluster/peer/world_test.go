@@ -297,14 +297,3 @@ func (n *node) raw(to *node) net.Conn {
 	}
 	return c
 }
-
-// within fails unless f is true soon.
-func within(tb testing.TB, what string, f func() bool) {
-	tb.Helper()
-	for end := time.Now().Add(10 * time.Second); !f(); {
-		if time.Now().After(end) {
-			tb.Fatalf("not within 10 s: %s", what)
-		}
-		<-time.After(2 * time.Millisecond)
-	}
-}

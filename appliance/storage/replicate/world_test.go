@@ -18,6 +18,7 @@ import (
 	"skerry.dev/skerry/appliance/storage/replicate"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/await"
 )
 
 // A cluster is some nodes in one process, each with its own database and disk. Their
@@ -468,20 +469,8 @@ func ids(nodes []*node) []meta.NodeID {
 	return all
 }
 
-// eventually waits for what happens in the background.
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	deadline := time.After(30 * time.Second)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !is() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("not within half a minute: %s", what)
-		}
-	}
-}
+// eventually polls until a condition is true.
+var eventually = await.Within(30 * time.Second).Every(5 * time.Millisecond).Until
 
 // read reads a blob through the store of many nodes.
 func (n *node) read(d digest.Digest) ([]byte, error) {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"skerry.dev/skerry/test/await"
 )
 
 //go:embed openshift.yaml
@@ -48,7 +50,7 @@ type Fault struct {
 // made before. Registry is the host of the integrated registry; it may be empty.
 func (p *Plane) StartImages(registry string) *Images {
 	p.t.Helper()
-	i := &Images{Registry: registry, t: p.t, plane: p, address: freeAddress(p.t), control: freeAddress(p.t)}
+	i := &Images{Registry: registry, t: p.t, plane: p, address: await.FreeAddress(p.t), control: await.FreeAddress(p.t)}
 	_, port, _ := net.SplitHostPort(i.address)
 	i.launch()
 	p.Apply(ImagesAPI(port))
@@ -65,16 +67,7 @@ func (i *Images) launch() {
 	i.server = launch(i.t, "images", "-listen", i.address, "-control", i.control, "-etcd", "http://"+p.etcd,
 		"-kubeconfig", p.Admin, "-cert", p.file("server.crt"), "-key", p.file("server.key"),
 		"-proxy-ca", p.file("ca.crt"), "-proxy-name", aggregator, "-internal-registry", i.Registry)
-	for deadline := time.Now().Add(readyMax); ; time.Sleep(lookPause) { //nolint:forbidigo // other programs
-		c, err := net.Dial("tcp", i.address)
-		if err == nil {
-			_ = c.Close()
-			return
-		}
-		if time.Now().After(deadline) {
-			i.t.Fatalf("the API for images is not there: %v", err)
-		}
-	}
+	awaitListener(i.t, "the API for images", i.address)
 }
 
 // ready waits until the API server knows that the API is there, and it answers.

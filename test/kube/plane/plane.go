@@ -12,11 +12,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"skerry.dev/skerry/test/await"
 )
 
 const (
-	readyMax  = 2 * time.Minute        // a busy machine takes its time
-	lookPause = 200 * time.Millisecond // between looks at what is not ready
+	readyMax = 2 * time.Minute // a busy machine takes its time
 )
 
 // aggregator is as whom the API server comes to those that serve a part of its API.
@@ -41,8 +42,8 @@ type Plane struct {
 // Start starts a control plane and waits until it is ready.
 func Start(t testing.TB) *Plane {
 	t.Helper()
-	p := &Plane{t: t, dir: t.TempDir(), etcd: freeAddress(t)}
-	address := freeAddress(t)
+	p := &Plane{t: t, dir: t.TempDir(), etcd: await.FreeAddress(t)}
+	address := await.FreeAddress(t)
 	p.URL = "https://" + address
 	p.authority = newAuthority(t, p.dir)
 	p.authority.issue(t, "server", "kube-apiserver")
@@ -81,23 +82,20 @@ func (p *Plane) StartServer() {
 		"--requestheader-client-ca-file", p.file("ca.crt"), "--requestheader-allowed-names", aggregator,
 		"--requestheader-username-headers", "X-Remote-User", "--requestheader-group-headers", "X-Remote-Group",
 		"--requestheader-extra-headers-prefix", "X-Remote-Extra-")
-	p.listens()
+	awaitListener(p.t, "the API server", strings.TrimPrefix(p.URL, "https://"))
 	p.await("get", "--raw", "/readyz")
 }
 
-// listens waits until the API server takes connections, because each run of kubectl computes much more than a look.
-func (p *Plane) listens() {
-	p.t.Helper()
-	for deadline := time.Now().Add(readyMax); ; time.Sleep(lookPause) { //nolint:forbidigo // other programs
-		c, err := net.Dial("tcp", strings.TrimPrefix(p.URL, "https://"))
-		if err == nil {
-			_ = c.Close()
-			return
+// awaitListener waits until a server accepts connections, which costs much less CPU than runs of kubectl.
+func awaitListener(t testing.TB, server, address string) {
+	t.Helper()
+	await.Within(readyMax).Success(t, server, func() error {
+		c, err := net.Dial("tcp", address)
+		if err != nil {
+			return err
 		}
-		if time.Now().After(deadline) {
-			p.t.Fatalf("API server does not listen: %v", err)
-		}
-	}
+		return c.Close()
+	})
 }
 
 // StopServer ends the API server: nobody listens there any more.
@@ -152,15 +150,10 @@ func (p *Plane) try(args ...string) (string, error) {
 // await runs kubectl until it succeeds.
 func (p *Plane) await(args ...string) {
 	p.t.Helper()
-	for deadline := time.Now().Add(readyMax); ; time.Sleep(lookPause) { //nolint:forbidigo // other programs
+	await.Within(readyMax).Success(p.t, "a ready control plane", func() error {
 		_, err := p.try(args...)
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			p.t.Fatalf("control plane is not ready: %v", err)
-		}
-	}
+		return err
+	})
 }
 
 // Kubeconfig makes a file with which somebody of these groups comes to the API server.
@@ -179,14 +172,4 @@ users: [{name: test, user: {client-certificate: %q, client-key: %q}}]
 		p.t.Fatal(err)
 	}
 	return path
-}
-
-func freeAddress(t testing.TB) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }

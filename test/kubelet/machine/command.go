@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -131,18 +132,7 @@ func (m *Machine) Await(t testing.TB, script, want string) (out string) {
 // Await calls try until it returns nil. It fails the test with the last error after five minutes.
 func Await(t testing.TB, what string, try func() error) {
 	t.Helper()
-	for first := time.Now(); ; {
-		began := time.Now()
-		err := try()
-		if err == nil {
-			return
-		}
-		if began.Sub(first) > patience {
-			t.Fatalf("timed out waiting until %s: %v", what, err)
-		}
-		skerry.Rest(began)
-		<-time.After(min(began.Sub(first)/10, 3*time.Second)) // a long wait must not take the CPU from other clusters
-	}
+	await.Within(patience).WithBackoff().Success(t, what, try)
 }
 
 // Manual returns the first block of commands in a page of appliance/doc that contains text. A block is a run of lines
