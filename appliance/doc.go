@@ -4,6 +4,8 @@
 //	cli/         the commands; main calls it    backupcmd · bundlecmd · nodecmd · cmdutil · early
 //	daemon/      the process; it calls Open     settings
 //	console/     the web pages
+//	manual/      renders and searches the manual
+//	doc/         the pages of the manual, embedded
 //	status/      the state of the parts, for operators and for the objects
 //	server/      limits for requests and pushes, draining, probes
 //	diagnose/    archives about the state of all nodes

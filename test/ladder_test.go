@@ -21,7 +21,8 @@ const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash,identiti
 // import its own wing, the wings below it, and the packages beside appliance.
 var wings = []string{
 	"cli", "daemon", "",
-	"console", "status", "server", "diagnose", "scans", "sites", "files", "nodeconfig", "airgap", "openshift", "mirror",
+	"console", "manual", "doc",
+	"status", "server", "diagnose", "scans", "sites", "files", "nodeconfig", "airgap", "openshift", "mirror",
 	"kubernetes", "images", "access",
 	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "process", "oci",
 	"fips", "trace", "plain", "wait", "lru", "build", "lazy",
@@ -49,8 +50,9 @@ var ladder = map[string][]string{
 	"appliance/config/setting":    {}, // it knows no setting by name
 	"appliance/console": { // it does nothing that the control API cannot do
 		"appliance/api", "appliance/api/health", "appliance/auth", "appliance/config", "appliance/images/catalog",
-		"kube/resource", "meta",
+		"appliance/manual", "kube/resource", "meta",
 	},
+	"appliance/manual":         {"appliance/doc", "packaging"},
 	"appliance/airgap/archive": {"appliance/airgap/bundle", "appliance/oci/olm", "appliance/oci/payload"},
 	"appliance/airgap/bundle": {
 		"appliance/auth", "appliance/oci/graph", "appliance/remote", "appliance/remote/source", "appliance/trust", "meta",
@@ -72,6 +74,7 @@ var ladder = map[string][]string{
 	"meta/record":             {"meta"},
 	"meta/record/recordtest":  {"meta/record"},
 	"meta/metatest":           {"meta"},
+	"packaging":               {},
 	"raft":                    {},
 	"tls":                     {},
 
@@ -174,6 +177,7 @@ var doors = map[string][]string{
 	},
 	"github.com/pires/go-proxyproto": {"appliance/server"},
 	"github.com/urfave/cli/":         {"appliance/cli", "appliance/cli/*"},
+	"github.com/yuin/goldmark/":      {"appliance/manual"},
 	"go.etcd.io/bbolt":               {"meta", "appliance/scans/match", "appliance/scans/scantest"},
 	"go.opentelemetry.io/":           {"appliance/trace"},
 	"go.uber.org/zap":                {"tls"},

@@ -21,7 +21,7 @@ func (j job) manual(doc func(from, to string) *files.Content) (all files.Content
 		"packaging/prometheus", "packaging/proxies",
 	} {
 		err := filepath.WalkDir(j.source(part), func(path string, d fs.DirEntry, err error) error {
-			if err != nil || d.IsDir() || strings.HasPrefix(d.Name(), ".") {
+			if err != nil || d.IsDir() || strings.HasPrefix(d.Name(), ".") || filepath.Ext(path) == ".go" {
 				return err
 			}
 			name, err := filepath.Rel(j.root, path)

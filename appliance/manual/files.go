@@ -1,0 +1,72 @@
+package manual
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+
+	"skerry.dev/skerry/appliance/doc"
+	"skerry.dev/skerry/packaging"
+)
+
+// ErrNotFound means that the manual has no such page, section or image.
+var ErrNotFound = errors.New("not found in the manual")
+
+// These are the directories of the embedded files in the source tree.
+const (
+	pagesDir    = "appliance/doc/"
+	examplesDir = "packaging/"
+)
+
+// read returns the source of a page.
+func read(name string) ([]byte, error) {
+	files, file := doc.Files, name+".md"
+	if example, is := strings.CutPrefix(name, examplesDir); is {
+		files, file = packaging.Examples, example
+	}
+	source, err := files.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("page %q %w", name, ErrNotFound)
+	}
+	return source, nil
+}
+
+// Image returns a PNG image of the manual, or [ErrNotFound].
+func Image(name string) ([]byte, error) {
+	image, err := doc.Files.ReadFile(name)
+	if err != nil || path.Ext(name) != ".png" {
+		return nil, fmt.Errorf("image %q %w", name, ErrNotFound)
+	}
+	return image, nil
+}
+
+// A target is the destination of a link. Exactly one field is set.
+type target struct {
+	reference string // an embedded page
+	url       string // a web site
+	file      string // a file in the source tree that is not embedded
+}
+
+// inSource follows the path of a file that is not embedded.
+const inSource = " in the source code"
+
+// resolve returns the target of a link on a page.
+func resolve(page, link string) target {
+	if strings.Contains(link, ":") {
+		return target{url: link}
+	}
+	file, anchor, _ := strings.Cut(link, "#")
+	if file == "" {
+		return target{reference: join(page, anchor)}
+	}
+	file = path.Join(pagesDir, path.Dir(page), file)
+	name := strings.TrimSuffix(strings.TrimPrefix(file, pagesDir), ".md")
+	if _, err := read(name); err != nil {
+		return target{file: file}
+	}
+	return target{reference: join(name, anchor)}
+}
+
+// join returns the reference to a section, or to the page if anchor is "".
+func join(page, anchor string) string { return strings.TrimSuffix(page+"#"+anchor, "#") }
