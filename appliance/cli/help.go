@@ -48,7 +48,9 @@ func groups() []group {
 		}},
 		{"Manage clusters", []*cli.Command{clusterCommand(), kubeCommand()}},
 		{"Find and repair problems", []*cli.Command{checkCommand(), scrubCommand(), clockCommand(), diagnoseCommand()}},
-		{"Other commands", []*cli.Command{completionCommand(), manCommand(), optionsCommand(), versionCommand()}},
+		{"Other commands", []*cli.Command{
+			manualCommand(), completionCommand(), manCommand(), optionsCommand(), versionCommand(),
+		}},
 	}
 }
 
@@ -73,6 +75,6 @@ func addCommands(app *cli.App) {
 		}
 	}
 	b.WriteString("\nUsage:\n  skerry COMMAND [OPTIONS] [ARGUMENTS]\n  skerry --version\n\n" +
-		"Run skerry COMMAND --help to learn more about a command.\n")
+		"Run skerry COMMAND --help to learn more about a command.\nFor guides and troubleshooting, run: skerry manual\n")
 	app.CustomAppHelpTemplate = b.String()
 }

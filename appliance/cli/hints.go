@@ -85,6 +85,8 @@ func conceptHint(word string) string {
 			"give access with skerry role grant ROLE --on NAMESPACE, and list its images with skerry ls NAMESPACE"
 	case "group", "member", "permission":
 		return "set the groups of a user with skerry user edit, and give access with skerry role grant"
+	case "doc", "docs", "documentation", "guide", "tutorial":
+		return "to list the pages of the documentation, run skerry manual"
 	case "audit", "log", "activity", "event":
 		return "the console's Activity page shows recent changes; the full audit log is in the registry's log " +
 			"(journalctl -u skerry), or in the file of the setting audit-log"

@@ -103,7 +103,7 @@ func printedTypes(t *testing.T) map[string]types.Type {
 	}
 	printed := map[string]types.Type{}
 	for expr := range info.Types {
-		if call, is := expr.(*ast.CallExpr); is && types.ExprString(call.Fun) == "cmdutil.Show" {
+		if call, is := expr.(*ast.CallExpr); is && strings.HasPrefix(types.ExprString(call.Fun), "cmdutil.Show") {
 			printed[fset.Position(call.Pos()).String()] = info.Types[call.Args[1]].Type
 		}
 	}

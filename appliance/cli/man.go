@@ -14,8 +14,8 @@ import (
 	"skerry.dev/skerry/appliance/daemon/settings"
 )
 
-// manualWidth limits the length of a line of text in the source of the manual page.
-const manualWidth = 78
+// manWidth limits the length of a line of text in the source of the manual page.
+const manWidth = 78
 
 func manCommand() *cli.Command {
 	return &cli.Command{
@@ -35,20 +35,20 @@ func manCommand() *cli.Command {
 			if _, err := time.Parse(time.DateOnly, date); err != nil {
 				return cmdutil.Usagef("date %q: expected a date such as 2026-11-28", date)
 			}
-			m := manual{w: c.App.Writer, told: map[string]bool{}}
+			m := manPage{w: c.App.Writer, told: map[string]bool{}}
 			m.page(c.App, date)
 			return nil
 		},
 	}
 }
 
-// A manual writes the manual page of an app with the macros of man(7). It ignores write errors.
-type manual struct {
+// A manPage writes the manual page of an app with the macros of man(7). It ignores write errors.
+type manPage struct {
 	w    io.Writer
 	told map[string]bool // the flags that were explained already, by name and usage
 }
 
-func (m manual) page(app *cli.App, date string) {
+func (m manPage) page(app *cli.App, date string) {
 	m.line(`.TH SKERRY 1 "%s" "skerry %s"`, date, roff(appliance.Version()))
 	m.section("NAME")
 	m.line(`skerry \- %s`, roff(app.Usage))
@@ -97,7 +97,7 @@ func walkCommands(above string, commands []*cli.Command, hidden bool, visit func
 	}
 }
 
-func (m manual) command(name string, c *cli.Command) {
+func (m manPage) command(name string, c *cli.Command) {
 	m.line(`.SS "%s"`, roff(strings.TrimSpace(name+" "+strings.TrimSpace(c.ArgsUsage))))
 	m.text(sentence(c.Usage))
 	for i, text := range strings.Split(c.Description, "\n") {
@@ -127,7 +127,7 @@ func (m manual) command(name string, c *cli.Command) {
 
 // flag explains a flag, and reports whether it did. It skips a flag with a value if an earlier command has the same
 // flag.
-func (m manual) flag(f cli.Flag, doc cli.DocGenerationFlag) bool {
+func (m manPage) flag(f cli.Flag, doc cli.DocGenerationFlag) bool {
 	usage := doc.GetUsage()
 	key := f.Names()[0] + " " + usage
 	if m.told[key] && doc.TakesValue() {
@@ -157,20 +157,20 @@ func flagNames(f cli.Flag) string {
 	return strings.Join(names, ", ")
 }
 
-func (m manual) section(name string) { m.line(".SH %s", name) }
+func (m manPage) section(name string) { m.line(".SH %s", name) }
 
-func (m manual) entry(name, meaning string) {
+func (m manPage) entry(name, meaning string) {
 	m.line(".TP\n.B %s", roff(name))
 	m.text(sentence(meaning))
 }
 
-func (m manual) line(format string, args ...any) { _, _ = fmt.Fprintf(m.w, format+"\n", args...) }
+func (m manPage) line(format string, args ...any) { _, _ = fmt.Fprintf(m.w, format+"\n", args...) }
 
-// text writes text in lines of about manualWidth characters, so that the source stays readable.
-func (m manual) text(text string) {
+// text writes text in lines of about manWidth characters, so that the source stays readable.
+func (m manPage) text(text string) {
 	line := ""
 	for _, word := range strings.Fields(roff(text)) {
-		if line != "" && len(line)+1+len(word) > manualWidth {
+		if line != "" && len(line)+1+len(word) > manWidth {
 			m.line("%s", line)
 			line = ""
 		}

@@ -26,7 +26,7 @@ func clusterRecoverCommand() *cli.Command {
 			"--yes, the command changes nothing and shows what this node has. Run it on each remaining\n" +
 			"node, and continue with the node whose log has the highest term. If terms are equal, take the\n" +
 			"highest index. In Kubernetes, stop the nodes with the setting maintenance, which keeps the pods\n" +
-			"running. The page " + cmdutil.PodBackupPage + " of the manual has all steps. They start with:\n" +
+			"running. For all steps, run " + cmdutil.PodBackupPage + ". They start with:\n" +
 			"   kubectl -n skerry set env statefulset/skerry SKERRY_MAINTENANCE=true\n" +
 			"   for n in 0 1 2; do kubectl -n skerry delete --ignore-not-found pod skerry-$n; done\n" +
 			"   kubectl -n skerry exec skerry-0 -- skerry cluster recover",

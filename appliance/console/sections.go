@@ -49,6 +49,7 @@ func sections() []section {
 		retentionKind().section("clock"),
 		webhookKind().section("globe"),
 		{"jobs/", "", "", "", admins, (*visit).job, nil},
+		{manualKey + "/", "file", "Manual", "Help", users, (*visit).manualSection, nil},
 	}
 }
 

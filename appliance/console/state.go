@@ -38,7 +38,7 @@ type notice struct {
 	Title  string
 	Text   string // the remedy, or details
 	Reason problem.Reason
-	Manual string // the page of the manual with the remedy
+	Manual string // the section of the manual with the remedy
 	Page   crumb  // where to look; zero if the console has no page for the problem
 }
 

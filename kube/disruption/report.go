@@ -53,7 +53,8 @@ func (s state) missing() string {
 				"%s delete --wait=false pvc data-%[1]s && %[2]s delete pod %[1]s", name, kubectl)
 		}
 	}
-	return text + fmt.Sprintf("New pods join automatically. If that takes long, see kubernetes-drains.md, and run: "+
+	return text + fmt.Sprintf("New pods join automatically. If that takes long, "+
+		"see skerry manual kubernetes-drains, and run: "+
 		"%s describe pod %s", kubectl, names[0])
 }
 
@@ -67,7 +68,8 @@ func (s state) concentrated(kind string, domainOf func(Member) string) string {
 	for domain, names := range domains {
 		if domain != "" && len(names) > max(1, len(voters)/2) {
 			return fmt.Sprintf("The %s %s has %d of %d voters: %s. Spread the pods over three %[1]ss: "+
-				`see "Move a pod" in kubernetes-drains.md.`, kind, domain, len(names), len(voters), strings.Join(names, ", "))
+				"see skerry manual kubernetes-drains#move-a-pod.",
+				kind, domain, len(names), len(voters), strings.Join(names, ", "))
 		}
 	}
 	return ""

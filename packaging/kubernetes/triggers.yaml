@@ -1,7 +1,7 @@
 # What Skerry needs besides access.yaml so that workloads follow tags (annotation
 # image.openshift.io/triggers). Whoever may change a workload decides what runs: leave this file
 # out where nobody uses the annotation, and on OpenShift, whose own controller does it.
-# To limit it to some namespaces, see "Limit triggers" in appliance/doc/kubernetes-install.md.
+# To limit it to some namespaces, see skerry manual kubernetes-install#limit-triggers.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -2,7 +2,7 @@
 #
 #   kubectl apply -k packaging/openshift
 #
-# Before that its operator must let go: appliance/doc/openshift.md.
+# Before that its operator must let go: see skerry manual openshift.
 #
 # A kustomization over this one must not have a top-level namespace field, because two Roles of trust.yaml belong in
 # other namespaces. The Roles share one name, so kustomize fails with "ID conflict" instead of moving them.

@@ -37,7 +37,8 @@ groups:
         annotations:
           summary: Skerry reports a problem ({{ $labels.level }} {{ $labels.reason }}).
           runbook: >-
-            Run skerry status: it has the cause, and names the section of troubleshooting.md with the remedy.
+            Run skerry status: it has the cause and the section with the remedy. For all reasons, run
+            skerry manual problems#reasons.
 
       - alert: SkerryReadsNotReady
         expr: skerry_health_ready{of="reads"} == 0

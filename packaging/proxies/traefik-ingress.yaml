@@ -1,5 +1,5 @@
 # Traefik as the Ingress controller, as K3s brings it, in front of a registry in the namespace skerry.
-# The manual explains it: appliance/doc/proxies.md
+# The manual explains it: skerry manual proxies
 apiVersion: traefik.io/v1alpha1
 kind: ServersTransport
 metadata:

@@ -1,5 +1,5 @@
 # Traefik in front of Skerry, in three ways. Keep the router and the service that you need.
-# The manual explains them: appliance/doc/proxies.md
+# The manual explains them: skerry manual proxies
 tls:
   certificates:
     - certFile: /etc/ssl/registry.example.pem

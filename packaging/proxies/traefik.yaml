@@ -1,5 +1,5 @@
 # Traefik in front of Skerry, in three ways: the static configuration. Keep the entry point that you need.
-# traefik-routes.yaml has the rest. The manual explains both: appliance/doc/proxies.md
+# traefik-routes.yaml has the rest. The manual explains both: skerry manual proxies
 entryPoints:
   # TLS ends at Traefik.
   registry:

@@ -29,6 +29,8 @@ func TestConsole(t *testing.T) {
 		{"every width", testEveryWidth},
 		{"forms", testForms},
 		{"pages", testPages},
+		{"manual pages", testManualPages},
+		{"manual without JavaScript", testManualWithoutJavaScript},
 		{"pages for operators", testOperate},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.test(t, r.in(t)) })

@@ -44,6 +44,10 @@ func TestTheImageServes(t *testing.T) {
 	if out := p.run("podman", "exec", "skerry", "/usr/bin/skerry", "status"); !strings.Contains(out, newVersion) {
 		t.Errorf("skerry status in the container says:\n%s", out)
 	}
+	page := p.run("podman", "exec", "skerry", "/usr/bin/skerry", "manual", "troubleshooting#cluster")
+	if !strings.Contains(page, "NoQuorum") {
+		t.Errorf("skerry manual in the container says:\n%s", page)
+	}
 	if out := p.run("podman", "top", "skerry", "huser", "args"); !strings.Contains(out, "65532") {
 		t.Errorf("it does not run as its user:\n%s", out)
 	}

@@ -32,6 +32,7 @@ func steps() []step {
 		{"scheduled backup", "backup.md", scheduledBackup, prepareBackups},
 		{"encrypted backup", "backup.md", encryptedBackup, nil},
 		{"problems", "webhooks.md", problems, nil},
+		{"manual", "commands.md", builtInManual, nil},
 		{"status", "", status, nil},
 	}
 }

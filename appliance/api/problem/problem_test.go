@@ -50,7 +50,7 @@ func TestReference(t *testing.T) {
 		if row.Has(problem.Degrades) {
 			level += ", degrades"
 		}
-		fmt.Fprintf(&want, "| [`%s`](%s) | %s | %s |\n", row.Reason, row.Manual(), level, row.Title)
+		fmt.Fprintf(&want, "| [`%s`](troubleshooting.md#%s) | %s | %s |\n", row.Reason, row.Topic, level, row.Title)
 	}
 	if *update {
 		if err := os.WriteFile(file, []byte(want.String()), 0o600); err != nil {

@@ -57,8 +57,8 @@ func (t Topic) Page() string {
 // Has reports whether the row has a trait.
 func (r Row) Has(t Trait) bool { return slices.Contains(r.traits, t) }
 
-// Manual returns the page and the section with the remedy.
-func (r Row) Manual() string { return "troubleshooting.md#" + string(r.Topic) }
+// Manual returns the page and the section with the remedy, as an argument for skerry manual.
+func (r Row) Manual() string { return "troubleshooting#" + string(r.Topic) }
 
 //nolint:gochecknoglobals // only the declarations in table.go write it
 var table []Row

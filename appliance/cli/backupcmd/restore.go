@@ -27,7 +27,7 @@ func RestoreCommand() *cli.Command {
 			"If root restores into an empty directory of another user, that user owns the new files.\n" +
 			"Afterwards, start the registry with skerry serve. It has the users, certificates and tags\n" +
 			"of the backup. If the restore is interrupted, repeat it. - means standard input. For pods, see\n" +
-			cmdutil.PodBackupPage + " in the manual.",
+			cmdutil.PodBackupPage + ".",
 		Flags: []cli.Flag{
 			cmdutil.DataFlag(), identityFlag(), cmdutil.OutputFlag(),
 			&cli.IntFlag{Name: "point", Usage: "restore snapshot `N` (see skerry backup list)", DefaultText: "the newest"},

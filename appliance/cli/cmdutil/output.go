@@ -60,11 +60,20 @@ func Show(c *cli.Context, v any, table func(w io.Writer)) error {
 	}
 	var cells strings.Builder
 	table(&cells)
-	width := terminalWidth(out)
+	width := TerminalWidth(out)
 	if Untruncated(c) {
 		width = 0
 	}
 	_, err := io.WriteString(out, LayOut(cells.String(), width))
+	return err
+}
+
+// ShowText prints v as JSON or YAML if --output asks for it. Otherwise it prints text, without the layout of a table.
+func ShowText(c *cli.Context, v any, text string) error {
+	if format := c.String("output"); format == "json" || format == "yaml" {
+		return Show(c, v, nil)
+	}
+	_, err := io.WriteString(c.App.Writer, text)
 	return err
 }
 

@@ -9,8 +9,8 @@ import (
 	"skerry.dev/skerry/appliance/config/datadir"
 )
 
-// PodBackupPage is the page of the manual with the steps for pods.
-const PodBackupPage = "kubernetes-backup.md"
+// PodBackupPage is the command that prints the steps for pods.
+const PodBackupPage = "skerry manual kubernetes-backup"
 
 // OwnPod returns the pod in which the command runs. The StatefulSet of packaging/kubernetes sets the variables.
 func OwnPod() (p cluster.Pod, ok bool) {
@@ -29,10 +29,10 @@ func AdviseInPod(err error) error {
 	var used *datadir.InUseError
 	switch p, ok := OwnPod(); {
 	case ok && errors.As(err, &used) && os.Getenv("SKERRY_MAINTENANCE") == "":
-		return fmt.Errorf("the registry of this pod uses %s: follow %s in the manual, which stops it with: %s",
+		return fmt.Errorf("the registry of this pod uses %s: follow %s, which stops it with: %s",
 			used.Dir, PodBackupPage, SwitchMaintenance(p, "=true"))
 	case ok && errors.Is(err, datadir.ErrNotEmpty):
-		return fmt.Errorf("the volume of this pod is not empty: follow %s in the manual, which stops the registry "+
+		return fmt.Errorf("the volume of this pod is not empty: follow %s, which stops the registry "+
 			"and gives all pods new volumes", PodBackupPage)
 	}
 	return err

@@ -21,8 +21,8 @@ const (
 	textWidthMin = 16
 )
 
-// terminalWidth returns the number of columns of w, or 0 if w is no terminal.
-func terminalWidth(w io.Writer) int {
+// TerminalWidth returns the number of columns of w, or 0 if w is no terminal.
+func TerminalWidth(w io.Writer) int {
 	f, is := screen.Raw(w).(interface{ Fd() uintptr })
 	if !is {
 		return 0

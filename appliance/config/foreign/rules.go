@@ -80,7 +80,7 @@ func zot() []rule {
 		{"http.tls.key", "tls-key: VALUE"},
 		{"http.tls.cacert", clientCA},
 		{"http.auth.htpasswd.path", htpasswd},
-		{"http.auth.ldap", "skerry ldap create; see ldap.md in the manual"},
+		{"http.auth.ldap", "skerry ldap create; see skerry manual ldap"},
 		{"http.auth.openid", "oidc-issuer, oidc-audience and oidc-client-secret-file"},
 		{"http.auth.bearer", "-Skerry issues its own tokens; for an identity provider, see oidc-issuer"},
 		{"http.auth.apikey", "skerry token create"},
