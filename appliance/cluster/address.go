@@ -71,7 +71,10 @@ func (c *Cluster) addressLoop(ctx context.Context) error {
 	}
 	var tried time.Time
 	pacer := wait.NewPacer(addressEvery, c.db.Changed)
-	for next := ctx.Err() == nil; next && !c.Removed.Load(); next = pacer.Next(ctx, c.SingleNode()) {
+	for next := ctx.Err() == nil; next; next = pacer.Next(ctx, c.SingleNode()) {
+		if c.Removed() {
+			continue
+		}
 		v, others := c.verdict.Load(), c.Others()
 		again := pollEvery
 		if v.address != "" {

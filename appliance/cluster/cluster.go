@@ -72,7 +72,7 @@ type Cluster struct {
 	Opened    atomic.Bool             // set by the caller when the whole node is open
 	following atomic.Bool             // Meta is set
 	duplicate chan error              // gets the error if another process has the same server ID
-	Removed   atomic.Bool             // another node refused this one, because it was removed from the cluster
+	removal   removal                 // see Removed
 	known     atomic.Pointer[meta.DB] // db, for connections that arrive before db is open; nil until then
 	Inbound   remote.Link             // limits the traffic into this zone, from other zones and other registries
 	Activity  wait.Signal             // notified every second while this node has requests, changes or trouble
@@ -133,7 +133,7 @@ func (c *Cluster) Open(ctx context.Context) (err error) {
 		c.loadAddresses()
 		c.startSearch(ctx)
 	}
-	return c.withCorruption(ctx, c.startLog(ctx))
+	return c.withCorruption(ctx, c.startLogAndCheckFence(ctx))
 }
 
 // Run polls the other nodes and watches the log until ctx ends. It returns an error if only a restart of the process

@@ -60,7 +60,7 @@ func (c *Cluster) MajorityError() error {
 // NoMajority returns the error of a node without a leader. The error names skerry cluster recover only if the nodes
 // that answer are too few for a majority, because that command would split a cluster whose nodes run.
 func (c *Cluster) NoMajority() error {
-	if c.Removed.Load() {
+	if c.Removed() {
 		return ErrNotMember
 	}
 	if c.Node.Diverged() {

@@ -95,7 +95,7 @@ func (c *Cluster) podsTooFew(voters int) bool {
 // never overrules a number of pods that an operator has set.
 func (c *Cluster) resumeLoop(ctx context.Context) error {
 	for logged := false; c.pods.api != nil && wait.For(ctx, pollEvery); {
-		if c.HasLeader() || c.Removed.Load() {
+		if c.HasLeader() || c.Removed() {
 			continue
 		}
 		if err := c.resume(ctx); err != nil && !logged && ctx.Err() == nil {

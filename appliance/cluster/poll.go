@@ -28,6 +28,8 @@ type NodeStatus struct {
 	shared    time.Time // the time that the node went by then; zero if it sent none
 	detours   []string  // see [Cluster.Detours]
 
+	led time.Time // the last poll at which the node had a leader other than this node
+
 	applied                   uint64
 	leader, unreachableLeader string // see [peer.Status]
 	unhealthy                 bool
@@ -66,6 +68,7 @@ func (c *Cluster) pollLoop(ctx context.Context) error {
 	}
 	for ctx.Err() == nil {
 		active := c.Activity.Next()
+		c.forgetRemoval(ctx)
 		var polls sync.WaitGroup
 		polls.Go(c.Peers.CheckPeers) // bounded by its own timeout
 		for _, n := range c.Others() {
@@ -153,6 +156,7 @@ func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 	applied := c.Node.Status().AppliedIndex
 	c.mu.Lock()
 	before := c.seen[n.ID]
+	seen.led = seen.lastLed(before, c.Server)
 	seen.metadata = before.metadata.next(s.Total, applied, c.totalAt)
 	c.seen[n.ID] = seen
 	c.mu.Unlock()

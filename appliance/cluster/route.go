@@ -166,7 +166,7 @@ func (c *Cluster) dialPeer(ctx context.Context, protocol, address, server string
 		}
 	}
 	if errors.Is(err, tls.ErrRefused) && strings.Contains(err.Error(), ErrNotMember.Error()) {
-		c.Removed.Store(true) // never reset, because a removed data directory cannot join again
+		c.noteRemoval(ctx, server)
 	}
 	return conn, err
 }

@@ -93,9 +93,8 @@ func (c *Cluster) splitCheckLoop(ctx context.Context) error {
 
 // checkSplit decides whether this node yields.
 func (c *Cluster) checkSplit(own peer.Origin, foreign map[string]foreignPeer) (r splitCheck) {
-	if p, ok := c.pod(); ok && c.Removed.Load() { // after a recovery, the old nodes can even have a majority
-		text := p.Name + " was removed from the registry, and is not ready. " + c.wipeRemedy(p.Name)
-		return splitCheck{yields: ErrNotMember, problem: problem.NodeRemoved.New(text)}
+	if _, ok := c.pod(); ok && c.rejectedAsRemoved() { // after a recovery, the old nodes can even have a majority
+		return splitCheck{yields: ErrNotMember}
 	}
 	if len(foreign) == 0 {
 		return r

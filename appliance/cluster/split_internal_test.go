@@ -2,28 +2,9 @@ package cluster
 
 import (
 	"context"
-	"errors"
-	"strings"
 	"testing"
 	"time"
-
-	"skerry.dev/skerry/appliance/cluster/peer"
-	"skerry.dev/skerry/kube"
 )
-
-func TestARemovedPodGetsNoClients(t *testing.T) {
-	t.Parallel()
-	c := &Cluster{Config: Config{Kube: new(kube.Cluster)}}
-	c.Settings.Node, c.Settings.Peers.SecretName = "skerry-1", "skerry-cluster"
-	if r := c.checkSplit(peer.Origin{}, nil); r.yields != nil {
-		t.Errorf("a member yields: %v", r.yields)
-	}
-	c.Removed.Store(true)
-	r := c.checkSplit(peer.Origin{}, nil)
-	if !errors.Is(r.yields, ErrNotMember) || !strings.Contains(r.problem.Text, "pvc data-skerry-1") {
-		t.Errorf("a removed pod: %v, %q; want a refusal, and the commands for a new volume", r.yields, r.problem.Text)
-	}
-}
 
 func TestALeaderThatYieldsRunsNoJobs(t *testing.T) {
 	t.Parallel()

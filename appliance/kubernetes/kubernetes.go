@@ -126,7 +126,7 @@ func (i *Integration) Run(ctx context.Context) error {
 
 // leaderless reports whether this node is a member of a cluster, and knows no leader.
 func (i *Integration) leaderless() bool {
-	return i.Cluster.Facts().Leaderless && !i.Cluster.Removed.Load()
+	return i.Cluster.Facts().Leaderless
 }
 
 // Status returns the state of the connection to the Kubernetes cluster, or nil if there is none.

@@ -22,13 +22,18 @@ const (
 )
 
 // Counted serves h and counts its requests. After the node was asked to stop, it refuses new requests with 503. It
-// still answers probes, and lets clients complete their uploads.
+// still answers probes, and lets clients complete their uploads. A fenced node answers only probes, so all public
+// routes must pass through Counted.
 func (s *Server) Counted(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.Traffic.Running.Add(1) // before reading closing, so that either the stop or this request notices the other
 		defer s.Traffic.Running.Add(-1)
 		if s.closing.Load() && !servedWhileStopping(r) {
 			refuse(w, r, s.notClosing())
+			return
+		}
+		if err := s.Cluster.Fenced(); err != nil && s.checksOf(r.URL.Path) == nil {
+			respondUnavailable(w, r, err.Error())
 			return
 		}
 		began := time.Now()
@@ -68,12 +73,16 @@ func servedWhileStopping(r *http.Request) bool {
 	return strings.HasSuffix(path, "z") || strings.HasPrefix(path, "/readyz/")
 }
 
-// refuse answers 503 in the format of the API at the path.
+// refuse rejects a request for a cause that will pass.
 func refuse(w http.ResponseWriter, r *http.Request, why error) {
+	respondUnavailable(w, r, why.Error()+"; try again")
+}
+
+// respondUnavailable answers 503 in the format of the API at the path.
+func respondUnavailable(w http.ResponseWriter, r *http.Request, text string) {
 	head := w.Header()
 	head.Set("Retry-After", retryAfter)
 	head.Set("Connection", "close")
-	text := why.Error() + "; try again"
 	var body any = map[string]any{"errors": []map[string]string{{"code": "UNAVAILABLE", "message": text}}}
 	if strings.HasPrefix(r.URL.Path, "/api") {
 		body = &api.Failure{

@@ -28,6 +28,11 @@ func (s *Server) livenessChecks() []check {
 
 // pullChecks returns the checks for pulls. They need no other node (I8).
 func (s *Server) pullChecks() []check {
+	return append(s.nodeChecks(), check{"membership", s.Cluster.Fenced})
+}
+
+// nodeChecks returns the checks that pulls and the start have in common.
+func (s *Server) nodeChecks() []check {
 	return append(s.livenessChecks(),
 		check{"shutdown", s.notClosing},
 		check{"management-state", s.Objects.NotRemoved},
@@ -55,9 +60,9 @@ func (s *Server) writingAlone() []check {
 }
 
 // startupChecks returns the checks that a node must pass before the next one may be stopped. It must serve pulls and
-// vote.
+// vote. A fenced node passes in the end, because a restart would not help it.
 func (s *Server) startupChecks() []check {
-	return append(s.pullChecks(), check{"majority", s.takesPart})
+	return append(s.nodeChecks(), check{"majority", s.takesPart})
 }
 
 // takesPart returns an error until a leader has contacted this node after its start. If no other pod serves pulls,
@@ -125,17 +130,8 @@ func (s *Server) Pushable() error {
 // /readyz succeeds if pulls are served, and /readyz/writes if pushes are served as well. /readyz/start succeeds if a
 // started node takes part in the cluster.
 func (s *Server) ServeProbe(w http.ResponseWriter, r *http.Request) {
-	var checks []check
-	switch r.URL.Path {
-	case "/healthz", "/livez":
-		checks = s.livenessChecks()
-	case "/readyz":
-		checks = s.pullChecks()
-	case "/readyz/writes":
-		checks = s.pushChecks()
-	case "/readyz/start":
-		checks = s.startupChecks()
-	default:
+	checks := s.checksOf(r.URL.Path)
+	if checks == nil {
 		http.NotFound(w, r)
 		return
 	}
@@ -152,6 +148,21 @@ func (s *Server) ServeProbe(w http.ResponseWriter, r *http.Request) {
 		list = []byte("ok\n")
 	}
 	_, _ = w.Write(list) // the client may be gone
+}
+
+// checksOf returns the checks of the probe at a path, or nil if there is no such probe.
+func (s *Server) checksOf(path string) []check {
+	switch path {
+	case "/healthz", "/livez":
+		return s.livenessChecks()
+	case "/readyz":
+		return s.pullChecks()
+	case "/readyz/writes":
+		return s.pushChecks()
+	case "/readyz/start":
+		return s.startupChecks()
+	}
+	return nil
 }
 
 // report runs the checks, and lists their results.
@@ -191,5 +202,7 @@ func (s *Server) WriteError() error {
 	)
 }
 
-// Refused returns why no request is served, or nil. It reads only memory.
-func (s *Server) Refused() error { return cmp.Or(s.notClosing(), s.Objects.NotRemoved()) }
+// Refused returns why no client is served, or nil. It reads only memory.
+func (s *Server) Refused() error {
+	return cmp.Or(s.notClosing(), s.Cluster.Fenced(), s.Objects.NotRemoved())
+}

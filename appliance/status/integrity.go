@@ -19,8 +19,8 @@ func (p *Parts) IntegrityProblems() (all []peer.Problem) {
 		all = append(all, peer.Problem{Reason: string(reason), Message: "Node " + p.Settings.Node + " " + message})
 	}
 	if p.Cluster.Node.Diverged() {
-		add(problem.NodeDiverged, "has acknowledged changes that the leader lacks, so it serves only pulls, "+
-			"which are stale. Another node was reverted to a snapshot, or its disk has lost writes. "+
+		add(problem.NodeDiverged, "has acknowledged changes that the leader lacks, so it "+p.haltedService()+". "+
+			"Another node was reverted to a snapshot, or its disk has lost writes. "+
 			"Copy the missing images from "+p.Settings.Node+", then remove it and let it join again: "+
 			"see \"A node has diverged\" in cluster-repair.md.")
 	}
@@ -53,6 +53,14 @@ func (p *Parts) IntegrityProblems() (all []peer.Problem) {
 			"The files are kept, and replaced if another node has a replica. If the errors persist, push the images again.")
 	}
 	return all
+}
+
+// haltedService describes what a halted node still does for clients.
+func (p *Parts) haltedService() string {
+	if p.Cluster.Fenced() != nil {
+		return "is not ready, and serves only its local socket"
+	}
+	return "serves only pulls, which may be stale"
 }
 
 // clusterIntegrity returns the integrity problems of this node, and those of the other nodes as of the last poll.

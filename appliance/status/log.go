@@ -27,6 +27,6 @@ func (p *Parts) logProblems(add func(reason problem.Reason, message string)) {
 	case errors.Is(damage, raft.ErrVoteLost):
 		remedy = "Remove the node, and let it join again with a new data directory"
 	}
-	add(problem.LogCorrupt, "has a corrupt metadata log ("+datadir.Named(damage.Error())+"), so it serves only pulls, "+
-		"which may be stale. Check its disk. "+remedy+"; see corruption.md.")
+	add(problem.LogCorrupt, "has a corrupt metadata log ("+datadir.Named(damage.Error())+"), so it "+
+		p.haltedService()+". Check its disk. "+remedy+"; see corruption.md.")
 }

@@ -18,6 +18,7 @@ import (
 const (
 	lock            = "lock"             // locked by the process that uses the directory
 	Left            = "left"             // marks a node that has left its cluster and needs its data no more
+	Removed         = "removed"          // marks a node that its peers have rejected as removed
 	ClusterSecret   = "cluster-secret"   // the last cluster secret from Kubernetes
 	Addresses       = "addresses"        // the IP addresses at which the other nodes have last answered
 	Conditions      = "conditions"       // the times of the conditions in package objects

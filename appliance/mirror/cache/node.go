@@ -49,7 +49,8 @@ func (c *Cache) answers(ctx context.Context, id meta.NodeID) bool {
 		}
 		return nil, nil
 	})
-	return !c.Nodes.PollFailed(id)
+	seen, _ := c.Nodes.LastStatus(id)
+	return !c.Nodes.PollFailed(id) && !seen.Halted()
 }
 
 // fetcher returns the node that fetches from upstreams for repo, among the nodes that seem to be reachable.
@@ -65,7 +66,8 @@ func (c *Cache) fetcher(repo meta.RepoName) meta.NodeID {
 	var places []replicate.Place
 	for _, n := range c.Meta.Nodes() {
 		reachable := n.ID == self || c.Nodes.Reachable(n.ID) && !c.Nodes.PollFailed(n.ID)
-		if n.State == meta.NodeActive && n.Role == meta.RoleFull && reachable {
+		seen, _ := c.Nodes.LastStatus(n.ID)
+		if n.State == meta.NodeActive && n.Role == meta.RoleFull && reachable && !seen.Halted() {
 			places = append(places, replicate.Place{ID: n.ID, Host: n.Name, Zone: n.Zone, Capacity: n.Capacity})
 		}
 	}
