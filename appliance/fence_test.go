@@ -69,6 +69,11 @@ func TestANodeThatWasRemovedWhileDownIsFencedUntilItsRecovery(t *testing.T) {
 	f := all[2]
 	f.stop()
 	all[0].expel(f)
+	for _, member := range all[:2] { // otherwise the leader may still send the entry of the removal
+		member.stop()
+		member.open()
+		member.push("without-" + f.cfg.Node)
+	}
 	f.open()
 	f.wantFenced("was removed", "NodeRemoved")
 
