@@ -104,9 +104,6 @@ func (m *model) checkReady() {
 		if row.Seen.Sub(s.harmed) < 2*time.Millisecond { // the report may have been on its way
 			continue
 		}
-		if s.Name != "ship" && !row.Seen.After(m.restarted) { // a limit in ADR 115
-			continue
-		}
 		if lack := p.lack(object, s.serving()); lack != "" {
 			m.violate("%s is Ready, but has given up %s for a later state", s.Name, lack)
 		}

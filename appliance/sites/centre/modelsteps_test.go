@@ -199,14 +199,12 @@ func (m *model) crashCentre(s step) {
 	m.contact(s)
 	m.logf("centre: restart")
 	m.Centre.Restart()
-	m.restarted = m.Now()
 }
 
 func (m *model) restoreCentre(s step) {
 	backup, age := recent(&s, m.backups, 0, 1, 2, 4, 8)
 	m.logf("centre: restore to %d steps ago", age)
 	m.Centre.Restore(backup)
-	m.restarted = m.Now()
 	if pick(&s, true, false) {
 		m.contact(s)
 	}

@@ -46,7 +46,6 @@ type model struct {
 	*sitestest.World
 	sites     []*modelSite
 	backups   []sitestest.Backup // of the centre, before each step
-	restarted time.Time          // when the centre has last lost its unsaved reports
 	trace     []string
 	violation *verdict
 }
