@@ -25,9 +25,10 @@ const (
 
 // An idleBench measures what servers cost without pulls and pushes.
 type idleBench struct {
-	dir   string
-	kills int
-	span  time.Duration // of a measurement
+	dir    string
+	kills  int
+	settle time.Duration // of single servers
+	span   time.Duration // of a measurement
 }
 
 // benchIdle prints the costs of an idle server, and the failover and traffic of three idle nodes.
@@ -36,10 +37,10 @@ func benchIdle(ctx context.Context, opts Options, stdout, progress io.Writer) (e
 	if err != nil {
 		return err
 	}
-	// Go collects garbage every two minutes, so the span must be a multiple of that.
-	b := idleBench{span: 2 * time.Minute, kills: 30}
+	b := idleBench{settle: opts.Settle, span: opts.Span, kills: 30}
 	if opts.Quick {
 		b.kills = 3
+		b.settle = idleSettle
 		b.span = 30 * time.Second
 	}
 	if b.dir, err = makeWorkspace(opts.Dir, "idle-"); err != nil {
@@ -47,9 +48,9 @@ func benchIdle(ctx context.Context, opts Options, stdout, progress io.Writer) (e
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
 	if opts.Rows.MatchString("single") {
-		fmt.Fprintln(progress, "watching single servers for", idleSettle+b.span)
-		const head = "| One server | CPU a second | Without probes | Wake-ups a second | Syncs an hour | " +
-			"Written an hour |\n|---|---|---|---|---|---|\n"
+		fmt.Fprintln(progress, "watching single servers for", b.settle+b.span)
+		const head = "| One server | CPU a second | Without probes | Wake-ups a second | Peak memory | " +
+			"Syncs an hour | Written an hour |\n|---|---|---|---|---|---|---|\n"
 		if err := sideBySide(ctx, kinds, head, b.single, stdout); err != nil {
 			return err
 		}
@@ -124,7 +125,10 @@ func (b idleBench) single(ctx context.Context, kind Kind) (string, error) {
 		s.client.close()
 		servers[i] = s
 	}
-	if err := rest(ctx, idleSettle); err != nil {
+	if err := rest(ctx, b.settle); err != nil {
+		return "", err
+	}
+	if err := resetPeak(servers[0].pid); err != nil {
 		return "", err
 	}
 	var probed, quiet idleCost
@@ -139,10 +143,14 @@ func (b idleBench) single(ctx context.Context, kind Kind) (string, error) {
 		}
 		return g.Wait()
 	})
+	if err != nil {
+		return "", err
+	}
+	most, err := peak(servers[0].pid)
 	seconds, hours := b.span.Seconds(), b.span.Hours()
-	return fmt.Sprintf("| %s | %.2f ms | %.2f ms | %.1f | %.0f | %s |\n", kind.Name,
+	return fmt.Sprintf("| %s | %.2f ms | %.2f ms | %.1f | %s | %.0f | %s |\n", kind.Name,
 		1000*probed.cpu.Seconds()/seconds, 1000*quiet.cpu.Seconds()/seconds, float64(probed.wakeups)/seconds,
-		float64(synced)/hours, cmp.Or(size(float64(probed.written)/hours), "0")), err
+		size(float64(most)), float64(synced)/hours, cmp.Or(size(float64(probed.written)/hours), "0")), err
 }
 
 // probeDuring probes the readiness of s as a kubelet does: without credentials, and each time on a new connection.
@@ -188,7 +196,7 @@ func (b idleBench) clusters(ctx context.Context, kinds []Kind, out io.Writer) er
 	fmt.Fprint(out, "| Three nodes | Joined by | Traffic a day | CPU a second |\n|---|---|---|---|\n")
 	for _, kind := range kinds {
 		for _, way := range []string{"token", "peers"} {
-			span := min(b.span, time.Minute)
+			span := min(b.span, 5*time.Minute)
 			used, err := b.cluster(ctx, kind, way, span)
 			if err != nil {
 				return fmt.Errorf("measure %s, joined by %s: %w", kind.Name, way, err)

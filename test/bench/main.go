@@ -24,6 +24,8 @@ type Options struct {
 	Rows         *regexp.Regexp
 	Rounds       int
 	Slice        time.Duration // how long each server works per round and row
+	Settle       time.Duration // from the start of an idle server to its measurement
+	Span         time.Duration // how long idle servers are measured
 	Quick        bool
 	Null         bool  // distribution on both sides
 	Cluster      bool  // three nodes beside one, and nothing of theirs
@@ -126,6 +128,8 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	f.BoolVar(&o.Logins, "logins", false, "a user of an LDAP directory beside a local account; needs slapd")
 	f.BoolVar(&o.Growth, "growth", false, "lists, pruning and imports of users, at two sizes")
 	f.BoolVar(&o.Idle, "idle", false, "servers without clients; -rows of single, failover, traffic; needs strace")
+	f.DurationVar(&o.Settle, "settle", 11*time.Minute, "with -idle: the wait for the first jobs of a new registry")
+	f.DurationVar(&o.Span, "span", 12*time.Minute, "with -idle: how long to measure; Go collects garbage every 2m")
 	f.Func("crowd", "so many machines pull at once, from Skerry, nginx and distribution; `N`, repeatable", o.addCrowd)
 	f.BoolVar(&o.HTTP2, "http2", false, "let the TLS rows negotiate HTTP/2")
 	f.BoolVar(&o.Htpasswd, "htpasswd", false, "let distribution check passwords too (bcrypt, cost 5)")
@@ -140,8 +144,8 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	if o.Rows, err = regexp.Compile(*rows); err != nil {
 		return Options{}, fmt.Errorf("parse -rows: %w", err)
 	}
-	if f.NArg() > 0 || o.Rounds < 1 || o.Slice <= 0 {
-		return Options{}, errors.New("no arguments, at least one round and a positive slice are expected")
+	if f.NArg() > 0 || o.Rounds < 1 || o.Slice <= 0 || o.Span <= 0 {
+		return Options{}, errors.New("no arguments, at least one round, and a positive slice and span are expected")
 	}
 	if o.Format != "table" && o.Format != "markdown" && o.Format != "json" {
 		return Options{}, fmt.Errorf("unknown format %q: table, markdown or json", o.Format)
