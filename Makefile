@@ -14,6 +14,8 @@ FUZZTIME ?= 1m
 COUNT   ?= 1
 SUMMARY ?= bin/summary
 BENCH   ?=
+# make figures: the parts to measure, which test/bench/README.md lists.
+PARTS   ?= main
 # make bench-deltas: the pairs of test/bench/delta-pairs, and their compressors.
 PAIRS   ?= postgresql typescript maven debian traefik-stripped traefik
 COMPRESSORS ?= go6,go1,gzip,klauspost,zstd
@@ -83,6 +85,9 @@ ASROOT   = $(if $(filter 0,$(shell id -u)),,-exec 'sudo -E')
 # The same with the programs of PATH.
 AMONGROOT = $(if $(filter 0,$(shell id -u)),,-exec "sudo -E env PATH=$$PATH")
 VERSION ?=
+# make dist and make image: the publisher's home page (a URL) and contact (NAME <ADDRESS>). Both are optional.
+PUBLISHER = -homepage "$$HOMEPAGE" -maintainer "$$MAINTAINER"
+EXAMPLE  = -homepage https://example.org/skerry -maintainer 'Ann Lee <ann@example.org>'
 # The object stores that test/storage runs.
 STORES   = $$(packaging/tools/install test/storage/servers):$$(packaging/tools/npm test/storage/azurite):$$(packaging/tools/conda seaweedfs=4.18 garage=2.2.0)
 NODE     = node=nodejs npm=npm skopeo=skopeo
@@ -177,6 +182,9 @@ cluster-demo: build ## build, and serve one registry by three nodes on 127.0.0.1
 
 fmt: ## rewrite the files as lint wants them formatted
 	bin=$(LINTER) && $$bin/golangci-lint fmt
+
+licenses: ## regenerate the text of skerry licenses, after a change of the modules or the console's assets
+	$(TEST) -run UpToDate ./appliance/build/licenses -update
 
 lint: ## vet, gofumpt and the linters of .golangci.yml; no fixes, only findings
 	bin=$(LINTER) && export $(SAME) $(LINTED) && nice $$bin/golangci-lint run --allow-parallel-runners --timeout 20m && \
@@ -305,10 +313,11 @@ packaging: build ## installs the packages on a Debian root, runs the image, chec
 	@packaging/tools/packages $(PACKAGE)
 	@rm -rf bin/packaging && mkdir bin/packaging
 	@openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out bin/packaging/key.pem
-	$(DIST) -out ../../bin/packaging/new -version 1.2.4 release
-	$(DIST) -out ../../bin/packaging/again -version 1.2.4 -key ../../bin/packaging/key.pem release
+	$(DIST) -out ../../bin/packaging/new -version 1.2.4 $(EXAMPLE) release
+	$(DIST) -out ../../bin/packaging/again -version 1.2.4 $(EXAMPLE) -key ../../bin/packaging/key.pem release
 	$(DIST) -out ../../bin/packaging/old -version 1.2.3 -arch $$($(GO) env GOARCH) packages
 	cd packaging/build && $(TEST) ./...
+	$(HEAP) $(TAGGED),packaging -run GoInstallFrom -timeout 20m ./test
 	root=$$(packaging/tools/debian) && bin=$(CRANE) && \
 	PATH="$$bin:$$PATH" SKERRY_DEBIAN=$$root $(TAGGED),packaging $(ASROOT) -timeout 10m ./test/packaging
 
@@ -381,6 +390,11 @@ vm: build ## the package on a virtual machine: upgrade, late and full disks, pow
 
 ##@ Benchmarks
 
+figures: build ## measure the figures of the manual into bin/figures, on an idle machine (PARTS)
+	@packaging/tools/packages strace=strace /usr/bin/time=time /usr/sbin/nginx=nginx /usr/sbin/slapd=slapd skopeo=skopeo
+	@$(BUILD) -o bin/bench ./test/bench
+	@far=$(FAR) && $(SAME) DISTRIBUTION=$$far/registry TAGS=$(SMALLER),bench test/bench/figures $(PARTS)
+
 bench: ## compare Go benchmarks with the commit BASE (default main)
 	@bin=$(DEV) && PATH="$$bin:$$PATH" packaging/tools/benchcmp $(or $(BASE),main)
 
@@ -445,7 +459,7 @@ bench-logins: build ## the server's CPU for the requests of a user of a director
 	@packaging/tools/packages /usr/sbin/slapd=slapd
 	$(GO) run -buildvcs=false ./test/bench -logins -rounds 30 -slice 200ms -json '' $(BENCH)
 
-bench-idle: build ## CPU, wake-ups and writes of an idle node beside distribution, and the traffic of three (BENCH='-before OLD')
+bench-idle: build ## CPU, wake-ups and writes of an idle node with probes, beside distribution, and the traffic of three (BENCH='-before OLD')
 	@packaging/tools/packages strace=strace
 	$(GO) run -buildvcs=false ./test/bench -idle $(BENCH)
 
@@ -454,12 +468,12 @@ bench-sites: build ## what 10,000 simulated sites cost a centre; then kills, cut
 
 ##@ Release
 
-dist: ## all files of a release for amd64 and arm64, in dist/ (VERSION, else git describe; SIGNING_KEY signs them)
+dist: ## all files of a release for amd64 and arm64, in dist/ (VERSION, HOMEPAGE, MAINTAINER, SIGNING_KEY)
 	@rm -f dist/skerry_* dist/SHA256SUMS*
-	$(DIST) -out ../../dist -version '$(VERSION)' -key '$(abspath $(SIGNING_KEY))' release
+	$(DIST) -out ../../dist -version '$(VERSION)' $(PUBLISHER) -key '$(abspath $(SIGNING_KEY))' release
 
-image: ## the image for both architectures as an OCI layout, dist/image (VERSION)
-	$(DIST) -out ../../dist -version '$(VERSION)' image
+image: ## the image for both architectures as an OCI layout, dist/image (VERSION, HOMEPAGE, MAINTAINER)
+	$(DIST) -out ../../dist -version '$(VERSION)' $(PUBLISHER) image
 
 vuln: ## known vulnerabilities that our code reaches (asks vuln.go.dev)
 	@bin=$(DEV) && $$bin/govulncheck ./...

@@ -33,7 +33,7 @@
 //	oci/         the parsers of all ways in     manifest · naming · payload · fileset · graph · olm
 //	fips/        the FIPS mode, its exceptions  fipstest
 //	trace/ · plain/ · wait/ · lru/ · build/     spans, text as people write it, pauses, small caches, the version
-//	                                            in plain: human · screen
+//	                                            in plain: human · screen · in build: licenses
 //	lazy/                                       regular expressions that are compiled at their first use
 //
 // Each folder is a wing. It imports only wings that stand below it here, and the packages beside appliance: kube, and

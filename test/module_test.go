@@ -1,29 +1,25 @@
-//go:build system
-
 package test_test
 
 import (
-	"os/exec"
-	"strings"
+	"os"
 	"testing"
 
-	gomodule "golang.org/x/mod/module"
+	"golang.org/x/mod/modfile"
 )
 
-// The go command installs a program from its repository only if every file may be in a module. Some names are
-// forbidden, because not every system can have such files.
-func TestFilesMayBeInAModule(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), "git", "ls-files", "-z", "..").Output()
+func TestGoModHasNothingThatGoInstallRejects(t *testing.T) {
+	text, err := os.ReadFile("../go.mod")
 	if err != nil {
 		t.Fatal(err)
 	}
-	files := strings.Split(strings.Trim(string(out), "\x00"), "\x00")
-	if len(files) < 100 {
-		t.Fatalf("only %d files are known to git", len(files))
+	f, err := modfile.Parse("go.mod", text, nil)
+	if err != nil {
+		t.Fatal(err)
 	}
-	for _, name := range files {
-		if err := gomodule.CheckFilePath(strings.TrimPrefix(name, "../")); err != nil {
-			t.Error(err)
-		}
+	for _, r := range f.Replace {
+		t.Errorf("go.mod replaces %s; remove the directive, because go install rejects it", r.Old.Path)
+	}
+	for _, e := range f.Exclude {
+		t.Errorf("go.mod excludes %s; remove the directive, because go install rejects it", e.Mod.Path)
 	}
 }

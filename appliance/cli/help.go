@@ -49,7 +49,7 @@ func groups() []group {
 		{"Manage clusters", []*cli.Command{clusterCommand(), kubeCommand()}},
 		{"Find and repair problems", []*cli.Command{checkCommand(), scrubCommand(), clockCommand(), diagnoseCommand()}},
 		{"Other commands", []*cli.Command{
-			manualCommand(), completionCommand(), manCommand(), optionsCommand(), versionCommand(),
+			manualCommand(), completionCommand(), manCommand(), optionsCommand(), versionCommand(), licensesCommand(),
 		}},
 	}
 }

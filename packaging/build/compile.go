@@ -53,8 +53,8 @@ func (j job) compile(ctx context.Context) error {
 	return j.documents(ctx)
 }
 
-// documents runs the program to generate the manual page, the example configuration and the completion scripts. It also
-// prepares the changelogs.
+// documents runs the program to generate the manual page, the example configuration, the completion scripts and the
+// licenses. It also prepares the changelogs.
 func (j job) documents(ctx context.Context) error {
 	for name, args := range map[string][]string{
 		"skerry.1":    {"man", "--date", j.time.Format(time.DateOnly)},
@@ -62,6 +62,7 @@ func (j job) documents(ctx context.Context) error {
 		"skerry.bash": {"completion", "bash"},
 		"skerry.zsh":  {"completion", "zsh"},
 		"skerry.fish": {"completion", "fish"},
+		licensesFile:  {"licenses"},
 	} {
 		cmd := exec.CommandContext(ctx, j.staged("skerry-"+runtime.GOARCH), args...)
 		cmd.Env = []string{"PATH=" + os.Getenv("PATH")} // no SKERRY_ variable may change the output
@@ -83,7 +84,7 @@ func (j job) documents(ctx context.Context) error {
 // debianChangelog writes a changelog in the format that Debian requires.
 func (j job) debianChangelog() error {
 	const form = "skerry (%s) stable; urgency=medium\n\n  * See CHANGELOG.md.gz for what has changed.\n\n -- %s  %s\n"
-	text := fmt.Sprintf(form, j.version, maintainer, j.time.Format(time.RFC1123Z))
+	text := fmt.Sprintf(form, j.version, j.maintainer, j.time.Format(time.RFC1123Z))
 	if err := os.WriteFile(j.staged("changelog"), []byte(text), 0o600); err != nil {
 		return err
 	}

@@ -3,7 +3,7 @@
 //
 //	build -root ../.. -out ../../dist packages   skerry_VERSION_ARCH.deb and .rpm
 //	build -root ../.. -out ../../dist image      an OCI layout in the directory image
-//	build -root ../.. -out ../../dist release    both, plain binaries, bills of materials, the chart and SHA256SUMS
+//	build -root ../.. -out ../../dist release    both, binaries, licenses, bills of materials, the chart and SHA256SUMS
 //
 // The command needs neither root nor a daemon. The same sources yield the same bytes, because the artifacts record
 // neither the build machine nor the build time. Their only timestamp is the time of the commit.

@@ -57,15 +57,21 @@ func (j job) image() error {
 }
 
 func (j job) labels() map[string]string {
-	return map[string]string{
-		"org.opencontainers.image.title":         "Skerry",
-		"org.opencontainers.image.description":   summary,
-		"org.opencontainers.image.version":       j.version,
-		"org.opencontainers.image.created":       j.time.Format(time.RFC3339),
-		"org.opencontainers.image.licenses":      license,
-		"org.opencontainers.image.url":           homepage,
-		"org.opencontainers.image.documentation": homepage,
+	labels := map[string]string{
+		"org.opencontainers.image.title":       "Skerry",
+		"org.opencontainers.image.description": summary,
+		"org.opencontainers.image.version":     j.version,
+		"org.opencontainers.image.created":     j.time.Format(time.RFC3339),
+		"org.opencontainers.image.licenses":    license,
 	}
+	if j.homepage != "" {
+		labels["org.opencontainers.image.url"] = j.homepage
+		labels["org.opencontainers.image.documentation"] = j.homepage
+	}
+	if j.maintainer != noMaintainer {
+		labels["org.opencontainers.image.authors"] = j.maintainer
+	}
+	return labels
 }
 
 func (j job) imageFor(arch string) (v1.Image, error) {
@@ -115,10 +121,14 @@ func authorities() []byte {
 	return b.Bytes()
 }
 
-// rootFS returns the file system of the image as a tar archive. It has a user, the data directory, the root CAs and the
-// binary.
+// rootFS returns the file system of the image as a tar archive. It has a user, the data directory, the root CAs, the
+// binary and its licenses.
 func (j job) rootFS(arch string) ([]byte, error) {
 	binary, err := os.ReadFile(j.staged("skerry-" + arch))
+	if err != nil {
+		return nil, err
+	}
+	licenses, err := os.ReadFile(j.staged(licensesFile))
 	if err != nil {
 		return nil, err
 	}
@@ -143,6 +153,10 @@ func (j job) rootFS(arch string) ([]byte, error) {
 		{"usr/", 0o755, 0, nil},
 		{"usr/bin/", 0o755, 0, nil},
 		{"usr/bin/skerry", 0o755, 0, binary},
+		{"usr/share/", 0o755, 0, nil},
+		{"usr/share/licenses/", 0o755, 0, nil},
+		{"usr/share/licenses/skerry/", 0o755, 0, nil},
+		{"usr/share/licenses/skerry/" + licensesFile, 0o644, 0, licenses},
 		{"var/", 0o755, 0, nil},
 		{"var/lib/", 0o755, 0, nil},
 		{"var/lib/skerry/", 0o700, imageUser, nil},

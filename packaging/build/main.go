@@ -26,6 +26,8 @@ func main() {
 
 // A job has the parameters of one run of the command.
 type job struct {
+	publisher
+
 	root    string // the directory of the sources
 	out     string // the directory for the artifacts
 	stage   string // the directory for intermediate files
@@ -42,10 +44,15 @@ func run(ctx context.Context, args []string) (err error) {
 	version := flags.String("version", "", "`version`, as in 1.2.3 or 1.3.0~rc.1 (default: from git describe)")
 	archs := flags.String("arch", "amd64,arm64", "`architectures` to build for")
 	key := flags.String("key", "", "`file` with the private key that signs a release")
+	homepage := flags.String("homepage", "", "`URL` that the packages and the image name as their home page")
+	maintainer := flags.String("maintainer", "", "`contact` for the packages and the image, as NAME <ADDRESS>")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
 	j := job{root: *root, out: *out, key: *key, archs: strings.Split(*archs, ",")}
+	if j.publisher, err = newPublisher(*homepage, *maintainer); err != nil {
+		return err
+	}
 	if j.version, err = j.pickVersion(ctx, *version); err != nil {
 		return err
 	}

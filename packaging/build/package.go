@@ -15,8 +15,6 @@ import (
 )
 
 const (
-	maintainer  = "The authors of Skerry <packages@skerry.dev>"
-	homepage    = "https://skerry.dev/skerry"
 	license     = "Apache-2.0"
 	summary     = "container registry for bare-metal, edge and air-gapped sites"
 	description = `Skerry is a container registry in one static binary: the registry, its
@@ -73,7 +71,7 @@ func (j job) info(format, arch string) (*nfpm.Info, error) {
 	info := &nfpm.Info{
 		Name: "skerry", Arch: arch, Platform: "linux",
 		Version: j.version, VersionSchema: "none", MTime: j.time,
-		Maintainer: maintainer, Homepage: homepage, License: license,
+		Maintainer: j.maintainer, Homepage: j.homepage, License: license,
 		Description: summary + "\n" + description,
 		Overridables: nfpm.Overridables{
 			Contents: append(contents, j.own(format)...),
@@ -99,7 +97,7 @@ func (j job) info(format, arch string) (*nfpm.Info, error) {
 	info.RPM.Summary = strings.ToUpper(summary[:1]) + summary[1:]
 	info.RPM.Group = "System Environment/Daemons"
 	info.RPM.BuildHost = "localhost"
-	info.RPM.Packager = maintainer
+	info.RPM.Packager = j.maintainer
 	info.RPM.Requires.Post = []string{"systemd"}
 	info.Scripts = nfpm.Scripts{
 		PostInstall: j.source("packaging/rpm/post"),
@@ -142,7 +140,7 @@ func (j job) own(format string) files.Contents {
 	if format == "rpm" {
 		license := j.file(j.source("LICENSE"), share+"licenses/skerry/LICENSE", 0o644)
 		license.Type = files.TypeRPMLicense
-		others := j.file(j.source("appliance/console/static/LICENSES.txt"), share+"licenses/skerry/LICENSE.console", 0o644)
+		others := j.file(j.staged(licensesFile), share+"licenses/skerry/"+licensesFile, 0o644)
 		others.Type = files.TypeRPMLicense
 		return files.Contents{
 			j.file(j.staged("skerry.zsh"), share+"zsh/site-functions/_skerry", 0o644),
@@ -153,6 +151,7 @@ func (j job) own(format string) files.Contents {
 		j.file(j.staged("skerry.zsh"), share+"zsh/vendor-completions/_skerry", 0o644),
 		j.file(j.staged("changelog.gz"), share+"doc/skerry/changelog.gz", 0o644),
 		j.file(j.source("packaging/deb/copyright"), share+"doc/skerry/copyright", 0o644),
+		j.file(j.staged(licensesFile), share+"doc/skerry/"+licensesFile, 0o644),
 		j.file(j.source("packaging/deb/lintian-overrides"), share+"lintian/overrides/skerry", 0o644),
 	}
 }

@@ -10,14 +10,17 @@ import (
 	"strings"
 )
 
-const sumsFile = "SHA256SUMS"
+const (
+	sumsFile     = "SHA256SUMS"
+	licensesFile = "THIRD_PARTY_LICENSES" // the output of skerry licenses
+)
 
 // release writes all files of a release, their checksums, and the signature of the checksums if there is a key.
 func (j job) release(ctx context.Context) error {
 	if err := j.packages(ctx); err != nil {
 		return err
 	}
-	for _, step := range []func() error{j.programs, j.boms, j.image, j.imageArchive, j.chart, j.sums} {
+	for _, step := range []func() error{j.programs, j.licenses, j.boms, j.image, j.imageArchive, j.chart, j.sums} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -45,6 +48,15 @@ func (j job) programs() error {
 		}
 	}
 	return nil
+}
+
+// licenses writes the licenses of all that the programs contain.
+func (j job) licenses() error {
+	text, err := os.ReadFile(j.staged(licensesFile))
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(j.artifact(licensesFile), text, 0o644)
 }
 
 // sums writes the checksums of the files of this version, in the format of sha256sum.

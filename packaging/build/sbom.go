@@ -96,12 +96,6 @@ func materials(info *debug.BuildInfo, version string, at time.Time) bom {
 		Components: []component{std},
 	}
 	for _, m := range info.Deps {
-		if m.Replace != nil {
-			m = m.Replace
-		}
-		if strings.HasPrefix(m.Path, "./") {
-			continue // a directory of the program's own source
-		}
 		b.Components = append(b.Components, module(m.Path, m.Version, m.Sum))
 	}
 	b.Components = append(b.Components, embedded()...)

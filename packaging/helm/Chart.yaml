@@ -4,4 +4,3 @@ description: container registry for bare-metal, edge and air-gapped sites
 type: application
 version: 1.3.0
 kubeVersion: ">=1.30.0-0"
-home: https://skerry.dev/skerry

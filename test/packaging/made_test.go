@@ -23,8 +23,8 @@ import (
 const (
 	newVersion = "1.2.4"
 	oldVersion = "1.2.3"
-	// For two architectures a binary, a deb, an rpm and a bill of materials; the image; the chart.
-	releaseFiles = 2*4 + 2
+	// For two architectures a binary, a deb, an rpm and a bill of materials; the image; the chart; the licenses.
+	releaseFiles = 2*4 + 3
 )
 
 // made is a path below bin/packaging.

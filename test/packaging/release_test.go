@@ -61,3 +61,35 @@ func TestOnlyAReleaseWithAKeyIsSigned(t *testing.T) {
 	command(t, "openssl", "dgst", "-sha256", "-verify", public,
 		"-signature", made(t, "again", "SHA256SUMS.sig"), made(t, "again", "SHA256SUMS"))
 }
+
+// The tests of packaging/build check the image.
+func TestPackagesAndTheReleaseHaveTheLicenses(t *testing.T) {
+	t.Parallel()
+	const name = "THIRD_PARTY_LICENSES"
+	want := command(t, released(t, "linux_"+runtime.GOARCH), "licenses")
+	for _, path := range []string{released(t, name), filepath.Join(unpacked(t), "usr/share/doc/skerry", name)} {
+		if got, err := os.ReadFile(path); err != nil || string(got) != want {
+			t.Errorf("%s differs from the output of skerry licenses: %v", path, err)
+		}
+	}
+	files := command(t, "rpm", "-qp", "--licensefiles", released(t, runtime.GOARCH+".rpm"))
+	if !strings.Contains(files, "/usr/share/licenses/skerry/"+name) {
+		t.Errorf("the license files of the rpm are:\n%s", files)
+	}
+}
+
+func TestPackagesNameOnlyAGivenPublisher(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ dir, version, want string }{
+		{"new", newVersion, "Ann Lee <ann@example.org>,https://example.org/skerry"},
+		{"old", oldVersion, "Unknown packager <packager@skerry.invalid>,"},
+	} {
+		deb := command(t, "dpkg-deb", "--show", "--showformat=${Maintainer},${Homepage}",
+			pack(t, c.dir, c.version, runtime.GOARCH, "deb"))
+		rpm := command(t, "rpm", "-qp", "--queryformat=%{PACKAGER},%|URL?{%{URL}}|",
+			pack(t, c.dir, c.version, runtime.GOARCH, "rpm"))
+		if deb != c.want || rpm != c.want {
+			t.Errorf("%s: the deb names %q and the rpm %q, want %q", c.dir, deb, rpm, c.want)
+		}
+	}
+}
