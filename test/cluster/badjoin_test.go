@@ -3,7 +3,8 @@
 package cluster
 
 import (
-	"errors"
+	"fmt"
+	"net/http"
 	"os/exec"
 	"strings"
 	"testing"
@@ -63,10 +64,16 @@ func TestWhoMayNotJoinIsToldWhy(t *testing.T) {
 	first.command("cluster", "remove", "--force", second.name)
 	second.Kill()
 	c.eventually("one is left", func() error { c.nodes = c.nodes[:1]; return c.allVote() })
-	second.Restart() // with its old data, it reports that it was removed
+	if err := second.Launch(); err != nil { // with its old data, it never becomes ready
+		t.Fatal(err)
+	}
 	c.eventually("it says that it was removed", func() error {
-		if !strings.Contains(second.Log(), "was removed from the cluster") {
-			return errors.New("it does not")
+		status, _, body, err := second.try(http.MethodGet, "/v2/", nil, nil)
+		if err != nil {
+			return err
+		}
+		if status != http.StatusServiceUnavailable || !strings.Contains(string(body), "was removed from the cluster") {
+			return fmt.Errorf("status %d: %s", status, body)
 		}
 		return nil
 	})
