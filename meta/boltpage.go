@@ -13,13 +13,14 @@ import (
 // u64, flags u16, count u16, overflow u32. In a meta page, these fields follow: magic u32, version u32, page size u32,
 // flags u32, root (page u64, sequence u64), freelist page u64, page count u64, transaction u64, checksum u64.
 const (
-	boltHeader   = 16
-	boltMagic    = 0xED0CDAED
-	boltRoot     = boltHeader + 16
-	boltFreelist = boltRoot + 16
-	boltPages    = boltFreelist + 8
-	boltMetaSize = boltPages + 24
-	noFreelist   = ^uint64(0)
+	boltHeader      = 16
+	boltMagic       = 0xED0CDAED
+	boltRoot        = boltHeader + 16
+	boltFreelist    = boltRoot + 16
+	boltPages       = boltFreelist + 8
+	boltTransaction = boltPages + 8
+	boltMetaSize    = boltPages + 24
+	noFreelist      = ^uint64(0)
 
 	boltFreelistFlag = 0x10
 )

@@ -80,11 +80,19 @@ type pageReader struct {
 	reached bitmap
 }
 
-// reach marks a page and the next more pages as used.
-func (r *pageReader) reach(first, more uint64) error {
+// checkRange returns an error unless the database has a page and the next more pages.
+func (r *pageReader) checkRange(first, more uint64) error {
 	pages := uint64(r.meta.size / r.meta.pageSize)
 	if first < 2 || first >= pages || more >= pages-first {
 		return fmt.Errorf("page %d is outside of the database", first)
+	}
+	return nil
+}
+
+// reach marks a page and the next more pages as used.
+func (r *pageReader) reach(first, more uint64) error {
+	if err := r.checkRange(first, more); err != nil {
+		return err
 	}
 	for n := first; n <= first+more; n++ {
 		if r.reached.has(id(n)) {
@@ -95,9 +103,18 @@ func (r *pageReader) reach(first, more uint64) error {
 	return nil
 }
 
-// read returns page n with its overflow pages. It reuses the memory of p.
+// read is load, and marks the pages as used.
 func (r *pageReader) read(p boltPage, n uint64) (boltPage, error) {
-	if err := r.reach(n, 0); err != nil {
+	p, err := r.load(p, n)
+	if err != nil {
+		return nil, err
+	}
+	return p, r.reach(n, p.overflow())
+}
+
+// load returns page n with its overflow pages. It reuses the memory of p.
+func (r *pageReader) load(p boltPage, n uint64) (boltPage, error) {
+	if err := r.checkRange(n, 0); err != nil {
 		return nil, err
 	}
 	size := r.meta.pageSize
@@ -112,7 +129,7 @@ func (r *pageReader) read(p boltPage, n uint64) (boltPage, error) {
 	if p.overflow() == 0 {
 		return p, nil
 	}
-	if err := r.reach(n+1, p.overflow()-1); err != nil {
+	if err := r.checkRange(n, p.overflow()); err != nil {
 		return nil, err
 	}
 	p = slices.Grow(p, int(length-size))[:length]

@@ -85,10 +85,30 @@ func (c *checker) run() error {
 		c.problem("record", bucketSystem, []byte(clusterKey), "%v", err)
 	}
 	c.held = newBitmap(c.state.LastID)
-	for _, part := range []struct {
-		bucket bucketName
-		check  func(k, v []byte)
-	}{
+	for _, part := range c.parts() {
+		for k, v := range under(bucket(c.tx, part.bucket), nil) {
+			part.check(k, v)
+			if c.err != nil {
+				return c.err
+			}
+		}
+		if err := c.ctx.Err(); err != nil {
+			return err
+		}
+	}
+	c.checkCounts()
+	return c.err
+}
+
+// A bucketCheck checks the records of one bucket.
+type bucketCheck struct {
+	bucket bucketName
+	check  func(k, v []byte)
+}
+
+// parts returns the checks in the order in which they must run.
+func (c *checker) parts() []bucketCheck {
+	return []bucketCheck{
 		{bucketSystem, c.checkSystem},
 		{bucketNodes, c.checkNode},
 		{bucketNames, c.checkName},
@@ -118,19 +138,7 @@ func (c *checker) run() error {
 		{bucketOutbox, c.checkMessage},
 		{bucketQuotas, c.checkQuota},
 		{bucketPulls, c.checkPulls},
-	} {
-		for k, v := range under(bucket(c.tx, part.bucket), nil) {
-			part.check(k, v)
-			if c.err != nil {
-				return c.err
-			}
-		}
-		if err := c.ctx.Err(); err != nil {
-			return err
-		}
 	}
-	c.checkCounts()
-	return c.err
 }
 
 func (c *checker) problem(invariant string, b bucketName, key []byte, format string, args ...any) {

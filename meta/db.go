@@ -184,6 +184,7 @@ func openDB(cfg DBConfig, s seam) (_ *DB, err error) {
 	db.clock.Store(clock)
 	db.applied, db.durable = m, m
 	db.current.Store(h)
+	db.loadSalvaged()
 	db.sums.saved = findSums(cfg.Dir, cur.encode())
 	db.sums.seed = checksum(sumsStamp(cur.encode()))
 	db.streams.reset(m.index)
@@ -259,6 +260,9 @@ func (db *DB) Apply(indexes []uint64, commands [][]byte, position []byte) (resul
 	db.followSums(sums, err)
 	if err != nil {
 		return nil, err
+	}
+	if db.findings.salvaged.Load() { // a command can only end that state
+		db.loadSalvaged()
 	}
 	db.recent.add(after)
 	db.setApplied(next)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"go.etcd.io/bbolt"
 )
 
 // ErrSuspended is returned if nothing may be deleted, because the metadata cannot be trusted (I14).
@@ -46,7 +48,34 @@ func (db *DB) SuspendDeletion(reason error) {
 func (db *DB) suspension() error {
 	db.findings.mu.Lock()
 	defer db.findings.mu.Unlock()
+	if db.findings.suspended == nil && db.findings.salvaged.Load() {
+		return ErrSalvaged
+	}
 	return db.findings.suspended
+}
+
+// salvagedSecret exists from a [Salvage] until [Store.ResumeDeletion].
+const salvagedSecret = "salvaged"
+
+// ErrSalvaged is the reason for the suspension after a [Salvage]. The blobs of lost images then look like garbage.
+var ErrSalvaged = errors.New("the metadata was salvaged; push the lost images again, review the access rules, " +
+	"and then run skerry gc --resume")
+
+// ResumeDeletion ends the suspension after a [Salvage], if there is one.
+func (s *Store) ResumeDeletion(ctx context.Context) error {
+	if err := s.DeleteSecret(ctx, salvagedSecret); !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	return nil
+}
+
+// loadSalvaged notes whether the current file has salvagedSecret. The caller must hold writing, or be opening db.
+func (db *DB) loadSalvaged() {
+	_ = db.current.Load().bolt.View(func(tx *bbolt.Tx) error { // cannot fail while the file is open
+		secrets := bucket(&txn{Tx: tx}, bucketSecrets)
+		db.findings.salvaged.Store(secrets.Bucket != nil && secrets.Get([]byte(salvagedSecret)) != nil)
+		return nil
+	})
 }
 
 // checkAdopted checks the invariants of adopted records, which may have been corrupt before they got checksums. After

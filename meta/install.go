@@ -95,6 +95,7 @@ func (db *DB) replace(h *handle, c current, m logPosition, nodes []Node, clock *
 	db.setDurable(m)
 	db.dirty.Store(0)
 	db.current.Store(h)
+	db.loadSalvaged()
 	db.dropSums()
 	db.streams.reset(m.index)
 	db.besidePruning.Add(1)

@@ -40,6 +40,7 @@ type findings struct {
 	requested chan struct{} // has a value if a scan is wanted soon
 	corrupted chan struct{} // closed when corrupt is set
 	corrupt   atomic.Pointer[error]
+	salvaged  atomic.Bool   // see loadSalvaged
 	begun     atomic.Uint64 // number of the last scan that has begun
 	passed    uint64        // guarded by turn: number of the last scan that succeeded
 
@@ -57,10 +58,10 @@ func newFindings() *findings {
 
 // Integrity returns the present findings. It reads only memory, and works after Close.
 func (db *DB) Integrity() Integrity {
-	f := db.findings
+	f, suspended := db.findings, db.suspension()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	i := Integrity{Corrupt: db.corruption(), Unknown: f.unreadable, Verified: f.verified, Suspended: f.suspended}
+	i := Integrity{Corrupt: db.corruption(), Unknown: f.unreadable, Verified: f.verified, Suspended: suspended}
 	if i.Suspended == nil {
 		i.Suspended = f.inconsistent
 	}

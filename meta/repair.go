@@ -20,7 +20,7 @@ import (
 const (
 	repairDir  = "repair"   // where a repair builds the new database
 	keptSuffix = ".damaged" // of a database file that a repair has replaced
-	// copyBatch is the number of bytes that Salvage copies in one transaction.
+	// copyBatch is the number of bytes that a repair copies in one transaction.
 	copyBatch = 32 << 20
 )
 
@@ -41,9 +41,9 @@ func Rebuild(ctx context.Context, dir string, snapshot io.Reader, fit func(*DB) 
 	})
 }
 
-// Salvage is [Rebuild] from the database file as the file describes itself, without CURRENT. That state was never
-// synced as a whole, so the result must also pass [DB.Check].
-func Salvage(ctx context.Context, dir string, fit func(*DB) error) error {
+// RebuildFromFile is [Rebuild] from the database file as the file describes itself, without CURRENT. That state was
+// never synced as a whole, so the result must also pass [DB.Check].
+func RebuildFromFile(ctx context.Context, dir string, fit func(*DB) error) error {
 	return replaceDB(ctx, dir, func(r repair, db *DB) error {
 		if err := r.installOld(db); err != nil {
 			return err

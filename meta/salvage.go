@@ -1,0 +1,233 @@
+package meta
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+	"go.etcd.io/bbolt"
+
+	"skerry.dev/skerry/blobstore/durable"
+)
+
+// SalvageConfig configures [Salvage].
+type SalvageConfig struct {
+	From string // a database file or a snapshot, which may be corrupt; "" for an empty database
+	To   string // the new snapshot
+
+	// Log returns the indexes and commands that follow an index without a gap. Other entries have a nil command.
+	Log func(after uint64) iter.Seq2[uint64, []byte]
+	// BlobSize returns the size of a blob, if this disk has it.
+	BlobSize func(digest.Digest) (size int64, found bool)
+}
+
+// Salvaged describes the result of [Salvage].
+type Salvaged struct {
+	Index     uint64    // of the last log entry that was kept
+	Time      time.Time // of the last change that was kept
+	Nodes     int       // that the cluster had
+	Manifests int64
+	Tags      int64
+	Damaged   []string // the kinds of records that failed their checksum; some may be wrong or missing
+	Dropped   []string // the images, tags and other records that are known to be lost
+}
+
+// DatabaseFile returns the path of the database in dir, or "" if there is none.
+func DatabaseFile(dir string) string {
+	files, _ := filesIn(dir) // a missing directory has no database
+	files = slices.DeleteFunc(files, func(name string) bool { return !isDatabase(name) })
+	if c, err := readCurrent(dir); err == nil && slices.Contains(files, c.name) {
+		return filepath.Join(dir, c.name)
+	}
+	if len(files) == 0 {
+		return ""
+	}
+	return filepath.Join(dir, files[len(files)-1])
+}
+
+// Salvage writes a consistent snapshot with everything that is left of a database and its log. It does not change
+// cfg.From. The snapshot is the beginning of a new cluster, as after [DB.ResetNodes]. Deletion is suspended in it until
+// [Store.ResumeDeletion].
+func Salvage(ctx context.Context, cfg SalvageConfig) (result Salvaged, err error) {
+	scratch := filepath.Join(filepath.Dir(cfg.To), repairDir)
+	if err := os.RemoveAll(scratch); err != nil {
+		return result, err
+	}
+	db, err := OpenDB(DBConfig{Dir: scratch})
+	if err != nil {
+		return result, err
+	}
+	defer func() { err = errors.Join(err, db.Close(), os.RemoveAll(scratch)) }()
+	if cfg.From != "" {
+		path := filepath.Join(scratch, "records"+tempSuffix)
+		if result, err = salvageRecords(ctx, cfg, path); err != nil {
+			return result, err
+		}
+		if err := db.Install(path); err != nil {
+			return result, err
+		}
+	}
+	if result.Index, err = db.applyRest(cfg.Log, len(result.Damaged) > 0); err != nil {
+		return result, err
+	}
+	if err := db.finishSalvage(ctx, &result); err != nil {
+		return result, err
+	}
+	return result, db.writeSnapshot(cfg.To)
+}
+
+// salvageRecords copies the readable records of cfg.From into a new file, and makes them consistent.
+func salvageRecords(ctx context.Context, cfg SalvageConfig, to string) (result Salvaged, err error) {
+	f, err := os.Open(cfg.From)
+	if err != nil {
+		return result, err
+	}
+	defer func() { _ = f.Close() }() // only read
+	source, err := readDamagedFile(f)
+	if err != nil {
+		return result, err
+	}
+	target, err := bbolt.Open(to, 0o600, &bbolt.Options{NoSync: true, PageSize: pageSize})
+	if err != nil {
+		return result, err
+	}
+	defer func() { err = errors.Join(err, target.Close()) }()
+	copier := &recordCopier{target: target, seal: seal{known: true}}
+	source.records(copier.add)
+	if err := errors.Join(copier.flush(), ctx.Err()); err != nil {
+		return result, err
+	}
+	err = target.Update(func(tx *bbolt.Tx) error {
+		m := &mender{tx: &txn{Tx: tx, totals: &copier.seal.totals}, suspect: source.suspect, blobSize: cfg.BlobSize}
+		if err := m.run(ctx); err != nil {
+			return err
+		}
+		result = Salvaged{Damaged: m.damagedKinds(), Dropped: m.dropped}
+		if _, err := tx.CreateBucket(engineBucket); err != nil {
+			return err
+		}
+		if err := putLogPosition(tx, logPosition{index: source.index}); err != nil {
+			return err
+		}
+		return copier.seal.store(tx)
+	})
+	return result, err
+}
+
+// A recordCopier writes records into a new file, in transactions of copyBatch bytes.
+type recordCopier struct {
+	target  *bbolt.DB
+	seal    seal
+	pending [bucketCount][]keyValue
+	bytes   int
+	err     error // the first one
+}
+
+type keyValue struct{ key, value []byte }
+
+// add takes over the memory of key and value.
+func (c *recordCopier) add(name bucketName, key, value []byte) {
+	c.pending[name] = append(c.pending[name], keyValue{key, value})
+	c.bytes += len(key) + len(value)
+	if c.bytes >= copyBatch {
+		c.err = c.flush()
+	}
+}
+
+func (c *recordCopier) flush() error {
+	defer clear(c.pending[:])
+	c.bytes = 0
+	if c.err != nil {
+		return c.err
+	}
+	return c.target.Update(func(tx *bbolt.Tx) error {
+		for name := range bucketCount {
+			if _, err := tx.CreateBucketIfNotExists([]byte(name.String())); err != nil {
+				return err
+			}
+			b := appending(&txn{Tx: tx, totals: &c.seal.totals}, name)
+			for _, r := range c.pending[name] {
+				if err := b.Put(r.key, r.value); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// applyRest applies the log, and returns its last index. In a mended database it begins no garbage collection, because
+// the ids in the commands of a collection may now belong to other blobs.
+func (db *DB) applyRest(log func(uint64) iter.Seq2[uint64, []byte], mended bool) (last uint64, err error) {
+	last, _ = db.Position()
+	for index, command := range log(last) {
+		last = index
+		if t, _, _ := splitCommand(command); command == nil || mended && t == typeOf(gcBegin{}) {
+			continue
+		}
+		if _, err := db.Apply([]uint64{index}, [][]byte{command}, nil); err != nil {
+			return 0, err
+		}
+		if db.dirty.Load() < copyBatch {
+			continue
+		}
+		if err := db.Checkpoint(0, nil); err != nil { // frees the replaced pages
+			return 0, err
+		}
+	}
+	return last, nil
+}
+
+// finishSalvage resets the nodes, suspends deletion, checks all invariants, and completes the result.
+func (db *DB) finishSalvage(ctx context.Context, result *Salvaged) error {
+	if index, _ := db.Position(); index == 0 {
+		return errors.New("it has no changes")
+	}
+	result.Nodes = len(slices.DeleteFunc(slices.Clone(db.Nodes()), Node.Gone))
+	if err := db.ResetNodes(ctx); err != nil {
+		return err
+	}
+	err := db.offLog(func(tx *txn) error {
+		state, err := getState(tx)
+		if err != nil {
+			return err
+		}
+		result.Time = time.UnixMilli(state.Clock)
+		result.Manifests, result.Tags = state.Manifests, state.Tags
+		return bucket(tx, bucketSecrets).Put([]byte(salvagedSecret), []byte{1})
+	})
+	if err != nil {
+		return err
+	}
+	var broken error
+	err = db.checkRecords(ctx, func(p Problem, _ error) bool {
+		if p.Invariant != "I1" { // a blob without a holder is lost, but its record is right
+			broken = fmt.Errorf("its records contradict each other: %s: %s", p.Where, p.What)
+		}
+		return true
+	})
+	return errors.Join(err, broken)
+}
+
+// writeSnapshot writes a verified snapshot durably.
+func (db *DB) writeSnapshot(path string) (err error) {
+	snap, err := db.Snapshot()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, snap.Close()) }()
+	f, err := os.CreateTemp(db.cfg.Dir, "*"+tempSuffix)
+	if err != nil {
+		return err
+	}
+	if _, err := snap.WriteTo(f); err != nil {
+		return durable.Discard(f, err)
+	}
+	return durable.Commit(f, path)
+}

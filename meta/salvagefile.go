@@ -1,0 +1,261 @@
+package meta
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"io"
+	"iter"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"go.etcd.io/bbolt"
+)
+
+// A damagedFile reads the records of a corrupt database file. Unlike a scan, it continues after an invalid page.
+//
+// A header is the value of a bucket in the root: the number of its first page, or an inline page.
+type damagedFile struct {
+	pages   pageReader
+	headers map[string][]byte // by the name of the bucket
+	index   uint64            // of the last applied log entry
+	seal    seal
+	suspect [bucketCount]bool // the records do not have the checksum in seal, or there is no checksum
+
+	subtotals map[uint64]uint64 // the checksums of subtrees, by page
+}
+
+// readDamagedFile finds the buckets of a file, and compares them with their checksums.
+func readDamagedFile(f *os.File) (*damagedFile, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	d := &damagedFile{subtotals: map[uint64]uint64{}}
+	d.pages = pageReader{file: f, meta: boltMeta{pageSize: pageSize, size: info.Size()}}
+	c, err := readCurrent(filepath.Dir(f.Name()))
+	if err != nil || c.name != filepath.Base(f.Name()) {
+		c = current{}
+	}
+	d.readRoot(c.metas)
+	d.index = c.index
+	older := d.allHeaders()
+	if !d.readEngine(older[string(engineBucket)]) {
+		return nil, errors.New("the list of its buckets is lost")
+	}
+	for name := range bucketCount {
+		d.suspect[name] = !d.seal.known || !d.findIntact(name, older[name.String()])
+	}
+	return d, nil
+}
+
+// readRoot reads the headers. It tries the meta pages of the checkpoint, and then those in the file, newest first.
+func (d *damagedFile) readRoot(checkpoint []byte) {
+	first, second := make([]byte, 2*pageSize), make([]byte, 2*pageSize)
+	_ = readAt(d.pages.file, first[:pageSize], 0) // readMeta rejects an unread page
+	_ = readAt(d.pages.file, second[:pageSize], pageSize)
+	if binary.NativeEndian.Uint64(first[boltTransaction:]) < binary.NativeEndian.Uint64(second[boltTransaction:]) {
+		first, second = second, first
+	}
+	d.headers = map[string][]byte{}
+	d.pages.reached = newBitmap(d.pageCount())
+	for _, metas := range [][]byte{checkpoint, first, second} {
+		m, err := readMeta(metas)
+		if err != nil || len(d.headers) > 0 {
+			continue
+		}
+		d.pages.meta.freelist = m.freelist
+		d.walk(m.root, func(key, value []byte) {
+			if _, known := parseBucketName(string(key)); known || bytes.Equal(key, engineBucket) {
+				d.headers[string(key)] = value
+			}
+		})
+	}
+}
+
+func (d *damagedFile) pageCount() uint64 { return uint64(d.pages.meta.size / pageSize) }
+
+// allHeaders returns the headers in all pages of the file. Free pages have those of earlier transactions.
+func (d *damagedFile) allHeaders() map[string][][]byte {
+	all := map[string][][]byte{}
+	for n := range d.pageCount() {
+		p, err := d.pages.load(nil, n)
+		if err != nil || p.count() == 0 || p.element(0).flags != boltBucketFlag {
+			continue
+		}
+		for key, value := range looseRecords(bytes.NewReader(p)) {
+			all[string(key)] = append(all[string(key)], value)
+		}
+	}
+	return all
+}
+
+// readEngine sets the index and the checksums. If they are corrupt, it takes the newest intact ones among older. It
+// reports whether the index is known.
+func (d *damagedFile) readEngine(older [][]byte) bool {
+	var s scan
+	if s.readEngine(&d.pages, d.headers[string(engineBucket)]) == nil {
+		d.index, d.seal = s.mark.index, s.stored
+		return true
+	}
+	if d.index > 0 && len(d.headers) >= int(bucketCount) { // older checksums would lead to older records
+		return true
+	}
+	var newest scan
+	for _, header := range older {
+		if s.readEngine(&d.pages, header) == nil && s.stored.known && s.mark.index > newest.mark.index {
+			newest = s
+		}
+	}
+	if newest.stored.known {
+		d.index, d.seal = newest.mark.index, newest.stored
+	}
+	return d.index > 0 && (d.seal.known || len(d.headers) > 0)
+}
+
+// findIntact reports whether the file has records with the checksum of a bucket, and makes them that bucket.
+func (d *damagedFile) findIntact(name bucketName, older [][]byte) bool {
+	want := d.seal.totals[name]
+	for _, header := range slices.Concat([][]byte{d.headers[name.String()], nil}, older) {
+		root, inline := splitHeader(header)
+		if d.subtotal(root)+totalOf(inline) == want {
+			d.headers[name.String()] = header
+			return true
+		}
+	}
+	for n := range d.pageCount() {
+		if d.subtotal(n) == want {
+			header := make([]byte, boltBucketHeader)
+			binary.NativeEndian.PutUint64(header, n)
+			d.headers[name.String()] = header
+			return true
+		}
+	}
+	return false
+}
+
+// splitHeader returns either the first page of a bucket, or its inline page.
+func splitHeader(header []byte) (root uint64, inline boltPage) {
+	if len(header) == boltBucketHeader {
+		return binary.NativeEndian.Uint64(header), nil
+	}
+	return 0, header[min(len(header), boltBucketHeader):]
+}
+
+// subtotal returns the checksum of the records in the valid pages below page n.
+func (d *damagedFile) subtotal(n uint64) uint64 {
+	total, known := d.subtotals[n]
+	if known {
+		return total
+	}
+	d.subtotals[n] = 0 // ends a cycle
+	p, err := d.pages.load(nil, n)
+	switch {
+	case err != nil:
+	case p.flags() == boltLeafFlag:
+		total = totalOf(p)
+	default:
+		for i := range p.count() {
+			total += d.subtotal(p.element(i).child)
+		}
+	}
+	d.subtotals[n] = total
+	return total
+}
+
+func totalOf(leaf boltPage) (total uint64) {
+	for key, value := range looseRecords(bytes.NewReader(leaf)) {
+		total += hashRecord(key, value)
+	}
+	return total
+}
+
+// records calls visit with each readable record. Those of a suspect bucket may have any bytes.
+func (d *damagedFile) records(visit func(name bucketName, key, value []byte)) {
+	inUse := d.pages.reached
+	var torn []bucketName
+	for name := range bucketCount {
+		add := func(key, value []byte) { visit(name, key, value) }
+		root, inline := splitHeader(d.headers[name.String()])
+		for key, value := range looseRecords(bytes.NewReader(inline)) {
+			add(key, value)
+		}
+		d.pages.reached = newBitmap(d.pageCount()) // a wrong page number must not take a page from another bucket
+		d.walk(root, add)
+		if len(inline) == 0 && d.suspect[name] {
+			torn = append(torn, name)
+		}
+		for i, word := range d.pages.reached {
+			inUse[i] |= word
+		}
+	}
+	d.walkUnreached(inUse, func(key, value []byte) {
+		if len(torn) == 1 {
+			visit(torn[0], key, value)
+		} else if slices.Contains(torn, bucketContents) && json.Valid(value) { // only payloads can be recognized
+			visit(bucketContents, key, value)
+		}
+	})
+}
+
+// walkUnreached visits the pages that are neither in use nor free. They belong below a lost branch.
+func (d *damagedFile) walkUnreached(inUse bitmap, visit func(key, value []byte)) {
+	d.pages.reached = newBitmap(d.pageCount())
+	if d.pages.meta.freelist == noFreelist || d.pages.checkFreelist() != nil {
+		return
+	}
+	for n := range d.pageCount() {
+		if _, err := d.pages.load(nil, n); err == nil && !inUse.has(id(n)) {
+			d.walk(n, visit)
+		}
+	}
+}
+
+// walk visits the readable records below page n.
+func (d *damagedFile) walk(n uint64, visit func(key, value []byte)) {
+	if d.pages.reach(n, 0) != nil {
+		return
+	}
+	p, err := d.pages.load(nil, n)
+	if err == nil && p.flags() == boltBranchFlag {
+		for i := range p.count() {
+			d.walk(p.element(i).child, visit)
+		}
+		return
+	}
+	leaf := io.ReaderAt(bytes.NewReader(p))
+	if err != nil {
+		leaf = io.NewSectionReader(d.pages.file, int64(n)*pageSize, d.pages.meta.size)
+	}
+	for key, value := range looseRecords(leaf) {
+		visit(key, value)
+	}
+}
+
+// looseRecords returns copies of the records of a leaf whose header or table may be corrupt.
+func looseRecords(leaf io.ReaderAt) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		table := make(boltPage, pageSize)
+		_, _ = leaf.ReadAt(table, 0) // an inline page is shorter, and an unread page has no elements
+		if table.flags() == boltBranchFlag {
+			return
+		}
+		count := table.count()
+		if _, valid := table.length(); !valid { // the first key follows the table
+			count = max(count, int(table.element(0).key-boltHeader)/boltElement)
+		}
+		for i := range min(count, (pageSize-boltHeader)/boltElement) {
+			e := table.element(i)
+			keySize := e.value - e.key
+			if keySize == 0 || keySize > bbolt.MaxKeySize || e.end-e.value > 4*manifestMax {
+				continue
+			}
+			b := make([]byte, e.end-e.key)
+			if readAt(leaf, b, e.key) == nil && !yield(b[:keySize:keySize], b[keySize:]) {
+				return
+			}
+		}
+	}
+}
