@@ -5,9 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 
+	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/storage/gc"
@@ -19,7 +18,7 @@ import (
 func Check(
 	ctx context.Context, data string, storage config.Storage, log *slog.Logger, found func(meta.Problem),
 ) (err error) {
-	if _, err := os.Stat(filepath.Join(data, datadir.Meta)); err != nil {
+	if err := cluster.CheckFounded(data); err != nil {
 		return fmt.Errorf("no data to check: %w; give the data directory of a registry", err)
 	}
 	a, err := openStores(ctx, config.Config{

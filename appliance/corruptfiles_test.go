@@ -104,7 +104,7 @@ func TestFilesThatCannotBeRepairedStopTheStartWithARemedy(t *testing.T) {
 	f.writeFile("node-id", []byte(id+"x"))
 	wantRefused("node-id", "write that ID")
 	f.remove("node-id")
-	wantRefused("node-id", "put the file back")
+	wantRefused("node-id", "put back")
 }
 
 func TestSingleNodeWithALostEntryServesStalePulls(t *testing.T) {
@@ -150,24 +150,6 @@ func TestHaltedNodeDoesNotReportALostQuorum(t *testing.T) {
 	_, body := f.local(http.MethodGet, api.Prefix+"/status", nil)
 	if !strings.Contains(body, "LogCorrupt") || strings.Contains(body, "NoQuorum") {
 		t.Errorf("status %s", body)
-	}
-}
-
-func TestANodeThatHasLostDatabaseAndLogDoesNotStartEmpty(t *testing.T) {
-	t.Parallel()
-	f := startFragile(t, 1)[0]
-	f.stop()
-	for _, name := range []string{"meta", "raft", "spare"} {
-		f.remove(name)
-	}
-	for range 2 { // the first attempt must leave nothing that admits the second
-		a, err := appliance.Open(t.Context(), f.cfg, quiet())
-		if err == nil {
-			f.must(a.Close())
-		}
-		if err == nil || !strings.Contains(err.Error(), "neither meta/ nor raft/") {
-			t.Fatalf("start: %v", err)
-		}
 	}
 }
 

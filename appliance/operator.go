@@ -62,6 +62,11 @@ func (a *Appliance) operator() operator {
 func (o operator) Status(ctx context.Context) (api.Status, error) { return o.a.reporter.Status(ctx) }
 
 func (o operator) Collect(ctx context.Context, q api.CollectRequest) (api.CollectReport, error) {
+	if q.Resume && !q.DryRun {
+		if err := o.a.meta.ResumeDeletion(ctx); err != nil {
+			return api.CollectReport{}, err
+		}
+	}
 	if q.Now {
 		return o.a.gc.CollectNow(ctx, q.DryRun)
 	}

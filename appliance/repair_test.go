@@ -1,6 +1,7 @@
 package appliance_test
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -32,15 +33,14 @@ func TestASingleNodeRepairsItsMetadata(t *testing.T) {
 	}
 	f.stop()
 	checkClean(t, f.cfg.Data)
-
-	f.remove("meta")
-	f.remove("raft")
-	if _, err := appliance.Open(t.Context(), f.cfg, quiet()); err == nil || !strings.Contains(err.Error(), "spare copy") {
-		t.Errorf("an empty registry starts beside a spare copy: %v", err)
-	}
 }
 
-func TestARunningNodeRepairsItselfOnceAnHour(t *testing.T) {
+// delayRepairs records so many recent repairs that the next one waits for minutes.
+func (f *fragile) delayRepairs() {
+	f.writeFile("repaired", fmt.Appendf(nil, `{"time":%q,"repeats":20}`, time.Now().Format(time.RFC3339)))
+}
+
+func TestARunningNodeRepairsItselfWithABackoff(t *testing.T) {
 	t.Parallel()
 	f := startFragile(t, 1)[0]
 	f.corruptRunning()
@@ -52,14 +52,19 @@ func TestARunningNodeRepairsItselfOnceAnHour(t *testing.T) {
 	}
 
 	f.corruptRunning()
-	f.reports("less than an hour ago")
+	f.await("a second repair", func() bool { return strings.Contains(string(f.readFile("repaired")), `"repeats":1`) })
+	f.push("later")
+
+	f.delayRepairs()
+	f.corruptRunning()
+	f.reports("a short time ago")
 	f.stop()
 	f.flip("meta/*.db", "qrecious") // now only the marker knows of the fault
 	var ahead atomic.Int64
 	f.cfg.Clock = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 	f.start()
-	f.reports("less than an hour ago")
-	ahead.Store(int64(time.Hour))
+	f.reports("a short time ago")
+	ahead.Store(int64(10 * time.Minute))
 	f.pull("later")
 }
 
@@ -110,7 +115,7 @@ func TestASpareCopyThatTheLogDoesNotReachIsRejected(t *testing.T) {
 	f.must(err)
 	restoreLog()
 	f.must(os.WriteFile(vote, term, 0o600))
-	f.remove("meta")
+	f.flip("meta/*.db", "precious")
 	f.start()
 	f.reports("cannot repair itself yet")
 }
@@ -147,6 +152,7 @@ func TestNodesRepairTheirMetadataFromPeers(t *testing.T) {
 	b.push("third")
 
 	// A node that must wait shows in the status of the others, which still take pushes.
+	b.delayRepairs()
 	b.corruptRunning()
 	c.await("a report of n1", func() bool {
 		c.current.Load().PollSoon()

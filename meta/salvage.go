@@ -29,14 +29,17 @@ type SalvageConfig struct {
 
 // Salvaged describes the result of [Salvage].
 type Salvaged struct {
-	Index     uint64    // of the last log entry that was kept
-	Time      time.Time // of the last change that was kept
-	Nodes     int       // that the cluster had
-	Manifests int64
-	Tags      int64
-	Damaged   []string // the kinds of records that failed their checksum; some may be wrong or missing
-	Dropped   []string // the images, tags and other records that are known to be lost
+	Index     uint64    `json:"index"` // of the last log entry that was kept
+	Time      time.Time `json:"time"`  // of the last change that was kept
+	Nodes     []Node    `json:"-"`     // that the cluster had
+	Manifests int64     `json:"manifests"`
+	Tags      int64     `json:"tags"`
+	Damaged   []string  `json:"damaged"` // the kinds of records that failed their checksum; some may be wrong or missing
+	Dropped   []string  `json:"dropped"` // the images, tags and other records that are known to be lost
 }
+
+// ErrNothingLeft is returned by [Salvage] if its source is beyond repair.
+var ErrNothingLeft = errors.New("nothing usable is left")
 
 // DatabaseFile returns the path of the database in dir, or "" if there is none.
 func DatabaseFile(dir string) string {
@@ -187,9 +190,9 @@ func (db *DB) applyRest(log func(uint64) iter.Seq2[uint64, []byte], mended bool)
 // finishSalvage resets the nodes, suspends deletion, checks all invariants, and completes the result.
 func (db *DB) finishSalvage(ctx context.Context, result *Salvaged) error {
 	if index, _ := db.Position(); index == 0 {
-		return errors.New("it has no changes")
+		return ErrNothingLeft
 	}
-	result.Nodes = len(slices.DeleteFunc(slices.Clone(db.Nodes()), Node.Gone))
+	result.Nodes = slices.DeleteFunc(slices.Clone(db.Nodes()), Node.Gone)
 	if err := db.ResetNodes(ctx); err != nil {
 		return err
 	}
@@ -208,7 +211,7 @@ func (db *DB) finishSalvage(ctx context.Context, result *Salvaged) error {
 	var broken error
 	err = db.checkRecords(ctx, func(p Problem, _ error) bool {
 		if p.Invariant != "I1" { // a blob without a holder is lost, but its record is right
-			broken = fmt.Errorf("its records contradict each other: %s: %s", p.Where, p.What)
+			broken = fmt.Errorf("%w: its records contradict each other: %s: %s", ErrNothingLeft, p.Where, p.What)
 		}
 		return true
 	})

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
-	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"os"
@@ -43,7 +43,7 @@ func readDamagedFile(f *os.File) (*damagedFile, error) {
 	d.index = c.index
 	older := d.allHeaders()
 	if !d.readEngine(older[string(engineBucket)]) {
-		return nil, errors.New("the list of its buckets is lost")
+		return nil, fmt.Errorf("%w: the list of its buckets is lost", ErrNothingLeft)
 	}
 	for name := range bucketCount {
 		d.suspect[name] = !d.seal.known || !d.findIntact(name, older[name.String()])

@@ -60,7 +60,7 @@ var (
 	// now. See [Node.Damage].
 	ErrDamaged = errors.New("log damaged")
 
-	// ErrVoteLost is the ErrDamaged of the vote. No snapshot repairs it, because the node could vote twice in one term.
+	// ErrVoteLost is the ErrDamaged of the vote. The node could vote twice in one term; see [RenewVote].
 	ErrVoteLost = fmt.Errorf("%w: the file \"vote\" has no valid copy of the last vote", ErrDamaged)
 
 	// ErrMismatch is returned if the log and the state machine do not belong together, because one of them was removed,

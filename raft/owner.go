@@ -13,15 +13,18 @@ const keyOwner = "NodeID"
 
 // Owner returns the NodeID to which the log in dir belongs, or "" if that is unknown. Versions before 1.2.0 do not
 // record it. The record has a checksum.
-func Owner(dir string) string {
+func Owner(dir string) string { return string(readVote(dir).get(keyOwner)) }
+
+// readVote returns the values of the vote in dir, or none if it cannot be read. Start reports that error.
+func readVote(dir string) *voteFile {
 	f, err := os.Open(filepath.Join(dir, voteName))
 	if err != nil {
-		return ""
+		return &voteFile{}
 	}
 	defer f.Close()
 	v := &voteFile{f: f}
-	_ = v.load() // Start reports the error
-	return string(v.get(keyOwner))
+	_ = v.load()
+	return v
 }
 
 // saveOwner records the NodeID once, if the log is new or has it among its members.

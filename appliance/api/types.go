@@ -287,6 +287,8 @@ type CollectRequest struct {
 	DryRun bool `json:"dryRun"`
 	// If Now is set, deleted content and blobs without an image are freed at once, without their grace period.
 	Now bool `json:"now,omitempty"`
+	// Resume first ends the suspension of deletion after a salvage. A dry run ignores it.
+	Resume bool `json:"resume,omitempty"`
 }
 
 // CollectReport is the result of a garbage collection or of its dry run. Uploads and Pushing are set only with

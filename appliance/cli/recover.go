@@ -33,6 +33,7 @@ func clusterRecoverCommand() *cli.Command {
 		Flags: []cli.Flag{
 			cmdutil.DataFlag(),
 			&cli.BoolFlag{Name: "yes", Usage: "do the recovery; data that only other nodes had is lost"},
+			&cli.BoolFlag{Name: "salvage", Usage: "if no node has intact metadata: keep what is left of it on this node"},
 		},
 		Action: clusterRecover,
 	}
@@ -50,6 +51,11 @@ func clusterRecover(c *cli.Context) error {
 		return err
 	}
 	log := daemon.NewLogger(c.App.ErrWriter, "text", slog.LevelError)
+	if c.Bool("salvage") {
+		if needed, err := salvageCluster(c, data, log); needed {
+			return err
+		}
+	}
 	var others []string
 	err = cluster.Recover(c.Context, data, log, func(r cluster.Remainder) error {
 		for _, n := range r.Others {
@@ -63,8 +69,16 @@ func clusterRecover(c *cli.Context) error {
 		}
 		return nil
 	})
+	return endRecovery(c, data, others, err)
+}
+
+// endRecovery prints the next steps after a recovery or its dry run, which has returned err.
+func endRecovery(c *cli.Context, data string, others []string, err error) error {
 	slices.Sort(others)
 	again, next := afterRecovery(data, others)
+	if c.Bool("salvage") {
+		again += " --salvage"
+	}
 	switch {
 	case errors.Is(err, errNotYet):
 		_, err = fmt.Fprintf(c.App.Writer, "\nNothing was changed. To do it:\n\n  %s\n", again)

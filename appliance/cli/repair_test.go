@@ -19,7 +19,7 @@ func TestSystemdKeepsANodeThatWaitsForItsRepair(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, filepath.Join(data, "meta", "CURRENT"), "corrupt")
-	write(t, filepath.Join(data, "repaired"), fmt.Sprintf(`{"time":%q}`, time.Now().Format(time.RFC3339)))
+	write(t, filepath.Join(data, "repaired"), fmt.Sprintf(`{"time":%q,"repeats":9}`, time.Now().Format(time.RFC3339)))
 
 	s := listen(t, socket)
 	p = spawn(t, data, []string{"NOTIFY_SOCKET=" + socket, "WATCHDOG_USEC=60000000"})

@@ -77,15 +77,16 @@ type Cluster struct {
 	Inbound   remote.Link             // limits the traffic into this zone, from other zones and other registries
 	Activity  wait.Signal             // notified every second while this node has requests, changes or trouble
 
-	routes     *routes                    // where the other nodes answer
-	names      names                      // how they are found without DNS
-	pods       pods                       // the StatefulSet of this node
-	savedPeers peerList                   // owned by savePeerList
-	restartLog atomic.Bool                // see ReopenCause
-	stopSearch func()                     // ends the search for other nodes; nil if it was not started
-	verdict    atomic.Pointer[verdict]    // on the address of this node; never nil
-	splitCheck atomic.Pointer[splitCheck] // with other registries among the peers; never nil
-	pollNow    chan struct{}              // gets a value if the next poll should not wait
+	routes        *routes                    // where the other nodes answer
+	names         names                      // how they are found without DNS
+	pods          pods                       // the StatefulSet of this node
+	savedPeers    peerList                   // owned by savePeerList
+	savedPosition uint64                     // owned by savePosition
+	restartLog    atomic.Bool                // see ReopenCause
+	stopSearch    func()                     // ends the search for other nodes; nil if it was not started
+	verdict       atomic.Pointer[verdict]    // on the address of this node; never nil
+	splitCheck    atomic.Pointer[splitCheck] // with other registries among the peers; never nil
+	pollNow       chan struct{}              // gets a value if the next poll should not wait
 
 	refusedRead atomic.Pointer[time.Time] // see RefusesReads
 
@@ -151,6 +152,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	g.Go(func() error { return c.corruptionLoop(ctx) })
 	g.Go(func() error { return c.haltedLogLoop(ctx) })
 	g.Go(func() error { return c.spareLoop(ctx) })
+	g.Go(func() error { return c.positionLoop(ctx) })
 	return g.Wait()
 }
 
@@ -164,6 +166,7 @@ func (c *Cluster) Close() error {
 	if c.Node != nil {
 		errs = append(errs, c.Node.Close())
 		c.savePeerList()
+		c.savePosition()
 	}
 	if c.Peers != nil {
 		errs = append(errs, c.Client.Close(), c.Peers.Close())

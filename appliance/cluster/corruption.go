@@ -31,7 +31,7 @@ func corruptSentinel() peer.Sentinel { return peer.Sentinel{Code: "metadata-corr
 // NeedsRepair reports whether an error of a node calls for a [Repair].
 func NeedsRepair(err error) bool {
 	return errors.Is(err, meta.ErrDamaged) || errors.Is(err, meta.ErrUnreadable) ||
-		errors.Is(err, raft.ErrBehind) || errors.Is(err, raft.ErrDamaged)
+		errors.Is(err, raft.ErrBehind) || errors.Is(err, raft.ErrDamaged) || errors.Is(err, errMemberStateLost)
 }
 
 // ReopenCause returns why the node must close and open again, or nil. It reads only memory.
@@ -114,28 +114,6 @@ func (c *Cluster) CorruptPeers() (messages []string) {
 	return messages
 }
 
-// checkMetadataLost keeps a node that has lost both its database and its log from starting as an empty registry, which
-// would take all blobs for orphans.
-func (c *Cluster) checkMetadataLost() error {
-	has := func(name string) bool {
-		_, err := os.Stat(c.Dir.Join(name))
-		return err == nil
-	}
-	var evidence string
-	switch {
-	case founded(c.Dir):
-		return nil
-	case has(datadir.Spare):
-		evidence = "a spare copy"
-	case c.Member == nil && (has(datadir.Scrub) || has(datadir.Conditions)): // only an open node writes them
-		evidence = "the files of a registry"
-	default:
-		return nil
-	}
-	return fmt.Errorf("%s has %s, but neither %s/ nor %s/; put them back, or restore a backup into a new "+
-		"data directory with skerry restore", c.Dir.Origin, evidence, datadir.Meta, datadir.Raft)
-}
-
 // DatabaseLost describes the problem that [Cluster.DatabaseUnlinked] finds, with its remedy.
 const DatabaseLost = "the database file is missing; run skerry backup create now, then restart the node to repair it"
 
@@ -154,8 +132,10 @@ func (c *Cluster) openDB() (err error) {
 	if err := c.checkMarker(); err != nil {
 		return err
 	}
-	if err := c.checkMetadataLost(); err != nil {
-		return err
+	if meta.DatabaseFile(c.Dir.Join(datadir.Meta)) == "" { // an empty database would be in the operator's way
+		if err := c.checkStateKept(0); err != nil {
+			return err
+		}
 	}
 	if c.metaDir, err = c.Dir.Sub(datadir.Meta); err != nil {
 		return err
@@ -163,24 +143,29 @@ func (c *Cluster) openDB() (err error) {
 	if c.db, err = meta.OpenDB(meta.DBConfig{Dir: c.metaDir, Log: c.Log}); err != nil {
 		return err
 	}
-	c.repaired = c.readRepair()
+	index, _ := c.db.Durable()
+	if err := c.checkStateKept(index); err != nil {
+		return err
+	}
+	c.savedPosition = c.readPosition()
+	c.repaired = c.readRepair().Repair
 	if !c.Offline && !c.Dir.ReadOnly() {
 		c.spare = spare.NewKeeper(spare.Config{
-			Dir: c.Dir.Join(datadir.Spare), DB: c.db, Log: c.Log, SmallBytes: spare.SmallBytes, Room: c.roomForSpare,
+			Dir: c.Dir.Join(datadir.Spare), DB: c.db, Log: c.Log, SmallBytes: spare.SmallBytes, Disk: c.diskForSpare,
 			Single: func() bool { return len(c.Others()) == 0 }, Activity: c.Activity.Next,
 		})
 	}
 	return nil
 }
 
-// roomForSpare returns how many bytes the data directory takes before uploads would be refused (I9).
-func (c *Cluster) roomForSpare() (int64, error) {
+// diskForSpare measures the disk of the data directory.
+func (c *Cluster) diskForSpare() (spare.Disk, error) {
 	if c.Opened.Load() { // until then, the storage may still change
 		if usage, err := c.Usage(); err == nil && usage.ByQuota {
-			return 0, nil
+			return spare.Disk{Size: usage.Total}, nil
 		}
 	}
-	return spare.Room(c.Dir.Path, c.Settings.DiskHigh)
+	return spare.Measure(c.Dir.Path, c.Settings.DiskHigh)
 }
 
 // spareLoop maintains the spare copy until ctx ends.

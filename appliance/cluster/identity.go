@@ -18,8 +18,14 @@ import (
 // errMemberCorrupt is the problem of a file member that differs from the metadata.
 var errMemberCorrupt = errors.New("the file is corrupt")
 
+// errIDLost is the error of a data directory in which neither the file node-id nor the log has an ID.
+var errIDLost = errors.New("the ID of this node is unknown")
+
 // loadIdentity sets c.Server and c.Member. A data directory with a log never gets a new ID.
 func (c *Cluster) loadIdentity(ctx context.Context) (err error) {
+	if err := c.checkSalvageFinished(); err != nil {
+		return err
+	}
 	if c.Member, err = readMember(c.Dir); errors.Is(err, errMemberCorrupt) && founded(c.Dir) {
 		c.Member = new(Member) // until repairMember
 	} else if err != nil {
@@ -28,8 +34,8 @@ func (c *Cluster) loadIdentity(ctx context.Context) (err error) {
 	owner := raft.Owner(c.Dir.Join(datadir.Raft))
 	stored, err := c.Dir.StoredNodeID()
 	switch {
-	case owner == "" && errors.Is(err, fs.ErrNotExist) && c.hasLog():
-		return fmt.Errorf("%w; put the file back, or restore a backup into a new data directory with skerry restore", err)
+	case owner == "" && stored == "" && (c.hasLog() || registryFile(c.Dir) != "") && !errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("%w, because %s is missing or empty; %s", errIDLost, c.Dir.NodeIDFile(), c.lossRemedy())
 	case owner == "":
 		c.Server, err = c.Dir.NodeID(c.Settings.Node)
 		return err

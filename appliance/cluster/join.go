@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/tls"
 )
@@ -23,6 +24,7 @@ import (
 type Member struct {
 	Cluster string      `json:"cluster"` // as in [Cluster.ID]
 	Node    meta.NodeID `json:"node"`
+	Joining bool        `json:"joining,omitempty"` // the node has not received the metadata yet
 }
 
 // readMember reads the record of the cluster that this data directory joined. It returns nil if there is none.
@@ -53,7 +55,17 @@ func writeMember(d *datadir.Dir, m *Member) error {
 func founded(d *datadir.Dir) bool {
 	_, metaErr := os.Stat(d.Join(datadir.Meta))
 	_, logErr := os.Stat(d.Join(datadir.Raft))
-	return metaErr == nil || logErr == nil
+	return metaErr == nil || logErr == nil || registryFile(d) != ""
+}
+
+// CheckFounded returns an error unless a data directory has or had a registry.
+func CheckFounded(data string) error {
+	d := &datadir.Dir{Path: data}
+	if founded(d) || blobstore.HasBlobs(d.Join(datadir.Storage)) {
+		return nil
+	}
+	_, err := os.Stat(d.Join(datadir.Meta))
+	return err
 }
 
 // markFounder marks this data directory as the first one of a new cluster. After this, the node never joins another
@@ -83,10 +95,20 @@ func (c *Cluster) saveMembership(ctx context.Context, admission peer.Admission) 
 	if err := tls.InstallAuthority(dir, admission.CACert, admission.CAKey); err != nil {
 		return fmt.Errorf("join the cluster: %w", err)
 	}
-	c.Member = &Member{Cluster: admission.Cluster, Node: meta.NodeID(admission.ID)}
+	c.Member = &Member{Cluster: admission.Cluster, Node: meta.NodeID(admission.ID), Joining: true}
 	c.Log.InfoContext(ctx, "joined the cluster",
 		"cluster", admission.Cluster, "node", admission.ID, "members", len(admission.Members))
 	return writeMember(c.Dir, c.Member)
+}
+
+// finishJoin records that a new member has the metadata. From then on, missing metadata is a loss.
+func (c *Cluster) finishJoin(ctx context.Context) {
+	if c.Member == nil || !c.Member.Joining {
+		return
+	}
+	if err := writeMember(c.Dir, &Member{Cluster: c.Member.Cluster, Node: c.Member.Node}); err != nil {
+		c.Log.WarnContext(ctx, "cannot record the end of the join, the next start tries again", "err", err)
+	}
 }
 
 // joinAgain is the pause between attempts to join, because the other node may still be starting.

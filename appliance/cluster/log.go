@@ -53,7 +53,7 @@ func (c *Cluster) logConfig() raft.Config {
 // openLogDir opens the directory of the log. An offline node does not create it.
 func (c *Cluster) openLogDir() (err error) {
 	if _, err := os.Stat(c.Dir.Join(datadir.Raft)); err != nil && c.Offline {
-		return withRemedy(fmt.Errorf("%w: there is no log: %w", raft.ErrMismatch, err))
+		return c.withRemedy(fmt.Errorf("%w: there is no log: %w", raft.ErrMismatch, err))
 	}
 	if c.logDir, err = c.Dir.Sub(datadir.Raft); err != nil {
 		return fmt.Errorf("open log directory: %w", err)
@@ -79,7 +79,7 @@ func (c *Cluster) startLog(ctx context.Context) (err error) {
 	}
 	c.Node, err = raft.Start(c.logConfig(), stateMachine{c.db})
 	if err != nil {
-		return withRemedy(err)
+		return c.withRemedy(err)
 	}
 	c.atStart, _ = c.Node.Leadership()
 	c.Meta = meta.NewStore(c.db, sealed{proposer{c.Node}, c}, meta.StoreConfig{
@@ -112,16 +112,15 @@ func (c *Cluster) checkServable(damage error) error {
 		return err
 	}
 	if len(accounts) == 0 || c.hadPeers() && len(c.Others()) < max(1, len(c.readPeerList())) {
-		return withRemedy(damage)
+		return c.withRemedy(damage)
 	}
 	return nil
 }
 
 // withRemedy adds a remedy to the error of a log that does not fit the metadata or is damaged.
-func withRemedy(err error) error {
+func (c *Cluster) withRemedy(err error) error {
 	if errors.Is(err, raft.ErrMismatch) || errors.Is(err, raft.ErrDamaged) {
-		return fmt.Errorf("%w; put back what was moved in the data directory, or restore a backup into a new one "+
-			"with skerry restore", err)
+		return fmt.Errorf("%w; %s", err, c.lossRemedy())
 	}
 	return err
 }
@@ -134,10 +133,14 @@ func (c *Cluster) catchUp(ctx context.Context) error {
 		return err
 	}
 	if len(accounts) == 0 {
-		return c.awaitMetadata(ctx)
+		err = c.awaitMetadata(ctx)
+	} else {
+		c.CatchUpBriefly(ctx)
 	}
-	c.CatchUpBriefly(ctx)
-	return nil
+	if err == nil {
+		c.finishJoin(ctx)
+	}
+	return err
 }
 
 // awaitMetadata waits until a new member has the metadata of its cluster. If that takes long, the leader may not find

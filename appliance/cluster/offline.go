@@ -16,7 +16,7 @@ import (
 func (c *Cluster) replay() error {
 	standing, err := raft.Replay(c.logConfig(), stateMachine{c.db})
 	if err != nil {
-		return withRemedy(err)
+		return c.withRemedy(err)
 	}
 	c.standing = standing
 	c.Meta = meta.NewStore(c.db, offlineProposer{}, meta.StoreConfig{Grace: c.Settings.Grace, Self: c.Self})

@@ -48,15 +48,17 @@ func (c *Cluster) savePeerList() {
 	c.savedPeers = list
 }
 
-// hadPeers reports, without the metadata, whether this node may have peers.
-func (c *Cluster) hadPeers() bool {
-	if c.Peers == nil {
-		return false
-	}
+// inCluster reports whether the files or the settings of this node show other nodes. It needs no metadata.
+func (c *Cluster) inCluster() bool {
 	if list := c.readPeerList(); list != nil {
 		return len(list) > 0
 	}
-	return c.Member != nil || len(c.Settings.Peers.Addresses) > 0
+	return c.Member != nil || c.Settings.Peers.Expected() > 1
+}
+
+// hadPeers reports, without the metadata, whether this node may reach peers. One address may lead to several nodes.
+func (c *Cluster) hadPeers() bool {
+	return c.Peers != nil && (c.inCluster() || c.readPeerList() == nil && len(c.Settings.Peers.Addresses) > 0)
 }
 
 // findPeers returns the members that are reachable. It needs no metadata. Without a saved list, it returns all nodes at

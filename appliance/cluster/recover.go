@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -54,7 +52,7 @@ func Recover(ctx context.Context, data string, log *slog.Logger, proceed func(Re
 
 // withStopped locks the data directory of a stopped node, and calls do with an offline Cluster that is not open yet.
 func withStopped(data string, log *slog.Logger, do func(*Cluster) error) (err error) {
-	if _, err := os.Stat(filepath.Join(data, datadir.Meta)); err != nil {
+	if err := CheckFounded(data); err != nil {
 		return fmt.Errorf("no registry to recover: %w; give the data directory of a node", err)
 	}
 	dir, err := datadir.Open(data)
@@ -72,7 +70,9 @@ func withStopped(data string, log *slog.Logger, do func(*Cluster) error) (err er
 }
 
 func (c *Cluster) recoverAlone(ctx context.Context, proceed func(Remainder) error) error {
-	if err := c.Open(ctx); err != nil {
+	if err := c.Open(ctx); salvageable(err) && c.inCluster() {
+		return fmt.Errorf("%s; recover on another node, or add --salvage if no node has intact metadata", withoutRemedy(err))
+	} else if err != nil {
 		return err
 	}
 	r, err := c.remainder()
@@ -135,7 +135,7 @@ func (c *Cluster) removeOtherNodes(ctx context.Context) (err error) {
 		}
 	}
 	if c.Node, err = raft.Start(c.logConfig(), stateMachine{c.db}); err != nil {
-		return withRemedy(err)
+		return c.withRemedy(err)
 	}
 	if err := c.Node.WaitLeader(ctx); err != nil {
 		return fmt.Errorf("wait for the metadata log: %w", err)

@@ -105,9 +105,11 @@ func (r *Repair) round(ctx context.Context) error {
 		return err
 	}
 	var failures []string
-	remedy := "Stop the registry, and run skerry check --repair. If that fails, restore a backup with skerry restore"
-	if c.hadPeers() {
-		remedy = "Start the other nodes, with this version. If none has intact metadata, use skerry restore"
+	remedy := "Stop the registry, and run skerry check --repair. If that fails, add --salvage, " +
+		"or restore a backup with skerry restore"
+	if c.inCluster() {
+		remedy = "Start the other nodes, with this version. If they have no quorum without this node, use " +
+			"skerry cluster recover on one of them. If none has intact metadata, use skerry restore"
 	}
 	for _, s := range r.sources {
 		err := s.try(ctx)

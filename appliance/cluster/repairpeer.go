@@ -73,21 +73,39 @@ func fromAnyPeer(peers []peer.Node, try func(peer.Node) error) error {
 
 // restoreFromPeers replaces the closed database by the snapshot of a peer.
 func (c *Cluster) restoreFromPeers(ctx context.Context) error {
+	logLost := errors.Is(c.checkStateKept(0), errStateLost)
 	return fromAnyPeer(c.findPeers(ctx), func(n peer.Node) error {
-		err := c.restoreFromPeer(ctx, n, false)
+		if logLost {
+			return c.restoreFromPeer(ctx, n, replaceAll)
+		}
+		err := c.restoreFromPeer(ctx, n, replaceDatabase)
 		if errors.Is(err, raft.ErrDamaged) { // the log may lack entries that this node has acknowledged
-			return c.restoreFromPeer(ctx, n, true)
+			return c.restoreFromPeer(ctx, n, replaceDatabaseAndLog)
 		}
 		return err
 	})
 }
 
-func (c *Cluster) restoreFromPeer(ctx context.Context, n peer.Node, barrier bool) error {
-	info, body, err := c.Client.Snapshot(ctx, n, barrier)
+// A replacement is the part of its state that a node takes from a peer. All but the first need a barrier of the leader.
+type replacement int
+
+const (
+	replaceDatabase replacement = iota
+	replaceDatabaseAndLog
+	replaceAll // the vote, too
+)
+
+func (c *Cluster) restoreFromPeer(ctx context.Context, n peer.Node, what replacement) error {
+	info, body, err := c.Client.Snapshot(ctx, n, what != replaceDatabase)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = body.Close() }() // only read
+	if what == replaceAll {             // first, because the state counts as lost until the database is replaced
+		if err := raft.RenewVote(c.logConfig(), info.Position); err != nil {
+			return err
+		}
+	}
 	return c.adopt(info, func() error {
 		return meta.Rebuild(ctx, c.metaDir, body, func(*meta.DB) error { return nil })
 	})

@@ -17,14 +17,30 @@ import (
 	"skerry.dev/skerry/test/crash/point"
 )
 
-// repairEvery is the least time between two automatic repairs, so that a failing disk causes no endless copying.
-const repairEvery = time.Hour
+// The pause between automatic repairs doubles from repairPauseMin, so that a failing disk causes no endless copying. It
+// begins again after repairMemory without a repair.
+const repairPauseMin, repairPauseMax, repairMemory = 2 * time.Second, 10 * time.Minute, time.Hour
 
-// readRepair returns the last completed repair, or nil. It ignores a corrupt record, which must not prevent a repair.
-func (c *Cluster) readRepair() *api.Repair {
-	last := new(api.Repair)
-	if b, err := os.ReadFile(c.Dir.Join(datadir.Repaired)); err != nil || json.Unmarshal(b, last) != nil {
-		return nil
+// A repairRecord is the content of the file repaired.
+type repairRecord struct {
+	*api.Repair      // nil if there was none
+	Repeats     uint `json:"repeats,omitempty"` // the number of repairs shortly before this one
+}
+
+// within reports whether the repair was less than d before now. A clock that went back delays nothing.
+func (r repairRecord) within(d time.Duration, now time.Time) bool {
+	return r.Repair != nil && !now.Before(r.Time) && now.Sub(r.Time) < d
+}
+
+// pause returns the least time until the next repair.
+func (r repairRecord) pause() time.Duration {
+	return min(repairPauseMin<<min(r.Repeats, 16), repairPauseMax)
+}
+
+// readRepair returns the last completed repair. It ignores a corrupt record, which must not prevent a repair.
+func (c *Cluster) readRepair() (last repairRecord) {
+	if b, err := os.ReadFile(c.Dir.Join(datadir.Repaired)); err != nil || json.Unmarshal(b, &last) != nil {
+		return repairRecord{}
 	}
 	return last
 }
@@ -35,19 +51,16 @@ func (c *Cluster) mayRepair() error {
 		return errors.New("the data directory cannot be written. Make it writable, and restart")
 	}
 	last := c.readRepair()
-	if last == nil {
+	if !last.within(last.pause(), c.Clock.Wall()) {
 		return nil
 	}
-	if age := c.Clock.Wall().Sub(last.Time); age < 0 || age >= repairEvery { // a clock that went back delays nothing
-		return nil
-	}
-	return fmt.Errorf("the last repair was less than an hour ago, so the next one waits until %s. "+
+	return fmt.Errorf("the metadata was repaired a short time ago, so the next repair waits until %s. "+
 		"Check the disk and the memory. To repair now, delete %s",
-		last.Time.Add(repairEvery).UTC().Format(time.RFC3339), filepath.Join(c.Dir.Origin, datadir.Repaired))
+		last.Time.Add(last.pause()).UTC().Format(time.RFC3339), filepath.Join(c.Dir.Origin, datadir.Repaired))
 }
 
 // finishRepair removes the marker, and then records the repair. In the other order, a crash in between would keep
-// the node closed for an hour.
+// the node closed during the pause.
 func (c *Cluster) finishRepair(ctx context.Context, cause error, source string) error {
 	point.At("repair.installed")
 	if err := durable.Remove(c.Dir.Join(datadir.Corrupt)); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -55,7 +68,11 @@ func (c *Cluster) finishRepair(ctx context.Context, cause error, source string) 
 	}
 	point.At("repair.unmarked")
 	c.Log.WarnContext(ctx, "metadata repaired", "source", source)
-	b, err := json.Marshal(api.Repair{Time: c.Clock.Wall(), Cause: withoutRemedy(cause), Source: source})
+	record := repairRecord{Repair: &api.Repair{Time: c.Clock.Wall(), Cause: withoutRemedy(cause), Source: source}}
+	if last := c.readRepair(); last.within(repairMemory, record.Time) {
+		record.Repeats = last.Repeats + 1
+	}
+	b, err := json.Marshal(record)
 	if err == nil {
 		err = c.Dir.Write(datadir.Repaired, string(b)+"\n")
 	}

@@ -63,7 +63,18 @@ func (c *Cluster) openWithoutMetadata(ctx context.Context) (err error) {
 
 // verifyCheckpoint returns nil if the database can stay. The fault may have been in memory or in pages after the
 // checkpoint, or a repair was interrupted just before its end.
-func (c *Cluster) verifyCheckpoint(ctx context.Context) (err error) {
+func (c *Cluster) verifyCheckpoint(ctx context.Context) error {
+	return c.withCheckpoint(ctx, func(db *meta.DB) error {
+		err := c.replayInto(db)
+		if users, _ := db.Accounts(); len(users) > 0 && errors.Is(err, raft.ErrDamaged) {
+			return nil // the node can serve pulls with a halted log
+		}
+		return err
+	})
+}
+
+// withCheckpoint opens and verifies the database, and calls use.
+func (c *Cluster) withCheckpoint(ctx context.Context, use func(*meta.DB) error) (err error) {
 	db, err := meta.OpenDB(meta.DBConfig{Dir: c.metaDir})
 	if err != nil {
 		return err
@@ -72,11 +83,7 @@ func (c *Cluster) verifyCheckpoint(ctx context.Context) (err error) {
 	if err := db.VerifyDisk(ctx); err != nil {
 		return err
 	}
-	err = c.replayInto(db)
-	if users, _ := db.Accounts(); len(users) > 0 && errors.Is(err, raft.ErrDamaged) {
-		return nil // the node can serve pulls with a halted log
-	}
-	return err
+	return use(db)
 }
 
 func (c *Cluster) restoreFromSpare(ctx context.Context) error {
@@ -99,41 +106,61 @@ func (c *Cluster) restoreFromLog(ctx context.Context) error {
 	if errors.Is(err, raft.ErrBehind) {
 		return errors.New("its first entries were discarded")
 	}
+	if errors.Is(err, errStateLost) {
+		return errors.New("it lacks the last entries")
+	}
 	return err
 }
 
 func (c *Cluster) replayInto(db *meta.DB) error {
+	index, _ := db.Durable()
+	if err := c.checkStateKept(index); err != nil {
+		return err
+	}
 	_, err := raft.Replay(c.logConfig(), stateMachine{db})
 	return err
 }
 
-// RepairMetadata repairs the metadata of a stopped node from its own disk. Unlike a [Repair], it has no limit per hour,
-// and finally tries [meta.Salvage]. It returns false and no error if the metadata is intact.
+// RepairMetadata repairs the metadata of a stopped node from its own disk, without any loss. Unlike a [Repair], it
+// never pauses, and finally tries [meta.RebuildFromFile]. It returns false and no error if the metadata is intact.
 func RepairMetadata(ctx context.Context, data string, log *slog.Logger) (repaired bool, err error) {
 	err = withStopped(data, log, func(c *Cluster) error {
-		if err := c.openWithoutMetadata(ctx); err != nil {
-			return err
-		}
-		sources := append(c.localSources(), &source{name: "the database file", restore: func(ctx context.Context) error {
-			return meta.Salvage(ctx, c.metaDir, c.replayInto)
-		}})
-		cause := sources[0].try(ctx)
-		if marked := c.checkMarker(); cause == nil && marked != nil {
-			return c.finishRepair(ctx, marked, sources[0].name)
-		}
-		if !NeedsRepair(cause) {
-			return cause
-		}
-		var failures []string
-		for _, s := range sources[1:] {
-			if s.try(ctx) == nil {
-				repaired = true
-				return c.finishRepair(ctx, cause, s.name)
-			}
-			failures = append(failures, s.failure())
-		}
-		return fmt.Errorf("the metadata cannot be repaired from this disk, and is unchanged; start the node if it has "+
-			"peers, or else restore a backup with skerry restore\n%s", strings.Join(failures, "\n"))
+		repaired, err = c.repairStopped(ctx)
+		return err
 	})
 	return repaired, err
 }
+
+func (c *Cluster) repairStopped(ctx context.Context) (repaired bool, err error) {
+	if err := c.openWithoutMetadata(ctx); err != nil {
+		return false, err
+	}
+	sources := append(c.localSources(), &source{name: "the database file", restore: func(ctx context.Context) error {
+		return meta.RebuildFromFile(ctx, c.metaDir, c.replayInto)
+	}})
+	cause := c.withCheckpoint(ctx, func(db *meta.DB) error {
+		index, _ := db.Durable()
+		_, copied := spare.Find(c.Dir.Join(datadir.Spare))
+		err := c.replayInto(db)
+		if index >= max(1, copied) && !errors.Is(err, raft.ErrBehind) && !errors.Is(err, errStateLost) {
+			sources = sources[:1] // the fault is in the log, and the other sources are older
+		}
+		return err
+	})
+	if marked := c.checkMarker(); cause == nil && marked != nil {
+		return false, c.finishRepair(ctx, marked, sources[0].name)
+	}
+	if !salvageable(cause) {
+		return false, cause
+	}
+	failures := []string{withoutRemedy(cause)}
+	for _, s := range sources[1:] {
+		if s.try(ctx) == nil {
+			return true, c.finishRepair(ctx, cause, s.name)
+		}
+		failures = append(failures, s.failure())
+	}
+	return false, fmt.Errorf("%w; %s\n%s", errNoExactRepair, c.lossRemedy(), strings.Join(failures, "\n"))
+}
+
+var errNoExactRepair = errors.New("the metadata cannot be repaired from this disk without a loss, and is unchanged")

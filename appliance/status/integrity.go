@@ -43,6 +43,9 @@ func (p *Parts) IntegrityProblems() (all []peer.Problem) {
 		add(problem.DeletionSuspended, "deletes no garbage, because "+scans.Suspended.Error()+". Run \"skerry check\". "+
 			"Delete the affected images and push them again, or restore a backup. Then run \"skerry gc\".")
 	}
+	if errors.Is(scans.Suspended, meta.ErrSalvaged) {
+		add(problem.DeletionSuspended, "deletes nothing automatically, because "+scans.Suspended.Error()+".")
+	}
 	if corrupt := p.Meta.CorruptManifests(); len(corrupt) > 0 {
 		add(problem.ManifestsCorrupt, "has manifests that do not match their digests: "+firstOf(corrupt)+". "+
 			"Push these images again, or delete them, and check the disk. "+

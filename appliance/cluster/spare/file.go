@@ -3,15 +3,11 @@ package spare
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"math"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/blobstore/durable"
 	"skerry.dev/skerry/meta"
@@ -34,6 +30,15 @@ func Open(dir string) (io.ReadCloser, error) {
 		return nil, ErrNone
 	}
 	return os.Open(pathOf(dir, index))
+}
+
+// Find returns the path of the spare copy in dir, and the index of its last log entry. Both are zero if it finds none.
+func Find(dir string) (path string, index uint64) {
+	index, _ = newest(dir)
+	if index == 0 {
+		return "", 0
+	}
+	return pathOf(dir, index), index
 }
 
 func pathOf(dir string, index uint64) string {
@@ -96,19 +101,4 @@ func removeExcept(dir string, keep uint64) error {
 		}
 	}
 	return err
-}
-
-// Room returns how many bytes can be written to the disk of dir until the given percentage of it is used. The result is
-// negative if more is used already.
-func Room(dir string, percent int) (int64, error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, fmt.Errorf("measure the disk: %w", err)
-	}
-	if st.Blocks == 0 { // the file system has no limit, or reports none
-		return math.MaxInt64, nil
-	}
-	used := int64(st.Blocks-st.Bfree) * st.Frsize
-	free := int64(st.Bavail) * st.Frsize
-	return (used+free)/100*int64(percent) - used, nil
 }

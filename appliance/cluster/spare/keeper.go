@@ -39,8 +39,8 @@ type Config struct {
 	// when the entries after its copy have outgrown it.
 	SmallBytes int64
 
-	Single func() bool           // reports whether the node has no peers
-	Room   func() (int64, error) // returns the bytes that the disk can spare; none under disk pressure
+	Single func() bool // reports whether the node has no peers
+	Disk   func() (Disk, error)
 
 	Activity func() <-chan struct{} // returns a channel that is closed soon, unless the node is idle
 }
@@ -125,12 +125,16 @@ func (k *Keeper) check(ctx context.Context, log Entries) error {
 	if s.LastIndex == 0 || errors.Is(s.Err, raft.ErrDamaged) { // an operator may need the copy as it is
 		return k.Missing()
 	}
-	if room, err := k.cfg.Room(); err == nil && room <= 0 {
+	switch disk, err := k.cfg.Disk(); {
+	case err != nil:
+	case disk.needs(k.sizeLocked()):
 		k.dropLocked(ctx, errNoRoom.Error())
-	} else if s.FirstIndex == 1 { // the log is still entire, although it may have been released
+	case disk.exhausted():
+		k.releaseLocked(ctx)
+	case k.floor.Load() == noFloor && s.FirstIndex <= k.index+1 && k.roomLocked() == nil: // released, but not truncated
 		k.floor.Store(k.index)
 	}
-	if s.FirstIndex > k.index+1 || s.LastIndex < k.index || !k.intactLocked(ctx) {
+	if s.FirstIndex > k.index+1 || !k.intactLocked(ctx) {
 		return k.renewLocked(ctx)
 	}
 	if k.outgrownLocked(log) {
@@ -176,14 +180,14 @@ func (k *Keeper) outgrownLocked(log Entries) bool {
 	return err != nil || bytes > stats.DatabaseBytes
 }
 
-// renewLocked makes a new copy. If the disk has no room for it, the old copy is dropped, so that the log can shrink.
+// renewLocked makes a new copy. If the disk has no room for it, the log is released, so that it can shrink.
 func (k *Keeper) renewLocked(ctx context.Context) error {
 	if k.failure != nil && time.Since(k.failedAt) < failedPause {
 		return k.failure
 	}
 	err := k.copyLocked(ctx)
 	if errors.Is(err, errNoRoom) || datadir.NoRoom(err) {
-		k.dropLocked(ctx, errNoRoom.Error())
+		k.releaseLocked(ctx)
 	}
 	if err != nil && !errors.Is(err, errNoRoom) && ctx.Err() == nil {
 		k.failure, k.failedAt = err, time.Now()
@@ -192,17 +196,31 @@ func (k *Keeper) renewLocked(ctx context.Context) error {
 	return err
 }
 
-func (k *Keeper) copyLocked(ctx context.Context) (err error) {
+// sizeLocked returns the size of the copy, or 0 if there is none.
+func (k *Keeper) sizeLocked() int64 {
+	info, err := os.Stat(pathOf(k.cfg.Dir, k.index))
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}
+
+// roomLocked returns errNoRoom if the disk does not take a new copy.
+func (k *Keeper) roomLocked() error {
 	stats, err := k.cfg.DB.Stats()
 	if err != nil {
 		return err
 	}
-	room, err := k.cfg.Room()
-	if err != nil {
-		return err
-	}
-	if room <= stats.DatabaseBytes {
+	disk, err := k.cfg.Disk()
+	if err == nil && !disk.takes(stats.DatabaseBytes, k.sizeLocked()) {
 		return errNoRoom
+	}
+	return err
+}
+
+func (k *Keeper) copyLocked(ctx context.Context) (err error) {
+	if err := k.roomLocked(); err != nil {
+		return err
 	}
 	snap, err := k.cfg.DB.Snapshot()
 	if err != nil {
@@ -220,9 +238,17 @@ func (k *Keeper) copyLocked(ctx context.Context) (err error) {
 	return nil
 }
 
+// releaseLocked lets the log be truncated beyond the copy, unless the database may need it for a repair. The copy
+// stays, because a salvage can use it alone.
+func (k *Keeper) releaseLocked(ctx context.Context) {
+	if k.floor.Load() != noFloor && k.cfg.DB.Verify(ctx) == nil {
+		k.floor.Store(noFloor)
+	}
+}
+
 // dropLocked removes the copy and releases the log, unless the database may need them for a repair.
 func (k *Keeper) dropLocked(ctx context.Context, because string) {
-	if k.floor.Load() == noFloor {
+	if _, index := Find(k.cfg.Dir); index == 0 && k.floor.Load() == noFloor {
 		return
 	}
 	if k.index > 0 {

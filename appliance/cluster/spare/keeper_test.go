@@ -45,11 +45,11 @@ func newNode(t *testing.T, smallBytes int64) *node {
 			return active
 		},
 		Single: func() bool { return !n.peers.Load() },
-		Room: func() (int64, error) {
+		Disk: func() (spare.Disk, error) {
 			if n.full.Load() {
-				return 0, nil
+				return spare.Disk{Size: 1 << 31, Room: -1 << 28}, nil
 			}
-			return 1 << 30, nil
+			return spare.Disk{Size: 1 << 31, Free: 1 << 27, Room: -1 << 27}, nil // uploads are rejected already
 		},
 	}
 	n.write()
@@ -115,7 +115,11 @@ func (n *node) copied() (index uint64) {
 	if _, err := fmt.Sscanf(filepath.Base(files[0]), "%d.db", &index); err != nil || len(files) > 1 {
 		n.t.Fatalf("files: %v", files)
 	}
-	must(n.t, meta.CheckFile(files[0]))
+	err := meta.CheckFile(files[0])
+	if err != nil && n.full.Load() { // it cannot be replaced, and a salvage may need it
+		return 0
+	}
+	must(n.t, err)
 	return index
 }
 
@@ -138,7 +142,8 @@ func TestTheLogContinuesTheCopyOrTheLackIsReported(t *testing.T) {
 			n.entryBytes.Store(20 << 10)
 			for step := range 120 {
 				n.write()
-				switch r.IntN(7) {
+				before, action := n.copied(), r.IntN(7)
+				switch action {
 				case 0:
 					n.full.Store(r.IntN(3) == 0)
 				case 1:
@@ -161,8 +166,11 @@ func TestTheLogContinuesTheCopyOrTheLackIsReported(t *testing.T) {
 				}
 				pass(time.Minute)
 				index, missing := n.copied(), n.keeper.Missing()
+				if index < before && action != 2 && action != 4 && !n.peers.Load() {
+					t.Fatalf("seed %d, step %d: a small copy was dropped", seed, step)
+				}
 				lacks, wanted := index < n.cut.Load(), !n.full.Load() && !n.peers.Load()
-				if wanted && lacks || !wanted && index > 0 || (missing != nil) != (lacks && !n.peers.Load()) {
+				if wanted && lacks || n.peers.Load() && index > 0 || (missing != nil) != (lacks && !n.peers.Load()) {
 					t.Fatalf("seed %d, step %d: copy %d, cut %d, wanted %t, missing: %v",
 						seed, step, index, n.cut.Load(), wanted, missing)
 				}

@@ -28,6 +28,8 @@ const (
 	Members         = "members"          // the other nodes, for a repair of the metadata
 	Corrupt         = "corrupt"          // marks metadata that waits for its repair
 	Repaired        = "repaired"         // the last repair of the metadata
+	Salvaging       = "salvaging"        // marks a salvage that has not finished
+	Position        = "position"         // an index that the metadata has reached
 	Spare           = "spare"            // the data of package spare
 	Pulls           = "pulls"            // the times of the last pulls of cached blobs
 	Logins          = "logins"           // keyed hashes of the passwords that were verified

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -23,7 +22,6 @@ import (
 	"skerry.dev/skerry/blobstore/durable"
 	"skerry.dev/skerry/blobstore/object"
 	"skerry.dev/skerry/meta"
-	"skerry.dev/skerry/raft"
 )
 
 // A Report describes the content of an archive or of a point.
@@ -231,29 +229,9 @@ func (r *restorer) withDB(log *slog.Logger, use func(*meta.DB) error) (err error
 
 // initCluster turns the database into the state of a new cluster with one node.
 func (r *restorer) initCluster(ctx context.Context, db *meta.DB, log *slog.Logger) error {
-	host, err := os.Hostname()
-	if err != nil {
-		host = "restored"
-	}
-	id, err := r.dir.NodeID(host)
-	if err != nil {
-		return err
-	}
 	if err := db.ResetNodes(ctx); err != nil {
 		return err
 	}
 	index, position := db.Position()
-	// Indexes are the resource versions of objects, and clients remember versions that are newer than the backup. The
-	// random part keeps two restores of one backup apart.
-	skip := cluster.RestoreSkip + uint64(rand.Uint32()) //nolint:gosec // not a secret
-	dir, err := r.sub(datadir.Raft)
-	if err != nil {
-		return err
-	}
-	seed := raft.SeedConfig{Dir: dir, NodeID: id, Log: log, Skip: skip}
-	position, err = raft.Seed(seed, position)
-	if err != nil {
-		return err
-	}
-	return db.Checkpoint(index+skip, position)
+	return cluster.Refound(r.dir, db, index, position, log)
 }

@@ -133,6 +133,10 @@ func (g *Collector) approveOrphans(ctx context.Context, after digest.Digest) map
 	if len(orphans) == 0 {
 		return nil
 	}
+	if stats, err := g.Meta.Stats(); err != nil || stats.Blobs == 0 { // their metadata may be lost
+		g.Log.WarnContext(ctx, "keeping unknown blobs, because the metadata has no blob at all", "blobs", len(orphans))
+		return nil
+	}
 	if err := g.Meta.ApproveDeletion(ctx); err != nil {
 		g.Log.WarnContext(ctx, "keeping unknown blobs", "blobs", len(orphans), "err", err)
 		return nil

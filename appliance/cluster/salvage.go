@@ -1,0 +1,185 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/cluster/spare"
+	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/blobstore"
+	"skerry.dev/skerry/blobstore/durable"
+	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/raft"
+)
+
+// The snapshots of a salvage, in the directory of the metadata. A start removes them.
+const salvagedName, candidateName = "salvaged.tmp", "candidate.tmp"
+
+var errSalvageInCluster = errors.New("this node belongs to a cluster, so nothing was salvaged; start it while the " +
+	"other nodes have a quorum, or let it join again with an empty data directory. " +
+	"If no node has intact metadata, run skerry cluster recover --salvage")
+
+// A SalvageReport describes what a salvage keeps, and what is lost.
+type SalvageReport struct {
+	meta.Salvaged
+	Source   string   `json:"source"`   // for example "the spare copy"
+	Missing  uint64   `json:"missing"`  // at least so many later log entries are lost
+	Others   []string `json:"others"`   // the names of the other nodes, which are given up
+	Original string   `json:"original"` // the name of the directories with the replaced files
+}
+
+// Salvage is [RepairMetadata] for a single node, but accepts a loss if no exact repair is possible. The node then
+// continues as after a restore, with what is left on its disk. The report is nil if no salvage was needed. After an
+// interruption, the caller must run Salvage again.
+func Salvage(ctx context.Context, data string, log *slog.Logger) (*SalvageReport, error) {
+	return salvage(ctx, data, log, func(c *Cluster, r SalvageReport) error {
+		if c.inCluster() || len(r.Others) > 0 {
+			return errSalvageInCluster
+		}
+		return nil
+	})
+}
+
+// SalvageCluster is [Salvage] for the last node of a cluster. It salvages nothing if proceed returns an error.
+func SalvageCluster(
+	ctx context.Context, data string, log *slog.Logger, proceed func(SalvageReport) error,
+) (*SalvageReport, error) {
+	return salvage(ctx, data, log, func(_ *Cluster, r SalvageReport) error { return proceed(r) })
+}
+
+func salvage(
+	ctx context.Context, data string, log *slog.Logger, proceed func(*Cluster, SalvageReport) error,
+) (report *SalvageReport, err error) {
+	err = withStopped(data, log, func(c *Cluster) error {
+		if c.metaDir, err = c.Dir.Sub(datadir.Meta); err != nil {
+			return err
+		}
+		if c.checkSalvageFinished() == nil {
+			if _, err := c.repairStopped(ctx); !salvageable(err) {
+				return err
+			}
+			if err := c.prepareSalvage(ctx, proceed); err != nil {
+				return err
+			}
+		}
+		report, err = c.installSalvage(ctx)
+		return err
+	})
+	return report, err
+}
+
+// salvageable reports whether an error means that a part of the state is lost.
+func salvageable(err error) bool {
+	return NeedsRepair(err) || errors.Is(err, raft.ErrMismatch) || errors.Is(err, errStateLost) ||
+		errors.Is(err, errIDLost) || errors.Is(err, errNoExactRepair)
+}
+
+// prepareSalvage builds the best snapshot that the disk allows. If proceed accepts it, it marks the data directory.
+func (c *Cluster) prepareSalvage(ctx context.Context, proceed func(*Cluster, SalvageReport) error) error {
+	report, err := c.bestSalvage(ctx)
+	if err == nil {
+		err = proceed(c, report)
+	}
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(filepath.Join(c.metaDir, salvagedName)))
+	}
+	return c.markSalvage(report)
+}
+
+// bestSalvage tries each source, and leaves the snapshot of the best one as salvagedName.
+func (c *Cluster) bestSalvage(ctx context.Context) (best SalvageReport, err error) {
+	copied, _ := spare.Find(c.Dir.Join(datadir.Spare))
+	candidate := filepath.Join(c.metaDir, candidateName)
+	defer func() { err = errors.Join(err, os.RemoveAll(candidate)) }()
+	newest, _ := c.logReach() // only for the report
+	newest = max(newest, c.newestEvidence().index)
+	var failures []string
+	for i, from := range []struct{ name, path string }{
+		{"the log", ""}, {"the database", meta.DatabaseFile(c.metaDir)}, {"the spare copy", copied},
+	} {
+		if i > 0 && from.path == "" {
+			failures = append(failures, from.name+": it is missing")
+			continue
+		}
+		result, err := meta.Salvage(ctx, c.salvageConfig(from.path, candidate))
+		if err != nil && !errors.Is(err, meta.ErrNothingLeft) { // a full disk must not select a worse source
+			return best, salvageError(from.name, err)
+		}
+		if err != nil {
+			failures = append(failures, from.name+": "+err.Error())
+			continue
+		}
+		newest = max(newest, result.Index)
+		if best.Source != "" && !keepsMore(result, best.Salvaged) {
+			continue
+		}
+		best = SalvageReport{Salvaged: result, Source: from.name}
+		if err := durable.Rename(candidate, filepath.Join(c.metaDir, salvagedName)); err != nil {
+			return best, err
+		}
+	}
+	if best.Source == "" {
+		return best, c.nothingLeft(failures)
+	}
+	best.Missing = newest - best.Index
+	best.Others = c.otherNames(best.Nodes)
+	return best, nil
+}
+
+func (c *Cluster) salvageConfig(from, to string) meta.SalvageConfig {
+	return meta.SalvageConfig{
+		From: from, To: to,
+		Log:      func(after uint64) iter.Seq2[uint64, []byte] { return raft.Remains(c.Dir.Join(datadir.Raft), after) },
+		BlobSize: func(d digest.Digest) (int64, bool) { return blobstore.SizeIn(c.Dir.Join(datadir.Storage), d) },
+	}
+}
+
+// keepsMore reports whether a is better than b. The newer one is better, unless damage has left it with less than half
+// the images of the older one.
+func keepsMore(a, b meta.Salvaged) bool {
+	ruined := func(s, older meta.Salvaged) bool { return len(s.Damaged) > 0 && s.Manifests < older.Manifests/2 }
+	switch {
+	case a.Index > b.Index:
+		return !ruined(a, b)
+	case a.Index < b.Index:
+		return ruined(b, a)
+	}
+	return len(a.Damaged)+len(a.Dropped) < len(b.Damaged)+len(b.Dropped)
+}
+
+// otherNames returns the names of the nodes other than this one, whose ID may be lost.
+func (c *Cluster) otherNames(nodes []meta.Node) (names []string) {
+	for _, n := range nodes {
+		if len(nodes) > 1 && n.Server != c.Server {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+func salvageError(source string, err error) error {
+	switch {
+	case datadir.NoRoom(err), errors.Is(err, meta.ErrFull):
+		return errors.New("the disk is too full for a salvage; free space for three copies of the metadata")
+	case errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("salvage %s: %w; give the file to the owner of the data directory", source, err)
+	}
+	return fmt.Errorf("salvage %s: %w", source, err)
+}
+
+func (c *Cluster) nothingLeft(failures []string) error {
+	if c.inCluster() {
+		return errors.New("this disk has no metadata that can be salvaged; " + c.lossRemedy())
+	}
+	return fmt.Errorf("this disk has no metadata that can be salvaged; restore a backup with skerry restore, "+
+		"or start a new registry in an empty data directory\n%s", strings.Join(failures, "\n"))
+}
