@@ -252,8 +252,8 @@ func loseInCluster(damaged, stale, intact *fragile, cases []string) {
 		}
 		damaged.await("a registry or a remedy", func() bool {
 			return damaged.tagStatus("latest") == http.StatusOK ||
-				strings.Contains(damaged.refusal("cannot repair itself yet"), "skerry") ||
-				strings.Contains(damaged.refusal(), "join again") || damaged.refusal("another CA", "another cluster") != ""
+				strings.Contains(damaged.refusal("join again"), "join again") || // the error, or else the status
+				strings.Contains(loss, "tls") && stale.refusal("another CA", "another cluster") != ""
 		})
 		for f := range newest {
 			f.stop()
@@ -275,7 +275,8 @@ func TestOnlyARecoverySalvagesANodeOfACluster(t *testing.T) {
 	if _, err := cluster.Salvage(t.Context(), f.cfg.Data, quiet()); !strings.Contains(fmt.Sprint(err), "cluster recover") {
 		t.Fatalf("salvage of a member: %v", err)
 	}
-	report, err := cluster.SalvageCluster(t.Context(), f.cfg.Data, quiet(), func(cluster.SalvageReport) error { return nil })
+	proceed := func(cluster.SalvageReport) error { return nil }
+	report, err := cluster.SalvageCluster(t.Context(), f.cfg.Data, quiet(), proceed)
 	if err != nil || !slices.Equal(report.Others, []string{"n0"}) {
 		t.Fatalf("report %+v, error %v", report, err)
 	}

@@ -31,6 +31,8 @@ type fragile struct {
 	cfg     appliance.Config
 	current atomic.Pointer[appliance.Appliance]
 	stop    func()
+	mayEnd  bool                  // an error of the node is no failure of the test
+	ended   atomic.Pointer[error] // that error, since the last start
 }
 
 // startFragile starts a registry with the tag "precious". The logs are truncated, so they alone repair nothing.
@@ -79,6 +81,7 @@ func startFragile(t *testing.T, nodes int) (all []*fragile) {
 func (f *fragile) start() {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(f.t.Context()))
 	cfg := f.cfg
+	f.ended.Store(nil)
 	log := slog.New(slog.NewTextHandler(f.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("self", cfg.Node)
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -91,7 +94,11 @@ func (f *fragile) start() {
 			}
 			a, err = a.Reopen(ctx)
 		}
-		if err != nil && !errors.Is(err, context.Canceled) {
+		if err == nil || errors.Is(err, context.Canceled) {
+			return
+		}
+		f.ended.Store(&err)
+		if !f.mayEnd {
 			f.t.Errorf("%s: %v", cfg.Node, err)
 		}
 	})

@@ -22,8 +22,8 @@ import (
 // A salvage replaces files in several directories. The file salvaging keeps the node from starting meanwhile, and each
 // step can be repeated. At the end, that file becomes the saved report.
 
-// SalvageReportName is the file with the report, in [SalvageReport.Original].
-const SalvageReportName = "report.json"
+// reportName is the file with the report, in [SalvageReport.Original].
+const reportName = "report.json"
 
 // checkSalvageFinished returns an error if a salvage was interrupted.
 func (c *Cluster) checkSalvageFinished() error {
@@ -68,7 +68,7 @@ func (c *Cluster) installSalvage(ctx context.Context) (*SalvageReport, error) {
 		return nil, salvageError(report.Source, err)
 	}
 	point.At("salvage.installed")
-	saved := filepath.Join(c.Dir.Join(report.Original), SalvageReportName)
+	saved := filepath.Join(c.Dir.Join(report.Original), reportName)
 	if err := durable.Rename(c.Dir.Join(datadir.Salvaging), saved); err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (c *Cluster) keepOriginal(name string) error {
 	}
 	identity := []string{
 		filepath.Base(c.Dir.NodeIDFile()), datadir.Member, datadir.Members, datadir.Addresses, datadir.Position,
-		datadir.Corrupt,
+		datadir.Corrupt, datadir.Removed,
 	}
 	return moveAside(c.Dir.Path, name, func(file string) bool { return slices.Contains(identity, file) })
 }

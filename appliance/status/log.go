@@ -18,12 +18,10 @@ func (p *Parts) logProblems(add func(reason problem.Reason, message string)) {
 	if damage == nil {
 		return
 	}
-	remedy := "It gets a snapshot from the leader when the other nodes have a quorum and run 1.2.0 or later, " +
-		"at most once an hour"
+	remedy := "It gets a snapshot from the leader when the other nodes have a quorum and run 1.2.0 or later"
 	switch {
 	case len(p.Cluster.Others()) == 0:
-		remedy = "The latest changes may be lost. Run skerry backup create, and restore that or an earlier backup into " +
-			"a new data directory"
+		remedy = "The latest changes may be lost. Stop the registry, and run skerry check --repair --salvage"
 	case errors.Is(damage, raft.ErrVoteLost):
 		remedy = "Remove the node, and let it join again with a new data directory"
 	}

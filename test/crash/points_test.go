@@ -62,6 +62,8 @@ var scenarios = map[string]func(t *testing.T, program, name string){
 	"repair.old-kept":            inRepair,
 	"repair.installed":           inRepair,
 	"repair.unmarked":            inRepair,
+	"salvage.moved":              inSalvage,
+	"salvage.installed":          inSalvage,
 	"spare.written":              inSpareCopy,
 	"spare.renamed":              inSpareCopy,
 	"snapshot.installed":         nil, // another node's snapshot: raft's own tests of three nodes

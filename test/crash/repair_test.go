@@ -9,12 +9,15 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/crash/ledger"
 	"skerry.dev/skerry/test/skerry"
 )
@@ -112,6 +115,56 @@ func inRepair(t *testing.T, program, name string) {
 	disarm(t, s)
 	verifyAll(t, s, ls, true)
 	checked(t, s)
+}
+
+// inSalvage dies during a salvage, again and again. No start accepts the directory until the command has finished.
+func inSalvage(t *testing.T, program, name string) {
+	s, ls := withSpareCopy(t, program)
+	s.Stop()
+	harm(t, os.Remove(filepath.Join(s.Options.Data, "raft", "vote")))
+	args := []string{"check", "--repair", "--salvage", "--data", s.Options.Data}
+	for _, at := range []string{name, "salvage.moved:5", "repair.built", "repair.moved"} {
+		cmd := exec.CommandContext(t.Context(), program, args...)
+		cmd.Env = append(os.Environ(), "SKERRY_CRASH_AT="+at)
+		if out, err := cmd.CombinedOutput(); err == nil {
+			t.Fatalf("%s was not reached:\n%s", at, out)
+		}
+		if err := tool(t, s, "check"); err == nil || !strings.Contains(err.Error(), "was interrupted") {
+			t.Fatalf("after %s: %v", at, err)
+		}
+	}
+	s.Must(args...)
+	readMeta(t, s, "original-*/db-00000001.db")
+	s.Restart()
+	verifyAll(t, s, ls, true)
+	s.Must("gc", "--resume", "--data", s.Options.Data)
+	checked(t, s)
+}
+
+// The guard against lost state must not take the remains of a first start or a join for a registry.
+func TestAnInterruptedFirstStartOrJoinFinishes(t *testing.T) {
+	t.Parallel()
+	program := armed(t)
+	interrupted := func(args ...string) *skerry.Server {
+		data := t.TempDir()
+		for _, at := range []string{"raft.vote-written", "raft.appended", "meta.applied", "checkpoint.renamed"} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			cmd := exec.CommandContext(ctx, program, append([]string{"serve", "--data", data}, args...)...)
+			cmd.Env = append(os.Environ(), "SKERRY_CRASH_AT="+at)
+			out, err := cmd.CombinedOutput()
+			if ctx.Err() != nil || cmd.ProcessState.Exited() {
+				t.Errorf("%s was not reached: %v\n%s", at, err, out)
+			}
+			cancel()
+		}
+		harm(t, os.WriteFile(filepath.Join(data, "admin-password"), nil, 0o600)) // Start reads it
+		return skerry.Start(t, skerry.Options{Data: data, Args: args})
+	}
+	first := interrupted("--node", "first", "--listen", await.FreeAddress(t))
+	token := regexp.MustCompile(`--token (\S+)`).FindStringSubmatch(
+		first.Must("cluster", "token", "create", "--data", first.Options.Data))
+	second := interrupted("--node", "second", "--listen", await.FreeAddress(t), "--join", first.Addr, "--token", token[1])
+	checked(t, second)
 }
 
 // inSpareCopy dies while the spare copy is renewed; what is left repairs the metadata.
