@@ -25,7 +25,7 @@ CHAOS   ?= 1h
 SEED    ?=
 NODES   ?= 3
 FAULT   ?=
-# make corruption: the faults for each kind of file.
+# make corruption: the faults for each kind of file. make lost-state: those of the database.
 FAULTS  ?= 2000
 # make sites-model: how many seeds, from SEED on.
 SEEDS   ?= 20000
@@ -375,6 +375,10 @@ bundles: build ## carry gigabytes over an air gap while everything is killed; wa
 corruption: build ## flipped bits, lost blocks and read errors in each kind of file (FAULTS, SEED); prints the outcomes
 	@packaging/tools/packages $(FUSE)
 	$(TAGGED),crash -v -timeout 0 ./test/corruption -args -faults $(FAULTS) -seed $(or $(SEED),1) -workers 8
+
+lost-state: ## each part of a data directory and each pair as missing, empty and older; then salvages (FAULTS)
+	$(HEAP) $(TEST) -run WithLostState -parallel 3 -timeout 0 ./appliance -args -all-losses
+	$(HEAP) $(TEST) -v -run Salvage -timeout 0 ./meta -args -salvage-faults $(FAULTS)
 
 chaos: build ## an hour of chaos (CHAOS) among three nodes (NODES); it tells its SEED, to repeat it
 	@packaging/tools/packages $(NETNS)

@@ -157,8 +157,7 @@ func TestRotIsFoundAndHealed(t *testing.T) {
 // removed by a scrub once it is old.
 func TestOrphansAreRemoved(t *testing.T) {
 	t.Parallel()
-	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
-	n.push("o/app", "1", []byte("kept"))
+	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data"), OrphanAge: time.Nanosecond})
 	orphan := digest.FromString("orphan").Encoded()
 	file := filepath.Join(n.data, "storage", "blobs", "sha256", orphan[:2], orphan)
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
@@ -170,6 +169,13 @@ func TestOrphansAreRemoved(t *testing.T) {
 	scrub := func() {
 		n.want(http.StatusOK, http.MethodPost, "/apis/skerry.dev/v1/scrub", "application/json", []byte("{}"))
 	}
+	scrub()
+	if _, err := os.Stat(file); err != nil {
+		t.Fatalf("a file went as an orphan of an empty database: %v", err)
+	}
+	n.stop()
+	n = start(t, appliance.Config{Data: n.data})
+	n.push("o/app", "1", []byte("kept"))
 	scrub()
 	if _, err := os.Stat(file); err != nil {
 		t.Fatalf("a young file went: %v", err)

@@ -66,7 +66,7 @@ func groups() []group {
 			"openshift-projects",
 		}},
 		{"Fix a problem", []string{
-			"troubleshooting", "problems", "monitoring", "cluster-repair", "corruption", "clock",
+			"troubleshooting", "problems", "monitoring", "cluster-repair", "corruption", "salvage", "clock",
 		}},
 		{"Look up", []string{
 			"commands", "reference", "performance", "performance-idle", "performance-growth", "performance-deltas",

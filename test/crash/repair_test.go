@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -160,10 +159,9 @@ func TestAnInterruptedFirstStartOrJoinFinishes(t *testing.T) {
 		harm(t, os.WriteFile(filepath.Join(data, "admin-password"), nil, 0o600)) // Start reads it
 		return skerry.Start(t, skerry.Options{Data: data, Args: args})
 	}
-	first := interrupted("--node", "first", "--listen", await.FreeAddress(t))
-	token := regexp.MustCompile(`--token (\S+)`).FindStringSubmatch(
-		first.Must("cluster", "token", "create", "--data", first.Options.Data))
-	second := interrupted("--node", "second", "--listen", await.FreeAddress(t), "--join", first.Addr, "--token", token[1])
+	first := interrupted("--node", "first", "--vote-after", "1h", "--listen", await.FreeAddress(t))
+	token := strings.TrimSpace(first.Must("cluster", "token", "create", "-q", "--data", first.Options.Data))
+	second := interrupted("--node", "second", "--listen", await.FreeAddress(t), "--join", first.Addr, "--token", token)
 	checked(t, second)
 }
 
