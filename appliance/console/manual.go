@@ -35,7 +35,7 @@ type manualPage struct {
 
 // Crumbs returns the breadcrumbs.
 func (p manualPage) Crumbs() []crumb {
-	return []crumb{{"Manual", manualRoot}, {p.Title(), manualRoot + p.Name}}
+	return []crumb{{"Manual", manualRoot}, {p.Name, manualRoot + p.Name}}
 }
 
 // Body returns the text of a section.

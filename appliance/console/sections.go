@@ -34,6 +34,7 @@ func sections() []section {
 		{"images/", "layers", "Images", "", everybody, (*visit).imagesSection, (*visit).imagesForm},
 		{"deleted/", "deleted", "Deleted", "", users, (*visit).deletedSection, (*visit).restoreChosen},
 		{"activity/", "activity", "Activity", "", users, (*visit).activitySection, nil},
+		{manualKey + "/", "file", "Manual", "", users, (*visit).manualSection, nil},
 		{"teams/", "teams", "Namespaces", "Access", users, (*visit).teamsSection, (*visit).teamsForm},
 		{"accounts/", "user", "Users", "Access", admins, (*visit).accountsSection, (*visit).accountsForm},
 		{"robots/", "robot", "Tokens", "Access", users, (*visit).robotsSection, (*visit).robotsForm},
@@ -49,7 +50,6 @@ func sections() []section {
 		retentionKind().section("clock"),
 		webhookKind().section("globe"),
 		{"jobs/", "", "", "", admins, (*visit).job, nil},
-		{manualKey + "/", "file", "Manual", "Help", users, (*visit).manualSection, nil},
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package manual reads, searches and renders the embedded manual for skerry manual and the console (ADR 134).
+// Package manual reads, searches and renders the embedded manual for the command and the console (ADR 134).
 //
 // A reference is the name of a page, optionally with the anchor of a section: backup, or troubleshooting#cluster.
 // Decision records (adr/README) and example files (packaging/proxies/nginx.conf) also open as pages, because the manual

@@ -1,7 +1,6 @@
 package manual
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -30,20 +29,15 @@ type Fragment struct {
 }
 
 // Fragments divides the excerpt at the words of the search text, so that they can be highlighted.
-func (h Hit) Fragments(search string) ([]Fragment, error) {
-	var words []string
-	for _, word := range slices.Backward(parseQuery(search).words) { // so a word comes before its prefixes
-		words = append(words, regexp.QuoteMeta(word))
+func (h Hit) Fragments(search string) (all []Fragment) {
+	words, end := parseQuery(search).words, 0
+	for i := range len(h.Excerpt) {
+		for _, word := range slices.Backward(words) { // so a word comes before its prefixes
+			if i >= end && matchesAt(h.Excerpt, i, word) {
+				all = append(all, Fragment{h.Excerpt[end:i], false}, Fragment{h.Excerpt[i : i+len(word)], true})
+				end = i + len(word)
+			}
+		}
 	}
-	pattern, err := regexp.Compile("(?i)" + strings.Join(words, "|"))
-	if err != nil {
-		return nil, err
-	}
-	var all []Fragment
-	end := 0
-	for _, at := range pattern.FindAllStringIndex(h.Excerpt, -1) {
-		all = append(all, Fragment{h.Excerpt[end:at[0]], false}, Fragment{h.Excerpt[at[0]:at[1]], true})
-		end = at[1]
-	}
-	return append(all, Fragment{Text: h.Excerpt[end:]}), nil
+	return append(all, Fragment{Text: h.Excerpt[end:]})
 }

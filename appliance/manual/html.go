@@ -21,8 +21,8 @@ func (p *Page) HTML(s Section, root string) (template.HTML, error) {
 		html.WithExtensions(extension.NewTableHTMLRenderer()),
 		html.WithNodeRendererDecorators(map[ast.NodeKind]html.NodeRendererDecorator{
 			ast.KindLink:         replace(func(n *ast.Link) (string, string) { return p.linkTags(n, root) }),
-			ast.KindCodeBlock:    scrollable("sk-listing"),
-			tables.KindTable:     scrollable("sk-table"),
+			ast.KindCodeBlock:    scrollable(func(ast.Node) string { return "sk-listing" }),
+			tables.KindTable:     scrollable(p.tableClass),
 			tables.KindTableCell: replace(p.cellTags),
 		}),
 	)
@@ -45,6 +45,27 @@ func (p *Page) linkTags(link *ast.Link, root string) (before, after string) {
 		return "", ""
 	}
 	return `<a href="` + template.HTMLEscapeString(cmp.Or(to.url, root+to.reference)) + `">`, "</a>"
+}
+
+// tableClass returns the CSS classes of a table. If the longest words of its columns do not fit side by side, its cells
+// are stacked even on wide screens.
+func (p *Page) tableClass(table ast.Node) string {
+	const widthMax = 90 // in characters
+	header, rows := tableCells(table, p.plainText)
+	width := 0
+	for column := range header {
+		longest := 0
+		for _, row := range rows {
+			for word := range strings.FieldsSeq(strings.ReplaceAll(row[column], "-", "- ")) {
+				longest = max(longest, len(word))
+			}
+		}
+		width += longest
+	}
+	if width > widthMax {
+		return "sk-table sk-stacked"
+	}
+	return "sk-table"
 }
 
 // cellTags returns the markup around the text of a table cell. Narrow screens show data-label instead of the header.
@@ -86,11 +107,11 @@ func replace[N ast.Node](tags func(N) (before, after string)) html.NodeRendererD
 }
 
 // scrollable puts a node into a box that can be scrolled with the keyboard.
-func scrollable(class string) html.NodeRendererDecorator {
+func scrollable(class func(ast.Node) string) html.NodeRendererDecorator {
 	return func(next html.NodeRenderer) html.NodeRenderer {
 		render := func(w io.Writer, source []byte, n ast.Node, entering bool, c renderer.Context) (ast.WalkStatus, error) {
 			if entering {
-				_, _ = fmt.Fprintf(w, `<div class=%q tabindex="0">`, class) // writing to memory cannot fail
+				_, _ = fmt.Fprintf(w, `<div class=%q tabindex="0">`, class(n)) // writing to memory cannot fail
 			}
 			status, err := next.Render(w, source, n, entering, c)
 			if !entering {

@@ -86,8 +86,8 @@ func TestSearchPutsTheBestSectionFirst(t *testing.T) {
 	}
 }
 
-func TestSearchNeedsAllWords(t *testing.T) {
-	for _, query := range []string{"", " ", `""`, "backup xyzzy", "\xff", "[a-+"} {
+func TestSearchNeedsTheStartOfAllWords(t *testing.T) {
+	for _, query := range []string{"", " ", `""`, "backup xyzzy", "ackup", "\xff", "[a-+"} {
 		if hits := search(t, query); len(hits) > 0 {
 			t.Errorf("%q finds %v", query, hits[0])
 		}
@@ -100,10 +100,7 @@ func TestExcerptsShowTheMatch(t *testing.T) {
 		t.Fatalf("%d hits", len(hits))
 	}
 	for _, hit := range hits {
-		fragments, err := hit.Fragments("quorum")
-		if err != nil {
-			t.Fatal(err)
-		}
+		fragments := hit.Fragments("quorum")
 		var text strings.Builder
 		for _, f := range fragments {
 			text.WriteString(f.Text)

@@ -125,6 +125,15 @@ func (p *Page) plainText(n ast.Node) string {
 	return strings.Join(mapChildren(n, p.plainText), "")
 }
 
+// tableCells returns the text of each cell of a table. All rows are as long as the header.
+func tableCells(table ast.Node, text func(ast.Node) string) (header []string, rows [][]string) {
+	cells := func(row ast.Node) []string { return mapChildren(row, text) }
+	if body := table.FirstChild().NextSibling(); body != nil {
+		rows = mapChildren(body, cells)
+	}
+	return cells(table.FirstChild()), rows
+}
+
 func mapChildren[T any](n ast.Node, f func(ast.Node) T) (all []T) {
 	for child := range n.Children() {
 		all = append(all, f(child))

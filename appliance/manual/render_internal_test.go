@@ -44,6 +44,9 @@ func TestHTML(t *testing.T) {
 		"<script>a</script>\n\nb <script>": "<p>b ",
 		"    <script>":                     "&lt;script&gt;",
 		"|A|\"B|\n|-|-:|\n|x|y|":           `<td data-label="&#34;B" class="sk-right">y</td>`,
+
+		"|A|\n|-|\n|" + strings.Repeat("x ", 100): `class="sk-table"`,
+		"|A|\n|-|\n|" + strings.Repeat("x", 100):  `class="sk-table sk-stacked"`,
 	} {
 		p := parse("adr/page", []byte("# T\n\n"+source))
 		html, err := p.HTML(p.Sections[0], "/m/")

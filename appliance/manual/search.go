@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/yuin/goldmark/v2/ast"
 	tables "github.com/yuin/goldmark/v2/extension/ast"
@@ -23,8 +21,8 @@ type Hit struct {
 	score int
 }
 
-// Search returns the sections that contain all words of a query, the best first. It ignores case, and also finds parts
-// of words.
+// Search returns the sections that contain all words of a query, the best first. It ignores case, and the start of a
+// word is enough.
 func Search(text string) ([]Hit, error) {
 	sections, err := index()
 	if err != nil {
@@ -45,7 +43,7 @@ func Search(text string) ([]Hit, error) {
 type indexed struct {
 	hit      Hit      // without excerpt and score
 	passages []string // paragraphs, table rows and lines of code
-	lower    string   // the title and the passages in lower case
+	text     string   // the title and the passages
 }
 
 // index is built by the first search.
@@ -65,7 +63,7 @@ func buildIndex() (all []indexed, err error) {
 			for _, block := range s.blocks {
 				entry.passages = append(entry.passages, p.passages(block)...)
 			}
-			entry.lower = strings.ToLower(s.Title + "\n" + strings.Join(entry.passages, "\n"))
+			entry.text = s.Title + "\n" + strings.Join(entry.passages, "\n")
 			all = append(all, entry)
 		}
 	}
@@ -105,9 +103,9 @@ func parseQuery(text string) (q query) {
 // matches reports whether a section has all words. The title of its page may supply all but one of them.
 func (q query) matches(s indexed) (found bool) {
 	for _, word := range q.words {
-		if strings.Contains(s.lower, word) {
+		if has(s.text, word) {
 			found = true
-		} else if !strings.Contains(strings.ToLower(s.hit.Page), word) {
+		} else if !has(s.hit.Page, word) {
 			return false
 		}
 	}
@@ -133,33 +131,52 @@ func (q query) hit(s indexed) Hit {
 	switch {
 	case hit.Reference == q.phrase: // the name of a page
 		hit.score = math.MaxInt
-	case strings.HasPrefix(hit.Reference, "troubleshooting#") && strings.Contains(s.lower, q.phrase):
+	case strings.HasPrefix(hit.Reference, "troubleshooting#") && has(s.text, q.phrase):
 		hit.score += bestScore // the query may be a message, and this section has its remedy
 	}
 	return hit
 }
 
-// score rates a text. The start of a word counts more than its middle, and the exact phrase triples the result.
+// score counts the words that a text has. The exact phrase triples the result.
 func (q query) score(text string) (score int) {
-	text = strings.ToLower(text)
+	const perWord = 3
 	for _, word := range q.words {
-		if startsWord(text, word) {
-			score += 3
-		} else if strings.Contains(text, word) {
-			score++
+		if has(text, word) {
+			score += perWord
 		}
 	}
-	if startsWord(text, q.phrase) {
+	if score > 0 && has(text, q.phrase) {
 		score *= 3
 	}
 	return score
 }
 
-// startsWord reports whether part occurs in text at the start of a word.
-func startsWord(text, part string) bool {
-	pieces := strings.Split(text, part)
-	return slices.ContainsFunc(pieces[:len(pieces)-1], func(before string) bool {
-		r, _ := utf8.DecodeLastRuneInString(before)
-		return !unicode.IsLetter(r)
-	})
+// has reports whether part occurs in text at the start of a word.
+func has(text, part string) bool {
+	for i := range len(text) {
+		if matchesAt(text, i, part) {
+			return true
+		}
+	}
+	return false
 }
+
+// matchesAt reports whether a word starts at text[i], and begins with part. Words may be in camel case. So
+// quorum finds NoQuorum, but rate does not find separate.
+func matchesAt(text string, i int, part string) bool {
+	if i > 0 && continuesWord(text[i-1], text[i]) {
+		return false
+	}
+	return len(part) <= len(text)-i && strings.EqualFold(text[i:i+len(part)], part)
+}
+
+func continuesWord(before, c byte) bool {
+	if isUpper(c) {
+		return isUpper(before)
+	}
+	return isLower(c) && (isLower(before) || isUpper(before))
+}
+
+func isLower(c byte) bool { return 'a' <= c && c <= 'z' }
+
+func isUpper(c byte) bool { return 'A' <= c && c <= 'Z' }

@@ -68,12 +68,7 @@ func (p *Page) listText(list *ast.List, width int) string {
 
 // tableText aligns the columns of a table. If they do not fit, each row becomes a paragraph.
 func (p *Page) tableText(table *tables.Table, width int) string {
-	cells := func(row ast.Node) []string { return mapChildren(row, p.inlineText) }
-	header := cells(table.FirstChild())
-	var rows [][]string
-	if body := table.FirstChild().NextSibling(); body != nil {
-		rows = mapChildren(body, cells)
-	}
+	header, rows := tableCells(table, p.inlineText)
 	lines := align(header, rows)
 	if !slices.ContainsFunc(lines, func(line string) bool { return utf8.RuneCountInString(line) > width }) {
 		return strings.Join(lines, "\n")

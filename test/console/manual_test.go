@@ -28,6 +28,7 @@ func testManualWithoutJavaScript(t *testing.T, r *registry) {
 	b := r.open()
 	call(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
 	b.signIn("mira", password)
+	b.resize(desktop, windowHeight)
 	b.click(`#nav a[href="/console/manual/"]`)
 	b.click(`main a[href="/console/manual/tutorial"]`)
 	b.do("search", chromedp.SendKeys(chromedp.CSS(`main input[name="q"]`), "support bundle"))
