@@ -90,5 +90,5 @@ func (c *Cluster) RemovalProblems() []problem.Problem {
 	}
 	name := c.Settings.Node
 	return problem.NodeRemoved.If(name + " was removed from the registry, and is not ready. " +
-		"See \"Fenced nodes\" in cluster-repair.md. " + c.wipeRemedy(name))
+		"See skerry manual cluster-repair#fenced-nodes. " + c.wipeRemedy(name))
 }

@@ -22,12 +22,12 @@ func (p *Parts) IntegrityProblems() (all []peer.Problem) {
 		add(problem.NodeDiverged, "has acknowledged changes that the leader lacks, so it "+p.haltedService()+". "+
 			"Another node was reverted to a snapshot, or its disk has lost writes. "+
 			"Copy the missing images from "+p.Settings.Node+", then remove it and let it join again: "+
-			"see \"A node has diverged\" in cluster-repair.md.")
+			"see skerry manual cluster-repair#a-node-has-diverged.")
 	}
 	p.logProblems(add)
 	if others := p.Cluster.Differing(); len(others) > 0 {
 		add(problem.MetadataDiffers, "has metadata that differs from "+firstOf(others)+", so no node deletes garbage. "+
-			"Replace the node that differs from the others: see \"Nodes have different metadata\" in cluster-repair.md.")
+			"Replace the node that differs from the others: see skerry manual cluster-repair#nodes-have-different-metadata.")
 	}
 	scans := p.Meta.Integrity()
 	if scans.Corrupt != nil {
