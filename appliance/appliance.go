@@ -257,6 +257,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	a.keep = &keep.List{
 		Kubernetes: a.kubernetes, Rollouts: a.sites, GraphData: a.objects.GraphData, ScanDatabase: a.objects.ScanDatabase,
 		Components: components.New(a.meta.DB, a.storage.OpenOnce).Guard,
+		Mirrors:    keep.Mirrors{Meta: a.meta, Effective: a.objects.Effective},
 	}
 	a.gc = gc.New(gc.Config{
 		Settings: a.cfg, Live: &a.live, Dir: a.dir, Log: a.log, Cluster: a.cluster, Objects: a.objects,

@@ -12,10 +12,11 @@ func (a *Appliance) editor() *edit.Editor {
 	return edit.New(edit.Config{
 		Meta: a.meta, Log: a.log, Registry: registry.Own(a.server.WatchPushes(a.registry)), Auth: a.access.Registry(),
 		Audit: a.access.RecordRegistry, Confirm: a.cluster.Confirm, ReadOnly: a.objects.ReadOnly,
-		Now: a.cluster.Clock.Now, ClockWrong: a.cluster.Clock.Wrong, Keep: a.keep,
+		Now: a.cluster.Clock.Now, ClockWrong: a.cluster.Clock.Wrong, Keep: a.keep, Open: a.storage.OpenStored,
 		Grace:      func() time.Duration { return a.live.Now().Grace },
 		DraftRules: a.objects.DraftRetentionRules,
 		Retained:   func(err error) { a.gc.Retained(err) },
+		Warned:     func(warning string) { a.gc.RetentionWarned(warning) },
 		Rules:      a.objects.RetentionRules, Stream: a.kubernetes.CreateStream, Cache: a.cache,
 	})
 }

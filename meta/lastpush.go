@@ -11,6 +11,7 @@ import (
 type LastPush struct {
 	Digest digest.Digest
 	Time   time.Time
+	Actor  string
 	// Perhaps is a later push of the image that may have been one of this tag, or else Time. Released commands record a
 	// repeated push only with the manifest.
 	Perhaps  time.Time
@@ -63,14 +64,15 @@ func redate(all map[Tag]LastPush, tags []Tag, at time.Time) {
 }
 
 func lastPush(tx *txn, r repoID, t Tag) (LastPush, error) {
-	i, pushed, err := unpackTagHead(getTag(tx, r, t))
+	rec, err := unpackTag(getTag(tx, r, t))
 	if err != nil {
 		return LastPush{}, err
 	}
+	pushed := time.UnixMilli(rec.time)
 	last, err := lastEvent(tx, r, t)
 	return LastPush{
 		Digest: unpackDigest(last.Digest), Time: pushed, Perhaps: pushed, Moved: time.UnixMilli(last.Time),
-		Image: uint64(i), Restored: last.Change == changeUndelete,
+		Actor: rec.actor, Image: uint64(rec.id), Restored: last.Change == changeUndelete,
 	}, err
 }
 

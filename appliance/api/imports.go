@@ -53,7 +53,7 @@ type ImportReport struct {
 	// It also names each part that an imported image lacks.
 	Lacking []string `json:"lacking,omitempty"`
 	// Notes names the foreign layers that the source lacks. Clients download them from their URLs.
-	// It also says if a catalog was read without credentials.
+	// It also says if a catalog was read without credentials, and warns about each pushed tag that the import moves.
 	Notes []string `json:"notes,omitempty"`
 	// Also lists other images that Source may mean. It is set only if Source names no registry.
 	Also []string `json:"also,omitempty"`

@@ -30,6 +30,10 @@ type RetentionReport struct {
 	// FreedBytes become free at the first garbage collection after Until. Before that, the tags can be restored.
 	FreedBytes int64     `json:"freedBytes"`
 	Until      time.Time `json:"until,omitzero"`
+	// Warning names the tags that are kept because their age is unknown.
+	Warning string `json:"warning,omitempty"`
+	// Hint explains how to delete old revisions of tags. It is empty if the matching repositories have none.
+	Hint string `json:"hint,omitempty"`
 }
 
 // A RetainedTag is the decision of a rule about one tag.

@@ -160,6 +160,7 @@ type RolloutStatus struct {
 	Ready    int            `json:"ready"`            // sites that have the present revision completely
 	States   map[string]int `json:"states,omitempty"` // the number of sites in each state
 	Problem  string         `json:"problem,omitempty"`
+	Warning  string         `json:"warning,omitempty"` // why the rollout may not send the newest images
 	// Names and Table are set only if the request names the rollout. The rows count only its images.
 	Names []string     `json:"names,omitempty"`
 	Table []SiteStatus `json:"table,omitempty"`
@@ -249,6 +250,7 @@ type SitesSummary struct {
 	Held     bool            `json:"held,omitempty"`
 	Failed   int             `json:"failed,omitempty"` // the number of sites
 	Degraded []RolloutStatus `json:"degraded,omitempty"`
+	Warned   []RolloutStatus `json:"warned,omitempty"`  // the rollouts with a warning
 	Unknown  string          `json:"unknown,omitempty"` // why the other fields may lack a problem
 
 	// These are numbers of sites.

@@ -4,13 +4,15 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"skerry.dev/skerry/meta"
 )
 
 // HeaderWhy is the header in which a loader gives the reason for a push. The registry records the reason after the name
 // of the actor.
 const HeaderWhy = "Skerry-Why"
 
-// WhyLoad is the reason for an image without a tag that was loaded from another source than a bundle.
+// WhyLoad is the reason for an image that was loaded from another source than a bundle.
 const WhyLoad = "load"
 
 // WhyRollout is the reason for an image that a site has loaded from a disk of its centre.
@@ -59,3 +61,16 @@ func FromStreamsLoad(actor string) bool { return strings.HasSuffix(actor, ": "+W
 
 // FromRolloutDisk reports whether a recorded actor has the reason [WhyRollout], which only administrators can give.
 func FromRolloutDisk(actor string) bool { return strings.HasSuffix(actor, ": "+WhyRollout) }
+
+// ActorRollout is the actor of the changes that a site makes for its centre.
+const ActorRollout = "system:rollout"
+
+// Arrived reports whether a recorded actor has copied a tag from elsewhere: an import, a mirror, a cache, a load, a
+// rollout or an image stream. The time of such a change says nothing about the age of the image.
+func Arrived(actor string) bool {
+	if at := strings.LastIndex(actor, ": "); at >= 0 {
+		why := actor[at+len(": "):]
+		return why == ActorImport || why == meta.WhyMerge || Loaded(why)
+	}
+	return actor == ActorImport || actor == ActorRollout || actor == meta.ActorStream
+}

@@ -26,7 +26,15 @@ func retain(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return cmdutil.Show(c, r, func(w io.Writer) { retentionRows(w, r) })
+	return cmdutil.Show(c, r, func(w io.Writer) {
+		retentionRows(w, r)
+		if r.Warning != "" {
+			cmdutil.Row(w, "Warning: "+r.Warning)
+		}
+		if r.Hint != "" {
+			cmdutil.Row(w, r.Hint)
+		}
+	})
 }
 
 func retentionRows(w io.Writer, r api.RetentionReport) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -166,7 +167,8 @@ func rolloutStatus(c *cli.Context) error {
 			if r.Pinned != "" {
 				pins = append(pins, api.RolloutPinned{Name: r.Name, Revision: r.Pinned})
 			}
-			cmdutil.Row(w, r.Name, r.State, fmt.Sprintf("%d/%d", r.Ready, r.Sites), r.Images, human.Size(r.Bytes), r.Problem)
+			cmdutil.Row(w, r.Name, r.State, fmt.Sprintf("%d/%d", r.Ready, r.Sites), r.Images, human.Size(r.Bytes),
+				cmp.Or(r.Problem, r.Warning))
 		}
 		section(w, "These rollouts do not follow pushes:", pins)
 		for _, r := range all.Rollouts {

@@ -235,7 +235,7 @@ func retain(dryRun bool) func(context.Context, *api.Client, func(report)) (repor
 		if err != nil {
 			return out, err
 		}
-		out = deletionsOf(r)
+		out = decisionsOf(r)
 		tags := many(r.Deleted, "tag", "tags")
 		switch {
 		case r.Deleted == 0:
@@ -248,6 +248,7 @@ func retain(dryRun bool) func(context.Context, *api.Client, func(report)) (repor
 				human.Size(r.FreedBytes) + "."
 			out.Facts = []fact{{"Can be restored", "until", r.Until}}
 		}
+		out.Text = withAdvice(out.Text, r)
 		return out, nil
 	}
 }

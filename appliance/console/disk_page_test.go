@@ -34,8 +34,8 @@ func TestDiskIsFreedAfterALook(t *testing.T) {
 			!strings.Contains(text, step.next) {
 			t.Errorf("%s: the page does not say %q with the button %q:\n%s", step.do, step.says, step.next, text)
 		}
-		if strings.Contains(text, "<script>alert") || strings.Contains(text, "2.14.0") {
-			t.Errorf("%s: the page has what it must not have:\n%s", step.do, text)
+		if strings.Contains(text, "<script>alert") || strings.Contains(text, "2.14.0") != (step.do == "retention") {
+			t.Errorf("%s: the page has a script, or is wrong about kept tags:\n%s", step.do, text)
 		}
 	}
 	if _, text, _ = as["admin"].get("/console/disk/"); strings.Count(text, `href="/console/jobs/1-`) != 5 {

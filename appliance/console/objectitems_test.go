@@ -12,6 +12,7 @@ func TestAllRetentionRulesAreShownEditedAndPreviewed(t *testing.T) {
 	t.Parallel()
 	r := startRegistry(t)
 	r.push("web/shop", "1", "one")
+	r.push("web/shop", "2", "old")
 	r.push("web/shop", "2", "two")
 	r.apply("RetentionPolicy", "{name: builds}", `{rules: [{repositories: [a/*]}, {repositories: [b/*], semver: <2.0.0},
 		{repositories: [c/*]}, {repositories: [web/*], keep: {mostRecentlyPushedCount: 5}}]}`)
@@ -23,7 +24,7 @@ func TestAllRetentionRulesAreShownEditedAndPreviewed(t *testing.T) {
 		"repositories-5", "e/*")
 	form.Set("do", "check")
 	_, page, _ = root.post(path, form)
-	wantText(t, page, "would delete 1 tag", "web/shop:1", "builds, rule 2")
+	wantText(t, page, "would delete 1 tag", "web/shop:1", "builds, rule 2", "web/shop:2", "Kept", "An ImagePruner deletes")
 	form = filled(t, page)
 	_, err := r.admin.Retain(t.Context(), api.RetentionRequest{Draft: form.Get("document")})
 	if err == nil || r.tags() != before {

@@ -1,20 +1,35 @@
 package console
 
 import (
+	"strings"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
-// deletionsOf returns a report with the tags that retention deletes.
-func deletionsOf(r api.RetentionReport) (out report) {
-	out.Columns = []string{"Image", "Rule", "Reason"}
-	for _, t := range r.Images {
-		if t.Delete {
-			name := string(t.Repository) + ":" + string(t.Tag)
-			out.add(row{imagesRoot + name, name, []string{t.Rule, t.Reason}})
+// decisionsOf returns a report with the tags that retention deletes. A preview then lists the tags that stay.
+func decisionsOf(r api.RetentionReport) (out report) {
+	out.Columns = []string{"Image", "Result", "Rule", "Reason"}
+	list := func(deleted bool, result string) {
+		for _, t := range r.Images {
+			if t.Delete == deleted {
+				name := string(t.Repository) + ":" + string(t.Tag)
+				out.add(row{imagesRoot + name, name, []string{result, t.Rule, t.Reason}})
+			}
 		}
 	}
+	if r.DryRun {
+		list(true, "Would be deleted")
+		list(false, "Kept")
+	} else {
+		list(true, "Deleted")
+	}
 	return out
+}
+
+// withAdvice adds the warning and the hint of retention to a summary.
+func withAdvice(summary string, r api.RetentionReport) string {
+	return strings.Join(strings.Fields(summary+" "+r.Warning+" "+r.Hint), " ")
 }
 
 // previewRetention returns what all policies would delete if draft were applied. A changed rule can pass tags on to
@@ -24,8 +39,9 @@ func (v *visit) previewRetention(draft string) *report {
 	if err != nil {
 		return &report{Text: "It is unknown which tags would be deleted. " + inWords(err)}
 	}
-	out := deletionsOf(r)
+	out := decisionsOf(r)
 	out.Text = "With these rules, a run of all policies would delete " + many(r.Deleted, "tag", "tags") + " and free " +
 		human.Size(r.FreedBytes) + "."
+	out.Text = withAdvice(out.Text, r)
 	return &out
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // Actor is the name under which a site records the images and the tags of rollouts.
-const Actor = "system:rollout"
+const Actor = auth.ActorRollout
 
 // ByRollout reports whether a rollout is the actor of a change. A reason may follow the name of the actor. The
 // images of a disk have the name of the person who has read it, with a reason.

@@ -22,7 +22,7 @@ const (
 	// importsMax is how many streams import images at the same time.
 	importsMax = 4
 	// keeperActor is the actor of changes that follow from the spec of a stream.
-	keeperActor = "image stream"
+	keeperActor = meta.ActorStream
 )
 
 // A keeper makes the tags of repositories follow the specs of their streams: it imports images, and moves tags that

@@ -12,7 +12,7 @@ import (
 )
 
 // actor is the actor of tags that follow a stream, in their history.
-const actor = "image stream"
+const actor = meta.ActorStream
 
 // A difference is a marked tag that may not match its stream, and that has no newer change on its way there.
 type difference struct {

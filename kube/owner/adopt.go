@@ -152,7 +152,7 @@ func (o *Owners) merge(ctx context.Context, from meta.RepoName, m meta.HeldManif
 	for _, t := range m.Tags {
 		_, err := o.Meta.ResolveTag(to, t)
 		if meta.Absent(err) {
-			err = o.Meta.FollowTag(ctx, meta.FollowTag{Repo: to, Tag: t, Digest: m.Digest, Actor: actor})
+			err = o.Meta.FollowTag(ctx, meta.FollowTag{Repo: to, Tag: t, Digest: m.Digest, Actor: actor + ": " + meta.WhyMerge})
 		}
 		if err != nil && !errors.Is(err, meta.ErrConflict) { // after a conflict, the project has just changed the tag
 			return err

@@ -220,7 +220,7 @@ func (t Target) put(
 	}
 	if !made.IsZero() {
 		head[auth.HeaderWhy] = []string{auth.WhyBundle(made)}
-	} else if len(tags) == 0 {
+	} else {
 		head[auth.HeaderWhy] = []string{auth.WhyLoad}
 	}
 	answer, err := t.do(ctx, http.MethodPut, repository, what, bytes.NewReader(payload), int64(len(payload)), head)

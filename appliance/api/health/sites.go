@@ -32,6 +32,9 @@ func sites(s *api.SitesSummary) (all []problem.Problem) {
 		all = append(all, problem.RolloutDegraded.New(r.Problem).About("rollout/"+r.Name).
 			Titled("The rollout "+r.Name+" accepts no new images."))
 	}
+	for _, r := range s.Warned {
+		all = append(all, problem.RolloutMayBeOld.New(r.Warning).About("rollout/"+r.Name))
+	}
 	if s.Duplicated > 0 {
 		all = append(all, problem.SitesDuplicated.New("Run: skerry site list --state DuplicateLogin"))
 	}

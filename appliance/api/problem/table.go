@@ -57,10 +57,12 @@ var (
 	RetentionFails  = row("RetentionFails", Warning, Disk, "The retention rules cannot be applied.", Local)
 	ScrubFails      = row("ScrubFails", Warning, Disk, "The scheduled verification of the layers has failed.", Local)
 	ScrubOverdue    = row("ScrubOverdue", Warning, Disk, "The verification of the layers is overdue.", Local)
-	CheckpointsFail = row("CheckpointsFail", Warning, Disk, "The metadata cannot be saved.", Local)
-	LogRepaired     = row("LogRepaired", Note, Disk, "This node has repaired its metadata log.")
-	QuotaHigh       = row("QuotaHigh", Warning, Disk, "More than 80% of a quota is used.")
-	QuotaUsedUp     = row("QuotaUsedUp", Warning, Disk, "A quota is used up, so pushes that exceed it are rejected.")
+
+	RetentionUnordered = row("RetentionUnordered", Warning, Disk, "Retention keeps imported tags of unknown age.", Local)
+	CheckpointsFail    = row("CheckpointsFail", Warning, Disk, "The metadata cannot be saved.", Local)
+	LogRepaired        = row("LogRepaired", Note, Disk, "This node has repaired its metadata log.")
+	QuotaHigh          = row("QuotaHigh", Warning, Disk, "More than 80% of a quota is used.")
+	QuotaUsedUp        = row("QuotaUsedUp", Warning, Disk, "A quota is used up, so pushes that exceed it are rejected.")
 )
 
 // These are the reasons about damaged data.
@@ -263,6 +265,7 @@ var (
 	SitesDuplicated    = row("SitesDuplicated", Warning, Sites, "Two registries use the credentials of one site.")
 	SitesFailed        = row("SitesFailed", Warning, Sites, "Some sites have failed.")
 
+	RolloutMayBeOld  = row("RolloutMayBeOld", Warning, Sites, "A rollout may not send the newest imported images.")
 	RolloutUnordered = row("RolloutUnordered", Note, Sites, "Other tags can displace the releases of a rollout.")
 )
 

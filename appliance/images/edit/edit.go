@@ -16,6 +16,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/keep"
@@ -45,6 +46,10 @@ type Config struct {
 	Rules func() ([]resource.RetentionRule, error)
 	// Retained, if not nil, gets the result of each run that has rules and may change images.
 	Retained func(error)
+	// Warned, if not nil, gets the warning of each run or preview of the stored rules, or "".
+	Warned func(string)
+	// Open opens the configurations of images, for their build dates.
+	Open newest.Opener
 	// DraftRules is like Rules, with a policy that is not stored.
 	DraftRules func(ctx context.Context, draft []byte) ([]resource.RetentionRule, error)
 	// Stream creates an image stream in the Kubernetes cluster.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/registry/deletion"
@@ -31,6 +33,7 @@ type retention struct {
 	actor string
 	rules []resource.RetentionRule
 	guard func(context.Context) (meta.InUse, error)
+	dates *newest.Dates
 	now   time.Time // now, clock and wrong are read for each repository
 	clock meta.ClockState
 	wrong error     // why ages cannot be told; nil if they can
@@ -59,9 +62,12 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 	}
 	run := &retention{
 		Editor: e, r: r, q: q, actor: actor, rules: rules, guard: e.Keep.FromRetention(usedWithin), since: since,
-		chosen: map[meta.RepoName]map[meta.Tag]bool{},
+		chosen: map[meta.RepoName]map[meta.Tag]bool{}, dates: newest.NewDates(e.Meta.DB, e.Open),
 	}
 	changing, err := run.dryRun(r.Context(), &report)
+	if err == nil && q.Draft == "" && e.Warned != nil {
+		e.Warned(report.Warning)
+	}
 	if err != nil || q.DryRun || len(changing) == 0 {
 		return report, err
 	}
@@ -96,11 +102,16 @@ func (n *retention) dryRun(ctx context.Context, report *api.RetentionReport) (ch
 	if err != nil {
 		return nil, err
 	}
+	var left leftovers
 	for _, name := range names {
 		p, all, err := n.plan(ctx, name)
 		if err != nil {
 			return nil, err
 		}
+		if p == nil {
+			continue
+		}
+		left.add(p, all)
 		deleted := count(all)
 		if deleted > 0 {
 			changing = append(changing, name)
@@ -111,6 +122,7 @@ func (n *retention) dryRun(ctx context.Context, report *api.RetentionReport) (ch
 			report.Deleted += deleted
 		}
 	}
+	left.explain(report)
 	if len(changing) > 0 {
 		report.Until = n.Now().Add(n.Grace())
 		report.FreedBytes, err = n.Meta.FreedWith(gone, func(meta.RepoName) bool { return true })
@@ -161,7 +173,7 @@ func (n *retention) plan(ctx context.Context, name meta.RepoName) (*deletion.Pla
 		if held, err = n.Meta.HeldManifests(name, false); err == nil {
 			p := deletion.NewPlan(name, held, protected, used)
 			var all []api.RetainedTag
-			if all, err = n.applyRules(p, pushes); err == nil {
+			if all, err = n.applyRules(ctx, p, pushes); err == nil {
 				err = errors.Join(keepNamed(all, "UpdateGraph", n.Keep.GraphData), keepNamed(all, "Scanner", n.Keep.ScanDatabase))
 			}
 			if err == nil {
@@ -196,7 +208,37 @@ type candidate struct {
 }
 
 // applyRules applies the rules to the tags of a repository.
-func (n *retention) applyRules(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) (all []api.RetainedTag, err error) {
+func (n *retention) applyRules(
+	ctx context.Context, p *deletion.Plan, pushes map[meta.Tag]meta.LastPush,
+) (all []api.RetainedTag, err error) {
+	by, err := n.candidates(p, pushes)
+	if err != nil {
+		return nil, err
+	}
+	mirrored, err := n.Keep.Mirrors.Selected(p.Repo, maps.Keys(pushes))
+	if err != nil {
+		return nil, err
+	}
+	// The time is read after the tags, so that no tag looks older if the time is set back in between.
+	n.now, n.clock, n.wrong = n.Now(), n.Meta.Clock(), n.ClockWrong()
+	for at, tags := range by {
+		kept, err := n.amongNewest(ctx, tags, n.rules[at].Newest)
+		if err != nil {
+			return nil, err
+		}
+		for t := range mirrored {
+			kept[t] = "a mirror selects the tag; to keep fewer, set newest in spec.mirror of the upstream"
+		}
+		all = append(all, n.apply(n.rules[at], tags, kept)...)
+	}
+	if n.chosen[p.Repo] == nil {
+		n.chosen[p.Repo] = deletedTags(all)
+	}
+	return all, nil
+}
+
+// candidates returns the tags of a repository for each rule.
+func (n *retention) candidates(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) ([][]candidate, error) {
 	by := make([][]candidate, len(n.rules))
 	pullsOf := n.Meta.PullsIn(p.Repo)
 	for _, i := range p.Items {
@@ -220,39 +262,11 @@ func (n *retention) applyRules(p *deletion.Plan, pushes map[meta.Tag]meta.LastPu
 			by[at] = append(by[at], c)
 		}
 	}
-	// The time is read after the tags, so that no tag looks older if the time is set back in between.
-	n.now, n.clock, n.wrong = n.Now(), n.Meta.Clock(), n.ClockWrong()
-	for at, tags := range by {
-		all = append(all, n.apply(n.rules[at], tags)...)
-	}
-	if n.chosen[p.Repo] == nil {
-		n.chosen[p.Repo] = deletedTags(all)
-	}
-	return all, nil
+	return by, nil
 }
 
-// newest sorts tags by a time, the latest first, and returns the first n. Restored tags take no place. Signatures
-// without their image have places of their own, so that they push out no image.
-func newest(tags []candidate, n int, by func(meta.LastPush) time.Time) map[meta.Tag]bool {
-	slices.SortFunc(tags, func(a, b candidate) int {
-		return cmp.Or(by(b.push).Compare(by(a.push)), b.push.Moved.Compare(a.push.Moved),
-			cmp.Compare(b.push.Image, a.push.Image), len(b.Tag)-len(a.Tag), cmp.Compare(b.Tag, a.Tag))
-	})
-	first := map[meta.Tag]bool{}
-	taken := map[bool]int{}
-	for _, c := range tags {
-		if signature := c.Tag.About(c.Digest) != ""; !c.push.Restored && taken[signature] < n {
-			first[c.Tag] = true
-			taken[signature]++
-		}
-	}
-	return first
-}
-
-// apply decides about the tags of one rule, the last pushed one first.
-func (n *retention) apply(rule resource.RetentionRule, tags []candidate) []api.RetainedTag {
-	perhaps := newest(tags, rule.Newest, func(p meta.LastPush) time.Time { return p.Perhaps })
-	surely := newest(tags, rule.Newest, func(p meta.LastPush) time.Time { return p.Time })
+// apply decides about the tags of one rule. kept has the reasons for the newest tags and for mirrored tags.
+func (n *retention) apply(rule resource.RetentionRule, tags []candidate, kept map[meta.Tag]string) []api.RetainedTag {
 	within := max(rule.Within, rule.Pulled)
 	all := make([]api.RetainedTag, len(tags))
 	young := func(t time.Time, age time.Duration) bool { return age > 0 && t.After(n.clock.Before(n.now, age)) }
@@ -262,10 +276,8 @@ func (n *retention) apply(rule resource.RetentionRule, tags []candidate) []api.R
 			c.Reason = "the rule keeps all tags that it matches"
 		case c.push.Restored:
 			c.Reason = "the tag was restored"
-		case surely[c.Tag]:
-			c.Reason = fmt.Sprintf("among the newest %d", rule.Newest)
-		case perhaps[c.Tag]:
-			c.Reason = fmt.Sprintf("its image was pushed again, so it may be among the newest %d", rule.Newest)
+		case kept[c.Tag] != "":
+			c.Reason = kept[c.Tag]
 		case within > 0 && n.wrong != nil:
 			c.Reason = n.wrong.Error()
 		case young(c.push.Time, rule.Within):

@@ -11,6 +11,15 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
+func (n *retention) decideAll(t *testing.T, rule resource.RetentionRule, tags []candidate) []api.RetainedTag {
+	t.Helper()
+	kept, err := n.amongNewest(t.Context(), tags, rule.Newest)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n.apply(rule, tags, kept)
+}
+
 // Each tag gets the reason for which it stays or goes.
 func TestReasonsOfRetention(t *testing.T) {
 	t.Parallel()
@@ -47,7 +56,7 @@ func TestReasonsOfRetention(t *testing.T) {
 		{rule: rule{Newest: 3, Suspend: true}, goes: map[meta.Tag]string{"again": "not among the newest 3"}},
 	} {
 		n := &retention{now: now, q: api.RetentionRequest{Scheduled: c.scheduled}}
-		for _, got := range n.apply(c.rule, append([]candidate(nil), all...)) {
+		for _, got := range n.decideAll(t, c.rule, append([]candidate(nil), all...)) {
 			if want, goes := c.goes[got.Tag]; got.Delete != goes || goes && got.Reason != want || got.Reason == "" {
 				t.Errorf("%+v: %s goes %v: %s, want %v %s", c.rule, got.Tag, got.Delete, got.Reason, goes, want)
 			}
@@ -79,7 +88,7 @@ func TestRetentionWaitsForTheCountOfPulls(t *testing.T) {
 			"newest": "among the newest 1", "again": "its image was pushed again within 24h",
 			"used": "pulled within 24h", "unused": want,
 		}
-		for _, got := range n.apply(rule, all()) {
+		for _, got := range n.decideAll(t, rule, all()) {
 			if got.Reason != reasons[got.Tag] || got.Delete != (got.Tag == "unused" && since.Equal(ago(24))) {
 				t.Errorf("counted since %s: %s goes %v: %s", since, got.Tag, got.Delete, got.Reason)
 			}
@@ -96,7 +105,7 @@ func TestNothingPushesOutTheNewestBuild(t *testing.T) {
 	}
 	signature := meta.AttachedTags(digest.FromString("pruned"))[1]
 	all := []candidate{tag("again", 1, 5), tag("old", 2, 2), tag("new", 3, 3), tag(signature, 4, 4)}
-	for _, got := range new(retention).apply(resource.RetentionRule{Newest: 1}, all) {
+	for _, got := range new(retention).decideAll(t, resource.RetentionRule{Newest: 1}, all) {
 		if got.Delete != (got.Tag == "old") {
 			t.Errorf("%s goes %v: %s", got.Tag, got.Delete, got.Reason)
 		}
@@ -121,7 +130,7 @@ func TestAWrongClockDeletesNoTag(t *testing.T) {
 		"a jump":           {retention{now: now, clock: meta.ClockState{Gaps: []meta.Gap{{From: then, To: now}}}}, byAge, 0},
 		"time stood still": {retention{now: now}, resource.RetentionRule{Newest: 1}, 1},
 	} {
-		got := c.run.apply(c.rule, []candidate{tag("f3a9c1e", 1), tag("07c2b11", 2)})
+		got := c.run.decideAll(t, c.rule, []candidate{tag("f3a9c1e", 1), tag("07c2b11", 2)})
 		if count(got) != c.goes || got[0].Tag != "07c2b11" || got[0].Delete != (c.goes == 2) {
 			t.Errorf("%s: %+v", name, got)
 		}

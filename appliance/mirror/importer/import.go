@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote"
@@ -58,6 +59,8 @@ type transfer struct {
 	attached  sync.Map               // the attachment tags that the walks have found
 	// narrow, if not nil, wraps the source of each walk.
 	narrow func(graph.Source) graph.Source
+	// selected, if not nil, gets the tags that newest selects, before they are imported.
+	selected func(tags []string) error
 	// unfinished is the first temporary failure because of which an image of a list was left out. It may be nil.
 	unfinished error
 
@@ -203,6 +206,7 @@ func (i *transfer) image(ctx context.Context, as meta.Tag, d digest.Digest) erro
 			return err
 		}
 	}
+	note := i.describeMove(as, d)
 	var err error
 	if i.plan != nil {
 		err = i.countParts(ctx, d)
@@ -215,7 +219,20 @@ func (i *transfer) image(ctx context.Context, as meta.Tag, d digest.Digest) erro
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.report.Images = append(i.report.Images, api.ImportedImage{Repository: i.repo, Tag: as, Digest: d})
+	if note != "" {
+		i.report.Notes = append(i.report.Notes, note)
+	}
 	return nil
+}
+
+// describeMove returns a warning if the import of d moves a tag that was pushed here, and otherwise "".
+func (i *transfer) describeMove(tag meta.Tag, d digest.Digest) string {
+	was, err := i.Meta.ResolveTag(i.repo, tag)
+	if err != nil || was.Digest == d || auth.Arrived(was.Actor) {
+		return ""
+	}
+	return fmt.Sprintf("%s:%s was pushed here, and the import moves it to another image; "+
+		"to move it back, run: skerry tag revert %[1]s:%[2]s", i.repo, tag)
 }
 
 // reportGap adds a message to the report. If a stale response is the cause, a mirror tries again soon.

@@ -121,3 +121,26 @@ func TestAPlanCountsWhatIsMissingAndCopiesNothing(t *testing.T) {
 		w.wantStored("a")
 	})
 }
+
+func TestAnImportWarnsIfItMovesAPushedTag(t *testing.T) {
+	inWorld(t, func(w *world) {
+		notes := func() string {
+			report, err := w.importer.Import(w.t.Context(), api.ImportRequest{Source: source + ":1"}, "ann", nil)
+			w.must(err)
+			return strings.Join(report.Notes, "\n")
+		}
+		first := w.far.image("1", "a", "")
+		quiet := notes()
+		w.far.image("1", "b", "")
+		quiet += notes()
+		w.must(w.importer.Meta.FollowTag(w.t.Context(), meta.FollowTag{Repo: app, Tag: "1", Digest: first, Actor: "ann"}))
+		w.far.image("1", "a", "")
+		if quiet += notes(); quiet != "" {
+			w.t.Errorf("no pushed tag has moved, but the import warns: %s", quiet)
+		}
+		w.far.image("1", "c", "")
+		if got := notes(); !strings.Contains(got, ":1 was pushed here") {
+			w.t.Errorf("the import notes %q", got)
+		}
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -28,20 +29,27 @@ type turn struct {
 
 // mirrorLoop updates the mirrored repositories that are due, until ctx ends.
 func (im *Importer) mirrorLoop(ctx context.Context) error {
-	turns := map[meta.RepoName]turn{}
+	type entry struct {
+		repo     meta.RepoName
+		position int // among the entries of spec.mirror for this repository
+	}
+	turns := map[entry]turn{}
 	pacer := wait.NewPacer(mirrorLook, im.Meta.Changed)
 	var idle bool
 	for ok := wait.For(ctx, mirrorLook); ok; ok = pacer.Next(ctx, idle) {
 		idle = true
 		for name, u := range im.Objects.Effective().Upstreams.All() {
+			seen := map[meta.RepoName]int{}
 			for _, m := range u.Mirror {
 				idle = false
 				repo := meta.RepoName(name + "/" + m.Repository)
-				next := turns[repo]
+				key := entry{repo, seen[repo]}
+				seen[repo]++
+				next := turns[key]
 				due := next.settings != m.Settings || time.Now().After(next.at)
 				if due && !u.Offline && im.Links.Wait(repo, remote.ForMirror) == 0 {
 					pause := im.mirror(ctx, repo, m)
-					turns[repo] = turn{m.Settings, time.Now().Add(pause)}
+					turns[key] = turn{m.Settings, time.Now().Add(pause)}
 				}
 			}
 		}
@@ -61,6 +69,10 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 	i := &transfer{
 		Importer: im, repo: repo, at: meta.Origin{Name: at, Via: repo}, platforms: m.Platforms, use: remote.ForMirror,
 		newest: m.Newest, scheduled: true,
+	}
+	if m.Newest > 0 {
+		mirrors := keep.Mirrors{Meta: im.Meta, Effective: im.Objects.Effective}
+		i.selected = func(tags []string) error { return mirrors.Record(ctx, repo, m, tags) }
 	}
 	err := i.tags(ctx, m.Tags)
 	if ctx.Err() != nil || errors.Is(err, meta.ErrUnavailable) { // another node may lead now

@@ -105,3 +105,19 @@ func TestAMirrorWaitsWhileItsUpstreamIsOfflineOrItsLinkIsClosed(t *testing.T) {
 		w.wantStored("a")
 	})
 }
+
+func TestTwoMirrorsOfOneRepositoryKeepTheirSchedules(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.far.image("a1", "a", "")
+		w.far.image("b1", "b", "")
+		both := hourly("a")
+		both.Mirror = append(both.Mirror, hourly("b").Mirror...)
+		w.node.set(both)
+		w.pass(look)
+		w.far.image("a2", "c", "")
+		w.pass(time.Minute)
+		w.wantTags("a1", "b1")
+		w.pass(time.Hour)
+		w.wantTags("a1", "a2", "b1")
+	})
+}

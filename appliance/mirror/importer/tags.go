@@ -42,6 +42,11 @@ func (i *transfer) tags(ctx context.Context, fits func(string) bool) error {
 		}
 		names = names[:min(len(names), i.newest)]
 	}
+	if i.selected != nil {
+		if err := i.selected(names); err != nil {
+			return err
+		}
+	}
 	// Attachment tags come last, so that the walks of their images have found them.
 	slices.SortStableFunc(names, func(a, b string) int {
 		return cmp.Compare(len(meta.Tag(a).AttachedTo()), len(meta.Tag(b).AttachedTo()))

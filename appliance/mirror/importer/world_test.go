@@ -275,7 +275,7 @@ func (s *store) ImportWanted(ctx context.Context, w cache.Wanted, all ...meta.Or
 	m := parsed.References()
 	i := meta.Import{
 		Repo: w.Repo, Tag: w.Tag, Digest: w.Digest, MediaType: m.MediaType, Payload: payload, Manifests: m.Manifests,
-		Subject: m.Subject, Origin: all[0], Actor: "test", Again: w.Again,
+		Subject: m.Subject, Origin: all[0], Actor: "import", Again: w.Again,
 	}
 	for _, d := range m.Blobs {
 		i.Blobs = append(i.Blobs, meta.ImportedBlob{Digest: d, Size: blobSize})

@@ -248,6 +248,9 @@ func (i *Item) parentImages() []*Item {
 	return all
 }
 
+// Untagged reports whether an item has no tag and belongs to no other image, such as an old revision of a tag.
+func (i *Item) Untagged() bool { return len(i.Tags) == 0 && len(i.parentImages()) == 0 }
+
 // Name returns how people call a manifest.
 func (p *Plan) Name(i *Item) string {
 	if len(i.Tags) > 0 {

@@ -14,6 +14,7 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/wait"
@@ -57,6 +58,8 @@ type Config struct {
 	Fingerprint func() string
 	// Apply stores a configuration object.
 	Apply func(ctx context.Context, doc []byte) error
+	// Open opens the configurations of images, for their build dates.
+	Open newest.Opener
 }
 
 // A Centre is the part of a registry that has sites. It is safe for concurrent use.
@@ -66,6 +69,9 @@ type Centre struct {
 	scopes    scopes
 	lost      *sites.Revisions     // that sites have sent during a hold
 	viewed    atomic.Pointer[view] // the last one; nil before the first
+
+	dates *newest.Dates
+	retry atomic.Bool // a build date was unreadable, so the next look must not wait for a change
 
 	directories lru.Cache[digest.Digest, struct{}] // see [withoutFiles]
 
@@ -86,7 +92,7 @@ type Centre struct {
 func New(cfg Config) *Centre {
 	return &Centre{
 		Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind),
-		lost: sites.NewRevisions(cfg.Meta, lostKind), scopes: newScopes(),
+		lost: sites.NewRevisions(cfg.Meta, lostKind), scopes: newScopes(), dates: newest.NewDates(cfg.Meta.DB, cfg.Open),
 		directories: lru.New[digest.Digest, struct{}](directoriesMax),
 	}
 }
@@ -103,11 +109,14 @@ func (c *Centre) Lead(ctx context.Context) error {
 		}
 	})
 	for pause := lookPause; wait.For(ctx, pause); {
+		c.allowRetry()
 		changed, began := c.Meta.Changed(), time.Now()
 		err := c.resolveAll(ctx)
 		pause = min(max(lookPause, lookShare*time.Since(began)), lookPauseMax)
 		if err != nil && ctx.Err() == nil {
 			c.Log.WarnContext(ctx, "cannot update the rollouts", "err", err)
+		}
+		if err != nil || c.retry.Load() {
 			pause = max(pause, 5*saveEvery)
 			continue
 		}

@@ -38,11 +38,16 @@ func (w world) setRollout(name, spec string) {
 }
 
 // release pushes images one after the other, and returns the last one. Each word is [REPOSITORY:]TAG[,TAG].
-func (w world) release(words string) (d digest.Digest) {
+func (w world) release(words string) digest.Digest {
+	w.t.Helper()
+	return w.releaseAs("ann", words)
+}
+
+func (w world) releaseAs(actor, words string) (d digest.Digest) {
 	w.t.Helper()
 	for word := range strings.FieldsSeq(words) {
 		now := <-time.After(time.Second)
-		m := meta.PutManifest{Repo: "app", MediaType: ocispec.MediaTypeImageIndex}
+		m := meta.PutManifest{Repo: "app", MediaType: ocispec.MediaTypeImageIndex, Actor: actor}
 		if repo, tags, named := strings.Cut(word, ":"); named {
 			m.Repo, word = meta.RepoName(repo), tags
 		}

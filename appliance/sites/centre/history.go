@@ -30,6 +30,10 @@ type history struct {
 	Problem string `json:"problem,omitempty"`
 	// Pending is the revision that waits for a resume.
 	Pending digest.Digest `json:"pending,omitempty"`
+	// Warning says why the present revision may not have the newest images.
+	Warning string `json:"warning,omitempty"`
+	// ByAge is set once the rollout orders imported tags by their age. A leader of release 1.2.0 drops the field.
+	ByAge bool `json:"byAge,omitempty"`
 }
 
 // An entry stands for all revisions that differ only in their attachments. Users see it as one revision.

@@ -7,12 +7,14 @@ import (
 
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
-// candidates are the tags of one repository that match an entry of spec.images. Each list has the last pushed first.
+// candidates are the tags of one repository that match an entry of spec.images. Each list has the newest first.
 type candidates struct {
-	spec    resource.RolloutImages
-	present map[sites.Name]digest.Digest // the tags of the present revision
+	spec      resource.RolloutImages
+	present   map[sites.Name]digest.Digest // the tags of the present revision
+	unordered map[meta.Tag]bool            // the imported tags whose age is unknown
 
 	good       []sites.Image
 	unreplaced []sites.Image // withdrawn; they stay in the revision if no good image needs their places

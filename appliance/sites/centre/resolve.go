@@ -99,7 +99,7 @@ func (c *Centre) sweep(ctx context.Context) error {
 // c.changing.
 func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest) error {
 	h := r.history
-	h.Pending = ""
+	h.Pending, h.Warning = "", ""
 	err := c.enterPin(r, &h)
 	before := h
 	if err == nil && !r.Spec.Paused {
@@ -142,7 +142,7 @@ func (c *Centre) deleted(r *rollout) stall {
 
 // advance updates h to the revision that the rollout selects. It returns a stall if the update must wait.
 func (c *Centre) advance(ctx context.Context, r *rollout, h *history, accepted digest.Digest) error {
-	s, err := c.selection(r)
+	s, err := c.selection(r, c.byAge(ctx))
 	if err != nil {
 		return err
 	}
@@ -154,9 +154,16 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *history, accepted d
 	if err != nil {
 		return err
 	}
+	upgrade, err := c.describeUpgrade(r, images)
+	if err != nil {
+		return err
+	}
 	d := digest.FromBytes(doc)
-	if loss := cmp.Or(r.describeLargeRemoval(images), s.describeDisplaced()); loss != "" && d != accepted {
+	if loss := cmp.Or(upgrade, r.describeLargeRemoval(images), s.describeDisplaced()); loss != "" && d != accepted {
 		h.Pending = d
+		if upgrade != "" { // no user has caused this, so the status must show it
+			h.Warning = upgrade + resumeAdvice + r.Name
+		}
 		return stall{api.StateWaiting, loss + resumeAdvice + r.Name}
 	}
 	if err := c.revisions.Put(ctx, doc); errors.Is(err, meta.ErrName) {
@@ -168,6 +175,8 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *history, accepted d
 	if !r.pinned() {
 		h.putFirst(entry{Revision: d, Content: content, Created: c.Now()}, r.content)
 	}
+	h.Warning = s.warning
+	h.ByAge = h.ByAge || !r.pinned() || h.present() == ""
 	h.serve(d, content, r.content)
 	h.Unreplaced = nil
 	for _, i := range images {

@@ -54,7 +54,7 @@ func (t *table) status(r *rollout, all listed, details bool) api.RolloutStatus {
 	rows := t.rows(all, r.Selects, r)
 	s := api.RolloutStatus{
 		Name: r.Name, Revision: r.history.present(), Images: len(r.images), Sites: len(rows), States: map[string]int{},
-		Pinned: r.Spec.Revision, Paused: r.Spec.Paused, Pending: r.history.Pending,
+		Pinned: r.Spec.Revision, Paused: r.Spec.Paused, Pending: r.history.Pending, Warning: r.history.Warning,
 	}
 	for _, i := range r.images {
 		s.Bytes += i.Size

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -15,6 +16,7 @@ import (
 type selection struct {
 	images    []sites.Image // sorted by name
 	displaced []sites.Image // highest versions of the present revision that an entry has lost to other tags
+	warning   string        // see [candidates.describeUnordered]
 }
 
 func byName(a, b sites.Image) int {
@@ -32,7 +34,7 @@ func (s selection) describeDisplaced() string {
 }
 
 // selection returns the images of the pin, or those that spec.images selects now. It may return a stall.
-func (c *Centre) selection(r *rollout) (s selection, err error) {
+func (c *Centre) selection(r *rollout, order ordering) (s selection, err error) {
 	if r.pinned() {
 		s.images, err = c.pinnable(r, r.Spec.Revision)
 		return s, err
@@ -44,11 +46,13 @@ func (c *Centre) selection(r *rollout) (s selection, err error) {
 		}
 		before := len(s.images)
 		for _, repo := range repos {
-			tags, err := c.candidates(r, repo, n)
+			tags, err := c.candidates(r, repo, n, order)
 			if err != nil {
 				return s, err
 			}
+			first := len(s.images)
 			tags.addTo(&s)
+			s.warning = cmp.Or(s.warning, tags.describeUnordered(s.images[first:]))
 		}
 		if len(s.images) == before {
 			return s, degraded("spec.images[%d] matches no tag of %s; push one, or run skerry rollout edit %s",
@@ -87,42 +91,55 @@ func (c *Centre) repositories(spec resource.RolloutImages) (all []meta.RepoName,
 	}
 }
 
-// tagged returns the tags of a repository that fit, the last pushed first. Signatures are left out, because they come
+// tagged returns the tags of a repository that fit, the last written first. Signatures are left out, because they come
 // with their images.
-func (c *Centre) tagged(repo meta.RepoName, fits func(string) bool) (all []sites.Image, err error) {
-	var uses []meta.ImageUse
+func (c *Centre) tagged(repo meta.RepoName, fits func(string) bool) (all []newest.Tag, err error) {
+	var names []meta.Tag
 	err = c.Meta.EachTag(repo, "", meta.Wanted{}, func(u meta.ImageUse) bool {
 		if u.Tag.AttachedTo() == "" && fits(string(u.Tag)) {
-			uses = append(uses, u)
+			names = append(names, u.Tag)
 		}
 		return true
 	})
 	if err != nil && !meta.Absent(err) {
 		return nil, err
 	}
-	slices.SortFunc(uses, func(a, b meta.ImageUse) int {
-		return cmp.Or(b.Pushed.Compare(a.Pushed), cmp.Compare(b.Tag, a.Tag))
-	})
-	for _, u := range uses {
-		if tag, err := c.Meta.ResolveTag(repo, u.Tag); err == nil {
-			all = append(all, sites.Image{Repository: repo, Tag: u.Tag, Digest: tag.Digest})
+	for _, name := range names {
+		if tag, err := c.Meta.ResolveTag(repo, name); err == nil {
+			all = append(all, newest.Tag{Name: name, Digest: tag.Digest, Written: tag.Time, Actor: tag.Actor})
 		} else if !meta.Absent(err) {
 			return nil, err
 		}
 	}
+	slices.SortFunc(all, func(a, b newest.Tag) int {
+		return cmp.Or(b.Written.Compare(a.Written), cmp.Compare(b.Name, a.Name))
+	})
 	return all, nil
 }
 
+// usesPushOrder reports whether the order of pushes decides which of the tags an entry selects.
+func usesPushOrder(spec resource.RolloutImages, tags []newest.Tag) bool {
+	if spec.Newest == 0 || spec.Order == resource.OrderVersion {
+		return false
+	}
+	noVersion := func(t newest.Tag) bool { return len(resource.ByVersion([]string{string(t.Name)})) == 0 }
+	return spec.Order == resource.OrderPushed || slices.ContainsFunc(tags, noVersion)
+}
+
 // candidates returns the tags of a repository from which spec.images[n] chooses.
-func (c *Centre) candidates(r *rollout, repo meta.RepoName, n int) (*candidates, error) {
+func (c *Centre) candidates(r *rollout, repo meta.RepoName, n int, order ordering) (*candidates, error) {
 	all := &candidates{spec: r.Spec.Images[n], present: r.tags}
-	images, err := c.tagged(repo, func(tag string) bool {
+	tags, err := c.tagged(repo, func(tag string) bool {
 		return r.Fits[n](tag) && (all.spec.Order != resource.OrderVersion || resource.IsVersion(tag))
 	})
+	if err == nil && usesPushOrder(all.spec, tags) {
+		tags, all.unordered, err = order(repo, tags)
+	}
 	if err != nil {
 		return nil, err
 	}
-	for _, i := range images {
+	for _, t := range tags {
+		i := sites.Image{Repository: repo, Tag: t.Name, Digest: t.Digest}
 		if !r.banned.has(i) {
 			all.good = append(all.good, i)
 		} else if err := c.addWithdrawn(all, r, i); err != nil {

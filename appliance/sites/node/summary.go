@@ -45,6 +45,9 @@ func (s *Sites) Summary(ctx context.Context) *api.SitesSummary {
 		if r.State == api.StateDegraded {
 			sum.Degraded = append(sum.Degraded, r)
 		}
+		if r.Warning != "" {
+			sum.Warned = append(sum.Warned, r)
+		}
 	}
 	return sum
 }

@@ -21,7 +21,8 @@ const scrubLate = time.Hour
 type results struct {
 	collect, prune, retain, scrub result
 
-	scrubbed atomic.Pointer[time.Time] // when the last scrub ended; nil until scrubLoop has read that
+	scrubbed         atomic.Pointer[time.Time] // when the last scrub ended; nil until scrubLoop has read that
+	retentionWarning atomic.Pointer[string]    // of the last run or preview; nil before the first
 }
 
 // A result is the error of a task's last run.
@@ -60,6 +61,9 @@ func (r *results) scrubbedAt(at time.Time) {
 // Retained records the result of applying the retention rules, for [Collector.Problems].
 func (g *Collector) Retained(err error) { g.results.retain.ended(false, &err) }
 
+// RetentionWarned records the warning of a retention run or of its preview. "" clears it.
+func (g *Collector) RetentionWarned(warning string) { g.results.retentionWarning.Store(&warning) }
+
 // Problems returns the tasks that have failed. It omits those that this node does not schedule, because no later run
 // would clear them.
 func (g *Collector) Problems() (all []problem.Problem) {
@@ -73,6 +77,9 @@ func (g *Collector) Problems() (all []problem.Problem) {
 		all = append(all, problem.RetentionFails.New(err.Error()))
 	case leading && len(rules) > 0:
 		all = append(all, r.retain.problems(problem.RetentionFails, "skerry prune --retention")...)
+		if warning := r.retentionWarning.Load(); warning != nil {
+			all = append(all, problem.RetentionUnordered.If(*warning)...)
+		}
 	}
 	return append(all, g.scrubProblems()...)
 }

@@ -66,6 +66,7 @@ func startNode(t *testing.T) *node {
 	var anyCluster struct{ objects.Kubernetes } // the default pruner runs only with one
 	o := objects.New(objects.Config{Meta: n.store, Kubernetes: anyCluster})
 	kept := &keep.List{Kubernetes: n, Rollouts: n, GraphData: o.GraphData, ScanDatabase: o.ScanDatabase}
+	kept.Mirrors = keep.Mirrors{Meta: n.store, Effective: o.Effective}
 	kept.Components = func(keep.Search) keep.Guard {
 		return func(context.Context) (meta.InUse, error) { return nil, nil }
 	}

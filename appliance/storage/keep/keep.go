@@ -9,7 +9,8 @@
 //	delete by client      kept, as last known     -                 -                   -
 //
 // Components are the images that an OpenShift release or an operator catalog in this registry lists. The database of
-// the Scanner is kept like the graph data.
+// the Scanner is kept like the graph data. Retention also keeps the tags that [Mirrors] selects. The pruner deletes no
+// tags, and eviction skips mirrored repositories.
 //
 // If a source fails, the result is an error, and never a shorter list. A nil [meta.InUse] names no image.
 //
@@ -31,6 +32,7 @@ import (
 type List struct {
 	Kubernetes Kubernetes
 	Rollouts   Rollouts
+	Mirrors    Mirrors
 	// GraphData returns the image that the UpdateGraph names. The results may be empty.
 	GraphData func() (meta.RepoName, digest.Digest, error)
 	// ScanDatabase returns the image that the Scanner names. The results may be empty.
@@ -91,7 +93,7 @@ func (l *List) FromEviction(ctx context.Context) (meta.InUse, error) {
 }
 
 // FromRetention returns the Guard for one run of the retention rules. The caller must also keep the tags of GraphData
-// and ScanDatabase.
+// and ScanDatabase, and those that Mirrors selects.
 func (l *List) FromRetention(young time.Duration) Guard {
 	guard := l.WithComponents(l.Kubernetes.RetentionGuard(young), Search{})
 	return func(ctx context.Context) (meta.InUse, error) {

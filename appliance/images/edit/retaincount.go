@@ -1,0 +1,75 @@
+package edit
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/images/newest"
+	"skerry.dev/skerry/meta"
+)
+
+// amongNewest returns the tags of one repository that a count keeps, each with the reason. These are the last written
+// tags, the last pushed tags, and the newest of the arrived tags (ADR 132). It sorts tags, the last written first.
+func (n *retention) amongNewest(ctx context.Context, tags []candidate, count int) (map[meta.Tag]string, error) {
+	arrival := func(c candidate) bool { return auth.Arrived(c.push.Actor) && !c.push.Restored }
+	if count == 0 || !slices.ContainsFunc(tags, arrival) {
+		return lastWritten(tags, count, fmt.Sprintf("among the newest %d", count)), nil
+	}
+	reasons := lastWritten(tags, count, fmt.Sprintf("among the last %d that were imported or pushed", count))
+	var pushed []candidate
+	var arrived []newest.Tag
+	for _, c := range tags {
+		switch {
+		case !arrival(c):
+			pushed = append(pushed, c)
+		case c.isSignature():
+			reasons[c.Tag] = "an imported signature whose image may be in another repository"
+		default:
+			arrived = append(arrived, newest.Tag{Name: c.Tag, Digest: c.Digest, Written: c.push.Time, Actor: c.push.Actor})
+		}
+	}
+	maps.Copy(reasons, lastWritten(pushed, count, fmt.Sprintf("among the last %d pushes", count)))
+	kept, err := n.dates.Keep(ctx, tags[0].Repository, arrived, count)
+	for tag, reason := range kept {
+		if reason != newest.Unordered || reasons[tag] == "" { // no warning about a tag that stays anyway
+			reasons[tag] = reason
+		}
+	}
+	return reasons, err
+}
+
+// lastWritten sorts tags, the last written first, and gives the first count of them the reason.
+func lastWritten(tags []candidate, count int, reason string) map[meta.Tag]string {
+	reasons := map[meta.Tag]string{}
+	for _, t := range firstBy(tags, count, func(p meta.LastPush) time.Time { return p.Perhaps }) {
+		reasons[t] = "its image was pushed again, so it may be " + reason
+	}
+	for _, t := range firstBy(tags, count, func(p meta.LastPush) time.Time { return p.Time }) {
+		reasons[t] = reason
+	}
+	return reasons
+}
+
+// firstBy sorts tags by a time, the latest first, and returns the first count. Restored tags take no place. Signatures
+// without their image have places of their own, so that they push out no image.
+func firstBy(tags []candidate, count int, by func(meta.LastPush) time.Time) (first []meta.Tag) {
+	slices.SortFunc(tags, func(a, b candidate) int {
+		return cmp.Or(by(b.push).Compare(by(a.push)), b.push.Moved.Compare(a.push.Moved),
+			cmp.Compare(b.push.Image, a.push.Image), len(b.Tag)-len(a.Tag), cmp.Compare(b.Tag, a.Tag))
+	})
+	taken := map[bool]int{}
+	for _, c := range tags {
+		if signature := c.isSignature(); !c.push.Restored && taken[signature] < count {
+			first = append(first, c.Tag)
+			taken[signature]++
+		}
+	}
+	return first
+}
+
+func (c candidate) isSignature() bool { return c.Tag.About(c.Digest) != "" }

@@ -1,0 +1,9 @@
+package keep
+
+import (
+	"testing"
+
+	"skerry.dev/skerry/meta/record/recordtest"
+)
+
+func TestRecordsAreFrozen(t *testing.T) { recordtest.Frozen(t, selectionKind) }
