@@ -21,8 +21,8 @@ import (
 //	modelready_test.go     a site that is Ready can serve its images, and each site gets Ready in the end
 //	modelremoval_test.go   each removal at a site has a rule (I11)
 var (
-	firstSeed = flag.Uint64("seed", 1, "the first seed of TestModel")
-	seeds     = flag.Uint64("seeds", defaultSeeds(), "the number of seeds of TestModel")
+	firstSeed = flag.Uint64("seed", 1, "the first seed of a model")
+	seeds     = flag.Uint64("seeds", 0, "the number of seeds of a model; 0 means its default")
 )
 
 const (
@@ -33,22 +33,31 @@ const (
 	shards = 4
 )
 
-func defaultSeeds() uint64 {
-	info, ok := debug.ReadBuildInfo()
-	if ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		return shards
-	}
-	return 200
+// A suite is a model whose steps have the type S.
+type suite[S any] struct {
+	target string // of make
+	seeds  uint64 // by default
+	draw   func(seed uint64) []S
+	play   func(*testing.T, []S) *verdict
 }
 
-func TestModel(t *testing.T) {
+var sitesModel = suite[step]{target: "sites-model", seeds: 200, draw: draw, play: play}
+
+func TestModel(t *testing.T) { sitesModel.run(t) }
+
+func (s suite[S]) run(t *testing.T) {
+	info, ok := debug.ReadBuildInfo()
+	if ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		s.seeds = shards
+	}
+	end := *firstSeed + cmp.Or(*seeds, s.seeds)
 	var failures atomic.Int64
 	for shard := range uint64(shards) {
 		t.Run(fmt.Sprint(shard), func(t *testing.T) {
 			t.Parallel()
 			var reports []string // are kept back, because a bubble does not return in a test that has failed
-			for seed := *firstSeed + shard; seed < *firstSeed+*seeds && failures.Load() < failuresMax; seed += shards {
-				if report := trySeed(t, seed); report != "" {
+			for seed := *firstSeed + shard; seed < end && failures.Load() < failuresMax; seed += shards {
+				if report := s.trySeed(t, seed); report != "" {
 					failures.Add(1)
 					reports = append(reports, report)
 				}
@@ -62,28 +71,28 @@ func TestModel(t *testing.T) {
 
 // With this seed, the centre reads a report from before a restart of the site, with the counter of the last one.
 func TestAnOldDiskIsNoSecondRegistry(t *testing.T) {
-	if report := trySeed(t, 11185); report != "" {
+	if report := sitesModel.trySeed(t, 11185); report != "" {
 		t.Error(report)
 	}
 }
 
 // trySeed describes the violation that a seed leads to, or returns "".
-func trySeed(t *testing.T, seed uint64) string {
-	repeat := fmt.Sprintf("make sites-model SEED=%d SEEDS=1", seed)
+func (s suite[S]) trySeed(t *testing.T, seed uint64) string {
+	repeat := fmt.Sprintf("make %s SEED=%d SEEDS=1", s.target, seed)
 	defer func() {
 		if t.Failed() {
 			t.Log(repeat)
 		}
 	}()
-	steps := draw(seed)
-	v := play(t, steps)
+	steps := s.draw(seed)
+	v := s.play(t, steps)
 	if *seeds == 1 {
 		t.Log(strings.Join(v.trace, "\n"))
 	}
 	if v.kind == "" {
 		return ""
 	}
-	v = shrink(t, steps, v)
+	v = s.shrink(t, steps, v)
 	return fmt.Sprintf("seed %d: %s\n\t%s\n%s", seed, v.text, strings.Join(v.trace, "\n\t"), repeat)
 }
 
@@ -153,11 +162,11 @@ func play(t *testing.T, steps []step) (v *verdict) {
 }
 
 // shrink leaves out steps as long as the same kind of violation remains.
-func shrink(t *testing.T, steps []step, v *verdict) *verdict {
+func (s suite[S]) shrink(t *testing.T, steps []S, v *verdict) *verdict {
 	for _, size := range []int{8, 4, 2, 1, 1} {
 		for at := len(steps) - size; at >= 0; at -= size {
 			fewer := slices.Concat(steps[:at], steps[at+size:])
-			if again := play(t, fewer); again.kind == v.kind {
+			if again := s.play(t, fewer); again.kind == v.kind {
 				steps, v = fewer, again
 			}
 		}

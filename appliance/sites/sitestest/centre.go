@@ -55,6 +55,7 @@ func (c *Centre) start() {
 		Meta: c.Meta, Log: slog.New(slog.DiscardHandler), Now: c.w.Now, Latest: c.w.Now, Apply: c.store,
 		Term:        func(ctx context.Context) (uint64, error) { return 1, c.confirm(ctx) },
 		Fingerprint: func() string { return "" },
+		Open:        c.openFile,
 	})
 	c.run(c.Lead)
 }
@@ -74,15 +75,15 @@ func (c *Centre) store(ctx context.Context, doc []byte) error {
 
 // EditSite changes or creates a Site.
 func (c *Centre) EditSite(name string, change func(*resource.SiteObject)) {
-	edit(c, resource.SiteKind, name, change)
+	editObject(c, resource.SiteKind, name, change)
 }
 
 // EditRollout changes or creates a Rollout.
 func (c *Centre) EditRollout(name string, change func(*resource.RolloutSpec)) {
-	edit(c, resource.RolloutKind, name, func(o *resource.RolloutObject) { change(&o.Spec) })
+	editObject(c, resource.RolloutKind, name, func(o *resource.RolloutObject) { change(&o.Spec) })
 }
 
-func edit[T any](c *Centre, kind, name string, change func(*T)) {
+func editObject[T any](c *Centre, kind, name string, change func(*T)) {
 	stored, err := c.Meta.Resource(kind, "", name)
 	if meta.Absent(err) {
 		c.objects++

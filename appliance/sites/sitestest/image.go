@@ -3,6 +3,7 @@ package sitestest
 import (
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -25,11 +26,35 @@ func NewImage(name string, layers ...[]byte) Image {
 
 // NewIndex returns an index of two such images, for linux/amd64 and linux/arm64.
 func NewIndex(name string, layers ...[]byte) Image {
+	return newIndex(func(arch string) Image { return NewImage(name+" "+arch, layers...) })
+}
+
+// NewBuild returns an image with a build date, or an index of two such images. All builds share one layer.
+func NewBuild(name string, created time.Time, index bool) Image {
+	build := func(arch string) Image {
+		config := fmt.Appendf(nil, `{"author":%q,"architecture":%q,"created":%q}`, name, arch, created.Format(time.RFC3339))
+		return withConfig(config, ocispec.MediaTypeImageLayer, nil, []byte("base"))
+	}
+	if index {
+		return newIndex(build)
+	}
+	return build("amd64")
+}
+
+// Platforms returns the entries of an index, or else the image itself.
+func (i Image) Platforms() []Image {
+	if i.Entries != nil {
+		return i.Entries
+	}
+	return []Image{i}
+}
+
+func newIndex(build func(arch string) Image) Image {
 	index := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex}
 	index.SchemaVersion = 2
 	var i Image
 	for _, arch := range []string{"amd64", "arm64"} {
-		entry := NewImage(name+" "+arch, layers...)
+		entry := build(arch)
 		entry.Platform = &ocispec.Platform{OS: "linux", Architecture: arch}
 		i.Entries = append(i.Entries, entry)
 		index.Manifests = append(index.Manifests, entry.Descriptor)
@@ -49,7 +74,10 @@ func (i Image) Signature(name string) (Image, meta.Tag) {
 }
 
 func newImage(name, layerType string, subject *ocispec.Descriptor, layers ...[]byte) Image {
-	config := fmt.Appendf(nil, `{"author":%q}`, name)
+	return withConfig(fmt.Appendf(nil, `{"author":%q}`, name), layerType, subject, layers...)
+}
+
+func withConfig(config []byte, layerType string, subject *ocispec.Descriptor, layers ...[]byte) Image {
 	m := ocispec.Manifest{
 		MediaType: ocispec.MediaTypeImageManifest, Subject: subject, Config: describe(ocispec.MediaTypeImageConfig, config),
 	}

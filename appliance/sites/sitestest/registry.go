@@ -1,9 +1,11 @@
 package sitestest
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 
@@ -11,6 +13,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
 
@@ -52,6 +55,29 @@ func (r *Registry) file(d digest.Digest) []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.blobs[d]
+}
+
+// An openedFile is a blob in memory.
+type openedFile struct {
+	io.ReadSeeker
+	io.Closer
+}
+
+func (r *Registry) openFile(_ context.Context, d digest.Digest) (io.ReadSeekCloser, error) {
+	content := r.file(d)
+	if content == nil {
+		return nil, blobstore.ErrNotFound
+	}
+	return openedFile{bytes.NewReader(content), io.NopCloser(nil)}, nil
+}
+
+// HasConfig reports whether a repository stores the manifest and the configuration of an image.
+func (r *Registry) HasConfig(repo meta.RepoName, i Image) bool {
+	if _, _, err := r.Meta.StatManifest(repo, i.Digest); err != nil {
+		return false
+	}
+	_, err := r.blob(repo, digest.FromBytes(i.Blobs[0]))
+	return err == nil
 }
 
 func (r *Registry) writeFile(d digest.Digest, content []byte) error {
@@ -161,6 +187,11 @@ func (r *Registry) Collect(ctx context.Context, c meta.Collect) error {
 	if _, err := r.Meta.Collect(ctx, c); err != nil {
 		return err
 	}
+	return r.sweep()
+}
+
+// sweep removes the files of collected and evicted blobs.
+func (r *Registry) sweep() error {
 	for d := range r.Backup().blobs {
 		copies, err := r.Meta.Copies(d)
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"path"
@@ -21,7 +22,7 @@ import (
 // listMax is more than any list of tags or referrers in a test.
 const listMax = 1000
 
-// v2 serves the part of /v2/ that bundles need.
+// v2 serves the part of /v2/ that bundles, imports and copies need.
 type v2 struct{ *Registry }
 
 // RoundTrip implements [http.RoundTripper].
@@ -46,6 +47,19 @@ func (v v2) RoundTrip(r *http.Request) (*http.Response, error) {
 	w.Header().Set("Content-Type", mediaType)
 	w.Header().Set("Docker-Content-Digest", digest.FromBytes(content).String())
 	return respond(w, r, http.StatusOK, content, err), nil
+}
+
+// ServeHTTP implements [http.Handler].
+func (v v2) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	response, err := v.RoundTrip(r)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	defer response.Body.Close()
+	maps.Copy(w.Header(), response.Header)
+	w.WriteHeader(response.StatusCode)
+	_, _ = io.Copy(w, response.Body) // both ends are in memory
 }
 
 func (v v2) read(repo meta.RepoName, kind, name string) (mediaType string, content []byte, err error) {

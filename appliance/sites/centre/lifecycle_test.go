@@ -1,0 +1,209 @@
+package centre_test
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/appliance/sites/sitestest"
+	"skerry.dev/skerry/meta"
+)
+
+// TestLifecycle mixes all writers of tags with all jobs that delete, at a centre with an upstream and a site.
+// lifecyclesteps_test.go has the operations. The other files check these properties:
+//
+//  1. Retention keeps the current release, unless its name and its date mislead.
+//  2. Rollouts select the highest tag of an imported series, in any order of arrival.
+//  3. Retention deletes nothing that release 1.2.0 keeps, and everything that no rule keeps.
+//  4. No arrival makes retention delete the last pushes.
+//  5. Immutable tags never change. Used, mirrored and pinned images survive the jobs.
+//  6. Every removal has a rule of an administrator, or evicts cached content.
+//  7. Complete images that stay keep their parts and signatures.
+//  8. Without new input, downloads and deletions stop.
+//  9. An undisturbed run equals its preview.
+func TestLifecycle(t *testing.T) {
+	suite[action]{target: "lifecycle-model", seeds: 60, draw: drawActions, play: playActions}.run(t)
+}
+
+const (
+	ownRepo    meta.RepoName = "team/app" // also the repository at the upstream
+	cachedRepo meta.RepoName = sitestest.UpstreamName + "/" + ownRepo
+
+	buildsPerSeed = 6
+	day           = 24 * time.Hour
+)
+
+// A build is an image with the facts that the registry must conclude from its tag and its configuration.
+type build struct {
+	sitestest.Image
+	tag    meta.Tag
+	series string // "" if the tag has none
+	number int    // within the series
+	date   time.Time
+}
+
+// drawBuilds returns images in their true order. Their numbers pass from one digit to two.
+func drawBuilds(seed uint64) []build {
+	random := rand.New(rand.NewPCG(seed, 1))
+	// style returns the same variant for all builds, except in the seeds that mix the variants.
+	style := func(variants ...string) func() string {
+		if at := random.IntN(len(variants) + 1); at < len(variants) {
+			variants = variants[at : at+1]
+		}
+		return func() string { return variants[random.IntN(len(variants))] }
+	}
+	series := style("build-%d", "1.%d.0", "", "", "countdown-%d")
+	dates := style("honest", "honest", "zero", "equal", "false", "future")
+	builds := make([]build, buildsPerSeed)
+	for n := range builds {
+		b := build{series: series(), number: 7 + n}
+		if b.series == "countdown-%d" {
+			b.number = 12 - n
+		}
+		b.tag = meta.Tag(fmt.Sprintf("f%06x", random.IntN(1<<24)))
+		if b.series != "" {
+			b.tag = meta.Tag(fmt.Sprintf(b.series, b.number))
+		}
+		first := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
+		b.date = map[string]time.Time{
+			"honest": first.AddDate(0, 0, n), "zero": time.Unix(0, 0).UTC(), "equal": first,
+			"false": first.AddDate(0, 0, random.IntN(9)), "future": first.AddDate(100, 0, -n),
+		}[dates()]
+		b.Image = sitestest.NewBuild(string(b.tag), b.date, random.IntN(6) == 0)
+		builds[n] = b
+	}
+	return builds
+}
+
+// An action is a step of the lifecycle model.
+type action struct {
+	step
+	run  func(*lifecycle, step)
+	seed uint64 // of the builds
+}
+
+// drawActions returns the steps of a seed. One seed in three has a site, because a site takes much time.
+func drawActions(seed uint64) []action {
+	random := rand.New(rand.NewPCG(seed, 0))
+	var urn []func(*lifecycle, step)
+	for _, o := range lifecycleOperations {
+		if o.always || random.IntN(2) == 0 {
+			urn = append(urn, slices.Repeat([]func(*lifecycle, step){o.do}, o.weight)...)
+		}
+	}
+	actions := make([]action, stepsPerSeed)
+	for n := range actions {
+		s := step{image: random.IntN(buildsPerSeed), n: random.IntN(1 << 20)}
+		if seed%3 == 0 && n > 2 && random.IntN(2) == 0 {
+			s.site = "shop"
+		}
+		actions[n] = action{s, urn[random.IntN(len(urn))], seed}
+	}
+	actions[0].run = (*lifecycle).setPolicy
+	actions[1].run = (*lifecycle).importMany
+	if seed%3 != 1 {
+		actions[2].run = (*lifecycle).applyRollout
+	}
+	return actions
+}
+
+func playActions(t *testing.T, actions []action) (v *verdict) {
+	if len(actions) == 0 {
+		return new(verdict)
+	}
+	sitestest.Run(t, func(w *sitestest.World) {
+		w.Skip(25 * 365 * day) // fake time begins in 2000
+		l := &lifecycle{model: &model{World: w}, builds: drawBuilds(actions[0].seed)}
+		for _, b := range l.builds {
+			l.logf("build %s (%.13s) of %s", b.tag, b.Digest, b.date.Format(time.DateOnly))
+		}
+		l.centre = newPlace("centre", w.Centre.Registry, new(atomic.Pointer[sites.Set]), w.Centre.Protect)
+		l.upstream = l.centre.NewUpstream()
+		for _, a := range actions {
+			if l.violation == nil {
+				a.run(l, a.step)
+				l.checkSelection()
+			}
+		}
+		if l.violation == nil {
+			l.checkRest()
+		}
+		v = cmp.Or(l.violation, &verdict{trace: l.trace})
+	})
+	return v
+}
+
+// A lifecycle is a world with what the test knows about it.
+type lifecycle struct {
+	*model
+	builds   []build
+	centre   *place
+	shop     *place          // nil until a step needs it
+	link     *sitestest.Site // of shop
+	upstream *sitestest.Upstream
+	mirror   mirror
+	ranked   bool // the rollout selects the newest tags
+}
+
+// A mirror is the spec.mirror of the upstream.
+type mirror struct {
+	active, offline bool
+	newest          int        // 0 selects all tags
+	polled          []meta.Tag // the selection at the last poll
+}
+
+// A place is a registry with what the test knows about it.
+type place struct {
+	*sitestest.Jobs
+	name      string
+	pods      *atomic.Pointer[sites.Set]
+	count     int // of the retention rule; 0 without one
+	immutable map[meta.Tag]bool
+	arrived   map[sites.Name]bool // the last write of the tag was not a push
+	now       inventory
+}
+
+func newPlace(name string, r *sitestest.Registry, pods *atomic.Pointer[sites.Set], keep func(*sites.Set) error) *place {
+	pods.Store(new(sites.Set))
+	return &place{
+		Jobs: r.NewJobs(pods, keep), name: name, pods: pods,
+		immutable: map[meta.Tag]bool{}, arrived: map[sites.Name]bool{},
+	}
+}
+
+// at returns the place of a step. A site syncs first.
+func (l *lifecycle) at(s step) *place {
+	if s.site == "" {
+		return l.centre
+	}
+	if l.shop == nil {
+		l.link = l.NewSite(s.site, nil)
+		l.Pass(0)
+		l.shop = newPlace(s.site, l.link.Registry, &l.link.Pods, l.link.Agent.Protect)
+		l.link.Messages.Store(2)
+		l.link.Join(false)
+		l.setCount(l.shop, 1)
+	}
+	l.syncShop()
+	return l.shop
+}
+
+// named returns the build whose own tag this is, or a build without a series.
+func (l *lifecycle) named(tag meta.Tag) build {
+	if at := slices.IndexFunc(l.builds, func(b build) bool { return b.tag == tag }); at >= 0 {
+		return l.builds[at]
+	}
+	return build{}
+}
+
+// position returns the place of an image in the true order, or -1 for a part or a signature.
+func (l *lifecycle) position(d digest.Digest) int {
+	return slices.IndexFunc(l.builds, func(b build) bool { return b.Digest == d })
+}

@@ -1,0 +1,169 @@
+package centre_test
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/appliance/sites/sitestest"
+	"skerry.dev/skerry/meta"
+)
+
+// A fact is a tag with the truth about it. The checks compare facts in pairs, and share no code with the ranking.
+type fact struct {
+	meta.LastPush
+	name     sites.Name
+	arrived  bool
+	position int // in the true order
+	series   string
+	number   int
+	date     time.Time // zero if the registry cannot know it, or must not believe it
+}
+
+// facts returns the tags of all builds, except the restored ones.
+func (l *lifecycle) facts(p *place) (all []fact) {
+	for name, push := range p.now.tags {
+		f := fact{LastPush: push, name: name, arrived: p.arrived[name], position: l.position(push.Digest)}
+		if f.position < 0 || push.Restored {
+			continue
+		}
+		f.series, f.number = l.named(name.Tag).series, l.named(name.Tag).number
+		b := l.builds[f.position]
+		readable := func(i sitestest.Image) bool { return p.HasConfig(name.Repository, i) }
+		if b.date.Year() == 2020 && slices.ContainsFunc(b.Platforms(), readable) {
+			f.date = b.date
+		}
+		all = append(all, f)
+	}
+	slices.SortFunc(all, func(a, b fact) int { return cmp.Compare(a.name.Tag, b.name.Tag) })
+	return all
+}
+
+// A standing has the numbers of tags that are ahead of a tag, by each measure.
+type standing struct {
+	truly, written, pushed, inSeries, byDate int
+}
+
+func (f fact) standingAmong(all []fact) standing {
+	ahead := func(is func(fact) bool) (n int) {
+		for _, other := range all {
+			if other.name.Repository == f.name.Repository && is(other) {
+				n++
+			}
+		}
+		return n
+	}
+	// This is the order of release 1.2.0. It ranks by both times, and keeps the first tags of each ranking.
+	later := func(counts func(fact) bool) int {
+		tie := func(o fact) int {
+			a, b := o.name.Tag, f.name.Tag
+			return cmp.Or(o.Moved.Compare(f.Moved), cmp.Compare(o.Image, f.Image), len(a)-len(b), cmp.Compare(a, b))
+		}
+		return min(ahead(func(o fact) bool { return counts(o) && cmp.Or(o.Time.Compare(f.Time), tie(o)) > 0 }),
+			ahead(func(o fact) bool { return counts(o) && cmp.Or(o.Perhaps.Compare(f.Perhaps), tie(o)) > 0 }))
+	}
+	return standing{
+		truly:    ahead(func(o fact) bool { return o.position > f.position }),
+		written:  later(func(fact) bool { return true }),
+		pushed:   later(func(o fact) bool { return !o.arrived }),
+		inSeries: ahead(func(o fact) bool { return o.arrived && o.series == f.series && o.number > f.number }),
+		byDate:   ahead(func(o fact) bool { return o.arrived && o.date.After(f.date) }),
+	}
+}
+
+// among reports whether a tag counts as one of the newest n, apart from the order of release 1.2.0.
+func (f fact) among(n int, s standing) bool {
+	switch {
+	case !f.arrived:
+		return s.pushed < n
+	case f.series == "" && f.date.IsZero():
+		return true
+	}
+	return f.series != "" && s.inSeries < n || !f.date.IsZero() && s.byDate < n
+}
+
+// retain runs retention, and checks property 9.
+func (l *lifecycle) retain(p *place) {
+	l.logf("%s: run retention", p.name)
+	before, facts := p.now, l.facts(p)
+	var preview, run api.RetentionReport
+	l.observe(p, byRetention, func() {
+		var err error
+		preview, err = p.Editor.Retain(l.request(), api.RetentionRequest{DryRun: true}, "pruner")
+		l.Must(err)
+		run, err = p.Editor.Retain(l.request(), api.RetentionRequest{}, "pruner")
+		l.Must(err)
+	})
+	if !slices.Equal(preview.Images, run.Images) {
+		l.violate("property 9: retention has announced %v, but reports %v", preview.Images, run.Images)
+	}
+	for _, t := range preview.Images {
+		name := sites.Name{Repository: t.Repository, Tag: t.Tag}
+		if _, stays := p.now.tags[name]; stays == t.Delete {
+			l.violate("property 9: the preview was wrong about %s", name)
+		} else if t.Delete && before.tags[name].Restored {
+			l.violate("property 3: retention has deleted the restored tag %s", name)
+		}
+	}
+	l.checkDecisions(p, before, facts)
+}
+
+// checkDecisions checks the properties 1, 3 and 4.
+func (l *lifecycle) checkDecisions(p *place, before inventory, facts []fact) {
+	used, err := p.Keep.FromCollection(l.T.Context())
+	l.Must(err)
+	for _, f := range facts {
+		s := f.standingAmong(facts)
+		needed := p.count == 0 || p.immutable[f.name.Tag] || l.mirrored(before, f.name) ||
+			used.Manifest(f.name.Repository, f.Digest) || used.Tag(f.name.Repository, f.name.Tag)
+		switch _, stays := p.now.tags[f.name]; {
+		case stays && (needed || s.written < p.count || f.among(p.count, s)):
+		case stays:
+			l.violate("property 3: no rule keeps %s, but it stays", f.name)
+		case s.truly == 0 && f.among(1, s):
+			l.violate("property 1: retention has deleted the current release %s", f.name)
+		case s.written < p.count:
+			l.violate("property 3: retention has deleted %s, which release 1.2.0 keeps", f.name)
+		case !f.arrived && s.pushed < p.count:
+			l.violate("property 4: retention has deleted %s, one of the last pushes", f.name)
+		case p.count == 0 || f.among(p.count, s):
+			l.violate("property 6: retention has deleted %s against its rule", f.name)
+		}
+	}
+}
+
+// checkSelection updates the rollout, and checks property 2. Among tags without a series, it checks the dates.
+func (l *lifecycle) checkSelection() {
+	all, err := l.Centre.Rollouts(l.T.Context(), "")
+	l.Must(err)
+	if !l.ranked || all.Rollouts[0].Pinned != "" || all.Rollouts[0].State == api.StateDegraded {
+		return
+	}
+	if all.Rollouts[0].Pending != "" {
+		l.changeRollout(api.RolloutChange{Name: "main"})
+	}
+	sent, err := l.Centre.Sent()
+	l.Must(err)
+	facts := slices.DeleteFunc(l.facts(l.centre), func(f fact) bool {
+		return f.name.Repository != ownRepo || withdraws(all.Withdrawals, sites.Ref{Repository: ownRepo, Digest: f.Digest})
+	})
+	for _, f := range facts {
+		tags := l.centre.now.manifests[sites.Ref{Repository: ownRepo, Digest: f.Digest}].Tags
+		if !f.arrived || len(tags) > 1 || !sent["main"].Tag(ownRepo, f.name.Tag) {
+			continue // a second tag of an image can be selected with the first
+		}
+		at := slices.IndexFunc(facts, func(o fact) bool { return o.supersedes(f) && !sent["main"].Tag(ownRepo, o.name.Tag) })
+		if at >= 0 {
+			l.violate("property 2: the rollout selects %s, but not %s", f.name, facts[at].name)
+		}
+	}
+}
+
+func (f fact) supersedes(other fact) bool {
+	if f.series != "" || other.series != "" {
+		return f.series == other.series && f.number > other.number
+	}
+	return !other.date.IsZero() && f.date.After(other.date)
+}
