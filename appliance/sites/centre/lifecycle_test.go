@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,6 +31,33 @@ import (
 //  9. An undisturbed run equals its preview.
 func TestLifecycle(t *testing.T) {
 	suite[action]{target: "lifecycle-model", seeds: 60, draw: drawActions, play: playActions}.run(t)
+}
+
+// Few seeds have these sequences.
+func TestRareLifecycles(t *testing.T) {
+	seed := uint64(0) // one whose builds are all versions with the date 0
+	for slices.ContainsFunc(drawBuilds(seed), func(b build) bool { return b.series != "1.%d.0" || b.date.Unix() != 0 }) {
+		seed++
+	}
+	for name, run := range map[string]func(*lifecycle, step){
+		"the upstream deletes the highest mirrored versions": func(l *lifecycle, _ step) {
+			l.setCount(l.centre, 1)
+			l.setMirror(step{n: 2}) // the newest 2
+			for _, image := range []int{4, 5, 0, 1, 4, 5} {
+				l.changeUpstream(step{image: image})
+			}
+		},
+		"a pod uses a cached image": func(l *lifecycle, s step) {
+			l.pullThrough(s)
+			l.runPod(s)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if v := playActions(t, []action{{run: run, seed: seed}}); v.kind != "" {
+				t.Errorf("%s\n\t%s", v.text, strings.Join(v.trace, "\n\t"))
+			}
+		})
+	}
 }
 
 const (
