@@ -31,6 +31,14 @@ func retention(w *tour) {
 	w.await(pull(w.ann, "team/web:build-2"))
 	w.await(pull(w.ann, "team/web:small"))
 	w.notified("dev.skerry.delete team/web:build-1 ")
+
+	for n := 1; n <= 12; n++ { // an import takes build-10 before build-2
+		w.await(push(w.upstream, fmt.Sprint("base/moved:build-", n)))
+	}
+	w.run("skerry import --tags '*' " + w.upstreamAddr + "/base/moved team/moved")
+	w.says(0, "imported, and among the highest 10", "skerry prune --retention")
+	w.rejected(http.StatusNotFound, "", pull(w.ann, "team/moved:build-1"))
+	w.await(pull(w.ann, "team/moved:build-10"))
 }
 
 func files(w *tour) {
