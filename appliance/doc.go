@@ -17,7 +17,7 @@
 //	openshift/   releases and updates           release · updates · ready
 //	mirror/      images of other registries     cache · importer · setup · delta
 //	kubernetes/  the cluster around Skerry      api
-//	images/      what the registry holds        catalog · edit · whole · webhook
+//	images/      what the registry holds        catalog · edit · newest · whole · webhook
 //	access/      who may do what, the audit     admission · directory
 //	storage/     blobs on disks or in a bucket  replicate · gc · keep · backup
 //	objects/     the configuration that all nodes share
@@ -69,6 +69,7 @@
 //
 //	admission     the decision whether an image may come in, by the image policy
 //	applied       of a log entry: this node has changed its metadata accordingly
+//	arrived       of a tag: imported, mirrored, cached, loaded or rolled out, and not pushed
 //	bucket        storage in an object store, which has the blobs instead of the disks
 //	cache         a repository that serves a repository of an upstream, and keeps what was pulled
 //	committed     of a log entry: a quorum has it on its disks
