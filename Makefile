@@ -27,8 +27,8 @@ NODES   ?= 3
 FAULT   ?=
 # make corruption: the faults for each kind of file. make lost-state: those of the database.
 FAULTS  ?= 2000
-# make sites-model: how many seeds, from SEED on.
-SEEDS   ?= 20000
+# make sites-model and lifecycle-model: how many seeds, from SEED on.
+SEEDS   ?=
 # JSON=-json makes the test targets report events, which test/tally counts.
 JSON    ?=
 # The stages of make test, and the rest of make test-all. Of those joined by +, two run at once: some compute, and
@@ -355,7 +355,10 @@ identities: build ## the manual's OIDC examples with Dex and podman, and keyless
 	$(TAGGED),identities ./test/identities ./appliance/trust
 
 sites-model: ## random changes and faults at a centre and three sites, in fake time (SEED, SEEDS); make unit runs 200 seeds
-	$(HEAP) $(TEST) -v -run 'TestModel$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(SEEDS)
+	$(HEAP) $(TEST) -v -run 'TestModel$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),20000)
+
+lifecycle-model: ## all writers of tags with all jobs that delete (SEED, SEEDS); make unit runs 60 of these 5,000 seeds
+	$(HEAP) $(TEST) -v -run 'TestLifecycle$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),5000)
 
 streams-model: ## random pushes, oc operations, new owners and outages with image streams (SEED); make unit runs 4 of these 1,000 seeds
 	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./kube/imagestream -args -seed $(or $(SEED),1) -seeds 1000
