@@ -98,6 +98,10 @@ func TestANodeThatWasRemovedWhileRunningIsFencedUntilItRejoins(t *testing.T) {
 	f.wantFenced("was removed", "NodeRemoved")
 
 	f.stop()
+	err := cluster.Recover(t.Context(), f.cfg.Data, quiet(), func(cluster.Remainder) error { return nil })
+	if err != nil && !strings.Contains(err.Error(), "skerry backup create") { // it succeeds if the log lacks the removal
+		t.Errorf("the recovery fails without a remedy: %v", err)
+	}
 	f.remove(".")
 	f.open()
 	f.awaitPublic("/readyz/writes", http.StatusOK)

@@ -18,6 +18,9 @@ import (
 var errNothingToRecover = errors.New("this node is the only one of its registry already: " +
 	"start it with skerry serve; there is nothing to recover")
 
+var errRecoverRemoved = errors.New("this node was removed from its cluster, and cannot continue it; to keep its " +
+	"data, start it, run skerry backup create, and restore that backup into a new data directory")
+
 // recoverActor is the actor of the removal of lost nodes in the metadata.
 const recoverActor = "cluster recover"
 
@@ -74,6 +77,9 @@ func (c *Cluster) recoverAlone(ctx context.Context, proceed func(Remainder) erro
 		return fmt.Errorf("%s; recover on another node, or add --salvage if no node has intact metadata", withoutRemedy(err))
 	} else if err != nil {
 		return err
+	}
+	if c.gone(c.Server) {
+		return errRecoverRemoved
 	}
 	r, err := c.remainder()
 	if err != nil {
@@ -143,6 +149,9 @@ func (c *Cluster) removeOtherNodes(ctx context.Context) (err error) {
 	// This applies the entries that were not known to be committed. They may add nodes.
 	if err := c.Node.ReadIndex(ctx); err != nil {
 		return fmt.Errorf("wait for the metadata log: %w", err)
+	}
+	if c.gone(c.Server) { // by one of these entries
+		return errRecoverRemoved
 	}
 	store := meta.NewStore(c.db, proposer{c.Node}, meta.StoreConfig{Grace: c.Settings.Grace, Self: c.Self})
 	if err := store.EndEpoch(ctx, c.standing.LastTime); err != nil { // sites may know of changes that are lost
