@@ -52,15 +52,20 @@ var ladder = map[string][]string{
 		"appliance/api", "appliance/api/health", "appliance/auth", "appliance/config", "appliance/images/catalog",
 		"appliance/manual", "kube/resource", "meta",
 	},
-	"appliance/manual":         {"appliance/doc", "packaging"},
-	"appliance/airgap/archive": {"appliance/airgap/bundle", "appliance/oci/olm", "appliance/oci/payload"},
+	"appliance/manual": {"appliance/doc", "packaging"},
+	"appliance/airgap/archive": {
+		"appliance/airgap/bundle", "appliance/oci/layer", "appliance/oci/olm", "appliance/oci/payload",
+		"appliance/oci/sqlite",
+	},
 	"appliance/airgap/bundle": {
 		"appliance/auth", "appliance/oci/graph", "appliance/remote", "appliance/remote/source", "appliance/trust", "meta",
-		"appliance/oci/olm",
+		"appliance/oci/layer", "appliance/oci/olm",
 	},
 	"appliance/airgap/imageset/chart": {},
 	"appliance/nodeconfig":            {},
-	"appliance/openshift/release":     {"appliance/trust"}, // no network, no files
+	"appliance/oci/layer":             {},
+	"appliance/oci/sqlite":            {},
+	"appliance/openshift/release":     {"appliance/oci/layer", "appliance/trust"}, // no network, no files
 	"appliance/registry/deletion":     {"meta"},
 	"appliance/remote":                {},
 	"appliance/storage/replicate":     {"blobstore", "meta"}, // copies of the one, recorded in the other
@@ -176,6 +181,7 @@ var doors = map[string][]string{
 		"kube/imageapi", "kube/imagestream", "kube/operator", "kube/resource", "kube/userapi",
 	},
 	"github.com/pires/go-proxyproto": {"appliance/server"},
+	"github.com/ulikunitz/xz":        {"appliance/oci/layer"},
 	"github.com/urfave/cli/":         {"appliance/cli", "appliance/cli/*"},
 	"github.com/yuin/goldmark/":      {"appliance/manual"},
 	"go.etcd.io/bbolt":               {"meta", "appliance/scans/match", "appliance/scans/scantest"},

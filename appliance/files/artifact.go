@@ -53,19 +53,19 @@ func readArtifact(payload []byte) (m ocispec.Manifest, other string) {
 	return m, ""
 }
 
-// A layer is a descriptor, with what is needed to sort it into a part.
-type layer struct {
+// A fileLayer is a descriptor, with what is needed to sort it into a part.
+type fileLayer struct {
 	ocispec.Descriptor
 	name  string // "" if the title is no valid name
 	bytes int    // in a manifest
 }
 
-func newLayer(d ocispec.Descriptor) layer {
-	return layer{d, fileset.Name(d), len(encode(d)) + len(",")}
+func newLayer(d ocispec.Descriptor) fileLayer {
+	return fileLayer{d, fileset.Name(d), len(encode(d)) + len(",")}
 }
 
-func layersOf(m ocispec.Manifest) []layer {
-	all := make([]layer, len(m.Layers))
+func layersOf(m ocispec.Manifest) []fileLayer {
+	all := make([]fileLayer, len(m.Layers))
 	for i, d := range m.Layers {
 		all[i] = newLayer(d)
 	}
@@ -79,7 +79,7 @@ func encode(v any) []byte {
 }
 
 // encodeWith returns the JSON of m with these layers.
-func encodeWith(m ocispec.Manifest, layers []layer) []byte {
+func encodeWith(m ocispec.Manifest, layers []fileLayer) []byte {
 	m.Layers = make([]ocispec.Descriptor, len(layers))
 	for i, l := range layers {
 		m.Layers[i] = l.Descriptor
@@ -88,7 +88,7 @@ func encodeWith(m ocispec.Manifest, layers []layer) []byte {
 }
 
 // withFiles returns the layers of the files, and the other layers of before unless replace is true. They are sorted.
-func withFiles(before []layer, files fileset.Set, replace bool) (layers []layer) {
+func withFiles(before []fileLayer, files fileset.Set, replace bool) (layers []fileLayer) {
 	old := map[string]ocispec.Descriptor{}
 	for _, l := range before {
 		if _, again := files.Find(l.name); !again && !replace {
@@ -100,7 +100,7 @@ func withFiles(before []layer, files fileset.Set, replace bool) (layers []layer)
 	for _, f := range files {
 		layers = append(layers, newLayer(layerOf(f, old[f.Name])))
 	}
-	slices.SortStableFunc(layers, func(a, b layer) int { return strings.Compare(a.name, b.name) })
+	slices.SortStableFunc(layers, func(a, b fileLayer) int { return strings.Compare(a.name, b.name) })
 	return layers
 }
 
@@ -121,7 +121,7 @@ func layerOf(f fileset.File, old ocispec.Descriptor) ocispec.Descriptor {
 }
 
 // checkDirectories returns an error if a name is a file and also a directory, because no disk can hold both.
-func checkDirectories(layers []layer) error {
+func checkDirectories(layers []fileLayer) error {
 	packed := map[string]bool{}
 	for _, l := range layers {
 		packed[l.name] = fileset.Packed(l.Descriptor)

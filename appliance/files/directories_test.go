@@ -157,4 +157,7 @@ func TestDownloadUnpacksDirectoriesOfORAS(t *testing.T) {
 		_, err = r.download(t, "", t.TempDir())
 		wantError(t, err, "outside of its directory")
 	}
+	pack("d", "", "d/up>..", "d/up/x=1")
+	_, err = r.download(t, "", t.TempDir())
+	wantError(t, err, "outside of its directory")
 }

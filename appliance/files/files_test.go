@@ -362,7 +362,7 @@ func TestFilesComeOutOfAnImageAsAContainerSeesThem(t *testing.T) {
 		r.layer(t, "top=t", "./objects/1=hard", "boot/hard#objects/1", "boot/changed=old", "boot/deleted=d", "boot/efi/old=o",
 			"usr/lib/vmlinuz=k", "lib>usr/lib", "boot/vmlinuz>/lib/vmlinuz", "boot/host>../../../etc/passwd", "boot/loop>loop"),
 		r.layer(t, "boot/changed=new", "boot/.wh.deleted=", "boot/efi/new=n", "boot/efi/.wh..wh..opq=", "objects/1=later",
-			"lib/module=m"),
+			"lib>usr/lib", "lib/module=m"),
 	}}
 	s, err := image.Extract(t.Context(), []string{"/boot", "top", "/usr/lib/module"})
 	must(t, err)

@@ -1,7 +1,6 @@
 package files
 
 import (
-	"archive/tar"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +13,8 @@ import (
 
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/layer"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // An Image is a container image from which files are taken.
@@ -47,21 +47,18 @@ func (i Image) Extract(ctx context.Context, paths []string) (s *Selection, err e
 // extract reads each layer twice, because a link may name a file that has already passed.
 func (i Image) extract(ctx context.Context, temp string, paths []string) (*Selection, error) {
 	came := newTally(i.Progress, 0)
-	view := newOverlay()
-	view.packed = i.packed
+	view := overlay{names: layer.NewTree(overlayBytesMax), packed: i.packed}
 	for _, l := range i.Layers {
 		came.total += l.Size
 	}
-	saved := func(layer int) string { return filepath.Join(temp, "layer-"+strconv.Itoa(layer)) }
+	saved := func(n int) string { return filepath.Join(temp, "layer-"+strconv.Itoa(n)) }
 	for n, l := range i.Layers {
 		err := i.fetch(ctx, l, saved(n), &share{of: came})
 		if err == nil && i.packed != "" {
 			err = checkArchive(l, saved(n))
 		}
 		if err == nil {
-			err = readLayer(ctx, saved(n), func(at int, head *tar.Header, _ io.Reader) error {
-				return view.add(place{n, at}, head)
-			})
+			err = i.readLayer(ctx, saved(n), func(e layer.Entry) error { return view.add(n, e) })
 		}
 		if err != nil {
 			return nil, fmt.Errorf("layer %s: %w", l.Digest, err)
@@ -73,16 +70,16 @@ func (i Image) extract(ctx context.Context, temp string, paths []string) (*Selec
 	}
 	wanted := make([]map[int]string, len(i.Layers))
 	for k, f := range s.files {
-		_, node, _ := view.resolve(f.path, true) // choose has found it
-		p := node.bytes
-		if wanted[p.layer] == nil {
-			wanted[p.layer] = map[int]string{}
+		_, node, _ := view.names.Resolve(f.path) // choose has found it
+		p := node.Content
+		if wanted[p.Layer] == nil {
+			wanted[p.Layer] = map[int]string{}
 		}
-		s.files[k].path = fmt.Sprintf("%s-%d", saved(p.layer), p.entry)
-		wanted[p.layer][p.entry] = s.files[k].path
+		s.files[k].path = fmt.Sprintf("%s-%d", saved(p.Layer), p.Index)
+		wanted[p.Layer][p.Index] = s.files[k].path
 	}
 	for n := range i.Layers {
-		if err := errors.Join(copyOut(ctx, saved(n), wanted[n]), os.Remove(saved(n))); err != nil {
+		if err := errors.Join(i.copyOut(ctx, saved(n), wanted[n]), os.Remove(saved(n))); err != nil {
 			return nil, err
 		}
 	}
@@ -112,28 +109,28 @@ func (i Image) fetch(ctx context.Context, l ocispec.Descriptor, file string, par
 	return errors.Join(err, f.Close())
 }
 
-// readLayer calls each for the entries of a saved layer, with their numbers, until each returns [fs.SkipAll].
-func readLayer(ctx context.Context, file string, each func(at int, head *tar.Header, content io.Reader) error) error {
+// readLayer calls each for the entries of a saved layer, until each returns [fs.SkipAll].
+func (i Image) readLayer(ctx context.Context, file string, each func(layer.Entry) error) error {
 	f, err := os.Open(file)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	content, err := bundle.Decompress(f)
+	content, err := layer.Decompress(f)
 	if err != nil {
 		return err
 	}
 	defer content.Close()
-	t := tar.NewReader(content)
-	for at := 0; ctx.Err() == nil; at++ {
-		head, err := t.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
+	for e, err := range layer.Entries(content, layer.Options{NoWhiteouts: i.packed != "", LinkBytesMax: overlayBytesMax}) {
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case errors.Is(err, plain.ErrLimit):
+			return err
+		case err != nil:
 			return fmt.Errorf("not a layer of a container image (%w); for the files of an artifact, leave out --from", err)
 		}
-		if err := each(at, head, t); errors.Is(err, fs.SkipAll) {
+		if err := each(e); errors.Is(err, fs.SkipAll) {
 			return nil
 		} else if err != nil {
 			return err
@@ -143,20 +140,20 @@ func readLayer(ctx context.Context, file string, each func(at int, head *tar.Hea
 }
 
 // copyOut writes the wanted entries of a saved layer to their files.
-func copyOut(ctx context.Context, layer string, wanted map[int]string) error {
+func (i Image) copyOut(ctx context.Context, file string, wanted map[int]string) error {
 	left := len(wanted)
 	if left == 0 {
 		return nil
 	}
-	return readLayer(ctx, layer, func(at int, _ *tar.Header, content io.Reader) error {
-		if wanted[at] == "" {
+	return i.readLayer(ctx, file, func(e layer.Entry) error {
+		if wanted[e.Index] == "" {
 			return nil
 		}
-		f, err := os.Create(wanted[at])
+		f, err := os.Create(wanted[e.Index])
 		if err != nil {
 			return err
 		}
-		_, err = io.Copy(f, content)
+		_, err = io.Copy(f, e.Content)
 		if err, left = errors.Join(err, f.Close()), left-1; err == nil && left == 0 {
 			return fs.SkipAll
 		}

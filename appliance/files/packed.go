@@ -13,8 +13,8 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/oci/fileset"
+	"skerry.dev/skerry/appliance/oci/layer"
 )
 
 // archiveDigest is the annotation in which ORAS has the digest of a packed directory before compression.
@@ -75,7 +75,7 @@ func checkArchive(l ocispec.Descriptor, file string) error {
 		return err
 	}
 	defer f.Close()
-	content, err := bundle.Decompress(f)
+	content, err := layer.Decompress(f)
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ type revision struct {
 // A merger makes the revisions of one upload. It reads only the parts of a tag that the upload concerns.
 type merger struct {
 	Uploader
-	stored map[digest.Digest][]layer // the parts that were read or pushed
+	stored map[digest.Digest][]fileLayer // the parts that were read or pushed
 }
 
 // merge returns the present content of the tag with the files. It changes nothing in the registry.
@@ -37,7 +37,7 @@ func (m merger) merge(ctx context.Context, files fileset.Set) (r revision, err e
 	if err != nil {
 		return r, err
 	}
-	var layers []layer
+	var layers []fileLayer
 	concerned := distribute(parts, files)
 	for i := range parts {
 		more, is := concerned[i]
@@ -101,7 +101,7 @@ func (m merger) parse(payload []byte) (ocispec.Manifest, error) {
 }
 
 // read returns the layers of a part. The caller must not change them.
-func (m merger) read(ctx context.Context, p part) ([]layer, error) {
+func (m merger) read(ctx context.Context, p part) ([]fileLayer, error) {
 	if p.Digest == "" {
 		return p.layers, nil
 	}

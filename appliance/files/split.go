@@ -25,11 +25,11 @@ const (
 type part struct {
 	fileset.Part
 	bytes   int
-	layers  []layer
+	layers  []fileLayer
 	payload []byte
 }
 
-func newPart(sorted []layer) part {
+func newPart(sorted []fileLayer) part {
 	p := part{layers: sorted}
 	for _, l := range sorted {
 		p.First = cmp.Or(p.First, l.name)
@@ -63,7 +63,7 @@ func (m merger) balance(ctx context.Context, before []part) (parts []part, err e
 				at = i
 			}
 		}
-		var joined []layer
+		var joined []fileLayer
 		for _, p := range parts[at : at+2] {
 			layers, err := m.read(ctx, p)
 			if err != nil {

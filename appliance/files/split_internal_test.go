@@ -15,15 +15,15 @@ import (
 // The directory grows mostly at its end, so that its parts must also be joined.
 func TestPartsStayFewAndSmallWhileADirectoryGrows(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	m := merger{stored: map[digest.Digest][]layer{}}
+	m := merger{stored: map[digest.Digest][]fileLayer{}}
 	parts, ranges := []part{{}}, fileset.Parts{{}}
 	var model []string
 	for step := range 900 {
 		name := fmt.Sprintf("%04d", min(step, random.IntN(5*step+1)))
 		model = append(model, name)
 		at := ranges.Holding(name)
-		layers := slices.Concat(m.stored[parts[at].Digest], []layer{{name: name, bytes: 60 << 10}})
-		slices.SortFunc(layers, func(a, b layer) int { return strings.Compare(a.name, b.name) })
+		layers := slices.Concat(m.stored[parts[at].Digest], []fileLayer{{name: name, bytes: 60 << 10}})
+		slices.SortFunc(layers, func(a, b fileLayer) int { return strings.Compare(a.name, b.name) })
 		parts[at] = newPart(layers)
 		var err error
 		if parts, err = m.balance(t.Context(), parts); err != nil {

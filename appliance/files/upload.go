@@ -56,7 +56,7 @@ func (u Uploader) Upload(ctx context.Context, s *Selection) (Report, error) {
 		files[i] = fileset.File{Name: f.name, Size: f.size, Created: f.modified, Digest: digest.FromString(f.name)}
 		report.Bytes += f.size
 	}
-	m := merger{u, map[digest.Digest][]layer{}}
+	m := merger{u, map[digest.Digest][]fileLayer{}}
 	if _, err := m.merge(ctx, files); err != nil {
 		return report, err
 	}

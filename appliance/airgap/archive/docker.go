@@ -14,6 +14,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/layer"
 	"skerry.dev/skerry/appliance/oci/manifest"
 )
 
@@ -114,7 +115,7 @@ func (c *contents) call(name string, m bundle.Named) {
 
 // manifest creates the manifest of an image, and adds the image's files to c.
 func (t *tree) manifest(c *contents, i dockerImage) (m ocispec.Manifest, err error) {
-	text, err := t.read(clean(i.Config))
+	text, err := t.read(layer.Clean(i.Config))
 	if err != nil {
 		return m, fmt.Errorf("read the image's configuration: %w", err)
 	}
@@ -128,11 +129,11 @@ func (t *tree) manifest(c *contents, i dockerImage) (m ocispec.Manifest, err err
 	}
 	m = ocispec.Manifest{
 		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
-		Config: c.describe(ocispec.MediaTypeImageConfig, digest.FromBytes(text), t.files[clean(i.Config)]),
+		Config: c.describe(ocispec.MediaTypeImageConfig, digest.FromBytes(text), t.files[layer.Clean(i.Config)]),
 		Layers: []ocispec.Descriptor{},
 	}
 	for n, name := range i.Layers {
-		f := t.files[clean(name)]
+		f := t.files[layer.Clean(name)]
 		if f == nil {
 			return m, fmt.Errorf("layer %s: %w", name, fs.ErrNotExist)
 		}
@@ -205,7 +206,7 @@ func packingOf(name string, r *bufio.Reader) (p packing, err error) {
 
 // layerType returns the media type of a compressed layer with these first bytes, or "" for another file.
 func layerType(head []byte) string {
-	switch bundle.Compression(head) {
+	switch layer.Compression(head) {
 	case "gzip":
 		return ocispec.MediaTypeImageLayerGzip
 	case "zstd":

@@ -18,7 +18,7 @@ import (
 	"github.com/ulikunitz/xz"
 
 	"skerry.dev/skerry/appliance/airgap/archive"
-	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/layer"
 )
 
 // saved returns a docker-archive with one image.
@@ -50,7 +50,7 @@ func TestCompressedArchives(t *testing.T) {
 	// The standard library does not compress with bzip2.
 	const nothing = "QlpoOTFBWSZTWUwgcMgAAAIBgADhhAAgADDACGNEsAuF3JFOFCQTCBwyAA=="
 	packed := must(base64.StdEncoding.DecodeString(nothing))(t)
-	r := must(bundle.Decompress(bytes.NewReader(packed)))(t)
+	r := must(layer.Decompress(bytes.NewReader(packed)))(t)
 	if text, err := io.ReadAll(r); string(text) != "nothing" || err != nil {
 		t.Errorf("bzip2: %q, %v", text, err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/oci/sqlite"
 )
 
 // quayDatabase returns the database of a mirror registry, which is a Quay with SQLite, and removes it from the tree. It
@@ -28,7 +29,7 @@ func (t *tree) quayDatabase() *file {
 		is := strings.Contains(path.Base(name), "quay")
 		if _, onDisk := f.from.(*folder); onDisk {
 			head, _ := f.head() // an unreadable file is reported later
-			is = strings.HasPrefix(string(head), sqliteMagic)
+			is = strings.HasPrefix(string(head), sqlite.Magic)
 		}
 		if is {
 			delete(t.files, name)

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/layer"
 )
 
 // turns has a turn for each level of archives in archives.
@@ -54,7 +55,7 @@ func (s *stream) rewind() error {
 		return err
 	}
 	r := &joined{parts: s.parts}
-	plain, err := bundle.Decompress(r)
+	plain, err := layer.Decompress(r)
 	if err != nil {
 		return errors.Join(err, r.Close())
 	}

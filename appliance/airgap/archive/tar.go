@@ -8,7 +8,7 @@ import (
 	"path"
 	"strings"
 
-	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/layer"
 )
 
 const (
@@ -35,7 +35,7 @@ func (t *tree) unpack(parts []*file, turns *turns) error {
 		if head, err = parts[0].head(); err != nil {
 			return explain(err, parts)
 		}
-		streamed = bundle.Compression(head) != ""
+		streamed = layer.Compression(head) != ""
 	}
 	before := t.taken
 	switch {
@@ -62,7 +62,7 @@ func (t *tree) index(v *volume) error {
 	s := newSkipper(r)
 	return t.each(tar.NewReader(s), func(head *tar.Header, content io.Reader) (err error) {
 		// The reader has read the header of this file and nothing more, so s.at is where the content begins.
-		one := &file{name: clean(head.Name), size: head.Size, mtime: head.ModTime.Unix(), offset: s.at, from: v}
+		one := &file{name: layer.Clean(head.Name), size: head.Size, mtime: head.ModTime.Unix(), offset: s.at, from: v}
 		one.used = sparse(head)
 		if path.Base(one.name) == "link" && useOf(one.name) == useful && one.size < linkBytesMax {
 			one.kept = &kept{} // a registry has many links, so read them now
@@ -86,14 +86,14 @@ func (t *tree) each(r *tar.Reader, regular func(*tar.Header, io.Reader) error) e
 		if err != nil {
 			return err
 		}
-		name := clean(head.Name)
+		name := layer.Clean(head.Name)
 		switch head.Typeflag {
 		case tar.TypeReg:
 			err = regular(head, r)
 		case tar.TypeLink:
-			err = t.link(name, clean(head.Linkname))
+			err = t.link(name, layer.Clean(head.Linkname))
 		case tar.TypeSymlink:
-			err = t.link(name, clean(path.Join(path.Dir(name), head.Linkname)))
+			err = t.link(name, layer.Clean(path.Join(path.Dir(name), head.Linkname)))
 		}
 		if err != nil {
 			return err
@@ -116,8 +116,8 @@ func (t *tree) skim(s *stream) error {
 	buffer := bufio.NewReaderSize(nil, headBytes)
 	return t.each(s.tar, func(head *tar.Header, content io.Reader) error {
 		one := &file{
-			name: clean(head.Name), size: head.Size, mtime: head.ModTime.Unix(), offset: s.count, from: s, kept: &kept{},
-			used: sparse(head),
+			name: layer.Clean(head.Name), size: head.Size, mtime: head.ModTime.Unix(), offset: s.count, from: s,
+			kept: &kept{}, used: sparse(head),
 		}
 		s.count++
 		if err := t.add(one); err != nil || t.files[one.name] != one {

@@ -257,6 +257,3 @@ func (f *file) document(sizeMax int64) ([]byte, error) {
 
 // open opens the file.
 func (f *file) open() (io.ReadCloser, error) { return f.from.open(f) }
-
-// clean returns a name without . and .. elements, and without a leading slash.
-func clean(name string) string { return strings.TrimPrefix(path.Clean("/"+name), "/") }

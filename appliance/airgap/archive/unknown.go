@@ -10,7 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/layer"
 )
 
 // An unknownError describes a file that is not an archive of images, and gives the remedy.
@@ -44,7 +44,7 @@ const (
 func lookOf(head []byte) look {
 	var no unknownError
 	switch {
-	case bundle.Compression(head) != "", !errors.As(readable(head), &no):
+	case layer.Compression(head) != "", !errors.As(readable(head), &no):
 		return likeArchive
 	case no.text:
 		return likeText

@@ -9,6 +9,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/layer"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/plain"
@@ -29,9 +30,9 @@ func (open Opener) Catalog(image digest.Digest) (olm.Walk, error) {
 	if err != nil || manifest.Decode(text, &config) != nil || config.Config.Labels[olm.ConfigsLabel] == "" {
 		return nil, err
 	}
-	layer := func(d ocispec.Descriptor) (io.ReadCloser, error) { return open("blobs", d.Digest) }
+	blob := func(d ocispec.Descriptor) (io.ReadCloser, error) { return open("blobs", d.Digest) }
 	return func(each func(string, io.Reader) error) error {
-		return LayerFiles(m.Layers, layer, config.Config.Labels[olm.ConfigsLabel], each)
+		return layer.Files(m.Layers, blob, config.Config.Labels[olm.ConfigsLabel], each)
 	}, nil
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/layer"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/oci/payload"
@@ -72,7 +72,7 @@ func read(m manifest.Manifest, open blobs) ([]string, error) {
 		return readRelease(m, open)
 	case labels[olm.ConfigsLabel] != "":
 		packages, err := olm.List(func(each func(string, io.Reader) error) error {
-			return bundle.LayerFiles(m.Layers, open, path.Clean("/"+labels[olm.ConfigsLabel]), each)
+			return layer.Files(m.Layers, open, labels[olm.ConfigsLabel], each)
 		})
 		return slices.Concat(slices.Collect(maps.Values(packages))...), err
 	case labels[olm.DatabaseLabel] != "":
@@ -107,11 +107,11 @@ func readLabels(m manifest.Manifest, open blobs) (map[string]string, error) {
 func readRelease(m manifest.Manifest, open blobs) ([]string, error) {
 	var images []string
 	var disks map[string]string
-	err := bundle.LayerFiles(m.Layers, open, path.Dir(payload.References), func(name string, r io.Reader) (err error) {
+	err := layer.Files(m.Layers, open, path.Dir(payload.References), func(name string, r io.Reader) (err error) {
 		switch name {
 		case payload.References:
 			images, err = payload.Components(r)
-			return cmp.Or(err, bundle.ErrLastLayer)
+			return cmp.Or(err, layer.ErrLastLayer)
 		case release.BootImagesFile:
 			disks, err = release.KubeVirtImages(r)
 		}

@@ -37,7 +37,7 @@ func (r reading) filtered(offers map[string]offer) (bundle.Extension, error) {
 	}
 	// The old files are hidden twice. Some tools know no opaque directories, and oc image extract reads nothing outside
 	// the directory that it extracts.
-	hide, show := newLayer(), newLayer()
+	hide, show := newLayerWriter(), newLayerWriter()
 	hide.file(".wh.configs")
 	show.directory("configs")
 	show.file("configs/.wh..wh..opq")
@@ -141,8 +141,8 @@ func keepEntries(list json.RawMessage, keep func(catalogEntry) bool) (json.RawMe
 	return json.Marshal(kept)
 }
 
-// A layer is a layer in the making. Its files belong to root, and every user may read them.
-type layer struct {
+// A layerWriter builds a layer. Its files belong to root, and every user may read them.
+type layerWriter struct {
 	content pieces
 	packed  *gzip.Writer
 	diff    digest.Digester
@@ -159,19 +159,19 @@ func (all *pieces) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func newLayer() *layer {
-	l := &layer{diff: digest.SHA256.Digester()}
+func newLayerWriter() *layerWriter {
+	l := &layerWriter{diff: digest.SHA256.Digester()}
 	l.packed = gzip.NewWriter(&l.content)
 	l.archive = tar.NewWriter(io.MultiWriter(l.packed, l.diff.Hash()))
 	return l
 }
 
-func (l *layer) directory(name string) {
+func (l *layerWriter) directory(name string) {
 	head := &tar.Header{Typeflag: tar.TypeDir, Name: name + "/", Mode: 0o755, ModTime: time.Unix(0, 0)}
 	l.err = errors.Join(l.err, l.archive.WriteHeader(head))
 }
 
-func (l *layer) file(name string, content ...[]byte) {
+func (l *layerWriter) file(name string, content ...[]byte) {
 	head := &tar.Header{Typeflag: tar.TypeReg, Name: name, Mode: 0o644, ModTime: time.Unix(0, 0)}
 	for _, piece := range content {
 		head.Size += int64(len(piece))
@@ -183,7 +183,7 @@ func (l *layer) file(name string, content ...[]byte) {
 	}
 }
 
-func (l *layer) finish() bundle.Layer {
+func (l *layerWriter) finish() bundle.Layer {
 	l.err = errors.Join(l.err, l.archive.Close(), l.packed.Close())
 	return bundle.Layer{Content: slices.Concat(l.content...), DiffID: l.diff.Digest()}
 }

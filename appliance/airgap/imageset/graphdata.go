@@ -22,6 +22,7 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/lazy"
+	"skerry.dev/skerry/appliance/oci/layer"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/openshift/release"
 	"skerry.dev/skerry/appliance/plain"
@@ -96,7 +97,7 @@ func (u *supplier) loadData(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("the graph data of %s: %w", from, err)
 	}
-	if !isURL(u.URL) || bundle.Compression(u.archive) != "gzip" { // other programs expect the layout of the vendor
+	if !isURL(u.URL) || layer.Compression(u.archive) != "gzip" { // other programs expect the layout of the vendor
 		u.archive = u.data.Archive()
 	}
 	return nil

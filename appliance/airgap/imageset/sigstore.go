@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/layer"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/openshift/release"
 	"skerry.dev/skerry/appliance/trust"
@@ -16,7 +16,7 @@ func (s *Set) requireSignatures(ctx context.Context, files Files, releaseImage s
 	var r payload.Release
 	err := files(ctx, releaseImage, nil, releaseFolder, func(name string, content io.Reader) error {
 		if name == payload.References {
-			return bundle.ErrLastLayer
+			return layer.ErrLastLayer
 		}
 		return r.AddPolicy(name, content)
 	})

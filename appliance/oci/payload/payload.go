@@ -53,7 +53,7 @@ func Components(r io.Reader) (images []string, err error) {
 }
 
 // InLayer returns the [Components] from the last layer of a release image. The layer is a tar archive, plain or
-// compressed with gzip.
+// compressed.
 func InLayer(layer []byte) (images []string, err error) {
 	err = eachFile(layer, func(name string, _ int64, content io.Reader) (err error) {
 		if name != References {

@@ -1,9 +1,7 @@
 package payload
 
 import (
-	"archive/tar"
 	"bytes"
-	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +9,7 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/lazy"
+	"skerry.dev/skerry/appliance/oci/layer"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/plain"
 )
@@ -108,26 +107,28 @@ func (r *Release) AddPolicy(name string, content io.Reader) error {
 }
 
 // eachFile calls f for each regular file of a layer, until f returns an error.
-func eachFile(layer []byte, f func(name string, size int64, content io.Reader) error) error {
-	unpacked := &io.LimitedReader{R: bytes.NewReader(layer), N: unpackedMax}
-	if z, err := gzip.NewReader(bytes.NewReader(layer)); err == nil {
-		unpacked.R = z
+func eachFile(blob []byte, f func(name string, size int64, content io.Reader) error) error {
+	archive, err := layer.Decompress(bytes.NewReader(blob))
+	if err != nil {
+		return fmt.Errorf("read the layer: %w", err)
 	}
-	for files := tar.NewReader(unpacked); ; {
-		head, err := files.Next()
+	defer archive.Close()
+	unpacked := &io.LimitedReader{R: archive, N: unpackedMax}
+	for e, err := range layer.Entries(unpacked, layer.Options{}) {
 		switch {
-		case unpacked.N == 0:
-			return plain.Limitf("the unpacked layer is over the limit of %s", plain.Bytes(unpackedMax))
-		case errors.Is(err, io.EOF):
-			return nil
+		case unpacked.N == 0: // reported below
 		case err != nil:
 			return fmt.Errorf("read the layer: %w", err)
-		case head.Typeflag == tar.TypeReg:
-			if err := f(path.Clean("/" + head.Name)[1:], head.Size, files); err != nil {
+		case e.Kind == layer.File:
+			if err := f(e.Name, e.Header.Size, e.Content); err != nil {
 				return err
 			}
 		}
 	}
+	if unpacked.N == 0 {
+		return plain.Limitf("the unpacked layer is over the limit of %s", plain.Bytes(unpackedMax))
+	}
+	return nil
 }
 
 // Places returns the repositories in which tools put the components of a release, the most usual first. source is the

@@ -2,7 +2,6 @@ package release
 
 import (
 	"archive/tar"
-	"bufio"
 	"bytes"
 	"compress/gzip"
 	"errors"
@@ -15,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"skerry.dev/skerry/appliance/oci/layer"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -42,22 +42,19 @@ func newDataFiles() *dataFiles {
 	return &dataFiles{texts: map[string][]byte{}, times: map[string]time.Time{}}
 }
 
-// ReadData reads graph data from a tar archive, which may be compressed with gzip. The data may lie in a folder, as in
+// ReadData reads graph data from a tar archive, which may be compressed. The data may lie in a folder, as in
 // a layer of a graph image. It returns [ErrNoData] if the archive has none, and [plain.ErrLimit] if it is too large.
 func ReadData(r io.Reader) (*Data, error) {
-	buffered := bufio.NewReader(r)
-	unpacked := &io.LimitedReader{R: buffered, N: unpackedBytesMax}
-	if magic, _ := buffered.Peek(2); string(magic) == "\x1f\x8b" {
-		z, err := gzip.NewReader(buffered)
-		if err != nil {
-			return nil, fmt.Errorf("read the archive of graph data: %w", err)
-		}
-		unpacked.R = z
+	archive, err := layer.Decompress(r)
+	if err != nil {
+		return nil, fmt.Errorf("read the archive of graph data: %w", err)
 	}
+	defer archive.Close()
+	unpacked := &io.LimitedReader{R: archive, N: unpackedBytesMax}
 	files := newDataFiles()
-	err := files.addArchive(tar.NewReader(unpacked))
+	err = files.addArchive(unpacked)
 	if err == nil {
-		_, err = io.Copy(io.Discard, unpacked) // the checksum of gzip is at the end
+		_, err = io.Copy(io.Discard, unpacked) // the checksum is at the end
 	}
 	switch {
 	case unpacked.N == 0:
@@ -68,26 +65,22 @@ func ReadData(r io.Reader) (*Data, error) {
 	return files.parse()
 }
 
-func (f *dataFiles) addArchive(archive *tar.Reader) error {
-	for {
-		head, err := archive.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil && !errors.Is(err, tar.ErrInsecurePath) {
+func (f *dataFiles) addArchive(archive io.Reader) error {
+	for e, err := range layer.Entries(archive, layer.Options{NoWhiteouts: true}) {
+		if err != nil {
 			return err
 		}
-		name := path.Clean("/" + head.Name)[1:]
-		switch _, inner := splitData(name); {
-		case inner == "" || head.Typeflag == tar.TypeDir:
-		case head.Typeflag == tar.TypeReg:
-			if err := f.add(name, head.ModTime, archive); err != nil {
+		switch _, inner := splitData(e.Name); {
+		case inner == "" || e.Kind == layer.Dir:
+		case e.Kind == layer.File:
+			if err := f.add(e.Name, e.Header.ModTime, e.Content); err != nil {
 				return err
 			}
 		case path.Dir(inner) == blockedDir:
-			return fmt.Errorf("%.200s is a link: pack the files themselves, with tar --dereference --hard-dereference", name)
+			return fmt.Errorf("%.200s is a link: pack the files themselves, with tar --dereference --hard-dereference", e.Name)
 		}
 	}
+	return nil
 }
 
 // ReadDataDir reads graph data from a directory, such as a clone of the vendor's repository. It returns the errors of

@@ -1,7 +1,8 @@
 // Package inventory lists the packages in a layer, and merges the lists of an image. It needs no database, and never
 // writes a file under a name from a layer.
 //
-// Change [scan.ReaderVersion] with every change of what a layer gives.
+// Change [scan.ReaderVersion] if stored inventories would miss packages. All layers are then read again, and a cache
+// loses the inventories of evicted layers.
 package inventory
 
 import (
@@ -14,19 +15,22 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
+	"skerry.dev/skerry/appliance/oci/layer"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/blobstore/durable"
 )
 
 // An Inventory is what one layer says about packages. Its paths have no leading slash.
 type Inventory struct {
-	Gap     *scan.Gap // why the layer was not read to its end
-	Files   []File    // sorted by path
-	Removed []string  // paths of lower layers that are gone or replaced, with all below them; "" is the root
-	Build   Build
-	Weight  int // an upper estimate of its bytes in memory
+	Gap    *scan.Gap  // why the layer was not read to its end
+	Files  []File     // sorted by path
+	Mask   layer.Mask // the files of lower layers that are hidden; nil if 1.2 has stored the inventory
+	Build  Build
+	Weight int // an upper estimate of its bytes in memory
 
-	touched map[string]bool // see hides
+	// Removed has the paths that whiteouts, links and programs hide, with all below them; "" is the root. Version 1.2
+	// has it instead of Mask, and needs it after a rollback.
+	Removed []string
 }
 
 // A Build says from which repositories Red Hat has built a layer.

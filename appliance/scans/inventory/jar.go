@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"skerry.dev/skerry/appliance/oci/layer"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/scans/scan"
 )
@@ -67,7 +68,7 @@ func (j jar) list(content *io.SectionReader) error {
 		case base == "pom.properties":
 			err = j.tolerate(j.readPOM(entry))
 		case isJar(entry.Name):
-			nested := jar{j.walker, j.file, base, clip(path.Join(j.inner, clean(entry.Name))), j.depth + 1}
+			nested := jar{j.walker, j.file, base, clip(path.Join(j.inner, layer.Clean(entry.Name))), j.depth + 1}
 			err = nested.tolerate(nested.open(entry))
 		}
 		if err != nil {

@@ -24,7 +24,6 @@ const (
 	fileMax     = 4 << 30  // of a program, an archive or a database
 	textMax     = 64 << 20
 	nestingMax  = 5 // of jars
-	pathMax     = 4096
 	fieldMax    = 512
 	inMemoryMax = 4 << 20 // larger files go to the disk
 )

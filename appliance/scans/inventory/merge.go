@@ -1,17 +1,18 @@
 package inventory
 
 import (
-	"iter"
 	"slices"
+
+	"skerry.dev/skerry/appliance/oci/layer"
 )
 
 // Merge returns the files that a container sees. The lowest layer comes first.
 func Merge(layers []*Inventory) []*File {
 	var files []*File
-	for _, layer := range layers {
-		files = slices.DeleteFunc(files, layer.hides)
-		for i := range layer.Files {
-			files = append(files, &layer.Files[i])
+	for _, v := range layers {
+		files = slices.DeleteFunc(files, v.hides)
+		for i := range v.Files {
+			files = append(files, &v.Files[i])
 		}
 	}
 	return files
@@ -19,43 +20,17 @@ func Merge(layers []*Inventory) []*File {
 
 // hides reports whether the layer removes or replaces a file of a lower layer.
 func (v *Inventory) hides(f *File) bool {
-	if v.touched == nil {
-		v.touched = map[string]bool{}
+	if v.Mask == nil {
+		var b layer.MaskBuilder
 		for _, name := range v.Removed {
-			v.touch(name)
+			b.Add(layer.Whiteout, name)
 		}
 		for i := range v.Files {
-			v.touch(v.Files[i].Path)
+			b.Add(layer.File, v.Files[i].Path)
 		}
+		v.Mask = b.Mask()
 	}
-	for dir := range parents(f.Path) {
-		if gone, touched := v.touched[dir]; gone || !touched {
-			return gone
-		}
-	}
-	_, touched := v.touched[f.Path] // even a directory replaces the file
-	return touched
-}
-
-// touch records a path as gone, and its parents as directories.
-func (v *Inventory) touch(name string) {
-	for dir := range parents(name) {
-		if !v.touched[dir] {
-			v.touched[dir] = false
-		}
-	}
-	v.touched[name] = true
-}
-
-// parents yields the directories above a path, from the root down.
-func parents(name string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for i := range len(name) {
-			if (i == 0 || name[i] == '/') && !yield(name[:i]) {
-				return
-			}
-		}
-	}
+	return v.Mask.Hides(f.Path)
 }
 
 // Builds returns a function that tells the build of the layer which brought an RPM. A layer without one has that of the
@@ -66,11 +41,11 @@ func Builds(layers []*Inventory) func(Package) Build {
 	if len(layers) > 1 {
 		build = layers[1].Build
 	}
-	for _, layer := range layers {
-		if layer.Build != (Build{}) {
-			build = layer.Build
+	for _, v := range layers {
+		if v.Build != (Build{}) {
+			build = v.Build
 		}
-		for _, f := range layer.Files {
+		for _, f := range v.Files {
 			if f.Kind != RPM {
 				continue
 			}

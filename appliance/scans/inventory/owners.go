@@ -4,6 +4,8 @@ import (
 	"hash/maphash"
 	"path"
 	"strings"
+
+	"skerry.dev/skerry/appliance/oci/layer"
 )
 
 // owners knows which files belong to packages of the operating system. It keeps only hashes of their many paths.
@@ -38,7 +40,7 @@ func (o owners) readSums(name, text string) (*File, error) {
 // debianInstalls reports whether Debian's policy allows a package to have this file. A file in another place, such as
 // /opt, is from a third party, so the distribution's advisories do not cover it.
 func debianInstalls(file string) bool {
-	file = clean(file)
+	file = layer.Clean(file)
 	switch top, _, _ := strings.Cut(file, "/"); top {
 	case "bin", "boot", "etc", "lib", "lib32", "lib64", "libx32", "sbin", "usr", "var":
 		return !strings.HasPrefix(file, "usr/local/")

@@ -9,12 +9,9 @@ import (
 	"io"
 	"maps"
 	"math"
-	"path"
 	"slices"
-	"strings"
 
-	"skerry.dev/skerry/appliance/airgap/bundle"
-	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/oci/layer"
 	"skerry.dev/skerry/appliance/scans/scan"
 )
 
@@ -26,6 +23,7 @@ type walker struct {
 
 	files   map[string]*File // nil for a file that only replaces another
 	removed []string
+	mask    layer.MaskBuilder
 	build   Build
 	owners  owners
 
@@ -36,8 +34,8 @@ type walker struct {
 
 // Read reads a layer, which may be compressed. If it returns links, the caller must read the layer again with them. A
 // fault of the layer gives a gap, and only a fault of this machine gives an error.
-func Read(ctx context.Context, layer io.Reader, job scan.ReadJob, known scan.Links) (*Inventory, scan.Links, error) {
-	return newWalker(job, known).read(ctx, layer)
+func Read(ctx context.Context, blob io.Reader, job scan.ReadJob, known scan.Links) (*Inventory, scan.Links, error) {
+	return newWalker(job, known).read(ctx, blob)
 }
 
 func newWalker(job scan.ReadJob, known scan.Links) *walker {
@@ -51,9 +49,9 @@ func newWalker(job scan.ReadJob, known scan.Links) *walker {
 	}
 }
 
-func (w *walker) read(ctx context.Context, layer io.Reader) (*Inventory, scan.Links, error) {
+func (w *walker) read(ctx context.Context, blob io.Reader) (*Inventory, scan.Links, error) {
 	var v Inventory
-	switch err := w.walk(ctx, layer); {
+	switch err := w.walk(ctx, blob); {
 	case Local(err):
 		return nil, nil, err
 	case err != nil:
@@ -70,37 +68,32 @@ func (w *walker) read(ctx context.Context, layer io.Reader) (*Inventory, scan.Li
 		}
 	}
 	v.Removed, v.Build, v.Weight = w.removed, w.build, WeightMax-max(w.left.weight, 0)
+	v.Mask = w.mask.Mask()
 	return &v, nil, nil
 }
 
-func (w *walker) walk(ctx context.Context, layer io.Reader) error {
-	unpacked, err := bundle.Decompress(layer)
+func (w *walker) walk(ctx context.Context, blob io.Reader) error {
+	unpacked, err := layer.Decompress(blob)
 	if err != nil {
 		return err
 	}
 	defer unpacked.Close()
 	stream := metered{unpacked, &w.left}
-	archive := tar.NewReader(stream)
-	content := bufio.NewReader(archive)
-	for empty := true; ; empty = false {
-		h, err := archive.Next()
-		if errors.Is(err, io.EOF) && empty {
-			_, err = io.Copy(padding{}, stream)
-			return err
-		}
-		if errors.Is(err, io.EOF) {
-			_, err = io.Copy(io.Discard, stream) // the checksum is at the end
-			return err
-		}
+	content := bufio.NewReader(nil)
+	var rest io.Writer = padding{}
+	for e, err := range layer.Entries(stream, layer.Options{LinkBytesMax: 2 * WeightMax}) {
 		if err != nil {
 			return err
 		}
+		rest = io.Discard
 		w.left.entries--
-		content.Reset(archive)
-		if err := cmp.Or(w.visit(ctx, h, content), w.left.check()); err != nil {
+		content.Reset(e.Content)
+		if err := cmp.Or(w.visit(ctx, e, content), w.left.check()); err != nil {
 			return err
 		}
 	}
+	_, err = io.Copy(rest, stream) // the checksum is at the end
+	return err
 }
 
 // padding accepts only zeros. The image of a file system, such as EROFS, begins as an empty archive does.
@@ -113,30 +106,31 @@ func (padding) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func clean(name string) string { return path.Clean("/" + name)[1:] }
-
-func (w *walker) visit(ctx context.Context, h *tar.Header, content *bufio.Reader) error {
-	name := clean(h.Name)
-	switch dir, base := path.Split(name); {
-	case len(name) > pathMax:
-		return plain.Limitf("a path has more than %d bytes", pathMax)
-	case name == "" || base == ".wh." || h.Typeflag == tar.TypeXGlobalHeader:
-	case base == ".wh..wh..opq":
-		w.remove(clean(dir))
-	case strings.HasPrefix(base, ".wh."):
-		w.remove(dir + strings.TrimPrefix(base, ".wh."))
-	case h.Typeflag == tar.TypeDir:
-	case h.Typeflag == tar.TypeLink:
-		w.link(name, clean(h.Linkname), h.Mode)
-	case h.Typeflag == tar.TypeReg || h.Typeflag == tar.TypeGNUSparse || h.Typeflag == tar.TypeCont:
-		return w.regular(ctx, name, h, content)
-	default: // such as a symbolic link, which may have hard links, too
-		w.put(name, linkedJar(name, h.Linkname))
-		for _, link := range w.known[name] {
+func (w *walker) visit(ctx context.Context, e layer.Entry, content *bufio.Reader) error {
+	w.left.weight -= w.mask.Add(e.Kind, e.Name)
+	switch e.Kind {
+	case layer.Whiteout, layer.Opaque:
+		w.remove(e.Name)
+	case layer.Dir:
+		w.forget(e.Name)
+	case layer.HardLink:
+		w.link(e.Name, e.Target, e.Header.Mode)
+	case layer.File:
+		return w.regular(ctx, e.Name, e.Header, content)
+	case layer.Symlink, layer.Special: // these can also have hard links
+		w.put(e.Name, linkedJar(e.Name, e.Target))
+		for _, link := range w.known[e.Name] {
 			w.linked[link] = nil
 		}
 	}
 	return nil
+}
+
+// forget drops the packages of an earlier entry with the same name.
+func (w *walker) forget(name string) {
+	if w.files[name] != nil {
+		w.put(name, nil)
+	}
 }
 
 func (w *walker) remove(name string) {

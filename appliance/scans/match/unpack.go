@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path"
 	"path/filepath"
 	"time"
 
 	"github.com/aquasecurity/trivy-db/pkg/db"
 
-	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/layer"
 	"skerry.dev/skerry/appliance/scans/inventory"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/blobstore/durable"
@@ -31,9 +30,9 @@ func unusable(err error) error {
 }
 
 // Unpack writes the database in a layer to the directory of the job. [Index] must follow.
-func Unpack(layer io.Reader, job scan.UnpackJob) (scan.Database, error) {
+func Unpack(blob io.Reader, job scan.UnpackJob) (scan.Database, error) {
 	var database scan.Database
-	unpacked, err := bundle.Decompress(layer)
+	unpacked, err := layer.Decompress(blob)
 	if err != nil {
 		return database, unusable(err)
 	}
@@ -44,9 +43,9 @@ func Unpack(layer io.Reader, job scan.UnpackJob) (scan.Database, error) {
 		case errors.Is(err, io.EOF):
 			err = errors.New("its layer lacks trivy.db, or metadata.json with a date")
 		case err != nil:
-		case path.Clean(h.Name) == "metadata.json":
+		case layer.Clean(h.Name) == "metadata.json":
 			database.Built, err = readMetadata(archive)
-		case path.Clean(h.Name) == scan.DatabaseFile:
+		case layer.Clean(h.Name) == scan.DatabaseFile:
 			database.Size, err = h.Size, writeDatabase(archive, h.Size, job)
 		}
 		if err != nil {

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"skerry.dev/skerry/appliance/oci/sqlite"
 )
 
 // headerMax limits the header of one package, in bytes.
@@ -32,7 +34,7 @@ func List(database *io.SectionReader, each func(Package)) error {
 	}
 	format := berkeleyHeaders
 	switch {
-	case bytes.HasPrefix(head, []byte("SQLite format 3\x00")):
+	case bytes.HasPrefix(head, []byte(sqlite.Magic)):
 		format = sqliteHeaders
 	case bytes.HasPrefix(head, []byte("RpmP")):
 		format = ndbHeaders

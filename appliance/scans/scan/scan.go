@@ -37,7 +37,7 @@ const (
 	DatabaseFile = "trivy.db"
 	// IDsFile is the small list of all IDs and aliases in the database.
 	IDsFile = "ids"
-	// ReaderVersion changes when the readers give another inventory for the same layer.
+	// ReaderVersion changes when stored inventories would miss packages that the readers now find.
 	ReaderVersion = "1"
 )
 

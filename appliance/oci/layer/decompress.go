@@ -1,4 +1,4 @@
-package bundle
+package layer
 
 import (
 	"bufio"
@@ -14,6 +14,9 @@ import (
 
 // windowMax limits the window of a compressed file, in bytes, because the window is held in memory.
 const windowMax = 128 << 20
+
+// bufferBytes is the size of one read from the source.
+const bufferBytes = 1 << 20
 
 // Compression returns the compression format of a file, given its first bytes: gzip, zstd, xz, bzip2, or "" for none.
 func Compression(head []byte) string {
@@ -32,7 +35,7 @@ func Compression(head []byte) string {
 // detects the format from the first bytes, because file names and media types are unreliable. The caller must close
 // both the result and r.
 func Decompress(r io.Reader) (io.ReadCloser, error) {
-	b := bufio.NewReaderSize(r, copyBytes)
+	b := bufio.NewReaderSize(r, bufferBytes)
 	magic, err := b.Peek(6)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
