@@ -1,11 +1,14 @@
 package edit_test
 
 import (
+	"context"
 	"fmt"
 	"runtime"
 	"syscall"
 	"testing"
 	"time"
+
+	"skerry.dev/skerry/meta"
 )
 
 // BenchmarkRetention reports the CPU time for the decisions about 100,000 tags of one repository. Each tag has its own
@@ -14,9 +17,13 @@ func BenchmarkRetention(b *testing.B) {
 	const tags, kept = 100_000, 10
 	for _, c := range []struct{ name, actor string }{{"pushed", "ann"}, {"imported", "ann: import"}} {
 		b.Run(c.name, func(b *testing.B) {
-			r := newRetained(b, kept)
+			log := newBatchLog(b)
+			r := newRetained(b, meta.NewStore(log.db, log, meta.StoreConfig{}), kept)
 			for n := range tags {
 				r.put(fmt.Sprint("build-", n), c.actor, time.Unix(1e9+int64(n), 0))
+			}
+			if err := log.flush(); err != nil {
+				b.Fatal(err)
 			}
 			runtime.GC()
 			began := cpuTime(b)
@@ -37,4 +44,44 @@ func cpuTime(b *testing.B) time.Duration {
 		b.Fatal(err)
 	}
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
+}
+
+// A batchLog fills a database quickly, with many commands in one transaction. It assumes that all commands succeed.
+type batchLog struct {
+	db       *meta.DB
+	indexes  []uint64
+	commands [][]byte
+	success  []byte // the result of the first command
+}
+
+func newBatchLog(b *testing.B) *batchLog {
+	b.Helper()
+	db, err := meta.OpenDB(meta.DBConfig{Dir: b.TempDir()})
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { _ = db.Close() })
+	return &batchLog{db: db}
+}
+
+func (l *batchLog) Propose(_ context.Context, command []byte) (result []byte, err error) {
+	applied, _ := l.db.Position()
+	l.commands = append(l.commands, command)
+	l.indexes = append(l.indexes, applied+uint64(len(l.commands)))
+	if applied == 0 || len(l.commands) == 4000 {
+		err = l.flush()
+	}
+	return l.success, err
+}
+
+func (l *batchLog) flush() error {
+	results, err := l.db.Apply(l.indexes, l.commands, nil)
+	if err != nil {
+		return err
+	}
+	if l.success == nil {
+		l.success = results[0]
+	}
+	l.indexes, l.commands = nil, nil
+	return l.db.Checkpoint(l.db.Position())
 }

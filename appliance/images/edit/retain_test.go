@@ -36,10 +36,9 @@ func unused(context.Context) (meta.InUse, error) { return nil, nil }
 func (permissive) RetentionGuard(time.Duration) keep.Guard { return unused }
 func (permissive) OfRollouts() (meta.InUse, error)         { return nil, nil }
 
-func newRetained(tb testing.TB, newest int) *retained {
+func newRetained(tb testing.TB, store *meta.Store, newest int) *retained {
 	tb.Helper()
 	r := &retained{tb: tb, configs: map[digest.Digest][]byte{}}
-	store := metatest.Open(tb)
 	stored := objects.New(objects.Config{Meta: store})
 	rule := resource.RetentionRule{
 		Newest: newest, Repos: []string{"*"}, Tag: func(string) bool { return true },
@@ -115,7 +114,7 @@ func (r *retained) wantReasons(want map[meta.Tag]string) {
 func january(day int) time.Time { return time.Date(2020, 1, day, 0, 0, 0, 0, time.UTC) }
 
 func TestThePreviewExplainsEachImportedTag(t *testing.T) {
-	r := newRetained(t, 1)
+	r := newRetained(t, metatest.Open(t), 1)
 	var warning string
 	r.Warned = func(text string) { warning = text }
 	signature := meta.AttachedTags(digest.FromString("elsewhere"))[1]
@@ -155,7 +154,7 @@ func TestEachRouteOfArrivalKeepsTheHighestBuild(t *testing.T) {
 		"ann": pushed, "user:import": pushed, "token:import": pushed, "load": pushed, "": pushed,
 	} {
 		t.Run(actor, func(t *testing.T) {
-			r := newRetained(t, 1)
+			r := newRetained(t, metatest.Open(t), 1)
 			r.put("build-10", actor, time.Time{})
 			r.put("build-9", actor, time.Time{})
 			r.wantReasons(map[meta.Tag]string{"build-10": want, "build-9": "among the"})
