@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/rounds"
 )
 
 const retentionHead = "apiVersion: skerry.dev/v1\nkind: RetentionPolicy\nmetadata: {name: builds}\nspec:\n  rules:\n"
@@ -48,7 +49,8 @@ func TestRetentionKeepsTheNewestBuildsAndAllReleases(t *testing.T) {
 	t.Parallel()
 	audit := filepath.Join(t.TempDir(), "audit.log")
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data"), AuditLog: audit})
-	const builds, kept = 800, 10
+	const kept = 10
+	builds := rounds.Of(40, 800)
 	for i := 1; i <= builds; i++ {
 		n.push("team/app", fmt.Sprintf("build-%d", i), fmt.Appendf(nil, "build %d", i))
 	}

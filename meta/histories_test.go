@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/rounds"
 )
 
 // TestRandomHistoriesAgreeWithTheModel runs bounded, seeded histories.
 func TestRandomHistoriesAgreeWithTheModel(t *testing.T) {
-	for seed := range uint64(24) {
+	for seed := range rounds.Of[uint64](6, 24) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newModel(newWorld(t), seed)
 			m.many = seed%2 == 1

@@ -19,6 +19,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/rounds"
 )
 
 const firstFile = "db-00000001.db"
@@ -115,7 +116,7 @@ func TestEachFaultIsDetectedOrHarmless(t *testing.T) {
 		return sum
 	}
 	want := goOn(fragile(t, dir, meta.Seam{}))
-	const faults = 600
+	faults := rounds.Of(90, 600)
 	detected := 0
 	for seed := range uint64(faults) {
 		write(t, path, file)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/raft"
+	"skerry.dev/skerry/test/rounds"
 )
 
 // files returns the content of the files of the log, by name.
@@ -102,7 +103,7 @@ func TestNoFaultOfAFileLosesACommandSilently(t *testing.T) {
 		closeNode(t, n)
 
 		halts := 0
-		for seed := range uint64(faultSeeds) {
+		for seed := range rounds.Of[uint64](45, 180) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			state := []string{"stopped", "killed", "running"}[seed%3]
 			h := map[string]home{"stopped": stopped, "killed": killed, "running": killed}[state].image(t)
@@ -148,8 +149,6 @@ func TestNoFaultOfAFileLosesACommandSilently(t *testing.T) {
 		}
 	})
 }
-
-const faultSeeds = 180
 
 func wantHalted(t *testing.T, n *raft.Node, l *ledger, acknowledged map[string]uint64) {
 	t.Helper()

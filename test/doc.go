@@ -4,6 +4,7 @@
 //
 //	skerry/       starts bin/skerry for a test, and stops, kills and restarts it
 //	await/        polls for a condition, and finds free ports
+//	rounds/       a sample of the rounds for make test, and all for make test-all
 //	peers/        an OIDC issuer, an LDAP directory and their CA
 //	tour/         each feature once, by the manual: from a shell, under the unit and in Kubernetes
 //	clients/      pushes and pulls with the clients that people use

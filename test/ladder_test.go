@@ -124,6 +124,7 @@ var ladder = map[string][]string{
 	"test/kubelet/machine": {"test/await", "test/skerry"},
 	"test/line":            {},
 	"test/refused":         {},
+	"test/rounds":          {},
 	"test/routes":          {"test/skerry"},
 	"test/packaging":       {"test/skerry"},
 	"test/clock":           {},

@@ -274,11 +274,12 @@ func TestRunningServerShowsTheRenewedLeaf(t *testing.T) {
 		cfg.Now = func() time.Time { return time.Now().Add(ahead) }
 		p := open(t, cfg)
 		first := leaf(t, cfg)
+		<-time.After(58 * 24 * time.Hour) // before Run, whose checks would cost seconds of CPU
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() { done <- p.Run(ctx) }()
 
-		<-time.After(59 * 24 * time.Hour) // the bubble's clock
+		<-time.After(24 * time.Hour)
 		synctest.Wait()
 		if got := shownAs(t, p, "localhost"); !got.Equal(first) {
 			t.Error("leaf replaced too early")

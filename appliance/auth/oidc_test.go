@@ -74,6 +74,31 @@ func (i *issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(answer)
 }
 
+// rsaKeys are shared between tests, because it takes long to generate one.
+var rsaKeys = struct {
+	sync.Mutex
+	all  []*rsa.PrivateKey
+	used map[string]int // by top-level test
+}{used: map[string]int{}}
+
+// rsaKey returns a key that the test and its subtests have not got before.
+func rsaKey(t testing.TB) *rsa.PrivateKey {
+	t.Helper()
+	rsaKeys.Lock()
+	defer rsaKeys.Unlock()
+	test, _, _ := strings.Cut(t.Name(), "/")
+	n := rsaKeys.used[test]
+	rsaKeys.used[test]++
+	if n == len(rsaKeys.all) {
+		k, err := rsa.GenerateKey(rand.Reader, 2048)
+		if err != nil {
+			t.Fatal(err)
+		}
+		rsaKeys.all = append(rsaKeys.all, k)
+	}
+	return rsaKeys.all[n]
+}
+
 // rotate adds a new key with this ID to the issuer.
 func (i *issuer) rotate(id string, alg jose.SignatureAlgorithm) {
 	i.t.Helper()
@@ -91,10 +116,7 @@ func (i *issuer) rotate(id string, alg jose.SignatureAlgorithm) {
 		k := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 		private, public = k, k.Public()
 	} else {
-		k, err := rsa.GenerateKey(rand.Reader, 2048)
-		if err != nil {
-			i.t.Fatal(err)
-		}
+		k := rsaKey(i.t)
 		private, public = k, k.Public()
 	}
 	s, err := jose.NewSigner(jose.SigningKey{Algorithm: alg, Key: jose.JSONWebKey{Key: private, KeyID: id}}, nil)

@@ -10,21 +10,24 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"skerry.dev/skerry/appliance/cli"
+	"skerry.dev/skerry/test/rounds"
+	"skerry.dev/skerry/test/skerry"
 )
 
 // The test binary acts as skerry if a script calls it by one of these names.
 func TestMain(m *testing.M) {
-	skerry := func() { os.Exit(cli.Main()) }
-	testscript.Main(m, map[string]func(){"skerry": skerry, "skerry-credential-provider": skerry})
+	skerry.UseDisk()
+	run := func() { os.Exit(cli.Main()) }
+	testscript.Main(m, map[string]func(){"skerry": run, "skerry-credential-provider": run})
 }
 
 // TestScripts runs the program that PROGRAM names, if it is set: scripts start hundreds, and under the race detector
-// the test binary takes four times the CPU to start.
+// the test binary takes four times the CPU to start. Only make all-rounds starts a process for every command.
 func TestScripts(t *testing.T) {
 	if built := os.Getenv("PROGRAM"); built != "" {
 		t.Setenv("PATH", callable(t, built)+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	}
-	testscript.Run(t, testscript.Params{
+	p := testscript.Params{
 		Dir: "testdata",
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits":     exits,
@@ -47,7 +50,11 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		RequireExplicitExec: true,
-	})
+	}
+	if inProcess := rounds.Of(true, false); inProcess {
+		p = withCalls(t, p)
+	}
+	testscript.Run(t, p)
 }
 
 // callable returns a directory with links to program under all names of skerry.

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // If the registry stops during a push, the running upload can still commit. Meanwhile /readyz fails, and new requests
@@ -115,10 +117,7 @@ func TestASecondSignalEndsAtOnce(t *testing.T) {
 // Supervisors count every exit code other than 0 as a failure.
 func TestAStopWhileStartingIsNoFailure(t *testing.T) {
 	t.Parallel()
-	peers, err := goneAddresses(2)
-	if err != nil {
-		t.Fatal(err)
-	}
+	peers := await.OwnAddresses(t, 2)
 	p := spawn(t, t.TempDir(), nil, "--tls", "self", "--listen", "127.0.0.1:0", "--peers", strings.Join(peers, ","),
 		"--cluster-secret", rand.Text()+rand.Text())
 	p.eventually("it looks for others", func() bool { return strings.Contains(p.log.String(), "looking for a cluster") })

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // patience bounds every wait for another process.
@@ -101,16 +103,7 @@ func launch(t *testing.T, data string, env []string, args ...string) *process {
 // eventually polls until is returns true, and fails the test after patience. what describes the condition.
 func (p *process) eventually(what string, is func() bool) {
 	p.t.Helper()
-	deadline := time.After(patience)
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for !is() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			p.t.Fatalf("waited in vain: %s\n%s", what, p.log)
-		}
-	}
+	await.Within(patience).Every(10*time.Millisecond).Showing(p.log.String).Until(p.t, what, is)
 }
 
 func (p *process) signal(s syscall.Signal) {

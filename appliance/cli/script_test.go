@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"bytes"
+	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
@@ -21,6 +22,8 @@ import (
 
 	"github.com/opencontainers/go-digest"
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // exits runs a command that must end with a code: exits CODE COMMAND…
@@ -84,40 +87,25 @@ func serving(ts *testscript.TestScript, _ bool, args []string) {
 		_ = cmd.Wait()
 		_ = f.Close()
 	})
-	for range 500 {
-		b, err := os.ReadFile(log)
-		ts.Check(err)
-		if m := served.FindSubmatch(b[from:]); m != nil {
-			_, port, err := net.SplitHostPort(string(m[1]))
-			ts.Check(err)
-			ts.Setenv("ADDR", string(m[1]))
-			ts.Setenv("PORT", port)
-			return
+	var m []string
+	ts.Check(await.Within(patience).Every(10*time.Millisecond).Poll(context.Background(), func() error {
+		text := ts.ReadFile(log)
+		if m = served.FindStringSubmatch(text[from:]); m == nil {
+			return fmt.Errorf("the registry did not come up:\n%s", text)
 		}
-		time.Sleep(10 * time.Millisecond) //nolint:forbidigo // another process: its log is all there is to wait for
-	}
-	b, _ := os.ReadFile(log)
-	ts.Fatalf("the registry did not come up:\n%s", b)
+		return nil
+	}))
+	_, port, err := net.SplitHostPort(m[1])
+	ts.Check(err)
+	ts.Setenv("ADDR", m[1])
+	ts.Setenv("PORT", port)
 }
 
 // gone sets $GONE to the address of a server that has stopped: gone.
 func gone(ts *testscript.TestScript, _ bool, _ []string) {
-	addresses, err := goneAddresses(1)
+	address, err := await.FindAddress()
 	ts.Check(err)
-	ts.Setenv("GONE", addresses[0])
-}
-
-// goneAddresses starts n servers on loopback, stops them, and returns their addresses.
-func goneAddresses(n int) (addresses []string, err error) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close() // close all at the end, so that the addresses differ
-		addresses = append(addresses, l.Addr().String())
-	}
-	return addresses, nil
+	ts.Setenv("GONE", address)
 }
 
 // fingerprint sets $FINGERPRINT to the fingerprint of a CA certificate, without using Skerry's code: fingerprint FILE.

@@ -13,19 +13,19 @@ import (
 	"time"
 
 	"skerry.dev/skerry/test/crash/ledger"
+	"skerry.dev/skerry/test/rounds"
 	"skerry.dev/skerry/test/skerry"
 )
 
 // workers is how many push at once.
 const workers = 4
 
-// rounds is how often the process is killed: SKERRY_CRASH_ROUNDS, or enough to
-// hit every part of the work many times.
-func rounds(t *testing.T) int {
+// kills returns how often the process is killed: SKERRY_CRASH_ROUNDS if it is set, otherwise usual.
+func kills(t *testing.T, usual int) int {
 	t.Helper()
 	s := os.Getenv("SKERRY_CRASH_ROUNDS")
 	if s == "" {
-		return 60
+		return usual
 	}
 	n, err := strconv.Atoi(s)
 	if err != nil {
@@ -41,7 +41,7 @@ func TestNothingAcknowledgedIsLostToKill9(t *testing.T) {
 	s := skerry.Start(t, skerry.Options{Plain: true})
 	ls := ledger.NewSet(workers)
 	r := rand.New(rand.NewPCG(rand.Uint64(), 1))
-	n := rounds(t)
+	n := kills(t, rounds.Of(10, 60))
 	for round := range n {
 		killUnderLoad(t, s, ls, time.Duration(20+r.IntN(180))*time.Millisecond)
 		s.Restart()

@@ -2,6 +2,7 @@ package promises_test
 
 import (
 	"archive/tar"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -329,16 +330,29 @@ func unpack(archive, data string) error {
 		if err != nil {
 			return err
 		}
-		content, err := io.ReadAll(r)
-		if err != nil {
-			return err
-		}
 		path := filepath.Join(data, filepath.FromSlash(h.Name))
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			return err
 		}
-		if err := os.WriteFile(path, content, 0o600); err != nil {
+		if err := writeSparse(path, r, h.Size); err != nil {
 			return err
 		}
 	}
+}
+
+// writeSparse writes a file with holes in place of zeros, because the files of the log are large and nearly empty.
+func writeSparse(path string, r io.Reader, size int64) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	const chunk = 64 << 10
+	buffer, zeros := make([]byte, chunk), make([]byte, chunk)
+	for at := int64(0); at < size && err == nil; at += chunk {
+		b := buffer[:min(chunk, size-at)]
+		if _, err = io.ReadFull(r, b); err == nil && !bytes.HasPrefix(zeros, b) {
+			_, err = f.WriteAt(b, at)
+		}
+	}
+	return errors.Join(err, f.Truncate(size), f.Close())
 }

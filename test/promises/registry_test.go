@@ -22,6 +22,7 @@ import (
 const asProgram = "TEST_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
+	skerry.UseDisk()
 	if os.Getenv(asProgram) != "" {
 		os.Exit(cli.Main())
 	}

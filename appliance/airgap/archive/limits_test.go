@@ -23,6 +23,11 @@ import (
 func tarOf(tb testing.TB, files ...string) []byte {
 	tb.Helper()
 	var b bytes.Buffer
+	size := 0
+	for _, text := range files {
+		size += len(text) + 1024
+	}
+	b.Grow(size) // at once, because some archives are large
 	w := tar.NewWriter(&b)
 	for i := 0; i < len(files); i += 2 {
 		err := w.WriteHeader(&tar.Header{Name: files[i], Size: int64(len(files[i+1]))})

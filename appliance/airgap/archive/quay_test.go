@@ -10,6 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/airgap/archive"
+	"skerry.dev/skerry/test/rounds"
 )
 
 // mirrorRegistry writes the data of a mirror registry, with the images that testdata/quay.py describes.
@@ -68,7 +69,7 @@ func TestADatabaseThatCannotBeRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for at := 0; at < len(whole); at += 41 {
+	for at := 0; at < len(whole); at += rounds.Of(401, 41) {
 		text := append([]byte(nil), whole...)
 		for i := at; i < min(at+3, len(text)); i++ {
 			text[i] ^= 0xff

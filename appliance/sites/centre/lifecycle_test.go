@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/sitestest"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/rounds"
 )
 
 // TestLifecycle mixes all writers of tags with all jobs that delete, at a centre with an upstream and a site.
@@ -30,7 +31,7 @@ import (
 //  8. Without new input, downloads and deletions stop.
 //  9. An undisturbed run equals its preview.
 func TestLifecycle(t *testing.T) {
-	suite[action]{target: "lifecycle-model", seeds: 60, draw: drawActions, play: playActions}.run(t)
+	suite[action]{target: "lifecycle-model", draw: drawActions, play: playActions}.run(t, rounds.Of[uint64](12, 60))
 }
 
 // Few seeds have these sequences.

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/sites/sitestest"
+	"skerry.dev/skerry/test/rounds"
 )
 
 // The model test makes random changes and faults at a centre and three sites, and then ends all faults.
@@ -36,21 +37,20 @@ const (
 // A suite is a model whose steps have the type S.
 type suite[S any] struct {
 	target string // of make
-	seeds  uint64 // by default
 	draw   func(seed uint64) []S
 	play   func(*testing.T, []S) *verdict
 }
 
-var sitesModel = suite[step]{target: "sites-model", seeds: 200, draw: draw, play: play}
+var sitesModel = suite[step]{target: "sites-model", draw: draw, play: play}
 
-func TestModel(t *testing.T) { sitesModel.run(t) }
+func TestModel(t *testing.T) { sitesModel.run(t, rounds.Of[uint64](32, 200)) }
 
-func (s suite[S]) run(t *testing.T) {
+func (s suite[S]) run(t *testing.T, defaultSeeds uint64) {
 	info, ok := debug.ReadBuildInfo()
 	if ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		s.seeds = shards
+		defaultSeeds = shards
 	}
-	end := *firstSeed + cmp.Or(*seeds, s.seeds)
+	end := *firstSeed + cmp.Or(*seeds, defaultSeeds)
 	var failures atomic.Int64
 	for shard := range uint64(shards) {
 		t.Run(fmt.Sprint(shard), func(t *testing.T) {

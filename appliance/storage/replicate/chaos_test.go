@@ -16,6 +16,7 @@ import (
 
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/rounds"
 )
 
 // Five nodes in three zones, of which one at a time misbehaves: what a barrier let pass
@@ -27,7 +28,7 @@ func TestWhatWasAcknowledgedSurvivesMisbehaviour(t *testing.T) {
 		cfg.Surplus, cfg.Backstop = time.Nanosecond, 50*time.Millisecond
 		cfg.Distrust = 5 * time.Second // it may be that all who have a blob sent wrong bytes of it
 		c := newCluster(t, cfg, "a", "a", "b", "b", "c")
-		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), rounds.Of(2*time.Second, 4*time.Second))
 		defer cancel()
 		var mu sync.Mutex
 		acknowledged := map[digest.Digest][]byte{}

@@ -30,6 +30,7 @@ func (n *node) metric(name string) float64 {
 func TestMetricsTellWhatHappened(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, timing(), "a", "b")
+		synctest.Wait() // for the first scan, which could fetch the blob while it is also delivered
 		d := c.nodes[0].push(content(1, 5000))
 		if _, err := c.nodes[0].Wait(t.Context(), []digest.Digest{d}); err != nil {
 			t.Fatal(err)
