@@ -35,7 +35,7 @@ JSON    ?=
 # others mostly wait. Tests of the cluster measure how long clients wait, so only lint runs beside them, with a low
 # priority.
 OWN      = unit+sites+crash+conformance
-REST     = packages tools race+storage+kube+clients+packaging+console+system+powerloss+corruption-slice+directories+alerts+acme+boot kubelet cluster+lint
+REST     = packages tools race+storage+kube+clients+packaging+console+system+all-rounds+powerloss+corruption-slice+directories+alerts+acme+boot kubelet cluster+lint
 
 DEV      = $$(packaging/tools/install packaging/tools)
 LINTER   = $$(packaging/tools/conda golangci-lint=2.12.2)
@@ -132,13 +132,16 @@ LINTED   = GOLANGCI_LINT_CACHE="$${XDG_CACHE_HOME:-$$HOME/.cache}/golangci-lint$
 TEST     = $(SAME) PROGRAM=$(CURDIR)/bin/skerry $(GO) test $(THRIFTY) $(JSON) -count=1 -vet=off
 TAGGED   = $(TEST) -tags $(SMALLER)
 TALLY    = mkdir -p $(dir $(SUMMARY)) && bin/tally -summary $(SUMMARY) -at-once 2
+# The files whose tests run only a sample of their rounds in make test.
+SAMPLED  = $$(grep -rl --include='*_test.go' '"skerry.dev/skerry/test/rounds"' $(SOURCES))
 # The files with the tag system, and the tests in them.
 SYSTEM   = $$(grep -rl --include='*_test.go' '^//go:build system' $(SOURCES))
 SYSTEMS  = sed -n 's/^func \(Test[^(]*\).*/\1/p' $(SYSTEM) | paste -sd '|'
 # Packages start in this order. Their tests take long, so at the end they would leave a core idle. Those that wait and
 # those that compute take turns.
 LONGFIRST = ./appliance ./appliance/cli ./appliance/storage/replicate ./raft ./meta ./kube ./appliance/airgap/archive \
-            ./kube/imagestream ./appliance/airgap/bundle ./kube/usage ./blobstore/object ./tls ./test/promises
+            ./kube/imagestream ./appliance/airgap/bundle ./kube/usage ./blobstore/object ./tls ./test/promises \
+            ./test/routes ./test/tally ./test
 SOURCES  = ./appliance ./blobstore ./kube ./meta ./raft ./tls ./test
 FOLDERS  = sed 's,/[^/]*$$,,' | sort -u
 # The race detector runs in the packages in which the code or a test starts a goroutine.
@@ -225,10 +228,10 @@ help: ## this list
 ##@ Stages of make test
 
 # These tests must not read /etc/skerry/skerry.yaml, which belongs to a registry of this machine.
-$(subst +, ,$(OWN)): export SKERRY_CONFIG = /dev/null
+$(subst +, ,$(OWN)) all-rounds: export SKERRY_CONFIG = /dev/null
 
 unit: build ## the tests without a tag: units, commands, old data, ladder and tidy
-	@$(HEAP) $(TEST) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
+	@packaging/tools/in-memory env $(HEAP) $(TEST) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
 
 sites: build ## a centre and its sites: rollouts, crashes, withdrawals, restores and logins
 	@$(HEAP) $(TAGGED),sites -timeout 10m -parallel 4 ./test/sites
@@ -247,6 +250,10 @@ race: ## unit tests with goroutines under the race detector (COUNT times)
 	@packaging/tools/packages $(RACE)
 	$(RACED) -cpu=1 $$(echo "$(RACY)" | grep -Fvx ./appliance)
 	$(RACED) ./appliance
+
+all-rounds: build ## all seeds, faults and kills of the tests that run only a sample in make test
+	tests=$$(test/rounds/tests $(SAMPLED)) && \
+	ROUNDS=all $(HEAP) $(TAGGED),crash -timeout 20m -run "$$tests" $$(ls $(SAMPLED) | $(FOLDERS))
 
 system: build ## unit tests that need root, git or openssl: full and failing disks, other users, the last release
 	@packaging/tools/packages $(EXT4) openssl=openssl age=age
@@ -354,10 +361,10 @@ identities: build ## the manual's OIDC examples with Dex and podman, and keyless
 	DEX_WEB=$$($(GO) list -C test/identities/dex -m -f '{{.Dir}}' github.com/dexidp/dex)/web \
 	$(TAGGED),identities ./test/identities ./appliance/trust
 
-sites-model: ## random changes and faults at a centre and three sites, in fake time (SEED, SEEDS); make unit runs 200 seeds
+sites-model: ## random changes and faults at a centre and three sites, in fake time (SEED, SEEDS); make test-all runs 200 seeds
 	$(HEAP) $(TEST) -v -run 'TestModel$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),20000)
 
-lifecycle-model: ## all writers of tags with all jobs that delete (SEED, SEEDS); make unit runs 60 of these 5,000 seeds
+lifecycle-model: ## all writers of tags with all jobs that delete (SEED, SEEDS); make test-all runs 60 of these 5,000 seeds
 	$(HEAP) $(TEST) -v -run 'TestLifecycle$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),5000)
 
 streams-model: ## random pushes, oc operations, new owners and outages with image streams (SEED); make unit runs 4 of these 1,000 seeds

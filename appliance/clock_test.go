@@ -40,7 +40,7 @@ func newMember(t *testing.T, name string, ahead time.Duration, cfg appliance.Con
 	cfg = appliance.WithClock(cfg, func() time.Time { return time.Now().Add(ahead) })
 	all := io.MultiWriter(append(logs, t.Output())...)
 	log := slog.New(slog.NewTextHandler(all, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	a, err := appliance.Open(t.Context(), cfg, log.With("at", name))
+	a, err := appliance.Open(t.Context(), smallFiles(cfg), log.With("at", name))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,8 @@ func TestNodesWithOneConfigurationBecomeOneCluster(t *testing.T) {
 		}
 		dirs = append(dirs, cfg.Data)
 		go func() { // ends with ctx
-			a, err := appliance.Open(ctx, cfg, slog.New(slog.NewTextHandler(t.Output(), nil)).With("node", cfg.Node))
+			log := slog.New(slog.NewTextHandler(t.Output(), nil)).With("node", cfg.Node)
+			a, err := appliance.Open(ctx, smallFiles(cfg), log)
 			opened <- err
 			if err == nil {
 				err = errors.Join(a.Run(ctx), a.Close())
@@ -92,7 +93,7 @@ func TestWhoDecidedToFoundDoesSoAfterACrash(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(cfg.Data, "meta"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	a, err := appliance.Open(t.Context(), cfg, log)
+	a, err := appliance.Open(t.Context(), smallFiles(cfg), log)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,8 @@ func operate(t *testing.T, cfg appliance.Config) (*appliance.Appliance, *api.Cli
 	t.Helper()
 	cfg.Data, cfg.Listen, cfg.DiskSoft, cfg.DiskHigh, cfg.DiskCritical = t.TempDir(), "127.0.0.1:0", 100, 100, 100
 	cfg.SettleTime = time.Millisecond
-	a, err := appliance.Open(t.Context(), cfg, slog.New(slog.NewTextHandler(t.Output(), nil)).With("node", cfg.Node))
+	log := slog.New(slog.NewTextHandler(t.Output(), nil)).With("node", cfg.Node)
+	a, err := appliance.Open(t.Context(), smallFiles(cfg), log)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,8 +43,7 @@ func operate(t *testing.T, cfg appliance.Config) (*appliance.Appliance, *api.Cli
 		}
 	})
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		var d net.Dialer
-		return d.DialContext(ctx, "unix", filepath.Join(cfg.Data, datadir.Socket))
+		return datadir.Dial(ctx, cfg.Data)
 	}
 	return a, &api.Client{HTTP: &http.Client{Transport: &http.Transport{DialContext: dial}}, Base: "http://skerry"}
 }

@@ -96,7 +96,7 @@ func startCouple(t *testing.T, addresses []string, configure func(node int, cfg 
 			}
 			configure(i, &cfg)
 			log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-			a, err := appliance.Open(t.Context(), cfg, log.With("node", cfg.Node))
+			a, err := appliance.Open(t.Context(), smallFiles(cfg), log.With("node", cfg.Node))
 			if err != nil {
 				t.Error(err)
 				return

@@ -117,7 +117,7 @@ func changesAreRefused(t *testing.T, client *api.Client) {
 // ownNode runs a node until stop or the end of the test.
 func ownNode(t *testing.T, cfg appliance.Config) (stop func()) {
 	t.Helper()
-	a, err := appliance.Open(t.Context(), cfg, slog.New(slog.DiscardHandler))
+	a, err := appliance.Open(t.Context(), smallFiles(cfg), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -53,7 +53,7 @@ func startThree(t *testing.T, change ...func(node int, c *appliance.Config)) (
 		opening.Add(1)
 		running.Go(func() { // ends with ctx
 			log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", cfg.Node)
-			a, err := appliance.Open(ctx, cfg, log)
+			a, err := appliance.Open(ctx, smallFiles(cfg), log)
 			all[i] = a
 			opening.Done()
 			if err == nil {

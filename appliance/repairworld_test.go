@@ -85,7 +85,7 @@ func (f *fragile) start() {
 	log := slog.New(slog.NewTextHandler(f.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("self", cfg.Node)
 	var running sync.WaitGroup
 	running.Go(func() {
-		a, err := appliance.Open(ctx, cfg, log)
+		a, err := appliance.Open(ctx, smallFiles(cfg), log)
 		for err == nil {
 			f.current.Store(a)
 			if err = a.Run(ctx); !errors.Is(err, appliance.ErrReopen) {

@@ -59,8 +59,7 @@ func routeSecret(t *testing.T, name, host string) string {
 // socket speaks to the control API of a data directory.
 func socket(data string) *api.Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		var d net.Dialer
-		return d.DialContext(ctx, "unix", filepath.Join(data, datadir.Socket))
+		return datadir.Dial(ctx, data)
 	}
 	transport := &http.Transport{DialContext: dial, DisableKeepAlives: true}
 	return &api.Client{HTTP: &http.Client{Transport: transport}, Base: "http://skerry"}

@@ -17,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/test/await"
 )
 
@@ -388,7 +389,11 @@ func TestUnmanagedStorageStays(t *testing.T) {
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.credentials("good")
 	n.config(strings.Replace(s3.inBucket("images"), "Managed", "Unmanaged", 1))
-	n.wantCondition("StorageExists", "True", "PVC Exists")
+	if datadir.Volatile(n.data) == "tmpfs" {
+		n.wantCondition("StorageExists", "False", "PVC Issues Found")
+	} else {
+		n.wantCondition("StorageExists", "True", "PVC Exists")
+	}
 	n.config(s3.inBucket("images"))
 	n.storageIs("s3 images")
 	n.config(strings.Replace(onDisk, "Managed", "Unmanaged", 1))

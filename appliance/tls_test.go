@@ -126,7 +126,7 @@ func TestCertificateFilesAreServedAndReloaded(t *testing.T) {
 		Data: t.TempDir(), Node: "test", Listen: "127.0.0.1:0", TLS: config.TLSFiles,
 		TLSCert: put("tls.crt", oneCert), TLSKey: put("tls.key", oneKey), ClientCA: put("clients.crt", twoCert),
 	}
-	a, err := appliance.Open(t.Context(), cfg, slog.New(slog.NewTextHandler(refused, &slog.HandlerOptions{
+	a, err := appliance.Open(t.Context(), smallFiles(cfg), slog.New(slog.NewTextHandler(refused, &slog.HandlerOptions{
 		Level: slog.LevelDebug,
 	})))
 	if err != nil {
@@ -204,8 +204,7 @@ func tlsStatus(t *testing.T, data string) api.TLSStatus {
 	t.Helper()
 	client := &http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			var d net.Dialer
-			return d.DialContext(ctx, "unix", filepath.Join(data, datadir.Socket))
+			return datadir.Dial(ctx, data)
 		},
 		DisableKeepAlives: true,
 	}}

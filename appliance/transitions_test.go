@@ -84,6 +84,7 @@ func TestConditionsAreNotedWhenTheyChange(t *testing.T) {
 		}
 		return info
 	}
+	n.config("{managementState: Managed, replicas: 1}") // in memory, the default has another storage
 	before := stat()
 	n.config("{managementState: Managed, replicas: 1, readOnly: true}") // looks at all conditions; none changes
 	n.condition("Available")

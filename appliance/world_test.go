@@ -24,6 +24,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/delta/child"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/skerry"
 )
 
 const manifestType = "application/vnd.oci.image.manifest.v1+json"
@@ -37,6 +38,14 @@ const steadyLeader = time.Minute
 
 // quickVoters is Config.Election for tests that wait for a node to get its vote, which takes some heartbeats.
 const quickVoters = 5 * time.Second
+
+// smallFiles gives a node in memory a small log and a small reserve, because the default sizes take 320 MiB.
+func smallFiles(cfg appliance.Config) appliance.Config {
+	if skerry.InMemory(cfg.Data) {
+		cfg.LogSegmentBytes, cfg.ReserveBytes = cmp.Or(cfg.LogSegmentBytes, 4*mib), mib
+	}
+	return cfg
+}
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == child.Command {
@@ -93,7 +102,7 @@ func start(t *testing.T, cfg appliance.Config) *node {
 	cfg.Listen, cfg.TLS, cfg.Node = "127.0.0.1:0", cmp.Or(cfg.TLS, config.TLSOff), "test"
 	cfg.SettleTime = cmp.Or(cfg.SettleTime, time.Millisecond)
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	a, err := appliance.Open(t.Context(), cfg, log)
+	a, err := appliance.Open(t.Context(), smallFiles(cfg), log)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -153,6 +153,8 @@ type Config struct {
 	LogSnapshotEvery                       time.Duration
 	// LogSegmentBytes is the size of the files of the metadata log. Default 64 MiB, less on a small disk.
 	LogSegmentBytes int
+	// ReserveBytes is the size of the reserve for deletes on a full disk. Default 256 MiB, less on a small disk.
+	ReserveBytes int64
 
 	// Verbosity, if not nil, is called with the log level that the Config object asks for. A nil level means the level of
 	// the settings. There is only one call at a time.

@@ -39,6 +39,7 @@ func startRegistry(t *testing.T, change ...func(*appliance.Config)) *registry {
 	cfg := appliance.Config{Data: data, Listen: "127.0.0.1:0", TLS: config.TLSOff, Node: "test"}
 	cfg.DiskSoft, cfg.DiskHigh, cfg.DiskCritical = 100, 100, 100 // the test must pass on a nearly full disk
 	cfg.SettleTime = time.Millisecond
+	cfg.LogSegmentBytes, cfg.ReserveBytes = 4<<20, 1<<20 // small, because the directory may be in memory
 	for _, c := range change {
 		c(&cfg)
 	}

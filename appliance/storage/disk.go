@@ -17,7 +17,7 @@ func (s *Store) disk() blobstore.Config {
 	cfg := blobstore.Config{
 		Dir: s.blobsDir(), Log: s.Log, Detached: true, ReadOnly: s.Dir.Unwritable(),
 		Soft: s.Settings.DiskSoft, High: s.Settings.DiskHigh, Critical: s.Settings.DiskCritical,
-		Shared: s.Settings.DiskShared,
+		Shared: s.Settings.DiskShared, Reserve: s.Settings.ReserveBytes,
 	}
 	if s.Offline {
 		cfg.ReadOnly = errors.New("the data directory is open for reading only")

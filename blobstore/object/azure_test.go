@@ -151,7 +151,7 @@ func openAzure(t *testing.T, a *azure) *object.Store {
 		Settings: backend.Settings{
 			Kind: "azure", Bucket: "c", Prefix: "site/one", Endpoint: srv.URL + "/account", Account: "account", Key: "a2V5",
 		},
-		Staging: blobstore.Config{Dir: t.TempDir()},
+		Staging: blobstore.Config{Dir: t.TempDir(), Reserve: -1},
 	})
 	if err != nil {
 		t.Fatal(err)

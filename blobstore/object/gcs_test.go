@@ -218,7 +218,7 @@ func openGCS(t *testing.T, g *google) *object.Store {
 		Settings: backend.Settings{
 			Kind: "gcs", Bucket: "b", Endpoint: url, Key: workloadIdentity(t, url, "the pod's token", nil),
 		},
-		Staging: blobstore.Config{Dir: t.TempDir()},
+		Staging: blobstore.Config{Dir: t.TempDir(), Reserve: -1},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -222,7 +222,9 @@ func TestIdentitiesOfOpenShiftReachTheirBuckets(t *testing.T) {
 // keepsBlobs fails unless a store with the settings writes, reads, lists and removes blobs, and signs addresses.
 func keepsBlobs(t *testing.T, settings backend.Settings) {
 	t.Helper()
-	s, err := object.Open(t.Context(), object.Config{Settings: settings, Staging: blobstore.Config{Dir: t.TempDir()}})
+	s, err := object.Open(t.Context(), object.Config{
+		Settings: settings, Staging: blobstore.Config{Dir: t.TempDir(), Reserve: -1},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

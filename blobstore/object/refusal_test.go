@@ -66,7 +66,9 @@ func refusing(t *testing.T, kind backend.Kind, f refusal) (*object.Store, digest
 		t.Setenv("GCE_METADATA_HOST", srv.Listener.Addr().String()) // nobody else is asked
 		cfg.Key = workloadIdentity(t, srv.URL, "the pod's token", nil)
 	}
-	s, err := object.Open(t.Context(), object.Config{Settings: cfg, Staging: blobstore.Config{Dir: t.TempDir()}})
+	s, err := object.Open(t.Context(), object.Config{
+		Settings: cfg, Staging: blobstore.Config{Dir: t.TempDir(), Reserve: -1},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

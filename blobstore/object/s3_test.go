@@ -70,7 +70,7 @@ func (b *s3) open(t *testing.T) *object.Store {
 		Settings: backend.Settings{
 			Kind: "s3", Bucket: "b", Endpoint: b.url, KeyID: "k", Key: "s",
 		},
-		Staging: blobstore.Config{Dir: b.dir},
+		Staging: blobstore.Config{Dir: b.dir, Reserve: -1},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -34,6 +34,11 @@ type target struct {
 	name string
 }
 
+func TestMain(m *testing.M) {
+	skerry.UseDisk()
+	m.Run()
+}
+
 func TestEveryShapeArrivesByEveryRoute(t *testing.T) {
 	w := newWorld(t)
 	routes := map[string]func(*repository) target{
