@@ -101,6 +101,26 @@ func TestARestoreToASmallDiskAsksForRoom(t *testing.T) {
 	}
 }
 
+func TestARepairOnANearlyFullDiskEndsWithPulls(t *testing.T) {
+	t.Parallel()
+	f := startFragile(t, 1)[0]
+	for i := range 300 { // their replay needs more room than is left
+		f.local(http.MethodPut, fmt.Sprint("/v2/a/b/manifests/v", i), manifestOf([]byte("precious")))
+	}
+	f.push("last")
+	f.stop()
+	data := f.copyOfData()
+	f.cfg.Data = disk(t, "60m")
+	f.copyTree(f.cfg.Data, data)
+	f.flip("meta/*.db", "precious")
+	f.writeFile("room", make([]byte, 3*mib))
+	fill(t, filepath.Join(filepath.Dir(f.cfg.Data), "hog"))
+	f.remove("room")
+	f.start()
+	f.pull("last")
+	f.stop()
+}
+
 func TestADiskWithoutInodesIsNamedAndServed(t *testing.T) {
 	t.Parallel()
 	cfg, content := appliance.Config{Data: disk(t, "100m,nr_inodes=200"), LogSegmentBytes: mib}, []byte("before")

@@ -58,8 +58,8 @@ func (db *DB) suspension() error {
 const salvagedSecret = "salvaged"
 
 // ErrSalvaged is the reason for the suspension after a [Salvage]. The blobs of lost images then look like garbage.
-var ErrSalvaged = errors.New("the metadata was salvaged; push the lost images again, review the access rules, " +
-	"and then run skerry gc --resume")
+var ErrSalvaged = errors.New("the metadata was salvaged; review the access rules, and run skerry gc --resume " +
+	"when the blobs of lost images may be deleted")
 
 // ResumeDeletion ends the suspension after a [Salvage], if there is one.
 func (s *Store) ResumeDeletion(ctx context.Context) error {

@@ -2,14 +2,13 @@ package meta
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/opencontainers/go-digest"
 )
 
 // A mender makes the records of a damaged database satisfy the invariants again.
@@ -18,9 +17,9 @@ import (
 // manifest in m and its payload. The mender restores a suspect bucket from the other one. It drops and names the
 // records that nothing confirms. The checker decides which records are valid.
 type mender struct {
-	tx       *txn
-	suspect  [bucketCount]bool
-	blobSize func(digest.Digest) (int64, bool)
+	tx      *txn
+	suspect [bucketCount]bool
+	cfg     SalvageConfig
 
 	check    *checker
 	rejected bool          // the checker has found a problem
@@ -65,9 +64,8 @@ func (m *mender) system() {
 	}
 	m.fail(createBuckets(m.tx.Tx)) // rejects a newer format
 	m.state, _ = getState(m.tx)    // the later steps count everything again
-	now := time.Now().UnixMilli()
-	if m.suspect[bucketSystem] && (m.state.Clock <= 0 || m.state.Clock > now) {
-		m.state.Clock = now
+	if m.suspect[bucketSystem] {
+		m.state.Clock = m.lastTagChange()
 	}
 	if m.suspect[bucketSystem] || m.suspect[bucketOutbox] { // its reader opens and fills it again
 		m.empty(bucketOutbox)
@@ -77,6 +75,18 @@ func (m *mender) system() {
 		m.state.Epoch, m.state.Ceiling = 0, 0
 		m.empty(bucketBarrier)
 	}
+}
+
+// lastTagChange returns the latest plausible time in the histories, or else the present.
+func (m *mender) lastTagChange() (last int64) {
+	now := time.Now().UnixMilli()
+	for _, v := range m.all(bucketHistory) {
+		var e eventRecord
+		if decode(v, &e) == nil && e.Time <= now {
+			last = max(last, e.Time)
+		}
+	}
+	return cmp.Or(last, now)
 }
 
 // nodes counts the nodes again. Only the rest of the log needs them.

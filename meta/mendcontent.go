@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 
+	"github.com/fxamacker/cbor/v2"
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
@@ -51,6 +52,9 @@ func (m *mender) repoName(r repoID) string {
 
 // payloads keeps the payloads that match a recorded digest.
 func (m *mender) payloads() {
+	if m.suspect[bucketContents] {
+		m.restorePayloads()
+	}
 	m.digests = map[id][]byte{}
 	m.filter(bucketDigests, func(k, v []byte) bool {
 		i, ok := plausibleID(v)
@@ -74,6 +78,41 @@ func (m *mender) payloads() {
 		}
 		return m.digests[i] != nil
 	})
+}
+
+// restorePayloads searches the log and the donors for the payloads that do not match their digests.
+func (m *mender) restorePayloads() {
+	wanted := map[digest.Digest]id{}
+	want := func(i id, packed []byte) {
+		if validPacked(packed) && !isDigestOf(packed, m.get(bucketContents, keyID(i))) {
+			wanted[unpackDigest(packed)] = i
+		}
+	}
+	for packed, v := range under(bucket(m.tx, bucketDigests), []byte{kindManifest}) {
+		if i, ok := plausibleID(v); ok && !m.suspect[bucketDigests] {
+			want(i, packed)
+		}
+	}
+	for k, v := range m.all(bucketManifests) {
+		_, i, _ := parseRepoID(k)
+		if rec, err := unpackManifest(v); err == nil && m.suspect[bucketDigests] && !m.suspect[bucketManifests] {
+			want(i, rec.packed)
+		}
+	}
+	offer := func(payload []byte) {
+		if i, found := wanted[digest.FromBytes(payload)]; found {
+			m.put(bucketContents, keyID(i), payload)
+		}
+	}
+	for _, command := range m.cfg.Log {
+		var push putManifest // each command with a payload has its fields
+		if _, body, err := splitCommand(command); err == nil && cbor.Unmarshal(body, &push) == nil {
+			offer(push.Payload)
+		}
+	}
+	for _, path := range m.cfg.Donors {
+		visitAllValues(path, offer)
+	}
 }
 
 // confirmPayload records the digest of a payload that has none yet, if it matches.
@@ -119,7 +158,7 @@ func (m *mender) restoreBlobs() {
 	}
 	for packed, key := range under(bucket(m.tx, bucketDigests), []byte{kindBlob}) {
 		i, _ := parseID(key)
-		size, onDisk := m.blobSize(unpackDigest(packed))
+		size, onDisk := m.cfg.BlobSize(unpackDigest(packed))
 		rec, err := getBlob(m.tx, i)
 		if err != nil || !m.suspect[bucketDigests] && !bytes.Equal(rec.packed, packed) {
 			listedSize, known := listed[unpackDigest(packed)]

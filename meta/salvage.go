@@ -1,6 +1,8 @@
 package meta
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,8 +23,10 @@ type SalvageConfig struct {
 	From string // a database file or a snapshot, which may be corrupt; "" for an empty database
 	To   string // the new snapshot
 
-	// Log returns the indexes and commands that follow an index without a gap. Other entries have a nil command.
-	Log func(after uint64) iter.Seq2[uint64, []byte]
+	// Log has the indexes and commands of the intact entries, perhaps with gaps. Other entries have a nil command.
+	Log iter.Seq2[uint64, []byte]
+	// Donors are database files in which a corrupt manifest may be intact. They need not exist.
+	Donors []string
 	// BlobSize returns the size of a blob, if this disk has it.
 	BlobSize func(digest.Digest) (size int64, found bool)
 }
@@ -107,7 +111,7 @@ func salvageRecords(ctx context.Context, cfg SalvageConfig, to string) (result S
 		return result, err
 	}
 	err = target.Update(func(tx *bbolt.Tx) error {
-		m := &mender{tx: &txn{Tx: tx, totals: &copier.seal.totals}, suspect: source.suspect, blobSize: cfg.BlobSize}
+		m := &mender{tx: &txn{Tx: tx, totals: &copier.seal.totals}, suspect: source.suspect, cfg: cfg}
 		if err := m.run(ctx); err != nil {
 			return err
 		}
@@ -165,11 +169,17 @@ func (c *recordCopier) flush() error {
 	})
 }
 
-// applyRest applies the log, and returns its last index. In a mended database it begins no garbage collection, because
-// the ids in the commands of a collection may now belong to other blobs.
-func (db *DB) applyRest(log func(uint64) iter.Seq2[uint64, []byte], mended bool) (last uint64, err error) {
+// applyRest applies the log up to its first gap, and returns that index. In a mended database it begins no garbage
+// collection, because the ids in the commands of a collection may now belong to other blobs.
+func (db *DB) applyRest(log iter.Seq2[uint64, []byte], mended bool) (last uint64, err error) {
 	last, _ = db.Position()
-	for index, command := range log(last) {
+	for index, command := range log {
+		if index <= last {
+			continue
+		}
+		if index > last+1 {
+			break
+		}
 		last = index
 		if t, _, _ := splitCommand(command); command == nil || mended && t == typeOf(gcBegin{}) {
 			continue
@@ -229,7 +239,9 @@ func (db *DB) writeSnapshot(path string) (err error) {
 	if err != nil {
 		return err
 	}
-	if _, err := snap.WriteTo(f); err != nil {
+	w := bufio.NewWriter(f) // Flush repeats the error of a write, whose type bbolt hides
+	_, err = snap.WriteTo(w)
+	if err := cmp.Or(w.Flush(), err); err != nil {
 		return durable.Discard(f, err)
 	}
 	return durable.Commit(f, path)

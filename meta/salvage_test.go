@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
-	"iter"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -27,6 +26,7 @@ type wreck struct {
 	dir         string
 	file, older []byte
 	log         [][]byte
+	truncated   int                         // how many commands the log has discarded
 	images      map[string]meta.PutManifest // by repository:tag
 }
 
@@ -69,7 +69,7 @@ func newWreck(t *testing.T, images int) *wreck {
 		}
 	}
 	w.stop()
-	x.log = w.log
+	x.log, x.truncated = w.log, len(w.log)-3
 	x.file = read(t, filepath.Join(x.dir, firstFile))[:pageIn(t, x.dir, freelistAt+8)]
 	return x
 }
@@ -79,12 +79,11 @@ func (x *wreck) salvage(file []byte) (*world, meta.Salvaged, error) {
 	cfg := meta.SalvageConfig{
 		From: meta.DatabaseFile(x.dir), To: filepath.Join(x.dir, "result"),
 		BlobSize: func(digest.Digest) (int64, bool) { return 10, true },
-		Log: func(after uint64) iter.Seq2[uint64, []byte] {
-			return func(yield func(uint64, []byte) bool) {
-				for i := after; i < uint64(len(x.log)); i++ {
-					if !yield(i+1, x.log[i]) {
-						return
-					}
+		Donors:   []string{meta.DatabaseFile(x.dir), filepath.Join(x.dir, "spare")},
+		Log: func(yield func(uint64, []byte) bool) {
+			for i := x.truncated; i < len(x.log); i++ {
+				if !yield(uint64(i+1), x.log[i]) {
+					return
 				}
 			}
 		},
@@ -171,6 +170,20 @@ func TestSalvageSurvivesManyFaults(t *testing.T) {
 		}
 		w.push(realImage(1000))
 		w.must(w.Close())
+	}
+}
+
+func TestSalvageTakesACorruptManifestFromTheLogOrTheSpareCopy(t *testing.T) {
+	for name, prepare := range map[string]func(*wreck){
+		"log":   func(x *wreck) { x.truncated = 0 },
+		"spare": func(x *wreck) { write(t, filepath.Join(x.dir, "spare"), x.file) },
+	} {
+		x := newWreck(t, 4)
+		prepare(x)
+		w, result, err := x.salvage(bytes.ReplaceAll(x.file, []byte("image-2"), []byte("imagd-2")))
+		if err != nil || len(result.Dropped) > 0 || len(x.lost(w)) > 0 {
+			t.Errorf("%s: result %+v, error %v", name, result, err)
+		}
 	}
 }
 

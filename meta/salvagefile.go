@@ -3,7 +3,6 @@ package meta
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 	"io"
 	"iter"
@@ -43,7 +42,7 @@ func readDamagedFile(f *os.File) (*damagedFile, error) {
 	d.index = c.index
 	older := d.allHeaders()
 	if !d.readEngine(older[string(engineBucket)]) {
-		return nil, fmt.Errorf("%w: the list of its buckets is lost", ErrNothingLeft)
+		return nil, fmt.Errorf("%w: its root page is lost", ErrNothingLeft)
 	}
 	for name := range bucketCount {
 		d.suspect[name] = !d.seal.known || !d.findIntact(name, older[name.String()])
@@ -191,13 +190,9 @@ func (d *damagedFile) records(visit func(name bucketName, key, value []byte)) {
 			inUse[i] |= word
 		}
 	}
-	d.walkUnreached(inUse, func(key, value []byte) {
-		if len(torn) == 1 {
-			visit(torn[0], key, value)
-		} else if slices.Contains(torn, bucketContents) && json.Valid(value) { // only payloads can be recognized
-			visit(bucketContents, key, value)
-		}
-	})
+	if len(torn) == 1 {
+		d.walkUnreached(inUse, func(key, value []byte) { visit(torn[0], key, value) })
+	}
 }
 
 // walkUnreached visits the pages that are neither in use nor free. They belong below a lost branch.
@@ -231,6 +226,30 @@ func (d *damagedFile) walk(n uint64, visit func(key, value []byte)) {
 	}
 	for key, value := range looseRecords(leaf) {
 		visit(key, value)
+	}
+}
+
+// visitAllValues visits the values in all valid leaves of a file, whether they are in use or free. It ignores errors.
+func visitAllValues(path string, visit func(value []byte)) {
+	f, err := os.Open(path)
+	if err != nil {
+		return
+	}
+	defer func() { _ = f.Close() }() // only read
+	size, _ := f.Seek(0, io.SeekEnd)
+	pages := pageReader{file: f, meta: boltMeta{pageSize: pageSize, size: size}}
+	for n := range uint64(size / pageSize) {
+		p, _ := pages.load(nil, n)
+		for key, value := range looseRecords(bytes.NewReader(p)) {
+			visit(value)
+			if string(key) != bucketContents.String() {
+				continue
+			}
+			_, inline := splitHeader(value)
+			for _, payload := range looseRecords(bytes.NewReader(inline)) {
+				visit(payload)
+			}
+		}
 	}
 }
 

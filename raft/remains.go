@@ -33,11 +33,11 @@ func Reach(cfg Config) (uint64, error) {
 	return max(reach, chain[0].BaseIndex-1), err
 }
 
-// Remains returns the entries of the log in dir that follow an index, up to the first one that is lost. An entry that
+// Remains returns the indexes and commands of all intact entries of the log in dir, which may have gaps. An entry that
 // is no command has nil. Remains changes nothing.
-func Remains(dir string, after uint64) iter.Seq2[uint64, []byte] {
+func Remains(dir string) iter.Seq2[uint64, []byte] {
 	return func(yield func(uint64, []byte) bool) {
-		for e := range (logCheck{dir: dir, checkpoint: after, upTo: noLimit}).intactEntries() {
+		for e := range (logCheck{dir: dir, upTo: noLimit}).entriesFrom(0) {
 			if e.Type != hraft.LogCommand {
 				e.Data = nil
 			}

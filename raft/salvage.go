@@ -146,24 +146,15 @@ func (c logCheck) entriesFrom(index uint64) iter.Seq[*hraft.Log] {
 	}
 }
 
-// intactEntries returns the entries between the checkpoint and the first one that is lost.
-func (c logCheck) intactEntries() iter.Seq[*hraft.Log] {
-	return func(yield func(*hraft.Log) bool) {
-		next := c.checkpoint + 1
-		for e := range c.entriesFrom(next) {
-			if e.Index != next || !yield(e) {
-				return
-			}
-			next++
-		}
-	}
-}
-
-// intactPrefix returns intactEntries as a log in memory.
+// intactPrefix returns a log in memory with the entries between the checkpoint and the first one that is lost.
 func (c logCheck) intactPrefix() *hraft.InmemStore {
 	log := hraft.NewInmemStore()
-	for e := range c.intactEntries() {
-		_ = log.StoreLog(e) // never fails
+	next := c.checkpoint + 1
+	for e := range c.entriesFrom(next) {
+		if e.Index != next || log.StoreLog(e) != nil {
+			break
+		}
+		next++
 	}
 	return log
 }

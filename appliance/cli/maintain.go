@@ -54,6 +54,9 @@ func gc(c *cli.Context) error {
 		return err
 	}
 	return cmdutil.Show(c, r, func(w io.Writer) {
+		if c.Bool("resume") {
+			cmdutil.Row(w, "Deletion", "resumed")
+		}
 		verb := "Removed"
 		if r.DryRun {
 			verb = "Would remove"

@@ -53,12 +53,12 @@ func salvageCluster(c *cli.Context, data string, log *slog.Logger) (needed bool,
 // salvageLosses describes what a salvage keeps, and what is lost.
 func salvageLosses(r cluster.SalvageReport) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "The salvage uses %s. It keeps %s and %s, as of %s (log entry %d).\n\nLost:\n\n", r.Source,
-		cmdutil.Count(r.Manifests, "manifest"), cmdutil.Count(r.Tags, "tag"), r.Time.UTC().Format(time.RFC3339), r.Index)
+	fmt.Fprintf(&b, "The salvage uses %s. It keeps %s and %s, as of %s.\n\nLost:\n\n", r.Source,
+		cmdutil.Count(r.Manifests, "manifest"), cmdutil.Count(r.Tags, "tag"), r.Time.UTC().Format(time.RFC3339))
 	if r.Missing > 0 {
 		fmt.Fprintf(&b, "  - all changes after that time; the number of missing log entries is at least %d\n", r.Missing)
 	} else {
-		b.WriteString("  - any changes after that time; this disk shows none\n")
+		b.WriteString("  - all changes after that time, if there were any; their number is unknown\n")
 	}
 	if len(r.Others) > 0 {
 		fmt.Fprintf(&b, "  - the nodes %s, and the blobs that only they had\n", strings.Join(r.Others, ", "))
@@ -78,7 +78,7 @@ func afterSalvage(data string, r cluster.SalvageReport) string {
 	return fmt.Sprintf(`
 Next steps:
 
-  1. Start the registry. Automatic deletion is suspended.
+  1. Start the registry, and read skerry status. Automatic deletion is suspended.
   2. Review the access rules: users, tokens, role bindings and policies. Deleted ones may be back.
   3. Push the lost images again.
   4. Resume deletion: skerry gc --resume

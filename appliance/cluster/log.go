@@ -97,7 +97,11 @@ func (c *Cluster) startLog(ctx context.Context) (err error) {
 	err = c.Node.WaitLeader(ctx)
 	if errors.Is(err, raft.ErrFull) { // reads work, and the log resumes by itself when there is room (I9)
 		c.Log.WarnContext(ctx, "the disk is full, starting without writes", "err", err)
-		err = c.Node.ReadIndex(ctx)
+		brief, cancel := context.WithTimeout(ctx, catchUpMax)
+		defer cancel()
+		if c.Node.ReadIndex(brief) == nil { // otherwise even the replay has no room, and the caller opens a copy
+			return nil
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("wait for the metadata log: %w", err)

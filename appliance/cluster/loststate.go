@@ -58,7 +58,7 @@ func (c *Cluster) newestEvidence() evidence {
 	case copied > 0:
 		return evidence{copied, fmt.Sprintf("has a spare copy up to log entry %d", copied)}
 	case file != "":
-		return evidence{1, "has the file " + file + " of a registry"}
+		return evidence{1, fmt.Sprintf("has files of a registry, such as %q", file)}
 	case c.Member != nil && !c.Member.Joining:
 		return evidence{1, "belongs to a member of a cluster"}
 	case c.Member == nil && blobstore.HasBlobs(c.Dir.Join(datadir.Storage)):

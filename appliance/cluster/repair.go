@@ -121,6 +121,9 @@ func (r *Repair) round(ctx context.Context) error {
 			remedy = "Free disk space for a second copy of the metadata"
 		}
 	}
+	if c.removal.by.Load() != nil {
+		return errors.New("it was removed from the cluster. " + c.wipeRemedy(c.Settings.Node))
+	}
 	return fmt.Errorf("%s. %s", strings.Join(failures[1:], "; "), remedy) // the first one repeats the cause
 }
 

@@ -62,6 +62,8 @@ func fromAnyPeer(peers []peer.Node, try func(peer.Node) error) error {
 			return err
 		case errors.Is(err, errCorrupt): // its message may quote this one
 			failures = append(failures, n.Address+" is corrupt, too")
+		case errors.Is(err, raft.ErrNoLeader):
+			failures = append(failures, n.Address+" is not the leader")
 		case errors.Is(err, peer.ErrUnknownCall):
 			failures = append(failures, n.Address+" has an older version")
 		default:

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"iter"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -136,9 +135,10 @@ func (c *Cluster) bestSalvage(ctx context.Context) (best SalvageReport, err erro
 }
 
 func (c *Cluster) salvageConfig(from, to string) meta.SalvageConfig {
+	copied, _ := spare.Find(c.Dir.Join(datadir.Spare))
 	return meta.SalvageConfig{
-		From: from, To: to,
-		Log:      func(after uint64) iter.Seq2[uint64, []byte] { return raft.Remains(c.Dir.Join(datadir.Raft), after) },
+		From: from, To: to, Donors: []string{meta.DatabaseFile(c.metaDir), copied},
+		Log:      raft.Remains(c.Dir.Join(datadir.Raft)),
 		BlobSize: func(d digest.Digest) (int64, bool) { return blobstore.SizeIn(c.Dir.Join(datadir.Storage), d) },
 	}
 }
@@ -169,7 +169,8 @@ func (c *Cluster) otherNames(nodes []meta.Node) (names []string) {
 func salvageError(source string, err error) error {
 	switch {
 	case datadir.NoRoom(err), errors.Is(err, meta.ErrFull):
-		return errors.New("the disk is too full for a salvage; free space for three copies of the metadata")
+		return errors.New("the disk is too full for a salvage; free " +
+			"three times the size of meta/, and at least 100 MiB")
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("salvage %s: %w; give the file to the owner of the data directory", source, err)
 	}
@@ -180,6 +181,10 @@ func (c *Cluster) nothingLeft(failures []string) error {
 	if c.inCluster() {
 		return errors.New("this disk has no metadata that can be salvaged; " + c.lossRemedy())
 	}
-	return fmt.Errorf("this disk has no metadata that can be salvaged; restore a backup with skerry restore, "+
-		"or start a new registry in an empty data directory\n%s", strings.Join(failures, "\n"))
+	if earlier, _ := filepath.Glob(c.Dir.Join("*/original-*")); len(earlier) > 0 {
+		failures = append(failures, "to repeat an earlier salvage, put back the files in "+strings.Join(earlier, ", "))
+	}
+	return fmt.Errorf("this disk has no metadata that can be salvaged; if the node had peers, remove it there, and let "+
+		"it join again with an empty data directory. Otherwise restore a backup with skerry restore\n%s",
+		strings.Join(failures, "\n"))
 }

@@ -35,7 +35,10 @@ func Judge(s api.Status, now time.Time) Verdict {
 
 // Service returns a sentence about pulls and pushes. It has no names or numbers, so all users may read it.
 func Service(s api.Status) string {
-	incomplete := len(s.Quarantined)+len(s.Missing)+len(s.Lacking)+len(s.Disk.Unreadable)+len(s.Integrity) > 0 ||
+	corrupt := slices.ContainsFunc(s.Integrity, func(p api.IntegrityProblem) bool {
+		return p.Reason != string(problem.DeletionSuspended)
+	})
+	incomplete := len(s.Quarantined)+len(s.Missing)+len(s.Lacking)+len(s.Disk.Unreadable) > 0 || corrupt ||
 		s.Partial || s.Behind || s.Disk.LacksBlobs || s.Cluster != nil && s.Cluster.Lost+s.Cluster.Cut > 0
 	switch {
 	case !s.ReadReady:
