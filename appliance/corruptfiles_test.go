@@ -138,6 +138,18 @@ func TestSingleNodeWithALostEntryServesStalePulls(t *testing.T) {
 	}
 }
 
+// The chart gives a single pod a list of peers, too.
+func TestASingleNodeWithPeerSettingsServesPullsWithoutItsLog(t *testing.T) {
+	t.Parallel()
+	f := startFragile(t, 1)[0]
+	f.stop()
+	f.cfg.Peers = config.Peers{Addresses: []string{f.cfg.Listen}, Expect: 1, Secret: config.NewClusterSecret()}
+	f.remove("raft")
+	f.start()
+	f.pull("precious")
+	f.reports("--salvage")
+}
+
 func TestHaltedNodeDoesNotReportALostQuorum(t *testing.T) {
 	t.Parallel()
 	all := startFragile(t, 3)

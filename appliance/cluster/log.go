@@ -115,7 +115,7 @@ func (c *Cluster) checkServable(damage error) error {
 	if err != nil {
 		return err
 	}
-	if len(accounts) == 0 || c.hadPeers() && len(c.Others()) < max(1, len(c.readPeerList())) {
+	if len(accounts) == 0 || c.hadPeers() && c.inCluster() && len(c.Others()) < max(1, len(c.readPeerList())) {
 		return c.withRemedy(damage)
 	}
 	return nil
