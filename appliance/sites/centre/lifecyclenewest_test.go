@@ -3,6 +3,7 @@ package centre_test
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
@@ -144,14 +145,16 @@ func (l *lifecycle) checkSelection() {
 	if all.Rollouts[0].Pending != "" {
 		l.changeRollout(api.RolloutChange{Name: "main"})
 	}
+	details, err := l.Centre.Rollouts(l.T.Context(), "main")
+	l.Must(err)
+	names := strings.Join(details.Rollouts[0].Names, " ")
 	sent, err := l.Centre.Sent()
 	l.Must(err)
 	facts := slices.DeleteFunc(l.facts(l.centre), func(f fact) bool {
 		return f.name.Repository != ownRepo || withdraws(all.Withdrawals, sites.Ref{Repository: ownRepo, Digest: f.Digest})
 	})
 	for _, f := range facts {
-		tags := l.centre.now.manifests[sites.Ref{Repository: ownRepo, Digest: f.Digest}].Tags
-		if !f.arrived || len(tags) > 1 || !sent["main"].Tag(ownRepo, f.name.Tag) {
+		if !f.arrived || strings.Count(names, f.Digest.String()) > 1 || !sent["main"].Tag(ownRepo, f.name.Tag) {
 			continue // a second tag of an image can be selected with the first
 		}
 		at := slices.IndexFunc(facts, func(o fact) bool { return o.supersedes(f) && !sent["main"].Tag(ownRepo, o.name.Tag) })
