@@ -61,7 +61,8 @@ linters:
         tls:
           files: ["!**/tls/**", "!**/test/**", "!$test"]
           deny:
-            - {pkg: crypto/tls, desc: only tls opens this door}
+            - {pkg: github.com/yuin/goldmark/v2/extension/ast, alias: tables}
+        - {pkg: crypto/tls, desc: only tls opens this door}
             - {pkg: github.com/caddyserver/certmagic, desc: only tls opens this door}
             - {pkg: go.uber.org/zap, desc: only tls opens this door}
         kube:

@@ -2,6 +2,7 @@ package appliance_test
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -109,11 +110,19 @@ func TestTheDiskOfAnotherRegistryIsLeftAlone(t *testing.T) {
 	other := start(t, appliance.Config{Data: t.TempDir(), LogSegmentBytes: mib})
 	other.push("a/b", "1", []byte("theirs"))
 	other.stop()
-	data := t.TempDir()
-	if err := os.Symlink(filepath.Join(other.data, "storage"), filepath.Join(data, "storage")); err != nil {
-		t.Fatal(err)
+	n := start(t, appliance.Config{Data: t.TempDir(), LogSegmentBytes: mib})
+	n.stop()
+	fresh := appliance.Config{Data: t.TempDir(), Listen: "127.0.0.1:0"}
+	for _, data := range []string{n.data, fresh.Data} {
+		storage := filepath.Join(data, "storage")
+		if err := errors.Join(os.RemoveAll(storage), os.Symlink(filepath.Join(other.data, "storage"), storage)); err != nil {
+			t.Fatal(err)
+		}
 	}
-	n := start(t, appliance.Config{Data: data, LogSegmentBytes: mib})
+	if _, err := appliance.Open(t.Context(), fresh, quiet()); !strings.Contains(fmt.Sprint(err), "empty storage/") {
+		t.Errorf("first start: %v", err)
+	}
+	n = start(t, appliance.Config{Data: n.data, LogSegmentBytes: mib})
 	n.want(http.StatusServiceUnavailable, http.MethodGet, "/readyz/writes", "", nil)
 	n.awaitStatus("blobs of another node or registry")
 }

@@ -62,7 +62,7 @@ func (c *Cluster) newestEvidence() evidence {
 	case c.Member != nil && !c.Member.Joining:
 		return evidence{1, "belongs to a member of a cluster"}
 	case c.Member == nil && blobstore.HasBlobs(c.Dir.Join(datadir.Storage)):
-		return evidence{1, "has the blobs of a registry"}
+		return evidence{1, "has blobs, and a new registry needs an empty storage/"}
 	}
 	return evidence{}
 }

@@ -150,6 +150,12 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	if o.Format != "table" && o.Format != "markdown" && o.Format != "json" {
 		return Options{}, fmt.Errorf("unknown format %q: table, markdown or json", o.Format)
 	}
+	o.chooseSizes()
+	return o, nil
+}
+
+// chooseSizes sets the amounts of data that follow from the flags.
+func (o *Options) chooseSizes() {
 	o.Sizes = Sizes{Tags: 10_000, Repositories: 5_000, Large: 1 << 30, Manifests: 500_000}
 	if o.Before != "" && !o.Idle {
 		o.Distribution = o.Before
@@ -167,7 +173,6 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 			Referrers: 500, Accounts: 200,
 		}
 	}
-	return o, nil
 }
 
 func (o *Options) addCrowd(text string) error {
