@@ -104,7 +104,8 @@ func labelsOf(f *dto.MetricFamily) string {
 		label := "`" + name + "`"
 		// These labels have the names of objects.
 		named := name == "directory" || name == "upstream" || name == "zone" || name == "quota" || name == "webhook"
-		if !strings.HasSuffix(name, "version") && !named {
+		varying := f.GetName() == "skerry_health_problems" // it has only the present problems
+		if !strings.HasSuffix(name, "version") && !named && !varying {
 			label += ": " + strings.Join(slices.Sorted(maps.Keys(values[name])), ", ")
 		}
 		all = append(all, label)

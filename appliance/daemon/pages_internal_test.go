@@ -51,10 +51,15 @@ func residentFile(t *testing.T) (kb int) {
 	defer func() { _ = status.Close() }()
 	lines := bufio.NewScanner(status)
 	for lines.Scan() {
-		if _, err := fmt.Sscanf(lines.Text(), "RssFile: %d", &kb); err == nil {
-			return kb
+		for _, format := range []string{"RssFile: %d", "RssShmem: %d"} { // the second has the files of a tmpfs
+			var part int
+			if _, err := fmt.Sscanf(lines.Text(), format, &part); err == nil {
+				kb += part
+			}
 		}
 	}
-	t.Fatal("the kernel does not tell what is resident")
-	return 0
+	if kb == 0 {
+		t.Fatal("the kernel does not report the resident size")
+	}
+	return kb
 }

@@ -191,7 +191,7 @@ func (n *retention) plan(ctx context.Context, name meta.RepoName) (*deletion.Pla
 func keepNamed(all []api.RetainedTag, kind string, named func() (meta.RepoName, digest.Digest, error)) error {
 	repo, d, err := named()
 	for at, t := range all {
-		if t.Delete && t.Repository == repo && t.Digest == d {
+		if (t.Delete || newest.IsReason(t.Reason)) && t.Repository == repo && t.Digest == d {
 			all[at].Delete = false
 			all[at].Reason = "the " + kind + " names the image"
 		}
@@ -332,12 +332,12 @@ func decide(p *deletion.Plan, all []api.RetainedTag, rollouts meta.InUse) []api.
 	for at := range all {
 		t := &all[at]
 		why := refused[string(p.Repo)+":"+string(t.Tag)]
-		if why == nil || !t.Delete {
-			continue
+		inUse := t.Delete && errors.Is(why, deletion.ErrInUse)
+		if why != nil && t.Delete {
+			t.Delete, t.Reason = false, why.Error()
 		}
-		t.Delete, t.Reason = false, why.Error()
-		named := rollouts != nil && (rollouts.Tag(p.Repo, t.Tag) || rollouts.Manifest(p.Repo, t.Digest))
-		if named && errors.Is(why, deletion.ErrInUse) {
+		if (inUse || newest.IsReason(t.Reason)) && rollouts != nil &&
+			(rollouts.Tag(p.Repo, t.Tag) || rollouts.Manifest(p.Repo, t.Digest)) {
 			t.Reason = "a rollout names the image"
 		}
 	}

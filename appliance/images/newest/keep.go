@@ -3,12 +3,17 @@ package newest
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"skerry.dev/skerry/meta"
 )
 
 // Unordered is the reason for keeping a tag that cannot be compared with others.
 const Unordered = "imported without a number or a build date, so its age is unknown"
+
+// IsReason reports whether a reason comes from [Dates.Keep]. Such a reason is an estimate, so a known use of the image
+// is the better one.
+func IsReason(reason string) bool { return strings.HasPrefix(reason, "imported") }
 
 // Keep returns the arrived tags that may be among the newest n, each with the reason. These are the highest n of each
 // series, the n with the latest build dates, and those whose order is unknown. n must be positive.

@@ -16,7 +16,7 @@ import (
 func TestSeriesAscend(t *testing.T) {
 	for want, tags := range map[string]string{
 		"build-*":   "build-2 build-009 build-10 build-999999",
-		"*":         "9 10",
+		"numbers":   "9 10",
 		"app.*":     "app.9 app.10",
 		"release-*": "release-1.9 release-1.10 release-1.10.1 release-10.0",
 		versions:    "v1 1.0.1 1.9 v1.10.0-alpha 1.10.0-rc9 1.10.0-rc10 1.10.0 1.10.0_9 1.10.0_10 v9 10.0",

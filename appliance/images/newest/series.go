@@ -27,6 +27,9 @@ func seriesOf(tag string) (series, key string) {
 	if number == "" {
 		return "", ""
 	}
+	if number == tag {
+		return "numbers", padNumbers(number)
+	}
 	return strings.TrimSuffix(tag, number) + "*", padNumbers(number)
 }
 
