@@ -134,6 +134,9 @@ TAGGED   = $(TEST) -tags $(SMALLER)
 TALLY    = mkdir -p $(dir $(SUMMARY)) && bin/tally -summary $(SUMMARY) -at-once 2
 # The files whose tests run only a sample of their rounds in make test.
 SAMPLED  = $$(grep -rl --include='*_test.go' '"skerry.dev/skerry/test/rounds"' $(SOURCES))
+# The tests that make test leaves to make all-rounds, and their files.
+LONG     = ^($$(grep ^Test test/rounds/long.txt | paste -sd '|'))\$$
+LONGFILES = $$(grep ^Test test/rounds/long.txt | sed 's/.*/func &(/' | grep -rlF -f - --include='*_test.go' $(SOURCES))
 # The files with the tag system, and the tests in them.
 SYSTEM   = $$(grep -rl --include='*_test.go' '^//go:build system' $(SOURCES))
 SYSTEMS  = sed -n 's/^func \(Test[^(]*\).*/\1/p' $(SYSTEM) | paste -sd '|'
@@ -231,13 +234,13 @@ help: ## this list
 $(subst +, ,$(OWN)) all-rounds: export SKERRY_CONFIG = /dev/null
 
 unit: build ## the tests without a tag: units, commands, old data, ladder and tidy
-	@packaging/tools/in-memory env $(HEAP) $(TEST) -shuffle=on -p 4 -parallel 4 -timeout 15m $(LONGFIRST) ./...
+	@packaging/tools/in-memory env $(HEAP) $(TEST) -shuffle=on -p 4 -parallel 4 -timeout 15m -skip "$(LONG)" $(LONGFIRST) ./...
 
 sites: build ## a centre and its sites: rollouts, crashes, withdrawals, restores and logins
-	@$(HEAP) $(TAGGED),sites -timeout 10m -parallel 4 ./test/sites
+	@$(HEAP) $(TAGGED),sites -timeout 10m -parallel 4 -skip "$(LONG)" ./test/sites
 
 crash: build ## kill it at the worst instants and look at what is left
-	@$(HEAP) $(TAGGED),crash -timeout 15m ./test/crash
+	@$(HEAP) $(TAGGED),crash -timeout 15m -skip "$(LONG)" ./test/crash
 
 conformance: build ## the OCI distribution specification, section by section, against bin/skerry
 	@$(HEAP) $(TAGGED),conformance -timeout 15m ./test/conformance
@@ -251,9 +254,10 @@ race: ## unit tests with goroutines under the race detector (COUNT times)
 	$(RACED) -cpu=1 $$(echo "$(RACY)" | grep -Fvx ./appliance)
 	$(RACED) ./appliance
 
-all-rounds: build ## all seeds, faults and kills of the tests that run only a sample in make test
+all-rounds: build ## the long tests, and all seeds, faults and kills of those that run only a sample in make test
 	tests=$$(test/rounds/tests $(SAMPLED)) && \
-	ROUNDS=all $(HEAP) $(TAGGED),crash -timeout 20m -run "$$tests" $$(ls $(SAMPLED) | $(FOLDERS))
+	ROUNDS=all $(HEAP) $(TAGGED),crash,sites -timeout 20m -parallel 4 -run "$$tests|$(LONG)" \
+	  $$(ls $(SAMPLED) $(LONGFILES) | $(FOLDERS))
 
 system: build ## unit tests that need root, git or openssl: full and failing disks, other users, the last release
 	@packaging/tools/packages $(EXT4) openssl=openssl age=age

@@ -16,9 +16,10 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/rounds"
 )
 
-var salvageFaults = flag.Uint64("salvage-faults", 60, "the number of faults in TestSalvageKeepsOrNamesEachImage")
+var salvageFaults = flag.Uint64("salvage-faults", 0, "more faults for the tests of Salvage")
 
 // A wreck is a stopped database, with the images that it had.
 type wreck struct {
@@ -138,7 +139,7 @@ func TestSalvageKeepsOrNamesEachImage(t *testing.T) {
 	x := newWreck(t, 240)
 	const payloadsInAPage = 12
 	losses := map[int]int{}
-	for seed := range *salvageFaults {
+	for seed := range max(*salvageFaults, rounds.Of[uint64](20, 100)) {
 		at, b := randomFault(rand.New(rand.NewPCG(seed, 1)), x.file, x.older)
 		w, result, err := x.salvage(slices.Replace(bytes.Clone(x.file), at, at+len(b), b...))
 		if err != nil {
@@ -158,7 +159,7 @@ func TestSalvageKeepsOrNamesEachImage(t *testing.T) {
 
 func TestSalvageSurvivesManyFaults(t *testing.T) {
 	x := newWreck(t, 60)
-	for seed := range *salvageFaults / 4 {
+	for seed := range max(*salvageFaults/4, 20) {
 		file, random := bytes.Clone(x.file), rand.New(rand.NewPCG(seed, 2))
 		for range 2 + seed%20 {
 			at, b := randomFault(random, x.file, x.older)

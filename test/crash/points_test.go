@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,6 +22,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/test/crash/ledger"
+	"skerry.dev/skerry/test/rounds"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -72,12 +74,13 @@ var scenarios = map[string]func(t *testing.T, program, name string){
 func TestEveryNamedPointSurvivesACrash(t *testing.T) {
 	t.Parallel()
 	program := armed(t)
+	sample := rounds.Of([]string{"blob.renamed", "raft.appended", "checkpoint.synced", "repair.moved"}, nil)
 	for _, name := range pointsInSources(t) {
 		scenario, known := scenarios[name]
 		if !known {
 			t.Errorf("point %s has no scenario: add one", name)
 		}
-		if scenario != nil {
+		if scenario != nil && (sample == nil || slices.Contains(sample, name)) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				scenario(t, program, name)

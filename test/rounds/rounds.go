@@ -1,7 +1,7 @@
 // Package rounds lets a test run a sample of its rounds in make test, and all of them in make test-all.
 //
-// Call [Of] in the body of the Test function, because make all-rounds finds the tests by that call. Both sizes must
-// reach every assertion of the test.
+// Call [Of] in the body of the Test function, because make all-rounds finds the tests by that call. Entire tests
+// that only make all-rounds runs are in long.txt.
 package rounds
 
 import "os"
