@@ -31,7 +31,7 @@ func TestRootWorksForTheOwnerOfTheData(t *testing.T) {
 	}
 	data, restored, archive := filepath.Join(dir, "data"), filepath.Join(dir, "restored"), filepath.Join(dir, "site.tar")
 	p := launch(t, data, nil)
-	skerry(t, "backup", "--data", data, archive)
+	mustRunProgram(t, "backup", "--data", data, archive)
 	other := exec.Command("skerry", "status", "--data", data)
 	other.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: stranger, Gid: stranger}}
 	out, err := other.CombinedOutput()
@@ -55,9 +55,9 @@ func TestRootWorksForTheOwnerOfTheData(t *testing.T) {
 	if err == nil || !strings.Contains(string(out), "sudo -u '#65532' skerry serve --data "+data) {
 		t.Errorf("serve as root: %v\n%s", err, out)
 	}
-	skerry(t, "restore", "--data", restored, archive)
+	mustRunProgram(t, "restore", "--data", restored, archive)
 	for _, data := range []string{data, restored} {
-		skerry(t, "check", "--data", data)
+		mustRunProgram(t, "check", "--data", data)
 		for _, path := range files(t, data) {
 			if info, err := os.Lstat(path); err != nil || info.Sys().(*syscall.Stat_t).Uid != stranger {
 				t.Errorf("%s does not belong to the owner of the data: %v", path, err)
@@ -66,8 +66,8 @@ func TestRootWorksForTheOwnerOfTheData(t *testing.T) {
 	}
 }
 
-// skerry runs a command, and fails the test if the command fails.
-func skerry(t *testing.T, args ...string) {
+// mustRunProgram runs a command, and fails the test if the command fails.
+func mustRunProgram(t *testing.T, args ...string) {
 	t.Helper()
 	if out, err := exec.Command("skerry", args...).CombinedOutput(); err != nil {
 		t.Fatalf("skerry %s: %v\n%s", args[0], err, out)

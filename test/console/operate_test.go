@@ -20,7 +20,7 @@ func testOperate(t *testing.T, r *registry) {
 	admin.signIn(r.User, r.Password)
 	admin.inspect(t, axe, "activity", "/console/activity/", false)
 	admin.visit("/console/activity/?q=web/shop:2.14.0")
-	admin.reads(t, "mira127.0.0.1")
+	admin.reads(t, "mira 127.0.0.1")
 	admin.inspect(t, axe, "disk", "/console/disk/", false)
 	admin.visit("/console/disk/")
 	admin.click(`button[value="collect"]`)
@@ -96,7 +96,9 @@ func testSecondNode(t *testing.T, r *registry, axe string, admin *tab) {
 // reads waits until the page has a text. It loads the page again, as a reader would.
 func (b *tab) reads(t *testing.T, text string) {
 	t.Helper()
-	read := func() string { return get(b, "read", chromedp.TextContent(chromedp.CSS("main"))) }
+	read := func() string {
+		return strings.Join(strings.Fields(get(b, "read", chromedp.TextContent(chromedp.CSS("main")))), " ")
+	}
 	got := read()
 	for end := time.Now().Add(patience); !strings.Contains(got, text) && time.Now().Before(end); got = read() {
 		b.do("look again", chromedp.Reload())
