@@ -61,8 +61,7 @@ linters:
         tls:
           files: ["!**/tls/**", "!**/test/**", "!$test"]
           deny:
-            - {pkg: github.com/yuin/goldmark/v2/extension/ast, alias: tables}
-        - {pkg: crypto/tls, desc: only tls opens this door}
+            - {pkg: crypto/tls, desc: only tls opens this door}
             - {pkg: github.com/caddyserver/certmagic, desc: only tls opens this door}
             - {pkg: go.uber.org/zap, desc: only tls opens this door}
         kube:
@@ -92,6 +91,7 @@ linters:
       alias:
         - {pkg: github.com/hashicorp/raft, alias: hraft}
         - {pkg: crypto/tls, alias: cryptotls}
+        - {pkg: github.com/yuin/goldmark/v2/extension/ast, alias: tables}
         - {pkg: math/rand/v2, alias: mathrand}
         - {pkg: github.com/hashicorp/raft-wal, alias: wal}
         - {pkg: golang.org/x/mod/module, alias: gomodule}
