@@ -87,6 +87,7 @@ func TestAnUploadThatIsDoneMeanwhileIsABlob(t *testing.T) {
 
 // What came need not come again when there is room, unless it takes the last of it.
 func TestAFullDiskKeepsWhatCanGoOn(t *testing.T) {
+	onAUsedDisk(t)
 	w := newWorld(t)
 	content := bytes.Repeat([]byte("0123456789"), 1000)
 	at := w.begin("a/b", content, 0)

@@ -338,6 +338,7 @@ func TestAFullDiskStopsUploadsAndNothingElse(t *testing.T) {
 
 // The blob store alone refuses from the high watermark on, whoever forgot to ask.
 func TestTheHighWatermarkStopsUploads(t *testing.T) {
+	onAUsedDisk(t)
 	w := openStores(t, blobstore.Config{Soft: 1, High: 1, Critical: 100})
 	w.serve(registry.Handler)
 	w.do("POST", uploads, nil).want(507, "INSUFFICIENT_STORAGE")

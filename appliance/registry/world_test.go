@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,6 +24,7 @@ import (
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/skerry"
 )
 
 // A world is a registry over real stores in a directory of the test's, with a log
@@ -287,3 +289,11 @@ func broken(b []byte) io.Reader {
 type errReader struct{ err error }
 
 func (r errReader) Read([]byte) (int, error) { return 0, r.err }
+
+// onAUsedDisk keeps the files of a test out of memory, where less than the lowest watermark may be in use.
+func onAUsedDisk(t *testing.T) {
+	t.Helper()
+	if skerry.InMemory(os.TempDir()) {
+		t.Setenv("TMPDIR", "")
+	}
+}
