@@ -55,7 +55,7 @@ func gc(c *cli.Context) error {
 	}
 	return cmdutil.Show(c, r, func(w io.Writer) {
 		if c.Bool("resume") {
-			cmdutil.Row(w, "Deletion", "resumed")
+			cmdutil.Row(w, "Suspension after a salvage", "ended")
 		}
 		verb := "Removed"
 		if r.DryRun {
