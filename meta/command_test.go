@@ -92,6 +92,7 @@ func everyCommand(t testing.TB) [][]byte {
 	w.must(w.MoveTags(ctx, []meta.TagMove{{Repo: "a", Tag: "moved", To: far.Digest}}, "alice"))
 	w.everyFleetCommand()
 	w.everyProjectCommand()
+	w.swapSecrets(1)
 	w.step(time.Hour)
 	seen := map[string]bool{}
 	for _, c := range w.log {

@@ -12,6 +12,7 @@ type Feature int
 // These are the features. [Feature.About] describes them.
 const (
 	RetiredRepositories Feature = iota
+	RotatedKeys
 	DisabledUsers
 	Scanners
 	PinnedRollouts
@@ -39,6 +40,7 @@ type FeatureInfo struct {
 func (f Feature) About() FeatureInfo {
 	return [featureCount]FeatureInfo{
 		RetiredRepositories: {13, "retired repositories", []uint16{180}, "`skerry kube adopt --empty`"},
+		RotatedKeys:         {13, "rotated keys", []uint16{195}, "`skerry key rotate`"},
 
 		DisabledUsers:   {12, "disabled users", nil, "`skerry user edit --disable`"},
 		Scanners:        {12, "vulnerability scans", nil, "`skerry scanner create`"},

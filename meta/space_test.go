@@ -142,6 +142,7 @@ func TestReservationCoversWhatCommandsTake(t *testing.T) {
 	s.must(s.ReplaceAccount(ctx, meta.Account{Name: "user", Secret: fmt.Sprintf("%04000d", 0)}, "", ""))
 	s.everyFleetCommand()
 	s.everyProjectCommand()
+	s.swapSecrets(64 << 10)
 	s.step(time.Hour)
 	for _, c := range meta.CommandTypes() {
 		w, seen := s.most[c.Name]
