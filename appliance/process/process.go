@@ -44,6 +44,9 @@ type Job struct {
 	Memory     int64 // in bytes; pages of files do not count, because the kernel can drop them
 	MemoryGoal int64 // of the garbage collector
 	Yields     bool  // the process pauses while this program is busy
+	// Renews starts the limits of time again whenever Output has read something. So the process ends only if it makes no
+	// progress, and it must limit its work itself.
+	Renews bool
 }
 
 // An ExitError says that a process has failed.
@@ -62,9 +65,6 @@ func (j Job) Run(ctx context.Context) (time.Duration, error) {
 	defer helpers.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	slow := fmt.Errorf("skerry %s takes too long: the machine is too busy, or its input is too slow", j.Args[0])
-	ctx, cancel := context.WithTimeoutCause(ctx, j.CPU+starvedMax, slow)
-	defer cancel()
 
 	var said firstLine
 	cmd := j.command(ctx)
@@ -75,13 +75,16 @@ func (j Job) Run(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, fmt.Errorf("start skerry %s: %w", j.Args[0], err)
 	}
-	helpers.Go(func() { stop(j.watch(ctx, cmd.Process.Pid)) })
+	output := &notingReader{from: out}
+	helpers.Go(func() {
+		stop(j.watch(ctx, output, func() (time.Duration, int64) { return usage(cmd.Process.Pid) }))
+	})
 	helpers.Go(func() { j.feed(ctx, in, stop) })
 	if j.Yields {
 		helpers.Go(func() { yield(ctx, cmd.Process.Signal, ownLoad()) })
 	}
 	// If the output ends early, the exit status tells why.
-	unread := j.Output(out)
+	unread := j.Output(output)
 	if unread != nil && !errors.Is(unread, io.EOF) && !errors.Is(unread, io.ErrUnexpectedEOF) {
 		stop(unread)
 	}

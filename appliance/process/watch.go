@@ -3,9 +3,11 @@ package process
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -15,15 +17,36 @@ import (
 
 const watchEvery = 25 * time.Millisecond
 
+// A notingReader notes that bytes have arrived.
+type notingReader struct {
+	from    io.Reader
+	arrived atomic.Bool
+}
+
+func (r *notingReader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	if n > 0 {
+		r.arrived.Store(true)
+	}
+	return n, err
+}
+
 // watch returns an error as soon as a process is over a limit, or when ctx ends. The kernel's limits do not fit: Go
 // reserves far more addresses than it uses, and the systemd unit forbids setrlimit.
-func (j Job) watch(ctx context.Context, pid int) error {
-	for wait.For(ctx, watchEvery) {
-		switch cpu, memory := usage(pid); {
+func (j Job) watch(ctx context.Context, output *notingReader, usage func() (cpu time.Duration, memory int64)) error {
+	var cpuBefore time.Duration
+	for began := time.Now(); wait.For(ctx, watchEvery); {
+		cpu, memory := usage()
+		if j.Renews && output.arrived.Swap(false) {
+			began, cpuBefore = time.Now(), cpu
+		}
+		switch {
 		case memory > j.Memory:
 			return plain.Limitf("more than %d MiB of memory", j.Memory>>20)
-		case cpu > j.CPU:
+		case cpu-cpuBefore > j.CPU:
 			return plain.Limitf("more than %v of CPU time", j.CPU.Round(time.Second))
+		case time.Since(began) > j.CPU+starvedMax:
+			return fmt.Errorf("skerry %s takes too long: the machine is too busy, or its input is too slow", j.Args[0])
 		}
 	}
 	return ctx.Err()
