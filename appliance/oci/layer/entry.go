@@ -56,6 +56,9 @@ type Options struct {
 	NoWhiteouts bool
 	// LinkBytesMax limits the memory for the symbolic links of the layer. 0 means 64 MiB.
 	LinkBytesMax int
+	// ManyLinks keeps only a hash of each further symbolic link once half of that memory is used. Only a path through
+	// such a link then reaches the limit. The caller must limit the number of entries.
+	ManyLinks bool
 }
 
 // Clean returns a path without a leading slash, and without . and .. elements. The root directory is "".
@@ -82,12 +85,18 @@ type reader struct {
 	headers   int   // read so far
 	skipped   int   // headers that changed no file
 	links     *Tree // the symbolic links so far, because later paths can lead through them
+
+	unlisted map[uint64]struct{} // the hashes of the symbolic links that links lacks; nil without ManyLinks
 }
 
 func newReader(archive io.Reader, o Options) *reader {
-	return &reader{
+	r := &reader{
 		archive: tar.NewReader(archive), whiteouts: !o.NoWhiteouts, links: NewTree(cmp.Or(o.LinkBytesMax, treeBytesMax)),
 	}
+	if o.ManyLinks {
+		r.unlisted = map[uint64]struct{}{}
+	}
+	return r
 }
 
 // skippedMax limits the headers that change no file, because the limits of callers do not see them.
@@ -167,20 +176,52 @@ func checkLength(name string) error {
 func (r *reader) locate(name string) (string, error) {
 	name = strings.Clone(Clean(name)) // so a stored name does not keep a longer original in memory
 	if n, exact := r.links.nearest(name); exact || n.Kind != Symlink {
-		return name, nil
+		return name, r.checkParents(name)
 	}
 	dir, _, err := r.links.resolve(path.Dir(name), true)
 	if err != nil {
 		return "", fmt.Errorf("%.200q: %w", name, err)
 	}
 	name = path.Join(dir, path.Base(name))
-	return name, checkLength(name)
+	return name, cmp.Or(checkLength(name), r.checkParents(name))
+}
+
+// checkParents returns an error if a path leads through an unlisted link, whose target is not known.
+func (r *reader) checkParents(name string) error {
+	if len(r.unlisted) == 0 {
+		return nil
+	}
+	for length, hash := range pathHashes(name) {
+		if _, is := r.unlisted[hash]; is && length < len(name) {
+			return plain.Limitf("%.200q leads through one of too many symbolic links", name)
+		}
+	}
+	return nil
 }
 
 // trackLinks records an entry if it adds a symbolic link, or may replace one.
 func (r *reader) trackLinks(e Entry) error {
+	if r.unlisted != nil && r.links.bytes > r.links.bytesMax/2 && r.links.lookup(e.Name) == nil {
+		r.trackUnlisted(e)
+		return nil
+	}
 	if e.Kind == Symlink || r.links.lookup(e.Name) != nil || e.Kind == HardLink && r.links.lookup(e.Target) != nil {
 		return r.links.Add(0, e)
 	}
 	return nil
+}
+
+func (r *reader) trackUnlisted(e Entry) {
+	switch {
+	case e.Kind == Symlink, e.Kind == HardLink && r.isLink(e.Target):
+		r.unlisted[pathHash(e.Name)] = struct{}{}
+	case e.Kind != Whiteout && e.Kind != Opaque:
+		delete(r.unlisted, pathHash(e.Name))
+	}
+}
+
+func (r *reader) isLink(name string) bool {
+	_, unlisted := r.unlisted[pathHash(name)]
+	n := r.links.lookup(name)
+	return unlisted || n != nil && n.Kind == Symlink
 }

@@ -122,6 +122,29 @@ func TestTheMemoryForLinksIsLimited(t *testing.T) {
 	}
 }
 
+func TestManyLinksAreALimitOnlyForAPathThroughThem(t *testing.T) {
+	var links entries
+	for _, name := range strings.Fields("a b c d e f g h") {
+		links = append(links, scantest.File{Name: name, Symlink: "x"})
+	}
+	for want, more := range map[string]entries{
+		"x/early":  {{Name: "a/early"}},
+		"h/listed": {{Name: "h/"}, {Name: "h/listed"}},
+		`"h/late" leads through one of too many symbolic links`: {{Name: "h/late"}},
+		`"i/hard" leads through one of too many symbolic links`: {{Name: "i", HardLink: "h"}, {Name: "i/hard"}},
+	} {
+		got, blob := "", scantest.Tar(t, append(links, more...)...)
+		for e, err := range layer.Entries(bytes.NewReader(blob), layer.Options{LinkBytesMax: 1000, ManyLinks: true}) {
+			if got = e.Name; errors.Is(err, plain.ErrLimit) {
+				got = err.Error()
+			}
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestTheStoredFormOfAMaskIsFrozen(t *testing.T) {
 	var want layer.Mask
 	for name, flag := range map[string]uint64{"": 0, "a": 0, "a/b": 1, "a/c": 0} {

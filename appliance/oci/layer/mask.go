@@ -49,6 +49,14 @@ func pathHashes(name string) iter.Seq2[int, uint64] {
 	}
 }
 
+// pathHash returns the last hash of [pathHashes].
+func pathHash(name string) (last uint64) {
+	for _, hash := range pathHashes(name) {
+		last = hash
+	}
+	return last
+}
+
 // A MaskBuilder collects entries in any order. The zero value is ready for use.
 type MaskBuilder struct {
 	hashes   []uint64
