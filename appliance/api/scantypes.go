@@ -124,7 +124,9 @@ type ScanPackage struct {
 	Version    string `json:"version"`
 	Type       string `json:"type"`
 	Path       string `json:"path,omitempty"`
-	Probable   bool   `json:"probable,omitempty"`   // it is known only by its file name
+	Probable   bool   `json:"probable,omitempty"`   // it is known only by its file name and its manifest
+	Assumed    string `json:"assumed,omitempty"`    // group:artifact of a probable package with findings
+	Owner      string `json:"owner,omitempty"`      // the distribution's package whose advisories apply instead
 	Unassessed string `json:"unassessed,omitempty"` // why it was not matched
 }
 

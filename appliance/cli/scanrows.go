@@ -162,9 +162,12 @@ func coverageText(i *api.ScannedImage) string {
 }
 
 func packageText(f api.ScanFinding) string {
-	text := f.Package
+	text := cmp.Or(f.Assumed, f.Package)
 	if f.Probable {
 		text += " (probable)"
+	}
+	if f.Owner != "" {
+		text += " (part of " + f.Owner + ")"
 	}
 	if f.Ignored != "" {
 		text += " (ignored)"

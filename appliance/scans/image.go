@@ -86,6 +86,9 @@ func (s *Service) locate(c *content, repo meta.RepoName, l *scan.Layer) error {
 	stored := err == nil && !b.Remote
 	read := exists(s.store.inventory(l.Digest))
 	switch {
+	case !stored && !read && exists(s.store.proofFile(repo, l.Digest)):
+		l.Absent, l.Earlier = true, scan.EarlierInventory(s.store.path(layersDir), l.Digest)
+		c.proofs = append(c.proofs, s.store.proofFile(repo, l.Digest))
 	case !stored:
 		l.Absent = !read || !exists(s.store.proofFile(repo, l.Digest))
 	case !read:

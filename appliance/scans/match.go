@@ -182,7 +182,7 @@ func (b *batch) send(i *image) (scan.Image, bool) {
 	}
 	b.sent = append(b.sent, sent{i, c.variant})
 	for _, l := range c.Layers {
-		b.files = append(b.files, nameHash(b.service.store.inventory(l.Digest)))
+		b.files = append(b.files, nameHash(cmp.Or(l.Earlier, b.service.store.inventory(l.Digest))))
 	}
 	for _, file := range c.proofs {
 		b.files = append(b.files, nameHash(file))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/scans/results"
+	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/blobstore/durable"
 )
 
@@ -31,6 +32,7 @@ type edition struct {
 type published struct {
 	edition
 	Segments []segmentName `json:"segments"`
+	Readers  int           `json:"readers"` // the scan.ReaderVersion of the segments
 }
 
 type segmentName struct {
@@ -86,6 +88,9 @@ func (s *store) load() {
 	if err != nil || !p.Database.valid() {
 		p = published{}
 	}
+	if p.Readers != scan.ReaderVersion { // the results may lack packages, so their images are pending
+		p = published{edition: edition{Database: p.Database}}
+	}
 	for _, name := range p.Segments {
 		segment, failed := results.Open(s.path(resultsDir, filepath.Base(name.Name)), name.Sum)
 		if failed != nil {
@@ -112,7 +117,7 @@ func (s *store) prepare() error {
 
 // publish puts an edition into force, and removes the other segments. A crash leaves the old edition or the new one.
 func (s *store) publish(e *edition) error {
-	p := published{edition: *e}
+	p := published{edition: *e, Readers: scan.ReaderVersion}
 	kept := map[string]bool{}
 	for _, segment := range e.segments {
 		name := filepath.Base(segment.Dir)

@@ -1,8 +1,8 @@
 // Package inventory lists the packages in a layer, and merges the lists of an image. It needs no database, and never
 // writes a file under a name from a layer.
 //
-// Change [scan.ReaderVersion] if stored inventories would miss packages. All layers are then read again, and a cache
-// loses the inventories of evicted layers.
+// Raise [scan.ReaderVersion] if stored inventories would miss packages. All layers are then read again. [Load] must
+// still read the earlier inventories, because they are all that a cache has of an evicted layer.
 package inventory
 
 import (
@@ -28,8 +28,8 @@ type Inventory struct {
 	Build  Build
 	Weight int // an upper estimate of its bytes in memory
 
-	// Removed has the paths that whiteouts, links and programs hide, with all below them; "" is the root. Version 1.2
-	// has it instead of Mask, and needs it after a rollback.
+	// Removed has the paths that whiteouts, links and programs hide, with all below them; "" is the root. Only version
+	// 1.2 has stored it, instead of Mask.
 	Removed []string
 }
 
@@ -46,7 +46,8 @@ type File struct {
 	Packages []Package
 	Facts    Facts
 	Gap      *scan.Gap
-	Owned    bool   // by a package of the operating system in the same layer
+	Owner    string // the package of the operating system in the same layer that has installed it
+	Owned    bool   // it has an owner; the first readers stored no name
 	Vendor   string // of that package
 }
 
@@ -64,6 +65,8 @@ const (
 	Python  Kind = "python-pkg"
 	Ruby    Kind = "gemspec"
 	Jar     Kind = "jar"
+	Cargo   Kind = "cargo"
+	SBOM    Kind = "sbom"       // each of its packages has a kind of its own
 	Program Kind = "executable" // without package data
 )
 
@@ -77,8 +80,18 @@ type Package struct {
 	Arch, Module          string // of an RPM
 	Vendor                string // "" if nothing speaks against the distribution
 	Inner                 string // the path of a jar inside the file
-	Probable              bool   // known only by the name of its file
+	Kind                  Kind   // in an SBOM
+	Probable              bool   // a jar without pom.properties, so Name has no group
+	Clues                 Clues  // of a probable jar
 	Unassessed            string // why it cannot be matched; Name is then that of the file
+}
+
+// Clues help to find a probable jar in the database. Lists are separated by spaces.
+type Clues struct {
+	Aliases string // further names that the artifact may have, the most likely first
+	Group   string // the group that the jar declares
+	Origins string // its main Java packages and the names of its module, such as org.apache.catalina
+	Unsure  bool   // nothing confirms its name, so it is unidentified unless the database has one of its names
 }
 
 // ErrDamaged is returned for a file that is no complete inventory.

@@ -2,7 +2,9 @@ package inventory
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	mathrand "math/rand/v2"
 	"os"
@@ -45,7 +47,7 @@ func TestALayerEndsAtItsLimits(t *testing.T) {
 	bomb := scantest.Zip(t, "a.jar", scantest.Text("b.jar", strings.Repeat("0", 1<<20)), scantest.Text("c", ""))
 	for want, lower := range map[string]func(*walker){
 		"too many bytes":    func(w *walker) { w.left.bytes = 100_000 },
-		"too many files":    func(w *walker) { w.left.entries = 2 },
+		"too many files":    func(w *walker) { w.left.entries = 0 },
 		"too many packages": func(w *walker) { w.left.weight = 100 },
 	} {
 		gap := list(t, scantest.Tar(t, bomb), lower).Gap
@@ -58,6 +60,34 @@ func TestALayerEndsAtItsLimits(t *testing.T) {
 	}
 	if gap := list(t, scantest.Tar(t, bomb), nil).Files[0].Gap; gap == nil || gap.Reason != scan.OverLimit {
 		t.Errorf("nested jars: %v", gap)
+	}
+}
+
+func TestOrdinaryEntriesCostOnlyTheirHashes(t *testing.T) {
+	const n = 500
+	classes := make([]string, 2*n)
+	var all []scantest.File
+	for i := range n {
+		name := fmt.Sprintf("opt/app-root/src/node_modules/icons-%d/dist/esm/Icon%d", i%2, i) // not sorted
+		all = append(all, scantest.File{Name: name, Mode: 0o775}, scantest.File{Name: name + "a", HardLink: name, Mode: 0o775},
+			scantest.File{Name: name + "b", Symlink: "c"}, scantest.Text(path.Dir(name)+"/.wh."+fmt.Sprint(i), ""),
+			scantest.Text(name+"d/package.json", `{"type":"module"}`))
+		classes[2*i], classes[2*i+1] = fmt.Sprint("a/b", i), fmt.Sprint("a/c", i)
+	}
+	all = append(all, scantest.Jar(t, "a-1.jar", "", classes...))
+	v := list(t, scantest.Tar(t, all...), func(w *walker) { w.left.entries = len(all) })
+	if v.Gap != nil || len(v.Files) != 1 || v.Weight > 8*6*n+1000 {
+		t.Errorf("%v, %d files, weight %d", v.Gap, len(v.Files), v.Weight)
+	}
+}
+
+// If this test fails, the readers have changed. Raise scan.ReaderVersion, unless no release has the present one, or
+// stored inventories are still complete. Then update the checksum.
+func TestChangedReadersGetANewVersion(t *testing.T) {
+	text, err := json.Marshal(list(t, scantest.Tar(t, samples(t)...), nil).Files)
+	const want = "version 2: e384bbed"
+	if got := fmt.Sprintf("version %d: %x", scan.ReaderVersion, crc32.ChecksumIEEE(text)); err != nil || got != want {
+		t.Errorf("%s, want %s; %v", got, want, err)
 	}
 }
 
@@ -93,8 +123,8 @@ func TestTheNameOfAJarIsSplit(t *testing.T) {
 	for _, want := range [][2]string{
 		{"log4j-1.2-api", "2.17.1"}, {"zstd-jni", "1.5.5-1"}, {"json", "20231013"}, {"guava", "31.1-jre"},
 	} {
-		if artifact, version := splitJarName(want[0] + "-" + want[1] + ".jar"); [2]string{artifact, version} != want {
-			t.Errorf("%s %s, want %s", artifact, version, want)
+		if n := parseJarName(want[0] + "-" + want[1] + ".jar"); [2]string{n.artifact, n.version} != want {
+			t.Errorf("%+v, want %s", n, want)
 		}
 	}
 }
@@ -133,12 +163,16 @@ func TestMergeAgreesWithAModel(t *testing.T) {
 }
 
 // samples has a file for each reader, except for those of programs, which are Trivy's.
-func samples(f *testing.F) []scantest.File {
+func samples(f testing.TB) []scantest.File {
 	text := scantest.Text
 	all := slices.Concat(scantest.Debian(), scantest.Alpine("3.23"), scantest.Languages(f), []scantest.File{
 		scantest.RPMs(scantest.RPM("a", "1", "SUSE", "/a")), scantest.ContentSet("a"), scantest.Spring4Shell(f),
 		text("var/lib/dpkg/info/a.md5sums", "0  a\n"), text(lsbRelease, "DISTRIB_ID=Ubuntu\nDISTRIB_RELEASE=24.04"),
 		text(redHatRelease, "CentOS release 6.10"), text(apkRepositories, "/alpine/v3.23/main"),
+		text("Cargo.lock", "[[package]]\nname = \"a\"\nversion = \"1.0.0\"\n"),
+		text("a.cdx.json", `{"components":[{"purl":"pkg:npm/%40a/b@1.0.0?c=d"}]}`),
+		text("a.spdx", "SPDXVersion: SPDX-2.3\nExternalRef: PACKAGE-MANAGER purl pkg:deb/debian/a@1\n"),
+		scantest.Jar(f, "a.jar", "Bundle-Name: Apache B\nBundle-SymbolicName: org.b.c\nBundle-Version: 1.0", "org/b"),
 		text(ubuntuPro, `{"services":[{"name":"esm-infra"}]}`),
 		text("root/buildinfo/Dockerfile-a-1-1", `com.redhat.component="a" architecture=${b}c`),
 		text("var/lib/rpmmanifest/container-manifest-2", "a\t1-1\t0\t0\tv\t(none)\t0\tnoarch\t0\ta-1-1.src.rpm\n"),

@@ -7,11 +7,9 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"unicode"
 
 	"skerry.dev/skerry/appliance/oci/layer"
 	"skerry.dev/skerry/appliance/plain"
-	"skerry.dev/skerry/appliance/scans/scan"
 )
 
 func isJar(name string) bool {
@@ -61,7 +59,6 @@ func (j jar) list(content *io.SectionReader) error {
 	if err != nil {
 		return err
 	}
-	j.left.entries -= len(archive.File)
 	first := len(j.file.Packages)
 	for _, entry := range archive.File {
 		switch base := path.Base(entry.Name); {
@@ -75,7 +72,7 @@ func (j jar) list(content *io.SectionReader) error {
 			return err
 		}
 	}
-	j.identify(j.file.Packages[first:])
+	j.identify(archive, j.file.Packages[first:])
 	return nil
 }
 
@@ -108,45 +105,6 @@ func fromPOM(text string) Package {
 		return Package{}
 	}
 	return Package{Name: values["groupId"] + ":" + values["artifactId"], Version: values["version"]}
-}
-
-// identify adds the archive itself by its file name, unless one of the packages found in it stands for it.
-func (j jar) identify(found []Package) {
-	artifact, version := splitJarName(strings.TrimPrefix(j.base, "processed_")) // Bazel adds this prefix
-	described := slices.ContainsFunc(found, func(p Package) bool {
-		named := artifact == "" || endsIn(p.Name, ":"+artifact) || scan.Fold(p.Name) == scan.Fold(artifact)
-		return named && p.Inner == j.inner && p.Version != ""
-	})
-	switch {
-	case described:
-	case artifact != "":
-		j.add(Package{Name: artifact, Source: withoutGroup(artifact), Version: version, Probable: true})
-	default:
-		j.add(Package{Name: j.base, Unassessed: "unidentified jar"})
-	}
-}
-
-// withoutGroup returns the name that users search for. Quarkus and sbt put the group before it, as in
-// org.springframework.spring-beans.
-func withoutGroup(artifact string) string {
-	for i := len(artifact) - 2; i > 0; i-- {
-		if artifact[i] == '.' && unicode.IsLetter(rune(artifact[i+1])) {
-			return artifact[i+1:]
-		}
-	}
-	return artifact
-}
-
-// splitJarName splits a file name at the last hyphen before a version, as in log4j-1.2-api-2.17.1.jar. A number without
-// a dot is the version only if there is no other, unlike in zstd-jni-1.5.5-1.jar.
-func splitJarName(base string) (artifact, version string) {
-	name := strings.TrimSuffix(base, path.Ext(base))
-	for i := len(name) - 2; i > 0 && !strings.Contains(version, "."); i-- {
-		if name[i] == '-' && name[i+1] >= '0' && name[i+1] <= '9' {
-			artifact, version = name[:i], name[i+1:]
-		}
-	}
-	return artifact, version
 }
 
 // readEgg reads a zipped package of Python.

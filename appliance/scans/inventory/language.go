@@ -59,3 +59,19 @@ func readRuby(name, text string) (*File, error) {
 	values := fields(strings.ReplaceAll(block, ".freeze", ""))
 	return single(Ruby, name, Package{Name: values[spec+".name"], Version: values[spec+".version"]}), nil
 }
+
+// readCargoLock reads the crates of a Rust project, as Cargo writes them. This includes those for its tests.
+func readCargoLock(name, text string) (*File, error) {
+	f := &File{Kind: Cargo}
+	for _, block := range strings.Split(text, "[[package]]")[1:] {
+		block, _, _ = strings.Cut(block, "\n[")
+		values := fields(block)
+		f.Packages = append(f.Packages, single(Cargo, name, Package{
+			Name: values["name"], Version: values["version"],
+		}).Packages...)
+	}
+	if len(f.Packages) == 0 {
+		return single(Cargo, name, Package{}), nil
+	}
+	return f, nil
+}

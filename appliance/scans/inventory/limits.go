@@ -42,7 +42,7 @@ func (b *budget) check() error {
 	case b.entries < 0:
 		return plain.Limitf("it has too many files")
 	case b.weight < 0:
-		return plain.Limitf("it has too many packages, programs and links")
+		return plain.Limitf("it has too many packages and programs")
 	}
 	return nil
 }
@@ -62,7 +62,7 @@ func (m metered) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func pathWeight(name string) int { return 64 + len(name) + 32*strings.Count(name, "/") }
+func pathWeight(name string) int { return 64 + len(name) }
 
 // weigh cuts the texts of a file to their limit, frees them from the content that they are part of, and returns the
 // weight of the file.
@@ -81,6 +81,7 @@ func (f *File) weigh() int {
 	for i := range f.Packages {
 		p := &f.Packages[i]
 		keep(&p.Name, &p.Version, &p.Source, &p.SourceVersion, &p.Arch, &p.Module, &p.Vendor, &p.Inner)
+		keep(&p.Clues.Aliases, &p.Clues.Group, &p.Clues.Origins)
 	}
 	return weight
 }

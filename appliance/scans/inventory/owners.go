@@ -10,13 +10,16 @@ import (
 
 // owners knows which files belong to packages of the operating system. It keeps only hashes of their many paths.
 type owners struct {
-	seed    maphash.Seed
-	vendors map[uint64]string
-	debs    map[string][]uint64 // by package; another file has the vendors
+	seed   maphash.Seed
+	byFile map[uint64]*owner
+	debs   map[string][]uint64 // by package; another file has the vendors
 }
 
+// An owner is a package of the operating system.
+type owner struct{ name, vendor string }
+
 func newOwners() owners {
-	return owners{maphash.MakeSeed(), map[uint64]string{}, map[string][]uint64{}}
+	return owners{maphash.MakeSeed(), map[uint64]*owner{}, map[string][]uint64{}}
 }
 
 // key is the same for /bin/sh and /usr/bin/sh, because packages name the one and layers have the other.
@@ -24,14 +27,14 @@ func (o owners) key(name string) uint64 {
 	return maphash.String(o.seed, strings.TrimPrefix(strings.TrimPrefix(name, "/"), "usr/"))
 }
 
-func (o owners) add(name, vendor string) { o.vendors[o.key(name)] = vendor }
+func (o owners) add(name string, by *owner) { o.byFile[o.key(name)] = by }
 
 // readSums reads the list of the files of a Debian package, NAME[:ARCH].md5sums.
 func (o owners) readSums(name, text string) (*File, error) {
-	owner, _, _ := strings.Cut(strings.TrimSuffix(path.Base(name), ".md5sums"), ":")
+	deb, _, _ := strings.Cut(strings.TrimSuffix(path.Base(name), ".md5sums"), ":")
 	for line := range strings.SplitSeq(text, "\n") {
 		if _, file, found := strings.Cut(line, "  "); found && debianInstalls(file) {
-			o.debs[owner] = append(o.debs[owner], o.key(file))
+			o.debs[deb] = append(o.debs[deb], o.key(file))
 		}
 	}
 	return nil, nil
@@ -50,8 +53,9 @@ func debianInstalls(file string) bool {
 
 func (o owners) addDebs(packages []Package) {
 	for _, p := range packages {
+		by := &owner{p.Name, p.Vendor}
 		for _, key := range o.debs[p.Name] {
-			o.vendors[key] = p.Vendor
+			o.byFile[key] = by
 		}
 	}
 }
@@ -59,18 +63,18 @@ func (o owners) addDebs(packages []Package) {
 // markOwned sets the owner of each file. The target of a hard link has the owner of the link, as in ostree's store.
 func (w *walker) markOwned() {
 	for _, f := range w.files {
-		if f != nil && f.Kind == Dpkg {
+		if f.Kind == Dpkg {
 			w.owners.addDebs(f.Packages)
 		}
 	}
 	for link, target := range w.targets {
-		if vendor, owned := w.owners.vendors[w.owners.key(link)]; owned {
-			w.owners.add(target, vendor)
+		if by := w.owners.byFile[w.owners.key(link)]; by != nil {
+			w.owners.add(target, by)
 		}
 	}
 	for name, f := range w.files {
-		if f != nil && f.Kind != "" && !f.Kind.System() {
-			f.Vendor, f.Owned = w.owners.vendors[w.owners.key(name)]
+		if by := w.owners.byFile[w.owners.key(name)]; by != nil && f.Kind != "" && !f.Kind.System() {
+			f.Owned, f.Owner, f.Vendor = true, by.name, by.vendor
 		}
 	}
 }

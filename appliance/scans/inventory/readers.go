@@ -54,6 +54,12 @@ func (w *walker) readerFor(name string) reader {
 		return w.readEgg
 	case endsIn(name, ".gemspec") && strings.Contains(name, "/specifications/"):
 		return ofText(readRuby)
+	case base == "Cargo.lock":
+		return ofText(readCargoLock)
+	case isSBOM(name):
+		return ofText(readSBOM)
+	case base == "installed.json" && !endsIn(dir, "composer/"):
+		return ofText(readStrayComposer)
 	case isJar(name):
 		return w.readJar
 	case base == "pom.properties" && strings.Contains(dir, "META-INF/maven/"):
@@ -105,17 +111,22 @@ func (w *walker) systemReader(dir, base string) reader {
 // unreadEcosystem returns the ecosystem that a file belongs to, if there is no reader for it.
 func unreadEcosystem(dir, base string) string {
 	switch {
-	case endsIn(base, ".deps.json") || base == "packages.config" || base == "packages.lock.json":
+	case endsIn(base, ".deps.json") || base == "packages.config" || base == "packages.lock.json",
+		endsIn(base, ".props") && endsIn(strings.ToLower(base), "packages.props"):
 		return ".NET"
-	case base == "installed.json" && endsIn(dir, "composer/"),
-		base == "composer.lock" && !strings.Contains(dir, "node_modules/"):
+	case base == "installed.json", base == "composer.lock" && !strings.Contains(dir, "node_modules/"):
 		return "Composer"
 	case (base == ".pnp.cjs" || base == ".pnp.js") && !strings.Contains(dir, "node_modules/"):
 		return "Yarn Plug'n'Play"
 	case endsIn(dir, "conda-meta/") && endsIn(base, ".json"):
 		return "conda"
-	case strings.HasPrefix(dir, "opt/bitnami/") && (strings.Contains(base, ".spdx") || base == ".bitnami_components.json"):
+	case base == "Manifest.toml", base == "JuliaManifest.toml",
+		strings.HasPrefix(base, "Manifest-v") && endsIn(base, ".toml"):
+		return "Julia"
+	case strings.HasPrefix(dir, "opt/bitnami/") && base == ".bitnami_components.json":
 		return "Bitnami"
+	case endsIn(dir, "usr/share/bottlerocket/") && base == "application-inventory.json":
+		return "Bottlerocket"
 	case strings.HasPrefix(dir, "nix/store/") && base == "libc.so.6":
 		return "Nix"
 	case dir == "Files/Windows/System32/" && base == "ntdll.dll":
@@ -128,6 +139,14 @@ func noReader(name string, _ *io.SectionReader) (*File, error) {
 	ecosystem := unreadEcosystem(path.Split(name))
 	gap := scan.Gap{Reason: scan.NoReader, Message: "Skerry cannot read the packages of " + ecosystem}
 	return &File{Kind: Kind(ecosystem), Gap: &gap}, nil
+}
+
+// readStrayComposer looks at an installed.json outside its usual directory. Other programs also use that name.
+func readStrayComposer(name, text string) (*File, error) {
+	if strings.Contains(text, `"packages"`) {
+		return noReader(name, nil)
+	}
+	return nil, nil
 }
 
 // unassessed returns a reader that only lists a file.

@@ -23,8 +23,9 @@ func (w *walker) readRPM(_ string, content *io.SectionReader) (*File, error) {
 		}
 		p := fromRPM(installed)
 		f.Packages = append(f.Packages, p)
+		by := &owner{clip(p.Name), p.Vendor}
 		for _, name := range installed.Files {
-			w.owners.add(name, p.Vendor)
+			w.owners.add(name, by)
 		}
 	})
 	return f, err

@@ -204,10 +204,10 @@ func (i image) download(t *testing.T) map[string]string {
 	return found
 }
 
-// Version 1.2 stores no mask, and ignores the mask after a rollback.
+// Version 1.2 has stored no mask.
 func TestInventoriesMergeWithoutAMask(t *testing.T) {
 	layers := newImage(t, "a/P=1 b/P=1 c/P=1 d/P=1 e/P=2 | .wh.a= b/.wh..wh..opq= c>e d/P=2").inventories(t)
-	layers[1].Mask = nil
+	layers[1].Mask, layers[1].Removed = nil, []string{"a", "b", "c"}
 	got := ""
 	for _, f := range inventory.Merge(layers) {
 		got += path.Dir(f.Path) + f.Packages[0].Version

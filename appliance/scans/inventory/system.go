@@ -85,12 +85,13 @@ func (w *walker) readApk(_, text string) (*File, error) {
 	f := &File{Kind: Apk}
 	var p Package
 	var dir string
+	by := &owner{}
 	repeated := false
 	field := func(key, value string) {
 		switch key {
 		case "P":
 			repeated = repeated || p.Name != ""
-			p.Name = value
+			p.Name, by.name = value, clip(value)
 		case "V":
 			p.Version, p.SourceVersion = value, value
 		case "o":
@@ -98,7 +99,7 @@ func (w *walker) readApk(_, text string) (*File, error) {
 		case "F":
 			dir = value
 		case "R":
-			w.owners.add(path.Join(dir, value), "")
+			w.owners.add(path.Join(dir, value), by)
 		}
 	}
 	valid := paragraphs(text, field, func() bool {
@@ -107,7 +108,7 @@ func (w *walker) readApk(_, text string) (*File, error) {
 			p.Source = cmp.Or(p.Source, p.Name)
 			f.Packages = append(f.Packages, p)
 		}
-		p, dir = Package{}, ""
+		p, dir, by = Package{}, "", &owner{}
 		return named
 	})
 	if !valid || repeated || cutShort(text) {

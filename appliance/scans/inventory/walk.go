@@ -21,11 +21,12 @@ type walker struct {
 	left    budget
 	buffers [nestingMax + 1][]byte
 
-	files   map[string]*File // nil for a file that only replaces another
-	removed []string
-	mask    layer.MaskBuilder
-	build   Build
-	owners  owners
+	files  map[string]*File // only those that say something; the mask hides what the others replace
+	build  Build
+	owners owners
+
+	mask               layer.MaskBuilder
+	maskBytes, settled int // its size now, and after its last compaction
 
 	known, wanted scan.Links        // from the first attempt; for the second
 	linked        map[string]*File  // by the names in known
@@ -61,14 +62,12 @@ func (w *walker) read(ctx context.Context, blob io.Reader) (*Inventory, scan.Lin
 	}
 	w.markOwned()
 	for _, name := range slices.Sorted(maps.Keys(w.files)) {
-		if f := w.files[name]; f == nil || f.Kind == Program && f.Owned {
-			w.removed = append(w.removed, name)
-		} else {
+		if f := w.files[name]; f.Kind != Program || !f.Owned {
 			v.Files = append(v.Files, *f)
 		}
 	}
-	v.Removed, v.Build, v.Weight = w.removed, w.build, WeightMax-max(w.left.weight, 0)
-	v.Mask = w.mask.Mask()
+	v.Mask = w.compactMask()
+	v.Build, v.Weight = w.build, WeightMax-max(w.left.weight, 0)
 	return &v, nil, nil
 }
 
@@ -81,7 +80,7 @@ func (w *walker) walk(ctx context.Context, blob io.Reader) error {
 	stream := metered{unpacked, &w.left}
 	content := bufio.NewReader(nil)
 	var rest io.Writer = padding{}
-	for e, err := range layer.Entries(stream, layer.Options{LinkBytesMax: 2 * WeightMax}) {
+	for e, err := range layer.Entries(stream, layer.Options{LinkBytesMax: WeightMax, ManyLinks: true}) {
 		if err != nil {
 			return err
 		}
@@ -107,14 +106,13 @@ func (padding) Write(p []byte) (int, error) {
 }
 
 func (w *walker) visit(ctx context.Context, e layer.Entry, content *bufio.Reader) error {
-	w.left.weight -= w.mask.Add(e.Kind, e.Name)
+	w.addToMask(e)
 	switch e.Kind {
 	case layer.Whiteout, layer.Opaque:
-		w.remove(e.Name)
 	case layer.Dir:
-		w.forget(e.Name)
+		w.put(e.Name, nil)
 	case layer.HardLink:
-		w.link(e.Name, e.Target, e.Header.Mode)
+		w.link(e.Name, e.Target)
 	case layer.File:
 		return w.regular(ctx, e.Name, e.Header, content)
 	case layer.Symlink, layer.Special: // these can also have hard links
@@ -126,28 +124,34 @@ func (w *walker) visit(ctx context.Context, e layer.Entry, content *bufio.Reader
 	return nil
 }
 
-// forget drops the packages of an earlier entry with the same name.
-func (w *walker) forget(name string) {
-	if w.files[name] != nil {
-		w.put(name, nil)
+func (w *walker) addToMask(e layer.Entry) {
+	const repeatedMax = 4 << 20 // the parents of an entry are repeated if the archive is not sorted
+	grown := w.mask.Add(e.Kind, e.Name)
+	w.left.weight -= grown
+	if w.maskBytes += grown; w.maskBytes > w.settled+repeatedMax {
+		w.compactMask()
 	}
 }
 
-func (w *walker) remove(name string) {
-	w.left.weight -= pathWeight(name)
-	w.removed = append(w.removed, name)
+// compactMask returns the mask, and gives the weight of its repeated paths back to the budget.
+func (w *walker) compactMask() layer.Mask {
+	mask := w.mask.Mask()
+	w.settled = 8 * len(mask)
+	w.left.weight += w.maskBytes - w.settled
+	w.maskBytes = w.settled
+	return mask
 }
 
-// put records a copy of what a file says.
+// put records a copy of what a file says, instead of an earlier entry with the same name. f may be nil.
 func (w *walker) put(name string, f *File) {
-	w.left.weight -= pathWeight(name)
+	delete(w.files, name)
 	delete(w.targets, name)
-	if f != nil {
-		f = new(*f)
-		f.Path = name
-		w.left.weight -= f.weigh()
+	if f == nil {
+		return
 	}
-	if w.left.weight >= 0 {
+	f = new(*f)
+	f.Path = name
+	if w.left.weight -= pathWeight(name) + f.weigh(); w.left.weight >= 0 {
 		w.files[name] = f
 	}
 }
@@ -158,7 +162,7 @@ func (w *walker) regular(ctx context.Context, name string, h *tar.Header, conten
 	if read == nil {
 		read = programReader(ctx, name, h.Mode, content)
 	}
-	if read == nil && (executable(name, h.Mode) || w.files[name] != nil) {
+	if read == nil {
 		w.put(name, nil)
 	}
 	if read == nil && len(w.known[name]) == 0 {
@@ -179,19 +183,25 @@ func (w *walker) regular(ctx context.Context, name string, h *tar.Header, conten
 	})
 }
 
-func (w *walker) link(name, target string, mode int64) {
+func (w *walker) link(name, target string) {
 	target = cmp.Or(w.targets[target], target)
-	f, seen := w.files[target]
+	f := w.files[target]
 	if w.readerFor(name) != nil {
-		if f, seen = w.linked[name]; !seen && w.known == nil {
-			w.wanted[target] = append(w.wanted[target], name)
-		}
-	} else if !seen && !executable(name, mode) {
-		return
-	}
-	if !seen {
-		f = &File{Gap: &scan.Gap{Reason: scan.LayerDamaged, Message: "it is a hard link to a file that was not read"}}
+		f = w.linkedFile(name, target)
 	}
 	w.put(name, f)
-	w.targets[name] = target
+	if f != nil {
+		w.targets[name] = target
+	}
+}
+
+// linkedFile returns what a hard link says under its own name. The first attempt only notes that it needs the content.
+func (w *walker) linkedFile(name, target string) *File {
+	if f, seen := w.linked[name]; seen {
+		return f
+	}
+	if w.known == nil {
+		w.wanted[target] = append(w.wanted[target], name)
+	}
+	return &File{Gap: &scan.Gap{Reason: scan.LayerDamaged, Message: "it is a hard link to a file that was not read"}}
 }

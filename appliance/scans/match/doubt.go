@@ -51,7 +51,7 @@ func (it item) validVersion() bool {
 		_, err = pep440.Parse(it.Version)
 	case inventory.Ruby:
 		_, err = gem.NewVersion(it.Version)
-	case inventory.Go, inventory.Rust:
+	case inventory.Go, inventory.Rust, inventory.Cargo:
 		_, err = version.Parse(it.Version)
 	default: // RPM and Maven compare any text, even ${project.version}
 		return strings.ContainsAny(it.Version, "0123456789")

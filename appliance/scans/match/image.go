@@ -55,17 +55,21 @@ func (i *image) load(layers []scan.Layer) error {
 	weight := 0
 	for _, layer := range layers {
 		name := fmt.Sprintf("layer %.19s", layer.Digest)
-		switch v, err := i.inventory(layer.Digest); {
+		switch v, err := i.inventory(layer); {
 		case layer.Encrypted():
 			i.gap(scan.LayerEncrypted, "%s is encrypted", name)
-		case layer.Absent:
+		case layer.Absent && (layer.Earlier == "" || err != nil):
 			i.gap(scan.LayerAbsent, "%s is not stored in this repository", name)
 		case err != nil:
 			return err
 		case weight+v.Weight > weightMax || len(i.layers) == layersMax:
 			i.gap(scan.OverLimit, "the image has too many layers or packages")
 			return nil
+		case layer.Document() && v.Gap != nil && v.Gap.Reason == scan.LayerDamaged && len(v.Mask) == 0: // it is no archive
 		default:
+			if layer.Absent {
+				i.gap(scan.LayerAbsent, "%s is no longer stored, and an earlier version of Skerry has read it", name)
+			}
 			i.gapAt(name+" cannot be read: ", v.Gap)
 			i.layers, weight = append(i.layers, v), weight+v.Weight
 		}
@@ -80,9 +84,10 @@ func (i *image) assess(ctx context.Context) scan.Result {
 	files := inventory.Merge(i.layers)
 	release := inventory.ReleaseOf(files)
 	covered := i.assessSystem(ctx, release, files)
-	for _, f := range files {
+	for _, f := range withoutRepeats(files) {
 		if f.Owned && covered && madeBy(release.Family, f.Vendor) {
-			continue // the advisories of the distribution speak for it
+			i.listOwned(ctx, f)
+			continue
 		}
 		if f.Gap != nil {
 			i.gapAt("/"+f.Path+": ", f.Gap)
@@ -108,6 +113,7 @@ type item struct {
 	inventory.Package
 	kind   inventory.Kind
 	file   string
+	owner  string // if set, the item is only listed
 	system system
 }
 
@@ -131,7 +137,7 @@ func (i *image) add(ctx context.Context, it item) {
 			i.gapAt(it.Name+" cannot be matched: ", &scan.Gap{Reason: scan.ReaderCrashed, Message: clip(err.Error())})
 			return
 		}
-		n = numbered{uint32(len(i.packages)), uint32(len(p.Findings)), p.Unassessed == ""}
+		n = numbered{uint32(len(i.packages)), uint32(len(p.Findings)), p.Unassessed == "" && p.Owner == ""}
 		i.packages[key] = n
 		i.write(scan.Record{Package: &p})
 	}
@@ -147,7 +153,7 @@ func (m *Matcher) describe(ctx context.Context, it item) (p scan.Package, err er
 			err = fmt.Errorf("%v", cause)
 		}
 	}()
-	p = scan.Package{Type: string(it.kind), Name: it.Name, Version: it.Version, Probable: it.Probable}
+	p = scan.Package{Type: string(it.kind), Name: it.Name, Version: it.Version, Probable: it.Probable, Owner: it.owner}
 	if it.Source != it.Name {
 		p.Source = it.Source
 	}
@@ -158,11 +164,15 @@ func (m *Matcher) describe(ctx context.Context, it item) (p scan.Package, err er
 		p.Path = path.Join("/", it.file, it.Inner)
 	}
 	switch {
+	case it.owner != "":
+		return p, nil
 	case m.job.Database == "" || it.Unassessed != "" || it.Version == "":
 	case it.kind.System():
 		p.Findings, err = m.matchSystem(ctx, it)
 	default:
-		p.Findings, err = m.matchLibrary(ctx, it)
+		var found libraryResult
+		found, err = m.matchLibrary(ctx, it)
+		p.Findings, p.Assumed, it.Unassessed = found.findings, found.assumed, found.doubt
 	}
 	if len(p.Findings) == 0 {
 		p.Unassessed = it.doubt()

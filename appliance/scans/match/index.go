@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"hash/maphash"
 	"os"
 	"path"
@@ -40,15 +39,15 @@ type index struct {
 	vulnerabilities, advisories int
 }
 
-// Index reads every record of the database in dir, writes [scan.IDsFile], and returns the number of vulnerabilities. A
-// damaged page may crash the process.
-func Index(dir string) (int, error) {
+// Index reads every record of the database in dir, writes [scan.IDsFile], and returns the number of vulnerabilities. It
+// calls progress after each read.
+func Index(dir string, progress func()) (int, error) {
 	if err := open(dir); err != nil {
 		return 0, err
 	}
 	defer db.Close()
 	x := index{seen: map[uint64]bool{}, seed: maphash.MakeSeed()}
-	err := db.Config{}.Connection().View(func(tx *bbolt.Tx) error { return tx.ForEach(x.bucket) })
+	err := sweepRecords(db.Config{}.Connection(), progress, x.checkFor)
 	if err == nil && (x.vulnerabilities == 0 || x.advisories == 0) {
 		err = errors.New("it is empty")
 	}
@@ -60,27 +59,15 @@ func Index(dir string) (int, error) {
 	return x.vulnerabilities, durable.WriteFile(filepath.Join(dir, scan.IDsFile), []byte(text), 0o600)
 }
 
-func (x *index) bucket(name []byte, b *bbolt.Bucket) error {
-	switch string(name) {
+// checkFor returns the function that adds the records of a top-level bucket.
+func (x *index) checkFor(bucket string) recordCheck {
+	switch bucket {
 	case "vulnerability":
-		return records(b, x.vulnerability)
+		return x.vulnerability
 	case "data-source", "Red Hat CPE", "vulnerability-id", "vulnerability-detail", "advisory-detail":
-		return records(b, func(string, []byte) bool { return true })
+		return func(string, []byte) bool { return true }
 	}
-	return records(b, x.advisory)
-}
-
-// records calls valid for each record in a bucket, at any depth.
-func records(b *bbolt.Bucket, valid func(key string, value []byte) bool) error {
-	return b.ForEach(func(key, value []byte) error {
-		switch {
-		case value == nil:
-			return records(b.Bucket(key), valid)
-		case len(value) > 0 && !valid(string(key), value):
-			return fmt.Errorf("the record %.100q is damaged", key)
-		}
-		return nil
-	})
+	return x.advisory
 }
 
 func (x *index) add(id string, names ...string) {

@@ -1,6 +1,7 @@
 package match
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"github.com/aquasecurity/trivy-db/pkg/db"
 	"github.com/aquasecurity/trivy/pkg/detector/library"
 	fanal "github.com/aquasecurity/trivy/pkg/fanal/types"
+	"github.com/aquasecurity/trivy/pkg/types"
 	"go.etcd.io/bbolt"
 
 	"skerry.dev/skerry/appliance/scans/inventory"
@@ -45,40 +47,72 @@ func (m *Matcher) addSpellings(language, name string) {
 	}
 }
 
-// assessLibraries adds the packages of a language that one file has.
+// assessLibraries adds the packages of languages that one file has.
 func (i *image) assessLibraries(ctx context.Context, f *inventory.File) {
 	for _, p := range f.Packages {
-		if p.Unassessed == "" && i.job.Database != "" {
-			if driver, _ := library.NewDriver(fanal.LangType(f.Kind)); !i.languages[driver.Type()] {
+		kind := cmp.Or(p.Kind, f.Kind)
+		switch {
+		case kind.System():
+			i.gapAt("/"+f.Path+": ", &scan.Gap{
+				Reason: scan.NoReader, Message: "Skerry cannot match packages of an operating system that only an SBOM lists",
+			})
+			p.Unassessed = "listed only in an SBOM"
+		case p.Unassessed == "" && i.job.Database != "":
+			if driver, _ := library.NewDriver(fanal.LangType(kind)); !i.languages[driver.Type()] {
 				i.gap(scan.NoAdvisories, "the database has no advisories for %s packages", driver.Type())
 				p.Unassessed = "no advisories for this language"
 			}
 		}
-		i.add(ctx, item{Package: p, kind: f.Kind, file: f.Path})
+		i.add(ctx, item{Package: p, kind: kind, file: f.Path})
 	}
 }
 
-func (m *Matcher) matchLibrary(ctx context.Context, it item) ([]scan.Finding, error) {
+// listOwned adds the packages in a file of the distribution, so that a search finds them. They are not matched, because
+// a distribution fixes a library without a change of its version.
+func (i *image) listOwned(ctx context.Context, f *inventory.File) {
+	for _, p := range f.Packages {
+		owner := cmp.Or(f.Owner, "the operating system")
+		i.add(ctx, item{Package: p, kind: cmp.Or(p.Kind, f.Kind), file: f.Path, owner: owner})
+	}
+}
+
+// A libraryResult is what the database says about a package of a language.
+type libraryResult struct {
+	findings []scan.Finding
+	assumed  string // the full names that have given the findings to a probable jar
+	doubt    string // why it means nothing if there are no findings
+}
+
+func (m *Matcher) matchLibrary(ctx context.Context, it item) (r libraryResult, err error) {
 	it.file, it.Inner = "", ""
-	if findings, cached := m.libraries.Get(it); cached {
-		return findings, nil
+	if r, cached := m.libraries.Get(it); cached {
+		return r, nil
 	}
+	if it.Probable {
+		r, err = m.matchProbable(ctx, it)
+	} else {
+		r, err = m.matchNamed(ctx, it)
+	}
+	if err == nil {
+		m.libraries.Add(it, r)
+	}
+	return r, err
+}
+
+func (m *Matcher) matchNamed(ctx context.Context, it item) (libraryResult, error) {
 	names := []string{it.Name}
-	switch {
-	case it.Probable:
-		names = m.spellings[spelling("maven", it.Name)]
-	case it.kind == inventory.Python: // Trivy does not treat a dot as a hyphen
-		names = append(names, m.spellings[spelling("pip", it.Name)]...)
+	if it.kind == inventory.Python { // Trivy does not treat a dot as a hyphen
+		names = slices.Compact(append(names, m.spellings[spelling("pip", it.Name)]...))
 	}
+	found, err := it.detectAs(ctx, names)
+	return libraryResult{findings: m.findingsOf(found)}, err
+}
+
+// detectAs lets Trivy match the version of the item under each of the names.
+func (it item) detectAs(ctx context.Context, names []string) ([]types.DetectedVulnerability, error) {
 	var packages []fanal.Package
-	for _, name := range slices.Compact(names) {
+	for _, name := range names {
 		packages = append(packages, fanal.Package{Name: name, Version: it.Version})
 	}
-	found, err := library.Detect(ctx, fanal.LangType(it.kind), packages)
-	if err != nil {
-		return nil, err
-	}
-	findings := m.findingsOf(found)
-	m.libraries.Add(it, findings)
-	return findings, nil
+	return library.Detect(ctx, fanal.LangType(it.kind), packages)
 }

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -195,7 +196,7 @@ func TestWhatWasNotCheckedIsNeverCovered(t *testing.T) {
 		"lib/apk/db/installed": scan.DamagedList, "var/lib/rpm/Packages": scan.DamagedList,
 		"var/lib/rpm/rpmdb.sqlite-wal": scan.DamagedList, "usr/share/buildinfo/content-sets.json": scan.DamagedList,
 		"app/shop.deps.json": scan.NoReader, "vendor/composer/installed.json": scan.NoReader,
-		"opt/conda/conda-meta/a.json": scan.NoReader, "opt/bitnami/redis/.spdx-redis.spdx": scan.NoReader,
+		"opt/conda/conda-meta/a.json": scan.NoReader, "opt/bitnami/redis/.spdx-redis.spdx": scan.DamagedList,
 	} {
 		c.add(name, "Incomplete "+string(reason), debian, files{text(name, strings.Repeat("?", 200))})
 	}
@@ -246,6 +247,57 @@ func TestOnlyACoveredDistributionSpeaksForItsFiles(t *testing.T) {
 	c.check()
 }
 
+func TestTheLibrariesOfTheDistributionAreListedWithTheirOwner(t *testing.T) {
+	job := newJob(t, scantest.Advisories()...)
+	const name = "usr/share/shop/package.json"
+	library := text(name, lodash.Content)
+	r := run(t, job,
+		read(t, job, files{library, debian[0], dpkg(deb("deb", "1")), text("var/lib/dpkg/info/deb.md5sums", "0  "+name)}),
+		read(t, job, files{library, rhel, rpms(rpm("rpm", "1", "Red Hat", "/"+name))}),
+		read(t, job, scantest.Alpine("3.23"), files{library,
+			text("lib/apk/db/installed", "P:apk\nV:1-r0\nF:usr/share/shop\nR:package.json\n\nP:tar\nV:1-r0\n")}))
+	for i, owner := range []string{"deb", "rpm", "apk"} {
+		want := scan.Package{Type: "node-pkg", Name: "lodash", Version: "4.17.20", Path: "/" + name, Owner: owner}
+		listed := func(n uint32) bool { return reflect.DeepEqual(r.Packages[n], want) }
+		if !slices.ContainsFunc(r.Results[i].Packages, listed) || summary(r, i) != "Covered" {
+			t.Errorf("%s: %s, %+v", owner, summary(r, i), r.Packages)
+		}
+	}
+}
+
+func TestADocumentIsNotADamagedLayer(t *testing.T) {
+	c := newTable(t)
+	document := []byte(strings.Repeat("SPDXVersion: SPDX-2.3\n", 100))
+	v, _, err := inventory.Read(t.Context(), bytes.NewReader(document), scan.ReadJob{}, nil)
+	check(t, err)
+	check(t, v.Save(scan.InventoryFile(c.job.Inventories, digest.FromBytes(document))))
+	attach := func(mediaType, want string, layers ...files) {
+		image := c.add(mediaType, want, layers...)
+		image.Layers = append(image.Layers, scan.Layer{Digest: digest.FromBytes(document), MediaType: mediaType})
+	}
+	for _, mediaType := range []string{
+		"text/spdx", "text/spdx+xml", "application/spdx+json", "application/vnd.cyclonedx+xml", "application/vnd.cyclonedx",
+		"application/vnd.cyclonedx+json; version=1.6", "application/vnd.syft+json", "text/plain",
+	} {
+		attach(mediaType, "NotApplicable")
+		attach(mediaType, "Covered", debian)
+	}
+	for _, mediaType := range []string{"", "application/octet-stream", "application/vnd.oci.image.layer.v1.tar+json"} {
+		attach(mediaType, "Incomplete LayerDamaged")
+	}
+	c.add("an archive", "Covered lodash<4.17.21", debian, files{lodash}).Layers[1].MediaType = "text/plain"
+	c.check()
+}
+
+func TestAnEvictedLayerKeepsTheFindingsOfEarlierReaders(t *testing.T) {
+	c := newTable(t)
+	layer := &c.add("evicted", "Incomplete LayerAbsent lodash<4.17.21", debian, files{lodash}).Layers[1]
+	file := scan.InventoryFile(c.job.Inventories, layer.Digest)
+	check(t, os.Rename(file, strings.TrimSuffix(file, filepath.Ext(file))+".v1"))
+	layer.Absent, layer.Earlier = true, scan.EarlierInventory(c.job.Inventories, layer.Digest)
+	c.check()
+}
+
 func TestPackagesAreListedWithoutADatabaseAndShared(t *testing.T) {
 	job := scan.MatchJob{Inventories: t.TempDir()}
 	r := run(t, job, read(t, job, scantest.Debian()), read(t, job, scantest.Debian(), files{lodash}))
@@ -281,7 +333,7 @@ func TestAnImageWithTooManyFindingsSparesTheOthers(t *testing.T) {
 
 func TestIDsAndAliasesAreResolved(t *testing.T) {
 	dir := newJob(t, scantest.Advisories()...).Database
-	_, err := match.Index(dir)
+	_, err := match.Index(dir, func() {})
 	check(t, err)
 	for name, want := range map[string]string{
 		"cve-2022-22965": "CVE-2022-22965", "GHSA-36p3-wjmg-h94x": "CVE-2022-22965", "CVE-2099-0004": "SUSE-SU-2099:1",

@@ -11,10 +11,10 @@ import (
 	"hash/maphash"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/aquasecurity/trivy-db/pkg/db"
 	"github.com/aquasecurity/trivy/pkg/clock"
-	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/scans/inventory"
@@ -30,12 +30,12 @@ type Matcher struct {
 	out    func(scan.Record) error
 	failed error // of out
 
-	inventories lru.Cache[digest.Digest, *inventory.Inventory]
-	weight      int // of inventories
+	inventories lru.Cache[string, *inventory.Inventory] // by their files
+	weight      int                                     // of inventories
 
 	seed            maphash.Seed
 	packages        map[[2]uint64]numbered // by hashes, because there may be millions
-	libraries       lru.Cache[item, []scan.Finding]
+	libraries       lru.Cache[item, libraryResult]
 	vulnerabilities map[string]uint32
 	ratings         map[rated]scan.Finding
 	verdicts        map[probe]scan.Reason
@@ -47,11 +47,11 @@ type Matcher struct {
 func Open(job scan.MatchJob, out func(scan.Record) error) (*Matcher, error) {
 	m := &Matcher{
 		job: job, out: out, seed: maphash.MakeSeed(),
-		packages: map[[2]uint64]numbered{}, libraries: lru.New[item, []scan.Finding](20_000),
+		packages: map[[2]uint64]numbered{}, libraries: lru.New[item, libraryResult](20_000),
 		vulnerabilities: map[string]uint32{}, ratings: map[rated]scan.Finding{}, verdicts: map[probe]scan.Reason{},
 		languages: map[string]bool{}, spellings: map[string][]string{},
 	}
-	m.inventories = lru.NewWithEvict(4096, func(_ digest.Digest, v *inventory.Inventory) { m.weight -= v.Weight })
+	m.inventories = lru.NewWithEvict(4096, func(_ string, v *inventory.Inventory) { m.weight -= v.Weight })
 	if job.Database == "" {
 		return m, nil
 	}
@@ -98,14 +98,17 @@ func (m *Matcher) write(r scan.Record) {
 
 // inventory returns the inventory of a layer, or [fs.ErrNotExist]. It removes a damaged one, so that the layer is read
 // again.
-func (m *Matcher) inventory(layer digest.Digest) (*inventory.Inventory, error) {
-	if v, cached := m.inventories.Get(layer); cached {
-		return v, nil
-	}
-	if layer.Validate() != nil {
+func (m *Matcher) inventory(layer scan.Layer) (*inventory.Inventory, error) {
+	if layer.Digest.Validate() != nil {
 		return &inventory.Inventory{Gap: &scan.Gap{Reason: scan.LayerAbsent, Message: "its digest is not valid"}}, nil
 	}
-	file := scan.InventoryFile(m.job.Inventories, layer)
+	file := scan.InventoryFile(m.job.Inventories, layer.Digest)
+	if layer.Earlier != "" {
+		file = filepath.Join(m.job.Inventories, layer.Earlier)
+	}
+	if v, cached := m.inventories.Get(file); cached {
+		return v, nil
+	}
 	v, err := inventory.Load(file)
 	if errors.Is(err, inventory.ErrDamaged) {
 		err = cmp.Or(os.Remove(file), fs.ErrNotExist)
@@ -113,7 +116,7 @@ func (m *Matcher) inventory(layer digest.Digest) (*inventory.Inventory, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.inventories.Add(layer, v)
+	m.inventories.Add(file, v)
 	for m.weight += v.Weight; m.weight > cachedWeightMax; {
 		m.inventories.RemoveOldest()
 	}

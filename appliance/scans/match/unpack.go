@@ -29,8 +29,9 @@ func unusable(err error) error {
 	return fmt.Errorf("%w: %w", scan.ErrDatabase, err)
 }
 
-// Unpack writes the database in a layer to the directory of the job. [Index] must follow.
-func Unpack(blob io.Reader, job scan.UnpackJob) (scan.Database, error) {
+// Unpack writes the database in a layer to the directory of the job. [Index] must follow. It calls progress for each
+// part of the database, but not for other files, whose size has no limit.
+func Unpack(blob io.Reader, job scan.UnpackJob, progress func()) (scan.Database, error) {
 	var database scan.Database
 	unpacked, err := layer.Decompress(blob)
 	if err != nil {
@@ -45,8 +46,8 @@ func Unpack(blob io.Reader, job scan.UnpackJob) (scan.Database, error) {
 		case err != nil:
 		case layer.Clean(h.Name) == "metadata.json":
 			database.Built, err = readMetadata(archive)
-		case layer.Clean(h.Name) == scan.DatabaseFile:
-			database.Size, err = h.Size, writeDatabase(archive, h.Size, job)
+		case layer.Clean(h.Name) == scan.DatabaseFile && database.Size == 0:
+			database.Size, err = h.Size, writeDatabase(reporter{archive, progress}, h.Size, job)
 		}
 		if err != nil {
 			return database, unusable(err)
@@ -54,6 +55,20 @@ func Unpack(blob io.Reader, job scan.UnpackJob) (scan.Database, error) {
 	}
 	_, err = io.Copy(io.Discard, unpacked) // the checksum is at the end
 	return database, unusable(err)
+}
+
+// A reporter calls progress after each read that has returned bytes.
+type reporter struct {
+	from     io.Reader
+	progress func()
+}
+
+func (r reporter) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	if n > 0 {
+		r.progress()
+	}
+	return n, err
 }
 
 func readMetadata(r io.Reader) (built time.Time, err error) {

@@ -22,7 +22,9 @@ func namesOf(name, source string) [3]string {
 // Named reports whether the package has this name, in any spelling. Every package has the name "".
 func (h *Hit) Named(name string) bool {
 	names := namesOf(h.Package, h.Source)
-	return name == "" || slices.ContainsFunc(names[:], func(n string) bool { return scan.Fold(n) == scan.Fold(name) })
+	same := func(n string) bool { return scan.Fold(n) == scan.Fold(name) }
+	return name == "" || slices.ContainsFunc(names[:], same) ||
+		h.Assumed != "" && slices.ContainsFunc(strings.Split(h.Assumed, scan.AssumedSeparator), same)
 }
 
 // Describe returns the operating system, the gaps and the number of packages of an image.
@@ -56,10 +58,10 @@ func (s *Segment) Each(e *Entry, f func(Hit) bool) error {
 }
 
 func (r *reader) pkg(row words) (h Hit) {
-	text := r.strings(row.at(packageText), row.at(packageText+1), 7)
+	text := r.strings(row.at(packageText), row.at(packageText+1), 9)
 	h.ScanPackage = api.ScanPackage{
 		Package: text[0], Source: text[1], Version: text[2], Type: text[3], Path: text[4], Probable: text[5] == "true",
-		Unassessed: text[6],
+		Unassessed: text[6], Assumed: text[7], Owner: text[8],
 	}
 	return h
 }

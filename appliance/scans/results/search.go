@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -37,11 +38,13 @@ func (s *Segment) Findings(names []string) *Search {
 	return q
 }
 
-// Packages returns a search for the packages that are [Hit.Named] so.
+// Packages returns a search for the packages that are [Hit.Named] so. For group:artifact, it also finds the probable
+// jars of that artifact, because their group is not certain.
 func (s *Segment) Packages(name string) *Search {
 	q := &Search{reader: reader{Segment: s}, hits: map[uint32][]*Hit{}}
-	q.wanted = func(h *Hit) bool { return h.Named(name) }
-	for _, p := range q.find(packages, packageFirst, map[uint32]bool{hash(name): true}) {
+	artifact := cmp.Or(name[strings.LastIndexByte(name, ':')+1:], name)
+	q.wanted = func(h *Hit) bool { return h.Named(name) || h.Probable && h.Named(artifact) }
+	for _, p := range q.find(packages, packageFirst, map[uint32]bool{hash(name): true, hash(artifact): true}) {
 		q.candidates.add(p)
 	}
 	return q

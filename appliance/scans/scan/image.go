@@ -12,16 +12,27 @@ import (
 func (i Image) Applicable() bool {
 	switch i.ConfigType {
 	case ocispec.MediaTypeImageConfig, "application/vnd.docker.container.image.v1+json":
-		// Signatures and attestations have the config of an image, but JSON in their layers.
-		return len(i.Layers) == 0 || slices.ContainsFunc(i.Layers, func(l Layer) bool {
-			return !strings.HasSuffix(l.MediaType, "json")
-		})
+		// Signatures, attestations and SBOMs have the config of an image, but documents in their layers.
+		return len(i.Layers) == 0 || slices.ContainsFunc(i.Layers, func(l Layer) bool { return !l.Document() })
 	case "application/octet-stream", "application/json", "text/html", "": // old clients wrote these, and Docker runs them
 		return slices.ContainsFunc(i.Layers, func(l Layer) bool {
 			return strings.Contains(l.MediaType, ".image.rootfs.") || strings.Contains(l.MediaType, ".image.layer.")
 		})
 	}
 	return false
+}
+
+// Document reports whether the media type is that of a document, such as an SBOM. An unknown type is not one, because
+// a runtime may unpack such a layer.
+func (l Layer) Document() bool {
+	mediaType, _, _ := strings.Cut(strings.ToLower(l.MediaType), ";")
+	words := strings.FieldsFunc(mediaType, func(r rune) bool { return strings.ContainsRune("/.+- ", r) })
+	has := func(wanted ...string) bool {
+		return slices.ContainsFunc(words, func(word string) bool { return slices.Contains(wanted, word) })
+	}
+	return !has("tar", "rootfs") && !strings.Contains(mediaType, ".image.layer.") && has(
+		"text", "json", "jsonl", "xml", "yaml", "sbom", "spdx", "cyclonedx", "syft", "swid", "toto", "dsse", "openvex",
+		"signature", "cose", "jose", "jwt")
 }
 
 // Encrypted reports whether the layer is encrypted. It then needs no inventory.

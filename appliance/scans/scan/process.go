@@ -25,7 +25,7 @@ const (
 )
 
 // A Request begins the input of the process, as a gob. It has one job. The bytes of the layer follow it, or a gob for
-// each image. The output is the gob of [Links], of a [Database], or of each [Record].
+// each image. The output is the gob of [Links], of each [Progress], or of each [Record].
 type Request struct {
 	Read    *ReadJob
 	Unpack  *UnpackJob
@@ -53,6 +53,10 @@ func (r Request) Directories() []*string {
 // needs it returns them, and reads the layer again.
 type Links map[string][]string
 
+// A Progress says that the load of a database has advanced, which renews its limits of time. Only the last one has the
+// database.
+type Progress struct{ Database *Database }
+
 // Process is the [Worker] that starts a process for each job.
 type Process struct{}
 
@@ -63,7 +67,7 @@ func (Process) Read(ctx context.Context, job ReadJob) error {
 	request := Request{Read: &job, Awaited: job.Awaited}
 	for failures := 0; ; {
 		var links Links
-		err := request.send(ctx, job.Layer, &links)
+		err := request.send(ctx, job.Layer, func(answers *gob.Decoder) error { return answers.Decode(&links) })
 		switch gap := blame(err); {
 		case gap != nil && request.Failure == nil:
 			if failures++; failures == 2 {
@@ -93,7 +97,16 @@ func blame(err error) *Gap {
 // Unpack implements [Worker].
 func (Process) Unpack(ctx context.Context, job UnpackJob) (Database, error) {
 	var database Database
-	err := Request{Unpack: &job, Awaited: job.Awaited}.send(ctx, job.Layer, &database)
+	err := Request{Unpack: &job, Awaited: job.Awaited}.send(ctx, job.Layer, func(answers *gob.Decoder) error {
+		var p Progress
+		for p.Database == nil {
+			if err := answers.Decode(&p); err != nil {
+				return err
+			}
+		}
+		database = *p.Database
+		return nil
+	})
 	if gap := blame(err); gap != nil {
 		err = fmt.Errorf("%w: %s", ErrDatabase, gap.Message)
 	}
@@ -132,7 +145,7 @@ func readRecords(r io.Reader, each func(Record) error) error {
 }
 
 // send runs a process that reads a layer, and decodes its answer.
-func (r Request) send(ctx context.Context, layer Blob, answer any) error {
+func (r Request) send(ctx context.Context, layer Blob, decode func(*gob.Decoder) error) error {
 	input := func(ctx context.Context, w io.Writer) error {
 		content, err := layer.Open(ctx)
 		if err != nil {
@@ -143,14 +156,14 @@ func (r Request) send(ctx context.Context, layer Blob, answer any) error {
 		return err
 	}
 	cpu := time.Minute + 4*time.Microsecond*time.Duration(layer.Size)
-	return r.run(ctx, cpu, input, func(r io.Reader) error { return gob.NewDecoder(r).Decode(answer) })
+	return r.run(ctx, cpu, input, func(r io.Reader) error { return decode(gob.NewDecoder(r)) })
 }
 
 func (r Request) run(
 	ctx context.Context, cpu time.Duration, input func(context.Context, io.Writer) error, output func(io.Reader) error,
 ) error {
 	job := process.Job{
-		Args: []string{Command}, Output: output,
+		Args: []string{Command}, Output: output, Renews: r.Unpack != nil,
 		CPU: cpu, Memory: process.MemoryMax, MemoryGoal: process.MemoryMax * 3 / 4, Yields: !r.Awaited,
 	}
 	for _, dir := range r.Directories() {

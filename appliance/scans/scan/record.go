@@ -24,12 +24,20 @@ type Package struct {
 	Source  string // the source package, if it has another name
 	Version string
 	Path    string // "" for a package of the operating system
-	// Probable is set for a jar that is known only by its file name. Its Name has no group.
+	// Probable is set for a jar that is known only by its file name and its manifest. Its Name has no group.
 	Probable bool
+	// Assumed is the group:artifact whose findings a probable jar has. Several are separated by [AssumedSeparator].
+	Assumed string
+	// Owner is the package of the distribution that has installed the file. If it is set, this package is only listed,
+	// because the advisories of the distribution apply instead.
+	Owner string
 	// Unassessed says why the package was not matched. Such a package is counted and listed, but passes the gate.
 	Unassessed string
 	Findings   []Finding
 }
+
+// AssumedSeparator stands between the names in [Package.Assumed].
+const AssumedSeparator = " or "
 
 // A Finding is a vulnerability of a package.
 type Finding struct {

@@ -8,7 +8,9 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"os"
 	"path/filepath"
+	"strconv"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -37,14 +39,29 @@ const (
 	DatabaseFile = "trivy.db"
 	// IDsFile is the small list of all IDs and aliases in the database.
 	IDsFile = "ids"
-	// ReaderVersion changes when stored inventories would miss packages that the readers now find.
-	ReaderVersion = "1"
+	// ReaderVersion grows when stored inventories would miss packages that the readers now find.
+	ReaderVersion = 2
 )
 
 // InventoryFile returns the file that has the inventory of a layer. The digest must be valid. Other files in dir may be
 // removed while no worker runs.
 func InventoryFile(dir string, layer digest.Digest) string {
-	return filepath.Join(dir, layer.Encoded()+".v"+ReaderVersion)
+	return filepath.Join(dir, inventoryName(layer, ReaderVersion))
+}
+
+// EarlierInventory returns the name of the newest inventory in dir that earlier readers have written, or "".
+func EarlierInventory(dir string, layer digest.Digest) string {
+	for version := ReaderVersion - 1; version > 0; version-- {
+		name := inventoryName(layer, version)
+		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
+			return name
+		}
+	}
+	return ""
+}
+
+func inventoryName(layer digest.Digest, version int) string {
+	return layer.Encoded() + ".v" + strconv.Itoa(version)
 }
 
 // A Blob is a layer of an image or of a database. The worker checks its bytes against the digest.
@@ -103,4 +120,7 @@ type Layer struct {
 	Digest    digest.Digest
 	MediaType string
 	Absent    bool // the repository does not have it, so the image is [Incomplete], even with an inventory (I7)
+	// Earlier is the [EarlierInventory] of an absent layer that the repository has had, or "". Its packages are matched,
+	// so that an upgrade removes no finding of a layer that a cache has evicted.
+	Earlier string
 }

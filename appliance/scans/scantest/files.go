@@ -55,6 +55,16 @@ func POM(group, artifact, version string) File {
 		"groupId="+group+"\nartifactId="+artifact+"\nversion="+version+"\n")
 }
 
+// Jar returns a jar without pom.properties. It has a manifest, and a class in each directory.
+func Jar(t testing.TB, name, manifest string, dirs ...string) File {
+	manifest = "Manifest-Version: 1.0\n" + manifest + "\n"
+	files := []File{Text("META-INF/MANIFEST.MF", strings.ReplaceAll(manifest, "\n", "\r\n"))}
+	for _, dir := range dirs {
+		files = append(files, Text(dir+"/A.class", ""))
+	}
+	return Zip(t, name, files...)
+}
+
 // Spring4Shell returns a jar with the critical CVE-2022-22965. Like the real one, it has no pom.properties.
 func Spring4Shell(t testing.TB) File {
 	return Zip(t, "app/lib/spring-beans-5.3.15.jar", Text("META-INF/MANIFEST.MF",

@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"os"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -73,7 +74,7 @@ func work(ctx context.Context, args []string) error {
 	case request.Read != nil:
 		err = read(ctx, request, in, answers)
 	case request.Unpack != nil:
-		err = unpack(*request.Unpack, in, answers)
+		err = unpack(*request.Unpack, in, gob.NewEncoder(os.Stdout)) // without a buffer, for the progress
 	default:
 		err = matchAll(ctx, *request.Match, gob.NewDecoder(in), answers)
 	}
@@ -100,18 +101,25 @@ func read(ctx context.Context, request scan.Request, in io.Reader, answers *gob.
 }
 
 func unpack(job scan.UnpackJob, in io.Reader, answers *gob.Encoder) error {
+	var reported time.Time
+	progress := func() {
+		if time.Since(reported) >= time.Second {
+			reported = time.Now()
+			_ = answers.Encode(scan.Progress{}) // the last answer repeats an error
+		}
+	}
 	var database scan.Database
 	err := verified(job.Layer, in, func(layer io.Reader) (err error) {
-		database, err = match.Unpack(layer, job)
+		database, err = match.Unpack(layer, job, progress)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if database.Vulnerabilities, err = match.Index(job.Dir); err != nil {
+	if database.Vulnerabilities, err = match.Index(job.Dir, progress); err != nil {
 		return err
 	}
-	return answers.Encode(database)
+	return answers.Encode(scan.Progress{Database: &database})
 }
 
 // verified lets use read a layer. If the bytes do not match the digest, it returns only that, because whatever use has

@@ -3,6 +3,7 @@ package worker_test
 import (
 	"bytes"
 	"context"
+	"encoding/gob"
 	"errors"
 	"fmt"
 	"io"
@@ -86,6 +87,7 @@ func TestALayerIsReadOnceForAllDatabases(t *testing.T) {
 		}
 		want := []scan.Package{{
 			Type: "jar", Name: "spring-beans", Version: "5.3.15", Path: "/app/lib/spring-beans-5.3.15.jar", Probable: true,
+			Assumed: "org.springframework:spring-beans",
 			Findings: []scan.Finding{
 				{Severity: severity, FixedIn: "5.3.18", Status: "fixed", Aliases: []string{"GHSA-36p3-wjmg-h94x"}},
 			},
@@ -135,6 +137,27 @@ func TestAFaultOfTheMachineIsNeverStored(t *testing.T) {
 	}
 }
 
+func TestALoadReportsItsProgress(t *testing.T) {
+	dir, err := os.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dir.Close()
+	layer := scantest.Database(t, built, scantest.Advisories()...)
+	var in bytes.Buffer
+	if err := gob.NewEncoder(&in).Encode(scan.Request{Unpack: &scan.UnpackJob{Layer: scantest.Blob(layer)}}); err != nil {
+		t.Fatal(err)
+	}
+	in.Write(layer)
+	cmd := exec.CommandContext(t.Context(), os.Args[0], scan.Command)
+	cmd.Stdin, cmd.ExtraFiles = &in, []*os.File{dir}
+	out, err := cmd.Output()
+	var first scan.Progress
+	if err := errors.Join(err, gob.NewDecoder(bytes.NewReader(out)).Decode(&first)); err != nil || first.Database != nil {
+		t.Errorf("the first answer is %+v; %v", first, err)
+	}
+}
+
 func TestABadDatabaseIsRefused(t *testing.T) {
 	file, metadata := scantest.DatabaseFile(t, scantest.Advisories()...), scantest.Metadata(2, built)
 	head := file.Content[:2*os.Getpagesize()]
@@ -144,7 +167,7 @@ func TestABadDatabaseIsRefused(t *testing.T) {
 		"lacks trivy.db":   scantest.Layer(t, metadata),
 		`"A" is damaged`:   scantest.Database(t, built, scantest.Row{"debian 13", "bash", "A", "{"}),
 		"invalid database": scantest.Layer(t, scantest.Text(file.Name, strings.Repeat("a", 1<<17)), metadata),
-		"has crashed":      scantest.Layer(t, scantest.Text(file.Name, head), metadata),
+		"is truncated":     scantest.Layer(t, scantest.Text(file.Name, head), metadata),
 	} {
 		_, err := process.Unpack(t.Context(), scan.UnpackJob{Layer: scantest.Blob(layer), Dir: directory(t), Awaited: true})
 		if !errors.Is(err, scan.ErrDatabase) || !strings.Contains(err.Error(), want) {

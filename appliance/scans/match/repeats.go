@@ -1,0 +1,59 @@
+package match
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/scans/inventory"
+	"skerry.dev/skerry/appliance/scans/scan"
+)
+
+// withoutRepeats drops each package of an SBOM that another file has, so that its findings are counted once. It does
+// not change the files, which images share.
+func withoutRepeats(files []*inventory.File) []*inventory.File {
+	if !slices.ContainsFunc(files, func(f *inventory.File) bool { return f.Kind == inventory.SBOM }) {
+		return files
+	}
+	seen := map[identity]bool{}
+	var kept, sboms []*inventory.File
+	for _, f := range files {
+		if f.Kind == inventory.SBOM {
+			sboms = append(sboms, f)
+			continue
+		}
+		kept = append(kept, f)
+		for _, p := range f.Packages {
+			seen[identityOf(f.Kind, p)] = true
+		}
+	}
+	for _, f := range sboms {
+		rest := *f
+		rest.Packages = slices.DeleteFunc(slices.Clone(f.Packages), func(p inventory.Package) bool {
+			id := identityOf(cmp.Or(p.Kind, f.Kind), p)
+			repeated := seen[id]
+			seen[id] = repeated || !f.Owned // an owned package is not matched, so it replaces no other
+			return repeated
+		})
+		kept = append(kept, &rest)
+	}
+	return kept
+}
+
+// An identity is the same for a package in an SBOM, and for the installed one.
+type identity struct {
+	kind          inventory.Kind
+	name, version string
+}
+
+func identityOf(kind inventory.Kind, p inventory.Package) identity {
+	switch {
+	case kind.System(): // the package list has the version that counts
+		return identity{kind: kind, name: p.Name}
+	case kind == inventory.Jar: // a probable jar has no group
+		p.Name = p.Name[strings.IndexByte(p.Name, ':')+1:]
+	case kind == inventory.Rust:
+		kind = inventory.Cargo
+	}
+	return identity{kind, scan.Fold(p.Name), strings.TrimPrefix(strings.TrimPrefix(p.Version, "go"), "v")}
+}
