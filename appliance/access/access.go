@@ -82,6 +82,10 @@ func (a *Control) Open(ctx context.Context) (err error) {
 		Now:        a.Cluster.Clock.Latest,
 		Kubernetes: a.Kubernetes, Front: a.Settings.Front(), TokenPath: a.tokenPath, Proofs: a.readProofs(ctx),
 		Records: a.Meta, Directories: a.Directories, FIPS: fips140.Enabled(),
+		TokenKeys: func() ([]byte, error) { return a.Meta.SecretOrNil(auth.TokenKeysSecret) },
+	}
+	if a.Settings.Isolated { // a copy of a registry must not issue tokens for the original
+		cfg.Temporary = new(auth.NewTokenKey())
 	}
 	a.Authority, err = auth.New(cfg)
 	return err

@@ -2,7 +2,6 @@ package auth
 
 import (
 	"context"
-	"crypto/cipher"
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
@@ -45,8 +44,12 @@ type Config struct {
 	Source Source
 	// Records keeps sign-outs and used codes. If nil, only this process knows them.
 	Records Records
-	// Key signs the tokens of /token. It must have at least 32 bytes, and must be the same on every node.
+	// Key signs tokens until the first rotation. It must have at least 32 bytes, and must be the same on every node.
 	Key []byte
+	// TokenKeys returns the secret [TokenKeysSecret], or nil. A change must raise the generation of Source. It may be nil.
+	TokenKeys func() ([]byte, error)
+	// Temporary, if not nil, signs in place of the current key. So no other registry accepts the tokens of this one.
+	Temporary *TokenKey
 	// OIDC verifies the tokens of other issuers. If it is empty, such tokens are refused.
 	OIDC Issuers
 	// Kubernetes authenticates the users of a Kubernetes cluster. It is nil if there is no cluster.
@@ -89,7 +92,6 @@ type Authority struct {
 	reserved chan struct{}
 	limits   *limiter
 	signing  keys
-	sealer   cipher.AEAD // encrypts cookies and codes
 	sites    http.CrossOriginProtection
 
 	refusals refusals
@@ -99,6 +101,7 @@ type Authority struct {
 
 	compiling sync.Mutex // held while a policy is compiled
 	policy    atomic.Pointer[policy]
+	ring      atomic.Pointer[keyRing] // stored before policy, so it is at least as new
 
 	mu        sync.RWMutex // guards the fields below; never held while hashing
 	verified  *recent[[32]byte, *login]
@@ -154,12 +157,8 @@ func New(cfg Config) (*Authority, error) {
 	}
 	a.readProofs(cfg.Proofs)
 	_, _ = rand.Read(a.key[:]) // never fails: crypto/rand ends the process instead
-	var err error
-	if a.signing, err = newKeys(cfg.Key); err != nil {
-		return nil, err
-	}
-	a.sealer, err = newSealer(cfg.Key)
-	return a, err
+	a.signing = keys{cfg.Key}
+	return a, a.loadKeys()
 }
 
 // currentPolicy returns the current policy. If nothing has changed, it takes no lock and reads only memory.
@@ -176,6 +175,9 @@ func (a *Authority) currentPolicy() (*policy, error) {
 	directories = a.directories()
 	if last.is(generation, directories) {
 		return last, nil
+	}
+	if err := a.loadKeys(); err != nil {
+		return nil, err
 	}
 	p, err := a.load(last, generation)
 	if err != nil {

@@ -58,18 +58,18 @@ func (a *Authority) Sizes() (verified, limited int) {
 }
 
 // Sign signs arbitrary claims with the key of the Authority.
-func (a *Authority) Sign(c map[string]any) (string, error) { return sign(a.signing, c) }
+func (a *Authority) Sign(c map[string]any) (string, error) { return sign(a.ring.Load().keys[0], c) }
 
 // SignWith signs claims with another key.
 func SignWith(key []byte, c map[string]any) (string, error) {
-	k, err := newKeys(key)
+	k, err := newRingKey(TokenKey{Secret: key})
 	if err != nil {
 		return "", err
 	}
 	return sign(k, c)
 }
 
-func sign(k keys, c map[string]any) (string, error) {
+func sign(k ringKey, c map[string]any) (string, error) {
 	return jwt.Signed(k.signer).Claims(c).Serialize()
 }
 
@@ -84,4 +84,10 @@ func (o *OIDC) Age() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.fetched = o.fetched.Add(-keysRetry)
+}
+
+// IssueFor issues a token for a principal that was authenticated earlier.
+func (a *Authority) IssueFor(who *Principal) error {
+	_, err := a.issue(who, useSession, "registry", sessionLife, nil)
+	return err
 }

@@ -30,23 +30,8 @@ const (
 	keyMin     = 32
 )
 
-// keys signs the registry's own tokens.
-type keys struct {
-	key    []byte
-	signer jose.Signer
-}
-
-func newKeys(key []byte) (keys, error) {
-	if len(key) < keyMin {
-		return keys{}, fmt.Errorf("the key that signs tokens has %d bytes, expected %d", len(key), keyMin)
-	}
-	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.HS256, Key: key},
-		(&jose.SignerOptions{}).WithType("JWT"))
-	if err != nil {
-		return keys{}, fmt.Errorf("make signer: %w", err)
-	}
-	return keys{key, signer}, nil
-}
+// keys has [Config.Key], for hashes that grant nothing. No rotation replaces it, because stored data has such hashes.
+type keys struct{ key []byte }
 
 // fingerprint returns a keyed hash of the stored hash of a secret. It binds a token to the secret without revealing the
 // stored hash.
@@ -79,6 +64,8 @@ type claims struct {
 	Access []Scope          `json:"access"`
 	// Sessions has the IDs of the sessions from which the token was derived. The token ends if any of them ends.
 	Sessions []string `json:"sessions,omitempty"`
+
+	key string // the ID of the key that has verified the token
 }
 
 // issue signs a token for who. The token is valid for life, but does not outlive the credentials of who.
@@ -99,7 +86,14 @@ func (a *Authority) issue(who *Principal, use, audience string, life time.Durati
 	if o := who.origin; o != nil && use != useAccess {
 		c.Sessions = o.sessions[:min(len(o.sessions), originsMax)]
 	}
-	raw, err := jwt.Signed(a.signing.signer).Claims(c).Serialize()
+	ring, err := a.currentKeys()
+	if err != nil {
+		return "", err
+	}
+	if who.key != nil && ring.find(*who.key) == nil { // a running request must not trade a dropped key for the new one
+		return "", errDroppedKey
+	}
+	raw, err := jwt.Signed(ring.keys[0].signer).Claims(c).Serialize()
 	if err != nil {
 		return "", fmt.Errorf("sign token: %w", err)
 	}
@@ -117,7 +111,16 @@ func (a *Authority) open(raw string, uses ...string) (c claims, err error) {
 	if err != nil {
 		return c, fmt.Errorf("%w: %w", ErrBadCredentials, err)
 	}
-	if err := token.Claims(a.signing.key, &c); err != nil {
+	ring, err := a.currentKeys()
+	if err != nil {
+		return c, err
+	}
+	c.key = token.Headers[0].KeyID
+	key := ring.find(c.key)
+	if key == nil {
+		return c, errDroppedKey
+	}
+	if err := token.Claims(key.secret, &c); err != nil {
 		return c, fmt.Errorf("%w: %w", ErrBadCredentials, err)
 	}
 	now := a.cfg.Now()
@@ -150,7 +153,7 @@ func (a *Authority) bearer(p *policy, c proof) (*login, error) {
 		narrow = scopeOf(token.Access)
 	}
 	l, err := a.accept(p, func(p *policy) *Principal {
-		who := a.holder(p, token)
+		who := a.bearerOf(p, token)
 		if who != nil {
 			who.scope = narrow
 			who.until = token.Expiry.Time()

@@ -140,7 +140,7 @@ func (a *Authority) refreshed(r *http.Request, raw string) (*Principal, error) {
 				return nil, err
 			}
 		}
-		l, err := a.accept(p, func(p *policy) *Principal { return a.holder(p, c) })
+		l, err := a.accept(p, func(p *policy) *Principal { return a.bearerOf(p, c) })
 		if err != nil {
 			return nil, errors.Join(err, ErrExpired)
 		}

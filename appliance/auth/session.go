@@ -116,7 +116,8 @@ func (a *Authority) seal(s session) (string, error) {
 // Seal encrypts data that a browser keeps in a cookie. [Authority.Unseal] can decrypt the result on every node, but
 // only with the same use.
 func (a *Authority) Seal(use string, plain []byte) string {
-	return base64.RawURLEncoding.EncodeToString(a.sealer.Seal(nil, nil, plain, []byte(use)))
+	ring, _ := a.currentKeys() // at worst, the result is of a dropped key, and cannot be unsealed
+	return base64.RawURLEncoding.EncodeToString(ring.keys[0].sealer.Seal(nil, nil, plain, []byte(use)))
 }
 
 // Unseal returns the data in a cookie. It returns an error if this registry did not seal the cookie, or sealed it for
@@ -126,7 +127,16 @@ func (a *Authority) Unseal(use, sealed string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read cookie: %w", err)
 	}
-	return a.sealer.Open(nil, nil, raw, []byte(use))
+	ring, err := a.currentKeys()
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range ring.keys {
+		if plain, err := key.sealer.Open(nil, nil, raw, []byte(use)); err == nil {
+			return plain, nil
+		}
+	}
+	return nil, errors.New("read cookie: no key of this registry fits")
 }
 
 // Resume returns a copy of r whose Authorization header has the login of a session. If renewed is not empty, the
