@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"slices"
 
 	"github.com/opencontainers/go-digest"
 
@@ -27,6 +28,8 @@ type SiteDisksOperator interface {
 type Signed struct {
 	Text      []byte `json:"text"`
 	Signature []byte `json:"signature"`
+	// Latest is a second signature of a state, by the current key of the centre, if Signature is by an earlier key.
+	Latest []byte `json:"latest,omitempty"`
 	// Revisions accompany the report of a held site. They need no signature, because the report has their digests.
 	Revisions [][]byte `json:"revisions,omitempty"`
 }
@@ -44,12 +47,19 @@ type SiteDisk struct {
 	Revisions map[digest.Digest][]byte `json:"revisions,omitempty"`
 	Images    []DiskImage              `json:"images,omitempty"` // that a site lacks
 	Held      bool                     `json:"held,omitempty"`   // the centre was restored, and sends only withdrawals
+	// CentreKeys has the SHA-256 of all present and earlier keys in hexadecimal. It is absent before the first rotation.
+	CentreKeys []string `json:"centreKeys,omitempty"`
 	// Without lists the layers of Images that the sites have already, in sorted order.
 	Without []digest.Digest `json:"without,omitempty"`
 	// Notes say why the disk may lack images that its writer expects.
 	Notes []string `json:"notes,omitempty"`
 	// Lacking names the images that rollouts select, but that are not completely at the centre.
 	Lacking []string `json:"lacking,omitempty"`
+}
+
+// Owns reports whether a key in PEM is a present or an earlier key of the centre.
+func (d SiteDisk) Owns(key string) bool {
+	return key != "" && (key == d.CentreKey || slices.Contains(d.CentreKeys, digest.FromString(key).Encoded()))
 }
 
 // A DiskImage is an image that must travel on a disk.

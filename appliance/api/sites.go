@@ -34,7 +34,7 @@ type SitesOperator interface {
 
 	// Centre returns the state of this registry as a site. It returns [meta.ErrNotFound] if the registry is none.
 	Centre(ctx context.Context) (CentreStatus, error)
-	// ChangeCentre joins a centre, pauses or resumes its changes, or leaves it.
+	// ChangeCentre joins a centre, pauses or resumes its changes, trusts another key of it, or leaves it.
 	ChangeCentre(ctx context.Context, q CentreChange) (CentreStatus, error)
 
 	// AnswerSite answers a request of a site in JSON. It checks the credentials of the site itself.
@@ -94,6 +94,8 @@ type SiteStatus struct {
 	DiskPercent int               `json:"diskPercent,omitempty"`
 	Version     string            `json:"version,omitempty"`
 	Problem     string            `json:"problem,omitempty"`
+	// Exposed is set while the site trusts a key that the centre has replaced after a compromise.
+	Exposed bool `json:"exposed,omitempty"`
 	// Notes name the images that stay at the site although the centre has removed them, each with the reason.
 	Notes []string `json:"notes,omitempty"`
 	// Rollouts is absent in lists.
@@ -242,6 +244,7 @@ type CentreStatus struct {
 	Error       string    `json:"error,omitempty"`    // why the last request to the centre has failed
 	Rejected    bool      `json:"rejected,omitempty"` // Error is about the site's credentials
 	PausedUntil time.Time `json:"pausedUntil,omitzero"`
+	CentreKey   string    `json:"centreKey,omitempty"` // the fingerprint of the key that the site trusts
 }
 
 // A SitesSummary has the problems of a registry as a site and as a centre.
@@ -265,6 +268,7 @@ const (
 	CentrePause  = "pause"
 	CentreResume = "resume"
 	CentreLeave  = "leave"
+	CentreTrust  = "trust"
 )
 
 // A CentreChange changes how this registry follows a centre.
@@ -274,6 +278,8 @@ type CentreChange struct {
 	Disk    bool   `json:"disk,omitempty"`    // to join without a URL
 	Token   string `json:"token,omitempty"`   // to join
 	Seconds int64  `json:"seconds,omitempty"` // of a pause; 0 means until the resume
+	// Fingerprint names the key of the centre that the site must trust from now on.
+	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
 // The operations of a [SiteCall].

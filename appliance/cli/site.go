@@ -99,6 +99,12 @@ func ownSiteCommands() []*cli.Command {
 			},
 		},
 		{
+			Name: "trust", Usage: "at a site: trust a new key of the centre, after a compromise", ArgsUsage: "FINGERPRINT",
+			Description: "skerry key list prints the fingerprint at the centre. The site then rejects the earlier keys and\n" +
+				"CAs of the centre, and keeps its images. After a routine rotation, a site needs no command.",
+			Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: siteTrust,
+		},
+		{
 			Name: "leave", Usage: "at a site: stop following the centre; all images are kept", ArgsUsage: " ",
 			Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 			Action: func(c *cli.Context) error {
@@ -218,8 +224,19 @@ func sitePause(c *cli.Context) error {
 	})
 }
 
+func siteTrust(c *cli.Context) error {
+	args, err := cmdutil.WantArgs(c, "FINGERPRINT")
+	if err != nil {
+		return err
+	}
+	q := api.CentreChange{Action: api.CentreTrust, Fingerprint: args[0]}
+	return changeCentre(c, q, func(s api.CentreStatus) string {
+		return "The site " + s.Name + " trusts only the key " + s.CentreKey + " now."
+	})
+}
+
 func changeCentre(c *cli.Context, q api.CentreChange, success func(api.CentreStatus) string) error {
-	if q.Action != api.CentreJoin && c.NArg() > 0 {
+	if q.Action != api.CentreJoin && q.Action != api.CentreTrust && c.NArg() > 0 {
 		return cmdutil.Usagef("this command has no arguments; run it at the site")
 	}
 	client, err := cmdutil.Connect(c)
@@ -341,6 +358,7 @@ func siteDetails(w io.Writer, s api.CentreStatus) {
 	}
 	field("Site:", s.Name)
 	field("Centre:", s.Centre)
+	field("Centre key:", s.CentreKey)
 	field("Labels:", labelText(s.Labels))
 	field("State:", stateWords(s.State))
 	if !slices.Contains(s.Notes, s.Problem) {

@@ -166,7 +166,7 @@ func siteRead(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if key != "" && key == own.CentreKey { // a registry can be a centre and a site
+	if own.Owns(key) { // a registry can be a centre and a site
 		return readAtCentre(c, client, d)
 	}
 	s, err := client.Centre(c.Context)

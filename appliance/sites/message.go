@@ -58,6 +58,11 @@ type State struct {
 	Turns []string      `json:"turns,omitempty"` // the rollouts for which the site may fetch by line now
 	// Lacks lists the revisions in the report that a restored centre has lost. The site must send them.
 	Lacks []digest.Digest `json:"lacks,omitempty"`
+	// NewKey asks a site with a line to get a handover; see [Trust]. On a disk, Keys has the handovers.
+	NewKey bool  `json:"newKey,omitempty"`
+	Keys   Chain `json:"keys,omitempty"`
+	// CA is the [CAMark] of the centre's own CA. A site that has other certificates asks for them before it needs them.
+	CA string `json:"ca,omitempty"`
 	// Wanted is nil if the report has named this state.
 	*Wanted
 }
@@ -100,6 +105,8 @@ type Report struct {
 	Upgraded bool `json:"upgraded,omitempty"`
 	// ChecksFiles is false for release 1.1.0, which judges by the metadata alone, and knows no managed sites.
 	ChecksFiles bool `json:"checksFiles,omitempty"`
+	// CentreKey is the [KeyHash.ID] of the key that the site trusts. Release 1.2 sends none, and knows no handovers.
+	CentreKey string `json:"centreKey,omitempty"`
 
 	CanFetch     bool   `json:"canFetch,omitempty"`
 	ToComeBytes  int64  `json:"toComeBytes,omitempty"`
@@ -160,7 +167,7 @@ func (r *Report) Rollout(name string) RolloutReport {
 
 // Trim cuts the lists and the texts of a report to their limits, and drops invalid withdrawals.
 func (r *Report) Trim() {
-	cut(wordBytesMax, &r.Epoch, &r.Seen, &r.Follows, &r.Run, (*string)(&r.State), &r.Version)
+	cut(wordBytesMax, &r.Epoch, &r.Seen, &r.Follows, &r.Run, (*string)(&r.State), &r.Version, &r.CentreKey)
 	cut(textBytesMax, &r.Problem)
 	r.Notes = texts(r.Notes)
 	r.Kept.LocalTags = texts(r.Kept.LocalTags)

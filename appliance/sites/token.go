@@ -69,6 +69,9 @@ func ParseToken(text string) (t Token, err error) {
 	}, nil
 }
 
+// KeyHash returns the key of the centre that has made the token.
+func (t Token) KeyHash() KeyHash { return KeyHash(hex.EncodeToString(t.Key[:])) }
+
 // Public returns the public half of the one-time key.
 func (t Token) Public() ed25519.PublicKey { return ed25519.PublicKey(t.Once[ed25519.SeedSize:]) }
 

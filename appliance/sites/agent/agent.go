@@ -105,6 +105,7 @@ type term struct {
 	rejected bool            // failure is about the credentials
 	refusal  string          // why the last state was not taken
 	client   *client         // nil until the first sync with a login
+	askedCA  string          // the last mark of a CA for which the site has asked the centre
 	reported sites.Report    // the last report that was sent
 	failed   failures        // of the last pass
 }
@@ -226,7 +227,8 @@ func isUrgentReport(sent, now sites.Report) bool {
 		for _, o := range r.Rollouts {
 			all = append(all, o.Name, o.Revision, o.Attached, o.Missing.Any(), len(o.Problems), o.Waits)
 		}
-		return append(all, r.State, r.CanFetch, r.Paused, r.Held, r.Problem == "", len(r.Notes), len(r.Withdrawals))
+		return append(all, r.State, r.CanFetch, r.Paused, r.Held, r.Problem == "", len(r.Notes), len(r.Withdrawals),
+			r.CentreKey)
 	}
 	return !reflect.DeepEqual(gist(sent), gist(now))
 }

@@ -47,10 +47,12 @@ func (a *Agent) Change(ctx context.Context, q api.CentreChange) (s api.CentreSta
 		}
 	case api.CentrePause, api.CentreResume:
 		err = a.pause(ctx, q)
+	case api.CentreTrust:
+		err = a.trust(ctx, q.Fingerprint)
 	case api.CentreLeave:
 		return a.leave(ctx)
 	default:
-		err = fmt.Errorf("%w: action %.50q: expected join, pause, resume or leave", api.ErrInvalid, q.Action)
+		err = fmt.Errorf("%w: action %.50q: expected join, pause, resume, trust or leave", api.ErrInvalid, q.Action)
 	}
 	if err != nil {
 		return s, err

@@ -109,6 +109,7 @@ func (a *Agent) sync(ctx context.Context, p *pass) (every time.Duration, failed 
 			state, docs, err = a.exchange(ctx, p)
 		}
 	}
+	a.followRotation(ctx, p, state)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if now, _ := a.login(loginSecret); now == nil || *now != *p.login || ctx.Err() != nil { // left, or joined again

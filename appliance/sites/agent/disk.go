@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -97,19 +96,39 @@ func (a *Agent) roomForBlobs(ctx context.Context, sizes map[digest.Digest]int64)
 	return a.makeRoom(ctx, sizes)
 }
 
-// takeSigned takes a state if the centre has signed it for this site. The caller must hold a.mu.
+// verify returns the state on a disk if the centre has signed it for this site, and the key that has signed it.
+func verify(l *Login, q api.CentreDiskRequest) (s sites.State, key sites.KeyHash, err error) {
+	malformed := json.Unmarshal(q.State.Text, &s)
+	signer, signature := q.CentreKey, q.State.Signature
+	if n := len(s.Keys); n > 0 && bundle.SignedBy(s.Keys[n-1].PublicKey, q.State.Text, q.State.Latest) {
+		signer, signature = s.Keys[n-1].PublicKey, q.State.Latest
+	}
+	switch {
+	case !s.Keys.Leads(l.CentreKey, signer):
+		err = errors.New("the disk is of another centre, or its key was changed; " +
+			"run skerry site write at the centre of this site; " + trustAdvice)
+	case malformed != nil || !bundle.SignedBy(signer, q.State.Text, signature):
+		err = errors.New("the state is corrupt or was changed, because its signature is wrong; " +
+			"run skerry site write at the centre again")
+	case s.Wanted == nil || s.Site != l.Site: // its order is about another site, so storeState must not record it
+		err = fmt.Errorf("the state is for another site, and this is %s; "+
+			"run skerry site write DIR %[1]s at the centre", l.Site)
+	}
+	return s, sites.HashKey(signer), err
+}
+
+// takeSigned takes a state, and its handovers, if the centre has signed it for this site. The caller must hold a.mu.
 func (a *Agent) takeSigned(ctx context.Context, l *Login, q api.CentreDiskRequest) error {
-	var s sites.State
-	switch key := sha256.Sum256([]byte(q.CentreKey)); {
-	case hex.EncodeToString(key[:]) != l.CentreKey:
-		return refusal{errors.New("the disk is of another centre, or its key was changed; " +
-			"run skerry site write at the centre of this site")}
-	case !bundle.SignedBy(q.CentreKey, q.State.Text, q.State.Signature) || json.Unmarshal(q.State.Text, &s) != nil:
-		return refusal{errors.New("the state is corrupt or was changed, because its signature is wrong; " +
-			"run skerry site write at the centre again")}
-	case s.Wanted == nil || s.Site != l.Site: // its order is about another site, so take must not record it
-		return refusal{fmt.Errorf("the state is for another site, and this is %s; "+
-			"run skerry site write DIR %[1]s at the centre", l.Site)}
+	s, key, err := verify(l, q)
+	if err != nil {
+		return refusal{err}
+	}
+	if key != l.CentreKey {
+		l.CentreKey = key
+		if err := a.putLogin(ctx, loginSecret, l); err != nil {
+			return err
+		}
+		a.logKey(ctx, l)
 	}
 	for _, r := range s.Rollouts {
 		if r.Revision == "" || a.revisions.Has(r.Revision) {
@@ -120,7 +139,7 @@ func (a *Agent) takeSigned(ctx context.Context, l *Login, q api.CentreDiskReques
 				"run skerry site write at the centre again", r.Name)}
 		}
 	}
-	err := a.storeState(ctx, l.Site, s, q.Revisions)
+	err = a.storeState(ctx, l.Site, s, q.Revisions)
 	switch why, is := errors.AsType[refusal](err); {
 	case errors.Is(err, sites.ErrOlder):
 		return refusal{errors.New("the disk is older than the state that this site has; use a newer disk")}

@@ -38,9 +38,10 @@ type Login struct {
 
 	PrivateKey string `json:"privateKey"` // of the site, in PEM
 	PublicKey  string `json:"publicKey"`
-	CentreKey  string `json:"centreKey"` // the hash of the public key of the centre, in hexadecimal
-	Token      string `json:"token"`     // the public half of the token's key, in hexadecimal
-	Proof      string `json:"proof"`     // the signature of the request to join, in hexadecimal
+	Token      string `json:"token"` // the public half of the token's key, in hexadecimal
+	Proof      string `json:"proof"` // the signature of the request to join, in hexadecimal
+
+	CentreKey sites.KeyHash `json:"centreKey"` // from the token, from the last handover, or from skerry site trust
 }
 
 // Host returns the name of the centre in the names of its images.
@@ -96,12 +97,15 @@ func (a *Agent) join(ctx context.Context, address, text string) error {
 	}
 	a.joining.Lock()
 	defer a.joining.Unlock()
+	if now, _ := a.login(loginSecret); now != nil && now.Site == token.Site && now.CentreKey != token.KeyHash() {
+		_, _ = a.learn(ctx, now, base) // the site may have missed a handover; otherwise newLogin refuses the token
+	}
 	l, err := a.newLogin(ctx, token)
 	if err != nil {
 		return err
 	}
 	l.URL = base
-	if l.CA, err = centreCA(ctx, l, token); err != nil {
+	if l.CA, l.CentreKey, err = centreCA(ctx, l, token); err != nil {
 		return err
 	}
 	if err := a.useToken(ctx, l, token); err != nil {
@@ -132,17 +136,21 @@ func (a *Agent) begin(ctx context.Context, l *Login) error {
 // newLogin returns the login for a token. It stores a new one before the centre learns of it, because the centre
 // accepts only the same request twice.
 func (a *Agent) newLogin(ctx context.Context, token sites.Token) (*Login, error) {
-	l := &Login{Site: token.Site, CentreKey: hex.EncodeToString(token.Key[:]), Token: hex.EncodeToString(token.Public())}
+	l := &Login{Site: token.Site, CentreKey: token.KeyHash(), Token: hex.EncodeToString(token.Public())}
 	now, err := a.login(loginSecret)
 	if err != nil {
 		return nil, err
 	}
-	if now != nil && (now.Site != l.Site || now.CentreKey != l.CentreKey) {
+	switch {
+	case now == nil:
+	case now.Token == l.Token:
+		return now, nil
+	case now.Site != l.Site:
 		return nil, fmt.Errorf("%w: this registry is already the site %s; run skerry site leave first",
 			api.ErrConflict, now.Site)
-	}
-	if now != nil && now.Token == l.Token {
-		return now, nil
+	case now.CentreKey != l.CentreKey:
+		return nil, fmt.Errorf("%w: this registry is already the site %s; run skerry site leave first, or, if its centre "+
+			"has a new key, skerry site trust with the fingerprint from skerry key list", api.ErrConflict, now.Site)
 	}
 	if tried, err := a.login(joinSecret); err != nil || tried != nil && tried.Token == l.Token {
 		return tried, err
@@ -177,30 +185,34 @@ func centreURL(address string, token sites.Token) (string, error) {
 	return strings.ToLower(u.String()), nil
 }
 
-// centreCA returns the certificates that identify the centre, or "". An older centre does not sign them, so centreCA
-// compares the own CA of that centre with the token. The site must trust the certificate of a proxy in another way.
-func centreCA(ctx context.Context, l *Login, token sites.Token) (string, error) {
+// centreCA returns the certificates that identify the centre, or "", and its current key. An older centre does not sign
+// them, so centreCA compares the own CA of that centre with the token. The site must trust the certificate of a proxy
+// in another way.
+func centreCA(ctx context.Context, l *Login, token sites.Token) (string, sites.KeyHash, error) {
 	if l.Plain() {
-		return "", nil
+		return "", l.CentreKey, nil
 	}
-	switch ca, err := askCA(ctx, l); {
+	switch ca, key, err := askTrust(ctx, nil, l); {
 	case errors.Is(err, errStranger):
-		return "", notTheCentre(l)
-	case err == nil, token.CA == (sites.Hash{}):
-		return ca, nil
+		return "", "", notTheCentre(l)
+	case err == nil:
+		return ca, key, nil
+	case token.CA == (sites.Hash{}):
+		return "", l.CentreKey, nil
 	}
 	ca, err := tls.FetchCA(ctx, l.URL)
 	if err != nil {
-		return "", nil //nolint:nilerr // if the centre cannot be reached or trusted, the join reports that
+		return "", l.CentreKey, nil //nolint:nilerr // if the centre cannot be reached or trusted, the join reports that
 	}
 	if fingerprint, err := tls.Fingerprint(ca); err != nil || sha256.Sum256([]byte(fingerprint)) != token.CA {
-		return "", notTheCentre(l)
+		return "", "", notTheCentre(l)
 	}
-	return string(ca), nil
+	return string(ca), l.CentreKey, nil
 }
 
 func notTheCentre(l *Login) error {
-	return fmt.Errorf("%w: %s is not the centre that has made the token; check the address", api.ErrInvalid, l.URL)
+	return fmt.Errorf("%w: %s is not the centre that has made the token; check the address, "+
+		"and ask for a new token if the centre's key was replaced", api.ErrInvalid, l.URL)
 }
 
 // useToken sends the request to join.
@@ -224,7 +236,8 @@ func (a *Agent) useToken(ctx context.Context, l *Login, token sites.Token) error
 		return fmt.Errorf("%w: %s; check the address, and repeat the command", api.ErrConflict, err.Error())
 	}
 	var joined sites.Joined
-	if json.Unmarshal(answer, &joined) != nil || sha256.Sum256([]byte(joined.PublicKey)) != token.Key {
+	err = json.Unmarshal(answer, &joined)
+	if key := sites.HashKey(joined.PublicKey); err != nil || key != token.KeyHash() && key != l.CentreKey {
 		return notTheCentre(l)
 	}
 	return nil

@@ -56,6 +56,7 @@ func (p *pass) finish(unwritable, failed error) {
 	}
 	r.Upgraded = p.l.State != "" && p.l.Epoch == "" && !r.Held
 	r.ChecksFiles = true
+	r.CentreKey = p.login.CentreKey.ID()
 	use, _ := p.Meta.DiskUse() // only a hint; the status reports unreadable metadata
 	p.kept.ReclaimableBytes = use.Deleted
 	r.Kept = p.kept
@@ -88,6 +89,7 @@ func (p *pass) status() api.CentreStatus {
 	s.SiteStatus = sites.NewJudge(p.revisions, withdrawals).Row(&p.l.Wanted, p.l.State, &p.report, p.now)
 	s.Kept = p.kept
 	s.Name = p.login.Site
+	s.CentreKey = p.login.CentreKey.Fingerprint()
 	s.Seen = cmp.Or(p.term.contact, p.l.Contact)
 	if p.l.State == "" {
 		sites.Worsen(&s.SiteStatus, api.StateWaiting, "no state has come from the centre yet")

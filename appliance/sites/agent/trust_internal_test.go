@@ -1,8 +1,6 @@
 package agent
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -19,7 +17,6 @@ func TestOnlyAFreshAnswerOfTheCentreNamesItsCA(t *testing.T) {
 	if err != nil || failed != nil {
 		t.Fatal(err, failed)
 	}
-	pinned := sha256.Sum256(public)
 	for _, c := range []struct {
 		name            string
 		private, public []byte
@@ -41,8 +38,9 @@ func TestOnlyAFreshAnswerOfTheCentreNamesItsCA(t *testing.T) {
 			signature, _ := bundle.SignText(string(c.private), sites.Trust{CA: c.signed}.Text(q))
 			_ = json.NewEncoder(w).Encode(sites.Trust{CA: "the CA", PublicKey: string(c.public), Signature: signature})
 		}))
-		l := &Login{Site: "ship", URL: centre.URL, Secret: "secret", CentreKey: hex.EncodeToString(pinned[:])}
-		if ca, err := askCA(t.Context(), l); !errors.Is(err, c.want) || (ca == "the CA") != (c.want == nil) {
+		l := &Login{Site: "ship", URL: centre.URL, Secret: "secret", CentreKey: sites.HashKey(string(public))}
+		ca, _, err := askTrust(t.Context(), nil, l)
+		if !errors.Is(err, c.want) || (ca == "the CA") != (c.want == nil) {
 			t.Errorf("%s: got %q and %v, want %v", c.name, ca, err, c.want)
 		}
 		centre.Close()

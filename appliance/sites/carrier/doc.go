@@ -2,6 +2,7 @@
 //
 //	centre.pub                the public key of the centre; the token of a site has its hash
 //	sites/NAME.json, .sig     the state of a site, signed by the centre
+//	sites/NAME.json.sig2      its signature by the current key, if centre.pub is an earlier key, for an older site
 //	revisions/DIGEST.json     the revisions and the lists of attachments that the states name
 //	bundle.json, part-*.tar   a bundle of the images that the sites lack, without their tags
 //	images.txt                the images that this bundle must have, and the layers that it leaves out

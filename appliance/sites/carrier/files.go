@@ -28,6 +28,8 @@ const (
 	writingName = "write-not-finished"
 	// suffix ends the name of a message. The name of its signature has signatureSuffix after that.
 	suffix, signatureSuffix = ".json", ".sig"
+	// latestSuffix is like signatureSuffix, for [api.Signed.Latest].
+	latestSuffix = ".sig2"
 	// RevisionsSuffix follows the name of a held site's report. The file has one revision in each line.
 	RevisionsSuffix = ".revisions"
 )
@@ -81,6 +83,9 @@ func ReadSigned(file string) (s api.Signed, err error) {
 	if s.Text, err = plain.ReadBytes(file, sites.RecordBytesMax); err == nil {
 		s.Signature, err = read(file + signatureSuffix)
 	}
+	if err == nil {
+		s.Latest, err = read(file + latestSuffix)
+	}
 	if err != nil {
 		return s, err
 	}
@@ -93,7 +98,10 @@ func ReadSigned(file string) (s api.Signed, err error) {
 
 // WriteSigned writes a message with its signature.
 func WriteSigned(file string, s api.Signed) error {
-	if err := writeRevisions(file+RevisionsSuffix, s.Revisions); err != nil {
+	if err := writeOptional(file+RevisionsSuffix, bytes.Join(s.Revisions, []byte("\n"))); err != nil {
+		return err
+	}
+	if err := writeOptional(file+latestSuffix, s.Latest); err != nil {
 		return err
 	}
 	if err := write(file, s.Text); err != nil {
@@ -102,11 +110,12 @@ func WriteSigned(file string, s api.Signed) error {
 	return write(file+signatureSuffix, s.Signature)
 }
 
-func writeRevisions(file string, all [][]byte) error {
-	if len(all) > 0 {
-		return write(file, bytes.Join(all, []byte("\n")))
+// writeOptional writes a file that accompanies a message, or removes it if there is no content.
+func writeOptional(file string, content []byte) error {
+	if len(content) > 0 {
+		return write(file, content)
 	}
-	_ = os.Remove(file) // the centre ignores revisions that the report does not name
+	_ = os.Remove(file) // readers ignore revisions and signatures that do not belong to the message
 	return nil
 }
 

@@ -24,8 +24,8 @@ type Written struct {
 	Foreign []string `json:"-"`                 // notes about the foreign layers that the centre lacks
 }
 
-// Check returns an error if a write would destroy files that the centre with this key has not written.
-func (d Disk) Check(centreKey string) error {
+// Check returns an error if a write would destroy files that the centre of content has not written.
+func (d Disk) Check(content api.SiteDisk) error {
 	switch key, err := d.Key(); {
 	case err != nil:
 		return err
@@ -34,7 +34,7 @@ func (d Disk) Check(centreKey string) error {
 		return fmt.Errorf("%s has a bundle that is not for sites; name another directory", d)
 	case key == "" && d.has(listName):
 		return fmt.Errorf("%s has a file %s that is not for sites; name another directory", d, listName)
-	case key != "" && key != centreKey:
+	case key != "" && !content.Owns(key):
 		return fmt.Errorf("%s is of another centre; name another directory, or empty this one", d)
 	}
 	return nil
@@ -43,7 +43,7 @@ func (d Disk) Check(centreKey string) error {
 // Write replaces the states and the images on the disk. After an interruption, sites refuse the disk, and the next call
 // goes on.
 func (d Disk) Write(ctx context.Context, c bundle.Creator, content api.SiteDisk) (w Written, err error) {
-	if err := d.Check(content.CentreKey); err != nil {
+	if err := d.Check(content); err != nil {
 		return w, err
 	}
 	wanted, err := wantedOf(content.Images)

@@ -128,7 +128,7 @@ func (c *Centre) Lead(ctx context.Context) error {
 	return nil
 }
 
-// An identity is the signing key of a centre. A registry gets one with the first token for a site.
+// An identity is the first key of a centre; see [keyRing]. A registry gets one with the first token for a site.
 type identity struct {
 	PrivateKey string `json:"privateKey"` // in PEM
 	PublicKey  string `json:"publicKey"`

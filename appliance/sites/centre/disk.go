@@ -27,34 +27,43 @@ func (c *Centre) Disk(ctx context.Context, q api.SiteDiskRequest) (d api.SiteDis
 		return d, fmt.Errorf("update the rollouts: %w", t.stalled)
 	}
 	d = api.SiteDisk{States: map[string]api.Signed{}, Revisions: map[digest.Digest][]byte{}, Held: t.held}
-	layers := spareLayers{}
+	layers, states := spareLayers{}, map[string]sites.State{}
 	for _, name := range q.Sites {
-		if err := c.addToDisk(ctx, &d, name, q.All, layers); err != nil {
+		if states[name], err = c.addToDisk(ctx, &d, name, q.All, layers); err != nil {
+			return d, err
+		}
+	}
+	signer, err := c.newDiskSigner(&d, q.Sites) // only now, because the first state creates the key
+	if err != nil {
+		return d, err
+	}
+	for name, state := range states {
+		if d.States[name], err = signer.sign(state); err != nil {
 			return d, err
 		}
 	}
 	d.Without = layers.sorted()
 	d.Notes = slices.Compact(slices.Sorted(slices.Values(d.Notes)))
 	d.Lacking = slices.Compact(slices.Sorted(slices.Values(d.Lacking)))
-	id, _, err := c.identityAndEpoch()
-	d.CentreKey = id.PublicKey
-	return d, err
+	return d, nil
 }
 
-// addToDisk adds the state of a site, its revisions and the images that it lacks. With all, its report counts as
-// having no image.
-func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, all bool, layers spareLayers) error {
+// addToDisk returns the state of a site, and adds its revisions and the images that it lacks. With all, its report
+// counts as having no image.
+func (c *Centre) addToDisk(
+	ctx context.Context, d *api.SiteDisk, name string, all bool, layers spareLayers,
+) (state sites.State, err error) {
 	s, err := c.site(name)
 	if err != nil {
-		return err
+		return state, err
 	}
 	state, rollouts, err := c.diskState(ctx, s)
 	if err != nil {
-		return err
+		return state, err
 	}
 	l, err := c.login(s)
 	if err != nil {
-		return err
+		return state, err
 	}
 	if !state.Hold {
 		addSurprises(d, name, rollouts)
@@ -72,14 +81,14 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, al
 			continue
 		}
 		if d.Revisions[r.Revision], err = c.revisions.JSON(r.Revision); err != nil {
-			return err
+			return state, err
 		}
 		if err := sites.Reader(c.revisions.Lists.JSON).Collect(r.Attached, d.Revisions); err != nil {
-			return err
+			return state, err
 		}
 		lacking, err := judge.Lacking(r, had)
 		if err != nil {
-			return err
+			return state, err
 		}
 		needed = append(needed, lacking...)
 	}
@@ -90,8 +99,7 @@ func (c *Centre) addToDisk(ctx context.Context, d *api.SiteDisk, name string, al
 		had = nil
 	}
 	layers.add(ctx, c.Meta.DB, state.Spec.Platforms, needed, had)
-	d.States[name], err = c.sign(state)
-	return err
+	return state, nil
 }
 
 // addSurprises notes why a site with these rollouts may not get the newest images. Its disk may travel for weeks, so
@@ -137,18 +145,6 @@ func (c *Centre) onDisk(ctx context.Context, i sites.Image, platforms []string) 
 	return on
 }
 
-func (c *Centre) sign(state sites.State) (s api.Signed, err error) {
-	id, _, err := c.identityAndEpoch()
-	if err != nil {
-		return s, err
-	}
-	if s.Text, err = json.Marshal(state); err != nil {
-		return s, err
-	}
-	s.Signature, err = bundle.SignText(id.PrivateKey, s.Text)
-	return s, err
-}
-
 // lastContact returns the last report of a site, or nil if it has come with another login.
 func (c *Centre) lastContact(s *site, secretHash string) *contact {
 	c.mu.Lock()
@@ -184,6 +180,8 @@ func (c *Centre) Report(ctx context.Context, signed api.Signed) (got api.SiteRep
 		got.Ignored = refused.Error() + "; if the site was restored, the report on the next disk counts"
 	case refused != nil:
 		got.Ignored = refused.Error()
+	default:
+		c.noteKey(ctx, s, r.Join.SecretHash, &r.Report)
 	}
 	if err := c.save(ctx, pageOf(s.name)); err != nil { // the site does not repeat its report by itself
 		return got, err

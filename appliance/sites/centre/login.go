@@ -25,6 +25,8 @@ type login struct {
 	UID   string `json:"uid"` // of the Site; the login of an earlier object with that name does not count
 	Disk  bool   `json:"disk,omitempty"`
 	Scope string `json:"scope,omitempty"` // names a scope; it outlasts the token
+	// Key is the ID of the centre's key in the token, or in the last report. If it is empty, that is the first key.
+	Key string `json:"key,omitempty"`
 
 	// Of the token.
 	Once    ed25519.PublicKey `json:"once,omitempty"`
@@ -58,7 +60,7 @@ func (c *Centre) login(s *site) (l login, err error) {
 
 // Token is [api.SitesOperator.SiteToken].
 func (c *Centre) Token(ctx context.Context, q api.SiteTokenRequest) (t api.SiteToken, err error) {
-	if _, err := c.Term(ctx); err != nil {
+	if err := c.requireLeader(ctx); err != nil {
 		return t, err
 	}
 	c.changing.Lock()
@@ -75,12 +77,20 @@ func (c *Centre) Token(ctx context.Context, q api.SiteTokenRequest) (t api.SiteT
 		return t, fmt.Errorf("%w: the site %s has already joined; "+
 			"add --replace to revoke its credentials", api.ErrConflict, s.name)
 	}
-	id, epoch, err := c.begin(ctx)
+	_, epoch, err := c.begin(ctx)
 	if err != nil {
 		return t, err
 	}
-	token := sites.NewToken(s.name, c.Fingerprint(), []byte(id.PublicKey))
-	l := login{UID: s.uid, Disk: q.Disk, Scope: before.Scope, Once: token.Public(), Epoch: epoch}
+	ring, err := c.keyRing()
+	if err != nil {
+		return t, err
+	}
+	key := ring.current()
+	if reported, follows := c.followsHandovers(s); reported && !follows { // it would refuse a token with another key
+		key, _ = ring.signerFor(before)
+	}
+	token := sites.NewToken(s.name, c.Fingerprint(), []byte(key.PublicKey))
+	l := login{UID: s.uid, Disk: q.Disk, Scope: before.Scope, Key: key.hash().ID(), Once: token.Public(), Epoch: epoch}
 	l.Serial, l.Written = before.Serial, before.Written
 	if !q.Disk {
 		l.Expires = c.Now().Add(tokenFor)
@@ -110,8 +120,13 @@ func (c *Centre) Join(ctx context.Context, j sites.Join) (joined sites.Joined, e
 	if err != nil {
 		return joined, err
 	}
-	id, epoch, err := c.identityAndEpoch()
-	joined.PublicKey = id.PublicKey
+	ring, err := c.keyRing()
+	if err != nil {
+		return joined, err
+	}
+	key, usable := ring.signerFor(l)
+	joined.PublicKey = key.PublicKey
+	_, epoch, err := c.identityAndEpoch()
 	switch {
 	case err != nil:
 		return joined, err
@@ -119,7 +134,7 @@ func (c *Centre) Join(ctx context.Context, j sites.Join) (joined sites.Joined, e
 		return joined, errToken
 	case l.SecretHash == j.SecretHash && l.PublicKey == j.PublicKey:
 		return joined, nil
-	case l.SecretHash != "" || l.Epoch != epoch || !l.Expires.IsZero() && c.Latest().After(l.Expires):
+	case l.SecretHash != "" || !usable || l.Epoch != epoch || !l.Expires.IsZero() && c.Latest().After(l.Expires):
 		return joined, errToken
 	}
 	l.SecretHash = j.SecretHash

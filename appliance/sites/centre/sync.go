@@ -51,6 +51,7 @@ func (c *Centre) Sync(ctx context.Context, q Sync) (state sites.State, err error
 	r := &q.Report
 	r.Trim()
 	state.State = l.salted(state.State)
+	state.NewKey = c.noteKey(ctx, s, l.SecretHash, r)
 	if state.Hold {
 		state.Lacks = c.lacks(r)
 	}

@@ -18,6 +18,7 @@ type table struct {
 	*view
 	centre  *Centre
 	judge   *sites.Judge
+	keys    keyRing
 	held    bool
 	epoch   string
 	now     time.Time
@@ -34,8 +35,12 @@ func (c *Centre) table(ctx context.Context) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
+	keys, err := c.keyRing()
+	if err != nil {
+		return nil, err
+	}
 	id, epoch, err := c.identityAndEpoch()
-	return &table{v, c, sites.NewJudge(c.revisions, v.withdrawals), id.Epoch != epoch, epoch, c.Now(), stalled}, err
+	return &table{v, c, sites.NewJudge(c.revisions, v.withdrawals), keys, id.Epoch != epoch, epoch, c.Now(), stalled}, err
 }
 
 // row returns the row of a site. If only is not nil, the row is about that rollout alone.
@@ -86,6 +91,7 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 		row.State = api.StateHeld
 		row.Problem = sites.HeldProblem
 	}
+	t.keys.judgeKey(&row, s, l)
 	return row
 }
 

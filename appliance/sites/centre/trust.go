@@ -1,32 +1,40 @@
 package centre
 
 import (
-	"crypto/sha256"
+	"errors"
 	"fmt"
+	"slices"
 
-	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/meta"
 )
 
 // Trust signs that the certificates in ca identify the centre. It returns [meta.ErrNotFound] if the registry has never
 // made a token for a site. Any node may call it.
-func (c *Centre) Trust(q sites.TrustRequest, ca []byte) (t sites.Trust, err error) {
-	id, _, err := c.identityAndEpoch()
+func (c *Centre) Trust(site string, q sites.TrustRequest, ca []byte) (t sites.Trust, err error) {
+	r, err := c.keyRing()
 	if err != nil {
 		return t, err
 	}
-	if id.PrivateKey == "" {
+	if len(r.Keys) == 0 {
 		return t, fmt.Errorf("%w: this registry has no sites", meta.ErrNotFound)
 	}
-	t = sites.Trust{CA: string(ca), PublicKey: id.PublicKey}
-	t.Signature, err = bundle.SignText(id.PrivateKey, t.Text(q))
+	key := r.current()
+	if q.Key == "" && len(r.Keys) > 1 { // the site knows no handovers
+		l, err := loginKind.Get(c.Meta.DB, "", site)
+		if err != nil && !meta.Absent(err) && !errors.Is(err, meta.ErrName) {
+			return t, err
+		}
+		key, _ = r.signerFor(l)
+	}
+	t = sites.Trust{CA: string(ca), PublicKey: key.PublicKey, Keys: r.chain(r.index(q.Key))}
+	t.Signature, err = key.sign(t.Text(q))
 	return t, err
 }
 
 // Made reports whether this registry has made a token. Any node may call it.
 func (c *Centre) Made(token string) bool {
 	t, err := sites.ParseToken(token)
-	id, _, _ := c.identityAndEpoch() // after an error, no token fits
-	return err == nil && t.Key == sha256.Sum256([]byte(id.PublicKey))
+	r, _ := c.keyRing() // after an error, no token fits
+	return err == nil && slices.Contains(r.hashes(), t.KeyHash())
 }

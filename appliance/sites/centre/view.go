@@ -259,8 +259,8 @@ func (c *Centre) list() (l listed, err error) {
 	}
 	l.logins, err = reread(c.Meta.DB, string(loginKind), c.listed.logins, func(r meta.Resource) (l login, err error) {
 		l, err = loginKind.Decode(r)
-		// The table needs no keys.
-		return login{UID: l.UID, Disk: l.Disk, Serial: l.Serial, Scope: l.Scope, SecretHash: l.SecretHash}, err
+		l.PublicKey, l.Written = "", nil // they are large, and no list needs them
+		return l, err
 	})
 	if err == nil {
 		c.listed = l

@@ -114,6 +114,12 @@ func (c *Centre) answer(r *http.Request, body []byte) ([]byte, error) {
 			return nil, err
 		}
 		return encode(c.Sync(ctx, q))
+	case api.SiteTrust:
+		var q sites.TrustRequest
+		if err := json.Unmarshal(body, &q); err != nil {
+			return nil, err
+		}
+		return encode(c.Trust(path.Base(path.Dir(r.URL.Path)), q, nil))
 	case api.SiteHeld:
 		return encode(struct{}{}, c.Held(ctx, centre.Held{Secret: secret, Revision: body}))
 	default:
