@@ -24,6 +24,7 @@ import (
 	"skerry.dev/skerry/appliance/console"
 	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/appliance/images/webhook"
+	"skerry.dev/skerry/appliance/keys"
 	"skerry.dev/skerry/appliance/kubernetes"
 	kubeapi "skerry.dev/skerry/appliance/kubernetes/api"
 	"skerry.dev/skerry/appliance/mirror/cache"
@@ -84,6 +85,7 @@ type Appliance struct {
 	updates    *updates.Service
 	catalog    *catalog.Catalog
 	scans      *scans.Service
+	keys       *keys.Rotator
 	jobs       *console.Jobs
 	reporter   *status.Reporter
 
@@ -285,6 +287,10 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	})
 	a.catalog = a.newCatalog()
 	a.scans = a.newScans()
+	a.keys = keys.New(keys.Config{
+		Log: a.log, Meta: a.meta, Cluster: a.cluster, Clock: a.cluster.Clock, Activity: a.cluster.Activity.Next,
+		Centre: a.sites.AsCentre,
+	})
 	if err := a.access.InitAdmin(ctx); err != nil {
 		return err
 	}
@@ -400,6 +406,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	g.Go(func() error { return a.gc.Run(ctx) })
 	g.Go(func() error { return a.backups.Run(ctx) })
 	g.Go(func() error { return a.access.Run(ctx) })
+	g.Go(func() error { return a.cluster.WhileLeading(ctx, a.keys.Lead) })
 	g.Go(func() error { return a.objects.Run(ctx) })
 	if !a.cfg.Isolated {
 		g.Go(func() error { return a.importer.Run(ctx) })

@@ -9,6 +9,7 @@
 //	status/      the state of the parts, for operators and for the objects
 //	server/      limits for requests and pushes, draining, probes
 //	diagnose/    archives about the state of all nodes
+//	keys/        replaces the keys of the registry
 //	scans/       vulnerabilities of images      results · scan · worker · inventory · rpm · match · scantest
 //	sites/       a centre and its sites         centre · agent · node · carrier · sitestest
 //	files/       files between a directory and a tag

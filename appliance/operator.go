@@ -24,6 +24,7 @@ type operator struct {
 	api.EditOperator
 	api.ImagesOperator
 	api.ImportOperator
+	api.KeysOperator
 	api.MirrorOperator
 	api.ObjectOperator
 	api.ScansOperator
@@ -47,6 +48,7 @@ func (a *Appliance) operator() operator {
 		EditOperator:     a.editor(),
 		ImagesOperator:   a.catalog,
 		ImportOperator:   a.importer,
+		KeysOperator:     a.keys,
 		MirrorOperator:   a.importer,
 		ObjectOperator:   a.objects.Operator(),
 		ScansOperator:    a.scans,

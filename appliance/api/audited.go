@@ -53,6 +53,8 @@ func nameObject(ctx context.Context, message any) {
 		act := either(m.Empty, "retire ", "adopt ") + m.From
 		o.Object = "namespace/" + cmp.Or(m.Namespace, "*") + ": " + strings.TrimSpace(act)
 		o.DryRun = m.DryRun
+	case *KeyRotation:
+		o.Object = m.object()
 	case *BackupNote:
 		o.Object = m.Target
 	default:
@@ -76,7 +78,7 @@ func objectOfSites(message any) string {
 	case *WithdrawRequest:
 		return m.Image + ": " + either(m.Lift, "allow", "withdraw")
 	case *CentreChange:
-		return strings.TrimSpace("centre: " + m.Action + " " + withoutUserInfo(m.URL))
+		return strings.TrimSpace("centre: " + m.Action + " " + cmp.Or(withoutUserInfo(m.URL), m.Fingerprint))
 	}
 	return ""
 }

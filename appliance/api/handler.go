@@ -83,6 +83,7 @@ func (h *handler) routes() []route {
 		h.siteRoutes(),
 		h.siteDiskRoutes(),
 		h.identityRoutes(),
+		h.keyRoutes(),
 		[]route{
 			h.importRoute(), h.mirrorPlanRoute(), h.admitRoute(), h.retentionRoute(), h.catalogsRoute(),
 			h.catalogSetupRoute(),

@@ -24,6 +24,7 @@ type Operator interface {
 	CatalogsOperator
 	ImagesOperator
 	ImportOperator
+	KeysOperator
 	AdmitOperator
 	MirrorOperator
 	ObjectOperator

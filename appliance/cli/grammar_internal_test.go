@@ -29,6 +29,7 @@ func TestEveryNounHasTheCommonVerbs(t *testing.T) {
 		"cluster token": "show edit",               // shown once
 		"config":        "list create edit delete", // a file
 		"context":       "create edit",             // skerry login
+		"key":           "show create edit delete", // the registry has a fixed set, and rotate replaces one
 		"role":          "show edit",               // the roles are fixed
 		"tag":           "edit",                    // create moves a tag
 		"token":         "edit",                    // skerry role changes its permissions

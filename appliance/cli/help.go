@@ -32,7 +32,9 @@ func groups() []group {
 			upstreamCommand(), importCommand(), mirrorCommand(), bundlecmd.Command(), bundlecmd.ReadyCommand(),
 		}},
 		{"Send images to sites", []*cli.Command{siteCommand(), rolloutCommand()}},
-		{"Manage access", []*cli.Command{userCommand(), tokenCommand(), roleCommand(), ldapCommand(), whoAmICommand()}},
+		{"Manage access", []*cli.Command{
+			userCommand(), tokenCommand(), roleCommand(), ldapCommand(), whoAmICommand(), keyCommand(),
+		}},
 		{"Set rules for images", []*cli.Command{quotaCommand(), retentionCommand(), webhookCommand()}},
 		{"Manage configuration objects", []*cli.Command{
 			getCommand(), applyCommand(), createCommand(), editCommand(), patchCommand(), deleteCommand(), explainCommand(),

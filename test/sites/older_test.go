@@ -137,3 +137,29 @@ func TestOlderSitesFollowPins(t *testing.T) {
 	t.Parallel()
 	newFleet(t, "", older(t)).promotesAndUndoes()
 }
+
+func TestOlderSitesOutlastRotationsOfTheKey(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "", older(t))
+	c := f.centre
+	c.Must("rollout", "create", "base", "team/app:1")
+	f.delivers("upgrade this site")
+	c.Must("key", "rotate", "centre")
+	c.Must("key", "rotate", "centre")
+	c.replaceCA()
+	f.delivers("upgrade this site", c.attach("1", "after the rotations"))
+	f.ship.Must("site", "join", c.URL, c.token("token", "--replace", "ship"))
+	c.awaitKey("centre", "Handover", "mine", "ship")
+
+	upgrade(f.ship, f.mine)
+	f.delivers("")
+	c.awaitKey("centre", "InUse")
+
+	for _, s := range []*registry{f.ship, f.mine} { // a rollback keeps the new key
+		s.Stop()
+		s.Options.Binary = older(t)
+		s.Restart()
+	}
+	c.replaceCA()
+	f.delivers("upgrade this site", c.attach("1", "after the rollback"))
+}

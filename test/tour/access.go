@@ -38,6 +38,14 @@ func usersAndTokens(w *tour) {
 	w.rejected(http.StatusUnauthorized, "", pull(revoked, "team/app:v1"))
 }
 
+// keys rotates the keys. The later steps use the same logins.
+func keys(w *tour) {
+	w.follow("skerry key rotate token")
+	w.follow("skerry key rotate centre")
+	w.shows("centre:", w.manual("skerry key list"))
+	w.await(pull(w.ci, "team/app:v1"))
+}
+
 const (
 	bindPassword = "password-of-the-bind-account"
 

@@ -27,6 +27,7 @@ func steps() []step {
 		{"files", "files.md", files, nil},
 		{"scans", "scans.md", scans, nil},
 		{"site", "sites.md", site, nil},
+		{"keys", "keys.md", keys, nil},
 		{"bundle", "air-gaps.md", bundle, nil},
 		{"audit log", "access.md", auditLog, prepareAuditLog},
 		{"scheduled backup", "backup.md", scheduledBackup, prepareBackups},

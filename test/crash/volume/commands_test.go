@@ -33,6 +33,8 @@ cluster token create
 cluster token list
 1 cluster token delete none => none
 clock accept
+key rotate token
+key list
 configmap create one --from-literal a=b
 secret create generic one --from-literal a=b
 secret create tls two --cert DATA/tls/ca.crt --key DATA/tls/ca.key
@@ -81,6 +83,7 @@ site write WORK/for-ship ship
 1 site join https://127.0.0.1:1 sks1.cut => copy the entire token
 1 site pause => not a site
 1 site resume => not a site
+1 site trust centre:0 => fingerprint
 1 site leave => not a site
 rollout create base app
 rollout list
