@@ -59,6 +59,8 @@ type Appliance struct {
 	metrics *metrics
 	live    config.Live // cfg as of the last reload
 
+	startFiles config.StartFiles
+
 	dir     *datadir.Dir
 	storage *storage.Store
 	kube    *kube.Cluster // nil without Kubernetes
@@ -175,6 +177,7 @@ func openDisk(
 		gates: make(map[string]*server.PausableListener), reopening: make(chan struct{}),
 	}
 	a.live.Set(cfg)
+	a.startFiles = cfg.StartFiles()
 	a.reporter = status.NewReporter(a.parts, log)
 	defer func() {
 		if err != nil {

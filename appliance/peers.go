@@ -24,7 +24,8 @@ func (a *Appliance) peerHandler() *http.Server {
 		InUse: a.kubernetes.AnswerInUse, Pulled: a.cache.Evictor.LastPulls, Sites: a.sites.AnswerNode,
 		Diagnose: a.collector(a.operator()).Node, Scans: a.scans.AnswerNode,
 		Join: a.members.Joins(), Client: a.cluster.Client, Hello: a.cluster.Hello, Secret: a.cluster.Secret,
-		TryApplicant: a.cluster.TryApplicant, TryMember: a.cluster.TryMember,
+		RereadSecret: a.cluster.RereadSecret, MayJoin: a.cluster.MayJoin, RecordKey: a.cluster.RecordJoinerKey,
+		Audit: a.access.RecordJoin, TryApplicant: a.cluster.TryApplicant, TryMember: a.cluster.TryMember,
 		Member: func(server string) error { return a.cluster.AdmitPeer("", server) },
 		Now:    a.cluster.Clock.Latest, Errors: cluster.PeerErrors(), Log: a.log,
 	}), peer.Route), a.log)
@@ -38,6 +39,7 @@ func (a *Appliance) peerStatus(context.Context) peer.Status {
 		Applied: s.AppliedIndex, Version: Version(), Level: meta.Level, Time: a.cluster.Clock.Wall(),
 		Kubernetes: a.kube != nil, Excess: a.cache.Evictor.Excess(), Detours: a.cluster.Detours(), Total: a.cluster.Total(),
 		Shared: a.cluster.Clock.Told(), Stuck: a.members.Stuck(), Integrity: a.parts().IntegrityProblems(),
+		Keys: a.cluster.NodeKeys(), OwnKey: a.cluster.Peers.ShownNodeKey(),
 	}
 	if s.Leading {
 		status.InUse = a.kubernetes.InUseStatus()

@@ -3,6 +3,7 @@ package appliance
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
@@ -26,8 +27,12 @@ func (a *Appliance) Reload(cfg config.Config) error {
 	return nil
 }
 
-// ChangedFiles returns the changes in files that only a restart reads.
-func (a *Appliance) ChangedFiles() []setting.Change { return a.access.ChangedIssuerFiles() }
+// ChangedFiles reads the cluster secret again. It returns that change, and the changes in files that only a restart
+// reads. It returns an error if the file of the cluster secret is unusable.
+func (a *Appliance) ChangedFiles(ctx context.Context) ([]setting.Change, error) {
+	changes, err := a.cluster.ReloadSecret(ctx)
+	return slices.Concat(changes, a.startFiles.Changed(), a.access.ChangedIssuerFiles()), err
+}
 
 // ReopenFiles reads the certificate files again, and reopens the audit file so that logrotate can move it. The status
 // reports failures.

@@ -58,6 +58,11 @@ func (c *Cluster) ScaledDown(ctx context.Context, pod string) (bool, error) {
 // and returns that, so that all callers get the same value. It returns [ErrNoPod] if this process does not run in a
 // pod.
 func (c *Cluster) Shared(ctx context.Context, secret, key, fresh string) (string, error) {
+	return c.ReplaceShared(ctx, secret, key, "", fresh)
+}
+
+// ReplaceShared is like [Cluster.Shared], but also stores fresh if the value is stale.
+func (c *Cluster) ReplaceShared(ctx context.Context, secret, key, stale, fresh string) (string, error) {
 	if c.at.namespace == "" {
 		return "", ErrNoPod
 	}
@@ -71,8 +76,7 @@ func (c *Cluster) Shared(ctx context.Context, secret, key, fresh string) (string
 		if err != nil {
 			return "", fmt.Errorf("read Secret %s: %w", secret, err)
 		}
-		if encoded != "" {
-			b, err := base64.StdEncoding.DecodeString(encoded)
+		if b, err := base64.StdEncoding.DecodeString(encoded); encoded != "" && (err != nil || string(b) != stale) {
 			return string(b), err
 		}
 		encoded = base64.StdEncoding.EncodeToString([]byte(fresh))

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"skerry.dev/skerry/appliance/build"
@@ -38,12 +39,15 @@ type caStore struct {
 	log    *slog.Logger
 	opened time.Time // by the monotonic clock
 
+	beside atomic.Pointer[[]byte] // see Peers.SetAuthority
+
 	mu       sync.Mutex // guards the fields below; held during disk writes if the authority is new or renewed
 	last     *authority // nil until it is read
 	previous *authority // last before its renewal; nil if there was none
 	interim  bool       // last is not meant for the directory
 	// The directory lacks the key, or the certificates, because they could not be written yet.
 	keyUnsaved, certUnsaved bool
+	keyReplaced             bool // the directory still has the key of the authority before a rotation
 }
 
 // openCAStore does not read the authority yet.
@@ -119,6 +123,12 @@ func (k *caStore) open(now time.Time) (*authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read authority: %s is corrupt: %w; %s, or remove it and %s and install the new "+
 			"authority on all clients", keyPath, err, putBack, caCertFile)
+	}
+	if own, err := parseAuthority(key, certsIn(keyPEM)); err == nil { // the key comes from a rotation
+		if _, err := parseAuthority(key, certPEM); certPEM == nil || errors.Is(err, ErrAuthority) {
+			k.certUnsaved = true
+			return own, nil
+		}
 	}
 	if certPEM == nil {
 		k.log.Info("certificate authority created", "file", certPath)
@@ -229,6 +239,9 @@ func (k *caStore) saveLocked() error {
 		k.keyUnsaved, k.certUnsaved = false, false
 		return nil
 	}
+	if err := k.saveReplacedKeyLocked(); err != nil {
+		return unsaved(err)
+	}
 	previous := filepath.Join(k.dir, caPreviousFile)
 	if k.previous != nil {
 		if err := writeFile(previous, k.previous.pem, 0o644); err != nil {
@@ -245,4 +258,18 @@ func (k *caStore) saveLocked() error {
 	}
 	k.certUnsaved = false
 	return nil
+}
+
+// saveReplacedKeyLocked writes the key of a rotation together with its certificate. So one rename replaces the
+// authority, and open can complete the step after a crash.
+func (k *caStore) saveReplacedKeyLocked() error {
+	if !k.keyReplaced {
+		return nil
+	}
+	key, err := encodeKey(k.last.key)
+	if err == nil {
+		err = writeFile(filepath.Join(k.dir, caKeyFile), append(key, k.last.pem...), 0o600)
+	}
+	k.keyReplaced = err != nil
+	return err
 }

@@ -110,7 +110,11 @@ func (p *Peers) serverConfig(protocol string) (*cryptotls.Config, error) {
 	// crypto/tls checks that the node has the key of its certificate. Its own check of the chain would use the clock.
 	config.ClientAuth = cryptotls.RequireAnyClientCert
 	config.VerifyConnection = func(s cryptotls.ConnectionState) error {
-		_, err := verifyNode(s.PeerCertificates, own.ca.cert, x509.ExtKeyUsageClientAuth)
+		if p.members.Load().keysOnly { // admit verifies the key, so that a removed node learns why it is refused
+			_, err := identityOf(s.PeerCertificates[0])
+			return err
+		}
+		_, err := p.verifyMember(s.PeerCertificates, x509.ExtKeyUsageClientAuth)
 		return err
 	}
 	return config, nil
@@ -123,13 +127,8 @@ func (p *Peers) arrive(c *peerConn) {
 		return
 	}
 	err := p.remember(c)
-	if err == nil && p.cfg.Admit != nil && c.protocol != ProtocolJoin {
-		if refused := p.cfg.Admit(c.protocol, c.server); refused != nil {
-			err = notAdmitted{refused}
-		}
-	}
 	if err == nil && c.protocol != ProtocolJoin {
-		err = p.checkNotDuplicate(c)
+		err = p.admit(c)
 	}
 	if err == nil {
 		c.admitted.Store(true)
@@ -145,6 +144,19 @@ func (p *Peers) arrive(c *peerConn) {
 	}
 	_ = c.greet(reason) // if the node is gone already, it learns no reason
 	_ = c.Close()
+}
+
+// admit returns an error unless a remembered connection comes from a member.
+func (p *Peers) admit(c *peerConn) error {
+	if p.cfg.Admit != nil {
+		if refused := p.cfg.Admit(c.protocol, c.server); refused != nil {
+			return notAdmitted{refused}
+		}
+	}
+	if err := p.verifyConn(c.secure); err != nil {
+		return err
+	}
+	return p.checkNotDuplicate(c)
 }
 
 func (p *Peers) listenerOf(protocol string) *protocolListener {

@@ -52,6 +52,10 @@ var (
 // node belongs to another cluster, and [ErrRefused] if the node refuses the connection.
 func (p *Peers) Dial(ctx context.Context, protocol, address, server string) (net.Conn, error) {
 	c, err := dial(ctx, address, p.clientConfig(protocol, server))
+	var tracked dialedConn
+	if err == nil {
+		tracked, err = p.track(&counted{c, p.metrics.traffic(protocol)})
+	}
 	p.metrics.dialed(protocol, err)
 	if err != nil && server != "" {
 		return nil, fmt.Errorf("dial %s (%s): %w", server, address, err)
@@ -59,7 +63,7 @@ func (p *Peers) Dial(ctx context.Context, protocol, address, server string) (net
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", address, err)
 	}
-	return withDedup(&counted{c, p.metrics.traffic(protocol)}, protocol, c.ConnectionState().PeerCertificates), nil
+	return withDedup(tracked, protocol, c.ConnectionState().PeerCertificates), nil
 }
 
 // clientConfig returns the configuration for a handshake with a member. If server is empty, any member will do.
@@ -68,11 +72,15 @@ func (p *Peers) clientConfig(protocol, server string) *cryptotls.Config {
 	return &cryptotls.Config{
 		NextProtos: []string{protocol},
 		VerifyConnection: func(s cryptotls.ConnectionState) error {
-			got, err := verifyNode(s.PeerCertificates, own.ca.cert, x509.ExtKeyUsageServerAuth)
+			got, err := p.verifyMember(s.PeerCertificates, x509.ExtKeyUsageServerAuth)
 			if err == nil && server != "" && got.server != server {
 				return fmt.Errorf("%w: it is %s", ErrOtherServer, got.server)
 			}
-			if errors.Is(err, ErrOtherCluster) && server != "" && s.PeerCertificates[0].Subject.CommonName == server {
+			named := errors.Is(err, ErrOtherCluster) && server != "" && s.PeerCertificates[0].Subject.CommonName == server
+			if named && errors.Is(err, errNoNodeKey) {
+				return ErrNodeKey
+			}
+			if named {
 				return fmt.Errorf("%w: %w", ErrOtherAuthority, err)
 			}
 			return err

@@ -30,6 +30,9 @@
 //
 //	peers.go      the trust of one cluster
 //	nodecert.go   the certificate that identifies a node
+//	nodekey.go    the key that only this node has
+//	members.go    which nodes are accepted: by the authority, or only by their keys
+//	rotate.go     replaces the authority
 //	listener.go   one port for clients and nodes, told apart by ALPN
 //	conn.go       connections of other nodes, and the listeners that hand them out
 //	dial.go       connections to other nodes, also before this node has joined

@@ -141,7 +141,7 @@ func (p *Peers) CheckDuplicate(ctx context.Context, address string) error {
 // that starts.
 func (p *Peers) asked(c *peerConn) {
 	_ = c.Close()
-	if c.server != p.cfg.Server || c.process == "" || c.process == p.process {
+	if c.server != p.cfg.Server || c.process == "" || c.process == p.process || p.verifyConn(c.secure) != nil {
 		return
 	}
 	p.noteDuplicate(c, p.addressOf(c.server))

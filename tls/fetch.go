@@ -6,7 +6,6 @@ import (
 	cryptotls "crypto/tls"
 	"crypto/x509"
 	"encoding/hex"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -39,6 +38,9 @@ func fingerprint(cert *x509.Certificate) string {
 // FetchCA downloads the authority of the registry at base, which must be an https URL. It checks that this authority
 // signed the certificate of the registry for the name in base. That proves nothing about the registry itself. Before
 // it trusts the result, the caller must compare its [Fingerprint] with a value from another source.
+//
+// During a rotation, a second authority follows. The fingerprint covers it, because the download is authenticated by
+// the first one.
 func FetchCA(ctx context.Context, base string) (caPEM []byte, err error) {
 	u, err := url.Parse(base)
 	if err != nil || u.Scheme != "https" || u.Host == "" {
@@ -85,7 +87,7 @@ func FetchCA(ctx context.Context, base string) (caPEM []byte, err error) {
 	case err != nil:
 		return nil, fmt.Errorf("%s: the certificate is not signed by the registry's own CA: %w", base, err)
 	}
-	return pem.EncodeToMemory(&pem.Block{Type: typeCert, Bytes: ca.Raw}), nil
+	return certsIn(caPEM), nil
 }
 
 // endsIn verifies the chain of a server against one authority.

@@ -71,3 +71,9 @@ func parseCert(b []byte) (*x509.Certificate, error) {
 	}
 	return certs[0], nil
 }
+
+// certsIn returns the intact certificates of a file in PEM, without anything else.
+func certsIn(b []byte) []byte {
+	certs, _ := certfile.File{Content: b}.Authorities() // the error means that there are none
+	return certfile.PEM(certs...)
+}

@@ -158,7 +158,7 @@ func (d *muxListener) receive(a *pendingConn) {
 			pending: a,
 		}
 		if chain := c.ConnectionState().PeerCertificates; len(chain) > 0 {
-			p.identity, _ = identityOf(chain[0]) // the handshake has verified it
+			p.identity, _ = identityOf(chain[0]) // the handshake or arrive verifies it
 			p.Conn = withDedup(p.Conn, a.protocol, chain)
 		}
 		d.peers.arrive(p)

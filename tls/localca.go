@@ -35,8 +35,9 @@ type localCA struct {
 
 // An issued is the authority and the leaf that clients get. It is immutable; renew replaces it.
 type issued struct {
-	ca   *authority
-	leaf *cryptotls.Certificate
+	ca     *authority
+	leaf   *cryptotls.Certificate
+	bundle []byte // see Public.CA
 }
 
 func openLocalCA(cfg Config, keeper *caStore, c clock) (*localCA, error) {
@@ -98,7 +99,7 @@ func (s *localCA) renew() error {
 		}
 		s.log.Info("certificate issued", "reason", trouble, "names", names, "not_after", valid.end.UTC())
 	}
-	s.issued.Store(&issued{ca, leaf})
+	s.issued.Store(&issued{ca, leaf, s.keeper.bundle(ca)})
 	return nil
 }
 
@@ -117,7 +118,7 @@ func (s *localCA) refresh() error {
 		}
 	}
 	if s.publish != nil {
-		copyErr = s.publish(s.issued.Load().ca.pem)
+		copyErr = s.publish(s.issued.Load().bundle)
 	}
 	_, listErr := interfaceNames()
 	return cmp.Or(unsaved(cmp.Or(copyErr, leafErr)), listErr)

@@ -102,7 +102,7 @@ func (m *peerMetrics) dialed(protocol string, err error) {
 	switch {
 	case errors.Is(err, ErrRefused):
 		outcome = dialRefused
-	case errors.Is(err, ErrOtherServer), errors.Is(err, ErrOtherCluster):
+	case errors.Is(err, ErrOtherServer), errors.Is(err, ErrOtherCluster), errors.Is(err, ErrNodeKey):
 		outcome = dialOther
 	case err != nil:
 		outcome = dialFailed
@@ -119,7 +119,7 @@ func reasonOf(err error) string {
 		return reasonRemoved
 	case errors.Is(err, ErrOtherCluster):
 		return reasonCluster
-	case errors.Is(err, errNoCertificate), errors.Is(err, errNoServer):
+	case errors.Is(err, errNoCertificate), errors.Is(err, errNoServer), errors.Is(err, ErrNodeKey):
 		return reasonCertificate
 	case errors.Is(err, errClosing), errors.Is(err, errNobody):
 		return reasonBusy

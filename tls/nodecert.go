@@ -23,21 +23,43 @@ const serverMax = 255
 // No clock takes part in the trust between nodes. Every member has the key of the authority and can sign any date, so
 // a date proves nothing. A node with a wrong clock stays a member, and learns the right time from the others (ADR 59).
 type nodeCert struct {
-	ca   *authority
-	leaf *cryptotls.Certificate
+	ca      *authority
+	leaf    *cryptotls.Certificate // with the vouchers
+	nodeKey string                 // the newest public key of this node
 }
 
 // issue gives this process a certificate under the present authority. The certificate and its key stay in memory.
 func (p *Peers) issue() error {
+	p.issuing.Lock()
+	defer p.issuing.Unlock()
+	return p.issueLocked(p.ring)
+}
+
+// issueLocked is issue with other node keys. The caller must hold p.issuing.
+func (p *Peers) issueLocked(ring keyRing) error {
 	ca, err := p.keeper.authority(p.cfg.Now())
 	if err != nil {
 		return err
 	}
-	leaf, err := issueNodeCert(ca, identity{p.cfg.Server, p.process})
+	features := []string{featureDedup}
+	if p.members.Load().keysOnly {
+		features = append(features, featureKeysOnly)
+	}
+	leaf, err := issueNodeCert(ca, identity{p.cfg.Server, p.process}, features)
 	if err != nil {
 		return fmt.Errorf("issue certificate of %s: %w", p.cfg.Server, err)
 	}
-	p.shown.Store(&nodeCert{ca, leaf})
+	vouchers, err := ring.vouchers(leaf.Leaf)
+	if err != nil {
+		return fmt.Errorf("issue certificate of %s: %w", p.cfg.Server, err)
+	}
+	leaf.Certificate = append(leaf.Certificate, vouchers...)
+	public, err := publicNodeKey(ring.keys[0].key)
+	if err != nil {
+		return fmt.Errorf("issue certificate of %s: %w", p.cfg.Server, err)
+	}
+	p.ring = ring
+	p.shown.Store(&nodeCert{ca, leaf, public})
 	return nil
 }
 
@@ -55,12 +77,12 @@ func (p *Peers) renewed() *nodeCert {
 	if ca == own.ca || !ca.key.Equal(own.ca.key) {
 		return own
 	}
-	return &nodeCert{ca, own.leaf}
+	return &nodeCert{ca, own.leaf, own.nodeKey}
 }
 
 // issueNodeCert signs a certificate that names the server and its process. It is valid at any time, because older
 // versions compare the dates with their clocks.
-func issueNodeCert(ca *authority, who identity) (*cryptotls.Certificate, error) {
+func issueNodeCert(ca *authority, who identity, features []string) (*cryptotls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
@@ -71,7 +93,7 @@ func issueNodeCert(ca *authority, who identity) (*cryptotls.Certificate, error) 
 	}
 	der, err := sign(&x509.Certificate{
 		SerialNumber: serial,
-		Subject:      pkix.Name{CommonName: who.server, OrganizationalUnit: []string{featureDedup}},
+		Subject:      pkix.Name{CommonName: who.server, OrganizationalUnit: features},
 		URIs:         []*url.URL{who.uri()},
 		NotBefore:    time.Date(1960, time.January, 1, 0, 0, 0, 0, time.UTC),
 		NotAfter:     time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC), // no end, by RFC 5280

@@ -3,6 +3,7 @@ package tls
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	cryptotls "crypto/tls"
 	"crypto/x509"
 	"encoding/hex"
 	"errors"
@@ -30,6 +31,10 @@ type PeersConfig struct {
 	// exist, the directory with mode 0700.
 	Dir string
 
+	// KeyFile is the file for the keys of this node. It must be outside Dir, because backups copy Dir. Only
+	// [Peers.NodeKey] writes it.
+	KeyFile string
+
 	// Bootstrap must be set if this node is not in a cluster yet. Until [Peers.FinishBootstrap] is called, the node uses
 	// an authority in memory and does not change the files in Dir.
 	Bootstrap bool
@@ -54,8 +59,8 @@ type PeersConfig struct {
 }
 
 // Peers is the trust between the nodes of a cluster. Every node has the key of the cluster's authority and issues its
-// own certificate, which names its server. Nodes accept only certificates of this authority. All methods are safe for
-// concurrent use.
+// own certificate, which names its server. Nodes accept the certificates of this authority, until
+// [Peers.SetNodeKeys] requires node keys. All methods are safe for concurrent use.
 type Peers struct {
 	cfg      PeersConfig
 	process  string // random name that distinguishes this process from others with this identity
@@ -65,12 +70,18 @@ type Peers struct {
 	refusals *refusals
 	metrics  *peerMetrics
 
-	shown atomic.Pointer[nodeCert] // never nil; FinishBootstrap replaces it
+	shown   atomic.Pointer[nodeCert] // never nil; replaced with issuing held
+	members atomic.Pointer[members]  // never nil
+	public  atomic.Pointer[Public]   // nil until OpenPublic
+
+	issuing sync.Mutex // guards ring; held during disk writes
+	ring    keyRing
 
 	mu         sync.Mutex // guards the fields below; never held while waiting
 	closed     bool
 	listeners  []*muxListener
 	live       map[*peerConn]struct{}
+	dialed     map[*cryptotls.Conn]struct{}
 	joins      int // connections in live with ProtocolJoin
 	proofs     map[string]proof
 	duplicates []Duplicate
@@ -100,6 +111,11 @@ func OpenPeers(cfg PeersConfig) (*Peers, error) {
 		cfg: cfg, process: strings.ToLower(rand.Text()), keeper: k, metrics: m,
 		raft: newProtocolListener(ProtocolRaft), http: newProtocolListener(ProtocolPeer),
 		refusals: newRefusals(cfg.Log, cfg.Now, m), live: map[*peerConn]struct{}{}, proofs: map[string]proof{},
+		dialed: map[*cryptotls.Conn]struct{}{},
+	}
+	p.members.Store(new(members))
+	if p.ring, err = openKeyRing(cfg.KeyFile); err != nil {
+		return nil, fmt.Errorf("create node key: %w", err)
 	}
 	if err := p.issue(); err != nil {
 		return nil, err

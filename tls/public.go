@@ -137,6 +137,9 @@ func OpenPublic(cfg Config) (_ *Public, err error) {
 	}
 	p.openService(cfg)
 	p.openProfile()
+	if cfg.Peers != nil {
+		cfg.Peers.public.Store(p)
+	}
 	return p, nil
 }
 
@@ -253,13 +256,13 @@ func (p *Public) Reload() error {
 	return errors.Join(errs...)
 }
 
-// CA returns the PEM certificate of the own authority, which clients must trust. It returns nil if there is no own
-// authority. The caller may change the slice.
+// CA returns the PEM certificate of the own authority, which clients must trust. During a rotation, the certificate of
+// the other authority follows. CA returns nil if there is no own authority. The caller may change the slice.
 func (p *Public) CA() []byte {
 	if p.localCA == nil {
 		return nil
 	}
-	return append([]byte(nil), p.localCA.issued.Load().ca.pem...)
+	return append([]byte(nil), p.localCA.issued.Load().bundle...)
 }
 
 // Listen returns a TLS listener at an address, which has the form that net.Listen takes.

@@ -66,7 +66,7 @@ func (p *Public) openService(cfg Config) {
 var errNoTLS = errors.New("the public address of the registry has no TLS")
 
 // ServiceCA returns the certificate of the authority that signs the certificate for the name of Config.Service, in PEM.
-// p may be nil.
+// During a rotation, the certificate of the other authority follows. p may be nil.
 func (p *Public) ServiceCA() ([]byte, error) {
 	if p == nil || p.service == nil {
 		return nil, errNoTLS
@@ -75,5 +75,5 @@ func (p *Public) ServiceCA() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append([]byte(nil), ca.pem...), nil
+	return p.service.keeper.bundle(ca), nil
 }

@@ -58,7 +58,6 @@ type Cluster struct {
 	Peers    *tls.Peers      // nil if other nodes cannot connect to this one
 	Client   *peer.Client    // for requests to other nodes; nil if Peers is nil
 	Member   *Member         // nil if this node founded its cluster
-	Secret   peer.Secret     // with which nodes may join; if empty, they need a token
 	db       *meta.DB        // the metadata as far as this node knows it
 	metaDir  string          // the directory of db
 	repaired *api.Repair     // the last repair of db; nil if there was none
@@ -77,6 +76,8 @@ type Cluster struct {
 	Inbound   remote.Link             // limits the traffic into this zone, from other zones and other registries
 	Activity  wait.Signal             // notified every second while this node has requests, changes or trouble
 
+	secret        clusterSecret              // with which nodes may join
+	keys          nodeKeys                   // by which the nodes know each other
 	routes        *routes                    // where the other nodes answer
 	names         names                      // how they are found without DNS
 	pods          pods                       // the StatefulSet of this node
@@ -134,7 +135,10 @@ func (c *Cluster) Open(ctx context.Context) (err error) {
 		c.loadAddresses()
 		c.startSearch(ctx)
 	}
-	return c.withCorruption(ctx, c.startLogAndCheckFence(ctx))
+	if err := c.startLogAndCheckFence(ctx); err != nil {
+		return c.withCorruption(ctx, err)
+	}
+	return c.withCorruption(ctx, c.FollowTrust(ctx)) // before clients get a certificate
 }
 
 // Run polls the other nodes and watches the log until ctx ends. It returns an error if only a restart of the process
@@ -146,6 +150,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	g.Go(func() error { return c.pollLoop(ctx) })
 	g.Go(func() error { return c.addressLoop(ctx) })
 	g.Go(func() error { return c.nameLoop(ctx) })
+	g.Go(func() error { return c.trustLoop(ctx) })
 	g.Go(func() error { return c.resumeLoop(ctx) })
 	g.Go(func() error { return c.keepTime(ctx) })
 	g.Go(func() error { return c.logLoop(ctx) })

@@ -28,9 +28,7 @@ func (c *Cluster) form(ctx context.Context) error {
 		},
 		Peers: c.Settings.Peers.Addresses, Log: c.Log, Resolve: c.lookup,
 		Waiting: func(why string) { c.Waiting(ctx, "its peers: "+why) },
-		Meet: func(ctx context.Context, address string) (peer.Hello, error) {
-			return peer.Meet(ctx, dialBound(address), c.Secret, PeerErrors()...)
-		},
+		Meet:    c.meet,
 	})
 	defer c.answer(r.Hello)()
 	c.Log.InfoContext(ctx, "looking for a cluster",
@@ -56,12 +54,14 @@ func (c *Cluster) form(ctx context.Context) error {
 		if !wait.For(ctx, joinAgain) {
 			return errors.Join(ctx.Err(), err)
 		}
+		_ = c.RereadSecret(ctx) // the secret may have been revoked; after an error, the last one is tried again
 	}
 }
 
 // answer serves other nodes while this one has no cluster. hello may be nil. The caller must call stop.
 func (c *Cluster) answer(hello func(context.Context) (peer.Hello, error)) (stop func()) {
-	s := peer.Server(peer.Handler(peer.Config{Hello: hello, Secret: c.Secret, Log: c.Log}), c.Log)
+	cfg := peer.Config{Hello: hello, Secret: c.Secret, RereadSecret: c.RereadSecret, Log: c.Log}
+	s := peer.Server(peer.Handler(cfg), c.Log)
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(c.Peers.BootstrapListener()) }() // ends with stop
 	return func() {
@@ -80,7 +80,7 @@ func (c *Cluster) joinAny(ctx context.Context, addresses []string) (peer.Admissi
 	}
 	var errs []error
 	for _, address := range addresses {
-		admission, err := peer.JoinKnowing(ctx, dialBound(address), c.Secret, m, PeerErrors()...)
+		admission, err := peer.JoinKnowing(ctx, dialBound(address), c.Secret(), m, PeerErrors()...)
 		if err == nil {
 			return admission, nil
 		}

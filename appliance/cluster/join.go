@@ -95,6 +95,9 @@ func (c *Cluster) saveMembership(ctx context.Context, admission peer.Admission) 
 	if err := tls.InstallAuthority(dir, admission.CACert, admission.CAKey); err != nil {
 		return fmt.Errorf("join the cluster: %w", err)
 	}
+	if err := c.admitNodeKeys(admission.Keys); err != nil {
+		return fmt.Errorf("join the cluster: %w", err)
+	}
 	c.Member = &Member{Cluster: admission.Cluster, Node: meta.NodeID(admission.ID), Joining: true}
 	c.Log.InfoContext(ctx, "joined the cluster",
 		"cluster", admission.Cluster, "node", admission.ID, "members", len(admission.Members))
@@ -145,11 +148,15 @@ func (c *Cluster) requestAdmission(ctx context.Context) (peer.Admission, error) 
 
 // applicant describes this node for its request to join.
 func (c *Cluster) applicant() (peer.Member, error) {
+	key, err := c.Peers.NodeKey("")
+	if err != nil {
+		return peer.Member{}, err
+	}
 	n, err := c.description()
 	return peer.Member{
 		Server: n.Server, Name: n.Name, Zone: n.Zone, Address: n.Address, Role: string(n.Role),
 		Version: n.Version, Level: n.Level, Capacity: n.Capacity, Place: c.Settings.Storage.SharedLocation(),
-		Answers: true, Guessed: c.guessed,
+		Answers: true, Guessed: c.guessed, Key: key,
 	}, err
 }
 
@@ -157,7 +164,7 @@ func (c *Cluster) applicant() (peer.Member, error) {
 func temporary(err error) bool {
 	var remote *peer.RemoteError
 	switch {
-	case errors.Is(err, tls.ErrBusy):
+	case errors.Is(err, tls.ErrBusy), errors.Is(err, peer.ErrJoinsPaused):
 		return true
 	case errors.Is(err, tls.ErrOtherCluster), errors.Is(err, tls.ErrRefused):
 		return false

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -29,11 +30,21 @@ func (c *Cluster) meetPeers(ctx context.Context, earlier []meeting) []meeting {
 			return
 		}
 		asked := time.Now()
-		if h, err := peer.Meet(ctx, dialBound(address), c.Secret, PeerErrors()...); err == nil {
+		if h, err := c.meet(ctx, address); err == nil {
 			all[i] = meeting{h, address, asked} // the poll reports members that do not answer
 		}
 	})
 	return slices.DeleteFunc(all, func(m meeting) bool { return m.Server == "" })
+}
+
+// meet asks the peer at an address for its Hello. If the peer has another secret, meet reads the own one again for the
+// next attempt, because the operator may have replaced it.
+func (c *Cluster) meet(ctx context.Context, address string) (peer.Hello, error) {
+	h, err := peer.Meet(ctx, dialBound(address), c.Secret(), PeerErrors()...)
+	if errors.Is(err, peer.ErrSecretWrong) {
+		_ = c.RereadSecret(ctx) // after an error, the last secret stays
+	}
+	return h, err
 }
 
 // stillHolds reports whether an answer came from a process of this registry that still runs. After a restart or a move

@@ -139,6 +139,7 @@ func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 		}
 		return
 	}
+	c.hearNodeKeys(s.Keys)
 	seen := NodeStatus{
 		At: begun, asked: begun, Free: s.Free, Capacity: s.Capacity, Latency: time.Since(begun),
 		Version: s.Version, behind: here - min(here, s.Applied), clock: s.Time, detours: s.Detours,

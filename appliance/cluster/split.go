@@ -68,7 +68,7 @@ func (c *Cluster) origin() peer.Origin {
 
 // splitCheckLoop looks for nodes of other registries among the peers until ctx ends.
 func (c *Cluster) splitCheckLoop(ctx context.Context) error {
-	if c.Secret == "" || len(c.Settings.Peers.Addresses) == 0 {
+	if c.Secret() == "" || len(c.Settings.Peers.Addresses) == 0 {
 		c.setSplitCheck(ctx, splitCheck{})
 		return nil
 	}

@@ -35,7 +35,7 @@ func (c *Cluster) enter(ctx context.Context) (err error) {
 	if !c.Settings.HasPeerPort() {
 		return nil
 	}
-	if c.Secret, err = c.clusterSecret(ctx); err != nil {
+	if err := c.loadSecret(ctx); err != nil {
 		return err
 	}
 	return c.openTrust(ctx)
@@ -59,12 +59,13 @@ func (c *Cluster) openTrust(ctx context.Context) (err error) {
 		return fmt.Errorf("open trust between nodes: %w", err)
 	}
 	c.Peers, err = tls.OpenPeers(tls.PeersConfig{
-		Dir: dir, Bootstrap: find != nil, Server: c.Server, Log: c.Log,
+		Dir: dir, KeyFile: c.Dir.Join(datadir.NodeKey), Bootstrap: find != nil, Server: c.Server, Log: c.Log,
 		Admit: c.AdmitPeer, Address: c.expectedAt, Now: c.Clock.Wall,
 	})
 	if err != nil {
 		return fmt.Errorf("open trust between nodes: %w", err)
 	}
+	c.loadNodeKeys(ctx)
 	c.Client = peer.NewClient(peer.ClientConfig{Dial: c.dialPeer, Errors: PeerErrors(), Log: c.Log})
 	if c.Settings.PeerListen != "" {
 		if _, err := c.Peers.Listen("tcp", c.Settings.PeerListen); err != nil {

@@ -161,6 +161,7 @@ func describe(a api.Activity, summary func(string) string) activity {
 		{"undelete", "Restored", "Restore"},
 		{"import", "Imported", "Import"},
 		{"login", "Signed in", "Sign in"},
+		{"join", "Joined as a node", "Join"},
 	} {
 		if a.Act == known.act {
 			row.What = known.tried

@@ -220,7 +220,10 @@ func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	next, err := settings.Load(p.sources)
 	var changes []setting.Change
 	if err == nil {
-		changes = append(next.Table.Adopt(p.conf.Table), p.appliance.ChangedFiles()...)
+		changes, err = p.appliance.ChangedFiles(ctx)
+	}
+	if err == nil {
+		changes = append(next.Table.Adopt(p.conf.Table), changes...)
 		err = p.appliance.Reload(next.Values.Config)
 	} else {
 		p.appliance.ReopenFiles() // logrotate and certbot do not wait for a correct file

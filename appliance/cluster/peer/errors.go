@@ -59,6 +59,7 @@ func builtIn() []Sentinel {
 		{"secret-wrong", ErrSecretWrong, http.StatusForbidden},
 		{"unreachable", ErrUnreachable, http.StatusConflict},
 		{"secret-none", ErrSecretNone, http.StatusForbidden},
+		{"joins-paused", ErrJoinsPaused, http.StatusServiceUnavailable},
 	}
 }
 

@@ -21,8 +21,8 @@ type Agreement interface {
 	ReadIndexHere(ctx context.Context, from string) (index uint64, err error)
 }
 
-// Config has what a [Handler] needs. Errors, Join, TryApplicant, TryMember, Member, Hello, Secret and Now are optional.
-// A node without a cluster needs only Hello, Secret and Log.
+// Config has what a [Handler] needs. Errors, Now, and the fields from Join to Member are optional. A node without a
+// cluster needs only Hello, Secret and Log.
 type Config struct {
 	Agreement Agreement
 
@@ -93,8 +93,21 @@ type Config struct {
 	// Hello describes this node to other nodes that know Secret. If nil, it answers none.
 	Hello func(ctx context.Context) (Hello, error)
 
-	// Secret is the cluster secret. If it is empty, nodes need a token to join.
-	Secret Secret
+	// Secret returns the cluster secret as it was last read. Without one, nodes need a token to join.
+	Secret func() Secret
+
+	// RereadSecret reads the cluster secret again. If it returns an error, no node joins with the secret.
+	RereadSecret func(ctx context.Context) error
+
+	// MayJoin is called on the leader. It returns an error if no node may join now, or if the cluster secret with this
+	// [Secret.Sum] is revoked. For a token, sum is "".
+	MayJoin func(ctx context.Context, sum string) error
+
+	// RecordKey is called on the leader. It records the key of a registered node, and returns the keys of all members.
+	RecordKey func(ctx context.Context, server, key string) (NodeKeys, error)
+
+	// Audit is called for each join through this node. Of a series of refusals, it gets only some.
+	Audit func(ctx context.Context, j JoinRecord)
 
 	// Member returns an error if a server is no longer a member. The error is sent to that server. If Member is nil, all
 	// servers with a certificate are members.
@@ -117,8 +130,15 @@ func Handler(cfg Config) http.Handler {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
+	if cfg.Secret == nil {
+		cfg.Secret = func() Secret { return "" }
+	}
+	if cfg.Audit == nil {
+		cfg.Audit = func(context.Context, JoinRecord) {}
+	}
 	h := &handler{cfg: cfg, errors: newTable(cfg.Errors), joining: make(chan struct{}, joiningAtOnce)}
-	h.refused.pause, h.secrets.pause = refusedLogWait, strangerLogWait
+	h.refused.pause, h.secrets.pause, h.rereads.pause = refusedLogWait, strangerLogWait, time.Second
+	h.refusedJoins.pause = refusedLogWait
 	return http.HandlerFunc(h.serve)
 }
 
@@ -142,6 +162,9 @@ type handler struct {
 	joining chan struct{} // its capacity limits how many nodes join concurrently
 	refused logLimiter
 	secrets logLimiter // for nodes with another cluster secret
+	rereads logLimiter // limits how often such nodes make this one read its secret
+
+	refusedJoins logLimiter
 }
 
 // serve checks a request and answers it.

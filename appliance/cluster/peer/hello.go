@@ -25,7 +25,7 @@ func (h *handler) hello(w http.ResponseWriter, r *http.Request) error {
 	if h.cfg.Hello == nil {
 		return fmt.Errorf("%w: this node does not look for a cluster", ErrUnknownCall)
 	}
-	if err := h.prove(w, r); err != nil {
+	if _, err := h.prove(w, r); err != nil {
 		return err
 	}
 	hello, err := h.cfg.Hello(r.Context())

@@ -11,6 +11,9 @@ import (
 	"time"
 )
 
+// ErrJoinsPaused means that no node may join for the moment.
+var ErrJoinsPaused = errors.New("joins are paused")
+
 // A Member describes a node that is or wants to become a member of the cluster.
 type Member struct {
 	ID       uint16 `json:"id,omitempty"` // assigned by the cluster
@@ -23,6 +26,7 @@ type Member struct {
 	Level    uint16 `json:"level"`
 	Capacity int64  `json:"capacity"`        // in bytes
 	Place    string `json:"place,omitempty"` // the shared storage of its blobs, if its settings name one
+	Key      string `json:"key,omitempty"`   // its public node key; only in its request to join
 
 	// Answers is set by a node that answers at its address while it joins; older versions do not. Guessed is set if the
 	// address comes from the host name, and not from a setting.
@@ -64,13 +68,25 @@ type joinRequest struct {
 	Secret string `json:"secret"`
 	Member Member `json:"member"`
 
-	proven bool // whether the node has proved that; never part of the body, because any node could set it
+	proven bool   // whether the node has proved that; never part of the body, because any node could set it
+	sum    string // the [Secret.Sum] of the proven secret; empty if an older version has forwarded the request
+}
+
+// bySecret stands for the cluster secret where the ID of a token could be.
+const bySecret = "cluster-secret"
+
+// A JoinRecord describes a request to join, for the audit log.
+type JoinRecord struct {
+	Name, Server string // of the node; empty if the request was refused before they were checked
+	By           string // the ID of the token, or "cluster-secret"
+	From         string // the address from which the request came
+	Err          error  // nil if the node has joined
 }
 
 // by returns what the node has shown to join, for the log and the record.
 func (j joinRequest) by() string {
 	if j.proven {
-		return "cluster-secret"
+		return bySecret
 	}
 	return j.ID
 }
@@ -82,6 +98,8 @@ type Admission struct {
 	CACert  []byte   `json:"caCert"`  // in PEM
 	CAKey   []byte   `json:"caKey"`   // in PEM; secret
 	Members []Member `json:"members"` // including the new node
+
+	Keys NodeKeys `json:"keys,omitzero"` // older versions send none
 }
 
 // join makes a node a member, or forwards its request to the leader.
@@ -90,11 +108,15 @@ func (h *handler) join(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	admission, asked, err := h.admission(ctx, w, r)
 	via := identityOf(r).server // the node that forwarded the request, if any
+	if err != nil && !h.refusedJoins.open(time.Now()) {
+		return h.toldTo(via, err)
+	}
+	if via == "" {
+		h.cfg.Audit(ctx, JoinRecord{asked.Member.Name, asked.Member.Server, asked.by(), r.RemoteAddr, err})
+	}
 	if err != nil {
-		if h.refused.open(time.Now()) {
-			h.cfg.Log.WarnContext(ctx, "join rejected", "server", asked.Member.Server, "token", asked.by(),
-				"remote", r.RemoteAddr, "via", via, "err", err)
-		}
+		h.cfg.Log.WarnContext(ctx, "join rejected", "server", asked.Member.Server, "token", asked.by(),
+			"remote", r.RemoteAddr, "via", via, "err", err)
 		return h.toldTo(via, err)
 	}
 	h.cfg.Log.InfoContext(ctx, "node joined", "server", asked.Member.Server, "address", asked.Member.Address,
@@ -116,11 +138,11 @@ func (h *handler) admission(
 	if err := json.Unmarshal(body, &asked); err != nil {
 		return a, joinRequest{}, fmt.Errorf("%w: %w", ErrRequest, err)
 	}
-	if asked.proven, err = h.proven(w, r); err == nil {
+	if asked.proven, asked.sum, err = h.proven(w, r); err == nil {
 		err = asked.check()
 	}
 	if err != nil {
-		return a, joinRequest{}, err // unverified values do not belong in the log
+		return a, joinRequest{proven: asked.proven}, err // unverified values do not belong in the log
 	}
 	select {
 	case h.joining <- struct{}{}:
@@ -137,44 +159,64 @@ func (h *handler) admission(
 	case r.Header.Get(headerHop) != "":
 		err = fmt.Errorf("%w: the leader has changed; try again", ErrLoop)
 	default:
-		a, err = h.cfg.Client.join(ctx, leader, body, asked.proven, r.RemoteAddr)
+		a, err = h.cfg.Client.join(ctx, leader, body, asked, r.RemoteAddr)
 	}
 	return a, asked, err
 }
 
 // proven reports whether the joining node knows the cluster secret. The node proves that to the node that it asks,
 // which then informs the leader. Without a proof it needs a token.
-func (h *handler) proven(w http.ResponseWriter, r *http.Request) (bool, error) {
+func (h *handler) proven(w http.ResponseWriter, r *http.Request) (proven bool, sum string, err error) {
 	switch proof := r.Header.Get(headerProof); {
 	case proof == "":
-		return false, nil
+		return false, "", nil
 	case identityOf(r).server != "":
-		return proof == proofSeen, nil // a member has checked the proof
+		return proof == proofSeen, r.Header.Get(headerSum), nil // a member has checked the proof
 	}
-	return true, h.prove(w, r)
+	secret, err := h.prove(w, r)
+	return true, secret.Sum(), err
+}
+
+// checkCredential returns an error unless the token or the secret of a request admits a node now.
+func (h *handler) checkCredential(ctx context.Context, asked joinRequest) error {
+	if !asked.proven {
+		invitation, err := h.cfg.Join.Invitation(ctx, asked.ID)
+		if err != nil {
+			return fmt.Errorf("read invitation: %w", err)
+		}
+		if err := invitation.Check(asked.Secret, h.cfg.Now()); err != nil {
+			return err
+		}
+	}
+	if h.cfg.MayJoin == nil {
+		return nil
+	}
+	return h.cfg.MayJoin(ctx, asked.sum)
 }
 
 // addMember makes a node a member. It registers the node first, so that all members know it before it takes part in
 // raft. If a step fails, the node can simply ask again.
 func (h *handler) addMember(ctx context.Context, asked joinRequest, origin string) (a Admission, err error) {
-	if !asked.proven {
-		invitation, err := h.cfg.Join.Invitation(ctx, asked.ID)
-		if err != nil {
-			return a, fmt.Errorf("read invitation: %w", err)
-		}
-		if err := invitation.Check(asked.Secret, h.cfg.Now()); err != nil {
-			return a, err
-		}
+	if err := h.checkCredential(ctx, asked); err != nil {
+		return a, err
 	}
 	m := asked.Member
 	if h.cfg.TryApplicant != nil { // after the token, so that strangers cannot make this node connect anywhere
 		if m.Address, err = h.cfg.TryApplicant(ctx, m, origin); err != nil {
 			return a, err
 		}
+		if err := h.checkCredential(ctx, asked); err != nil { // the node may have delayed its answer
+			return a, err
+		}
 	}
 	a.Cluster = h.cfg.Join.ClusterID()
 	if a.ID, err = h.cfg.Join.Register(ctx, m, "join/"+asked.by()); err != nil {
 		return a, fmt.Errorf("register %s: %w", m.Server, err)
+	}
+	if h.cfg.RecordKey != nil && m.Key != "" {
+		if a.Keys, err = h.cfg.RecordKey(ctx, m.Server, m.Key); err != nil {
+			return a, fmt.Errorf("record the key of %s: %w", m.Server, err)
+		}
 	}
 	if err = h.cfg.Join.AddNonvoter(ctx, Node{m.Server, m.Address}); err != nil {
 		return a, fmt.Errorf("add %s: %w", m.Server, err)
@@ -203,7 +245,7 @@ func (j joinRequest) check() error {
 	case m.Capacity < 0:
 		return fmt.Errorf("%w: capacity %d is negative", ErrRequest, m.Capacity)
 	}
-	for _, s := range []string{m.Server, m.Name, m.Zone, m.Address, m.Version} {
+	for _, s := range []string{m.Server, m.Name, m.Zone, m.Address, m.Version, m.Key} {
 		if err := CheckText(s); err != nil {
 			return fmt.Errorf("%w: %w", ErrRequest, err)
 		}
@@ -232,15 +274,16 @@ func (h *handler) toldTo(member string, err error) error {
 }
 
 // join forwards a request to join to the leader.
-func (c *Client) join(ctx context.Context, leader Node, body []byte, proven bool, remote string) (Admission, error) {
+func (c *Client) join(ctx context.Context, leader Node, body []byte, j joinRequest, remote string) (Admission, error) {
 	req, err := request(ctx, http.MethodPost, leader, pathJoin, body)
 	if err != nil {
 		return Admission{}, err
 	}
 	req.Header.Set(headerHop, "1")
 	req.Header.Set(headerRemote, remote)
-	if proven {
+	if j.proven {
 		req.Header.Set(headerProof, proofSeen)
+		req.Header.Set(headerSum, j.sum)
 	}
 	_, b, err := c.ask(req, leader, admissionMax)
 	if err != nil {

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"skerry.dev/skerry/appliance/api/problem"
@@ -47,6 +48,7 @@ const (
 	headerRemote = "Skerry-Remote" // the address of the client
 	headerProto  = "Skerry-Proto"  // http or https, as the client uses it
 	headerProof  = "Skerry-Proof"  // proves that the sender knows the cluster secret
+	headerSum    = "Skerry-Sum"    // the Secret.Sum of a forwarded request to join
 )
 
 // These are limits. If no byte moves for stallMax, the connection is closed.
@@ -118,6 +120,10 @@ type Status struct {
 	// UnreachableLeader is the server ID of its leader, if it cannot connect to that node.
 	UnreachableLeader string `json:"unreachableLeader,omitempty"`
 
+	// Keys are the node keys in force on it, and OwnKey is its own public key. Older versions send neither.
+	Keys   NodeKeys `json:"keys,omitzero"`
+	OwnKey string   `json:"ownKey,omitempty"`
+
 	Kubernetes bool        `json:"kubernetes,omitempty"` // whether it is connected to a Kubernetes cluster
 	InUse      InUseStatus `json:"inUse,omitzero"`       // only set on the leader
 
@@ -126,6 +132,19 @@ type Status struct {
 
 	Excess  Excess    `json:"crowd,omitzero"`   // what must be evicted from its disk
 	Evicted Evictions `json:"evicted,omitzero"` // only set on the leader
+}
+
+// NodeKeys are the public keys of all members. The map must not be changed.
+type NodeKeys struct {
+	Keys     map[string]string `json:"keys,omitempty"`     // by server ID
+	Required bool              `json:"required,omitempty"` // the CA no longer identifies nodes
+	Trust    string            `json:"trust,omitempty"`    // a checksum of the state of the CA rotations
+	Index    uint64            `json:"index,omitempty"`    // the other fields are at least as new as this log index
+}
+
+// Same reports whether k and other differ at most in their indexes.
+func (k NodeKeys) Same(other NodeKeys) bool {
+	return k.Required == other.Required && k.Trust == other.Trust && maps.Equal(k.Keys, other.Keys)
 }
 
 // A Total is the checksum of all metadata at a log index.

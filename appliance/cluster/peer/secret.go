@@ -83,27 +83,45 @@ func (s Secret) proven(says string, binding []byte, h http.Header) Secret {
 // A bound connection has a binding that only its two ends know.
 type bound interface{ Binding() ([]byte, error) }
 
-// prove returns an error if the sender does not prove that it knows the secret. Otherwise it adds this node's own
-// proof.
-func (h *handler) prove(w http.ResponseWriter, r *http.Request) error {
-	if h.cfg.Secret == "" {
-		return fmt.Errorf("%w: set cluster-secret on this node", ErrSecretNone)
+// Sum returns the hash by which a revoked secret is recorded. It ignores the marks of an editor.
+func (s Secret) Sum() string {
+	forms := s.forms()
+	sum := sha256.Sum256([]byte("skerry revoked secret\x00" + forms[len(forms)-1]))
+	return hex.EncodeToString(sum[:])
+}
+
+// prove returns the secret if the sender proves that it knows it, and adds this node's own proof. The secret is read
+// again before it admits a node, and if it does not fit, because the operator may have replaced it.
+func (h *handler) prove(w http.ResponseWriter, r *http.Request) (Secret, error) {
+	if h.cfg.Secret() == "" {
+		return "", fmt.Errorf("%w: set cluster-secret on this node", ErrSecretNone)
 	}
 	c := identityOf(r).conn
 	if c == nil {
-		return fmt.Errorf("%w: the connection has no binding", ErrRequest)
+		return "", fmt.Errorf("%w: the connection has no binding", ErrRequest)
 	}
 	binding, err := c.Binding()
 	if err != nil {
-		return err
+		return "", err
 	}
-	shared := h.cfg.Secret.proven(proofAsks, binding, r.Header)
+	shared := h.cfg.Secret().proven(proofAsks, binding, r.Header)
+	admits := shared != "" && r.URL.Path == pathJoin
+	if h.cfg.RereadSecret != nil && (admits || shared == "" && h.rereads.open(time.Now())) {
+		if err := h.cfg.RereadSecret(r.Context()); err != nil && admits {
+			return "", err
+		}
+		shared = h.cfg.Secret().proven(proofAsks, binding, r.Header)
+	}
 	if shared == "" {
+		err := fmt.Errorf("%w: this node has another one", ErrSecretWrong)
 		if h.secrets.open(time.Now()) {
 			h.cfg.Log.WarnContext(r.Context(), "node rejected: it has another cluster secret", "remote", r.RemoteAddr)
+			if r.URL.Path != pathJoin { // which has its own record; a node that fails here never gets so far
+				h.cfg.Audit(r.Context(), JoinRecord{By: bySecret, From: r.RemoteAddr, Err: err})
+			}
 		}
-		return fmt.Errorf("%w: this node has another one", ErrSecretWrong)
+		return "", err
 	}
 	w.Header().Set(headerProof, shared.proof(proofAnswers, binding))
-	return nil
+	return shared, nil
 }

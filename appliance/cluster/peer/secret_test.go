@@ -22,7 +22,7 @@ import (
 // knowing gives a node a secret, and something to say.
 func knowing(secret peer.Secret) func(*peer.Config) {
 	return func(c *peer.Config) {
-		c.Secret = secret
+		c.Secret = func() peer.Secret { return secret }
 		c.Hello = func(context.Context) (peer.Hello, error) {
 			return peer.Hello{Server: "a.disk1", Name: "a", Expect: 3, Sees: []string{"a.disk1"}}, nil
 		}

@@ -26,6 +26,8 @@ const (
 	AdminPassword   = "admin-password"   // the password of the account that the first start creates
 	Member          = "member"           // the cluster that the node joined; absent if the node founded it
 	Members         = "members"          // the other nodes, for a repair of the metadata
+	NodeKey         = "node.key"         // the private keys of this node; backups must not have them
+	NodeKeys        = "node-keys"        // the public keys of all nodes, for the time before the metadata is open
 	Corrupt         = "corrupt"          // marks metadata that waits for its repair
 	Repaired        = "repaired"         // the last repair of the metadata
 	Salvaging       = "salvaging"        // marks a salvage that has not finished
