@@ -142,7 +142,12 @@ func (s *Store) decidePrune(ctx context.Context, p Prune, name RepoName, report 
 	if p.DryRun && !p.At.IsZero() {
 		now = p.At
 	}
-	return view.decide(p, inUse, s.Clock().Before(now, p.KeepYoungerThan)), nil
+	clock := s.Clock()
+	// After a burst of commands, the last change is a few milliseconds ahead of the clock; see [DB.Restamp].
+	if p.KeepYoungerThan == 0 && clock.Last.After(now) {
+		now = clock.Last
+	}
+	return view.decide(p, inUse, clock.Before(now, p.KeepYoungerThan)), nil
 }
 
 func (d decision) addTo(report *PruneReport) {

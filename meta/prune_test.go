@@ -88,6 +88,21 @@ func TestPruneKeepsTheNewestRevisionsOfATag(t *testing.T) {
 	}
 }
 
+func TestPruneWithoutAnAgeTakesChangesThatAreAheadOfTheClock(t *testing.T) {
+	w := newWorld(t)
+	all := w.revisions(5)
+	w.pass(-time.Hour)
+	rules := retention()
+	if kept := w.prune(rules); len(kept.Manifests) != 0 {
+		t.Errorf("with an age, pruned %+v", kept)
+	}
+	rules.KeepYoungerThan = 0
+	want := slices.Sorted(slices.Values(all[:3]))
+	if got := digests(w.prune(rules).Manifests); !slices.Equal(got, want) {
+		t.Errorf("without an age, pruned %v, want %v", got, want)
+	}
+}
+
 func TestPruneKeepsWhatIsYoungOrInUse(t *testing.T) {
 	w := newWorld(t)
 	all := w.revisions(4)
