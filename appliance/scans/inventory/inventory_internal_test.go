@@ -69,7 +69,8 @@ func TestOrdinaryEntriesCostOnlyTheirHashes(t *testing.T) {
 	var all []scantest.File
 	for i := range n {
 		name := fmt.Sprintf("opt/app-root/src/node_modules/icons-%d/dist/esm/Icon%d", i%2, i) // not sorted
-		all = append(all, scantest.File{Name: name, Mode: 0o775}, scantest.File{Name: name + "a", HardLink: name, Mode: 0o775},
+		all = append(all, scantest.File{Name: name, Mode: 0o775},
+			scantest.File{Name: name + "a", HardLink: name, Mode: 0o775},
 			scantest.File{Name: name + "b", Symlink: "c"}, scantest.Text(path.Dir(name)+"/.wh."+fmt.Sprint(i), ""),
 			scantest.Text(name+"d/package.json", `{"type":"module"}`))
 		classes[2*i], classes[2*i+1] = fmt.Sprint("a/b", i), fmt.Sprint("a/c", i)

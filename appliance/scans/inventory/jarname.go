@@ -89,19 +89,21 @@ func guess(file jarName, m manifest) Package {
 	if partOf(file.artifact, p.Name) { // the manifest names the product, and not this jar
 		p.Name = file.artifact
 	}
-	if aliases := aliasesOf(p.Name, file, m); len(aliases) > 0 {
+	if aliases := aliasesOf(p, file, m); len(aliases) > 0 {
 		p.Source, p.Clues.Aliases = aliases[0], strings.Join(aliases, " ")
 	}
 	return p
 }
 
 // aliasesOf returns the further names of a jar, the most likely first.
-func aliasesOf(name string, file jarName, m manifest) []string {
-	candidates := []string{withoutGroup(file.artifact), file.artifact, m.artifact()}
+func aliasesOf(p Package, file jarName, m manifest) []string {
+	candidates := []string{
+		withoutGroup(file.artifact), file.artifact, m.artifact(), withoutMajor(file.artifact, p.Version),
+	}
 	if file.version == "" {
 		candidates = append(candidates, m.withProduct(file.artifact))
 	}
-	names := []string{name}
+	names := []string{p.Name}
 	for _, alias := range append(candidates, m.derivedNames()...) {
 		same := func(other string) bool { return scan.Fold(other) == scan.Fold(alias) }
 		if alias != "" && !slices.ContainsFunc(names, same) && !partOf(file.artifact, alias) {
@@ -116,6 +118,17 @@ func aliasesOf(name string, file jarName, m manifest) []string {
 func partOf(artifact, product string) bool {
 	rest, is := strings.CutPrefix(strings.ToLower(artifact), strings.ToLower(product)+"-")
 	return is && rest != "" && unicode.IsLetter(rune(rest[0]))
+}
+
+// withoutMajor removes the major version from the first word of a name, or returns "". Packagers add it, as in
+// tomcat10-jdbc.
+func withoutMajor(artifact, version string) string {
+	major, _, _ := strings.Cut(version, ".")
+	first, _, _ := strings.Cut(artifact, "-")
+	if name, numbered := strings.CutSuffix(first, major); numbered && len(name) > 2 {
+		return name + artifact[len(first):]
+	}
+	return ""
 }
 
 // withoutGroup returns the name that users search for. Quarkus and sbt put the group before it, as in

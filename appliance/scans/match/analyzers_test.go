@@ -108,7 +108,9 @@ func TestAnSBOMInAnImageAddsWhatNoOtherFileHas(t *testing.T) {
 	repeats := []string{spring, "pkg:npm/lodash@4.17.20", "pkg:deb/debian/tar@1", "pkg:gem/rack@2.2.3"}
 	c.add("repeats", "Covered lodash<4.17.21 rack<2.2.4 spring-beans<5.3.18", debian,
 		files{lodash, scantest.Spring4Shell(t), spdx("a.spdx.json", repeats...), spdx("b.spdx.json", repeats...)})
-	c.add("a package of a system", "Incomplete NoReader bash?", debian, files{spdx("a.spdx.json", "pkg:deb/debian/bash@5")})
+	c.add("of a system", "Incomplete NoReader bash?", debian, files{spdx("a.spdx.json", "pkg:deb/debian/bash@5")})
+	c.add("a source package", "Covered libssl3<3.5.2-r0", scantest.Alpine("3.23"),
+		files{spdx("a.spdx.json", "pkg:apk/alpine/openssl@3.5.1-r0")})
 	c.add("only licences", "Covered", debian, files{text("LICENSE.spdx", "SPDXVersion: SPDX-2.3\n")})
 	c.add("of a wheel", "Covered", debian, files{spdx("a-1.dist-info/sboms/a.spdx.json", spring)})
 	c.add("corrupt", "Covered a.cdx.json?", debian, files{text("a.cdx.json", "{")})

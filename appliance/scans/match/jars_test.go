@@ -48,6 +48,8 @@ func TestAJarIsIdentifiedByItsManifestAndItsClasses(t *testing.T) {
 			"signed", junit + "\n" + strings.Repeat("Name: a\nDigest: b\n\n", 250_000), "org/junit",
 			"junit 4.13.2 junit:junit",
 		},
+		{"poi4-4.0.1", "", "org/apache/poi", "poi4 4.0.1 org.apache.poi:poi"},
+		{"poi2-4.0.1", "", "org/apache/poi", "poi2 4.0.1"},
 		{"junit-4.13.2", junit, "org/junit", "junit 4.13.2 junit:junit"},
 		{"junit-4.13.2", "", "", "junit 4.13.2 junit:junit"},
 		{"groovy-5.0.0", "", "groovy/lang org/codehaus/groovy", "groovy 5.0.0"},

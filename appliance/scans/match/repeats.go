@@ -25,6 +25,9 @@ func withoutRepeats(files []*inventory.File) []*inventory.File {
 		kept = append(kept, f)
 		for _, p := range f.Packages {
 			seen[identityOf(f.Kind, p)] = true
+			if f.Kind.System() { // an SBOM can also list source packages
+				seen[identity{kind: f.Kind, name: p.Source}] = true
+			}
 		}
 	}
 	for _, f := range sboms {
