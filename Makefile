@@ -93,6 +93,10 @@ STORES   = $$(packaging/tools/install test/storage/servers):$$(packaging/tools/n
 NODE     = node=nodejs npm=npm skopeo=skopeo
 # What writes a Java database for Trivy, and a package to scan.
 SCANS    = sqlite3=sqlite3 /usr/share/doc/python3-yaml=python3-yaml
+# Real jars. They are only unpacked, so no Java is installed.
+JARS     = ant groovy junit4 libapache-poi-java libbcprov-java libderby-java libdom4j-java libh2-java libhsqldb-java \
+           liblog4j1.2-java liblog4j2-java liblucene8-java libpostgresql-jdbc-java libspring-beans-java libspring-core-java \
+           libtomcat10-embed-java libtomcat10-java libxalan2-java libxerces2-java
 BROWSER  = chromium=chromium
 # Programs that read files, and machines that boot from them.
 READERS  = curl=curl wget=wget dnf=dnf createrepo_c=createrepo-c rpmbuild=rpm
@@ -346,7 +350,8 @@ load-distribution: build ## the test of bundle load --registry with Debian's Dis
 
 scans: build ## the findings of vulnerability scans beside those of Trivy, on the same database
 	@packaging/tools/packages $(SCANS)
-	more=$(MORE) && PATH="$$more:$$PATH" $(TAGGED),scans -v -timeout 20m ./test/scans
+	more=$(MORE) && jars=$$(for p in $(JARS); do packaging/tools/unpack $$p || exit; done) && \
+	JARS="$$jars" PATH="$$more:$$PATH" $(TAGGED),scans -v -timeout 20m ./test/scans
 
 bad-deltas: build ## 1,000 damaged and hostile deltas from mock senders; make clients sends one of each kind
 	$(TAGGED),clients -v -run AfterABadDelta -timeout 1h ./test/clients -args -bad-deltas 1000

@@ -44,7 +44,7 @@ func (s *site) advise(r trivyResult) {
 	const open, closed = "CVE-2098-0001", "CVE-2098-0002"
 	languages := map[string]string{
 		"gobinary": "go", "rustbinary": "cargo", "node-pkg": "npm", "python-pkg": "pip", "gemspec": "rubygems",
-		"jar": "maven",
+		"jar": "maven", "cargo": "cargo", "bitnami": "bitnami",
 	}
 	releases := map[string]string{
 		"debian": "debian 13", "alpine": "alpine 3.23", "sles": "SUSE Linux Enterprise 15.7",
@@ -105,7 +105,10 @@ func realImages(t *testing.T) map[string][]files {
 		"python":   {tree(t, trivy+"fanal/analyzer/language/python/packaging/testdata", "opt")},
 		"node":     {tree(t, trivy+"fanal/analyzer/language/nodejs", "opt")},
 		"ruby":     {tree(t, parsers+"ruby/gemspec/testdata", "gems/specifications")},
-		"java":     {tree(t, parsers+"java/jar/testdata/maven.war", "app.war")},
+		"cargo":    {tree(t, parsers+"rust/cargo/testdata/cargo_v3.lock", "src/Cargo.lock")},
+		"bitnami": {tree(t, trivy+"fanal/analyzer/sbom/testdata/elasticsearch.spdx.json",
+			"opt/bitnami/elasticsearch/.spdx-elasticsearch.spdx")},
+		"java": {tree(t, parsers+"java/jar/testdata/maven.war", "app.war")},
 	}
 	databases := moduleDir(t, "github.com/knqyf263/go-rpmdb@v0.1.1") + "/pkg/testdata/"
 	rhel := scantest.Release("rhel", "9.4")

@@ -131,7 +131,7 @@ type report struct {
 	Images   struct{ Covered, Incomplete, Pending int }
 	Items    []struct {
 		Platforms []struct {
-			Findings []struct{ ID, Package, Version, FixedIn, Severity, Status string }
+			Findings []struct{ ID, Package, Version, FixedIn, Severity, Status, Path, Assumed string }
 		}
 	}
 }
