@@ -1,6 +1,7 @@
 package appliance_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"net/http"
 	"strings"
@@ -99,6 +100,52 @@ func TestASplitDirectoryIsWholeOrSaysSo(t *testing.T) {
 	for _, want := range []string{`href="` + at + `a/1"`, `href="` + at + `b"`, "not here"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the console lacks %s", want)
+		}
+	}
+}
+
+func TestAPartNeverPassesForItsDirectory(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	n.publish("os")
+	index := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex, ArtifactType: "a/b"}
+	index.SchemaVersion = 2
+	for _, name := range []string{"a", "b"} {
+		entry := n.putFiles("os/test", "first", name, name)
+		entry.Annotations = map[string]string{fileset.FirstName: name}
+		index.Manifests = append(index.Manifests, entry)
+	}
+	n.putBlob("os/prod", []byte("{}"))
+	n.putBlob("os/prod", []byte("a"))
+	unmarked := []byte(n.want(http.StatusOK, http.MethodGet, "/v2/os/test/manifests/"+index.Manifests[0].Digest.String(),
+		"", nil))
+	n.want(http.StatusCreated, http.MethodPut, "/v2/os/prod/manifests/whole", manifestType, unmarked)
+	payload, err := json.Marshal(index)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.want(http.StatusCreated, http.MethodPut, "/v2/os/test/manifests/1", index.MediaType, payload)
+	n.askFile(200, "/files/os/test:1/") // as version 1.2.0 has split it
+	var scoped struct{ Token string }
+	issued := n.want(http.StatusOK, http.MethodGet, "/token?scope=repository:os/prod:pull,push&service="+
+		strings.TrimPrefix(n.url, "http://"), "", nil)
+	if err := json.Unmarshal([]byte(issued), &scoped); err != nil {
+		t.Fatal(err)
+	}
+	n.sees(http.StatusForbidden, scoped.Token, http.MethodPut, "/v2/os/prod/manifests/1", unmarked)
+
+	marked := bytes.Replace(unmarked, []byte(`"`+ocispec.AnnotationCreated), []byte(`"`+fileset.PartMark+`":"true","a`), 1)
+	for _, part := range [][]byte{unmarked, marked} {
+		d := digest.FromBytes(part)
+		n.want(http.StatusForbidden, http.MethodPut, "/v2/os/prod/manifests/1", manifestType, part)
+		n.want(http.StatusCreated, http.MethodPut, "/v2/os/prod/manifests/"+d.String(), manifestType, part)
+		n.want(http.StatusCreated, http.MethodPut, "/v2/os/prod/manifests/digest-sha256-"+d.Encoded(), manifestType, part)
+	}
+	at := "/files/os/prod@" + digest.FromBytes(marked).String() + "/"
+	n.askFile(200, at+"a")
+	for _, name := range []string{"", "b", "dir/"} {
+		if said := n.askFile(503, at+name).body; !strings.Contains(said, "only one part") {
+			t.Errorf("%q: %s", name, said)
 		}
 	}
 }

@@ -137,7 +137,9 @@ func (a registryAuth) challenge(r *http.Request, err error, access []registry.Ac
 	if advice == "" {
 		advice = fmt.Sprintf("authentication required: run docker login %s, or podman login %[1]s", a.authority.Host(r))
 	}
-	return &registry.ChallengeError{Challenge: a.authority.Challenge(r, err, needs...), Advice: advice}
+	return &registry.ChallengeError{
+		Challenge: a.authority.Challenge(r, err, needs...), Advice: advice, OnlyScope: errors.Is(err, auth.ErrScope),
+	}
 }
 
 // authAction returns the action of package auth for an action of the registry.

@@ -161,3 +161,61 @@ func TestDownloadUnpacksDirectoriesOfORAS(t *testing.T) {
 	_, err = r.download(t, "", t.TempDir())
 	wantError(t, err, "outside of its directory")
 }
+
+// splitTag returns a registry whose tag has several parts. Its last file is z/1.
+func splitTag(t *testing.T) *registry {
+	t.Helper()
+	titles := []string{"a"}
+	for i := range 450 {
+		titles = append(titles, fmt.Sprint("b/", i, "/", strings.Repeat("<", 200), "/", strings.Repeat("<", 200)))
+	}
+	r := newRegistry().tag(titles...)
+	_, err := r.upload(t, false, directory(t, "z/1=1"))
+	must(t, err)
+	return r
+}
+
+func TestAPartAloneIsNoDirectory(t *testing.T) {
+	r := splitTag(t)
+	r.manifest = r.blobs[fileset.PartsOf(manifest.Stored(r.manifest))[0].Digest]
+	for _, name := range []string{"", "b", "z/1"} {
+		_, err := r.download(t, name, t.TempDir())
+		wantError(t, err, "only one part")
+	}
+	_, err := r.download(t, "a", t.TempDir())
+	must(t, err)
+	_, err = r.upload(t, false, directory(t, "x=1"))
+	wantError(t, err, "only one part")
+	_, err = r.upload(t, true, directory(t, "x=1"))
+	must(t, err)
+	_, err = r.download(t, "", t.TempDir())
+	must(t, err)
+}
+
+func TestOldPartsGetTheirMarksWithTheNextChange(t *testing.T) {
+	r := splitTag(t)
+	index := string(r.manifest)
+	for _, p := range fileset.PartsOf(manifest.Stored(r.manifest)) {
+		old := r.add(strings.Replace(string(r.blobs[p.Digest]), fileset.PartMark, "other", 1))
+		index = strings.Replace(index, p.Digest.String(), old.Digest.String(), 1)
+	}
+	index = strings.ReplaceAll(index, fileset.PartMark, "other")
+	r.manifest = []byte(index)
+	_, err := r.download(t, "z", t.TempDir())
+	must(t, err)
+	if _, err := r.upload(t, false, directory(t, "z/1=1")); err != nil || string(r.manifest) != index {
+		t.Errorf("the same file has changed the tag (%v)", err)
+	}
+	_, err = r.upload(t, false, directory(t, "z/2=2"))
+	must(t, err)
+	layers := 0
+	for _, p := range fileset.PartsOf(manifest.Stored(r.manifest)) {
+		layers += len(manifest.Stored(r.blobs[p.Digest]).Layers)
+		if !fileset.IsPart(manifest.Skim(r.blobs[p.Digest])) {
+			t.Errorf("part %s has no mark", p.Digest)
+		}
+	}
+	if layers != 453 {
+		t.Errorf("the parts have %d files", layers)
+	}
+}

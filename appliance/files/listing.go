@@ -37,6 +37,9 @@ func (d Downloader) list(ctx context.Context, at fileset.Address) (listing, erro
 	}
 	l.Digest = top.Digest
 	queue := l.add(payload)
+	if _, oneFile := l.files.Find(at.Name); !oneFile && fileset.IsPart(manifest.Skim(payload)) {
+		return l, fmt.Errorf("%s: %w", at.Image(), fileset.ErrOnlyPart)
+	}
 	for i := 0; i < len(queue); i++ {
 		if i == fileset.PartsMax {
 			l.Skipped = append(l.Skipped, Skip{at.Repository + "@" + queue[i].digest.String(), fileset.ErrTooManyParts.Error()})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -37,19 +38,15 @@ func (m merger) merge(ctx context.Context, files fileset.Set) (r revision, err e
 	if err != nil {
 		return r, err
 	}
-	var layers []fileLayer
-	concerned := distribute(parts, files)
-	for i := range parts {
-		more, is := concerned[i]
-		if !is && !m.Replace {
-			continue
-		}
-		before, err := m.read(ctx, parts[i])
-		if err != nil {
-			return r, err
-		}
-		parts[i] = newPart(withFiles(before, more, m.Replace))
-		layers = append(layers, parts[i].layers...)
+	delete(head.Annotations, fileset.PartMark) // of a part that is replaced
+	old := slices.ContainsFunc(parts, func(p part) bool { return p.old })
+	layers, changed, err := m.addFiles(ctx, parts, files)
+	if err != nil {
+		return r, err
+	}
+	if old && !changed { // the marks alone must not change a tag, which may be signed or immutable
+		r.top = payload
+		return r, nil
 	}
 	if err := checkDirectories(layers); err != nil {
 		return r, err
@@ -62,11 +59,36 @@ func (m merger) merge(ctx context.Context, files fileset.Set) (r revision, err e
 		r.top = encodeWith(head, layers)
 		return r, nil
 	}
+	if err := m.markOld(ctx, parts); err != nil {
+		return r, err
+	}
 	if r.parts, err = m.balance(ctx, parts); err != nil {
 		return r, err
 	}
 	r.top = encodeIndex(head, r.parts)
 	return r, nil
+}
+
+// addFiles replaces the parts that the files concern, and returns their layers.
+func (m merger) addFiles(
+	ctx context.Context, parts []part, files fileset.Set,
+) (layers []fileLayer, changed bool, err error) {
+	same := func(a, b fileLayer) bool { return a.name == b.name && a.Digest == b.Digest && a.bytes == b.bytes }
+	concerned := distribute(parts, files)
+	for i := range parts {
+		more, is := concerned[i]
+		if !is && !m.Replace {
+			continue
+		}
+		before, err := m.read(ctx, parts[i])
+		if err != nil {
+			return nil, false, err
+		}
+		parts[i] = newPart(withFiles(before, more, m.Replace))
+		changed = changed || before == nil || !slices.EqualFunc(before, parts[i].layers, same)
+		layers = append(layers, parts[i].layers...)
+	}
+	return layers, changed, nil
 }
 
 // open returns the fields and the parts of the manifest of the tag. payload is nil for a new tag.
@@ -75,10 +97,16 @@ func (m merger) open(payload []byte) (head ocispec.Manifest, parts []part, err e
 	if payload == nil {
 		return head, []part{{}}, nil
 	}
-	if manifest.Skim(payload).IsIndex() {
+	skimmed := manifest.Skim(payload)
+	if fileset.IsPart(skimmed) && !m.Replace {
+		return head, nil, fmt.Errorf("%s:%s: %w; or upload all files with --replace", m.Repository, m.Tag,
+			fileset.ErrOnlyPart)
+	}
+	if skimmed.IsIndex() {
 		index := manifest.Stored(payload)
 		for i, p := range fileset.PartsOf(index) {
-			parts = append(parts, part{Part: p, bytes: int(index.Manifests[i].Size)})
+			entry := index.Manifests[i]
+			parts = append(parts, part{Part: p, bytes: int(entry.Size), old: entry.Annotations[fileset.PartMark] == ""})
 		}
 		if parts != nil {
 			head.ArtifactType = cmp.Or(index.ArtifactType, artifactType)

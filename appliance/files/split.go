@@ -27,6 +27,7 @@ type part struct {
 	bytes   int
 	layers  []fileLayer
 	payload []byte
+	old     bool // it was stored without [fileset.PartMark]
 }
 
 func newPart(sorted []fileLayer) part {
@@ -43,6 +44,21 @@ func sizeOf(parts []part) (bytes int) {
 		bytes += p.bytes
 	}
 	return bytes
+}
+
+// markOld reads the parts that lack their mark, so that encodeIndex encodes them again.
+func (m merger) markOld(ctx context.Context, parts []part) error {
+	for i, p := range parts {
+		if !p.old {
+			continue
+		}
+		layers, err := m.read(ctx, p)
+		if err != nil {
+			return err
+		}
+		parts[i] = newPart(layers)
+	}
+	return nil
 }
 
 // balance drops empty parts, and cuts those that have grown to twice the usual size. If there are too many parts then,
@@ -97,8 +113,9 @@ func encodeIndex(head ocispec.Manifest, parts []part) []byte {
 	}
 	each := newArtifact()
 	each.ArtifactType = index.ArtifactType
+	each.Annotations = map[string]string{fileset.PartMark: "true"}
 	if created := head.Annotations[ocispec.AnnotationCreated]; created != "" { // the time of the layers of ORAS
-		each.Annotations = map[string]string{ocispec.AnnotationCreated: created}
+		each.Annotations[ocispec.AnnotationCreated] = created
 	}
 	for i := range parts {
 		p := &parts[i]
@@ -108,7 +125,7 @@ func encodeIndex(head ocispec.Manifest, parts []part) []byte {
 		}
 		index.Manifests = append(index.Manifests, ocispec.Descriptor{
 			MediaType: each.MediaType, Digest: p.Digest, Size: int64(p.bytes),
-			Annotations: map[string]string{fileset.FirstName: p.First},
+			Annotations: map[string]string{fileset.FirstName: p.First, fileset.PartMark: "true"},
 		})
 	}
 	return encode(index)

@@ -6,6 +6,8 @@ import "net/http"
 type ChallengeError struct {
 	Challenge string
 	Advice    string // the message for the client; may be empty
+	// OnlyScope is true if the caller has the permission, but its token was issued for other repositories or actions.
+	OnlyScope bool
 }
 
 // Error implements error. The text does not have the challenge.

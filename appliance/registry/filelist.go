@@ -45,6 +45,9 @@ func program(r *http.Request) string {
 
 // getDirectory serves the index page of a directory, or its list.
 func (h *front) getDirectory(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
+	if err := h.checkWhole(q); err != nil {
+		return err
+	}
 	w.Header().Set("Vary", "Accept, Referer, User-Agent")
 	followsLink := fromWget(r) && r.Referer() != "" // a list would overwrite the index page that Wget has saved
 	if (wantsPage(r) || followsLink) && !copiesTrees(r) && !r.URL.Query().Has("list") {

@@ -26,12 +26,13 @@ type content struct {
 	files   fileset.Table
 	entries []digest.Digest // of an index; at most one more than are searched
 	parts   fileset.Parts   // the same entries, if the index is a split directory
+	isPart  bool            // the manifest is one part of a split directory
 	bytes   int             // in memory
 }
 
 func newContent(payload []byte) *content {
 	skimmed := manifest.Skim(payload)
-	in := &content{files: fileset.NewTable(skimmed)}
+	in := &content{files: fileset.NewTable(skimmed), isPart: fileset.IsPart(skimmed)}
 	if skimmed.IsIndex() {
 		m := manifest.Stored(payload)
 		in.parts = fileset.PartsOf(m)

@@ -151,6 +151,9 @@ func (h *front) putManifest(w http.ResponseWriter, r *http.Request, t target) er
 
 // checkTags returns an error if a push must not set its tags. Otherwise it returns the condition of the push.
 func (h *front) checkTags(w http.ResponseWriter, r *http.Request, repo meta.RepoName, p push) (*digest.Digest, error) {
+	if err := h.checkPartTags(r, p); err != nil {
+		return nil, err
+	}
 	if h.mayTag != nil && len(p.tags) > 0 {
 		if err := h.mayTag(r, repo, p.tags, p.digest, p.payload); err != nil {
 			return nil, err

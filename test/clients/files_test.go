@@ -279,3 +279,21 @@ func TestManyClientsReadPiecesOfAFile(t *testing.T) {
 	}
 	clients.Wait()
 }
+
+func TestSkopeoCopiesAllOfALargeDirectoryOrNothing(t *testing.T) {
+	t.Parallel()
+	b := newBox(t)
+	b.skopeoLogin()
+	const files = 1200 // enough for several parts with such names
+	for i := range files {
+		b.write(fmt.Sprint("many/", strings.Repeat(strings.Repeat("d", 240)+"/", 3), i), "1")
+	}
+	b.skerry("upload", "test/many:1", b.path("many"))
+	from, to := "docker://"+b.ref("test/many:1"), "docker://"+b.ref("prod/many:1")
+	if said := b.refuse("skopeo", "copy", "-q", from, to); !strings.Contains(said, "skopeo copy --all") {
+		t.Errorf("without --all: %s", said)
+	}
+	b.run("skopeo", "copy", "-q", "--all", from, to)
+	b.skerry("download", "prod/many:1", b.path("got"))
+	b.run("diff", "-r", "many", "got")
+}

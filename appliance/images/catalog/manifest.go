@@ -121,6 +121,9 @@ func (c *Catalog) add(
 	if !manifest.IsImageConfig(config.MediaType) {
 		o.kind = cmp.Or(o.kind, cut(cmp.Or(m.ArtifactType, in.ArtifactType, config.MediaType)))
 		config.Digest = ""
+		if depth == nestedMax && in.Annotations[fileset.PartMark] == "true" {
+			o.label = "Part of a directory"
+		}
 		if o.label == "" {
 			o.label = c.kindOf(ctx, repo, ocispec.Descriptor{
 				Digest: m.Digest, ArtifactType: o.kind, Annotations: in.Annotations,

@@ -1,6 +1,7 @@
 package fileset
 
 import (
+	"errors"
 	"fmt"
 	"sort"
 
@@ -11,6 +12,17 @@ import (
 
 // FirstName is the annotation with the lowest name of a part, on the entry of the part in its index.
 const FirstName = "dev.skerry.files.first"
+
+// PartMark is the annotation with the value "true" in the manifest of a part, and on its entry in the index. Some
+// clients copy only one entry of an index, and the copy would otherwise look like a complete directory.
+const PartMark = "dev.skerry.files.part"
+
+// ErrOnlyPart is returned if a result needs the complete directory, but the manifest is only one of its parts.
+var ErrOnlyPart = errors.New("the manifest is only one part of a large directory, so files are missing; " +
+	"copy the original tag with all its manifests, for example with skopeo copy --all or skerry copy")
+
+// IsPart reports whether a manifest says that it is a part. Parts of version 1.2.0 do not.
+func IsPart(m manifest.Skimmed) bool { return !m.IsIndex() && m.Annotations().Get(PartMark) == "true" }
 
 // ManifestBytesMax limits all manifests of a split directory together. Copies and bundles take up to 64 MiB, with the
 // signatures.
