@@ -7,6 +7,8 @@ import (
 	"io"
 
 	"filippo.io/age"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // An Identity is a private key.
@@ -19,12 +21,13 @@ type Identity struct {
 
 // ParseIdentities parses a file of age-keygen, which may have several keys.
 func ParseIdentities(text []byte) (all []Identity, err error) {
+	text = unindented(text)
 	if bytes.HasPrefix(text, []byte("age-encryption.org/")) || bytes.HasPrefix(text, []byte("-----BEGIN AGE ")) {
 		return nil, errors.New("the file is encrypted: pipe the output of age -d FILE into --identity -")
 	}
 	feature.Run(func() {
 		var keys []age.Identity
-		keys, err = age.ParseIdentities(bytes.NewReader(bytes.TrimSpace(text)))
+		keys, err = age.ParseIdentities(bytes.NewReader(text))
 		for _, key := range keys {
 			all = append(all, Identity{recipientOf(key), key})
 		}
@@ -34,6 +37,17 @@ func ParseIdentities(text []byte) (all []Identity, err error) {
 			"with a line that starts with AGE-SECRET-KEY-")
 	}
 	return all, nil
+}
+
+// unindented removes the spaces around each line, and empty lines. A key is indented if it was copied out of YAML or
+// out of a web page.
+func unindented(text []byte) (trimmed []byte) {
+	for line := range bytes.Lines(text) {
+		if line := plain.Trim(string(line)); line != "" {
+			trimmed = append(trimmed, line+"\n"...)
+		}
+	}
+	return trimmed
 }
 
 func recipientOf(key age.Identity) string {

@@ -48,3 +48,14 @@ func TestUnusableRecipientsAreRejectedAndNotQuoted(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIndentedIdentityIsAccepted(t *testing.T) {
+	key := must(age.GenerateX25519Identity()) //nolint:staticcheck // as age-keygen makes it
+	for _, indent := range []string{"", "    ", "\t", "\u00a0"} {
+		text := indent + "# created: today\r\n" + indent + "\n" + indent + key.String() + " \n"
+		all, err := encryption.ParseIdentities([]byte(text + text))
+		if err != nil || len(all) != 2 || all[1].Recipient != key.Recipient().String() {
+			t.Errorf("%q: %d keys, %v", indent, len(all), err)
+		}
+	}
+}
