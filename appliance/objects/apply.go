@@ -190,7 +190,8 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 		return applied, err
 	}
 	applied.Document = shown
-	applied.Warnings, err = o.warnings(d, old.Doc, shown, dryRun)
+	warnings, err := o.warnings(d, old.Doc, shown, dryRun)
+	applied.Warnings = append(d.EmptyLimits(), warnings...)
 	return applied, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
@@ -104,8 +105,8 @@ func (o operator) withReferences(ctx context.Context, applied api.Applied, d res
 	if applied.Document, err = o.Object(ctx, d.Kind.Name, d.Name); err != nil { // the status depends on the copies
 		return applied, err
 	}
-	applied.Warnings, err = resource.Warnings(applied.Document)
-	applied.Warnings = append(applied.Warnings, warnings...)
+	ofStatus, err := resource.Warnings(applied.Document)
+	applied.Warnings = slices.Concat(d.EmptyLimits(), ofStatus, warnings)
 	return applied, err
 }
 

@@ -22,7 +22,7 @@ const explainBytesMax = 128 << 10
 var (
 	parserLine = lazy.Regexp(`^yaml: (?:line (\d+): )?`)
 	// indicator finds a value that begins with an indicator of YAML, and is not what the indicator stands for.
-	indicator = lazy.Regexp(`(?:: |- |\[|, ) *(\[[0-9A-Fa-f:.]*(?:%\w+)?\]:|[*@%` + "`" + `])`)
+	indicator = lazy.Regexp(`(?:: |- |\[|, ) *(\[[0-9A-Fa-f:.]*(?:%\w+)?\]:|>[= ]*v?\d|[*@%` + "`" + `])`)
 )
 
 // ExplainYAML returns the place and the cause of err, which the parser has returned for text. The parser itself often

@@ -1,6 +1,7 @@
 package plain
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 
 var (
 	leadingZero = lazy.Regexp(`^[-+]?0[0-7_]+$`)
+	shortRange  = lazy.Regexp(`(?m)>[1-9][ \t]*(#.*)?\r?$`)
 	thousands   = lazy.Regexp(`^[1-9]\d{0,2}\.000$`)
 )
 
@@ -22,7 +24,21 @@ var (
 func CheckTyped(text []byte) error { return new(Tally).Typed(text) }
 
 // Typed is [CheckTyped] for one more text.
-func (t *Tally) Typed(text []byte) error { return explained(text, t.yaml(text, misread)) }
+func (t *Tally) Typed(text []byte) error {
+	ranges := linesWithRanges(text)
+	return explained(text, t.yaml(text, func(n *yaml.Node) error { return misread(n, ranges) }))
+}
+
+// linesWithRanges returns the numbers of the lines that end with a range of versions such as >4. For YAML, that is the
+// header of a block of text.
+func linesWithRanges(text []byte) map[int]bool {
+	found, line, from := map[int]bool{}, 1, 0
+	for _, at := range shortRange().FindAllIndex(text, EntriesMax) {
+		line += bytes.Count(text[from:at[0]], []byte("\n"))
+		found[line], from = true, at[0]
+	}
+	return found
+}
 
 // Explained is [Tally.YAML], but returns a [*Typo] if text is not YAML.
 func (t *Tally) Explained(text []byte) error { return explained(text, t.YAML(text)) }
@@ -34,8 +50,12 @@ func explained(text []byte, err error) error {
 	return ExplainYAML(text, err)
 }
 
-// misread returns a [*Typo] for the first node in n that does not mean what it seems to.
-func misread(n *yaml.Node) error {
+// misread returns a [*Typo] for the first node in n that does not mean what it seems to. ranges is the result
+// of [linesWithRanges].
+func misread(n *yaml.Node, ranges map[int]bool) error {
+	if n.Style == yaml.FoldedStyle && n.Value == "" && ranges[n.Line] {
+		return &Typo{n.Line, n.Column, special('>')}
+	}
 	if n.Kind == yaml.ScalarNode && n.Style == 0 {
 		if typo := Stray(n.Value).In(n); typo != nil {
 			return typo
@@ -45,7 +65,7 @@ func misread(n *yaml.Node) error {
 		return &Typo{n.Line, n.Column, cause}
 	}
 	for _, inner := range n.Content {
-		if err := misread(inner); err != nil {
+		if err := misread(inner, ranges); err != nil {
 			return err
 		}
 	}
@@ -84,7 +104,7 @@ func misleading(n *yaml.Node) string {
 
 // special returns the message for a value that begins with one of YAML's indicators.
 func special(c byte) string {
-	example := map[byte]string{'[': `, as in "[::]:5000"`, '*': `, as in "*.example.com"`}[c]
+	example := map[byte]string{'[': `, as in "[::]:5000"`, '*': `, as in "*.example.com"`, '>': `, as in ">=4"`}[c]
 	return fmt.Sprintf("%c has a special meaning at the beginning of a value; put the value in straight quotes%s",
 		c, example)
 }

@@ -28,6 +28,10 @@ func TestTypedYAMLNamesPlaceAndCause(t *testing.T) {
 		{"a: 1\nb: [*.example.com]\n", `line 2, column 5: * has a special meaning`},
 		{"```yaml\na: 1\n```\n", "line 1, column 1: the ``` of Markdown"},
 		{"a: !secret\n", `line 1, column 4: ! has a special meaning`},
+		{"a: 1\nsemver: >=4\nb: 2\n", `line 2, column 9: > has a special meaning`},
+		{"a: 1\nsemver: >= v4.1 <5\n", `line 2, column 9: > has a special meaning`},
+		{"a: {semver: >4}\n", `line 1, column 13: > has a special meaning`},
+		{"a: 1\r\nsemver: >4 # valid, but empty\r\nb: 2\r\n", `line 2, column 9: > has a special meaning`},
 		{"a: 010\n", "line 1, column 4: YAML reads a number with a leading zero as octal"},
 		{"a: 1.000\n", "line 1, column 4: YAML reads the point as a decimal point"},
 		{"a: \"\u00a0\"\nb:\n  c: 1\n  d: 2\n e: 3\nf: 4\n", "line 5: not YAML: did not find expected key"},
@@ -42,6 +46,7 @@ func TestTypedYAMLMayHaveProse(t *testing.T) {
 	for _, text := range []string{
 		"a: écrivez à l’équipe\u00a0! Ask for “more”\n", "a: \"“b”\u00a0\"\n", "a: |\n  \u00a0“b”\n\n  \tc\n", "# \u00a0“\n",
 		"a: [0, 007, '010', 1.5, 0.000]\n", "a: one\n\n  two three\n", "{\"a\":\t\"“\"}", "a: !!str 1\n",
+		"a: >-\nb: >2\n   text\nc: '>4'\n",
 	} {
 		if err := plain.CheckTyped([]byte(text)); err != nil {
 			t.Errorf("%q: %v", text, err)

@@ -11,7 +11,8 @@
 //  1. Write a file with the name of the kind, the Go type of its objects, and a function that returns its [Kind]. The
 //     Kind has the short names, and a form with the fields, the validation and the references to Secrets and
 //     ConfigMaps. SwaggerDoc methods of the types have the text for skerry explain.
-//  2. Add that function to the table in kind.go.
+//  2. Add that function to the table in kind.go. If the kind has fields that limit something, list them in
+//     emptylimits.go.
 //  3. Run go test ./kube/resource -run Reference -update, which adds the fields to the manual.
 //
 // Then the commands apply, get, delete and explain, the completion, the control API and the archives of diagnose know

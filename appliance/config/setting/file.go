@@ -132,6 +132,9 @@ func (f file) entry(key, value *yaml.Node) {
 	case err == nil:
 		f.origins[s.Key] = f.at(key)
 		f.doubts[s.Key] = doubt
+		if len(words) == 0 && s.IfEmpty != "" {
+			f.empty[s.Key] = fmt.Sprintf("%s: %s is empty, so %s", f.at(key).Where, s.Key, s.IfEmpty)
+		}
 	case doubt != nil:
 		f.mistakes = append(f.mistakes, *doubt)
 	default:

@@ -21,7 +21,7 @@ type Sources struct {
 type Resolved struct {
 	Origins map[string]Origin // has an entry for every key
 	// Warnings names the unknown variables that begin with SKERRY_. They are probably typos, but they are not errors,
-	// because they may be meant for another program.
+	// because they may be meant for another program. It also names the limits that are empty in the file.
 	Warnings []string
 	// Doubts has the values that were set letter by letter, although their author probably meant something else. The
 	// caller must refuse them or warn about them.
@@ -32,6 +32,7 @@ type Resolved struct {
 type resolving struct {
 	origins  map[string]Origin
 	doubts   map[string]*Mistake // about the value that is set; nil if there is none
+	empty    map[string]string   // the warning for each limit that is empty in the file
 	mistakes Mistakes
 }
 
@@ -43,7 +44,7 @@ func (r *resolving) mistake(at Origin, key, text string) {
 // is of type [Mistakes], and also lists the mistakes in overridden sources. Valid values are set even if Resolve
 // returns an error.
 func (t Table) Resolve(src Sources) (Resolved, error) {
-	r := &resolving{origins: map[string]Origin{}, doubts: map[string]*Mistake{}}
+	r := &resolving{origins: map[string]Origin{}, doubts: map[string]*Mistake{}, empty: map[string]string{}}
 	for _, s := range t {
 		r.origins[s.Key] = Origin{Where: "default"}
 	}
@@ -66,6 +67,9 @@ func (t Table) Resolve(src Sources) (Resolved, error) {
 	for _, s := range t {
 		if doubt := r.doubts[s.Key]; doubt != nil {
 			resolved.Doubts = append(resolved.Doubts, *doubt)
+		}
+		if warning := r.empty[s.Key]; warning != "" && r.origins[s.Key].Source == File {
+			resolved.Warnings = append(resolved.Warnings, warning)
 		}
 	}
 	if len(r.mistakes) > 0 {

@@ -14,6 +14,8 @@ type Setting struct {
 	Meaning string
 	// Default describes the default in words, if the node determines it only at startup.
 	Default string
+	// IfEmpty is the effect of an empty list, if the setting is a limit. Such a list in the file gets a warning.
+	IfEmpty string
 	// Live is true if a reload applies a change. Otherwise a change needs a restart.
 	Live bool
 	// Rare hides the setting from the help text. The manual still lists it.

@@ -187,6 +187,7 @@ func contentSettings(c *config.Config) setting.Table {
 		},
 		{
 			Key: "maintenance-windows", Value: setting.List(&c.MaintenanceWindows), Default: "always", Live: true,
+			IfEmpty: "maintenance starts at any time",
 			Meaning: "start scheduled garbage collections and scrubs only in this `WINDOW` of the day, in UTC: 22:00-06:00, " +
 				"or with days, Sat Sun 06:00-22:00; if a disk is full, garbage is collected at any time (repeatable)",
 		},

@@ -12,6 +12,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/naming"
@@ -190,7 +191,7 @@ func (u *planned) countDownloads(ctx context.Context, p *plan, tell func(api.Imp
 
 // planned returns what a request asks about: the given images and objects, or without any the stored Upstream objects.
 func (im *Importer) planned(ctx context.Context, q api.MirrorPlanRequest) (all []*planned, err error) {
-	given, err := readUpstreams(q.Upstreams)
+	given, err := readUpstreams(ctx, q.Upstreams)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
@@ -246,7 +247,7 @@ func (im *Importer) plannedMirrors(u resource.Upstream) *planned {
 }
 
 // readUpstreams parses Upstream objects that need not be stored. It ignores objects of other kinds.
-func readUpstreams(docs []string) (all []resource.Upstream, err error) {
+func readUpstreams(ctx context.Context, docs []string) (all []resource.Upstream, err error) {
 	for _, doc := range docs {
 		if o, err := resource.Identify([]byte(doc)); err != nil {
 			return nil, err
@@ -256,6 +257,9 @@ func readUpstreams(docs []string) (all []resource.Upstream, err error) {
 		d, err := resource.Decode([]byte(doc))
 		if err != nil {
 			return nil, err
+		}
+		for _, note := range d.EmptyLimits() {
+			outcome.Warn(ctx, "upstream/"+d.Name+": "+note)
 		}
 		clean, _, err := d.Revise(nil, resource.Stamp{})
 		if err != nil {
