@@ -63,6 +63,9 @@ type Readiness struct {
 	Notes    []string `json:"notes"`
 	// Places has REPOSITORY@DIGEST for each image and release that is here, if the request has Locate.
 	Places map[string]string `json:"places,omitempty"`
+	// Charts has REPOSITORY@DIGEST of the Helm charts that are here, by their names in the request's Images. The answer
+	// does not cover the images of these charts.
+	Charts map[string][]string `json:"charts,omitempty"`
 }
 
 // A ReadyCluster describes the Kubernetes cluster. Version, Channel and Upstream are only known for OpenShift.
@@ -128,10 +131,24 @@ func (r *Readiness) Add(part string, needed, here int) {
 	p.Missing = p.Missing + needed - here
 }
 
+// AddCharts records the charts that a name stands for. places may be empty.
+func (r *Readiness) AddCharts(name string, places []string) {
+	if len(places) == 0 {
+		return
+	}
+	if r.Charts == nil {
+		r.Charts = map[string][]string{}
+	}
+	r.Charts[name] = places
+}
+
 // join adds the answer for more images.
 func (r *Readiness) join(more Readiness) {
 	r.Ready = r.Ready && more.Ready
 	r.Missing = append(r.Missing, more.Missing...)
+	for name, places := range more.Charts {
+		r.AddCharts(name, places)
+	}
 	for _, p := range more.Parts {
 		r.Add(p.Name, p.Needed, p.Here)
 	}

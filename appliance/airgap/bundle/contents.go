@@ -3,8 +3,6 @@ package bundle
 import (
 	"slices"
 
-	"github.com/opencontainers/go-digest"
-
 	"skerry.dev/skerry/appliance/oci/manifest"
 )
 
@@ -13,6 +11,7 @@ type Contents struct {
 	Remarked    []string // the names of images with a remark, each followed by its remark
 	Tagged      []string // the other names with a tag
 	Pinned      []string // the other images, as repository@digest
+	BareCharts  []string // the Helm charts without a remark; they were named as images, so their images were not read
 	Attachments int      // signatures and other referrers
 }
 
@@ -22,8 +21,14 @@ func (x *Index) Contents(dir string) (c Contents) {
 	for _, r := range x.Repositories {
 		for _, m := range r.Manifests {
 			names := m.names(r.Name)
+			payload, _ := b.Document(m.Digest) // an unreadable manifest is listed as an image
+			stored := manifest.Stored(payload)
+			if stored.IsChart() && m.Remark == "" {
+				c.BareCharts = append(c.BareCharts, names...)
+			}
+			subject := arriving{Manifest: m, references: referencesOf(stored)}.about()
 			switch {
-			case b.subject(m) != "" && !slices.ContainsFunc(m.Tags, func(tag string) bool { return !isAttached(tag) }):
+			case subject != "" && !slices.ContainsFunc(m.Tags, func(tag string) bool { return !isAttached(tag) }):
 				c.Attachments++
 			case m.Remark != "":
 				for _, name := range names {
@@ -37,10 +42,4 @@ func (x *Index) Contents(dir string) (c Contents) {
 		}
 	}
 	return c
-}
-
-// subject returns the manifest to which m is attached, or "".
-func (b *Bundle) subject(m Manifest) digest.Digest {
-	payload, _ := b.Document(m.Digest) // an unreadable manifest is listed as an image
-	return arriving{Manifest: m, references: referencesOf(manifest.Stored(payload))}.about()
 }

@@ -29,6 +29,8 @@ type Wanted struct {
 	Catalogs []Catalog
 	// Records has the record to attach to an image, by its name in Images or Made.
 	Records map[string]olm.Record
+	// Remarks has the [Made.Remark] of an image, by its name in Images. The name must have a digest.
+	Remarks map[string]string
 	// Files are written beside the bundle, by their names.
 	Files map[string][]byte
 	// Summary is for [Creator.Planned].
@@ -58,6 +60,14 @@ func (w *Wanted) Record(image string, r olm.Record) {
 	w.Records[image] = r
 }
 
+// Remark sets the remark of an image.
+func (w *Wanted) Remark(image, text string) {
+	if w.Remarks == nil {
+		w.Remarks = map[string]string{}
+	}
+	w.Remarks[image] = text
+}
+
 // reference parses the name of a listed image, and adds the options of the list.
 func (w Wanted) reference(image string) (r reference, err error) {
 	if r, err = parseReference(image); err != nil {
@@ -65,6 +75,7 @@ func (w Wanted) reference(image string) (r reference, err error) {
 	}
 	r.platforms = w.Platforms[image]
 	r.blocked = w.Blocked
+	r.remark = w.Remarks[image]
 	r.policies = w.Policies[image]
 	if w.Hub && r.from == "" && !strings.HasPrefix(image, "/") {
 		there, err := parseReference(naming.Hub + "/" + image)

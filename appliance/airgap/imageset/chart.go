@@ -95,6 +95,11 @@ func (c chartWanted) addImages(ctx context.Context, s *Set, q chart.Request) (no
 	for _, note := range slices.Concat(m.notes, m.unusedPaths(), unrendered(r.Annotations, m.images)) {
 		s.note("chart %s: %s", c.Name, note)
 	}
+	s.rendered = append(s.rendered, r.Name)
+	for _, inner := range m.allCharts() { // a download must not lead to further downloads
+		inner.by, inner.obstacle = "chart "+c.Name+": "+inner.by, inChart
+		s.left = append(s.left, inner)
+	}
 	if len(m.images) == 0 {
 		s.note("chart %s: helm template shows no image with these values", c.Name)
 	}
@@ -104,6 +109,9 @@ func (c chartWanted) addImages(ctx context.Context, s *Set, q chart.Request) (no
 // Mark returns the text by which an interrupted bundle recognizes the file that was parsed from text. The mark is saved
 // beside the bundle, so it has no credentials of chart repositories.
 func (f *File) Mark(text []byte) (string, error) {
+	if len(f.charts) > 0 {
+		return digest.FromBytes(urlCredentials().ReplaceAll(text, nil)).String(), nil
+	}
 	if f.openshift == nil || len(f.openshift.Mirror.Helm.Repositories) == 0 {
 		return string(text), nil
 	}

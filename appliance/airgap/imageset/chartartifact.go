@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/Masterminds/semver/v3"
 	"github.com/opencontainers/go-digest"
 	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -20,7 +21,6 @@ import (
 
 // The media types of helm push.
 const (
-	chartConfigType     = "application/vnd.cncf.helm.config.v1+json"
 	chartContentType    = "application/vnd.cncf.helm.chart.content.v1.tar+gzip"
 	chartProvenanceType = "application/vnd.cncf.helm.chart.provenance.v1.prov"
 )
@@ -30,6 +30,15 @@ func chartPlace(name string) string { return "charts/" + strings.ToLower(name) }
 
 // chartTag returns the tag of a version. As in Helm, an underscore stands for a plus.
 func chartTag(version string) string { return strings.ReplaceAll(version, "+", "_") }
+
+// chartRemark describes a chart in the summary of a bundle. In a classic repository, Helm finds v1.2.3 also as 1.2.3,
+// in a range, and as the newest version. In a registry, it finds such a chart only by its exact tag.
+func chartRemark(version string) string {
+	if _, err := semver.StrictNewVersion(strings.TrimPrefix(version, "v")); err == nil && version[0] == 'v' {
+		return "a Helm chart; helm needs --version " + version + ", with the v"
+	}
+	return "a Helm chart"
+}
 
 // chartImage returns the name of a chart in a bundle, or the reason why the chart cannot travel.
 func chartImage(p chart.Package) (string, error) {
@@ -62,14 +71,14 @@ func (s *Set) addChart(p chart.Package, provenance []byte) error {
 		}
 		return fmt.Errorf("two different charts would become %s: remove one, or change its version", image[1:])
 	}
-	made := bundle.Made{Image: image, Remark: "a Helm chart"}
+	made := bundle.Made{Image: image, Remark: chartRemark(p.Version)}
 	blob := func(mediaType string, content []byte) ocispec.Descriptor {
 		made.Blobs = append(made.Blobs, content)
 		return ocispec.Descriptor{MediaType: mediaType, Digest: digest.FromBytes(content), Size: int64(len(content))}
 	}
 	m := ocispec.Manifest{
 		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
-		Config: blob(chartConfigType, p.Metadata), Layers: []ocispec.Descriptor{blob(chartContentType, p.Archive)},
+		Config: blob(manifest.ChartConfigType, p.Metadata), Layers: []ocispec.Descriptor{blob(chartContentType, p.Archive)},
 		Annotations: map[string]string{ocispec.AnnotationTitle: p.Name, ocispec.AnnotationVersion: p.Version},
 	}
 	if len(provenance) > 0 {

@@ -1,32 +1,30 @@
 package imageset
 
 import (
-	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
-	"github.com/opencontainers/go-digest"
 	"sigs.k8s.io/yaml"
 
 	"skerry.dev/skerry/appliance/airgap/imageset/chart"
 	"skerry.dev/skerry/appliance/plain"
-	"skerry.dev/skerry/appliance/remote"
 )
 
-// Limits of the files in a classic repository.
-const chartIndexBytesMax, provenanceBytesMax = 64 << 20, 1 << 20
+// Limits of the files in a classic repository. The first is that of Helm.
+const chartIndexBytesMax, provenanceBytesMax = 100 << 20, 1 << 20
 
 // A chartIndex is the index.yaml of a classic repository.
 type chartIndex struct {
-	from *supplier
+	from Updates
 	at   *url.URL // of the repository
+	err  error    // of reading the index
 
 	Entries map[string][]chartEntry `json:"entries"`
 }
@@ -37,9 +35,24 @@ type chartEntry struct {
 	Digest  string   `json:"digest"` // SHA-256; may be empty
 }
 
+// chartIndex returns the index of a repository. It asks each repository once.
+func (s *Set) chartIndex(ctx context.Context, u Updates, at *url.URL) (*chartIndex, error) {
+	x := s.indexes[at.String()]
+	if x == nil {
+		x = &chartIndex{from: u, at: at}
+		x.from.From.Waits = nil // it would show the response, which may repeat the credentials
+		x.err = x.read(ctx)
+		if s.indexes == nil {
+			s.indexes = map[string]*chartIndex{}
+		}
+		s.indexes[at.String()] = x
+	}
+	return x, x.err
+}
+
 func (x *chartIndex) read(ctx context.Context) error {
-	at := x.at.JoinPath("index.yaml")
-	text, err := x.get(ctx, at, chartIndexBytesMax)
+	at := x.resolve(&url.URL{Path: "index.yaml"})
+	text, err := x.get(ctx, request{at: at, limit: chartIndexBytesMax})
 	if err != nil {
 		return err
 	}
@@ -47,39 +60,30 @@ func (x *chartIndex) read(ctx context.Context) error {
 	if err = tally.YAML(text); errors.Is(err, plain.ErrLimit) {
 		return fmt.Errorf("%s: %w; run helm pull, and name the file in mirror.helm.local", redactURL(at), err)
 	}
-	if err != nil || yaml.Unmarshal(text, x) != nil || len(x.Entries) == 0 {
+	if err == nil && json.Unmarshal(text, x) != nil { // the parser for YAML rejects some escapes of JSON
+		err = yaml.Unmarshal(text, x)
+	}
+	if err != nil || len(x.Entries) == 0 {
 		return fmt.Errorf("%s is not an index of charts, or is empty: set url as for helm repo add", redactURL(at))
 	}
 	return nil
 }
 
-// get downloads a file. Its errors do not have the response, which may repeat the credentials.
-func (x *chartIndex) get(ctx context.Context, at *url.URL, limit int) ([]byte, error) {
-	from := *x.from
-	from.From.Waits = nil // it would show the response
-	text, _, err := from.get(ctx, at, "*/*", limit)
-	if answer := new(statusError); errors.As(err, &answer) {
-		return nil, &downloadError{redactURL(at), answer.status}
+// resolve returns the address of a link in the index, as Helm does. Unlike Helm, it keeps the query of the repository
+// from other origins, because the query may be a token.
+func (x *chartIndex) resolve(link *url.URL) *url.URL {
+	base := *x.at
+	base.Path = strings.TrimSuffix(base.Path, "/") + "/"
+	base.RawPath = strings.TrimSuffix(x.at.EscapedPath(), "/") + "/"
+	at := base.ResolveReference(link)
+	switch {
+	case !sameOrigin(x.at, at):
+	case link.IsAbs():
+		at.RawQuery = cmp.Or(link.RawQuery, x.at.RawQuery)
+	default:
+		at.RawQuery = cmp.Or(x.at.RawQuery, link.RawQuery)
 	}
-	if err != nil {
-		return nil, cmp.Or(ctx.Err(), fmt.Errorf("download %s: %s", redactURL(at), remote.Hide(err.Error(), at.RawQuery)))
-	}
-	return text, nil
-}
-
-// A downloadError is a response of a chart repository with another status than 200.
-type downloadError struct {
-	at     *url.URL
-	status int
-}
-
-// Error implements error.
-func (e *downloadError) Error() string {
-	remedy := "check url, or try again later"
-	if e.status == http.StatusUnauthorized || e.status == http.StatusForbidden {
-		remedy = "give credentials in url, as https://USER:PASSWORD@HOST/PATH"
-	}
-	return fmt.Sprintf("%s returned %d %s: %s", e.at, e.status, http.StatusText(e.status), remedy)
+	return at
 }
 
 // addAll adds the newest version of each chart. A chart that fails is left out.
@@ -99,11 +103,12 @@ func (x *chartIndex) add(ctx context.Context, s *Set, c chartWanted) error {
 	if err != nil {
 		return err
 	}
-	at, err := x.locate(entry)
+	link, err := url.Parse(entry.URLs[0])
 	if err != nil {
-		return err
+		return errors.New("the index has an invalid URL for it: name its file in mirror.helm.local")
 	}
-	archive, provenance, err := x.download(ctx, at, entry)
+	at := x.resolve(link)
+	archive, provenance, err := x.download(ctx, s, at, entry)
 	if err != nil {
 		return err
 	}
@@ -131,46 +136,4 @@ func (x *chartIndex) find(c chartWanted) (chartEntry, error) {
 	}
 	version, err := c.choose(slices.Sorted(maps.Keys(entries)))
 	return entries[version], err
-}
-
-// locate returns the URL of an archive. Only the repository's own server gets the credentials.
-func (x *chartIndex) locate(e chartEntry) (*url.URL, error) {
-	at, err := x.at.JoinPath("index.yaml").Parse(e.URLs[0])
-	if err != nil {
-		return nil, errors.New("the index has an invalid URL for it: name its file in mirror.helm.local")
-	}
-	if x.at.Scheme == "https" && at.Scheme == "http" && e.Digest == "" {
-		return nil, fmt.Errorf("%s uses plain HTTP, and the index has no digest for it: check the file, and name it in "+
-			"mirror.helm.local", redactURL(at))
-	}
-	if at.Scheme == x.at.Scheme && at.Host == x.at.Host {
-		at.User = cmp.Or(at.User, x.at.User)
-		at.RawQuery = cmp.Or(at.RawQuery, x.at.RawQuery)
-	}
-	return at, nil
-}
-
-// download returns the archive of a chart, and its provenance file or nil.
-func (x *chartIndex) download(ctx context.Context, at *url.URL, e chartEntry) (archive, provenance []byte, err error) {
-	if at.Scheme == "oci" { // as in Bitnami's index
-		_, archive, err = pullChart(ctx, x.from.Updates, at.Host+at.Path)
-		return archive, nil, err
-	}
-	if archive, err = x.get(ctx, at, chart.ArchiveBytesMax); err != nil {
-		return nil, nil, err
-	}
-	if sum := strings.TrimPrefix(e.Digest, "sha256:"); sum != "" && sum != digest.FromBytes(archive).Encoded() {
-		return nil, nil, fmt.Errorf("%s does not match its digest in index.yaml: try again, or check the file and name "+
-			"it in mirror.helm.local", redactURL(at))
-	}
-	beside := *at
-	beside.Path, beside.RawPath = at.Path+".prov", at.EscapedPath()+".prov"
-	provenance, err = x.get(ctx, &beside, provenanceBytesMax)
-	if failed := new(downloadError); errors.As(err, &failed) && remote.Rejected(&remote.Error{Status: failed.status}) {
-		return archive, nil, nil // object stores return 403 for a missing file
-	}
-	if !bytes.HasPrefix(provenance, []byte("-----BEGIN PGP")) { // some servers have a page for each path
-		provenance = nil
-	}
-	return archive, provenance, err
 }

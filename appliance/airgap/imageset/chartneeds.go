@@ -31,8 +31,9 @@ func (f *File) needCharts(ctx context.Context, s *Set, n *Needs) error {
 		_, err := f.chart.needLocal(ctx, s)
 		return err
 	}
+	n.Problems = s.takeCharts(ctx, f.charts, func(r chartRepository) error { return f.needRepository(ctx, s, n, r) })
 	if f.openshift == nil {
-		return nil
+		return ctx.Err()
 	}
 	for _, c := range f.openshift.Mirror.Helm.Local {
 		image, err := c.needLocal(ctx, s)
@@ -78,12 +79,15 @@ func (f *File) needRepository(ctx context.Context, s *Set, n *Needs, r chartRepo
 	for _, c := range r.Charts {
 		name, err := c.needStored(ctx, s, f.Charts, at)
 		if errors.Is(err, ErrNotHere) {
-			n.Missing = append(n.Missing, api.Missing{Kind: api.MissingImage, Name: name, Reason: api.ReasonAbsent})
+			if !slices.ContainsFunc(n.Missing, func(m api.Missing) bool { return m.Name == name }) {
+				n.Missing = append(n.Missing, api.Missing{Kind: api.MissingImage, Name: name, Reason: api.ReasonAbsent})
+			}
 		} else if err != nil {
 			return fmt.Errorf("chart %s: %w", c.Name, err)
 		}
 		entry := r.withoutCredentials()
 		entry.Charts = []chartWanted{c}
+		name = "/" + strings.TrimPrefix(name, "/")
 		f.chartEntries[name] = f.chartEntries[name].with(helm{Repositories: []chartRepository{entry}})
 	}
 	return nil
@@ -98,32 +102,96 @@ func (c chartWanted) needStored(ctx context.Context, s *Set, store ChartStore, a
 			return "", err
 		}
 	}
-	tags, err := store.Tags(ctx, repository)
-	if err != nil {
-		return "", err
+	reference, archive, err := c.readStored(ctx, store, repository)
+	name = "/" + repository + reference
+	if errors.Is(err, ErrNotHere) && at.Scheme == "oci" {
+		// The address may be that of this registry. The registry decides that when it looks for the name with its host.
+		_, own, _ := strings.Cut(c.inRegistry(at), "/")
+		if reference, found, failed := c.readStored(ctx, store, own); failed == nil {
+			name, archive, err = c.inRegistry(at)+reference, found, nil
+		}
 	}
-	tag, err := c.choose(tags)
-	if errors.Is(err, errNoVersion) {
-		return "/" + repository + ":" + cmp.Or(c.Version, "*"), ErrNotHere
-	} else if err != nil {
-		return "", err
-	}
-	name = "/" + repository + ":" + tag
-	payload, err := store.Tagged(ctx, repository, tag)
-	if payload == nil || err != nil {
-		return name, cmp.Or(err, ErrNotHere)
-	}
-	layer, err := chartLayer(payload)
 	if err != nil {
 		return name, err
-	}
-	archive, err := store.Blob(ctx, repository, layer)
-	if archive == nil || err != nil {
-		return name, cmp.Or(err, ErrNotHere)
 	}
 	s.Add(name, nil)
 	_, err = c.addImages(ctx, s, chart.Request{Archive: archive})
 	return name, err
+}
+
+// readStored returns the archive of the wanted version in a repository, and its reference as :TAG or @DIGEST. It
+// returns a reference even with [ErrNotHere].
+func (c chartWanted) readStored(
+	ctx context.Context, store ChartStore, repository string,
+) (reference string, archive []byte, err error) {
+	if _, pin := c.pin(); pin != "" {
+		archive, err = storedChart(ctx, store, repository, pin)
+		return "@" + pin, archive, err
+	}
+	tags, err := store.Tags(ctx, repository)
+	if err != nil {
+		return "", nil, err
+	}
+	tag, err := c.choose(tags)
+	if errors.Is(err, errNoVersion) || err != nil && len(tags) == 0 { // the version may be a tag such as latest
+		return ":" + cmp.Or(c.Version, "*"), nil, ErrNotHere
+	} else if err != nil {
+		return "", nil, err
+	}
+	archive, err = storedChart(ctx, store, repository, tag)
+	return ":" + tag, archive, err
+}
+
+// storedChart returns the archive of the chart with a tag or a digest, or [ErrNotHere].
+func storedChart(ctx context.Context, store ChartStore, repository, reference string) ([]byte, error) {
+	payload, err := store.Tagged(ctx, repository, reference)
+	if payload == nil || err != nil {
+		return nil, cmp.Or(err, ErrNotHere)
+	}
+	layer, err := chartLayer(payload)
+	if err != nil {
+		return nil, err
+	}
+	archive, err := store.Blob(ctx, repository, layer)
+	if archive == nil || err != nil {
+		return nil, cmp.Or(err, ErrNotHere)
+	}
+	return archive, nil
+}
+
+// NeedListedCharts adds the images of the charts that the file lists as if they were images. found is
+// [api.Readiness.Charts] for n.Images. It reports whether n has more images now.
+func (f *File) NeedListedCharts(ctx context.Context, n *Needs, found map[string][]string) (more bool) {
+	listed := slices.Clone(f.images)
+	if f.openshift != nil {
+		for _, i := range f.openshift.Mirror.AdditionalImages {
+			listed = append(listed, qualifiedName(i.Name))
+		}
+	}
+	s := &Set{}
+	for _, image := range distinct(listed) {
+		for _, place := range found[f.Needed(image, nil).Name] {
+			repository, d, _ := strings.Cut(place, "@")
+			archive, err := storedChart(ctx, f.Charts, repository, d)
+			if err == nil {
+				_, err = chartWanted{Name: image}.addImages(ctx, s, chart.Request{Archive: archive})
+			}
+			if err != nil {
+				n.Problems = append(n.Problems, fmt.Sprintf("the images of the chart %s: %v", image, err))
+			}
+		}
+	}
+	n.Notes = append(n.Notes, s.Notes...)
+	n.Problems = append(n.Problems, s.leftCharts()...)
+	for _, image := range distinct(s.Images) {
+		known := func(i api.NeededImage) bool { return i.Name == image }
+		if !f.blocked.covers(image) && !slices.ContainsFunc(n.Images, known) {
+			needed := f.Needed(image, nil)
+			needed.NeededBy = "a listed chart"
+			n.Images, more = append(n.Images, needed), true
+		}
+	}
+	return more
 }
 
 // chartsFor returns the entries of mirror.helm that bring a chart which [File.Needs] has named.

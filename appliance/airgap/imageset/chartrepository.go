@@ -5,14 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/Masterminds/semver/v3"
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/imageset/chart"
+	"skerry.dev/skerry/appliance/oci/manifest"
 )
 
 // A chartRepository is a classic repository with an index.yaml, or a path in a registry.
@@ -26,8 +29,7 @@ type chartRepository struct {
 func (r chartRepository) address() (*url.URL, error) {
 	at, err := url.Parse(r.URL)
 	switch {
-	case err != nil || at.Host == "" || !slices.Contains([]string{"https", "http", "oci"}, at.Scheme),
-		strings.Contains(at.EscapedPath()+at.RawQuery+at.Fragment, "@"): // a password has ended the host early
+	case err != nil || at.Host == "" || !slices.Contains([]string{"https", "http", "oci"}, at.Scheme), endsEarly(at):
 		return nil, errors.New("url must have the form https://HOST/PATH or oci://HOST/PATH; percent-encode special " +
 			"characters, such as %2F for a slash in a password, and %40 for @")
 	case at.Scheme == "oci" && at.User != nil:
@@ -35,8 +37,19 @@ func (r chartRepository) address() (*url.URL, error) {
 	case at.Scheme == "oci" && len(r.Charts) == 0:
 		return nil, errors.New("a registry has no index of its charts: list them under charts")
 	}
-	at.Path = strings.TrimSuffix(at.Path, "/index.yaml")
+	at.Path, at.RawPath = strings.TrimSuffix(at.Path, "/index.yaml"), strings.TrimSuffix(at.RawPath, "/index.yaml")
 	return at, nil
+}
+
+// endsEarly reports whether a special character in a password may have ended the host of a URL. Then the supposed host
+// is the user, and the real host follows an @.
+func endsEarly(at *url.URL) bool {
+	if !strings.Contains(at.EscapedPath()+at.RawQuery+at.Fragment, "@") {
+		return false
+	}
+	_, noAddress := netip.ParseAddr(at.Hostname())
+	isHost := noAddress == nil || at.Hostname() == "localhost" || at.Port() == "" && strings.Contains(at.Host, ".")
+	return at.User != nil || !isHost
 }
 
 // withoutCredentials returns a copy of r that may be saved.
@@ -57,8 +70,8 @@ func (r chartRepository) resolve(ctx context.Context, s *Set, u Updates) error {
 	}
 	add := func(c chartWanted) error { return c.fromRegistry(ctx, s, u, at) }
 	if at.Scheme != "oci" {
-		index := chartIndex{from: &supplier{Updates: u}, at: at}
-		if err := index.read(ctx); err != nil {
+		index, err := s.chartIndex(ctx, u, at)
+		if err != nil {
 			return err
 		}
 		if len(r.Charts) == 0 {
@@ -81,8 +94,9 @@ func (c chartWanted) inRegistry(at *url.URL) string {
 
 // fromRegistry adds a chart that is already an artifact. It keeps its name, its digest and its signatures.
 func (c chartWanted) fromRegistry(ctx context.Context, s *Set, u Updates, at *url.URL) error {
-	tag := chartTag(c.Version)
-	if _, err := semver.StrictNewVersion(strings.TrimPrefix(c.Version, "v")); err != nil {
+	version, pin := c.pin()
+	tag := chartTag(version)
+	if _, err := semver.StrictNewVersion(strings.TrimPrefix(version, "v")); err != nil && pin == "" {
 		tags, err := u.From.Tags(ctx, c.inRegistry(at))
 		if err != nil {
 			return err
@@ -91,28 +105,50 @@ func (c chartWanted) fromRegistry(ctx context.Context, s *Set, u Updates, at *ur
 			return err
 		}
 	}
-	image := c.inRegistry(at) + ":" + tag
-	d, archive, err := pullChart(ctx, u, image)
+	image := strings.TrimSuffix(c.inRegistry(at)+":"+tag, ":")
+	pulled, err := pullChart(ctx, u, strings.TrimSuffix(image+"@"+pin, "@"))
 	if err != nil {
 		return err
 	}
-	s.Add(image+"@"+d.String(), nil)
-	_, err = c.addImages(ctx, s, chart.Request{Archive: archive})
-	return err
+	image += "@" + pulled.digest.String()
+	s.Add(image, nil)
+	if _, err = c.addImages(ctx, s, chart.Request{Archive: pulled.archive}); err != nil {
+		return err
+	}
+	s.Remark(image, chartRemark(strings.ReplaceAll(tag, "_", "+")))
+	return nil
 }
 
-// pullChart returns the digest and the archive of a chart in a registry.
-func pullChart(ctx context.Context, u Updates, image string) (digest.Digest, []byte, error) {
+// pin splits a version such as 1.2.3@sha256:HEX. Both results may be empty.
+func (c chartWanted) pin() (version, d string) {
+	version, d, _ = strings.Cut(c.Version, "@")
+	return version, d
+}
+
+// A pulledChart is a chart from a registry.
+type pulledChart struct {
+	digest     digest.Digest // of the manifest
+	archive    []byte
+	provenance *ocispec.Descriptor // may be nil
+}
+
+func pullChart(ctx context.Context, u Updates, image string) (p pulledChart, err error) {
 	top, payload, err := u.From.Manifest(ctx, image)
 	if err != nil {
-		return "", nil, err
+		return p, err
 	}
 	layer, err := chartLayer(payload)
 	if err != nil {
-		return "", nil, err
+		return p, err
 	}
-	archive, err := u.From.Blob(ctx, image, layer)
-	return top.Digest, archive, err
+	p.digest = top.Digest
+	for _, l := range manifest.Stored(payload).Layers {
+		if l.MediaType == chartProvenanceType {
+			p.provenance = &l
+		}
+	}
+	p.archive, err = u.From.Blob(ctx, image, layer)
+	return p, err
 }
 
 var errNoVersion = errors.New("no version matches")

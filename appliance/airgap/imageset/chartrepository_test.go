@@ -113,7 +113,8 @@ func TestErrorsOfAChartRepositoryHaveNoCredentials(t *testing.T) {
 		"uses plain HTTP":                   withRepository(chartsURL, "{name: app, version: 0.2.0}"),
 		"has app 1.10.0+a instead":          withRepository(chartsURL, "{name: app, version: 0.3.0}"),
 		"is not an index of charts":         withRepository(chartsURL+"/../page", ""),
-		"give credentials in url":           withRepository("https://"+chartPassword+"@charts.test?k="+chartPassword, ""),
+		"give credentials in url":           withRepository("https://charts.test?k="+chartPassword, ""),
+		"only charts.test gets them":        withRepository("https://"+chartPassword+"@charts.test?k="+chartPassword, ""),
 		"percent-encode":                    withRepository("https://ann:1/"+chartPassword+"@charts.test", ""),
 		"remove the credentials":            withRepository("oci://ann:"+chartPassword+"@charts.test", ""),
 		"charts.test/stable":                []byte(chartsURL),
@@ -133,6 +134,9 @@ func (c loadedChart) Tags(_ context.Context, repository string) ([]string, error
 }
 
 func (c loadedChart) Tagged(context.Context, string, string) ([]byte, error) {
+	if c.Manifests == nil {
+		return nil, nil
+	}
 	return c.Manifests[0], nil
 }
 

@@ -27,10 +27,12 @@ type File struct {
 	Updates   Updates           // the caller sets it; used for channels of OpenShift and chart repositories
 	Catalogs  Extender          // the caller sets it; if nil, catalogs of operators are not filtered
 	Charts    ChartStore        // the caller of Needs sets it
+	Warnings  []string          // about limits that are written without a value
 
 	images    []string
 	lines     bool // the file is plain text with one image on each line
 	notes     []string
+	charts    []namedChart
 	blocked   blocked
 	openshift *configuration // nil for a list
 	chart     *chartWanted   // nil unless the file is a chart
@@ -42,6 +44,10 @@ type File struct {
 type Set struct {
 	bundle.Wanted
 	Notes []string // messages about the parts of the file that a bundle will not cover
+
+	indexes  map[string]*chartIndex // by the URL of the repository
+	rendered []string               // the names of charts
+	left     []namedChart           // with obstacles
 }
 
 // Files reads the files in an image, as [bundle.Registries.Files] does.
@@ -84,7 +90,7 @@ func parse(text []byte) (*File, error) {
 	case isManifests(text):
 		var m manifests
 		err := m.read(text)
-		return &File{images: m.images, notes: m.notes}, err
+		return m.file(), err
 	}
 	if items := bytes.Count(text, []byte("- ")) + bytes.Count(text, []byte(",")); items > ImagesMax+ImagesMax/10 {
 		return nil, errTooMany // fail early, because the parser would take seconds
@@ -93,7 +99,7 @@ func parse(text []byte) (*File, error) {
 	switch {
 	case errors.Is(err, plain.ErrLimit):
 		return nil, err
-	case err != nil && len(lines.images) > 0:
+	case err != nil && len(lines.images)+len(lines.charts) > 0:
 		return nil, strange
 	case err != nil:
 		return nil, err
@@ -121,6 +127,7 @@ func parseDocument(text []byte, strange error) (*File, error) {
 		if err := resource.Read(text, f.openshift); err != nil {
 			return nil, err
 		}
+		f.Warnings = configurationLimits().Empty(text)
 		f.PartSize = f.openshift.ArchiveSize << 30
 		for _, b := range f.openshift.Mirror.BlockedImages {
 			if err := f.blocked.addExpression(b.Name); err != nil {
@@ -148,10 +155,15 @@ func (f *File) list(text []byte) error {
 		}
 		f.Platforms = append(f.Platforms, p)
 	}
-	f.images = l.Images
 	if len(l.Images) > ImagesMax {
 		return errTooMany
 	}
+	for _, name := range l.Images {
+		if !f.addListedChart(name) {
+			f.images = append(f.images, name)
+		}
+	}
+	f.Warnings = resource.LimitEffects{"platforms": allPlatforms, "blocked": noneBlocked}.Empty(text)
 	for _, b := range l.Blocked {
 		if err := f.blocked.addName(b); err != nil {
 			return fmt.Errorf("blocked: %w", err)
@@ -175,6 +187,12 @@ func (f *File) Images(ctx context.Context, files Files) (*Set, error) {
 			return nil, err
 		}
 	}
+	failed := s.takeCharts(ctx, f.charts, func(r chartRepository) error { return r.resolve(ctx, s, f.Updates) })
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	s.Lacking = append(s.Lacking, failed...)
+	s.Notes = append(s.Notes, s.leftCharts()...)
 	for _, entry := range f.blocked.unused(s.Images) {
 		s.note("nothing for %s under blocked, which matches no image of the list", entry)
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -31,7 +32,7 @@ func Open(path string) (*File, error) {
 	if err := filepath.WalkDir(path+string(filepath.Separator), d.visit); err != nil {
 		return nil, err
 	}
-	return &File{images: d.images, notes: d.notes}, nil
+	return d.manifests.file(), nil
 }
 
 func isPacked(path string) bool { return strings.HasSuffix(path, ".tgz") }
@@ -55,19 +56,35 @@ func (d *folder) visit(name string, e fs.DirEntry, err error) error {
 	case hidden && e.IsDir():
 		return fs.SkipDir
 	case e.IsDir() && isChart(name):
-		d.notes = append(d.notes, "the images of the chart in "+name+"; name it in mirror.helm.local of an "+
-			"ImageSetConfiguration")
+		d.leave(filepath.Dir(name), e.Name(), "its values are not known")
 		return fs.SkipDir
-	case hidden, e.IsDir(), !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)):
+	case hidden, e.IsDir():
+		return nil
+	case isPacked(name):
+		d.leave(filepath.Dir(name), e.Name(), "its values are not known")
+		return nil
+	case strings.Contains(name, "helmfile") && strings.HasSuffix(name, ".gotmpl"):
+		d.leave(filepath.Dir(name), "in "+e.Name(), "the file is a template")
+		return nil
+	case !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)):
 		return nil
 	}
-	if err := d.file(name); err != nil {
+	if err := d.readFile(name); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }
 
-func (d *folder) file(name string) error {
+// leave records a chart in a directory as left out.
+func (d *folder) leave(dir, chart, obstacle string) {
+	d.object = dir
+	d.addChart(leftChart(chart, obstacle))
+}
+
+// chartLine matches a line of YAML that names a chart.
+var chartLine = lazy.Regexp(`(?mi)^[ \t-]*(helm)?chart(s|name)?:\s`)
+
+func (d *folder) readFile(name string) error {
 	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() { // a pipe would never end
 		return err
 	}
@@ -81,10 +98,14 @@ func (d *folder) file(name string) error {
 	}
 	switch {
 	case strings.HasPrefix(filepath.Base(name), "kustomization."):
-		return errKustomize
-	case !bytes.Contains(text, []byte("apiVersion")):
+		return kustomizeError(bytes.Contains(text, []byte("helmCharts")))
+	case bytes.Contains(text, []byte("apiVersion")), isManifests(text):
+		d.name = name
+		return d.read(text)
+	case chartLine().Match(text):
+		d.leave(filepath.Dir(name), "in "+filepath.Base(name), "Skerry cannot read that file")
+	default:
 		d.notes = append(d.notes, name+", which has no object of Kubernetes")
-		return nil
 	}
-	return d.read(text)
+	return nil
 }

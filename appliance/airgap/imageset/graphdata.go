@@ -81,7 +81,7 @@ func (u *supplier) loadData(ctx context.Context) (err error) {
 		}
 		at = siblingURL(at, "graph-data")
 		from = redactURL(at).String()
-		u.archive, _, err = u.get(ctx, at, "*/*", payload.GraphDataBytesMax)
+		u.archive, _, err = u.get(ctx, request{at: at, limit: payload.GraphDataBytesMax})
 	case absent == nil && info.IsDir():
 		u.data, err = release.ReadDataDir(os.DirFS(from))
 	case absent == nil || fileName().MatchString(from):

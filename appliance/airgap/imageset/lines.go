@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -61,6 +62,9 @@ func itemsIn(items []resource.Part) (*File, error) {
 
 // addName adds an image, or the source of SOURCE=TARGET.
 func (f *File) addName(name string) error {
+	if f.addListedChart(name) {
+		return nil
+	}
 	source, _, mapped := strings.Cut(name, "=")
 	if mapped && !strings.ContainsAny(source, "/:") {
 		return fmt.Errorf("%.300q: expected the name of one image, or SOURCE=TARGET", name)
@@ -81,4 +85,16 @@ func (f *File) addName(name string) error {
 		return errTooMany
 	}
 	return nil
+}
+
+// addListedChart adds an entry of a list if it is the oci:// address of a chart, and reports whether it is.
+func (f *File) addListedChart(entry string) bool {
+	address := plain.Unquote(entry)
+	if !strings.HasPrefix(address, "oci://") {
+		return false
+	}
+	c := chartAt(address, "", nil)
+	c.by = "the list"
+	f.charts = append(f.charts, c)
+	return true
 }

@@ -29,8 +29,13 @@ type manifests struct {
 	images []string // with their registries
 	notes  []string
 
+	charts  []namedChart // without those of Flux; see allCharts
+	flux    flux
+	aliases map[string]string // the repositories of the helmfile that is being read
+
 	paths  []imagePath
 	tally  plain.Tally
+	name   string // of the file that is being read; may be empty
 	object string // for messages: the kind and the name of the object that is being read
 
 	apiVersion string // of that object
@@ -67,15 +72,21 @@ func (m *manifests) unusedPaths() (notes []string) {
 	return notes
 }
 
-// isManifests reports whether the first object in a file is one of Kubernetes. Other documents may come first, such as
-// the lines Pulled and Digest of Helm.
+// manifestWord matches a word that each file of manifests has.
+var manifestWord = lazy.Regexp(`apiVersion|Zarf|(releases|helm|helmfiles|helmCharts)"?:\s`)
+
+// isManifests reports whether the first object in a file is one of Kubernetes, or of a tool that deploys charts. Other
+// documents may come first, such as the lines Pulled and Digest of Helm.
 func isManifests(text []byte) (is bool) {
-	if !bytes.Contains(text, []byte("apiVersion")) { // a long list of images needs no parser
+	if !manifestWord().Match(text) { // a long list of images needs no parser
 		return false
 	}
 	_ = new(manifests).documents(text, func(doc any) error { // the reader of the file reports errors
 		if list, _ := doc.([]any); len(list) > 0 {
 			doc = list[0]
+		}
+		if is = isToolFile(doc); is {
+			return fs.SkipAll
 		}
 		kind := field(doc, "kind")
 		if kind == "" {
@@ -88,7 +99,15 @@ func isManifests(text []byte) (is bool) {
 }
 
 // read adds the images in a stream of YAML documents or JSON values.
-func (m *manifests) read(text []byte) error { return m.documents(text, m.add) }
+func (m *manifests) read(text []byte) error {
+	m.aliases = map[string]string{}
+	return m.documents(text, m.add)
+}
+
+// file returns the File with all that was read.
+func (m *manifests) file() *File {
+	return &File{images: m.images, notes: m.notes, charts: m.allCharts()}
+}
 
 // documents calls each with the documents in text that have content.
 func (m *manifests) documents(text []byte, each func(doc any) error) error {
@@ -138,30 +157,64 @@ func (m *manifests) add(doc any) error {
 		}
 		return nil
 	}
-	m.object = fmt.Sprintf("%.100s %.300s", cmp.Or(kind, "object"), field(o["metadata"], "name"))
+	m.object = fmt.Sprintf("%.100s %.300s", cmp.Or(kind, m.name, "a document"), field(o["metadata"], "name"))
+	m.object = strings.TrimSpace(m.object)
 	m.apiVersion, m.configMap = field(o, "apiVersion"), kind == "ConfigMap"
 	switch {
 	case kind == "Secret", kind == "CustomResourceDefinition":
 		return nil
 	case kind == "ImageSetConfiguration", kind == "" && o["images"] != nil:
 		return errors.New("a list of images is among the manifests: give it in a file of its own")
-	case strings.HasPrefix(field(o, "apiVersion"), "kustomize.config.k8s.io/"):
-		return errKustomize
-	case kind == "HelmRelease", kind == "HelmChart":
-		m.note("the images of its chart; name the chart in mirror.helm.local of an ImageSetConfiguration")
+	case strings.HasPrefix(m.apiVersion, "kustomize.config.k8s.io/"), o["helmCharts"] != nil:
+		return kustomizeError(o["helmCharts"] != nil)
 	}
+	m.findCharts(o)
 	m.followPaths(o)
 	delete(o, "status")
-	if err := m.walk("", o); err != nil {
+	if err := cmp.Or(m.listedImages(o), m.walk("", o)); err != nil {
 		return fmt.Errorf("%s: %w", m.object, err)
 	}
-	if len(m.images) > ImagesMax {
+	if len(m.images)+len(m.charts)+len(m.flux.releases) > ImagesMax {
 		return errTooMany
 	}
 	return nil
 }
 
-var errKustomize = errors.New("a kustomization can change the images: run kubectl kustomize, and give its output")
+func kustomizeError(hasCharts bool) error {
+	if hasCharts {
+		return errors.New("a kustomization can change the images: run kubectl kustomize --enable-helm, and give its " +
+			"output; to carry its helmCharts themselves, name them in mirror.helm of an ImageSetConfiguration")
+	}
+	return errors.New("a kustomization can change the images: run kubectl kustomize, and give its output")
+}
+
+// listedImages adds and removes the lists of hauler and Zarf. Unlike other fields, they can have nothing but images.
+func (m *manifests) listedImages(o map[string]any) (err error) {
+	holders := items(o, "components")
+	switch {
+	case strings.Contains(m.apiVersion, ".hauler.cattle.io/"):
+		holders = []any{o["spec"]}
+		if kind := field(o, "kind"); kind != "Images" && !strings.HasSuffix(kind, "Charts") {
+			m.note("its content; a bundle takes only the images and charts of hauler")
+		}
+	case !isZarf(o):
+		return nil
+	}
+	registry := field(dig(o, "metadata", "annotations"), "hauler.dev/registry")
+	for _, holder := range holders {
+		for _, entry := range items(holder, "images") {
+			image, _ := entry.(string)
+			if image = cmp.Or(image, field(entry, "name")); registry != "" && !hasRegistry(image) {
+				image = registry + "/" + image
+			}
+			err = cmp.Or(err, m.image(image))
+		}
+		if mapping, is := holder.(map[string]any); is {
+			delete(mapping, "images")
+		}
+	}
+	return err
+}
 
 func (m *manifests) followPaths(o map[string]any) {
 	for i, p := range m.paths {
@@ -218,13 +271,19 @@ func (m *manifests) mapping(key string, v map[string]any) error {
 		m.members(key, v)
 		return nil
 	}
-	image := strings.TrimSpace(field(v, inner))
+	image := field(v, inner)
 	delete(v, inner)
+	return m.image(image)
+}
+
+// image adds the value of a field that can only be an image.
+func (m *manifests) image(image string) error {
+	image = strings.TrimSpace(image)
 	if image == "" || image == "auto" { // a trigger, an operator or Istio fills it in
 		return nil
 	}
 	if _, err := reference.Parse(image); err != nil {
-		if strings.ContainsAny(image, "*?!|") || strings.Contains(image, "$(") || strings.Contains(image, "{{") {
+		if strings.ContainsAny(image, "*?!|") || unfilled().MatchString(image) {
 			m.note(fmt.Sprintf("%.300q is a pattern or has a variable; add the images that it stands for", image))
 			return nil
 		}
@@ -233,6 +292,9 @@ func (m *manifests) mapping(key string, v map[string]any) error {
 	m.images = append(m.images, qualifiedName(image))
 	return nil
 }
+
+// unfilled matches the variables that Kubernetes, a template or Zarf replaces.
+var unfilled = lazy.Regexp(`\$\(|\{\{|###`)
 
 // argument adds the image in an argument such as --sidecar-image=IMAGE, or in the argument after --sidecar-image.
 func (m *manifests) argument(item any, rest []any) {

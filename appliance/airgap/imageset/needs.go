@@ -23,8 +23,14 @@ var ErrNotHere = errors.New("it is not here")
 type Needs struct {
 	Images   []api.NeededImage
 	Releases api.NeededReleases // the registry resolves them, because it has the graph data
-	Missing  []api.Missing      // operators that the catalogs in the registry do not have
+	Missing  []api.Missing      // charts, and operators that the catalogs in the registry do not have
+	Problems []string           // messages about the charts that cannot be checked
 	Notes    []string           // messages about the parts of the file that are not covered
+}
+
+// AsksRegistry reports whether there are images or releases for which the registry must look.
+func (n Needs) AsksRegistry() bool {
+	return len(n.Images)+len(n.Releases.Channels) > 0 || n.Releases.Release != "" || n.Releases.Graph
 }
 
 // Locate returns the wanted release images that the registry has, as REPOSITORY@DIGEST.
@@ -49,6 +55,7 @@ func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, 
 		return n, err
 	}
 	n.Notes = s.Notes
+	n.Problems = append(n.Problems, s.leftCharts()...)
 	seen := map[string]bool{}
 	for _, image := range s.Images {
 		if !seen[image] && !f.blocked.covers(image) {
@@ -61,7 +68,7 @@ func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, 
 	if len(n.Images) > ImagesMax {
 		return n, errTooMany
 	}
-	if r := n.Releases; len(n.Images)+len(n.Missing)+len(r.Channels) == 0 && r.Release == "" && !r.Graph {
+	if len(n.Missing)+len(n.Problems) == 0 && !n.AsksRegistry() {
 		return n, errors.New(strings.Join(append([]string{"it names no images"}, s.Notes...), "\n  left out: "))
 	}
 	return n, nil

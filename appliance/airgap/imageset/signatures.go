@@ -123,7 +123,7 @@ func (u *supplier) download(ctx context.Context, store string, d digest.Digest) 
 	}
 	for n := 1; n <= payload.SignaturesMax && u.storeErr == nil; n++ {
 		file := at.JoinPath(d.Algorithm().String()+"="+d.Encoded(), fmt.Sprint("signature-", n))
-		signature, _, err := u.get(ctx, file, "*/*", payload.SignatureBytesMax)
+		signature, _, err := u.get(ctx, request{at: file, limit: payload.SignatureBytesMax})
 		answer := new(statusError)
 		if errors.As(err, &answer) && (answer.status == http.StatusNotFound ||
 			len(all) > 0 && remote.Rejected(&remote.Error{Status: answer.status})) { // buckets respond with 403

@@ -1,17 +1,12 @@
 package imageset
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/google/uuid"
@@ -20,15 +15,12 @@ import (
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/openshift/release"
-	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
 )
 
 const (
 	// graphBytesMax limits the answer of an update service for one channel.
 	graphBytesMax = 8 << 20
-	// requestTimeout limits one whole request to a service.
-	requestTimeout = 5 * time.Minute
 	// headerSkerry marks the graphs of a Skerry.
 	headerSkerry = "Skerry-Update-Service"
 )
@@ -46,7 +38,9 @@ type Updates struct {
 	Key string
 
 	HTTP *http.Client
-	From bundle.Registries // an update service that is a Skerry is added to From.Mirrors, which must not be nil then
+	// Insecure has the hosts to which a service with TLS may send the client for plain HTTP.
+	Insecure []string
+	From     bundle.Registries // an update service that is a Skerry is added to From.Mirrors, which must not be nil then
 	// Patience is how long a request to a service is repeated after temporary failures. 0 means that it is not repeated.
 	Patience time.Duration
 	// Selected, if not nil, is called for each channel and architecture, before any component is read.
@@ -89,7 +83,7 @@ func (u *supplier) graph(
 	query.Set("arch", architecture)
 	query.Set("id", uuid.NewString())
 	at.RawQuery = query.Encode()
-	text, header, err := u.get(ctx, at, "application/json", graphBytesMax)
+	text, header, err := u.get(ctx, request{at: at, accept: "application/json", limit: graphBytesMax})
 	if err != nil {
 		return nil, fmt.Errorf("update service %s: %w; try again, %s", redactURL(at), err, remedy)
 	}
@@ -133,67 +127,5 @@ func parseService(text string) (*url.URL, error) {
 
 // redactURL returns an address without the parts that may have credentials.
 func redactURL(at *url.URL) *url.URL {
-	return &url.URL{Scheme: at.Scheme, Host: at.Host, Path: at.Path}
-}
-
-// A statusError is an answer of a service with another status than 200.
-type statusError struct {
-	status int
-	text   string
-}
-
-// Error implements error.
-func (e *statusError) Error() string {
-	return fmt.Sprintf("it returned %d %s: %.200q", e.status, http.StatusText(e.status), e.text)
-}
-
-// get returns the answer of a service. It repeats the request after temporary failures.
-func (u *supplier) get(ctx context.Context, at *url.URL, accept string, limit int) ([]byte, http.Header, error) {
-	var retry remote.Retry
-	for {
-		text, header, err := u.getOnce(ctx, at, accept, limit)
-		seconds, _ := strconv.ParseUint(header.Get("Retry-After"), 10, 16) // 0 if there is no number
-		why := &remote.Error{RetryAfter: time.Duration(seconds) * time.Second}
-		most := u.Patience
-		if answer := new(statusError); errors.As(err, &answer) {
-			why.Status = answer.status
-		} else if broken(err) { // the host may be wrong, so the user soon gets the error
-			why.Status = http.StatusBadGateway
-			most = min(most, remote.ShortFailure)
-		}
-		if u.From.Waits != nil {
-			retry.Waits = func(_ error, pause time.Duration) { u.From.Waits(fmt.Errorf("%s: %w", redactURL(at), err), pause) }
-		}
-		if !retry.Again(ctx, why, most) {
-			return text, header, cmp.Or(ctx.Err(), err)
-		}
-	}
-}
-
-// broken reports whether a connection has failed in a way in which the next one may not.
-func broken(err error) bool {
-	var late net.Error
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) ||
-		errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &late) && late.Timeout()
-}
-
-func (u *supplier) getOnce(ctx context.Context, at *url.URL, accept string, limit int) ([]byte, http.Header, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, at.String(), nil)
-	if err != nil {
-		return nil, nil, err
-	}
-	r.Header.Set("Accept", accept)
-	answer, err := u.HTTP.Do(r)
-	if err != nil {
-		return nil, nil, errors.Unwrap(err) // the outer error repeats the URL
-	}
-	defer answer.Body.Close()
-	text, err := plain.ReadAll(answer.Body, "its answer", limit)
-	if answer.StatusCode != http.StatusOK {
-		password, _ := at.User.Password()
-		return nil, answer.Header, &statusError{answer.StatusCode, remote.Hide(string(text), password)}
-	}
-	return text, answer.Header, err
+	return &url.URL{Scheme: at.Scheme, Host: at.Host, Path: at.Path, RawPath: at.RawPath}
 }

@@ -128,6 +128,7 @@ func bundleCreate(c *cli.Context) error {
 		return cmdutil.ReportLeftOut(c, lacking.Images)
 	}
 	result.Index, result.Lacking = x, lacking.Images
+	result.describe(dir)
 	err = cmdutil.Show(c, result, func(w io.Writer) { result.print(w, dir) })
 	cmdutil.PrintNotes(c, x.Foreign)
 	return errors.Join(err, cmdutil.ReportLeftOut(c, lacking.Images))
@@ -139,11 +140,22 @@ type created struct {
 	imageset.Releases
 	Lacking []string `json:"lacking,omitempty"` // requested images that are not in the bundle
 	Notes   []string `json:"notes,omitempty"`   // entries of --file that a bundle cannot carry
+
+	contents bundle.Contents
+}
+
+// describe reads the contents of the finished bundle.
+func (r *created) describe(dir string) {
+	r.contents = r.Contents(dir)
+	for _, name := range r.contents.BareCharts {
+		r.Notes = append(r.Notes, "the images of the chart "+name+", unless they are listed too; to take them, name "+
+			"the chart with oci:// in a list for --file, or in mirror.helm")
+	}
 }
 
 func (r created) print(w io.Writer, dir string) {
 	cmdutil.Row(w, "Wrote", dir, human.Size(r.Bytes()), cmdutil.Count(len(r.Parts), "file"))
-	printContents(w, r.Contents(dir))
+	printContents(w, r.contents)
 	showKeys(w, r.Releases)
 	leftOut(w, r.Notes)
 	if len(r.Lacking) > 0 {
@@ -159,6 +171,7 @@ func bundleRequest(c *cli.Context) (q bundle.Request, file *imageset.File, err e
 		if file, q.File, err = imageFile(c, name); err != nil {
 			return q, nil, err
 		}
+		cmdutil.PrintNotes(c, file.Warnings)
 		q.Platforms = file.Platforms
 		q.PartSize = file.PartSize
 		if file.Updates, err = updateService(c); err != nil {

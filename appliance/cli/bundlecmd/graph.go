@@ -63,6 +63,7 @@ func updateService(c *cli.Context) (u imageset.Updates, err error) {
 		URL: cmp.Or(c.String("graph"), graphDefault), Chosen: c.String("graph") != "",
 		Signatures: c.String("signatures"), VendorSignatures: signaturesDefault, Patience: servicePatience,
 		HTTP:     &http.Client{Transport: graphTransport{network, c.StringSlice("insecure")}},
+		Insecure: c.StringSlice("insecure"),
 		Selected: func(s imageset.Selection) { showReleases(c, s) },
 	}
 	if u.Signatures != "" && !strings.HasPrefix(u.Signatures, "https://") && !strings.HasPrefix(u.Signatures, "http://") {
@@ -102,11 +103,7 @@ func (g graphTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	host, by := r.URL.Host, ""
 	insecure := slices.ContainsFunc(g.insecure, func(named string) bool { return naming.SameHost(named, host) })
 	if r.Response != nil {
-		before := r.Response.Request.URL
-		by = before.Host
-		if before.Scheme == "https" && r.URL.Scheme != "https" && !insecure {
-			return nil, fmt.Errorf("it redirects to plain HTTP at %s, which needs --insecure %[1]s", host)
-		}
+		by = r.Response.Request.URL.Host
 	}
 	t, err := cmdutil.ForeignTransport(host, insecure)
 	if err != nil {

@@ -69,24 +69,52 @@ func ready(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r, err := client.Ready(c.Context, api.ReadyRequest{
-		Versions: c.Args().Slice(), Images: needs.Images, Releases: needs.Releases,
-	})
+	r, err := readiness(c, client, file, &needs)
 	if err != nil {
 		return err
 	}
 	for _, m := range needs.Missing {
-		r.Count("Operators in catalogs", false)
+		part := "Operators in catalogs"
+		if m.Kind == api.MissingImage {
+			part = "Charts"
+		}
+		r.Count(part, false)
 		r.Missing, r.Ready = append(r.Missing, m), false
 	}
+	for _, problem := range needs.Problems {
+		r.Problems, r.Ready = append(r.Problems, "not checked: "+problem), false
+	}
 	for _, note := range needs.Notes {
-		r.Notes = append(r.Notes, "left out: "+note)
+		r.Notes = append(r.Notes, leftOutNote+note)
+	}
+	if file != nil {
+		r.Notes = append(r.Notes, file.Warnings...)
 	}
 	wrote, failed := writeMissing(c.String("missing"), file, &r)
 	if err := cmp.Or(showReadiness(c, r, wrote), failed); err != nil || r.Ready {
 		return err
 	}
 	return cmdutil.ErrFound
+}
+
+// leftOutNote begins the notes about the parts of a file that are not checked.
+const leftOutNote = "left out: "
+
+// readiness asks the registry. If it finds charts among the images of the file, it adds their images to needs.
+func readiness(c *cli.Context, client *api.Client, file *imageset.File, needs *imageset.Needs) (api.Readiness, error) {
+	if file != nil && c.NArg() == 0 && !needs.AsksRegistry() { // an empty request would ask about the cluster
+		return api.Readiness{
+			Paths: [][]string{}, Parts: []api.ReadyPart{}, Missing: []api.Missing{}, Problems: []string{}, Notes: []string{},
+		}, nil
+	}
+	q := api.ReadyRequest{Versions: c.Args().Slice(), Images: needs.Images, Releases: needs.Releases}
+	r, err := client.Ready(c.Context, q)
+	if err == nil && len(r.Charts) > 0 && file.NeedListedCharts(c.Context, needs, r.Charts) {
+		q.Images = needs.Images
+		r, err = client.Ready(c.Context, q)
+	}
+	r.Charts = nil // their images are covered now
+	return r, err
 }
 
 // sameFile reports whether two names lead to one existing file.
@@ -157,6 +185,9 @@ func writeMissing(name string, file *imageset.File, r *api.Readiness) (wrote str
 		r.Notes = append(r.Notes, fmt.Sprintf("%s does not have %s, because no other registry is known for it",
 			name, missingName(m)))
 	}
+	if len(left) == len(r.Missing) && len(r.Problems) > 0 {
+		return name + ": it is empty, and does not cover the problems", nil
+	}
 	if len(left) == len(r.Missing) {
 		return name + ": it is empty, so there is nothing to carry", nil
 	}
@@ -190,7 +221,11 @@ func showReadiness(c *cli.Context, r api.Readiness, wrote string) error {
 	if wrote != "" {
 		line("Wrote", wrote)
 	}
-	if r.Ready {
+	switch {
+	case !r.Ready:
+	case slices.ContainsFunc(r.Notes, func(note string) bool { return strings.HasPrefix(note, leftOutNote) }):
+		line("Ready", "all checked items are here; the notes name what was not checked")
+	default:
 		line("Ready", "everything is here")
 	}
 	_, err := io.WriteString(c.App.Writer, b.String())

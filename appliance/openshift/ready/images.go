@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/images/whole"
+	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
@@ -95,6 +96,7 @@ type finding struct {
 	why    string // the reason why the image cannot be pulled; "" if it can
 	repo   meta.RepoName
 	digest digest.Digest
+	charts []string // REPOSITORY@DIGEST of the Helm charts among the images that were found
 }
 
 // find looks for an image in the places that the viewer may see. For a tag, the first place with that tag decides.
@@ -125,7 +127,7 @@ func (k *check) findIn(ctx context.Context, i image, repo meta.RepoName) (f find
 	if i.isPattern() {
 		return k.findAll(ctx, i, repo)
 	}
-	f = finding{whole.Absent, repo, i.digest}
+	f = finding{why: whole.Absent, repo: repo, digest: i.digest}
 	if f.digest == "" {
 		m, _, err := k.Whole.Meta.StatTag(repo, meta.Tag(i.tag))
 		if meta.Absent(err) {
@@ -138,13 +140,23 @@ func (k *check) findIn(ctx context.Context, i image, repo meta.RepoName) (f find
 	}
 	checker := k.Whole
 	checker.Some = i.some
-	f.why, err = checker.Lacks(ctx, repo, f.digest, i.platforms)
+	if f.why, err = checker.Lacks(ctx, repo, f.digest, i.platforms); err != nil || f.why != "" {
+		return f, err
+	}
+	m, err := k.Whole.Meta.Manifest(repo, f.digest)
+	if err == nil && manifest.Stored(m.Payload).IsChart() {
+		f.charts = []string{string(repo) + "@" + f.digest.String()}
+	}
+	if meta.Absent(err) { // only an upstream has the manifest
+		return f, nil
+	}
 	return f, err
 }
 
 // findAll checks each tag that matches a pattern. At least one tag must match.
 func (k *check) findAll(ctx context.Context, pattern image, repo meta.RepoName) (finding, error) {
 	found := finding{why: whole.Absent}
+	var charts []string
 	for last, more := "", true; more && ctx.Err() == nil; {
 		tags, again, err := k.Whole.Meta.Tags(repo, last, tagsPage)
 		more = again
@@ -165,8 +177,10 @@ func (k *check) findAll(ctx context.Context, pattern image, repo meta.RepoName) 
 				found.why = "tag " + one.tag + ": " + found.why
 				return found, err
 			}
+			charts = append(charts, found.charts...)
 		}
 	}
+	found.charts = charts
 	return found, ctx.Err()
 }
 
@@ -206,6 +220,7 @@ func (k *check) checkList(ctx context.Context, list []api.NeededImage) (err erro
 		k.answer.Count(partImages, f.why == "")
 		if f.why == "" {
 			k.locate(needed.Name, f.repo, f.digest)
+			k.answer.AddCharts(needed.Name, f.charts)
 			continue
 		}
 		m := api.Missing{Kind: api.MissingImage, Name: needed.Name, Reason: f.why}

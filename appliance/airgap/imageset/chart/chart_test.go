@@ -58,7 +58,6 @@ func TestAChartThatHelmRefusesGivesTheReason(t *testing.T) {
 		"subchart db is missing: run helm dependency build": app(t, "", "Chart.yaml",
 			about+"dependencies: [{name: db, version: 1.0.0}]"),
 		"is for Kubernetes <1.2, not for": app(t, "", "Chart.yaml", about+"kubeVersion: <1.2"),
-		"it is a library":                 app(t, "", "Chart.yaml", about+"type: library"),
 		"Chart.yaml file is missing":      {Path: t.TempDir()},
 	} {
 		if _, err := chart.Render(t.Context(), q); err == nil || !strings.Contains(err.Error(), want) {
@@ -82,5 +81,12 @@ func TestAChartEndsAtALimit(t *testing.T) {
 	_, err = chart.Render(t.Context(), app(t, `{{ repeat 200000000000000 "a" }}`))
 	if err == nil || !strings.Contains(err.Error(), "rendering has crashed (exit status 2): fatal error: ") {
 		t.Errorf("a crash: %v", err)
+	}
+}
+
+func TestALibraryIsOnlyPacked(t *testing.T) {
+	r, err := chart.Render(t.Context(), app(t, "a: b", "Chart.yaml", about+"type: library"))
+	if err != nil || len(r.Archive) == 0 || len(r.Manifests) > 0 {
+		t.Errorf("%d bytes, %q, %v", len(r.Archive), r.Manifests, err)
 	}
 }

@@ -3,7 +3,6 @@ package chart
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,6 +23,9 @@ func (q Request) render(ctx context.Context) (Result, error) {
 	c, p, err := q.load()
 	if err != nil {
 		return Result{}, err
+	}
+	if c.Metadata.Type == "library" { // it has only templates for other charts
+		return Result{Package: p}, nil
 	}
 	if err := q.check(c); err != nil {
 		return Result{}, err
@@ -48,9 +50,6 @@ func (q Request) render(ctx context.Context) (Result, error) {
 
 // check returns an error if Helm would not install the chart.
 func (q Request) check(c *helm.Chart) error {
-	if c.Metadata.Type == "library" {
-		return errors.New("it is a library for other charts: name a chart that uses it")
-	}
 	for _, d := range c.Metadata.Dependencies {
 		if !slices.ContainsFunc(c.Dependencies(), func(sub *helm.Chart) bool { return sub.Name() == d.Name }) {
 			return fmt.Errorf("its subchart %s is missing: run %s", d.Name,
