@@ -143,7 +143,7 @@ func TestOlderSitesOutlastRotationsOfTheKey(t *testing.T) {
 	f := newFleet(t, "", older(t))
 	c := f.centre
 	c.Must("rollout", "create", "base", "team/app:1")
-	f.delivers("upgrade this site")
+	f.delivers("")
 	c.Must("key", "rotate", "centre")
 	c.Must("key", "rotate", "centre")
 	c.replaceCA()
