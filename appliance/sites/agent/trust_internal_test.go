@@ -3,12 +3,15 @@ package agent
 import (
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/meta/metatest"
 )
 
 func TestOnlyAFreshAnswerOfTheCentreNamesItsCA(t *testing.T) {
@@ -44,5 +47,39 @@ func TestOnlyAFreshAnswerOfTheCentreNamesItsCA(t *testing.T) {
 			t.Errorf("%s: got %q and %v, want %v", c.name, ca, err, c.want)
 		}
 		centre.Close()
+	}
+}
+
+func TestASiteAsksOnceForEachNewCA(t *testing.T) {
+	private, public, err := bundle.NewKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var served atomic.Pointer[string]
+	var asked atomic.Int64
+	centre := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		asked.Add(1)
+		var q sites.TrustRequest
+		_ = json.NewDecoder(r.Body).Decode(&q) // otherwise the signature is wrong
+		answer := sites.Trust{CA: *served.Load(), PublicKey: string(public)}
+		answer.Signature, _ = bundle.SignText(string(private), answer.Text(q))
+		_ = json.NewEncoder(w).Encode(answer)
+	}))
+	defer centre.Close()
+	a := New(Config{Meta: metatest.Open(t), Log: slog.New(slog.DiscardHandler)})
+	p := &pass{login: &Login{Site: "ship", URL: centre.URL, CA: "old", CentreKey: sites.HashKey(string(public))}}
+	if err := a.putLogin(t.Context(), loginSecret, p.login); err != nil {
+		t.Fatal(err)
+	}
+	for n, c := range []struct{ own, served string }{
+		{"old", "old"}, {"old next", "old next"}, {"next", "next"}, {"third", "third, and that of a proxy"},
+	} {
+		served.Store(&c.served)
+		for range 2 {
+			a.followRotation(t.Context(), p, sites.State{CA: sites.CAMark(c.own)})
+		}
+		if l, err := a.login(loginSecret); err != nil || l.CA != c.served || asked.Load() != int64(n) {
+			t.Fatalf("after %d requests, the site trusts %q (%v); want %d and %q", asked.Load(), p.login.CA, err, n, c.served)
+		}
 	}
 }
