@@ -157,3 +157,63 @@ func TestABlobThatIsRecordedDuringAFailedDownloadIsServed(t *testing.T) {
 		w.must(<-opened)
 	})
 }
+
+// claimElsewhere gives the cache of another repository of the upstream an image with one layer.
+func (w *world) claimElsewhere(name string) meta.RepoName {
+	const other = "up/org/other"
+	w.far.put(name, name)
+	w.must(w.cache.Manifest(w.request(), other, meta.Tag(name), ""))
+	w.far.requests()
+	return other
+}
+
+func TestACompletionSharesALayerOnlyIfItsUpstreamHasIt(t *testing.T) {
+	inWorld(t, resource.Upstream{}, func(w *world) {
+		w.pull("a")
+		other := w.claimElsewhere("a")
+		w.far.answer(0, http.StatusNotFound)
+		err := w.cache.Complete(w.t.Context(), other, digestOf("a"), false)
+		if b, _ := w.meta.Blob(other, digestOf("a")); err == nil || !b.Remote {
+			w.t.Errorf("the repository has a layer that its upstream lacks: %v", err)
+		}
+		w.far.requests()
+		w.must(w.cache.Complete(w.t.Context(), other, digestOf("a"), false))
+		if b, _ := w.meta.Blob(other, digestOf("a")); b.Remote || w.far.requests() != 1 {
+			w.t.Error("one request has not shared the layer")
+		}
+	})
+}
+
+func TestACompletionKeepsToTheLimits(t *testing.T) {
+	inWorld(t, resource.Upstream{}, func(w *world) {
+		w.objects.set(resource.Upstream{Link: &resource.Link{Monthly: 10 * layerSize}})
+		w.pull("a")
+		other := w.claimElsewhere("a")
+		w.claimElsewhere("b")
+		refused := func(why, layer string, download bool) {
+			if err := w.cache.Complete(w.t.Context(), other, digestOf(layer), download); err == nil || w.far.requests() > 0 {
+				w.t.Errorf("%s: the upstream was contacted for %s: %v", why, layer, err)
+			}
+		}
+		refused("without a download", "b", false)
+		w.disk.unsure.Store(true)
+		w.disk.room.Store(1)
+		refused("on a full disk", "b", true)
+		w.disk.room.Store(0)
+		for why, up := range map[string]resource.Upstream{
+			"offline": {Offline: true}, "beyond the budget": {Link: &resource.Link{Monthly: 1}},
+		} {
+			w.objects.set(up)
+			refused(why, "a", true)
+			refused(why, "b", true)
+		}
+		w.objects.set(resource.Upstream{Link: &resource.Link{Rate: layerSize / 10}})
+		w.pass(2 * time.Second) // clients go first
+		began := time.Now()
+		w.must(w.cache.Complete(w.t.Context(), other, digestOf("b"), true))
+		if took := time.Since(began); took < 8*time.Second {
+			w.t.Errorf("the layer took %v, want about 9 s", took)
+		}
+		w.wantStored("ab")
+	})
+}

@@ -15,7 +15,6 @@ import (
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/remote"
-	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -131,8 +130,7 @@ func (e *eviction) evictable(repo meta.RepoName, from meta.Origin) bool {
 	if !is || !sameRepository(c.At, from) || e.evictor.cache.Links.refuses(from.Name) != nil || e.unresponsive[from.Name] {
 		return false
 	}
-	_, path, _ := strings.Cut(string(repo), "/")
-	return !slices.ContainsFunc(c.Mirror, func(m resource.Mirror) bool { return m.Repository == path })
+	return !c.mirrored()
 }
 
 // availableUpstream returns those of the blobs that all their upstreams still have.

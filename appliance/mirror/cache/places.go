@@ -23,6 +23,12 @@ type cachedRepo struct {
 	At meta.Origin // the repository in the upstream
 }
 
+// mirrored reports whether spec.mirror of the upstream lists the repository.
+func (c cachedRepo) mirrored() bool {
+	_, path, _ := strings.Cut(string(c.At.Via), "/")
+	return slices.ContainsFunc(c.Mirror, func(m resource.Mirror) bool { return m.Repository == path })
+}
+
 // cached returns the upstream repository that repo stands for, and whether repo is a cache at all.
 func (c *Cache) cached(repo meta.RepoName) (cachedRepo, bool) {
 	name, path, _ := strings.Cut(string(repo), "/")

@@ -1,0 +1,83 @@
+package cache
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/cluster/peer"
+	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/meta"
+)
+
+var (
+	errNoCopy      = errors.New("no other repository has the layer from this upstream")
+	errDiskTooFull = errors.New("the disk is so full that cached layers are evicted")
+)
+
+// Completer returns the name of the node that must call [Cache.Complete] for repo, or "" for this node. That node also
+// does the other downloads of repo, so they share their transfers and the limits of their link.
+func (c *Cache) Completer(repo meta.RepoName) string {
+	id := c.fetcher(repo)
+	if of, is := c.cached(repo); is && of.mirrored() {
+		if leader, known := c.Leadership.Leader(); known && leader.Role == meta.RoleFull {
+			id = leader.ID
+		}
+	}
+	for _, n := range c.Nodes.Others() {
+		if n.ID == id {
+			return n.Name
+		}
+	}
+	return ""
+}
+
+// Complete stores a blob of an imported image that no client has read. It shares the copy of another repository under
+// the conditions of a pull (I7). Otherwise, if download is set, it downloads the blob with the lowest priority. It
+// contacts no upstream outside the windows of its link, or beyond the budget. A download continues after ctx ends.
+func (c *Cache) Complete(ctx context.Context, repo meta.RepoName, d digest.Digest, download bool) error {
+	rb, others, err := c.Meta.RemoteBlob(repo, d)
+	switch {
+	case c.isStored(repo, d):
+		return nil
+	case err != nil:
+		return err
+	case len(others) == 0 && !download:
+		return errNoCopy
+	}
+	if sameOrigin(others, rb) < 0 {
+		if err := c.Links.closed(rb.Origin.Name); err != nil {
+			return err
+		}
+	}
+	if _, here, err := c.claim(ctx, repo, d); err != nil || here {
+		return err
+	}
+	if !download {
+		return errNoCopy
+	}
+	if c.Evictor.Excess() != (peer.Excess{}) {
+		return errDiskTooFull
+	}
+	return c.Download(ctx, repo, d, remote.ForMirror, io.Discard)
+}
+
+// closed returns why the registry of a repository must not be contacted in the background now, or nil.
+func (l *Links) closed(repository string) error {
+	if err := l.refuses(repository); err != nil {
+		return err
+	}
+	opens := l.cfg.Inbound.State().Opens
+	if link := l.To(hostOf(repository)); link != nil {
+		opens = max(opens, link.State().Opens)
+	}
+	if opens > 0 {
+		return fmt.Errorf("the windows or the budget of the link allow no background download for %s",
+			human.Remaining(opens))
+	}
+	return nil
+}
