@@ -339,6 +339,9 @@ func (a *Appliance) nodesPolled() {
 func (a *Appliance) objectsChanged(before, now *objects.Effective) {
 	a.server.ObjectsChanged(before, now)
 	a.scans.ObjectsChanged()
+	if before.Upstreams != now.Upstreams || before.Zones != now.Zones {
+		a.scans.LinksChanged()
+	}
 	if a.cache != nil {
 		a.cache.ObjectsChanged()
 	}

@@ -28,6 +28,8 @@ func (a *Appliance) newScans() *scans.Service {
 			}
 			return a.cluster.Client.Scans(ctx, cluster.PeerOf(to), question)
 		},
+		Cache:  func() scans.Cache { return a.cache },
+		Editor: func() scans.Editor { return a.editor() },
 	})
 }
 

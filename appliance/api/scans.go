@@ -29,7 +29,16 @@ type ScanQuery struct {
 	Reference  string
 	ID         string // only images with this vulnerability
 	Package    string // only images with this package
+	// Search is an ID, or else a part of the name of a package. It excludes ID and Package.
+	Search string
 }
+
+// ScanSearchMin is the length of the shortest [ScanQuery.Search], in bytes.
+const ScanSearchMin = 2
+
+// ErrNoScanSearch means that a node has ignored [ScanQuery.Search].
+var ErrNoScanSearch = fmt.Errorf("%w: the version of a node cannot search for a part of a name; "+
+	"upgrade all nodes, or use skerry scan --id or --package", ErrConflict)
 
 const scanPath = Prefix + "/scan"
 
@@ -41,6 +50,7 @@ func (h *handler) scanRoute() route {
 			{"reference", "a tag, or a digest or its prefix"},
 			{"id", "only images with this vulnerability"},
 			{"package", "only images with this package"},
+			{"search", "the ID of a vulnerability, or a part of the name of a package"},
 		},
 		messages: messages{out: reflect.TypeFor[ScanReport](), content: contentJSON},
 		handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -57,7 +67,10 @@ func (h *handler) scan(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	values := r.URL.Query()
-	q := ScanQuery{Reference: values.Get("reference"), ID: values.Get("id"), Package: values.Get("package")}
+	q := ScanQuery{
+		Reference: values.Get("reference"), ID: values.Get("id"), Package: values.Get("package"),
+		Search: values.Get("search"),
+	}
 	if name := values.Get("repository"); name != "" || q.Reference != "" {
 		if q.Repository, err = meta.ParseRepoName(name); err != nil {
 			return err
@@ -96,5 +109,12 @@ func writeScanReport(w http.ResponseWriter, report ScanReport) error {
 // Scan is [ScansOperator.Scan].
 func (c *Client) Scan(ctx context.Context, q ScanQuery) (r ScanReport, err error) {
 	v := url.Values{"repository": {string(q.Repository)}, "reference": {q.Reference}, "id": {q.ID}, "package": {q.Package}}
-	return r, c.call(ctx, http.MethodGet, scanPath+"?"+v.Encode(), nil, &r)
+	if q.Search != "" {
+		v.Set("search", q.Search)
+	}
+	err = c.call(ctx, http.MethodGet, scanPath+"?"+v.Encode(), nil, &r)
+	if err == nil && q.Search != "" && r.Searched == "" {
+		return ScanReport{}, ErrNoScanSearch
+	}
+	return r, err
 }

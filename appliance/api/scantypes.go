@@ -20,9 +20,17 @@ const (
 type ScanReport struct {
 	ScanState
 	// UnknownID is set if the database lacks the ID of the query. An empty list then says nothing about the images.
-	UnknownID bool            `json:"unknownID,omitempty"`
-	Items     []*ScannedImage `json:"items,omitzero"`
+	UnknownID bool `json:"unknownID,omitempty"`
+	// Searched is [SearchedID] or [SearchedPackage] if the query has [ScanQuery.Search].
+	Searched string          `json:"searched,omitempty"`
+	Items    []*ScannedImage `json:"items,omitzero"` // those in use first
 }
+
+// These say what the text of a search was taken for.
+const (
+	SearchedID      = "id"
+	SearchedPackage = "package"
+)
 
 // A ScanState says how far results can be trusted.
 type ScanState struct {
@@ -31,6 +39,8 @@ type ScanState struct {
 	Updating bool          `json:"updating,omitempty"`
 	Images   ScanCoverage  `json:"images"`
 	Problems []ScanProblem `json:"problems,omitempty"`
+	// AllowlistNotes has a sentence for each entry of the allowlist that has no effect on the examined images.
+	AllowlistNotes []string `json:"allowlistNotes,omitempty"`
 }
 
 // A ScanDatabase describes a vulnerability database.
@@ -44,6 +54,10 @@ type ScanCoverage struct {
 	Covered    int `json:"covered"`
 	Incomplete int `json:"incomplete"`
 	Pending    int `json:"pending"`
+	// Unassessed counts the images that have unassessed items. They also count as covered, incomplete or pending.
+	Unassessed int `json:"unassessed,omitempty"`
+	// Gaps counts the images for each reason of a gap. The status omits it.
+	Gaps map[string]int `json:"gaps,omitempty"`
 	// ExcludedRepositories counts the repositories that the Scanner does not select.
 	ExcludedRepositories int `json:"excludedRepositories"`
 }
@@ -63,9 +77,12 @@ type ScannedImage struct {
 	Coverage   string        `json:"coverage"`
 	Gaps       []ScanGap     `json:"gaps,omitempty"` // why it is Incomplete
 	ScanCounts
-	Use ScanUse `json:"use"`
+	Unassessed int     `json:"unassessed,omitempty"` // the number of items
+	Use        ScanUse `json:"use"`
 	// Matches has the result of a query for an ID or a package. The counts then include only these.
 	Matches []*ScanFinding `json:"matches,omitempty"`
+	// MoreMatches is set if a part of a name has matched more packages than Matches lists.
+	MoreMatches bool `json:"moreMatches,omitempty"`
 	// Platforms has the stored platforms, and AbsentPlatforms the others. Only a query for one image sets them.
 	Platforms       []ScannedPlatform `json:"platforms,omitempty"`
 	AbsentPlatforms []string          `json:"absentPlatforms,omitempty"`
@@ -137,7 +154,7 @@ type ScanFinding struct {
 	Severity string   `json:"severity,omitempty"` // a key of [Severities]
 	FixedIn  string   `json:"fixedIn,omitempty"`
 	Status   string   `json:"status,omitempty"`
-	Aliases  []string `json:"aliases,omitempty"`
+	Aliases  []string `json:"aliases,omitempty"` // for an update of SUSE, the CVEs that it fixes
 	Title    string   `json:"title,omitempty"`
 	URL      string   `json:"url,omitempty"`
 	Ignored  string   `json:"ignored,omitempty"` // the reason in the allowlist

@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,11 +30,17 @@ func (s ScanState) Age(now time.Time) string {
 	return text
 }
 
-// String returns a text such as "409 of 412 images, 1 pending".
+// String returns a text such as "409 of 412 images, 2 incomplete, 1 pending, 30 with unassessed items".
 func (c ScanCoverage) String() string {
 	text := fmt.Sprintf("%d of %s", c.Covered, english.Plural(c.Covered+c.Incomplete+c.Pending, "image", ""))
+	if c.Incomplete > 0 {
+		text += fmt.Sprintf(", %d incomplete", c.Incomplete)
+	}
 	if c.Pending > 0 {
 		text += fmt.Sprintf(", %d pending", c.Pending)
+	}
+	if c.Unassessed > 0 {
+		text += fmt.Sprintf(", %d with unassessed items", c.Unassessed)
 	}
 	if c.ExcludedRepositories > 0 {
 		text += ", " + english.Plural(c.ExcludedRepositories, "repository", "") + " not selected"
@@ -78,10 +85,14 @@ func (p ScannedPlatform) Summary() string {
 	if p.Ignored > 0 {
 		text += fmt.Sprintf("; %d ignored", p.Ignored)
 	}
-	if len(p.Unassessed) > 0 {
-		text += "; " + english.Plural(len(p.Unassessed), "item", "") + " not assessed"
+	return text + unassessedText(len(p.Unassessed))
+}
+
+func unassessedText(items int) string {
+	if items == 0 {
+		return ""
 	}
-	return text
+	return "; " + english.Plural(items, "item", "") + " not assessed"
 }
 
 // Summary describes the findings in a list. It says "none known" only of an image that is covered.
@@ -89,13 +100,31 @@ func (i *ScannedImage) Summary() string {
 	text := i.Counts.String()
 	switch {
 	case text == "" && i.Coverage != Covered:
-		return "unknown"
+		text = "unknown"
 	case i.Ignored > 0:
-		return strings.TrimPrefix(fmt.Sprintf("%s, %d ignored", text, i.Ignored), ", ")
+		text = strings.TrimPrefix(fmt.Sprintf("%s, %d ignored", text, i.Ignored), ", ")
 	case text == "":
-		return "none known"
+		text = "none known"
 	}
-	return text
+	return text + unassessedText(i.Unassessed)
+}
+
+// CoverageText returns the coverage with the reasons of the gaps, such as "Incomplete (EndOfLife)".
+func (i *ScannedImage) CoverageText() string {
+	if len(i.Gaps) == 0 {
+		return i.Coverage
+	}
+	return i.Coverage + " (" + strings.Join(i.GapReasons(), ", ") + ")"
+}
+
+// GapReasons returns each reason of the gaps once.
+func (i *ScannedImage) GapReasons() (reasons []string) {
+	for _, gap := range i.Gaps {
+		if !slices.Contains(reasons, gap.Reason) {
+			reasons = append(reasons, gap.Reason)
+		}
+	}
+	return reasons
 }
 
 // Label identifies the package in its image.

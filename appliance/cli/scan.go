@@ -19,6 +19,7 @@ func scanCommand() *cli.Command {
 	return &cli.Command{
 		Name: "scan", Usage: "show the known vulnerabilities of images", ArgsUsage: "[IMAGE]",
 		Description: "Lists all images, searches them, or shows the findings of one image:\n" +
+			"   skerry scan --search log4j\n" +
 			"   skerry scan --id CVE-2022-22965\n" +
 			"   skerry scan --package spring-beans\n" +
 			"   skerry scan team/pay:4.2 --fail-on high --fixable\n\n" +
@@ -26,13 +27,16 @@ func scanCommand() *cli.Command {
 			"and with 1 if there is no result. Promote the digest that it prints, because a tag can move.\n" +
 			"An ID that the database lacks also exits with 3. skerry scanner create turns scans on.",
 		Flags: cmdutil.ConnectFlags(
+			&cli.StringFlag{Name: "search", Usage: "search for an ID, or for packages whose name contains `TEXT`"},
 			&cli.StringFlag{Name: "id", Usage: "search for the vulnerability with this `ID` or alias"},
 			&cli.StringFlag{Name: "package", Usage: "search for the package with this `NAME`"},
 			&cli.StringFlag{
 				Name: "fail-on", Usage: "fail at `SEVERITY` or above: low, medium, high or critical; unrated counts as high",
 			},
 			&cli.BoolFlag{Name: "fixable", Usage: "with --fail-on, count only findings that have a fix"},
-			&cli.StringSliceFlag{Name: "allow", Usage: "with --fail-on, accept these `STATES`: incomplete, stale"},
+			&cli.StringSliceFlag{
+				Name: "allow", Usage: "with --fail-on, accept these `STATES`: stale, incomplete, or a gap such as NoReader",
+			},
 			&cli.StringFlag{Name: "timeout", Value: "10m", Usage: "wait up to `TIME` for a result that is not ready"},
 			cmdutil.OutputFlag(),
 		),
@@ -60,12 +64,20 @@ func scanImages(c *cli.Context) error {
 	q.Repository = meta.RepoName(withoutHost(c, string(q.Repository)))
 	report, err := awaitScan(c, client, q, gate, time.Now().Add(timeout))
 	if err != nil {
-		return err
+		return withSearchHint(err, q)
 	}
-	if err := cmdutil.Show(c, report, func(w io.Writer) { scanRows(w, q, report, cmdutil.Untruncated(c)) }); err != nil {
+	q = understood(q, report)
+	err = cmdutil.Show(c, report, func(w io.Writer) {
+		scanRows(w, q, report, cmdutil.Untruncated(c))
+		similarRow(c, w, client, q)
+	})
+	if err != nil {
 		return err
 	}
 	warnOfScans(c, report.Problems)
+	for _, note := range report.AllowlistNotes {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "note:", plain.Line(note))
+	}
 	failures, err := gate.judge(q, report)
 	for _, failure := range failures {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "failed:", plain.Line(failure))
@@ -82,6 +94,9 @@ func scanQuery(c *cli.Context) (api.ScanQuery, error) {
 		if c.IsSet(flag) && (value == "" || strings.ContainsAny(value, "*?,")) {
 			return q, cmdutil.Usagef("--%s %q: expected one name, without a pattern", flag, value)
 		}
+	}
+	if err := addSearch(c, &q); err != nil {
+		return q, err
 	}
 	if c.NArg() == 0 {
 		return q, nil
@@ -109,7 +124,7 @@ func awaitScan(
 	announced := false
 	for pause := firstPause; ; pause = min(pause*3/2, longestPause) {
 		report, err := client.Scan(c.Context, q)
-		if err != nil || !gate.waits(q, report) || !time.Now().Before(end) {
+		if err != nil || !gate.waits(understood(q, report), report) || !time.Now().Before(end) {
 			return report, err
 		}
 		if q.Repository != "" && len(report.Items) == 1 {

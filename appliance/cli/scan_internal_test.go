@@ -27,6 +27,8 @@ func TestTheExitCodesOfAScan(t *testing.T) {
 		stale   = `"database":{"stale":true}`
 		gaps    = `"images":{"incomplete":1}`
 		pending = fresh + `,"images":{"pending":1}`
+		dotnet  = fresh + `,"images":{"incomplete":1,"gaps":{"NoReader":1}}`
+		twoGaps = fresh + `,"images":{"incomplete":1,"gaps":{"NoReader":1,"EndOfLife":1}}`
 		unrated = fresh + `,"items":[{"counts":{"unrated":1,"low":1},"fixable":{"low":1},"ignored":5}]`
 	)
 	for _, c := range []struct {
@@ -57,6 +59,17 @@ func TestTheExitCodesOfAScan(t *testing.T) {
 		{"a:1 --fail-on=", fresh, exitUsage},
 		{"a:1 --fail-on low --allow all", fresh, exitUsage},
 		{"--id=", fresh, exitUsage},
+		{"a:1 --fail-on low --allow NoReader", dotnet, exitOK},
+		{"--id CVE-1 --fail-on low --allow noreader", twoGaps, exitFound},
+		{"a:1 --fail-on low --allow NoReader,EndOfLife", twoGaps, exitOK},
+		{"a:1 --fail-on low --allow incomplete", twoGaps, exitOK},
+		{"a:1 --fail-on low --allow NoReader", fresh + "," + gaps, exitFound}, // from an older registry
+		{"--search log4j", fresh + `,"searched":"package"`, exitOK},
+		{"--search log4j", pending + `,"searched":"package"`, exitFail},
+		{"--search log4j", fresh, exitFail}, // an older registry has ignored it
+		{"--search CVE-1", fresh + `,"searched":"id","unknownID":true`, exitFound},
+		{"--search log4j --fail-on low", fresh, exitUsage},
+		{"--search l", fresh, exitUsage},
 	} {
 		out, code := runScan(t, "--timeout 0s "+c.args, func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = io.WriteString(w, "{"+c.report+"}")
@@ -95,6 +108,24 @@ func TestPackageNamesStayTextInTerminals(t *testing.T) {
 		out, _ := runScan(t, args, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(report) })
 		if !strings.Contains(out, "forged") || strings.ContainsAny(out, "\x1b\u009b") || strings.Contains(out, "\nforged") {
 			t.Errorf("%s: %q", args, out)
+		}
+	}
+}
+
+func TestAScanForAPackageNamesWhatItLeavesOut(t *testing.T) {
+	out, _ := runScan(t, "--package log4j", func(w http.ResponseWriter, r *http.Request) {
+		report := `{"images":{"covered":3,"incomplete":1,"unassessed":2},"allowlistNotes":["It has expired."]}`
+		if r.FormValue("search") == "log4j" {
+			report = `{"searched":"package","items":[{"matches":[{"package":"a:log4j"},{"package":"a:log4j-core"}]}]}`
+		}
+		_, _ = io.WriteString(w, report)
+	})
+	for _, want := range []string{
+		"3 of 4 images, 1 incomplete, 2 with unassessed items", "a:log4j-core; run skerry scan --search log4j",
+		"note: It has expired.",
+	} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output lacks %q:\n%s", want, out)
 		}
 	}
 }

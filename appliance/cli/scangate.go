@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/scans/scan"
 )
 
 // A scanGate decides the exit code of skerry scan.
@@ -31,12 +33,21 @@ func scanGateOf(c *cli.Context) (scanGate, error) {
 	case c.IsSet("package") && !c.IsSet("id"):
 		return g, cmdutil.Usagef("--package lists no findings, so it cannot be used with --fail-on")
 	}
+	var reasons []string
+	for _, reason := range scan.Reasons() {
+		reasons = append(reasons, string(reason))
+	}
 	for _, state := range g.allow {
-		if state != "incomplete" && state != "stale" {
-			return g, cmdutil.Usagef("--allow %q: expected incomplete or stale", state)
+		if !hasFold(reasons, state) && !hasFold([]string{"incomplete", "stale"}, state) {
+			return g, cmdutil.Usagef("--allow %q: expected stale, incomplete, or one of the gaps %s",
+				state, strings.Join(reasons, ", "))
 		}
 	}
 	return g, nil
+}
+
+func hasFold(all []string, text string) bool {
+	return slices.ContainsFunc(all, func(s string) bool { return strings.EqualFold(s, text) })
 }
 
 // waits reports whether the command needs a later report. A gate never judges by a database that is being replaced.
@@ -85,11 +96,26 @@ func (g scanGate) failures(r api.ScanReport) (all []string) {
 	if affected > 0 {
 		all = append(all, fmt.Sprintf("findings of severity %s or above in %s", g.severity, cmdutil.Count(affected, "image")))
 	}
-	if n := r.Images.Incomplete; n > 0 && !slices.Contains(g.allow, "incomplete") {
-		all = append(all, "the scan of "+cmdutil.Count(n, "image")+" is incomplete; to accept that, add --allow incomplete")
-	}
-	if r.Database.Stale && !slices.Contains(g.allow, "stale") {
+	all = append(all, g.gapFailures(r.Images)...)
+	if r.Database.Stale && !hasFold(g.allow, "stale") {
 		all = append(all, "the database is stale; import a new one, or add --allow stale")
+	}
+	return all
+}
+
+// gapFailures returns a failure for each kind of gap that is not accepted.
+func (g scanGate) gapFailures(images api.ScanCoverage) (all []string) {
+	const failure = "the scan of %s is incomplete; to accept that, add --allow %s"
+	switch {
+	case images.Incomplete == 0 || hasFold(g.allow, "incomplete"):
+		return nil
+	case len(images.Gaps) == 0: // version 1.2.0 does not count them
+		return []string{fmt.Sprintf(failure, cmdutil.Count(images.Incomplete, "image"), "incomplete")}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(images.Gaps)) {
+		if !hasFold(g.allow, reason) {
+			all = append(all, fmt.Sprintf(failure, cmdutil.Count(images.Gaps[reason], "image"), reason))
+		}
 	}
 	return all
 }

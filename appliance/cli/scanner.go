@@ -27,13 +27,14 @@ func createScannerCommand() *cli.Command {
 		Name: "create", Usage: "turn on vulnerability scans",
 		Description: "Scans need Trivy's database, which is an ordinary tag in this registry:\n" +
 			"   skerry import ghcr.io/aquasecurity/trivy-db:2 aquasecurity/trivy-db\n" +
-			"   skerry scanner create --database aquasecurity/trivy-db:2\n" +
+			"   skerry scanner create --database aquasecurity/trivy-db:2 --delete-old-databases\n" +
 			"skerry scan shows the results. For the allowlist, see skerry explain scanner.spec.ignore.",
 		Flags: createFlags(
 			&cli.StringFlag{Name: "database", Usage: "use the database in `REPOSITORY:TAG`"},
 			&cli.StringFlag{Name: "node", Usage: "scan on `NODE` (default: the node that gets this command)"},
 			&cli.StringSliceFlag{Name: "repositories", Usage: "scan only repositories that match `PATTERN` (repeatable)"},
 			&cli.StringFlag{Name: "stale-after", Usage: "treat a database as stale after `TIME` (default: 7d)"},
+			&cli.BoolFlag{Name: "delete-old-databases", Usage: "delete the earlier databases of the tag after each update"},
 		), Action: createScanner,
 	}
 }
@@ -65,6 +66,9 @@ func scannerFields(c *cli.Context, _ string) (map[string]any, error) {
 	spec := map[string]any{
 		"database": withoutHost(c, c.String("database")), "node": c.String("node"),
 		"repositories": c.StringSlice("repositories"),
+	}
+	if c.Bool("delete-old-databases") {
+		spec["deleteOldDatabases"] = true
 	}
 	if c.IsSet("stale-after") {
 		age, err := cmdutil.AgeFlag(c, "stale-after")

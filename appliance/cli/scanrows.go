@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,8 +12,11 @@ import (
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
-// unassessedShown is how many unassessed items a table lists, unless it is wide.
-const unassessedShown = 10
+// These limits apply to a table unless it is wide.
+const (
+	unassessedShown = 10 // items
+	titleShown      = 50 // characters
+)
 
 func scanRows(w io.Writer, q api.ScanQuery, r api.ScanReport, wide bool) {
 	covered := r.Images.String()
@@ -22,8 +24,9 @@ func scanRows(w io.Writer, q api.ScanQuery, r api.ScanReport, wide bool) {
 	case r.UnknownID:
 	case q.ID+q.Package != "":
 		scanMatchRows(w, q, r.Items, wide)
-		if r.Images.Incomplete+r.Images.Pending > 0 {
-			covered += "; skerry scan lists the others"
+		scanTitleRows(w, r.Items)
+		if r.Images.Incomplete+r.Images.Pending+r.Images.Unassessed > 0 {
+			covered += "; skerry scan lists them"
 		}
 	case q.Repository == "":
 		scanListRows(w, r.Items, wide)
@@ -39,7 +42,10 @@ func scanRows(w io.Writer, q api.ScanQuery, r api.ScanReport, wide bool) {
 	}
 	for _, i := range r.Items {
 		cmdutil.Row(w, "Image", string(i.Repository)+"@"+i.Digest.String())
-		cmdutil.Row(w, "Coverage", coverageText(i))
+		cmdutil.Row(w, "Coverage", i.CoverageText())
+		if q.ID+q.Package != "" && i.Unassessed > 0 {
+			cmdutil.Row(w, "Not assessed", cmdutil.Count(i.Unassessed, "item"))
+		}
 		if len(i.AbsentPlatforms) > 0 {
 			cmdutil.Row(w, "Not stored", strings.Join(i.AbsentPlatforms, ", ")+" (not scanned)")
 		}
@@ -51,7 +57,7 @@ func scanListRows(w io.Writer, all []*api.ScannedImage, wide bool) {
 	cmdutil.Row(w, "IMAGE", "COVERAGE", "FINDINGS", "USE")
 	for _, i := range all {
 		for _, name := range scannedNames(i, wide) {
-			cmdutil.Row(w, name, coverageText(i), i.Summary(), scanUseText(i.Use))
+			cmdutil.Row(w, name, i.CoverageText(), i.Summary(), scanUseText(i.Use))
 		}
 	}
 	cmdutil.Row(w)
@@ -80,6 +86,22 @@ func scanMatchRows(w io.Writer, q api.ScanQuery, all []*api.ScannedImage, wide b
 			for _, f := range i.Matches {
 				write(name, packageText(*f), cmp.Or(f.Version, "-"), cmp.Or(f.FixedIn, "-"), scanUseText(i.Use), f.Path)
 			}
+			if i.MoreMatches {
+				write(name, "(and more; give more of the name)", "-", "-", scanUseText(i.Use), "")
+			}
+		}
+	}
+}
+
+// scanTitleRows describes each vulnerability among the matches once.
+func scanTitleRows(w io.Writer, all []*api.ScannedImage) {
+	seen := map[string]bool{"": true}
+	for _, i := range all {
+		for _, f := range i.Matches {
+			if !seen[f.ID] {
+				seen[f.ID] = true
+				cmdutil.Row(w, "Finding", strings.TrimSuffix(f.ID+": "+f.Title, ": "))
+			}
 		}
 	}
 }
@@ -107,14 +129,15 @@ func scanFindingRows(w io.Writer, all []api.ScanFinding, wide bool) {
 	if len(all) == 0 {
 		return
 	}
-	head := []any{"ID", "SEVERITY", "PACKAGE", "VERSION", "FIXED IN"}
-	if wide {
-		head = append(head, "PATH", "TITLE")
+	write := func(path, title string, cells ...any) {
+		if wide {
+			cells = append(cells, path)
+		}
+		cmdutil.Row(w, append(cells, title)...)
 	}
-	cmdutil.Row(w, head...)
+	write("PATH", "TITLE", "ID", "SEVERITY", "PACKAGE", "VERSION", "FIXED IN")
 	for _, f := range all {
-		cells := []any{f.ID, f.Severity, packageText(f), f.Version, cmp.Or(f.FixedIn, "-"), cmp.Or(f.Path, "-"), f.Title}
-		cmdutil.Row(w, cells[:len(head)]...)
+		write(cmp.Or(f.Path, "-"), findingTitle(f, wide), f.ID, f.Severity, packageText(f), f.Version, cmp.Or(f.FixedIn, "-"))
 	}
 	cmdutil.Row(w)
 }
@@ -148,19 +171,6 @@ func scannedNames(i *api.ScannedImage, wide bool) (names []string) {
 	return []string{string(i.Repository) + "@" + human.Digest(i.Digest)}
 }
 
-func coverageText(i *api.ScannedImage) string {
-	var reasons []string
-	for _, gap := range i.Gaps {
-		if !slices.Contains(reasons, gap.Reason) {
-			reasons = append(reasons, gap.Reason)
-		}
-	}
-	if reasons == nil {
-		return i.Coverage
-	}
-	return i.Coverage + " (" + strings.Join(reasons, ", ") + ")"
-}
-
 func packageText(f api.ScanFinding) string {
 	text := cmp.Or(f.Assumed, f.Package)
 	if f.Probable {
@@ -175,19 +185,12 @@ func packageText(f api.ScanFinding) string {
 	return text
 }
 
-func scanUseText(u api.ScanUse) string {
-	var parts []string
-	switch u.Cluster {
-	case "yes":
-		parts = append(parts, "cluster")
-	case "unknown":
-		parts = append(parts, "cluster unknown")
+func scanUseText(u api.ScanUse) string { return cmp.Or(u.Text(time.Now()), "-") }
+
+// findingTitle returns the title of a finding for a table.
+func findingTitle(f api.ScanFinding, wide bool) string {
+	if title := []rune(f.Title); len(title) > titleShown && !wide {
+		return string(title[:titleShown-1]) + "…"
 	}
-	for _, name := range u.Rollouts {
-		parts = append(parts, "rollout "+name)
-	}
-	if !u.LastPulled.IsZero() {
-		parts = append(parts, "pulled "+human.Ago(time.Since(u.LastPulled)))
-	}
-	return cmp.Or(strings.Join(parts, ", "), "-")
+	return cmp.Or(f.Title, "-")
 }

@@ -36,6 +36,11 @@ func (o *Objects) scannerWarnings(shown []byte) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, entry := range spec.Ignore {
+		if why := spec.Idle(entry, o.Now()); why != "" {
+			all = append(all, entry.Note(why))
+		}
+	}
 	mixed, err := o.mixedRollouts(spec)
 	for _, p := range mixed {
 		all = append(all, p.Text)

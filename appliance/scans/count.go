@@ -1,48 +1,16 @@
 package scans
 
 import (
-	"maps"
 	"slices"
-	"time"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/scans/results"
 	"skerry.dev/skerry/appliance/scans/scan"
-	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
-// An allowlist has the entries in force, by the ID of the vulnerability.
-type allowlist map[string][]resource.ScanIgnore
-
-func newAllowlist(all []resource.ScanIgnore, now time.Time, resolve func(string) ([]string, error)) (allowlist, error) {
-	l := allowlist{}
-	for _, entry := range all {
-		if entry.Expired(now) {
-			continue
-		}
-		ids, err := resolve(entry.ID)
-		if err != nil {
-			return nil, err
-		}
-		for _, id := range ids {
-			l[id] = append(l[id], entry)
-		}
-	}
-	return l, nil
-}
-
-func (l allowlist) ids() []string { return slices.Collect(maps.Keys(l)) }
-
-// reason returns why a finding is ignored, or "".
-func (l allowlist) reason(repo meta.RepoName, h *results.Hit) string {
-	for _, entry := range l[h.ID] {
-		if entry.Covers(repo) && h.Named(entry.Package) {
-			return entry.Reason
-		}
-	}
-	return ""
-}
+// matchesMax limits the packages that a search for a part of a name lists for each image.
+const matchesMax = 25
 
 // countAll subtracts the ignored findings from the stored counts.
 func (r *report) countAll(repo meta.RepoName, search *results.Search, entry *results.Entry) (api.ScanCounts, error) {
@@ -57,13 +25,13 @@ func (r *report) countAll(repo meta.RepoName, search *results.Search, entry *res
 	return scanCounts(counts, ignored), err
 }
 
-// countMatches counts the hits of a search. It adds those to matches that no other platform has added.
+// countMatches counts the hits of a search. It adds those to the image that no other platform has added.
 func (r *report) countMatches(
-	repo meta.RepoName, search *results.Search, entry *results.Entry, matches *[]*api.ScanFinding,
+	repo meta.RepoName, search *results.Search, entry *results.Entry, to *api.ScannedImage,
 ) (api.ScanCounts, error) {
 	var counts results.Counts
 	var ignored int32
-	others := *matches
+	others := to.Matches
 	err := search.In(entry, func(h *results.Hit) {
 		if r.ID != "" && !h.Named(r.Package) {
 			return
@@ -77,8 +45,12 @@ func (r *report) countMatches(
 			counts.Add(h.Level, h.FixedIn != "", 1)
 		}
 		same := func(o *api.ScanFinding) bool { return o.ID == f.ID && o.ScanPackage == f.ScanPackage }
-		if !slices.ContainsFunc(others, same) {
-			*matches = append(*matches, f)
+		switch {
+		case slices.ContainsFunc(others, same):
+		case r.Searched == api.SearchedPackage && len(to.Matches) == matchesMax:
+			to.MoreMatches = true
+		default:
+			to.Matches = append(to.Matches, f)
 		}
 	})
 	return scanCounts(counts, ignored), err

@@ -7,11 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/scans/scan"
@@ -65,16 +63,25 @@ func (s *Service) tagged(spec resource.ScannerSpec) (database, error) {
 	if err != nil {
 		return database{}, err
 	}
-	layers := manifest.Stored(m.Payload).Layers
-	at := slices.IndexFunc(layers, func(l ocispec.Descriptor) bool { return l.MediaType == scan.DatabaseType })
-	if at < 0 {
+	layer := databaseLayer(m)
+	if layer == "" {
 		return database{}, fmt.Errorf("%s is not a database of Trivy; correct it with skerry scanner edit", spec.Database)
 	}
-	b, err := s.Meta.Blob(repo, layers[at].Digest)
+	b, err := s.Meta.Blob(repo, layer)
 	if meta.Absent(err) || b.Remote {
 		err = missing
 	}
-	return database{Layer: layers[at].Digest, Size: b.Size}, err
+	return database{Layer: layer, Size: b.Size}, err
+}
+
+// databaseLayer returns the layer of a manifest that has a database, or "".
+func databaseLayer(m meta.Manifest) digest.Digest {
+	for _, l := range manifest.Stored(m.Payload).Layers {
+		if l.MediaType == scan.DatabaseType {
+			return l.Digest
+		}
+	}
+	return ""
 }
 
 // chooseDatabase returns the tagged database if it can be used, and otherwise that of the present results. Queries

@@ -10,4 +10,6 @@
 //
 // A query walks the metadata, and looks up each image in the segments. So a deleted image is gone immediately, and an
 // image without a result is pending, never free of findings (I15). The allowlist is also applied by each query.
+//
+// Clients of a cache skip the layers that they have. The scanning node lets the cache fetch these (ADR 142).
 package scans

@@ -14,6 +14,8 @@ import (
 // The pause before a retry doubles between these limits.
 const retryMin, retryMax = 5 * time.Second, 10 * time.Minute
 
+func longer(pause time.Duration) time.Duration { return min(max(2*pause, retryMin), retryMax) }
+
 // A task is work that can fail. The zero value is a whole round.
 type task struct{ layer, database digest.Digest }
 
@@ -41,7 +43,7 @@ func (f *failures) note(t task, err error) {
 	if f.all == nil {
 		f.all = map[task]failure{}
 	}
-	pause := min(max(2*f.all[t].pause, retryMin), retryMax)
+	pause := longer(f.all[t].pause)
 	if t.database != "" && errors.Is(err, scan.ErrDatabase) {
 		pause = matchEvery
 	}

@@ -15,7 +15,8 @@ import (
 	"skerry.dev/skerry/appliance/scans/scan"
 )
 
-// An advisory applies to all versions of a package. Its alias is ALIAS-ID.
+// An advisory applies to all versions of a package. Its alias is ALIAS-ID. The ID of an update has the form
+// UPDATE+CVE+CVE.
 type advisory struct {
 	ID, Package string
 	Severity    scan.Severity
@@ -27,7 +28,8 @@ type fakeDatabase struct {
 	Advisories []advisory
 }
 
-// A fakeWorker reads layers that are lists of names, and databases in JSON.
+// A fakeWorker reads layers that are lists of names, and databases in JSON. NAME@VERSION@SOURCE is also a name, and
+// one that starts with ? is not assessed.
 type fakeWorker struct {
 	mu    sync.Mutex
 	jobs  []string // "read CONTENT", "unpack" or "match"
@@ -98,7 +100,10 @@ func (f *fakeWorker) Unpack(ctx context.Context, job scan.UnpackJob) (scan.Datab
 	}
 	var ids []string
 	for _, a := range db.Advisories {
-		ids = append(ids, a.ID+" "+a.ID+"\n", "ALIAS-"+a.ID+" "+a.ID+"\n")
+		names := strings.Split(a.ID, "+")
+		for _, name := range append(names, "ALIAS-"+names[0]) {
+			ids = append(ids, name+" "+names[0]+"\n")
+		}
 	}
 	slices.Sort(ids)
 	return scan.Database{Built: db.Built}, cmp.Or(
@@ -117,9 +122,10 @@ func (f *fakeWorker) Match(ctx context.Context, job scan.MatchJob, each func(sca
 		return scan.ErrDatabase
 	}
 	for n, a := range db.Advisories {
-		m.emit(scan.Record{Vulnerability: &scan.Vulnerability{ID: a.ID, Title: "a flaw in " + a.Package}})
+		names := strings.Split(a.ID, "+")
+		m.emit(scan.Record{Vulnerability: &scan.Vulnerability{ID: names[0], Title: "a flaw in " + a.Package}})
 		m.findings[a.Package] = append(m.findings[a.Package], scan.Finding{
-			Vulnerability: uint32(n), Severity: a.Severity, FixedIn: a.FixedIn,
+			Vulnerability: uint32(n), Severity: a.Severity, FixedIn: a.FixedIn, Aliases: names[1:],
 		})
 	}
 	for i := range job.Images {
@@ -166,8 +172,12 @@ func (m *fakeMatch) result(i scan.Image) *scan.Result {
 		for word := range strings.FieldsSeq(string(text)) {
 			if _, known := m.numbers[word]; !known {
 				m.numbers[strings.Clone(word)] = uint32(len(m.numbers))
-				name, version, _ := strings.Cut(word, "@")
-				m.emit(scan.Record{Package: &scan.Package{Name: name, Version: version, Findings: m.findings[name]}})
+				parts := strings.Split(word+"@@", "@")
+				p := &scan.Package{Name: parts[0], Version: parts[1], Source: parts[2], Findings: m.findings[parts[0]]}
+				if word[0] == '?' {
+					p.Unassessed = "no version"
+				}
+				m.emit(scan.Record{Package: p})
 			}
 			r.Packages = append(r.Packages, m.numbers[word])
 		}

@@ -34,9 +34,10 @@ func (i image) key() results.Key {
 // A content is an image with the state of its layers.
 type content struct {
 	scan.Image
-	unread  []meta.Blob // the stored layers without an inventory
-	proofs  []string    // the files that must be created for its cached layers; see proofFile
-	variant uint32      // changes with the set of absent layers; 0 if there are none
+	unread  []meta.Blob     // the stored layers without an inventory
+	claimed []digest.Digest // the absent layers that an upstream should have
+	proofs  []string        // the files that must be created for its cached layers; see proofFile
+	variant uint32          // changes with the set of absent layers; 0 if there are none
 }
 
 // proofFile returns an empty file that says that a cache has had the bytes of a layer. After an eviction, only this
@@ -94,6 +95,9 @@ func (s *Service) locate(c *content, repo meta.RepoName, l *scan.Layer) error {
 	case !read:
 		c.unread = append(c.unread, b)
 		l.Absent = errors.Is(s.failures.last(task{layer: l.Digest}), blobstore.ErrNotFound)
+	}
+	if l.Absent && b.Remote {
+		c.claimed = append(c.claimed, l.Digest)
 	}
 	if l.Absent {
 		c.variant = crc32.Update(c.variant, crc32.IEEETable, []byte(l.Digest)) | 1

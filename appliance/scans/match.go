@@ -78,9 +78,11 @@ func (r *round) matchNew(ctx context.Context, ready []image) error {
 	if err := r.match(ctx, b, &next); err != nil {
 		return err
 	}
-	if r.edition.segments[kept].Len() < len(b.sent) {
+	pending := len(b.sent) - r.edition.segments[kept].Len()
+	if pending > b.unread {
 		return errInventory
 	}
+	r.more = r.more || pending > 0
 	return nil
 }
 
@@ -126,6 +128,7 @@ type batch struct {
 	mu       sync.Mutex // guards the rest, because the worker takes the images in another goroutine
 	sent     []sent
 	received int
+	unread   int      // the sent images with a layer that has no inventory, for example because it has just arrived
 	files    []uint32 // the nameHash of each file that the images need
 	err      error
 }
@@ -181,6 +184,9 @@ func (b *batch) send(i *image) (scan.Image, bool) {
 		return c.Image, false
 	}
 	b.sent = append(b.sent, sent{i, c.variant})
+	if len(c.unread) > 0 {
+		b.unread++
+	}
 	for _, l := range c.Layers {
 		b.files = append(b.files, nameHash(cmp.Or(l.Earlier, b.service.store.inventory(l.Digest))))
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -22,12 +23,16 @@ type question struct {
 	Digests      []digest.Digest `json:"digests,omitempty"` // if set, only these images of the only repository
 	ID           string          `json:"id,omitempty"`
 	Package      string          `json:"package,omitempty"`
+	Search       string          `json:"search,omitempty"`
 	Details      bool            `json:"details,omitempty"` // a client waits for the findings of Digests
 	Totals       bool            `json:"totals,omitempty"`  // no items are needed
 	Admin        bool            `json:"admin,omitempty"`
+
+	// Fetch, if set, replaces the query. The scanning node sends it to the node that downloads for the repository.
+	Fetch *absentLayer `json:"fetch,omitempty"`
 }
 
-func (q question) isSearch() bool { return q.ID != "" || q.Package != "" }
+func (q question) isSearch() bool { return q.ID != "" || q.Package != "" || q.Search != "" }
 
 type answer struct {
 	api.ScanReport
@@ -45,7 +50,13 @@ func (unavailableError) Unwrap() error { return meta.ErrUnavailable }
 
 // Scan implements [api.ScansOperator].
 func (s *Service) Scan(ctx context.Context, v api.Viewer, query api.ScanQuery) (api.ScanReport, error) {
-	q := question{ID: strings.TrimSpace(query.ID), Package: query.Package, Admin: v.Admin}
+	q := question{
+		ID: strings.TrimSpace(query.ID), Package: query.Package, Search: strings.TrimSpace(query.Search), Admin: v.Admin,
+	}
+	if query.Search != "" && (len(q.Search) < api.ScanSearchMin || q.ID+q.Package != "") {
+		return api.ScanReport{}, fmt.Errorf("%w: search for at least %d characters, without another ID or package",
+			api.ErrInvalid, api.ScanSearchMin)
+	}
 	spec, err := s.confirmedSpec(ctx)
 	if err != nil {
 		return api.ScanReport{}, err
@@ -63,7 +74,22 @@ func (s *Service) Scan(ctx context.Context, v api.Viewer, query api.ScanQuery) (
 		return api.ScanReport{}, err
 	}
 	a, err := s.ask(ctx, q)
+	if err == nil && q.Search != "" && a.Searched == "" {
+		return api.ScanReport{}, api.ErrNoScanSearch
+	}
+	a.Items = inUseFirst(a.Items, s.Now())
 	return a.ScanReport, err
+}
+
+// inUseFirst sorts images by their level of use, and otherwise keeps their order.
+func inUseFirst(all []*api.ScannedImage, now time.Time) []*api.ScannedImage {
+	var by [api.UseNamed + 1][]*api.ScannedImage
+	for _, i := range all {
+		level := i.Use.Level(now)
+		by[level] = append(by[level], i)
+	}
+	slices.Reverse(by[:])
+	return slices.Concat(by[:]...)
 }
 
 // Summaries returns the counts of some images, without their findings. The caller must have checked that the viewer may
@@ -157,6 +183,9 @@ func (s *Service) AnswerNode(ctx context.Context, text []byte) (any, error) {
 	}
 	if _, err := s.confirmedSpec(ctx); err != nil {
 		return nil, err
+	}
+	if l := q.Fetch; l != nil {
+		return answer{}, s.Cache().Complete(ctx, l.Repository, l.Digest, l.Download)
 	}
 	spec, here, err := s.duty()
 	if !here {

@@ -25,6 +25,7 @@ var member = api.Viewer{MayPull: func(_ context.Context, repo meta.RepoName) (bo
 func (w *world) seenBy(s *scans.Service, v api.Viewer) (all []string) {
 	for _, q := range []api.ScanQuery{
 		{}, {ID: spring.ID}, {Package: "spring"}, {Package: "secret"}, one("team/pay:1"), one("hidden/a:1"), one("out:1"),
+		{Search: "ring"}, {Search: "secr"}, {Search: spring.ID},
 	} {
 		r, err := s.Scan(w.Context(), v, q)
 		text, _ := json.Marshal(r)
@@ -35,7 +36,9 @@ func (w *world) seenBy(s *scans.Service, v api.Viewer) (all []string) {
 
 func TestHiddenRepositoriesChangeNoResponse(t *testing.T) {
 	scanned(t, func(w *world) {
-		w.configure(resource.ScannerSpec{Repositories: []string{"*/*"}})
+		w.configure(resource.ScannerSpec{Repositories: []string{"*/*"}, Ignore: []resource.ScanIgnore{
+			accept(spring.ID, "hidden/*", "other"), accept("CVE-404", "hidden/*", ""),
+		}})
 		before := w.seenBy(w.service, member)
 		w.cfg.InRollouts = func() (map[string]meta.InUse, error) {
 			return map[string]meta.InUse{"ships": repository("team/pay")}, nil
@@ -44,10 +47,13 @@ func TestHiddenRepositoriesChangeNoResponse(t *testing.T) {
 		w.worker.fail("read broken", errors.New("input/output error"))
 		w.push("hidden/a:1", "spring", "secret")
 		w.push("hidden/b:1", "broken")
+		w.push("hidden/c:1", "?program")
+		w.claim("hidden/d:1", "", "absent")
 		w.push("out:1", "spring")
 		w.settle()
 		w.equal(w.seenBy(w.service, member), before)
-		w.equal(w.report(everything).Images, "2 of 3 images, 1 pending, 2 repositories not selected")
+		w.equal(w.report(everything).Images,
+			"3 of 5 images, 1 incomplete, 1 pending, 1 with unassessed items, 2 repositories not selected")
 		w.equal(w.report(one("team/pay:1")).Items[0].Use.Rollouts, "[ships]")
 		w.equal(w.service.Status(w.Context()).CriticalInUse, 1)
 		_, err := w.service.Scan(w.Context(), admin, one("out:1"))
@@ -57,26 +63,14 @@ func TestHiddenRepositoriesChangeNoResponse(t *testing.T) {
 
 func TestAClaimedLayerRevealsNoPackagesButAnEvictedOneKeepsThem(t *testing.T) {
 	scanned(t, func(w *world) {
-		claim := func(name, layer string) digest.Digest {
-			m := w.image(name, layer)
-			w.must(w.store.Import(w.Context(), meta.Import{
-				Repo: m.Repo, Tag: m.Tags[0], Digest: m.Digest, MediaType: m.MediaType, Payload: m.Payload,
-				Blobs: []meta.ImportedBlob{{Digest: m.Blobs[0], Size: 1}}, Origin: meta.Origin{Name: "upstream.test/app"},
-			}))
-			return m.Blobs[0]
-		}
 		w.must(w.store.BeginEvictions(w.Context()))
-		claim("cache:1", "spring")
-		d := claim("cache:2", "spring zlib")
+		w.claim("cache:1", "", "spring")
+		w.claim("cache:2", "", "spring zlib")
 		w.settle()
 		w.want(everything, "cache[1] Incomplete unknown", "cache[2] Incomplete unknown", pay)
-		w.must(w.store.FetchedBlob(w.Context(), "cache", d, 1))
+		w.must(w.store.FetchedBlob(w.Context(), "cache", digest.FromString("spring zlib"), 1))
 		w.settle()
-		copies, err := w.store.Copies(d)
-		w.must(err)
-		evicted, _, err := w.store.Evict(w.Context(), []uint64{copies[0].ID})
-		w.must(err)
-		w.equal(evicted, 1)
+		w.evict("spring zlib")
 		w.pass(50 * time.Hour) // two sweeps
 		w.want(everything, "cache[1] Incomplete unknown", "cache[2] Covered 1 critical", pay)
 	})
@@ -132,6 +126,43 @@ func TestAPackageIsFoundInAnySpelling(t *testing.T) {
 		w.push("a:1", "typing_extensions")
 		w.settle()
 		w.equal(len(w.report(api.ScanQuery{Package: "Typing-Extensions"}).Items), 1)
+	})
+}
+
+func TestASearchFindsIDsAndPartsOfNames(t *testing.T) {
+	scanned(t, func(w *world) {
+		w.push("a:1", "org.apache:Log4j-core@2 zlib ?java", "log4j_api")
+		w.push("b:1", "zlib")
+		var many strings.Builder
+		for n := range 30 {
+			fmt.Fprint(&many, " many", n)
+		}
+		w.push("c:1", many.String())
+		w.settle()
+		r := w.report(api.ScanQuery{Search: " LOG4J- "})
+		w.equal([]any{r.Searched, len(r.Items), len(r.Items[0].Matches), r.Images.Unassessed}, "[package 1 2 1]")
+		i := w.report(api.ScanQuery{Search: "many"}).Items[0]
+		w.equal([]any{len(i.Matches), i.MoreMatches}, "[25 true]")
+		w.want(api.ScanQuery{Search: "alias-cve-1"}, pay)
+		w.want(api.ScanQuery{Search: "cve-404"}, "unknown ID")
+		w.want(api.ScanQuery{Search: "nothing"})
+		for _, q := range []api.ScanQuery{{Search: " "}, {Search: "zlib", ID: spring.ID}} {
+			_, err := w.service.Scan(w.Context(), admin, q)
+			w.equal(errors.Is(err, api.ErrInvalid), true)
+		}
+	})
+}
+
+func TestImagesInUseAreListedFirst(t *testing.T) {
+	scanned(t, func(w *world) {
+		w.cfg.InCluster = func(context.Context) (u meta.InUse, stale, err error) { return repository("z"), nil, nil }
+		w.restart()
+		w.push("a:1", "spring")
+		w.push("z:1", "spring")
+		w.settle()
+		for _, q := range []api.ScanQuery{everything, {Search: spring.ID}} {
+			w.want(q, "z[1] Covered 1 critical", "a[1] Covered 1 critical", pay)
+		}
 	})
 }
 
@@ -201,6 +232,10 @@ func TestOtherNodesForwardQueries(t *testing.T) {
 		for _, v := range []api.Viewer{admin, member} {
 			w.equal(w.seenBy(other, v), w.seenBy(w.service, v))
 		}
+		older := cfg
+		older.Forward = func(context.Context, meta.Node, []byte) ([]byte, error) { return []byte("{}"), nil }
+		_, err := scans.New(older).Scan(w.Context(), admin, api.ScanQuery{Search: "spring"})
+		w.equal(err, api.ErrNoScanSearch)
 		down = errors.New("connection refused")
 		if s := other.Status(w.Context()); !strings.Contains(s.Error, "scanning node a") {
 			w.Errorf("status %+v", s)

@@ -48,19 +48,27 @@ func (s *Service) answer(ctx context.Context, spec resource.ScannerSpec, q quest
 	if err := r.prepare(spec); err != nil {
 		return answer{}, datadir.NamedError(err)
 	}
-	for _, repo := range q.Repositories {
-		if !spec.Scans(repo) {
-			r.Images.ExcludedRepositories++
-		} else if err := r.addRepository(ctx, repo); err != nil {
+	scanned := slices.DeleteFunc(slices.Clone(q.Repositories), func(repo meta.RepoName) bool { return !spec.Scans(repo) })
+	r.Images.ExcludedRepositories = len(q.Repositories) - len(scanned)
+	for _, repo := range scanned {
+		if err := r.addRepository(ctx, repo); err != nil {
 			return answer{}, datadir.NamedError(err)
 		}
 	}
+	r.AllowlistNotes = r.allowlist.notes(scanned, q.Admin && len(q.Digests) == 0)
 	return r.answer, nil
 }
 
 // prepare resolves aliases, and starts the searches.
 func (r *report) prepare(spec resource.ScannerSpec) (err error) {
-	if r.allowlist, err = newAllowlist(spec.Ignore, r.now, r.resolve); err != nil {
+	resolve := r.resolve
+	if r.edition.Database.Layer == "" {
+		resolve = nil
+	}
+	if r.allowlist, err = newAllowlist(spec, r.now, resolve); err != nil {
+		return err
+	}
+	if err := r.interpretSearch(); err != nil {
 		return err
 	}
 	ids := r.allowlist.ids()
@@ -71,13 +79,30 @@ func (r *report) prepare(spec resource.ScannerSpec) (err error) {
 		r.UnknownID = len(ids) == 0
 	}
 	for _, segment := range r.edition.segments {
-		if r.ID == "" && r.Package != "" {
+		switch {
+		case r.Searched == api.SearchedPackage:
+			r.searches = append(r.searches, segment.Containing(r.Search))
+		case r.ID == "" && r.Package != "":
 			r.searches = append(r.searches, segment.Packages(r.Package))
-		} else {
+		default:
 			r.searches = append(r.searches, segment.Findings(ids))
 		}
 	}
 	return nil
+}
+
+// interpretSearch decides whether the text of a search is an ID. An ID that the database lacks must not pass for the
+// name of a package that no image has.
+func (r *report) interpretSearch() error {
+	if r.Search == "" {
+		return nil
+	}
+	ids, err := r.resolve(r.Search)
+	r.Searched = api.SearchedPackage
+	if len(ids) > 0 || scan.LooksLikeID(r.Search) {
+		r.Searched, r.ID = api.SearchedID, r.Search
+	}
+	return err
 }
 
 func (r *report) resolve(name string) ([]string, error) {
@@ -113,14 +138,7 @@ func (r *report) addRepository(ctx context.Context, repo meta.RepoName) error {
 
 // add counts an image, and lists it if the question selects it.
 func (r *report) add(i api.ScannedImage, top root) (err error) {
-	switch i.Coverage {
-	case api.Covered:
-		r.Images.Covered++
-	case api.Incomplete:
-		r.Images.Incomplete++
-	case api.Pending:
-		r.Images.Pending++
-	}
+	r.countCoverage(&i)
 	if r.Totals && i.Fixable.Critical == 0 || r.isSearch() && !r.Details && len(i.Matches) == 0 {
 		return nil
 	}
@@ -129,17 +147,40 @@ func (r *report) add(i api.ScannedImage, top root) (err error) {
 	}
 	if !r.Totals {
 		r.Items = append(r.Items, new(i))
-	} else if mayBeInUse(i.Use, r.now) {
+	} else if i.Use.MayBeInUse(r.now) {
 		r.CriticalInUse++
 	}
 	return nil
+}
+
+func (r *report) countCoverage(i *api.ScannedImage) {
+	switch i.Coverage {
+	case api.Covered:
+		r.Images.Covered++
+	case api.Incomplete:
+		r.Images.Incomplete++
+	case api.Pending:
+		r.Images.Pending++
+	}
+	if i.Unassessed > 0 {
+		r.Images.Unassessed++
+	}
+	if r.Totals { // the gaps were not read
+		return
+	}
+	for _, reason := range i.GapReasons() {
+		if r.Images.Gaps == nil {
+			r.Images.Gaps = map[string]int{}
+		}
+		r.Images.Gaps[reason]++
+	}
 }
 
 // rollUp joins the results of the platforms of an image.
 func (r *report) rollUp(repo meta.RepoName, top root) (api.ScannedImage, error) {
 	i := api.ScannedImage{Repository: repo, Tags: top.tags, Digest: top.digest, Coverage: api.NotApplicable}
 	for _, d := range top.platforms {
-		p, err := r.platform(image{repo, d}, &i.Matches)
+		p, err := r.platform(image{repo, d}, &i)
 		if err != nil {
 			return i, err
 		}
@@ -158,13 +199,15 @@ func (r *report) rollUp(repo meta.RepoName, top root) (api.ScannedImage, error) 
 	}
 	if i.Coverage == api.NotApplicable && len(top.absent) > 0 {
 		i.Coverage = api.Incomplete
-		i.Gaps = []api.ScanGap{{Reason: "PlatformsAbsent", Message: "the registry has no platform of this image"}}
+		i.Gaps = []api.ScanGap{{
+			Reason: string(scan.PlatformsAbsent), Message: "the registry has no platform of this image; pull or import one",
+		}}
 	}
 	return i, nil
 }
 
-// platform returns the coverage and the counts of a platform. In a search, it adds to matches.
-func (r *report) platform(i image, matches *[]*api.ScanFinding) (p api.ScannedPlatform, err error) {
+// platform returns the coverage and the counts of a platform. It adds matches and unassessed items to its image.
+func (r *report) platform(i image, to *api.ScannedImage) (p api.ScannedPlatform, err error) {
 	entry, at := r.edition.lookUp(i)
 	if r.isArtifact(i, entry) {
 		return api.ScannedPlatform{Digest: i.digest, Coverage: api.NotApplicable}, nil
@@ -180,13 +223,17 @@ func (r *report) platform(i image, matches *[]*api.ScanFinding) (p api.ScannedPl
 			return p, err
 		}
 	}
+	if r.Details && entry.Variant != 0 {
+		r.explainAbsence(i, &p)
+	}
+	to.Unassessed = max(to.Unassessed, entry.Unassessed())
 	p.Digest = i.digest
 	p.Coverage = api.Incomplete
 	if entry.Covered {
 		p.Coverage = api.Covered
 	}
 	if r.isSearch() {
-		p.ScanCounts, err = r.countMatches(i.repo, r.searches[at], entry, matches)
+		p.ScanCounts, err = r.countMatches(i.repo, r.searches[at], entry, to)
 	} else {
 		p.ScanCounts, err = r.countAll(i.repo, r.searches[at], entry)
 	}
@@ -207,13 +254,27 @@ func (r *report) isArtifact(i image, entry *results.Entry) bool {
 	return err == nil && !c.Applicable()
 }
 
-// superseded reports whether layers have arrived since an image was matched.
+// superseded reports whether layers have arrived since an image was matched, or are about to arrive.
 func (r *report) superseded(i image, entry *results.Entry) bool {
 	if entry.Variant == 0 {
 		return false
 	}
 	c, err := r.service.contentOf(i)
-	return err != nil || c.variant != entry.Variant
+	return err != nil || c.variant != entry.Variant || r.service.absent.expect(i.repo, c.claimed)
+}
+
+// explainAbsence adds a gap that says why the upstream has not provided a layer.
+func (r *report) explainAbsence(i image, p *api.ScannedPlatform) {
+	c, _ := r.service.contentOf(i) // superseded has checked the error
+	err := r.service.absent.lastError(i.repo, c.claimed)
+	if err == nil {
+		return
+	}
+	message := "a layer has not arrived from the upstream yet, and is retried"
+	if r.Admin { // it can have addresses
+		message += ": " + err.Error()
+	}
+	p.Gaps = append(p.Gaps, api.ScanGap{Reason: string(scan.LayerAbsent), Message: message})
 }
 
 func worse(a, b string) string {

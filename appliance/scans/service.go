@@ -44,6 +44,25 @@ type Config struct {
 	InCluster func(context.Context) (u meta.InUse, stale, err error)
 	// InRollouts returns the images of each rollout.
 	InRollouts func() (map[string]meta.InUse, error)
+
+	// Cache and Editor return parts that are opened after the Service.
+	Cache  func() Cache
+	Editor func() Editor
+}
+
+// A Cache gets layers from upstreams. Package cache implements it.
+type Cache interface {
+	UpstreamOf(repo meta.RepoName) (name string, cached bool)
+	// Completer returns the name of the node that must call Complete for a repository, or "" for this node.
+	Completer(repo meta.RepoName) string
+	// Complete stores a layer that a repository has only in its upstream. Without download, it may only share a copy.
+	Complete(ctx context.Context, repo meta.RepoName, layer digest.Digest, download bool) error
+}
+
+// An Editor deletes images. Package edit implements it.
+type Editor interface {
+	// DeleteUntagged deletes those of the images that have no tag, and that nothing needs.
+	DeleteUntagged(ctx context.Context, repo meta.RepoName, images []digest.Digest, rule string) error
 }
 
 // A Service scans images and reports the results. It is safe for concurrent use.
@@ -51,6 +70,8 @@ type Service struct {
 	Config
 	store     store
 	failures  failures
+	absent    absences
+	cleaned   cleanup       // the last one; owned by Run
 	wake      chan struct{} // holds a token if Run must start a round
 	queries   chan struct{} // holds a token for each running query of all images
 	unpacked  database      // the last one that was unpacked; owned by Run
@@ -79,6 +100,7 @@ func New(cfg Config) *Service {
 	return &Service{
 		Config: cfg, store: store{dir: cfg.Dir, log: cfg.Log},
 		wake: make(chan struct{}, 1), queries: make(chan struct{}, queriesMax),
+		absent: absences{changed: make(chan struct{}, 1)},
 	}
 }
 
@@ -91,12 +113,16 @@ func (s *Service) ObjectsChanged() {
 			s.abort()
 		}
 	}
-	s.wakeUp()
+	signal(s.wake)
 }
 
-func (s *Service) wakeUp() {
+// LinksChanged must be called after each change of an upstream or a zone, because absent layers may be available now.
+func (s *Service) LinksChanged() { s.absent.retryNow() }
+
+// signal puts a token into a channel, unless the channel has one.
+func signal(c chan<- struct{}) {
 	select {
-	case s.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
@@ -109,7 +135,7 @@ func (s *Service) await(i image) {
 		return
 	}
 	s.awaited = append(s.awaited[max(0, len(s.awaited)+1-awaitedMax):], i)
-	s.wakeUp()
+	signal(s.wake)
 	if s.preempt != nil {
 		time.AfterFunc(patience, s.preempt)
 	}
@@ -117,6 +143,9 @@ func (s *Service) await(i image) {
 
 // Run scans until ctx ends. Without a Scanner it waits for [Service.ObjectsChanged], and uses no timer.
 func (s *Service) Run(ctx context.Context) error {
+	var fetching sync.WaitGroup // slow upstreams must not delay the scans
+	defer fetching.Wait()
+	fetching.Go(func() { s.fetchLoop(ctx) })
 	for cleared := false; ctx.Err() == nil; {
 		changed := s.Meta.Changed()
 		spec, here, err := s.duty()
@@ -124,6 +153,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case here:
 			cleared = false
 			gather, more := s.scan(ctx, spec)
+			s.deleteOldDatabases(ctx, spec)
 			if !more {
 				s.sleep(ctx, changed, gather, time.After(s.failures.untilRetry()))
 			}
@@ -134,6 +164,7 @@ func (s *Service) Run(ctx context.Context) error {
 			if !cleared {
 				s.store.clear()
 				s.failures.clear()
+				s.absent.set(nil)
 				cleared = true
 			}
 			if err != nil { // otherwise this node may take over when another one leaves

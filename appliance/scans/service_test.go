@@ -213,3 +213,28 @@ func TestOldDatabasesAreReported(t *testing.T) {
 		w.equal(w.service.Status(w.Context()).Problems[0].Reason, "ScanDatabasesAccumulate")
 	})
 }
+
+func TestOldDatabasesAreDeletedOnlyByTheRule(t *testing.T) {
+	scanned(t, func(w *world) {
+		stored := func(want int) {
+			t.Helper()
+			w.settle()
+			all, err := w.store.HeldManifests("db", false)
+			w.must(err)
+			w.equal(len(all), want)
+		}
+		w.push("db:2", "an image")
+		w.put(w.manifest("db", "config", scan.DatabaseType, "its import has not set the tag yet"))
+		w.pushDatabase(time.Now(), spring)
+		stored(4)
+		w.configure(resource.ScannerSpec{DeleteOldDatabases: true})
+		stored(3)
+		for day := range 3 {
+			w.pushRawDatabase(fmt.Sprint("damaged on day ", day))
+			stored(4) // with that of the results
+		}
+		w.want(one("team/pay:1"), pay, "ScanDatabaseUnusable")
+		w.pushDatabase(time.Now(), spring)
+		stored(3)
+	})
+}

@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -77,15 +78,27 @@ func (s *Service) Status(ctx context.Context) *api.ScansStatus {
 		status.Error = err.Error()
 		return status
 	}
-	repo, _ := spec.DatabaseTag()
-	if u, err := s.Meta.RepositoryUsage(repo); err == nil && u.Manifests > databasesMax {
-		a.Problems = append(a.Problems, api.ScanProblem{
-			Reason: string(problem.ScanDatabasesAccumulate), Message: problem.ScanDatabasesAccumulate.Row().Title,
-			Detail: fmt.Sprintf("%s has %d images with %s; list the old ones with skerry ls %[1]s --untagged, "+
-				"and delete them with skerry rm",
-				repo, u.Manifests, human.Size(u.Bytes)),
-		})
+	if p := s.accumulation(spec); p != nil {
+		a.Problems = append(a.Problems, *p)
 	}
 	status.ScanState, status.CriticalInUse = a.ScanState, a.CriticalInUse
 	return status
+}
+
+// accumulation returns a problem if the repository of the database has too many images, and otherwise nil.
+func (s *Service) accumulation(spec resource.ScannerSpec) *api.ScanProblem {
+	repo, _ := spec.DatabaseTag()
+	u, err := s.Meta.RepositoryUsage(repo)
+	if err != nil || u.Manifests <= databasesMax {
+		return nil
+	}
+	remedy := fmt.Sprintf("list the old ones with skerry ls %s --untagged, and delete them with skerry rm", repo)
+	if !spec.DeleteOldDatabases {
+		remedy = "to delete old ones from now on, run: " +
+			plain.Command("skerry", "patch", "scanner", "cluster", "-p", `{"spec":{"deleteOldDatabases":true}}`)
+	}
+	return &api.ScanProblem{
+		Reason: string(problem.ScanDatabasesAccumulate), Message: problem.ScanDatabasesAccumulate.Row().Title,
+		Detail: fmt.Sprintf("%s has %d images with %s; %s", repo, u.Manifests, human.Size(u.Bytes), remedy),
+	}
 }

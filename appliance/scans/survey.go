@@ -8,6 +8,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
 )
 
@@ -45,21 +46,24 @@ func (r *round) platforms(ctx context.Context, selected func(image) bool) (all [
 	return all, err
 }
 
-// survey returns the images that need work: first those that clients wait for, then those in use.
+// survey returns the images that need work: first those that clients wait for, then those in use. It also
+// renews the list of the layers to fetch.
 func (r *round) survey(ctx context.Context) ([]image, error) {
 	defer func(start time.Time) { r.surveyTime = time.Since(start) }(time.Now())
 	var awaited, used, others []image
-	inUse := r.useTest(ctx)
+	var absent []absentLayer
+	useOf := r.uses(ctx)
 	err := r.eachTree(ctx, func(repo meta.RepoName, t tree) error {
 		taken := map[digest.Digest]bool{}
 		for top := range t.roots() {
 			for _, d := range top.platforms {
+				absent = append(absent, r.absentLayers(image{repo, d}, top, useOf)...)
 				switch i := (image{repo, d}); {
 				case taken[d] || !r.needsWork(i):
 					continue
 				case slices.Contains(r.urgent, i):
 					awaited = append(awaited, i)
-				case inUse(repo, top):
+				case useOf(repo, top).MayBeInUse(r.Now()):
 					used = append(used, i)
 				default:
 					others = append(others, i)
@@ -69,6 +73,9 @@ func (r *round) survey(ctx context.Context) ([]image, error) {
 		}
 		return nil
 	})
+	if err == nil {
+		r.absent.set(absent)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.awaited = slices.DeleteFunc(r.awaited, func(i image) bool {
@@ -77,13 +84,16 @@ func (r *round) survey(ctx context.Context) ([]image, error) {
 	return slices.Concat(awaited, used, others), err
 }
 
-// useTest returns a function that reports whether an image is in use. It ignores errors, which only change the order.
-func (r *round) useTest(ctx context.Context) func(meta.RepoName, root) bool {
+// A useLookup returns the use of an image.
+type useLookup func(meta.RepoName, root) api.ScanUse
+
+// uses returns a lookup that ignores errors, because they only delay work.
+func (r *round) uses(ctx context.Context) useLookup {
 	known := sync.OnceValues(func() (*users, error) { return r.users(ctx, true) })
-	return func(repo meta.RepoName, top root) bool {
+	return func(repo meta.RepoName, top root) api.ScanUse {
 		u, _ := known()
 		use, _ := u.of(repo, top)
-		return mayBeInUse(use, r.Now())
+		return use
 	}
 }
 

@@ -12,9 +12,6 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// recentPull is how long a pulled image counts as in use.
-const recentPull = 7 * 24 * time.Hour
-
 // users has what is known about the use of images at one moment.
 type users struct {
 	db       *meta.DB
@@ -86,9 +83,4 @@ func (r root) byDigest(set meta.InUse, repo meta.RepoName) bool {
 
 func (r root) byTag(set meta.InUse, repo meta.RepoName) bool {
 	return slices.ContainsFunc(r.tags, func(t meta.Tag) bool { return set.Tag(repo, t) })
-}
-
-// mayBeInUse reports whether an image is in use, or whether that is unknown.
-func mayBeInUse(u api.ScanUse, now time.Time) bool {
-	return u.Cluster == "yes" || u.Cluster == "unknown" || len(u.Rollouts) > 0 || now.Sub(u.LastPulled) < recentPull
 }

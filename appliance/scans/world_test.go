@@ -3,6 +3,7 @@ package scans_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -78,6 +79,8 @@ func newWorld(t testing.TB) *world {
 		Confirm:    func(context.Context) (bool, error) { return false, nil },
 		InCluster:  func(context.Context) (u meta.InUse, stale, err error) { return nil, nil, nil },
 		InRollouts: func() (map[string]meta.InUse, error) { return map[string]meta.InUse{}, nil },
+		Cache:      func() scans.Cache { return w },
+		Editor:     func() scans.Editor { return w },
 	}
 	w.restart()
 	t.Cleanup(func() { w.stop() })
@@ -196,6 +199,50 @@ func (w *world) pushDatabase(built time.Time, all ...advisory) {
 
 func (w *world) pushRawDatabase(text string) {
 	w.put(w.manifest("db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType, text))
+}
+
+func (*world) UpstreamOf(repo meta.RepoName) (string, bool) { return "", repo.Namespace() == "hub" }
+
+func (*world) Completer(meta.RepoName) string { return "" }
+
+// Complete is a job of the worker, so that tests can list it and make it fail.
+func (w *world) Complete(ctx context.Context, repo meta.RepoName, d digest.Digest, download bool) error {
+	text, _ := w.blobs.Load(d)
+	if !download {
+		return errors.Join(meta.ErrNotFound, w.worker.start(ctx, fmt.Sprint("share ", text)))
+	}
+	if err := w.worker.start(ctx, fmt.Sprint("fetch ", text)); err != nil {
+		return err
+	}
+	return w.store.FetchedBlob(ctx, repo, d, 1)
+}
+
+func (w *world) DeleteUntagged(ctx context.Context, repo meta.RepoName, images []digest.Digest, _ string) (err error) {
+	for _, d := range images {
+		err = errors.Join(err, w.store.DeleteManifest(ctx, repo, d, ""))
+	}
+	return err
+}
+
+// claim imports an image without its layers.
+func (w *world) claim(name, actor string, layers ...string) {
+	m := w.image(name, layers...)
+	i := meta.Import{
+		Repo: m.Repo, Tag: m.Tags[0], Digest: m.Digest, MediaType: m.MediaType, Payload: m.Payload, Actor: actor,
+		Origin: meta.Origin{Name: "upstream.test/app"},
+	}
+	for _, d := range m.Blobs {
+		i.Blobs = append(i.Blobs, meta.ImportedBlob{Digest: d, Size: 1})
+	}
+	w.must(w.store.Import(w.Context(), i))
+}
+
+func (w *world) evict(layer string) {
+	copies, err := w.store.Copies(digest.FromString(layer))
+	w.must(err)
+	evicted, _, err := w.store.Evict(w.Context(), []uint64{copies[0].ID})
+	w.must(err)
+	w.equal(evicted, 1)
 }
 
 func one(name string) api.ScanQuery {

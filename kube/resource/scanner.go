@@ -48,6 +48,8 @@ type ScannerSpec struct {
 	Repositories []string         `json:"repositories,omitempty"`
 	StaleAfter   *metav1.Duration `json:"staleAfter,omitempty"`
 	Ignore       []ScanIgnore     `json:"ignore,omitempty"`
+
+	DeleteOldDatabases bool `json:"deleteOldDatabases,omitempty"`
 }
 
 // A ScanIgnore is an entry of the allowlist.
@@ -79,6 +81,8 @@ func (ScannerSpec) SwaggerDoc() map[string]string {
 		"repositories": "patterns of the repositories to scan, such as team/*. If empty, all are scanned.",
 		"staleAfter":   "the age at which the database is stale. The default is 7d.",
 		"ignore":       "the allowlist: findings that are counted separately, and pass skerry scan --fail-on",
+		"deleteOldDatabases": "true: delete the earlier databases of the tag, unless they are in use or have another " +
+			"tag. By default, all are kept.",
 	}
 }
 
@@ -87,7 +91,7 @@ func (ScanIgnore) SwaggerDoc() map[string]string {
 	return map[string]string{
 		"id":           "the ID of a vulnerability or an alias, such as CVE-2022-22965",
 		"repositories": "patterns of repositories, such as team/*. At least one is required.",
-		"package":      "the name of a package. If empty, the entry applies to all packages.",
+		"package":      "the name of a package, not of its source. If empty, the entry applies to all packages.",
 		"reason":       "why the finding is accepted. All users who can pull the image can read it.",
 		"expires":      "the date from which the finding counts again, in UTC, such as 2027-03-31",
 	}
@@ -128,6 +132,34 @@ func (i ScanIgnore) Expired(now time.Time) bool {
 	return err != nil || !now.Before(end)
 }
 
+// Note returns a sentence about an entry that has no effect. why continues the sentence.
+func (i ScanIgnore) Note(why string) string {
+	return "The allowlist entry for " + i.ID + " " + why + "."
+}
+
+// Idle returns why an entry has no effect on any image, or "". The result is the argument of [ScanIgnore.Note].
+func (s ScannerSpec) Idle(i ScanIgnore, now time.Time) string {
+	switch {
+	case i.Expired(now):
+		return "expired on " + i.Expires
+	case !slices.ContainsFunc(i.Repositories, s.mayScan):
+		return "can match nothing, because spec.repositories selects none of its repositories"
+	}
+	return ""
+}
+
+// mayScan reports whether a scanned repository may match a pattern. It compares only the texts before the first
+// wildcards, so it can report true although there is no such repository.
+func (s ScannerSpec) mayScan(pattern string) bool {
+	start := func(p string) string { return p[:strings.IndexAny(p+"*", "*?")] }
+	if start(pattern) == pattern {
+		return s.Scans(meta.RepoName(pattern))
+	}
+	return len(s.Repositories) == 0 || slices.ContainsFunc(s.Repositories, func(p string) bool {
+		return strings.HasPrefix(start(p), start(pattern)) || strings.HasPrefix(start(pattern), start(p))
+	})
+}
+
 func matchesRepository(patterns []string, repo meta.RepoName) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool { return meta.MatchGlob(p, string(repo)) })
 }
@@ -149,7 +181,7 @@ func (d Document) ScanOn(node string) string {
 }
 
 func scannerFields() []Field {
-	return fields(Honoured, "", "spec.", `database node repositories staleAfter
+	return fields(Honoured, "", "spec.", `database node repositories staleAfter deleteOldDatabases
 		ignore[].id ignore[].repositories ignore[].package ignore[].reason ignore[].expires`)
 }
 

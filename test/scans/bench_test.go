@@ -195,7 +195,9 @@ func BenchmarkNewDatabase(b *testing.B) {
 	if c.own+c.children > time.Minute {
 		b.Error("that is more than 60 s")
 	}
-	for _, query := range []string{"id=GHSA-1", "id=" + cve(19), "package=module7", "repository=fleet&reference=1"} {
+	for _, query := range []string{
+		"id=GHSA-1", "id=" + cve(19), "package=module7", "search=dule29999", "repository=fleet&reference=1",
+	} {
 		s.timeQuery(query)
 	}
 }
@@ -211,9 +213,14 @@ func (s *site) timeQuery(query string) {
 	}
 	after, _ := cpu(s.t, s.PID())
 	slices.Sort(took)
-	s.t.Logf("%s: %d images, median %v, %v of CPU", query, strings.Count(string(answer), `"repository"`), took[5],
+	images := strings.Count(string(answer), `"repository"`)
+	s.t.Logf("%s: %d images, median %v, %v of CPU", query, images, took[5],
 		((after - before) / 11).Round(time.Millisecond))
-	if took[5] > 100*time.Millisecond {
-		s.t.Fail()
+	limit := 100 * time.Millisecond
+	if images == bases*applications || strings.HasPrefix(query, "search=") { // the latter reads all names
+		limit *= 2
+	}
+	if took[5] > limit {
+		s.t.Errorf("that is more than %v", limit)
 	}
 }

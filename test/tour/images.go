@@ -56,17 +56,24 @@ func files(w *tour) {
 
 // scans imports its database from the upstream.
 func scans(w *tour) {
-	w.upstream.PushTyped("aquasecurity/trivy-db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType,
-		scantest.Database(w.t, time.Now().Add(-time.Hour), scantest.Advisories()...))
+	update := func(age time.Duration) {
+		w.upstream.PushTyped("aquasecurity/trivy-db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType,
+			scantest.Database(w.t, time.Now().Add(-age), scantest.Advisories()...))
+		w.follow("skerry import ghcr.io/aquasecurity/trivy-db:2", "ghcr.io", w.upstreamAddr)
+	}
 	for image, file := range map[string]scantest.File{
 		"team/pay:4.2": scantest.Spring4Shell(w.t), "team/pay:4.3": scantest.Node("harmless", "1.0.0"),
 	} {
 		w.ci.PushTyped(image, ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayerGzip, scantest.Layer(w.t, file))
 	}
-	w.follow("skerry import ghcr.io/aquasecurity/trivy-db:2", "ghcr.io", w.upstreamAddr)
+	update(25 * time.Hour)
 	w.follow("skerry scanner create")
 	const gate = "skerry scan team/pay:4.2 --fail-on high"
 	w.says(3, "CVE-2022-22965", w.manual(gate))
 	w.follow(gate, "4.2", "4.3")
 	w.says(0, "team/pay:4.2", w.manual("skerry scan --id CVE-2022-22965"))
+	w.says(0, "team/pay:4.2", w.manual("skerry scan --search spring"))
+
+	update(time.Hour)
+	w.shows("aquasecurity/trivy-db@", "skerry deleted")
 }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"strings"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
@@ -25,6 +26,10 @@ func scans(s *api.ScansStatus, now time.Time) (all []problem.Problem) {
 	}
 	for _, p := range s.Problems {
 		all = append(all, problem.Reason(p.Reason).New(p.Detail).Titled(p.Message).About(scanner))
+	}
+	if len(s.AllowlistNotes) > 0 {
+		all = append(all, problem.ScanAllowlistIdle.New(strings.Join(s.AllowlistNotes, " ")+" Run: skerry scanner edit").
+			About(scanner))
 	}
 	if n := s.CriticalInUse; n > 0 { // not about the scanner, which works
 		all = append(all, problem.CriticalImagesInUse.New("Run: skerry scan").

@@ -50,7 +50,7 @@ const (
 func (t Topic) Page() string {
 	return map[Topic]string{
 		Disk: "disk", Cluster: "nodes", Clock: "nodes", Logins: "accounts", Tokens: "robots", Upstreams: "upstreams",
-		Webhooks: "webhooks", Sites: "sites",
+		Webhooks: "webhooks", Sites: "sites", Scans: "security",
 	}[t]
 }
 

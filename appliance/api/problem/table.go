@@ -278,6 +278,7 @@ var (
 	ScansPaused             = row("ScansPaused", Warning, Scans, "Vulnerability scans are paused.")
 	ScanLayersUnread        = row("ScanLayersUnread", Warning, Scans, "Some layers could not be scanned.")
 	ScanNodeReplaced        = row("ScanNodeReplaced", Note, Scans, "Another node scans than the Scanner names.")
+	ScanAllowlistIdle       = row("ScanAllowlistIdle", Note, Scans, "Entries of the allowlist have no effect.")
 
 	RolloutMixesDatabase = row("RolloutMixesDatabase", Warning, Scans,
 		"A rollout mixes the vulnerability database with other images.")

@@ -63,6 +63,10 @@ func (m *Matcher) rate(v *types.DetectedVulnerability) scan.Finding {
 		}})
 	}
 	severity, _ := dbtypes.NewSeverity(v.Severity) // any other word is unrated
-	m.ratings[key] = scan.Finding{Vulnerability: number, Severity: scan.Severity(severity), Status: v.Status.String()}
-	return m.ratings[key]
+	finding := scan.Finding{Vulnerability: number, Severity: scan.Severity(severity), Status: v.Status.String()}
+	if ofSUSE(key.id) {
+		finding.Aliases = slices.Clip(linkedCVEs(v.References)) // findings share the list, and append to it
+	}
+	m.ratings[key] = finding
+	return finding
 }

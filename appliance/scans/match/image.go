@@ -42,9 +42,13 @@ func (i *image) gap(reason scan.Reason, format string, args ...any) {
 	i.gapAt("", &scan.Gap{Reason: reason, Message: fmt.Sprintf(format, args...)})
 }
 
-// gapAt records a gap with the first place that has it.
+// gapAt records a gap with the first place that has it. The limit drops no reason, because a gate can accept some.
 func (i *image) gapAt(place string, gap *scan.Gap) {
-	if gap != nil && !i.gaps[*gap] && len(i.gaps) < gapsMax {
+	if gap == nil || i.gaps[*gap] {
+		return
+	}
+	sameReason := func(g scan.Gap) bool { return g.Reason == gap.Reason }
+	if len(i.gaps) < gapsMax || !slices.ContainsFunc(i.result.Gaps, sameReason) {
 		i.gaps[*gap] = true
 		i.result.Gaps = append(i.result.Gaps, scan.Gap{Reason: gap.Reason, Message: place + gap.Message})
 	}

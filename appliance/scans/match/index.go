@@ -6,7 +6,6 @@ import (
 	"errors"
 	"hash/maphash"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/aquasecurity/trivy-db/pkg/db"
 	"go.etcd.io/bbolt"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/blobstore/durable"
 )
@@ -95,13 +95,13 @@ func (x *index) vulnerability(id string, value []byte) bool {
 // ofSUSE reports whether an ID is that of an update of SUSE. Its findings have this ID, and only its links name CVEs.
 func ofSUSE(id string) bool { return strings.Contains(id, "SUSE-") }
 
-func linkedCVEs(links []string) (ids []string) {
-	for _, link := range links {
-		if id := strings.TrimSuffix(path.Base(link), ".html"); strings.HasPrefix(id, "CVE-") {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+var cvePattern = lazy.Regexp(`CVE-[0-9]{4}-[0-9]{1,19}`)
+
+// linkedCVEs returns each CVE that the links name, once.
+func linkedCVEs(links []string) []string {
+	ids := cvePattern().FindAllString(strings.Join(links, " "), -1)
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 func (x *index) advisory(id string, value []byte) bool {

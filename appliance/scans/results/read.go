@@ -14,17 +14,17 @@ type Hit struct {
 	Level scan.Severity
 }
 
-// namesOf returns the names by which users look for a package: its own, the part after a group, and its source.
-func namesOf(name, source string) [3]string {
-	return [...]string{name, name[strings.LastIndexAny(name, ":/")+1:], source}
+// Named reports whether users look for the package by this name; see [scan.Named].
+func (h *Hit) Named(name string) bool {
+	return scan.Named(h.Package, h.Source, name) || h.assumed(name)
 }
 
-// Named reports whether the package has this name, in any spelling. Every package has the name "".
-func (h *Hit) Named(name string) bool {
-	names := namesOf(h.Package, h.Source)
+// Called is [Hit.Named] without the source, which also stands for other packages.
+func (h *Hit) Called(name string) bool { return scan.Named(h.Package, "", name) || h.assumed(name) }
+
+func (h *Hit) assumed(name string) bool {
 	same := func(n string) bool { return scan.Fold(n) == scan.Fold(name) }
-	return name == "" || slices.ContainsFunc(names[:], same) ||
-		h.Assumed != "" && slices.ContainsFunc(strings.Split(h.Assumed, scan.AssumedSeparator), same)
+	return h.Assumed != "" && slices.ContainsFunc(strings.Split(h.Assumed, scan.AssumedSeparator), same)
 }
 
 // Describe returns the operating system, the gaps and the number of packages of an image.
@@ -60,8 +60,8 @@ func (s *Segment) Each(e *Entry, f func(Hit) bool) error {
 func (r *reader) pkg(row words) (h Hit) {
 	text := r.strings(row.at(packageText), row.at(packageText+1), 9)
 	h.ScanPackage = api.ScanPackage{
-		Package: text[0], Source: text[1], Version: text[2], Type: text[3], Path: text[4], Probable: text[5] == "true",
-		Unassessed: text[6], Assumed: text[7], Owner: text[8],
+		Package: text[0], Source: text[textSource], Version: text[2], Type: text[3], Path: text[4],
+		Probable: text[5] == "true", Unassessed: text[6], Assumed: text[textAssumed], Owner: text[8],
 	}
 	return h
 }

@@ -1,9 +1,15 @@
 package results
 
 import (
+	"bufio"
 	"cmp"
+	"encoding/binary"
+	"fmt"
+	"io"
 	"slices"
 	"strings"
+
+	"skerry.dev/skerry/appliance/scans/scan"
 )
 
 // A Search finds some findings or packages in the images of a segment. It is not safe for concurrent use.
@@ -48,6 +54,68 @@ func (s *Segment) Packages(name string) *Search {
 		q.candidates.add(p)
 	}
 	return q
+}
+
+// Containing is [Segment.Packages] with the packages whose names contain a text, in any spelling. It reads the names of
+// all packages.
+func (s *Segment) Containing(text string) *Search {
+	q := s.Packages(text)
+	named, folded := q.wanted, scan.Fold(text)
+	contains := func(name string) bool { return strings.Contains(scan.Fold(name), folded) }
+	q.wanted = func(h *Hit) bool { return contains(h.Package) || contains(h.Source) || contains(h.Assumed) || named(h) }
+	err := s.eachName(func(p uint32, name string) {
+		if contains(name) {
+			q.candidates.add(p)
+		}
+	})
+	if err != nil {
+		q.err = fmt.Errorf("%w: read the names of packages: %w", ErrCorrupt, err)
+	}
+	return q
+}
+
+// eachName calls f with the name, the source and the assumed names of each package. The texts have the order of the
+// packages, so eachName reads both tables sequentially.
+func (s *Segment) eachName(f func(p uint32, name string)) error {
+	const bufferBytes = 64 << 10
+	rows := bufio.NewReaderSize(io.NewSectionReader(s.files[packages], 0, s.sizes[packages]), bufferBytes)
+	in := bufio.NewReaderSize(io.NewSectionReader(s.files[texts], 0, s.sizes[texts]), bufferBytes)
+	row, position := make(words, packages.width()), 0
+	var raw []byte
+	for p := range uint32(s.sizes[packages] / int64(len(row))) {
+		if _, err := io.ReadFull(rows, row); err != nil {
+			return err
+		}
+		offset, length := int(row.at(packageText)), int(row.at(packageText+1))
+		if _, err := in.Discard(offset - position); err != nil {
+			return err
+		}
+		if position = offset + length; int64(position) > s.sizes[texts] {
+			return io.ErrUnexpectedEOF
+		}
+		raw = slices.Grow(raw[:0], length)[:length]
+		if _, err := io.ReadFull(in, raw); err != nil {
+			return err
+		}
+		for at, rest := 0, raw; at <= textAssumed; at++ {
+			var name []byte
+			name, rest = cutString(rest)
+			if at <= textSource || at == textAssumed {
+				f(p, string(name))
+			}
+		}
+	}
+	return nil
+}
+
+// cutString returns the first string of a text, and the rest of the text.
+func cutString(raw []byte) (first, rest []byte) {
+	n, size := binary.Uvarint(raw)
+	if size <= 0 || n > uint64(len(raw)-size) {
+		return nil, nil
+	}
+	end := size + int(n)
+	return raw[size:end], raw[end:]
 }
 
 // In calls f for each hit in an image. Images share their hits, so f must not change them.

@@ -32,4 +32,11 @@ func TestAFullNameFindsProbableAndOwnedJars(t *testing.T) {
 			t.Errorf("%s: %q, %v; want %s", name, got, err, want)
 		}
 	}
+	for text, want := range map[string]string{"a:core": "/owned /probable", "D:co": "/probable", "other": ""} {
+		var got []string
+		err := segment.Containing(text).In(segment.Entry(results.Key{}), func(h *results.Hit) { got = append(got, h.Path) })
+		if err != nil || strings.Join(got, " ") != want {
+			t.Errorf("a part of a name, %s: %q, %v; want %s", text, got, err, want)
+		}
+	}
 }

@@ -39,6 +39,9 @@ type Entry struct {
 	Text       [2]uint32
 }
 
+// Unassessed returns the number of items that were not matched.
+func (e *Entry) Unassessed() int { return int(e.Members[1] - e.Assessed) }
+
 // A Segment has the results of some images. It is safe for concurrent use.
 type Segment struct {
 	Dir string

@@ -50,6 +50,9 @@ const (
 	findingPackage, findingVulnerability, findingSeverity, findingText = 0, 1, 2, 3
 )
 
+// These are positions in the text of a package, which starts with its name.
+const textSource, textAssumed = 1, 7
+
 // words are one or more rows.
 type words []byte
 

@@ -79,7 +79,7 @@ func (w *Writer) Package(p *scan.Package) error {
 	if p.Unassessed != "" {
 		w.unassessed.add(number)
 	}
-	names := namesOf(p.Name, p.Source)
+	names := scan.Names(p.Name, p.Source)
 	text := w.text(p.Name, p.Source, p.Version, p.Type, p.Path, strconv.FormatBool(p.Probable), p.Unassessed,
 		p.Assumed, p.Owner)
 	w.row(packages, hash(names[0]), hash(names[1]), hash(names[2]), w.rows[findings], uint32(len(p.Findings)),

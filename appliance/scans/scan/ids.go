@@ -6,9 +6,23 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sort"
 	"strings"
 )
+
+// IsCVE reports whether an ID is that of a CVE, in any case of letters.
+func IsCVE(id string) bool { return hasPrefixFold(id, "CVE-") }
+
+// LooksLikeID reports whether a text starts like the ID of a vulnerability, in any case of letters.
+func LooksLikeID(text string) bool {
+	prefixes := []string{"CVE-", "GHSA-", "RHSA-", "SUSE-SU-", "openSUSE-SU-", "DSA-", "DLA-", "PYSEC-", "RUSTSEC-"}
+	return slices.ContainsFunc(prefixes, func(p string) bool { return hasPrefixFold(text, p) })
+}
+
+func hasPrefixFold(text, prefix string) bool {
+	return len(text) >= len(prefix) && strings.EqualFold(text[:len(prefix)], prefix)
+}
 
 // Resolve returns the IDs of the vulnerabilities that an ID or an alias stands for, in any case of letters. It returns
 // none if the database lacks it. It reads only a few blocks of file, which is an [IDsFile].

@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -14,4 +15,15 @@ func Fold(name string) string {
 		}
 		return unicode.ToLower(r)
 	}, name)
+}
+
+// Names returns the names by which users look for a package: its own, the part after a group, and its source.
+func Names(name, source string) [3]string {
+	return [...]string{name, name[strings.LastIndexAny(name, ":/")+1:], source}
+}
+
+// Named reports whether wanted is one of the [Names] of a package, in any spelling. Every package has the name "".
+func Named(name, source, wanted string) bool {
+	names := Names(name, source)
+	return wanted == "" || slices.ContainsFunc(names[:], func(n string) bool { return Fold(n) == Fold(wanted) })
 }

@@ -45,7 +45,7 @@ type Finding struct {
 	Severity      Severity // as the distribution or the ecosystem rates it
 	FixedIn       string   // "" if there is no fix; may list several versions
 	Status        string   // such as fixed, affected or will_not_fix
-	Aliases       []string // such as GHSA and RHSA IDs
+	Aliases       []string // such as GHSA and RHSA IDs; for an update of SUSE, all CVEs that it fixes
 }
 
 // A Severity is the rating of a finding.
@@ -104,4 +104,14 @@ const (
 	LayerDamaged   Reason = "LayerDamaged"
 	OverLimit      Reason = "OverLimit"
 	ReaderCrashed  Reason = "ReaderCrashed"
+
+	PlatformsAbsent Reason = "PlatformsAbsent" // of an index, so no worker reports it
 )
+
+// Reasons returns all reasons of gaps.
+func Reasons() []Reason {
+	return []Reason{
+		NoDatabase, UnknownRelease, EndOfLife, NoAdvisories, NoPackages, DamagedList, NoReader, LayerAbsent,
+		LayerEncrypted, LayerDamaged, OverLimit, ReaderCrashed, PlatformsAbsent,
+	}
+}

@@ -1,0 +1,127 @@
+package scans
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"skerry.dev/skerry/appliance/scans/results"
+	"skerry.dev/skerry/appliance/scans/scan"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// notesMax limits the notes about the allowlist in one report.
+const notesMax = 10
+
+// An allowlist decides which findings of one report are ignored, and remembers the entries that had no effect.
+type allowlist struct {
+	all  []*exception
+	byID map[string][]*exception // those in force, by the IDs of the findings that a search for their ID returns
+}
+
+// An exception is an entry of the allowlist.
+type exception struct {
+	resource.ScanIgnore
+	idle string // why it has no effect so far, or ""
+	used bool
+}
+
+// newAllowlist returns the allowlist of a Scanner. resolve is nil without a database.
+func newAllowlist(spec resource.ScannerSpec, now time.Time, resolve func(string) ([]string, error)) (allowlist, error) {
+	l := allowlist{byID: map[string][]*exception{}}
+	for _, entry := range spec.Ignore {
+		e := &exception{ScanIgnore: entry, idle: spec.Idle(entry, now)}
+		l.all = append(l.all, e)
+		if e.idle != "" || resolve == nil {
+			continue
+		}
+		ids, err := resolve(e.ID)
+		if err != nil {
+			return l, err
+		}
+		if len(ids) == 0 {
+			e.idle = "can match nothing, because the database lacks this ID"
+		}
+		for _, id := range ids {
+			l.byID[id] = append(l.byID[id], e)
+		}
+	}
+	return l, nil
+}
+
+func (l allowlist) ids() []string { return slices.Collect(maps.Keys(l.byID)) }
+
+// reason returns why a finding is ignored, or "". A CVE stands only for itself. So it accepts an update that fixes
+// several CVEs only together with entries for all of them.
+func (l allowlist) reason(repo meta.RepoName, h *results.Hit) string {
+	var parts []*exception
+	var whole *exception
+	for _, e := range l.byID[h.ID] {
+		switch {
+		case !e.Covers(repo):
+		case !h.Called(e.Package):
+			if e.idle == "" {
+				e.idle = fmt.Sprintf("names the package %s, but the finding is in %s", e.Package, h.Package)
+			}
+		case scan.IsCVE(e.ID) && !strings.EqualFold(e.ID, h.ID):
+			parts = append(parts, e)
+		default:
+			e.used = true
+			if whole == nil {
+				whole = e
+			}
+		}
+	}
+	switch {
+	case whole != nil:
+		return whole.Reason
+	case len(parts) == 0 || scan.IsCVE(h.ID):
+		return ""
+	}
+	return reasonOfUpdate(h, parts)
+}
+
+// reasonOfUpdate returns the reasons of the entries if they accept all CVEs of an update, and otherwise "".
+func reasonOfUpdate(h *results.Hit, entries []*exception) string {
+	cves := slices.DeleteFunc(slices.Clone(h.Aliases), func(id string) bool { return !scan.IsCVE(id) })
+	if len(cves) == 0 { // results of an earlier version
+		return ""
+	}
+	left := slices.DeleteFunc(cves, func(id string) bool {
+		return slices.ContainsFunc(entries, func(e *exception) bool { return strings.EqualFold(e.ID, id) })
+	})
+	var reasons []string
+	for _, e := range entries {
+		if len(left) > 0 {
+			e.idle = fmt.Sprintf("does not accept the update %s, which also fixes %s; accept all its CVEs, or the update",
+				h.ID, left[0])
+			continue
+		}
+		e.used = true
+		if !slices.Contains(reasons, e.Reason) {
+			reasons = append(reasons, e.Reason)
+		}
+	}
+	return strings.Join(reasons, "; ")
+}
+
+// notes describes the entries for these repositories that had no effect. If the repositories are all that exist, it
+// also describes the entries for none of them. Otherwise such entries may be about hidden repositories.
+func (l allowlist) notes(repos []meta.RepoName, complete bool) (all []string) {
+	for _, e := range l.all {
+		switch {
+		case e.used || e.idle == "" && !complete:
+		case e.idle != "" && (complete || slices.ContainsFunc(repos, e.Covers)):
+			all = append(all, e.Note(e.idle))
+		case complete && !slices.ContainsFunc(repos, e.Covers):
+			all = append(all, e.Note("matches no repository that is scanned"))
+		}
+	}
+	if more := len(all) - notesMax; more > 1 {
+		all = append(all[:notesMax], fmt.Sprintf("%d more entries of the allowlist have no effect.", more))
+	}
+	return all
+}
