@@ -110,7 +110,7 @@ var ladder = map[string][]string{
 	"test/clients":         {"test/line", "test/skerry"},
 	"test/cluster":         {"test/await", "test/line", "test/skerry"},
 	"test/conformance":     {"test/skerry"},
-	"test/console":         {"test/skerry"},
+	"test/console":         {"appliance/scans/scan", "appliance/scans/scantest", "test/skerry"},
 	"test/corruption":      {"test/skerry"},
 	"test/crash":           {"test/crash/ledger", "test/skerry"},
 	"test/crash/ledger":    {"test/skerry"},

@@ -29,12 +29,13 @@ type imagesPage struct {
 	Types        map[meta.RepoName]string
 	Found        []api.TaggedImage
 	FoundMore    bool
-	First        string // the URL of the first page; "" on the first page
-	Next         string // the URL of the next page; "" on the last page
-	Anonymous    bool   // anonymous readers do not see the names of pushers
-	Push         string // the namespace in the example command on an empty page
-	Admin        bool   // administrators also see the bytes that no other repository shares
-	MayCreate    bool   // the reader may create a repository
+	Scan         *scanMatches // of the search; nil if there is nothing to say
+	First        string       // the URL of the first page; "" on the first page
+	Next         string       // the URL of the next page; "" on the last page
+	Anonymous    bool         // anonymous readers do not see the names of pushers
+	Push         string       // the namespace in the example command on an empty page
+	Admin        bool         // administrators also see the bytes that no other repository shares
+	MayCreate    bool         // the reader may create a repository
 }
 
 // A group holds consecutive rows of the list that belong to one namespace.
@@ -88,10 +89,8 @@ func (v *visit) images(namespace string) error {
 		return err
 	}
 	p.First, p.Next = pages(v.r.URL, list.Continue)
-	if len(p.Query) >= findMin && p.First == "" && namespace == "" {
-		if p.Found, p.FoundMore, err = v.Catalog.Find(v.r.Context(), v.viewer, p.Query, foundMax); err != nil {
-			return err
-		}
+	if err := v.findMore(&p); err != nil {
+		return err
 	}
 	p.MayCreate = v.viewer.Admin || len(v.pushTeams(spaces)) > 0
 	title := "Images"
@@ -99,6 +98,21 @@ func (v *visit) images(namespace string) error {
 		title = namespace
 	}
 	return v.show(200, "images.html", title, "images", p)
+}
+
+// findMore adds the tags, digests, vulnerabilities and packages that match to the first page of a search.
+func (v *visit) findMore(p *imagesPage) (err error) {
+	if len(p.Query) < findMin || p.First != "" || p.Namespace != "" {
+		return nil
+	}
+	if p.Found, p.FoundMore, err = v.Catalog.Find(v.r.Context(), v.viewer, p.Query, foundMax); err != nil {
+		return err
+	}
+	m := v.findInScans(p.Query)
+	if m != nil && (len(m.Rows) > 0 || m.ByID() || m.Error != "" || p.Rows+len(p.Found) == 0) {
+		p.Scan = m
+	}
+	return nil
 }
 
 // types returns what each repository holds, and whether it is a cache.

@@ -30,6 +30,7 @@ const (
 type scanView struct {
 	api.ScanReport
 	Error string
+	cause error
 }
 
 // scanView runs a query. It returns nil while scans are off.
@@ -43,12 +44,19 @@ func (v *visit) scanView(query func(context.Context) (api.ScanReport, error)) *s
 	switch {
 	case errors.Is(err, api.ErrNoScanner):
 		return nil
-	case errors.Is(err, api.ErrConflict) || report.Images.ExcludedRepositories > 0:
-		return &scanView{Error: "This repository is not scanned."}
 	case err != nil:
-		return &scanView{Error: "Scan results are unavailable: " + err.Error()}
+		return &scanView{Error: "Scan results are unavailable: " + err.Error(), cause: err}
 	}
 	return &scanView{ScanReport: report}
+}
+
+// scanViewOfRepository is scanView for a query of one repository.
+func (v *visit) scanViewOfRepository(query func(context.Context) (api.ScanReport, error)) *scanView {
+	s := v.scanView(query)
+	if s != nil && (errors.Is(s.cause, api.ErrConflict) || s.Images.ExcludedRepositories > 0) {
+		return &scanView{Error: "This repository is not scanned."}
+	}
+	return s
 }
 
 // scansOfList returns the counts for the images on a page of one repository.
@@ -60,14 +68,14 @@ func (v *visit) scansOfList(images []api.TaggedImage) *scanView {
 	for _, i := range images {
 		digests = append(digests, i.Digest)
 	}
-	return v.scanView(func(ctx context.Context) (api.ScanReport, error) {
+	return v.scanViewOfRepository(func(ctx context.Context) (api.ScanReport, error) {
 		return v.Scans.Summaries(ctx, v.viewer, images[0].Repository, digests)
 	})
 }
 
 // scanOfPlatform returns the findings of a platform, or nil for an artifact.
 func (v *visit) scanOfPlatform(repo meta.RepoName, d digest.Digest) *scanView {
-	s := v.scanView(func(ctx context.Context) (api.ScanReport, error) {
+	s := v.scanViewOfRepository(func(ctx context.Context) (api.ScanReport, error) {
 		return v.Scans.Scan(ctx, v.viewer, api.ScanQuery{Repository: repo, Reference: d.String()})
 	})
 	if s != nil && len(s.Items) > 0 && s.Items[0].Coverage == api.NotApplicable {
@@ -129,10 +137,15 @@ func (s *scanView) Platform() *scannedPlatform {
 }
 
 // Severity returns the label of a finding.
-func (*scannedPlatform) Severity(f api.ScanFinding) label {
-	color := map[string]string{"critical": "pf-m-red", "high": "pf-m-orange", "unrated": "pf-m-orange"}[f.Severity]
+func (*scanView) Severity(f api.ScanFinding) label {
+	l := severityLabel(f.Severity)
 	if f.Ignored != "" {
-		color = ""
+		l.Color = ""
 	}
-	return label{color, "warning", f.Severity}
+	return l
+}
+
+func severityLabel(severity string) label {
+	color := map[string]string{"critical": "pf-m-red", "high": "pf-m-orange", "unrated": "pf-m-orange"}[severity]
+	return label{color, "warning", severity}
 }

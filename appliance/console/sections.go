@@ -32,6 +32,7 @@ func sections() []section {
 	return []section{
 		{"", "home", "Overview", "", users, (*visit).overview, nil},
 		{"images/", "layers", "Images", "", everybody, (*visit).imagesSection, (*visit).imagesForm},
+		{securityKey + "/", "shield", "Security", "", everybody, (*visit).securitySection, nil},
 		{"deleted/", "deleted", "Deleted", "", users, (*visit).deletedSection, (*visit).restoreChosen},
 		{"activity/", "activity", "Activity", "", users, (*visit).activitySection, nil},
 		{manualKey + "/", "file", "Manual", "", users, (*visit).manualSection, nil},

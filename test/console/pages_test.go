@@ -31,6 +31,7 @@ func TestConsole(t *testing.T) {
 		{"pages", testPages},
 		{"manual pages", testManualPages},
 		{"manual without JavaScript", testManualWithoutJavaScript},
+		{"security", testSecurity},
 		{"pages for operators", testOperate},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.test(t, r.in(t)) })

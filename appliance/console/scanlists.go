@@ -1,0 +1,143 @@
+package console
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
+)
+
+// scanFoundMax is how many affected images the main search shows.
+const scanFoundMax = 10
+
+// scannedImages is a page of a list of images.
+type scannedImages struct {
+	Rows        []scannedRow
+	First, Next string // the URLs of other pages, or ""
+}
+
+// pageOfImages returns the page that the request selects. A position after the end selects the first page.
+func (v *visit) pageOfImages(all []*api.ScannedImage) (p scannedImages) {
+	start, err := strconv.Atoi(v.r.URL.Query().Get("after"))
+	if err != nil || start < 0 || start >= len(all) {
+		start = 0
+	}
+	end := min(start+rowsMax, len(all))
+	after := ""
+	if end < len(all) {
+		after = strconv.Itoa(end)
+	}
+	p.Rows = scannedRows(all[start:end])
+	p.First, p.Next = pages(v.r.URL, after)
+	return p
+}
+
+// A scannedRow is an image in a list of all repositories.
+type scannedRow struct{ *api.ScannedImage }
+
+func scannedRows(all []*api.ScannedImage) (rows []scannedRow) {
+	for _, i := range all {
+		rows = append(rows, scannedRow{i})
+	}
+	return rows
+}
+
+// Name returns the image's name with its first tag, or with its short digest.
+func (r scannedRow) Name() string {
+	if len(r.Tags) > 0 {
+		return string(r.Repository) + ":" + human.Tag(r.Tags[0])
+	}
+	return string(r.Repository) + "@" + human.Digest(r.Digest)
+}
+
+// OtherTags returns the tags that Name omits, or "".
+func (r scannedRow) OtherTags() string {
+	switch len(r.Tags) {
+	case 0, 1:
+		return ""
+	case 2:
+		return "also " + human.Tag(r.Tags[1])
+	}
+	return "also " + human.Tag(r.Tags[1]) + " and " + many(len(r.Tags)-2, "more tag", "more tags")
+}
+
+// Link returns the address of the image's page.
+func (r scannedRow) Link() string {
+	if len(r.Tags) > 0 {
+		return imagesRoot + string(r.Repository) + ":" + string(r.Tags[0])
+	}
+	return imagesRoot + string(r.Repository) + "@" + r.Digest.String()
+}
+
+// Cell returns the counts of the findings.
+func (r scannedRow) Cell() scanCell {
+	return scanCell{cellOf(r.ScannedImage).State, r.Summary()}
+}
+
+// UseText describes the use, or returns "".
+func (r scannedRow) UseText() string { return r.Use.Text(time.Now()) }
+
+// scanMatches is the result of a search for a vulnerability or a package.
+type scanMatches struct {
+	*scanView
+	Query string
+	scannedImages
+}
+
+// findInScans returns the first affected images for the main search, or nil while scans are off.
+func (v *visit) findInScans(text string) *scanMatches {
+	s := v.scanAll(api.ScanQuery{Search: text})
+	if s == nil {
+		return nil
+	}
+	return &scanMatches{s, text, scannedImages{Rows: scannedRows(s.Items[:min(len(s.Items), scanFoundMax)])}}
+}
+
+// ByID reports whether the search was for a vulnerability.
+func (m *scanMatches) ByID() bool { return m.Searched == api.SearchedID }
+
+// Headline returns the result as a sentence. It never says that no image is affected.
+func (m *scanMatches) Headline() string {
+	switch {
+	case m.Error != "":
+		return "The packages of the images were not searched."
+	case m.UnknownID && m.Database == nil:
+		return "There is no database to look up " + m.Query + ". Search for the package instead."
+	case m.UnknownID:
+		return "The database lacks " + m.Query + ". Check the ID, or search for the package instead."
+	case len(m.Items) == 0:
+		return "No match for " + m.Query + " in the packages that could be checked."
+	}
+	used, now := 0, time.Now()
+	for _, i := range m.Items {
+		if i.Use.MayBeInUse(now) {
+			used++
+		}
+	}
+	what := "a package that matches " + m.Query
+	if m.ByID() {
+		what = m.Query
+	}
+	return fmt.Sprintf("%s %s; %d in use.", many(len(m.Items), "image has", "images have"), what, used)
+}
+
+// Titles returns one finding of each vulnerability on the page that has a title.
+func (m *scanMatches) Titles() (all []*api.ScanFinding) {
+	seen := map[string]bool{}
+	for _, row := range m.Rows {
+		for _, f := range row.Matches {
+			if f.Title != "" && !seen[f.ID] {
+				seen[f.ID] = true
+				all = append(all, f)
+			}
+		}
+	}
+	return all
+}
+
+// Unchecked reports whether the search can have missed images that the Security page lists.
+func (s *scanView) Unchecked() bool {
+	return s.Images.Incomplete+s.Images.Pending+s.Images.Unassessed > 0
+}
