@@ -220,8 +220,13 @@ func foreignFault(t target, e *remote.Error) *fault {
 	status := e.Status
 	if e.Unasked() {
 		status = http.StatusNotFound
+	} else if status == http.StatusNotFound && !remote.Missing(e) { // the login has failed, so the object may exist
+		status = http.StatusServiceUnavailable
 	}
 	switch status {
+	case http.StatusPreconditionFailed: // a policy of the upstream, which a retry does not change
+		f.status = status
+		f.code = codeDenied
 	case http.StatusTooManyRequests:
 		f.status = http.StatusTooManyRequests
 		f.code = codeTooMany

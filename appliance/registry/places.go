@@ -103,9 +103,10 @@ func (h *front) mayBeElsewhere(r *http.Request, t target, err error) bool {
 	if t.digest != "" || !errors.As(err, &foreign) {
 		return t.digest != "" || translate(t, err).status == http.StatusNotFound
 	}
-	// A tag that the upstream may have must not name another image because the upstream is away.
-	return errors.Is(foreign, remote.ErrOffline) ||
-		foreign.Status == http.StatusNotFound || foreign.Status == http.StatusUnauthorized
+	// A tag that the upstream may have must not name another image because the upstream fails or rejects the login. An
+	// attachment tag names its subject, so it needs no confirmation.
+	return errors.Is(foreign, remote.ErrOffline) || remote.Nonexistent(foreign) ||
+		t.tag.AttachedTo() != "" && remote.Missing(foreign)
 }
 
 // holds reports whether the repository itself has the object that t names.

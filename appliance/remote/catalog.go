@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
@@ -15,30 +14,27 @@ const CatalogName = "_catalog"
 
 // Catalog returns the sorted paths of all repositories that a registry shows to this client. The name of r ends with
 // [CatalogName], as in harbor.example/team/_catalog. The path before it only selects the credentials.
+// A list that may lack some comes with an error that is [Partial].
 //
 // The registry chooses the page size, because Distribution rejects one above its configured limit.
 func (c *Client) Catalog(ctx context.Context, r Repository) ([]string, error) {
-	var all []string
-	err := c.list(ctx, r, CatalogName, func(text []byte) error {
-		var page struct {
-			Repositories json.RawMessage `json:"repositories"`
-		}
-		if err := json.Unmarshal(text, &page); err != nil {
-			return err
-		}
-		if page.Repositories == nil {
-			return errNoList
-		}
-		var names []string
-		err := json.Unmarshal(page.Repositories, &names)
-		all = append(all, names...)
-		return err
-	})
-	if err != nil {
+	l := listing{client: c, from: r, path: CatalogName, decode: decodeCatalog}
+	return l.all(ctx, "")
+}
+
+// decodeCatalog returns the repositories of a page.
+func decodeCatalog(text []byte, _ int) (names []string, err error) {
+	var page struct {
+		Repositories json.RawMessage `json:"repositories"`
+	}
+	if err := json.Unmarshal(text, &page); err != nil {
 		return nil, err
 	}
-	slices.Sort(all)
-	return slices.Compact(all), nil
+	if page.Repositories == nil {
+		return nil, errNoList
+	}
+	err = json.Unmarshal(page.Repositories, &names)
+	return names, err
 }
 
 // isCatalog reports whether q is for a page of the catalog.

@@ -245,11 +245,17 @@ func (c *Client) Range(ctx context.Context, r Repository, part Range) (io.ReadCl
 func (c *Client) Has(ctx context.Context, r Repository, d digest.Digest, size int64) (bool, error) {
 	ctx, cancel := limited(ctx)
 	defer cancel()
-	answer, err := c.ask(ctx, r, http.MethodHead, "blobs/"+d.String(), http.Header{})
-	if err != nil {
-		return false, err
+	has := func(method string) (bool, error) {
+		answer, err := c.ask(ctx, r, method, "blobs/"+d.String(), http.Header{})
+		if err != nil {
+			return false, err
+		}
+		return answer.ContentLength == size, answer.Body.Close()
 	}
-	return answer.ContentLength == size, answer.Body.Close()
+	if is, err := has(http.MethodHead); !needsGET(err) {
+		return is, err
+	}
+	return has(http.MethodGet)
 }
 
 // ask tries a request with each matching login, and finally without a login. If a login gets 404, ask does not try
@@ -263,19 +269,19 @@ func (c *Client) ask(
 		return nil, err
 	}
 	q := request{at, r, method, what, head}
-	var worst *Error // the most informative error
-	var withheld *withheldError
-	var unusable *unusableError
-	var turned *turnedAway // the first login that was refused
+	var tried attempts
 	for _, login := range append(r.Logins.Of(at.RegistryStr(), at.RepositoryStr()), Login{}) {
 		if login.unusable != nil {
-			unusable = cmp.Or(unusable, login.unusable)
+			tried.unusable = cmp.Or(tried.unusable, login.unusable)
 			continue
 		}
-		if login == (Login{}) && worst != nil && (worst.Status == http.StatusNotFound || q.isCatalog()) {
+		if login == (Login{}) && tried.worst != nil && (Missing(tried.worst) || q.isCatalog()) {
 			break
 		}
 		answer, e := c.askAs(ctx, q, login)
+		if e != nil && mayHideRefusal(login, e) {
+			e = cmp.Or(c.checkLogin(ctx, q, login, e), e)
+		}
 		if e != nil && abandoned(ctx) {
 			return nil, ctx.Err()
 		}
@@ -285,23 +291,13 @@ func (c *Client) ask(
 			c.contacts.letIn(at, login)
 			return answer, nil
 		}
-		turned = cmp.Or(turned, c.turnedAway(q, login, e, worst != nil))
-		errors.As(e, &withheld)
-		worst = e.orBetter(worst)
+		tried.add(q, login, e, c.worked(at, login))
 		if !e.refused() || c.lacks(at, login, e) {
 			break
 		}
 	}
-	if worst.Status == http.StatusForbidden && isAttachmentRequest(what) {
-		worst.Status = http.StatusNotFound
-	}
-	switch { // a login that was not used may be the reason
-	case withheld != nil:
-		worst.Err = withheld
-	case unusable != nil && worst.refused():
-		worst.Err = unusable
-	}
-	c.contacts.shutOut(at, turned, worst)
+	worst := tried.result(q)
+	c.contacts.shutOut(at, tried.turned, worst)
 	return nil, worst
 }
 
@@ -313,11 +309,15 @@ func (c *Client) note(q request, login Login, e *Error) {
 	c.contacts.note(q, login, e)
 }
 
-// lacks reports whether a refusal means that the object does not exist, and not that the login is wrong. This is so if
-// the last successful request to the repository used the same login.
-func (c *Client) lacks(at name.Repository, login Login, e *Error) bool {
+// worked reports whether the last successful request to a repository used the login.
+func (c *Client) worked(at name.Repository, login Login) bool {
 	last, known := c.admitted.Get(at.Name())
-	return known && last == login && (e.Status == http.StatusForbidden || e.Status == http.StatusNotFound)
+	return known && last == login
+}
+
+// lacks reports whether a refusal means that the object does not exist, and not that the login is wrong.
+func (c *Client) lacks(at name.Repository, login Login, e *Error) bool {
+	return c.worked(at, login) && Absent(e)
 }
 
 // find parses the name of a repository, and checks that the repository may be asked.

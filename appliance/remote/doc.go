@@ -16,6 +16,9 @@
 // repeat requests with a [Retry], after the failures that are [Temporary]. [Client.Outage] tells since when a registry
 // fails.
 //
+// Callers must not compare statuses to find out whether an object exists. [Nonexistent], [Missing] and [Absent] do
+// that, and none of them is true for a rejected login.
+//
 // The package stores nothing that it reads. It compares manifests with their digests, but not blobs, which pass
 // through. appliance/doc/adr/0039-fetch-through-from-origins.md explains why it uses go-containerregistry.
 package remote

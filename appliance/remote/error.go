@@ -43,10 +43,13 @@ type Error struct {
 	Demanded   bool          // the registry itself has set RetryAfter
 	Err        error         // the cause; may be nil
 
-	general  bool      // the failure concerns more than the requested object
-	stranger bool      // a client without a valid token may get this answer
-	basic    bool      // the registry checks the login in each request, and has no tokens
-	since    time.Time // when the failures began, if there were several in a row
+	general     bool      // the failure concerns more than the requested object
+	stranger    bool      // a client without a valid token may get this answer
+	basic       bool      // the registry checks the login in each request, and has no tokens
+	nameUnknown bool      // it is a 404 with the code NAME_UNKNOWN, which a token service may also send
+	conceals    bool      // it is a 401 for one repository, after an accepted or anonymous login
+	despite     *Error    // the failure of another login or mirror, which may have the object; may be nil
+	since       time.Time // when the failures began, if there were several in a row
 }
 
 // Error implements error.
@@ -69,6 +72,9 @@ func (e *Error) Error() string {
 	}
 	if e.RetryAfter > 0 {
 		text += fmt.Sprintf("; a new attempt is possible in %v", (e.RetryAfter + time.Second - 1).Truncate(time.Second))
+	}
+	if e.despite != nil {
+		text += "; the image may exist, because " + e.despite.Error()
 	}
 	return text
 }
@@ -98,15 +104,6 @@ func (e *Error) orBetter(other *Error) *Error {
 		return e
 	}
 	return other
-}
-
-// Absent reports whether err means that an optional tag or path of an image, such as its signature, does not exist. Any
-// 4xx status that is not [Temporary] counts, because virtual repositories of Artifactory answer 403 for missing tags.
-// Rejected credentials, a stale response and [ErrUnlisted] do not count.
-func Absent(err error) bool {
-	var e *Error
-	return errors.As(err, &e) && Rejected(e) && e.Status != http.StatusUnauthorized && !errors.Is(e, ErrStale) &&
-		!errors.Is(err, ErrUnlisted)
 }
 
 // Rejected reports whether a registry has responded with a 4xx status that is not [Temporary].
@@ -144,13 +141,10 @@ func asError(from string, err error, secrets ...string) *Error {
 	if !errors.As(err, &answer) {
 		return &Error{From: from, Err: redactError(err, secrets)}
 	}
-	e := &Error{From: from, Status: answer.StatusCode}
-	if len(answer.Errors) > 0 { // otherwise the answer is not from a registry
-		said := answer.Errors[0]
-		said.Detail = nil // usually the name of the repository again
-		e.Err = redactError(errors.New(said.String()), secrets)
+	return &Error{
+		From: from, Status: answer.StatusCode, Err: reasonOf(answer.Errors, secrets),
+		nameUnknown: answer.StatusCode == http.StatusNotFound && namesUnknown(answer.Errors),
 	}
-	return e
 }
 
 // publicError is an error in the form that clients may see. It has only the first line, because the library puts the

@@ -2,7 +2,6 @@ package remote
 
 import (
 	"errors"
-	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -30,6 +29,8 @@ type guard struct {
 	proven   atomic.Int64 // the age of the session at its last success
 	// doubted ends the session after an object has failed. The next login shows whether the whole registry fails.
 	doubted atomic.Bool
+	// accepted is set when the registry has confirmed the login of a push.
+	accepted atomic.Bool
 }
 
 // secrets returns the secrets that the hosts have seen, and that their answers may repeat.
@@ -81,9 +82,10 @@ func (g *guard) pass(r *http.Request) (*http.Response, error) {
 		g.patience.answered(q)
 		return answer, nil
 	}
-	_, _ = io.CopyN(io.Discard, answer.Body, 4<<10) // so that the connection can be reused
+	why := reasonIn(answer.Body, g.secrets())
 	_ = answer.Body.Close()
-	return nil, g.failed(r, q, &Error{From: r.URL.Host, Status: answer.StatusCode, RetryAfter: retryAfter(answer.Header)})
+	e := &Error{From: r.URL.Host, Status: answer.StatusCode, RetryAfter: retryAfter(answer.Header), Err: why}
+	return nil, g.failed(r, q, e)
 }
 
 // failed records the failure of a request, and returns it with the pause.

@@ -41,47 +41,58 @@ var ErrUnlisted = errors.New("cannot list referrers")
 // errNoList is returned for a list that is some other document.
 var errNoList = errors.New("the response is not a list")
 
-// Tags returns all tags of a repository, in the order of the registry. A stale list comes with [ErrStale].
+// Tags returns all tags of a repository, sorted. A list that may lack some comes with an error that is [Partial].
 func (c *Client) Tags(ctx context.Context, r Repository) ([]string, error) {
-	var all tagList
-	err := c.list(ctx, r, firstTags(), all.add)
-	return all, err
+	tags, err := c.tagListing(r).all(ctx, firstTags())
+	if e, is := errors.AsType[*Error](err); is && Absent(err) && e.Status == http.StatusBadRequest {
+		return c.tagListing(r).all(ctx, "") // the page size may be above the registry's limit
+	}
+	return tags, err
 }
 
-// TagPage is like [Client.Tags], but sends only one request. more reports whether the repository may have other tags.
+// TagPage is like [Client.Tags], but stops after a page that has a link, or as many tags as a page can have. more
+// reports whether the repository may have other tags.
 func (c *Client) TagPage(ctx context.Context, r Repository) (tags []string, more bool, err error) {
-	var first tagList
-	next, err := c.page(ctx, r, firstTags(), first.add)
-	return first, next != nil || len(first) == listPage, err
+	l := c.tagListing(r)
+	var first reading
+	next, err := c.page(ctx, r, l.path+"?"+firstTags(), l.take(&first))
+	if more = next != nil || first.count == listPage; more || err != nil {
+		return l.names, more, err
+	}
+	if tags, err = l.complete(ctx, first); errors.Is(err, ErrTruncated) {
+		return tags, true, nil
+	}
+	return tags, false, err
 }
 
-// firstTags returns the request for the first page of tags.
-func firstTags() string { return "tags/list?n=" + strconv.Itoa(listPage) }
+// firstTags returns the query for the first page of tags.
+func firstTags() string { return "n=" + strconv.Itoa(listPage) }
 
-// A tagList collects the pages of a list of tags.
-type tagList []string
+func (c *Client) tagListing(r Repository) *listing {
+	return &listing{client: c, from: r, path: "tags/list", decode: decodeTags}
+}
 
-func (l *tagList) add(text []byte) error {
+// decodeTags returns the tags of a page. It fails if they and the earlier ones are too many.
+func decodeTags(text []byte, earlier int) ([]string, error) {
 	var page struct {
 		Name string          `json:"name"`
 		Tags json.RawMessage `json:"tags"`
 	}
 	switch err := json.Unmarshal(text, &page); {
 	case err != nil:
-		return err
+		return nil, err
 	case page.Tags == nil && page.Name == "":
-		return errNoList
+		return nil, errNoList
 	case page.Tags == nil:
-		return nil
+		return nil, nil
 	}
 	n := bytes.Count(page.Tags, []byte(",")) + 1 // a tag has no comma
-	if len(*l)+n > tagsMax {
-		return plain.Limitf("the list is over the limit of %d tags", tagsMax)
+	if earlier+n > tagsMax {
+		return nil, plain.Limitf("the list is over the limit of %d tags", tagsMax)
 	}
 	tags := make([]string, 0, n)
 	err := json.Unmarshal(page.Tags, &tags)
-	*l = append(*l, tags...)
-	return err
+	return tags, err
 }
 
 // Referrers returns the manifests whose subject is d. If the registry has no API for referrers, they come from a tag
@@ -127,9 +138,9 @@ func (c *Client) ListReferrers(ctx context.Context, r Repository, d digest.Diges
 	}
 	hasAPI := c.referring.Contains(r.Name)
 	switch {
-	case hasAPI && Absent(e) && e.Status != http.StatusNotFound:
+	case hasAPI && Declined(e) && !Missing(e):
 		return nil, fmt.Errorf("%w: %w", ErrUnlisted, err)
-	case Absent(e), !hasAPI && (unknownRoute(e) || internalError(e)):
+	case Declined(e), !hasAPI && (unknownRoute(e) || internalError(e)):
 		return nil, ErrNoReferrers
 	}
 	return all, err
@@ -178,14 +189,15 @@ func unknownRoute(e *Error) bool {
 func (c *Client) list(ctx context.Context, r Repository, what string, take func(text []byte) error) error {
 	path, query, _ := strings.Cut(what, "?")
 	var stale error
+	asked := map[string]bool{}
 	for page, size := 0, 0; page < listPages && size < listBytesMax; page++ {
 		next, err := c.page(ctx, r, path+"?"+query, func(text []byte) error {
 			size += len(text)
 			return take(text)
 		})
 		switch {
-		case page > 0 && Rejected(err): // the status is left out, because the list is not absent
-			return &Error{From: r.Name, Err: fmt.Errorf("the list %s is truncated: %w", path, err)}
+		case page > 0 && Rejected(err):
+			return truncatedBy(r, path, err)
 		case errors.Is(err, ErrStale):
 			stale = err
 		case err != nil:
@@ -194,7 +206,7 @@ func (c *Client) list(ctx context.Context, r Repository, what string, take func(
 		if next == nil {
 			return stale
 		}
-		if next.RawQuery == query {
+		if asked[query] = true; asked[next.RawQuery] {
 			break
 		}
 		query = next.RawQuery // the path stays, so that the registry cannot direct the request elsewhere

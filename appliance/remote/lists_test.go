@@ -66,7 +66,7 @@ func TestAFailedListIsNotAnEmptyOne(t *testing.T) {
 func TestAStaleListComesWithAnError(t *testing.T) {
 	f := inTurn(says(http.StatusOK, bothLists, "Link", toNext, "Warning", isStale), says(http.StatusOK, bothLists))
 	withFake(t, "first page", f, func(t *testing.T, c *remote.Client, r remote.Repository) {
-		if all, err := c.Tags(t.Context(), r); len(all) != 2 || !errors.Is(err, remote.ErrStale) {
+		if all, err := c.Tags(t.Context(), r); len(all) != 1 || !errors.Is(err, remote.ErrStale) {
 			t.Errorf("got %v (%v)", all, err)
 		}
 	})

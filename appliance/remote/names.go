@@ -45,10 +45,8 @@ func (c *Client) Current(ctx context.Context, r Repository, tag string) (digest.
 	ctx, cancel := limited(ctx)
 	defer cancel()
 	answer, err := c.ask(ctx, r, http.MethodHead, "manifests/"+tag, accepted())
-	var e *Error
 	switch {
-	case errors.As(err, &e) && e.Status == http.StatusMethodNotAllowed: // perhaps a plain file server
-	case errors.As(err, &e) && e.Status == http.StatusForbidden: // ECR explains a refusal only in the answer to GET
+	case needsGET(err):
 	case err != nil:
 		return "", err
 	default:
@@ -63,6 +61,10 @@ func (c *Client) Current(ctx context.Context, r Repository, tag string) (digest.
 	}
 	return digest.FromBytes(payload), nil
 }
+
+// needsGET reports whether a failed HEAD must be repeated as a GET. Only that response has the reason, and a plain file
+// server or a signed URL may allow only GET.
+func needsGET(err error) bool { return Declined(err) && !Missing(err) }
 
 // Tagged returns the manifest that a tag names. It combines [Client.Resolve] and [Client.Manifest] in one request.
 func (c *Client) Tagged(ctx context.Context, r Repository, tag string) (mediaType string, payload []byte, err error) {

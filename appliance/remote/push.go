@@ -40,8 +40,9 @@ type pushKey struct{}
 var errPushStalled = errors.New("the registry accepted no data and did not respond for " + BlobMax.String())
 
 // Do sends a request with the credentials that fit the repository best. It returns an [Error] if the login or the
-// connection fails, or if the status is [Temporary]. It returns all other responses, with a body that is in memory. Do
-// does not close the request's body, and does not read it after it has returned.
+// connection fails, or if the status is 401 or [Temporary]. A 401 after an accepted login is [Nonexistent]. Do returns
+// all other responses, with a body that is in memory. The body of a failure is its reason as plain text. Do does not
+// close the request's body, and does not read it after it has returned.
 func (p *Pusher) Do(r Repository, q *http.Request) (*http.Response, error) {
 	s, err := p.session(r, q)
 	if err != nil {
@@ -61,25 +62,53 @@ func (p *Pusher) Do(r Repository, q *http.Request) (*http.Response, error) {
 		q.Body = nil // otherwise the request has no Content-Length
 	}
 	answer, err := (&http.Client{Transport: s.logged}).Do(q)
-	if err == nil {
-		err = s.readBody(answer)
+	if err != nil {
+		e := asError(r.Name, err, s.guard.secrets()...)
+		e.general = e.general || isOfToken(err)
+		return nil, e
 	}
+	text, err := s.readBody(answer)
 	if err != nil {
 		return nil, asError(r.Name, err, s.guard.secrets()...)
 	}
+	if e := p.refusal(ctx, r, s, answer.StatusCode, text); e != nil {
+		return nil, e
+	}
+	answer.Body = io.NopCloser(strings.NewReader(text))
 	return answer, nil
 }
 
-// readBody moves the body of a response into memory. It hides the credentials in the text of an error.
-func (s session) readBody(answer *http.Response) error {
+// readBody reads and closes the body of a response. For a failure, it returns the reason without the credentials.
+func (s session) readBody(answer *http.Response) (string, error) {
 	defer answer.Body.Close()
 	body, err := readManifest(answer.Body)
-	text := string(body)
-	if answer.StatusCode >= http.StatusBadRequest {
-		text = Hide(text, s.guard.secrets()...)
+	if answer.StatusCode < http.StatusBadRequest {
+		return string(body), err
 	}
-	answer.Body = io.NopCloser(strings.NewReader(text))
-	return err
+	if said := diagnostics(body); len(said) > 0 {
+		return explain(said, s.guard.secrets()), err
+	}
+	return Hide(string(body), s.guard.secrets()...), err
+}
+
+// refusal returns the error for a response that is a 401 or is caused by the login, and otherwise nil.
+func (p *Pusher) refusal(ctx context.Context, r Repository, s session, status int, reason string) *Error {
+	login := s.guard.login
+	e := &Error{From: r.Name, Status: status, basic: len(s.guard.tokens.all()) == 0}
+	if status >= http.StatusBadRequest && reason != "" {
+		e.Err = redactError(errors.New(reason), nil)
+	}
+	if mayHideRefusal(login, e) && !s.guard.accepted.Load() {
+		if failed := p.client.checkLogin(ctx, request{at: s.at, of: r}, login, e); failed != nil {
+			return failed
+		}
+		s.guard.accepted.Store(true)
+	}
+	if status != http.StatusUnauthorized {
+		return nil
+	}
+	e.conceals = login != Login{}
+	return e
 }
 
 // session returns a session with the permissions that q needs.
@@ -104,6 +133,7 @@ func (p *Pusher) session(r Repository, q *http.Request) (session, error) {
 	if err != nil {
 		e := asError(r.Name, err, login.secrets()...)
 		p.client.note(about, login, e)
+		e.general = e.general || Rejected(e)
 		return session{}, e
 	}
 	p.client.note(about, login, nil)

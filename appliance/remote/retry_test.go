@@ -73,7 +73,7 @@ func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 	}
 	switch {
-	case r.URL.Path == "/v2/":
+	case r.URL.Path == "/v2/" && r.Header.Get("Authorization") == "":
 		return says(http.StatusUnauthorized, "", "WWW-Authenticate", `Bearer realm="http://r.test/token"`)(r)
 	case r.URL.Path == "/token":
 		return says(http.StatusOK, fmt.Sprintf(`{"token":"t%d"}`, f.tokens.Add(1)))(r)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -39,6 +38,7 @@ type sessionKey struct {
 type session struct {
 	logged http.RoundTripper
 	guard  *guard
+	at     name.Repository
 	began  time.Time
 }
 
@@ -92,6 +92,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 		return nil
 	}}
 	answer, err := client.Do(req)
+	ofToken := isOfToken(err)
 	var stranger, unconfirmed bool
 	if err == nil {
 		good := []int{http.StatusOK, http.StatusPartialContent}
@@ -108,6 +109,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 	}
 	e := asError(q.of.Name, err, s.guard.secrets()...)
 	e.By = by
+	e.general = e.general || ofToken
 	e.stranger = stranger
 	e.basic = len(s.guard.tokens.all()) == 0
 	if unconfirmed {
@@ -115,6 +117,9 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 	}
 	return nil, e
 }
+
+// isOfToken reports whether a request has failed because the token service did not renew the token.
+func isOfToken(err error) bool { return errors.As(err, new(*transport.Error)) }
 
 // redirected returns the host of r if another host has redirected the request there, and "" otherwise.
 func redirected(r *http.Request) string {
@@ -132,8 +137,7 @@ func forStrangers(method string, answer *http.Response, err error) bool {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return answer.Header.Get("WWW-Authenticate") == ""
 	case http.StatusNotFound: // the answer to HEAD has no code
-		return method == http.MethodHead || errors.As(err, &said) && slices.ContainsFunc(said.Errors,
-			func(d transport.Diagnostic) bool { return d.Code == transport.NameUnknownErrorCode })
+		return method == http.MethodHead || errors.As(err, &said) && namesUnknown(said.Errors)
 	}
 	return false
 }
@@ -141,6 +145,9 @@ func forStrangers(method string, answer *http.Response, err error) bool {
 // open logs in to the repository of q, and keeps the session for later requests.
 func (c *Client) open(ctx context.Context, q request, login Login) (session, *Error) {
 	s, err := c.logIn(ctx, q, login, q.scopes()...)
+	if q.isCatalog() && err != nil && Rejected(asError(q.of.Name, err)) { // Quay knows only scopes of repositories
+		s, err = c.logIn(ctx, q, login)
+	}
 	if err != nil {
 		e := asError(q.of.Name, err, login.secrets()...)
 		e.general = true
@@ -175,5 +182,5 @@ func (c *Client) logIn(ctx context.Context, q request, login Login, scopes ...st
 	guarded := transport.NewUserAgent(basicForCatalog{g}, c.cfg.Agent)
 	logged, err := transport.NewWithContext(ctx, at.Registry, auth, guarded, scopes)
 	g.doubted.Store(false) // one of the two schemes may have failed
-	return session{logged, g, time.Now()}, err
+	return session{logged, g, at, time.Now()}, err
 }

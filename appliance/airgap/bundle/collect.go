@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -121,17 +120,17 @@ func combine(results []*found) ([]*found, error) {
 // can correct such a name at once.
 func (r *collection) collectOrLeave(ctx context.Context, one reference, platforms []Platform) (*found, error) {
 	f, err := r.collect(ctx, one, platforms)
-	if missing(err) && one.or != nil {
+	if remote.Missing(err) && one.or != nil {
 		f, err = r.collect(ctx, *one.or, platforms)
 	}
 	if err == nil {
 		return f, nil
 	}
 	here := one.from == "" && one.or == nil
-	mistake := here && !one.listed && (missing(err) || errors.Is(err, errNoTagFits))
+	mistake := here && !one.listed && (remote.Missing(err) || errors.Is(err, errNoTagFits))
 	var e *remote.Error
 	switch {
-	case here && missing(err):
+	case here && remote.Missing(err):
 		err = errors.New("there is no such image in this registry, or you may not pull it")
 	case one.from == "" && errors.As(err, &e) && e.Status == 0 && e.Err != nil && strings.HasPrefix(e.From, r.Here+"/"):
 		err = e.Err // the outer error names Here, which is not a real host
@@ -272,9 +271,12 @@ func (c *collector) tags(ctx context.Context, pattern string) ([]string, error) 
 		return []string{pattern}, nil
 	}
 	all, err := withRetries(ctx, c.from, c.at, func() ([]string, error) { return c.source.Tags(ctx, c.at) })
-	if len(all) > 0 && errors.Is(err, remote.ErrStale) {
+	switch {
+	case errors.Is(err, remote.ErrTruncated):
+		c.lacking = append(c.lacking, fmt.Sprintf("other tags of %v", err))
+	case len(all) > 0 && errors.Is(err, remote.ErrStale):
 		c.lacking = append(c.lacking, fmt.Sprintf("new tags of %s: %v", c.Name, remote.ErrStale))
-	} else if err != nil {
+	case err != nil:
 		return nil, err
 	}
 	var tags []string
@@ -289,11 +291,6 @@ func (c *collector) tags(ctx context.Context, pattern string) ([]string, error) 
 		return tags, nil
 	}
 	return nil, fmt.Errorf("none of the %d %w", len(all), errNoTagFits)
-}
-
-func missing(err error) bool {
-	var e *remote.Error
-	return errors.As(err, &e) && e.Status == http.StatusNotFound
 }
 
 // tagged collects the image of a tag. gone means that the tag is absent; some registries list those of deleted images.
@@ -328,7 +325,7 @@ func (c *collector) image(ctx context.Context, root Manifest) error {
 		return nil
 	case err != nil:
 		return err
-	case missing(g.Hollow()):
+	case remote.Missing(g.Hollow()):
 		c.lacking = append(c.lacking, root.name(c.Name)+": the registry has the index, but none of its images")
 		return nil
 	case g.Hollow() != nil:
@@ -397,7 +394,7 @@ func (f *found) addGraph(root Manifest, g graph.Graph) {
 	for _, gap := range g.Gaps { // the errors of the client may name [Registries.Here], which is not a real host
 		if errors.Is(gap.Err, remote.ErrStale) {
 			gap.Err = remote.ErrStale
-		} else if missing(gap.Err) {
+		} else if remote.Missing(gap.Err) {
 			gap.Err = errors.New("the registry does not have it")
 		}
 		if gap.Entry && !gap.Attached && !graph.IsAttestation(ocispec.Descriptor{Platform: gap.Platform}) {

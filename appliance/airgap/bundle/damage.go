@@ -11,6 +11,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
 
@@ -197,7 +198,7 @@ func (o *loading) checkChildren(ctx context.Context, s *shelf, w *waiting) (lack
 		}
 		there := s.here[d.Digest]
 		if !there && !some {
-			if there, err = o.To.has(ctx, s.name, d.Digest); err != nil {
+			if there, err = o.To.mayHave(ctx, s.name, d.Digest); err != nil {
 				return "", err
 			}
 		}
@@ -261,10 +262,20 @@ func (o *loading) missing(
 	}
 	slices.Sort(missing)
 	if from, is := o.from.(interface{ Based() bool }); is && from.Based() && len(missing) > 0 {
-		return nil, &BaseError{missing}
+		return nil, o.baseError(ctx, missing)
 	}
 	o.findPartial(missing)
 	return missing, nil
+}
+
+// baseError returns a [*BaseError], unless the registry declines to tell whether it has the first missing blob.
+func (o *loading) baseError(ctx context.Context, missing []digest.Digest) error {
+	_, err := o.To.blob(ctx, o.wanted[missing[0]][0].name, missing[0])
+	if o.To.unreadable(err) && !remote.Nonexistent(err) {
+		return fmt.Errorf("cannot find the %d blobs that the bundle leaves out: %w; use an account that can pull, "+
+			"or make a bundle without --base", len(missing), err)
+	}
+	return &BaseError{missing}
 }
 
 func (o *loading) whyMissing(d digest.Digest) string {
@@ -279,7 +290,7 @@ func (o *loading) whyMissing(d digest.Digest) string {
 // the blob too.
 func (o *loading) linkAll(ctx context.Context, shelves []*shelf, d digest.Digest) (bool, error) {
 	for _, s := range shelves {
-		is, err := o.To.blob(ctx, s.name, d)
+		is, err := o.To.blobIfShown(ctx, s.name, d)
 		there := is != absent
 		if err == nil && !there {
 			there, err = o.mountFromAny(ctx, s, d)
@@ -294,7 +305,10 @@ func (o *loading) linkAll(ctx context.Context, shelves []*shelf, d digest.Digest
 
 // mountFromAny links a blob from any repository of the registry. It returns false if none has the blob.
 func (o *loading) mountFromAny(ctx context.Context, s *shelf, d digest.Digest) (bool, error) {
-	from, err := o.holder(ctx, d)
+	if o.To.foreign == nil {
+		return o.To.mount(ctx, s.name, d, "")
+	}
+	from, err := o.holder(ctx, d) // a foreign registry mounts a blob only from a repository that the client names
 	if err != nil {
 		return false, err
 	}

@@ -2,8 +2,11 @@ package bundle
 
 import (
 	"context"
+	"slices"
 
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // A Difference is the change that a load would make to one image name.
@@ -27,6 +30,10 @@ type Comparison struct {
 	Partial []Partial `json:"partial,omitempty"`
 	// Dropped lists the operator catalogs that would lose packages.
 	Dropped []Dropped `json:"dropped,omitempty"`
+	// Unknown lists the names that a registry of another vendor does not show. A load would push them.
+	Unknown []Refusal `json:"unknown,omitempty"`
+	// Notes has the assumptions of the comparison.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // Diff compares a source with the registry, and changes nothing. If [Loader.Load] would return a [*BaseError], so does
@@ -42,6 +49,7 @@ func (l Loader) Diff(ctx context.Context, from Source) (c Comparison, err error)
 	c.Refused = o.report.Refused
 	c.Damaged = o.report.Damaged
 	c.Partial = o.partial()
+	c.Notes = o.report.Notes
 	if err := o.compareAll(ctx, &c); err != nil {
 		return c, err
 	}
@@ -50,7 +58,7 @@ func (l Loader) Diff(ctx context.Context, from Source) (c Comparison, err error)
 		there := o.wanted[b.Digest] == nil
 		for _, s := range o.wanted[b.Digest] {
 			var is presence
-			if is, err = o.To.blob(ctx, s.name, b.Digest); is != absent || err != nil {
+			if is, err = o.To.blobIfKnown(ctx, s.name, b.Digest); is != absent || err != nil {
 				there = true
 				break
 			}
@@ -68,8 +76,7 @@ func (l Loader) Diff(ctx context.Context, from Source) (c Comparison, err error)
 
 // compareBase is [loading.base] without any change in the registry.
 func (o *loading) compareBase(ctx context.Context) error {
-	look := lookup{Target: o.To}
-	missing, err := o.missing(ctx, look.there)
+	missing, err := o.missing(ctx, o.anywhere)
 	for _, d := range missing {
 		for _, s := range o.wanted[d] {
 			for _, w := range s.waiting[d] {
@@ -83,29 +90,15 @@ func (o *loading) compareBase(ctx context.Context) error {
 	return err
 }
 
-// A lookup looks for blobs in the registry. One goroutine uses it.
-type lookup struct {
-	Target
-	all map[digest.Digest]bool // all blobs of the registry; nil until a blob is missing from its repositories
-}
-
-func (l *lookup) there(ctx context.Context, shelves []*shelf, d digest.Digest) (bool, error) {
+// anywhere reports whether any repository of the registry has a blob. It asks those that need the blob first.
+func (o *loading) anywhere(ctx context.Context, shelves []*shelf, d digest.Digest) (bool, error) {
 	for _, s := range shelves {
-		if is, err := l.blob(ctx, s.name, d); is != absent || err != nil {
+		if is, err := o.To.blobIfShown(ctx, s.name, d); is != absent || err != nil {
 			return true, err
 		}
 	}
-	if l.all == nil {
-		have, err := l.Have(ctx)
-		if err != nil {
-			return false, err
-		}
-		l.all = map[digest.Digest]bool{}
-		for _, b := range have.Blobs {
-			l.all[b] = true
-		}
-	}
-	return l.all[d], nil
+	holder, err := o.holder(ctx, d)
+	return holder != "", err
 }
 
 // compareAll compares each image name of the source with the registry, and adds the results to c.
@@ -130,17 +123,32 @@ func (o *loading) compare(ctx context.Context, c *Comparison, repository string,
 		var was digest.Digest
 		if len(m.Tags) > 0 {
 			was, err = o.To.resolveTag(ctx, repository, m.Tags[i])
-		} else if there, asked := o.To.has(ctx, repository, m.Digest); there || asked != nil {
-			was, err = m.Digest, asked
+		} else if there, asked := o.To.has(ctx, repository, m.Digest); there {
+			was = m.Digest
+		} else if err = asked; o.To.unreadable(err) {
+			was, err = o.To.resolveTag(ctx, repository, m.Digest.String()) // which gets the reason
 		}
-		if err != nil {
+		switch {
+		case remote.Nonexistent(err):
+			c.noteNew(repository)
+		case o.To.unreadable(err):
+			c.Unknown = append(c.Unknown, Refusal{Name: name, Why: err.Error()})
+			continue
+		case err != nil:
 			return err
-		}
-		if was == m.Digest {
+		case was == m.Digest:
 			c.Same++
-		} else {
-			c.Names = append(c.Names, Difference{Name: name, Was: was, Will: m.Digest})
+			continue
 		}
+		c.Names = append(c.Names, Difference{Name: name, Was: was, Will: m.Digest})
 	}
 	return nil
+}
+
+// noteNew records that a repository counts as new, because the registry has responded with 401 after a good login.
+func (c *Comparison) noteNew(repository string) {
+	note := repository + " counts as new: it does not exist, or the account cannot read it"
+	if !slices.Contains(c.Notes, note) {
+		c.Notes = append(c.Notes, note)
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/oci/olm"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // Dropped lists the packages that an operator catalog offers now, and would not offer after a load.
@@ -68,7 +69,7 @@ func droppedPackages(change Difference, open Opener) ([]string, error) {
 // openAnywhere reads from the registry, or else from the source. An incremental source has only a part of an image.
 func (o *loading) openAnywhere(ctx context.Context, repository, kind string, d digest.Digest) (io.ReadCloser, error) {
 	if f := o.To.foreign; f != nil && kind == "blobs" { // do would read the layer into memory
-		if body, _, err := f.Client.Blob(ctx, f.at(repository), d, 0, -1); !missing(err) {
+		if body, _, err := f.Client.Blob(ctx, f.at(repository), d, 0, -1); !remote.Missing(err) {
 			return body, err
 		}
 	}

@@ -116,7 +116,7 @@ func (x *extender) children(ctx context.Context, old []ocispec.Descriptor, depth
 			child.Size = now.Size
 			child.Data = nil
 			child.URLs = nil
-		} else if !missing(err) {
+		} else if !remote.Missing(err) {
 			return nil, err
 		}
 		all = append(all, child)

@@ -38,12 +38,12 @@ func (f *foreign) at(repository string) remote.Repository {
 // once sends a request about a repository. The body of the response is in memory.
 func (f *foreign) once(repository string, r *http.Request) (*http.Response, error) {
 	answer, err := f.pusher.Do(f.at(repository), r)
-	if err == nil && answer.StatusCode == http.StatusUnauthorized {
-		err = refusal("access "+f.at(repository).Name, answer)
-	}
-	if status := statusOf(err); status == http.StatusUnauthorized || status == http.StatusForbidden {
+	switch statusOf(err) {
+	case http.StatusUnauthorized, http.StatusForbidden:
 		return nil, fmt.Errorf("%w; log in with podman login %s or use --authfile, and check that the project exists "+
 			"and that the account can push to it", err, f.host)
+	case http.StatusBadRequest: // Quay's token service checks the name
+		return nil, fmt.Errorf("%w; use --max-depth if the registry limits nested names", err)
 	}
 	if err != nil && statusOf(err) == 0 && !f.at(repository).Insecure && !f.Client.Answered(f.host) {
 		return nil, fmt.Errorf("%w; if the registry uses plain HTTP, add --insecure %s", err, f.host)
@@ -51,14 +51,27 @@ func (f *foreign) once(repository string, r *http.Request) (*http.Response, erro
 	return answer, err
 }
 
-// send is like once, but repeats the request after temporary failures. A body must be in memory.
-func (f *foreign) send(repository string, r *http.Request) (*http.Response, error) {
-	return withRetries(r.Context(), f.Registries, f.at(repository), func() (*http.Response, error) {
+// send is like once, but repeats the request after temporary failures. A body must be in memory. If optional is true,
+// send gives up after a few seconds.
+func (f *foreign) send(repository string, r *http.Request, optional bool) (*http.Response, error) {
+	attempt := func() (*http.Response, error) {
 		if r.GetBody != nil {
 			r.Body, _ = r.GetBody() // cannot fail for bytes
 		}
 		return f.once(repository, r)
-	})
+	}
+	if !optional {
+		return withRetries(r.Context(), f.Registries, f.at(repository), attempt)
+	}
+	for retry := (remote.Retry{Waits: f.Waits}); ; {
+		answer, err := attempt()
+		if statusOf(err) == 0 && remote.Temporary(err) { // a push would not reach the registry either
+			return f.send(repository, r, false)
+		}
+		if !retry.Again(r.Context(), err, remote.ShortFailure) {
+			return answer, err
+		}
+	}
 }
 
 // repositories lists the repositories below the prefix.
@@ -71,7 +84,7 @@ func (f *foreign) repositories(ctx context.Context) ([]string, error) {
 
 func (f *foreign) tags(ctx context.Context, repository string) ([]string, error) {
 	tags, err := f.Tags(ctx, f.host+"/"+repository)
-	if missing(err) && !errors.Is(err, remote.ErrUnlisted) {
+	if remote.Missing(err) {
 		return nil, nil
 	}
 	return tags, err
@@ -158,9 +171,11 @@ func (f *foreign) push(ctx context.Context, repository string, b Blob, open func
 
 // link mounts a blob of the repository from. If the registry does not mount the blob, link copies it.
 func (f *foreign) link(ctx context.Context, repository string, d digest.Digest, from string) error {
+	query := url.Values{"mount": {d.String()}, "from": {from}}
 	_, err := withRetries(ctx, f.Registries, f.at(repository), func() (none struct{}, err error) {
-		at, err := f.startUpload(ctx, repository, url.Values{"mount": {d.String()}, "from": {from}})
-		if unsupported(err) {
+		at, err := f.startUpload(ctx, repository, query)
+		if query != nil && statusOf(err) >= http.StatusBadRequest { // a mount only saves work
+			query = nil
 			at, err = f.startUpload(ctx, repository, nil)
 		}
 		if at == nil {

@@ -139,6 +139,11 @@ type oneStream struct{ bundle.Source }
 
 func (oneStream) Streams() int { return 1 }
 
+func (s oneStream) Based() bool {
+	b, is := s.Source.(*bundle.Bundle)
+	return is && b.Based()
+}
+
 func (m *minimal) holds(t *testing.T, repository, tag string, i image) {
 	t.Helper()
 	if digest.FromBytes(m.content[repository+"/manifests/"+tag]) != i.Digest {
@@ -285,4 +290,74 @@ func TestAFailingUploadDoesNotBlameTheBundle(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestABlockedMarkerStillDetectsACollision(t *testing.T) {
+	t.Parallel()
+	near, far := newSite(t), &minimal{}
+	far.before = func(r *http.Request) int {
+		path := strings.TrimPrefix(r.URL.Path, "/v2/")
+		if r.Method != http.MethodPut && strings.Contains(path, "/manifests/") && far.content[path] != nil {
+			return http.StatusPreconditionFailed
+		}
+		return 0
+	}
+	for i, name := range []string{"a/b-c", "a/b-c", "a-b/c"} {
+		near.push(name, "1", uint64(i), nil)
+		r, err := far.load(t, bundle.Loader{MaxDepth: 1}, near.bundle(request(name+":1")))
+		if strings.Contains(fmt.Sprint(err), "would both become") != (i == 2) || i < 2 && (err != nil || r.Tags != 1) {
+			t.Errorf("load %d of %s: %+v, %v", i, name, r, err)
+		}
+	}
+}
+
+func TestReadsThatOnlySaveWorkDoNotDecideALoad(t *testing.T) {
+	t.Parallel()
+	near := newSite(t)
+	app := near.push("app", "1", 1, nil, 100)
+	near.push("copy", "1", 1, nil, 100)
+	b := near.bundle(request("app:1", "copy:1"))
+	synctest.Test(t, func(t *testing.T) {
+		for _, status := range []int{400, 403, 405, 412, 429, 503} {
+			far := &minimal{before: func(r *http.Request) int {
+				if r.Method == http.MethodGet || r.Method == http.MethodHead || r.URL.Query().Has("mount") {
+					return status
+				}
+				return 0
+			}}
+			if r, err := far.load(t, bundle.Loader{}, b); err != nil || !r.Complete() {
+				t.Errorf("%d: %+v, %v", status, r, err)
+			}
+			far.holds(t, "app", "1", app)
+			far.holds(t, "copy", "1", app)
+		}
+	})
+}
+
+func TestTheBaseOfABundleMayBeInABlockedImage(t *testing.T) {
+	t.Parallel()
+	near, far := newSite(t), &minimal{}
+	old := near.push("a", "1", 1, nil, 100)
+	_, err := far.load(t, bundle.Loader{}, near.bundle(request("a:1")))
+	near.must(err)
+	near.push("a", "2", 2, nil, 100)
+	moved := near.push("b", "1", 1, nil, 100, 50)
+	q, c, dir := request("a:2", "b:1"), near.creator(), t.TempDir()
+	c.Have.Blobs, q.Base = []digest.Digest{old.blobs[0].Digest}, &bundle.Base{}
+	_, err = c.Create(t.Context(), dir, q)
+	near.must(err)
+	delta, err := bundle.Open(dir, nil)
+	near.must(err)
+	for _, step := range [][2]string{{"/v2/", "an account that can pull"}, {"/v2/a/manifests/1", "<nil>"}} {
+		far.before = func(r *http.Request) int {
+			if strings.HasPrefix(r.URL.Path, step[0]) && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
+				return http.StatusPreconditionFailed
+			}
+			return 0
+		}
+		if _, err := far.load(t, bundle.Loader{}, delta); !strings.Contains(fmt.Sprint(err), step[1]) {
+			t.Errorf("without reads of %s: %v, want %s", step[0], err, step[1])
+		}
+	}
+	far.holds(t, "b", "1", moved)
 }

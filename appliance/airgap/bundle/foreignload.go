@@ -11,6 +11,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // This file has the steps of a load that only a [foreign] registry needs.
@@ -70,20 +71,23 @@ func (o *loading) reject(s *shelf, w *waiting, err error) {
 	o.report.Rejected = append(o.report.Rejected, Refusal{Name: w.name(s.name), Why: why})
 }
 
-// holder returns a repository of the registry that has a blob, or "". A foreign registry mounts a blob only from a
-// repository that the client names. No other goroutine may run.
+// holder returns a repository of the registry that has a blob, or "". No other goroutine may run.
 func (o *loading) holder(ctx context.Context, d digest.Digest) (string, error) {
-	if o.To.foreign == nil || o.holders != nil {
-		return o.holders[d], nil
+	if o.inventory != nil {
+		return o.inventory.holder(ctx, d)
 	}
 	repositories, err := o.To.Repositories(ctx)
-	if unsupported(err) { // many registries show their catalog only to administrators
+	if o.To.foreign != nil && (unsupported(err) || remote.Partial(err)) { // many show a catalog only to administrators
 		for _, s := range o.shelves {
 			repositories = append(repositories, s.name)
 		}
 	} else if err != nil {
 		return "", err
 	}
-	o.holders, err = o.To.holders(ctx, repositories)
-	return o.holders[d], err
+	found, err := o.To.search(ctx, repositories)
+	if err != nil {
+		return "", err
+	}
+	o.inventory = found
+	return found.holder(ctx, d)
 }

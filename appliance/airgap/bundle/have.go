@@ -18,8 +18,8 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // A Have lists the blobs of a registry, so that a bundle for this registry can leave them out. It lists no manifests,
@@ -28,6 +28,8 @@ type Have struct {
 	Version int             `json:"version"`
 	Created time.Time       `json:"created"`
 	Blobs   []digest.Digest `json:"blobs"` // sorted
+	// Skipped lists what the registry did not show. The file does not have it.
+	Skipped []Refusal `json:"-"`
 }
 
 // A Base identifies the [Have] for which a bundle was made.
@@ -46,33 +48,18 @@ const (
 func (t Target) Have(ctx context.Context) (h Have, err error) {
 	h = Have{Version: version, Created: time.Now().UTC().Truncate(time.Second)}
 	repositories, err := t.Repositories(ctx)
+	if errors.Is(err, remote.ErrTruncated) {
+		h.Skipped = append(h.Skipped, Refusal{Name: "other repositories", Why: err.Error()})
+	} else if err != nil {
+		return h, err
+	}
+	found, err := t.search(ctx, repositories)
 	if err != nil {
 		return h, err
 	}
-	holders, err := t.holders(ctx, repositories)
-	h.Blobs = slices.Sorted(maps.Keys(holders))
-	return h, err
-}
-
-// holders returns one of the repositories for each blob that their tagged images keep.
-func (t Target) holders(ctx context.Context, repositories []string) (map[digest.Digest]string, error) {
-	s := search{Target: t, manifests: map[digest.Digest]bool{}, blobs: map[digest.Digest]string{}}
-	for _, r := range repositories {
-		tags, err := t.Tags(ctx, r)
-		if err != nil {
-			return nil, err
-		}
-		for _, tag := range tags {
-			d, err := t.resolveTag(ctx, r, tag)
-			if err == nil && d != "" { // d is "" if the tag has been deleted meanwhile
-				err = s.manifest(ctx, r, d, 0)
-			}
-			if err != nil {
-				return nil, err
-			}
-		}
-	}
-	return s.blobs, nil
+	h.Blobs = slices.Sorted(maps.Keys(found.blobs))
+	h.Skipped = append(h.Skipped, found.skipped...)
+	return h, nil
 }
 
 // Repositories lists the repositories that hold an image.
@@ -89,54 +76,6 @@ func (t Target) Tags(ctx context.Context, repository string) ([]string, error) {
 		return t.foreign.tags(ctx, repository)
 	}
 	return t.list(ctx, repository+"/tags/list", "tags")
-}
-
-// A search visits each manifest and each blob once, even if several repositories have it.
-type search struct {
-	Target
-	manifests map[digest.Digest]bool
-	blobs     map[digest.Digest]string // a repository that keeps each blob
-}
-
-func (s *search) manifest(ctx context.Context, repository string, d digest.Digest, depth int) error {
-	if s.manifests[d] || depth > depthMax {
-		return nil
-	}
-	s.manifests[d] = true
-	answer, err := s.do(ctx, http.MethodGet, repository, "manifests/"+d.String(), nil, 0, nil)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode == http.StatusNotFound {
-		return nil // an index need not have all its children
-	}
-	if answer.StatusCode != http.StatusOK {
-		return refusal(fmt.Sprintf("read manifest %s of %s", d, repository), answer)
-	}
-	payload, err := io.ReadAll(io.LimitReader(answer.Body, manifestBytesMax))
-	if err != nil {
-		return err
-	}
-	refs := referencesOf(manifest.Stored(payload))
-	for _, b := range slices.Concat(refs.blobs, refs.optional) {
-		if s.blobs[b.Digest] != "" {
-			continue
-		}
-		is, err := s.blob(ctx, repository, b.Digest)
-		if err != nil {
-			return err
-		}
-		if is == kept { // a cached blob may be evicted before the bundle arrives
-			s.blobs[b.Digest] = repository
-		}
-	}
-	for _, m := range refs.manifests {
-		if err := s.manifest(ctx, repository, m.Digest, depth+1); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // list reads a list of names, page by page.

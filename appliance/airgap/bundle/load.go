@@ -53,6 +53,8 @@ type LoadReport struct {
 	Partial []Partial `json:"partial,omitempty"`
 	// Lacking lists the tags whose images are in neither the source nor the registry. An earlier archive has them.
 	Lacking []string `json:"lacking,omitempty"`
+	// Notes has the checks that the registry did not allow. They do not make a load incomplete.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // Complete reports whether all images were loaded with all their tags.
@@ -96,7 +98,7 @@ type loading struct {
 	wanted      map[digest.Digest][]*shelf // the repositories that need each blob
 	offered     map[digest.Digest]bool     // the blobs of the source
 	flawed      map[string]int             // the position in report.Damaged of each name from [Flawed]
-	holders     map[digest.Digest]string   // see [loading.holder]; nil until it is needed
+	inventory   *search                    // see [loading.holder]; nil until it is needed
 	unmarked    []string                   // the repositories of the source that need a marker; see [markerTag]
 	done, total atomic.Int64               // bytes
 
@@ -230,14 +232,14 @@ func (o *loading) blob(ctx context.Context, b Blob) error {
 		o.Progress(o.done.Add(b.Size), o.total.Load())
 	}
 	for i, s := range shelves {
-		is, err := o.To.blob(ctx, s.name, b.Digest)
+		is, err := o.To.blobIfKnown(ctx, s.name, b.Digest)
 		if err == nil && i == 0 {
 			err = o.send(ctx, s, b, is != absent)
 			if why := flaw(ctx, err); why != "" {
 				return o.markDependentsDamaged(ctx, b.Digest, why)
 			}
 		} else if err == nil && is == absent {
-			err = o.link(ctx, s, shelves[0], b.Digest)
+			err = o.link(ctx, s, shelves[0], b)
 		}
 		if err == nil {
 			err = o.pushReadyManifests(ctx, s, b.Digest, is)
@@ -249,10 +251,14 @@ func (o *loading) blob(ctx context.Context, b Blob) error {
 	return nil
 }
 
-func (o *loading) link(ctx context.Context, s, from *shelf, d digest.Digest) error {
-	linked, err := o.To.mount(ctx, s.name, d, from.name)
+// link links a blob that from has into s. If a foreign registry does not let it read the blob, link sends it again.
+func (o *loading) link(ctx context.Context, s, from *shelf, b Blob) error {
+	linked, err := o.To.mount(ctx, s.name, b.Digest, from.name)
+	if err != nil && o.To.unlessOptional(err) == nil {
+		return o.To.push(ctx, s.name, b, func(int64) (io.ReadCloser, error) { return o.from.Open(b) }) // always from 0
+	}
 	if err == nil && !linked {
-		err = fmt.Errorf("%s lost blob %s while it was loaded", from.name, d)
+		err = fmt.Errorf("%s lost blob %s while it was loaded", from.name, b.Digest)
 	}
 	return err
 }

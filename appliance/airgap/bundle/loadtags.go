@@ -27,7 +27,7 @@ type tagging struct {
 // reports them as kept. The caller must hold mu.
 func (o *loading) tagsToSet(ctx context.Context, repository string, m Manifest) (all []tagging, err error) {
 	for _, tag := range m.Tags {
-		named, err := o.To.resolveTag(ctx, repository, tag)
+		named, err := o.To.tagIfKnown(ctx, repository, tag)
 		if err != nil {
 			return nil, err
 		}

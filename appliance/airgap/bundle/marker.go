@@ -30,20 +30,48 @@ func (o *loading) checkMarker(ctx context.Context, repository string) error {
 	if o.To.foreign == nil || !strings.Contains(path.Base(into), "-") { // only a hyphen is ambiguous
 		return nil
 	}
+	name := path.Join(o.Prefix, repository)
 	text, err := o.To.Tagged(ctx, into, markerTag)
+	marked := text != nil
+	if o.To.unreadable(err) {
+		marked, err = o.checkUnreadableMarker(ctx, into, name, err)
+	}
 	if err != nil {
 		return err
 	}
-	name := path.Join(o.Prefix, repository)
-	earlier := manifest.Stored(text).Annotations[markerAnnotation]
-	if earlier != "" && earlier != name {
-		return fmt.Errorf("%s and %.300q of an earlier load would both become %s, so nothing was loaded: raise "+
-			"--max-depth, or use another prefix; to merge them, delete %[3]s:%[4]s", name, earlier, into, markerTag)
+	if earlier := manifest.Stored(text).Annotations[markerAnnotation]; earlier != "" && earlier != name {
+		return collision(name, fmt.Sprintf("%.300q", earlier), into)
 	}
-	if text == nil && o.MaxDepth > 0 {
+	if !marked && o.MaxDepth > 0 {
 		o.unmarked = append(o.unmarked, repository)
 	}
 	return nil
+}
+
+// checkUnreadableMarker is checkMarker for a marker that cannot be read because of why. A marker depends only on its
+// name, so the registry has the digest that belongs to name unless the marker is for another name.
+func (o *loading) checkUnreadableMarker(ctx context.Context, into, name string, why error) (marked bool, err error) {
+	marked, known := o.To.tagExists(ctx, into, markerTag, why)
+	if marked {
+		_, _, payload := markerOf(name)
+		there, err := o.To.has(ctx, into, digest.FromBytes(payload))
+		switch known = there || o.To.blocked(err); {
+		case err == nil && !there:
+			return true, collision(name, "another repository", into)
+		case err != nil && !o.To.unreadable(err):
+			return true, err
+		}
+	}
+	if !known {
+		o.report.Notes = append(o.report.Notes,
+			fmt.Sprintf("%s was not checked for a collision with an earlier load: %v", into, why))
+	}
+	return marked, nil
+}
+
+func collision(name, earlier, into string) error {
+	return fmt.Errorf("%s and %s of an earlier load would both become %s, so nothing was loaded: raise "+
+		"--max-depth, or use another prefix; to merge them, delete %[3]s:%[4]s", name, earlier, into, markerTag)
 }
 
 // pushMarkers pushes the missing markers. They go before the images, so that an interrupted load is also protected.
@@ -51,12 +79,14 @@ func (o *loading) checkMarker(ctx context.Context, repository string) error {
 func (o *loading) pushMarkers(ctx context.Context) error {
 	for _, repository := range o.unmarked {
 		into := o.Into(repository)
-		payload, err := o.To.prepareMarker(ctx, into, path.Join(o.Prefix, repository))
-		if err != nil {
-			return err
+		layer, config, payload := markerOf(path.Join(o.Prefix, repository))
+		for _, blob := range [][]byte{layer, config} {
+			if err := o.To.pushBytes(ctx, into, blob); err != nil {
+				return err
+			}
 		}
 		m := Manifest{Digest: digest.FromBytes(payload), MediaType: ocispec.MediaTypeImageManifest}
-		err = o.To.putEach(ctx, into, m, payload, []string{markerTag})
+		err := o.To.putEach(ctx, into, m, payload, []string{markerTag})
 		if o.To.rejects(err) {
 			o.report.Rejected = append(o.report.Rejected, Refusal{
 				Name: into + ":" + markerTag, Why: "later loads cannot detect colliding names: " + err.Error(),
@@ -68,28 +98,23 @@ func (o *loading) pushMarkers(ctx context.Context) error {
 	return nil
 }
 
-// prepareMarker pushes the blobs of a marker, and returns its manifest. The marker is an ordinary image, because some
-// registries reject unknown artifacts.
-func (t Target) prepareMarker(ctx context.Context, repository, name string) ([]byte, error) {
-	emptyTar := make([]byte, 1024)
-	layer, err := t.pushBytes(ctx, repository, ocispec.MediaTypeImageLayer, emptyTar)
-	if err != nil {
-		return nil, err
-	}
-	config, err := t.pushBytes(ctx, repository, ocispec.MediaTypeImageConfig, fmt.Appendf(nil,
-		`{"architecture":"amd64","os":"linux","config":{},"rootfs":{"type":"layers","diff_ids":[%q]}}`, layer.Digest))
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(ocispec.Manifest{
+// markerOf returns the blobs and the manifest of the marker for a name. The marker is an ordinary image, because some
+// registries reject unknown artifacts. Its bytes must never change, because later loads look for its digest.
+func markerOf(name string) (layer, config, payload []byte) {
+	layer = make([]byte, 1024) // an empty tar archive
+	config = fmt.Appendf(nil, `{"architecture":"amd64","os":"linux","config":{},`+
+		`"rootfs":{"type":"layers","diff_ids":[%q]}}`, digest.FromBytes(layer))
+	payload, _ = json.Marshal(ocispec.Manifest{ // cannot fail for these types
 		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
-		Config: config, Layers: []ocispec.Descriptor{layer}, Annotations: map[string]string{markerAnnotation: name},
+		Config:      describe(ocispec.MediaTypeImageConfig, config),
+		Layers:      []ocispec.Descriptor{describe(ocispec.MediaTypeImageLayer, layer)},
+		Annotations: map[string]string{markerAnnotation: name},
 	})
+	return layer, config, payload
 }
 
-func (t Target) pushBytes(ctx context.Context, repository, mediaType string, blob []byte) (ocispec.Descriptor, error) {
-	d := ocispec.Descriptor{MediaType: mediaType, Digest: digest.FromBytes(blob), Size: int64(len(blob))}
-	return d, t.PushBlob(ctx, repository, d, func(at int64) (io.ReadCloser, error) {
+func (t Target) pushBytes(ctx context.Context, repository string, blob []byte) error {
+	return t.PushBlob(ctx, repository, describe("", blob), func(at int64) (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(blob[at:])), nil
 	})
 }

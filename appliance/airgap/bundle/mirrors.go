@@ -156,12 +156,12 @@ func (r Registries) firstPlace(
 	return remote.Repository{}, cmp.Or(ctx.Err(), failed)
 }
 
-// bothFailures joins the errors of two places. The result is [missing] only if both are (I15). first may be nil.
+// bothFailures joins the errors of two places. The result is [remote.Missing] only if both are (I15). first may be nil.
 func bothFailures(first, second error) error {
 	switch {
 	case first == nil:
 		return second
-	case missing(first):
+	case remote.Missing(first):
 		return fmt.Errorf("%s; %w", first.Error(), second)
 	}
 	return fmt.Errorf("%w; %s", first, second.Error())

@@ -36,7 +36,9 @@ func (o *loading) recall(ctx context.Context) error {
 		if o.To.foreign != nil && n.Tag == string(graph.FallbackTag(n.Digest)) { // see withoutFallbackTags
 			n.Tag = keepTag(n.Digest)
 		}
-		if err := o.repeatIfRaced(func() error { return o.tag(ctx, n, into) }); err != nil {
+		if err := o.repeatIfRaced(func() error { return o.tag(ctx, n, into) }); o.To.rejects(err) {
+			o.report.Rejected = append(o.report.Rejected, Refusal{Name: into + ":" + n.Tag, Why: err.Error()})
+		} else if err != nil {
 			return err
 		}
 	}

@@ -61,7 +61,13 @@ func (t Target) addReferrers(
 		return err
 	}
 	tag := string(graph.FallbackTag(subject))
-	if text, err = t.Tagged(ctx, repository, tag); err != nil {
+	text, err = t.Tagged(ctx, repository, tag)
+	if t.unreadable(err) {
+		if exists, known := t.tagExists(ctx, repository, tag, err); known && !exists {
+			err = nil
+		}
+	}
+	if err != nil {
 		return err
 	}
 	old := manifest.Stored(text)

@@ -87,7 +87,7 @@ func (t Target) Blob(ctx context.Context, repository string, blob ocispec.Descri
 func (t Target) PushBlob(
 	ctx context.Context, repository string, blob ocispec.Descriptor, open func(at int64) (io.ReadCloser, error),
 ) error {
-	if there, err := t.blob(ctx, repository, blob.Digest); err != nil || there == kept {
+	if there, err := t.blobIfKnown(ctx, repository, blob.Digest); err != nil || there == kept {
 		return err
 	}
 	return t.push(ctx, repository, Blob{Digest: blob.Digest, Size: blob.Size}, open)

@@ -35,6 +35,8 @@ type Target struct {
 
 	foreign *foreign // replaces HTTP for a registry of any vendor; see [Registries.Target]
 	why     string   // if not empty, the [auth.HeaderWhy] of all requests, because quotas also apply to uploads
+	// optional means that the requests only save work, so a foreign registry gets little time to recover.
+	optional bool
 }
 
 // loadedLater reports whether the last change of a tag came from a bundle that is newer than made.
@@ -104,12 +106,18 @@ func (t Target) resolveTag(ctx context.Context, repository, tag string) (digest.
 		if d := answer.Header.Get("Docker-Content-Digest"); d != "" {
 			return digest.Digest(d), nil
 		}
-		payload, err := t.Tagged(ctx, repository, tag) // older registries omit the header
-		return digest.FromBytes(payload), err
 	case http.StatusNotFound:
 		return "", nil
+	default:
+		if t.foreign == nil {
+			return "", refusal(fmt.Sprintf("ask %s for tag %s", repository, tag), answer)
+		}
 	}
-	return "", refusal(fmt.Sprintf("ask %s for tag %s", repository, tag), answer)
+	payload, err := t.Tagged(ctx, repository, tag) // older registries omit the header, and only a GET has the reason
+	if payload == nil || err != nil {
+		return "", err
+	}
+	return digest.FromBytes(payload), nil
 }
 
 // mount links a blob from the repository from, or from any repository if from is "". It returns false if the registry
@@ -248,7 +256,7 @@ func (t Target) do(
 		r.Header[k] = v
 	}
 	if t.foreign != nil {
-		return t.foreign.send(repository, r)
+		return t.foreign.send(repository, r, t.optional)
 	}
 	return t.send(r)
 }

@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/airgap/imageset"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
@@ -295,6 +296,9 @@ func bundleHave(c *cli.Context) error {
 	}
 	if err := have.Write(args[0], key); err != nil {
 		return err
+	}
+	for _, one := range have.Skipped {
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "Skipped: %s: %s\n", one.Name, plain.Line(one.Why))
 	}
 	_, err = fmt.Fprintf(c.App.Writer, "wrote %s, with %s\n", args[0], cmdutil.Count(len(have.Blobs), "blob"))
 	return err

@@ -117,7 +117,7 @@ func bundleLoad(c *cli.Context) error {
 	if err == nil && asTable && result.MirrorSets != "" && c.String("mirror-sets") == "" {
 		_, err = fmt.Fprint(c.App.Writer, "---\n", result.MirrorSets)
 	}
-	cmdutil.PrintNotes(c, archiveNotes(from))
+	cmdutil.PrintNotes(c, append(archiveNotes(from), r.Notes...))
 	printDamaged(c, r.Damaged)
 	for _, one := range r.Rejected {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Rejected: %s: %s\n", one.Name, plain.Line(one.Why))
@@ -268,14 +268,20 @@ func bundleDiff(c *cli.Context) error {
 		for _, n := range d.Names {
 			cmdutil.Row(w, n.Name, cmp.Or(n.Was, "-"), n.Will)
 		}
-		cmdutil.Row(w, fmt.Sprintf("%d new or changed, %d unchanged; at most %d blobs of %s to send",
-			len(d.Names), d.Same, d.Blobs, human.Size(d.Bytes)))
+		counts := fmt.Sprintf("%d new or changed, %d unchanged", len(d.Names), d.Same)
+		if len(d.Unknown) > 0 {
+			counts += fmt.Sprintf(", %d not compared", len(d.Unknown))
+		}
+		cmdutil.Row(w, fmt.Sprintf("%s; at most %d blobs of %s to send", counts, d.Blobs, human.Size(d.Bytes)))
 		printDropped(w, d.Dropped)
 		printPartialIndexes(w, d.Partial)
 		printPolicyRefusals(w, d.Refused)
 		printAssignedNames(w, from, l)
 	})
-	cmdutil.PrintNotes(c, archiveNotes(from))
+	cmdutil.PrintNotes(c, append(archiveNotes(from), d.Notes...))
+	for _, one := range d.Unknown {
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "Not compared: %s: %s\n", one.Name, plain.Line(one.Why))
+	}
 	printDamaged(c, d.Damaged)
 	if err == nil && len(d.Damaged) > 0 {
 		return cmdutil.ErrFound

@@ -49,7 +49,7 @@ func presenceOf(err error) presence {
 	if err == nil || errors.As(err, new(unstoredError)) {
 		return tagPresent
 	}
-	if said, is := errors.AsType[*remote.Error](err); is && said.Status == http.StatusNotFound {
+	if remote.Missing(err) {
 		return tagAbsent
 	}
 	return tagUnknown
@@ -87,7 +87,7 @@ func (c *Cache) refreshAttachment(ctx context.Context, of cachedRepo, tag meta.T
 	said, failed := errors.AsType[*remote.Error](now.err)
 	switch {
 	case !failed || now.presence == tagPresent || said.Unasked():
-	case said.Status == http.StatusNotFound: // the lookup may be older than the manifest, and then has recorded nothing
+	case remote.Missing(said): // the lookup may be older than the manifest, and then has recorded nothing
 		c.recordPresence(ctx, repo, tag, now)
 	case absent:
 		return 0, &remote.Error{From: of.At.Name, Status: http.StatusNotFound, Err: unconfirmedError{said}}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -167,11 +166,10 @@ func (e *eviction) has(ctx context.Context, at meta.Origin, b meta.Evictable) (h
 		has, err = from.Client.Has(ctx, r, b.Digest, b.Size)
 		return err
 	})
-	var said *remote.Error
 	switch {
 	case err == nil && has:
 		return true
-	case err == nil, errors.As(err, &said) && said.Status == http.StatusNotFound:
+	case err == nil, remote.Missing(err):
 		e.evictor.pulls.note(b.Digest, e.evictor.cfg.Now())
 	default:
 		e.mu.Lock()

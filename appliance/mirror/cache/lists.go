@@ -2,7 +2,6 @@ package cache
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"time"
@@ -51,7 +50,7 @@ func (c *Cache) listTags(ctx context.Context, of cachedRepo, here bool) (list ta
 	var names []string
 	list.err = c.askNames(ctx, of.At, here, func(r remote.Repository) error {
 		listed, err := c.Client.Tags(ctx, r)
-		if err == nil || errors.Is(err, remote.ErrStale) {
+		if err == nil || remote.Partial(err) {
 			names = listed
 		}
 		return err

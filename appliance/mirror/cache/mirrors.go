@@ -114,6 +114,8 @@ func (c *Cache) askEach(
 		}
 		if errors.Is(first, remote.ErrOurs) || errors.Is(first, meta.ErrNotFound) || remote.Absent(first) && busy(err) {
 			first = err
+		} else {
+			first = remote.Despite(first, err)
 		}
 	}
 	return first

@@ -91,7 +91,7 @@ func (c *Cache) importReferrers(ctx context.Context, of cachedRepo, subject dige
 			return errNoLeader
 		}
 		switch err := c.ImportFrom(ctx, repo, "", ref.Digest, of.At); {
-		case remote.Absent(err), trust.Refused(err), errors.Is(err, manifest.ErrInvalid):
+		case remote.Declined(err), trust.Refused(err), errors.Is(err, manifest.ErrInvalid):
 			incomplete = graph.Stale(err) // one bad referrer must not hide the others
 		case err != nil:
 			return err

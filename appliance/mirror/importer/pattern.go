@@ -136,7 +136,10 @@ func (im *Importer) matching(
 			return meta.ErrNotFound
 		}
 		anonymous = len(r.Logins.Of(p.host, p.base+remote.CatalogName)) == 0
-		names, err = im.Client.Catalog(ctx, r)
+		if names, err = im.Client.Catalog(ctx, r); errors.Is(err, remote.ErrTruncated) {
+			sum.Lacking = append(sum.Lacking, "other repositories of "+err.Error())
+			return nil
+		}
 		return err
 	})
 	switch {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -23,7 +22,7 @@ func (i *transfer) tags(ctx context.Context, fits func(string) bool) error {
 	var names []string
 	err := i.Upstreams.AskNames(ctx, i.at, func(r remote.Repository) (err error) {
 		names, err = i.registry().Tags(ctx, r)
-		if len(names) > 0 && errors.Is(err, remote.ErrStale) {
+		if len(names) > 0 && remote.Partial(err) {
 			i.reportGap(fmt.Sprintf("new tags of %v", err), err)
 			return nil
 		}
@@ -103,7 +102,7 @@ func (i *transfer) oneOf(ctx context.Context, name string) error {
 		return err
 	}
 	message := fmt.Sprintf("%s:%s: %v", i.at.Name, name, err)
-	if lost(err) || errors.Is(err, graph.ErrAbsent) {
+	if lost(err) || errors.Is(err, graph.ErrAbsent) || remote.Blocked(err) {
 		i.reportGap(message, err)
 	} else {
 		i.report.Lacking = append(i.report.Lacking, message)
@@ -123,8 +122,7 @@ func ofOneImage(err error) bool {
 // lost reports whether a registry does not have a manifest or a blob of an image, or has a blob with other bytes. Old
 // registries have such images, because their garbage collection removed layers that were in use.
 func lost(err error) bool {
-	var said *remote.Error
-	return errors.Is(err, blobstore.ErrDigest) || errors.As(err, &said) && said.Status == http.StatusNotFound
+	return errors.Is(err, blobstore.ErrDigest) || remote.Missing(err)
 }
 
 // tag imports the image that a tag names, and sets the tag as to it, or the same tag if as is empty.

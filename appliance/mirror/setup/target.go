@@ -39,6 +39,10 @@ func ParseTarget(name, registry string) (Target, error) {
 	switch {
 	case host == "":
 		return t, errors.New("the address of the upstream has no host")
+	case nexusRepository(path) != "":
+		return t, fmt.Errorf("upstream %q: Nexus does not serve images to clients at /repository/%s. If that repository "+
+			"has a connector port or a subdomain, run skerry upstream create with that HOST:PORT. With path-based routing, "+
+			"run skerry upstream create %s, and begin image names with %[2]s/", address, nexusRepository(path), host)
 	case path != "" && path != "v2":
 		return t, fmt.Errorf("upstream %q: an upstream is an entire registry; run skerry upstream create %s", address, host)
 	case registry != "":
@@ -49,6 +53,13 @@ func ParseTarget(name, registry string) (Target, error) {
 	}
 	t.Name = remote.Place(host)
 	return t, nil
+}
+
+// nexusRepository returns NAME if path is [CONTEXT/]repository/NAME[/…], as Nexus shows it. Otherwise it returns "".
+func nexusRepository(path string) string {
+	_, rest, _ := strings.Cut("/"+path, "/repository/")
+	name, _, _ := strings.Cut(rest, "/")
+	return name
 }
 
 func (t Target) host() string { return remote.Called(cmp.Or(t.Registry, t.Name)) }

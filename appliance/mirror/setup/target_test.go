@@ -24,3 +24,14 @@ func TestAnAddressGivesTheNameAndTheScheme(t *testing.T) {
 		}
 	}
 }
+
+func TestANexusAddressComesWithWhatToDo(t *testing.T) {
+	for _, given := range [][2]string{
+		{"https://n.example/repository/images/"}, {"near", "n.example/nexus3/repository/images/v2"},
+	} {
+		_, err := setup.ParseTarget(given[0], given[1])
+		if err == nil || !strings.HasSuffix(err.Error(), "upstream create n.example, and begin image names with images/") {
+			t.Errorf("%q: %v", given, err)
+		}
+	}
+}

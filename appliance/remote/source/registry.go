@@ -46,8 +46,7 @@ func (s *Registry) Manifest(ctx context.Context, d digest.Digest) (mediaType str
 		mediaType, payload, err = s.Client.Manifest(ctx, r, d)
 		return err
 	})
-	var e *remote.Error
-	if errors.As(err, &e) && e.Status == http.StatusNotFound {
+	if remote.Missing(err) {
 		err = graph.Absent(err)
 	}
 	return mediaType, payload, err
@@ -65,7 +64,7 @@ func (s *Registry) Resolve(ctx context.Context, tag string) (d digest.Digest, er
 		return err
 	})
 	switch err = cmp.Or(err, stale); {
-	case errors.Is(err, remote.ErrStale), errors.Is(err, errListed):
+	case errors.Is(err, remote.ErrStale), errors.Is(err, errListed), remote.Blocked(err):
 		return d, graph.Stale(err)
 	case remote.Absent(err):
 		return "", graph.Absent(err)
