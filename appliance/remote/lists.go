@@ -206,7 +206,8 @@ func (c *Client) list(ctx context.Context, r Repository, what string, take func(
 		if next == nil {
 			return stale
 		}
-		if asked[query] = true; asked[next.RawQuery] {
+		asked[query] = true
+		if asked[next.RawQuery] {
 			break
 		}
 		query = next.RawQuery // the path stays, so that the registry cannot direct the request elsewhere

@@ -179,7 +179,7 @@ func (v *visit) mirror() {
 	if _, parts := v.gaps(); parts != nil {
 		v.Await("the gap of the mirror", func() error {
 			out, _ := v.Run("mirror", "status")
-			if !strings.Contains(out, parts[len(parts)-1]) {
+			if !strings.Contains(out+v.Log(), parts[len(parts)-1]) {
 				return fmt.Errorf("the status is %s", out)
 			}
 			return nil

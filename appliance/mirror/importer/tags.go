@@ -102,7 +102,7 @@ func (i *transfer) oneOf(ctx context.Context, name string) error {
 		return err
 	}
 	message := fmt.Sprintf("%s:%s: %v", i.at.Name, name, err)
-	if lost(err) || errors.Is(err, graph.ErrAbsent) || remote.Blocked(err) {
+	if lost(err) || errors.Is(err, graph.ErrAbsent) {
 		i.reportGap(message, err)
 	} else {
 		i.report.Lacking = append(i.report.Lacking, message)
