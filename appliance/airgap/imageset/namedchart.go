@@ -149,9 +149,10 @@ func (s *Set) takeCharts(ctx context.Context, all []namedChart, take func(chartR
 			s.left = append(s.left, c)
 			continue
 		}
-		if err := take(c.entry()); ctx.Err() != nil {
+		if ctx.Err() != nil {
 			break
-		} else if err != nil {
+		}
+		if err := take(c.entry()); err != nil {
 			failed = append(failed, fmt.Sprintf("%s and its images: %s", c,
 				strings.TrimPrefix(err.Error(), "chart "+c.Name+": ")))
 		} else if len(c.unread) > 0 {
