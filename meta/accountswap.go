@@ -5,6 +5,10 @@ import (
 	"fmt"
 )
 
+// AccountsLock is the name for [Store.Locked] while a caller reads accounts, and then changes or deletes one. The
+// condition of [Store.ReplaceAccount] alone misses a change of groups, and of other accounts.
+const AccountsLock = "accounts"
+
 // replaceAccount is the command behind [Store.ReplaceAccount].
 type replaceAccount struct {
 	stamp

@@ -106,6 +106,8 @@ func granteeOf(cmd stamped) (any, bool) {
 		return Grantee{SubjectUser, c.Name}, true
 	case *deleteAccount:
 		return Grantee{SubjectUser, c.Name}, true
+	case *disableName:
+		return Grantee{SubjectUser, c.Name}, true
 	case *createToken:
 		return Grantee{SubjectToken, c.Name}, true
 	case *deleteToken:

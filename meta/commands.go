@@ -80,6 +80,7 @@ var theCommands = sync.OnceValue(func() *commandIndex {
 		{180, "MoveRepository", 13, changesImages, by((*change).moveRepository)},
 		{181, "CopyManifest", 13, changesImages, by((*change).copyManifest)},
 		{182, "RepeatTag", 13, changesImages, by((*change).repeatTag)},
+		{190, "DisableName", 13, spreads | changesAccess, by((*change).disableName)},
 		{195, "SwapSecrets", 13, spreads | changesAccess, by((*change).swapSecrets)},
 	})
 })

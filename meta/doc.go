@@ -80,7 +80,7 @@
 //	              sumswalk
 //	pulls         pulls · pullnotes · lastpulls
 //	quotas        quota · quotametrics · limited · limitrange
-//	access        access · account · accounthash · accountswap · token · binding · secret
+//	access        access · account · accounthash · accountswap · disabledname · token · binding · secret
 //	nodes         node · cluster · putnode · removednodes · resetnodes · lock
 //	objects       resource · stream · streamchange · outbox
 //

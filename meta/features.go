@@ -13,6 +13,7 @@ type Feature int
 const (
 	RetiredRepositories Feature = iota
 	RotatedKeys
+	DisabledNames
 	DisabledUsers
 	Scanners
 	PinnedRollouts
@@ -41,6 +42,7 @@ func (f Feature) About() FeatureInfo {
 	return [featureCount]FeatureInfo{
 		RetiredRepositories: {13, "retired repositories", []uint16{180}, "`skerry kube adopt --empty`"},
 		RotatedKeys:         {13, "rotated keys", []uint16{195}, "`skerry key rotate`"},
+		DisabledNames:       {13, "disabled users without an account", []uint16{190}, "`skerry user edit --disable`"},
 
 		DisabledUsers:   {12, "disabled users", nil, "`skerry user edit --disable`"},
 		Scanners:        {12, "vulnerability scans", nil, "`skerry scanner create`"},

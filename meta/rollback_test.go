@@ -44,6 +44,8 @@ func (w *world) use(ctx context.Context, f meta.Feature) error {
 		return w.MoveRepository(ctx, meta.Move{From: meta.Numbered{Name: "a", Number: 1}, To: "b", Requested: true})
 	case meta.RotatedKeys:
 		return w.SwapSecrets(ctx, []meta.SecretSwap{{Name: "key", Value: []byte("new")}}, "")
+	case meta.DisabledNames:
+		return w.DisableName(ctx, "oidc/dex:ann", "")
 	case meta.FIPSPasswords:
 		return w.ReplaceHash(ctx, "ann", "x$2", "x$1")
 	case meta.LoadsAboveQuota:
