@@ -125,7 +125,7 @@ func explainRemainder(w io.Writer, r cluster.Remainder) error {
 	}
 	b.WriteString("\nWhat would be lost:\n\n" +
 		"  - pushes, deletes and changes of users that the other nodes acknowledged and this one never received:\n" +
-		"    everything after the time above\n")
+		"    everything after the time above\n" + revivedLoss)
 	if r.LostBlobs > 0 {
 		fmt.Fprintf(&b, "  - %d of %d blobs (%s), of which only other nodes had a copy: push these images again\n",
 			r.LostBlobs, r.Blobs, human.Size(r.LostBytes))

@@ -50,6 +50,9 @@ func salvageCluster(c *cli.Context, data string, log *slog.Logger) (needed bool,
 	return true, endRecovery(c, data, others, err)
 }
 
+// revivedLoss is an item in the lists of what a recovery or a salvage loses (I16).
+const revivedLoss = "  - revocations among these changes: deleted tokens and disabled users work again\n"
+
 // salvageLosses describes what a salvage keeps, and what is lost.
 func salvageLosses(r cluster.SalvageReport) string {
 	var b strings.Builder
@@ -60,6 +63,7 @@ func salvageLosses(r cluster.SalvageReport) string {
 	} else {
 		b.WriteString("  - all changes after that time, if there were any; their number is unknown\n")
 	}
+	b.WriteString(revivedLoss)
 	if len(r.Others) > 0 {
 		fmt.Fprintf(&b, "  - the nodes %s, and the blobs that only they had\n", strings.Join(r.Others, ", "))
 	}

@@ -32,6 +32,17 @@ func (b Backup) Equal(other Backup) bool {
 		slices.Equal(b.Recipients, other.Recipients)
 }
 
+// NoRecipients is the value of backup-recipients that also ends the use of the recipients of former nodes.
+const NoRecipients = "none"
+
+// Keys returns Recipients, or nil if the setting is [NoRecipients].
+func (b Backup) Keys() []string {
+	if slices.Equal(b.Recipients, []string{NoRecipients}) {
+		return nil
+	}
+	return b.Recipients
+}
+
 // Next returns the first time of the schedule after a given time. It returns the zero time if the schedule is invalid.
 func (b Backup) Next(after time.Time) time.Time {
 	next, err := resource.ReadSchedule(cmp.Or(b.Schedule, BackupSchedule))
@@ -52,7 +63,7 @@ func (b Backup) Conflicts() (found []Conflict) {
 	} else if b.Next(time.Unix(0, 0)).IsZero() { // any date will do, because Next looks at five years
 		add("backup-schedule", "%q: this day does not exist; %s", b.Schedule, example)
 	}
-	if _, err := encryption.ParseRecipients(b.Recipients); err != nil {
+	if _, err := encryption.ParseRecipients(b.Keys()); err != nil {
 		add("backup-recipients", "%v", err)
 	}
 	if b.Keep < 0 {

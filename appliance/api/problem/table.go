@@ -162,6 +162,8 @@ var (
 	BackupDiskHeld = row("BackupDiskHeld", Warning, Backups, "The service holds the backup disk.", Degrades)
 	BackupOld      = row("BackupOld", Note, Backups, "The last good backup is older than 8 days.")
 	BackupProblem  = row("BackupProblem", Warning, Backups, "A backup needs attention.")
+
+	BackupKeyKept = row("BackupKeyKept", Warning, Backups, "Backups are encrypted to the recipients of a former node.")
 )
 
 // These are the reasons about the Kubernetes cluster.
@@ -217,6 +219,8 @@ var (
 	OIDCFails    = row("OIDCFails", Warning, Logins, "Logins with an OIDC issuer can fail.", Local)
 
 	OIDCIssuerPublic = row("OIDCIssuerPublic", Warning, Logins, "Strangers can log in with the OIDC issuer.", Local)
+	OIDCRuleLiteral  = row("OIDCRuleLiteral", Warning, Logins, "A required claim probably matches no token.", Local)
+	OIDCGroupOverage = row("OIDCGroupOverage", Warning, Logins, "An OIDC issuer omits the groups of a user.", Local)
 )
 
 // These are the reasons about tokens.

@@ -54,7 +54,7 @@ func backupRecipients(c *cli.Context) (to encryption.Recipients, err error) {
 	case err != nil && !parsed:
 		return to, nil //nolint:nilerr // a backup with --data needs no readable file; the registry applies its setting
 	}
-	if to, err = encryption.ParseRecipients(conf.Values.Backup.Recipients); err != nil {
+	if to, err = encryption.ParseRecipients(conf.Values.Backup.Keys()); err != nil {
 		return to, fmt.Errorf("backup-recipients: %w", err)
 	}
 	return to, nil

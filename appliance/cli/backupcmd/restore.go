@@ -73,6 +73,7 @@ func restore(c *cli.Context) error {
 		return cmdutil.AdviseInPod(err)
 	}
 	warnUnencrypted(c, *r)
+	warnOfRestored(c, *r)
 	err = cmdutil.Show(c, r, func(w io.Writer) {
 		if r.Point != 0 {
 			cmdutil.Row(w, "Snapshot", r.Point)
@@ -86,6 +87,21 @@ func restore(c *cli.Context) error {
 		return err
 	}
 	return reportMissingBlobs(c, r)
+}
+
+// warnOfRestored names the protections that a restore undoes (I16).
+func warnOfRestored(c *cli.Context, r backup.Report) {
+	_, _ = fmt.Fprintln(c.App.ErrWriter, "warning: a restore undoes each revocation since the backup. Deleted tokens, "+
+		"disabled or deleted users, old passwords, revoked roles and replaced keys work again. Revoke them again before "+
+		"clients connect: see skerry user list, skerry token list, skerry cluster token list and skerry role list")
+	switch {
+	case r.KeepsRecipients:
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "New backups are encrypted to the same recipients, until you change "+
+			"backup-recipients.")
+	case r.Encrypted:
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning: new backups are not encrypted until you set backup-recipients, "+
+			"or give --recipient")
+	}
 }
 
 // readBackup opens a backup with a progress bar. It calls dir for a backup directory, and archive for an archive.

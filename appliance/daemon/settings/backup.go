@@ -23,7 +23,7 @@ func backupSettings(b *config.Backup, maintenance *bool) setting.Table {
 		{
 			Key: "backup-recipients", Value: setting.List(&b.Recipients), Default: "no encryption", Live: true,
 			IfEmpty: "backups are not encrypted",
-			Meaning: "encrypt the metadata and the keys in every backup to this public age `KEY`",
+			Meaning: "encrypt the metadata and the keys in every backup to this public age `KEY`; none turns that off",
 		},
 		{
 			Key: "maintenance", Value: setting.OnOff(maintenance),

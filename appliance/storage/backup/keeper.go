@@ -65,6 +65,8 @@ type node struct {
 	share    func(ctx context.Context, name string, value []byte) error
 	shared   func(name string) ([]byte, error)
 	others   func() []meta.Node
+
+	sharedNames func(prefix string) ([]string, error)
 }
 
 // A history has the results of the last backups of a node.
@@ -73,6 +75,8 @@ type history struct {
 	Scheduled   outcome  `json:"scheduled"` // of backup-dir, also if a command made the backup
 	Command     outcome  `json:"command"`   // of another directory
 	Directories []string `json:"directories,omitempty"`
+	// HadRecipients is set from the first use of backup-recipients until the other nodes know of its removal.
+	HadRecipients bool `json:"hadRecipients,omitempty"`
 }
 
 // An outcome is the state of the backups into one directory.
@@ -98,7 +102,7 @@ type record struct {
 func NewKeeper(cfg Config) *Keeper {
 	k := newKeeper(cfg, node{
 		now: cfg.Cluster.Clock.Now, doubt: cfg.Cluster.Clock.Doubt, registry: cfg.Storage.StorageOwner,
-		share: cfg.Meta.PutSecret, shared: cfg.Meta.Secret, others: cfg.Cluster.Others,
+		share: cfg.Meta.PutSecret, shared: cfg.Meta.Secret, sharedNames: cfg.Meta.Secrets, others: cfg.Cluster.Others,
 	})
 	k.cfg.recipients = k.recipients
 	k.node.fetch = k.BackupChanges
@@ -180,7 +184,8 @@ func (k *Keeper) change(ctx context.Context, do func(*history)) {
 	do(&k.history)
 	now := k.history
 	k.mu.Unlock()
-	if now.Last == before.Last && now.Scheduled == before.Scheduled && now.Command == before.Command {
+	if now.Last == before.Last && now.Scheduled == before.Scheduled && now.Command == before.Command &&
+		now.HadRecipients == before.HadRecipients {
 		return
 	}
 	text, err := json.Marshal(now)

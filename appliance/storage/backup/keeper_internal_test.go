@@ -80,6 +80,8 @@ func (b *box) restart() {
 		share:  func(context.Context, string, []byte) error { return errors.New("no majority") },
 		shared: func(string) ([]byte, error) { return nil, fs.ErrNotExist },
 		others: func() []meta.Node { return nil },
+
+		sharedNames: func(string) ([]string, error) { return nil, nil },
 	})
 	ctx, cancel := context.WithCancel(b.t.Context())
 	var running sync.WaitGroup

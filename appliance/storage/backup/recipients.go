@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
+	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/trust/encryption"
 	"skerry.dev/skerry/meta"
 )
@@ -13,31 +16,119 @@ import (
 const (
 	// recipientsPrefix and the name of a node are the secret in the metadata that has the node's backup-recipients.
 	recipientsPrefix = "backup-recipients/"
+	// formerSuffix follows the name of a former node, if a new node has its name.
+	formerSuffix = "/former"
 	// encryptionLevel is the level from which on all programs can encrypt backups.
 	encryptionLevel = 12
 )
 
-// recipients returns the recipients of this node's backups. A node without the setting uses that of another node,
-// because every node has the same secrets, and a load balancer may send a request for a backup to any node.
+// recipients returns the recipients of this node's backups.
 func (k *Keeper) recipients() (encryption.Recipients, error) {
-	if own := k.cfg.Live.Now().Backup.Recipients; len(own) > 0 {
-		return encryption.ParseRecipients(own)
-	}
-	for _, n := range k.node.others() {
-		text, err := k.node.shared(recipientsPrefix + n.Name)
-		if err != nil && !errors.Is(err, meta.ErrNotFound) {
-			return encryption.Recipients{}, fmt.Errorf("read backup-recipients of node %s: %w", n.Name, err)
-		}
-		if len(text) > 0 {
-			return encryption.ParseRecipients(strings.Fields(string(text)))
-		}
-	}
-	return encryption.Recipients{}, nil
+	to, _, err := k.findRecipients()
+	return to, err
 }
 
-// shareRecipients tells the other nodes if this node's setting has changed.
-func (k *Keeper) shareRecipients(ctx context.Context, own []string) error {
-	name, text := recipientsPrefix+k.cfg.Node, strings.Join(own, " ")
+// findRecipients returns the node's own recipients. A node without the setting uses those of another node, because
+// every node has the same secrets, and a load balancer may send a request for a backup to any node. If no node has the
+// setting, the recipients of a former node stay in use, because only an operator may end the encryption. former is then
+// the name of that node.
+func (k *Keeper) findRecipients() (to encryption.Recipients, former string, err error) {
+	settings := k.cfg.Live.Now().Backup
+	if own := settings.Keys(); len(own) > 0 {
+		to, err = encryption.ParseRecipients(own)
+		return to, "", err
+	}
+	all, err := sharedRecipients(k.node.sharedNames, k.node.shared)
+	if err != nil {
+		return to, "", err
+	}
+	for _, n := range k.node.others() {
+		if keys := all[n.Name]; keys != nil {
+			to, err = encryption.ParseRecipients(keys)
+			return to, "", err
+		}
+	}
+	if len(all) == 0 || k.decides(settings) {
+		return to, "", nil
+	}
+	former = slices.Min(slices.Collect(maps.Keys(all)))
+	to, err = encryption.ParseRecipients(all[former])
+	return to, strings.TrimSuffix(former, formerSuffix), err
+}
+
+// decides reports whether an operator has set or removed backup-recipients on this node. A restored node, or a new one
+// with the name of a former node, has only never had the setting.
+func (k *Keeper) decides(settings config.Backup) bool {
+	h, _ := k.state()
+	return len(settings.Recipients) > 0 || h.HadRecipients
+}
+
+// sharedRecipients returns the recipients in the metadata, by the name of their node. It omits nodes without any.
+func sharedRecipients(
+	names func(prefix string) ([]string, error), read func(name string) ([]byte, error),
+) (map[string][]string, error) {
+	stored, err := names(recipientsPrefix)
+	if err != nil {
+		return nil, fmt.Errorf("list backup-recipients: %w", err)
+	}
+	all := map[string][]string{}
+	for _, name := range stored {
+		node := strings.TrimPrefix(name, recipientsPrefix)
+		text, err := read(name)
+		if err != nil && !errors.Is(err, meta.ErrNotFound) {
+			return nil, fmt.Errorf("read backup-recipients of node %s: %w", node, err)
+		}
+		if keys := strings.Fields(string(text)); len(keys) > 0 {
+			all[node] = keys
+		}
+	}
+	return all, nil
+}
+
+// shareRecipients tells the other nodes if this node's setting has changed. The setting replaces those of former nodes.
+func (k *Keeper) shareRecipients(ctx context.Context, settings config.Backup) error {
+	if !k.decides(settings) {
+		return k.setAside(ctx)
+	}
+	own := settings.Keys()
+	if len(own) > 0 {
+		k.change(ctx, func(h *history) { h.HadRecipients = true })
+	}
+	if err := k.shareAs(ctx, k.cfg.Node, own); err != nil {
+		return err
+	}
+	all, err := sharedRecipients(k.node.sharedNames, k.node.shared)
+	if err != nil {
+		return err
+	}
+	for node := range all {
+		if node == k.cfg.Node || slices.ContainsFunc(k.node.others(), func(n meta.Node) bool { return n.Name == node }) {
+			continue
+		}
+		if err := k.shareAs(ctx, node, nil); err != nil {
+			return err
+		}
+	}
+	k.change(ctx, func(h *history) { h.HadRecipients = len(own) > 0 })
+	return nil
+}
+
+// setAside renames the recipients of a former node with this node's name. Otherwise the other nodes would take them for
+// this node's setting, and never replace them.
+func (k *Keeper) setAside(ctx context.Context) error {
+	all, err := sharedRecipients(k.node.sharedNames, k.node.shared)
+	if err != nil || all[k.cfg.Node] == nil {
+		return err
+	}
+	if err := k.shareAs(ctx, k.cfg.Node+formerSuffix, all[k.cfg.Node]); err != nil {
+		return err
+	}
+	return k.shareAs(ctx, k.cfg.Node, nil)
+}
+
+// shareAs stores the recipients of a node, if they have changed.
+func (k *Keeper) shareAs(ctx context.Context, node string, keys []string) error {
+	name, text := recipientsPrefix+node, strings.Join(keys, " ")
 	if shared, _ := k.node.shared(name); string(shared) == text { // an unreadable list is written again
 		return nil
 	}

@@ -34,6 +34,8 @@ type Report struct {
 	Lacking []api.Lack      `json:"lacking,omitempty"` // the images that need the damaged blobs; absent in old archives
 	// Encrypted is set if the metadata and the keys are encrypted.
 	Encrypted bool `json:"encrypted,omitempty"`
+	// KeepsRecipients is set by a restore if the registry goes on to encrypt its backups, even without the setting.
+	KeepsRecipients bool `json:"keepsRecipients,omitempty"`
 }
 
 // errNoRoom is returned if the disk is smaller than the content of the archive.
@@ -232,6 +234,11 @@ func (r *restorer) initCluster(ctx context.Context, db *meta.DB, log *slog.Logge
 	if err := db.ResetNodes(ctx); err != nil {
 		return err
 	}
+	kept, err := sharedRecipients(db.Secrets, db.Secret)
+	if err != nil {
+		return err
+	}
+	r.report.KeepsRecipients = len(kept) > 0
 	index, position := db.Position()
 	return cluster.Refound(r.dir, db, index, position, log)
 }

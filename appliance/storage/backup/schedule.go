@@ -47,7 +47,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		}
 		r.waitsForTime = r.waitsForTime && k.node.doubt() != nil && time.Since(r.since) < doubtWait
 		pause := wait.UntilTick(lookAgain)
-		if k.shareRecipients(ctx, r.settings.Recipients) != nil {
+		if k.shareRecipients(ctx, r.settings) != nil {
 			pause = shareAgain
 		}
 		if r.settings.Dir != "" && !r.waitsForTime {
