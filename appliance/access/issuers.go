@@ -3,12 +3,30 @@ package access
 import (
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config/setting"
 	"skerry.dev/skerry/appliance/plain"
 )
 
 // IssuerFailures returns, by issuer URL, why this node cannot fetch the keys of an OIDC issuer.
 func (a *Control) IssuerFailures() map[string]string { return a.oidc.Failures() }
+
+// IssuerProblems returns the doubtful rules of the OIDC issuers, and the users whose groups an issuer has left out.
+func (a *Control) IssuerProblems() (all []problem.Problem) {
+	for _, doubt := range a.oidc.Doubts() {
+		reason := problem.OIDCRuleLiteral
+		if doubt.Public {
+			reason = problem.OIDCIssuerPublic
+		}
+		all = append(all, reason.New("In the file of the issuer "+doubt.Issuer+", "+doubt.Text+".").
+			About("oidc/"+doubt.Issuer))
+	}
+	for _, o := range a.oidc.Overages(a.Cluster.Clock.Latest()) {
+		all = append(all, problem.OIDCGroupOverage.New(o.User+" is in too many groups (group overage), and gets no roles "+
+			"of groups. Let the issuer send only the groups that are assigned to the application.").About(o.Issuer))
+	}
+	return all
+}
 
 // ChangedIssuerFiles returns the files of OIDC issuers that have changed since [Control.Open].
 func (a *Control) ChangedIssuerFiles() (changes []setting.Change) {

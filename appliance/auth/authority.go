@@ -228,7 +228,10 @@ func (a *Authority) Authenticate(r *http.Request) (*Principal, error) {
 		return nil, err
 	}
 	if u, ok := r.Context().Value(forwardedKey{}).(KubernetesUser); ok {
-		return p.guest(u), nil
+		if who := p.guest(u); who != nil {
+			return who, nil
+		}
+		return nil, errDisabled(u.Name)
 	}
 	header := r.Header["Authorization"]
 	if len(header) == 0 || len(header) == 1 && a.saysNothing(header[0]) {

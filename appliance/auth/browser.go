@@ -12,8 +12,6 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
-
-	"skerry.dev/skerry/meta"
 )
 
 const (
@@ -109,9 +107,8 @@ func (a *Authority) signInIssued(r *http.Request, o *OIDC, token, nonce string) 
 		case u.nonce != nonce:
 			return nil, fmt.Errorf("%w: the token belongs to another sign-in", ErrBadCredentials)
 		}
-		return a.accept(p, func(p *policy) *Principal {
-			return p.principal(meta.SubjectUser, u.name, u.groups, MethodOIDC)
-		})
+		u.until = time.Time{} // the session outlives the token
+		return a.acceptIssued(p, u)
 	})
 	if err != nil {
 		return "", err

@@ -30,12 +30,6 @@ func (c OIDCConfig) checkNamed(at *url.URL) error {
 	return nil
 }
 
-// IsPublicIssuer reports whether an issuer is known to give tokens to anybody.
-func IsPublicIssuer(at *url.URL) bool {
-	public := []string{"token.actions.githubusercontent.com", "gitlab.com", "accounts.google.com"}
-	return slices.Contains(public, strings.ToLower(at.Hostname()))
-}
-
 // key identifies the issuer in URLs. With a colon, it is the prefix of a named issuer's users and groups. No account
 // has a colon in its name, and no directory has a slash, so neither can be mistaken for them (ADR 126).
 func (c OIDCConfig) key() string {
@@ -47,10 +41,13 @@ func (c OIDCConfig) key() string {
 
 // checkRequired returns an error unless each required claim has one of its accepted values. The error omits these
 // values, because a stranger can read it.
-func (c OIDCConfig) checkRequired(claims map[string]json.RawMessage) error {
+func (c OIDCConfig) checkRequired(claims claimSet) error {
 	for _, name := range slices.Sorted(maps.Keys(c.RequiredClaims)) {
 		accepted := c.RequiredClaims[name]
-		got := claimValues(claims[name])
+		got := claimValues(claims.get(name))
+		if got == nil && claims.omitsGroups(name) {
+			return fmt.Errorf("the issuer has left out the required claim %q, because it is too long (group overage)", name)
+		}
 		if !slices.ContainsFunc(got, func(v string) bool { return slices.Contains(accepted, v) }) {
 			return fmt.Errorf("claim %q is %.100q, which the required-claims of %s do not accept", name, got, c.key())
 		}
@@ -83,6 +80,25 @@ func (all Issuers) With(o *OIDC) (Issuers, error) {
 		}
 	}
 	return append(all, o), nil
+}
+
+// Claims reports whether a name has the form that one of the issuers gives to its users. It returns false for the users
+// of an issuer whose names cannot be told from those of accounts.
+func (all Issuers) Claims(name string) bool {
+	return slices.ContainsFunc(all, func(o *OIDC) bool {
+		if o.cfg.UsernamePrefix == "" {
+			return o.cfg.UsernameClaim == "email" && strings.Contains(name, "@")
+		}
+		rest, is := strings.CutPrefix(FoldName(name), FoldName(o.cfg.UsernamePrefix))
+		return is && rest != ""
+	})
+}
+
+// CanName reports whether a user of one of the issuers can have this name.
+func (all Issuers) CanName(name string) bool {
+	return all.Claims(name) || slices.ContainsFunc(all, func(o *OIDC) bool {
+		return o.cfg.UsernamePrefix == "" && o.cfg.UsernameClaim != "email"
+	})
 }
 
 // Failures returns, by issuer URL, why the last fetch of the keys has failed.

@@ -62,6 +62,8 @@ type claims struct {
 	Method Method           `json:"method"`
 	Bound  string           `json:"bound,omitempty"` // fingerprint of the secret that the client logged in with
 	Access []Scope          `json:"access"`
+	// GroupSums replaces Groups if these are too long; see [Authority.packGroups].
+	GroupSums string `json:"sums,omitempty"`
 	// Sessions has the IDs of the sessions from which the token was derived. The token ends if any of them ends.
 	Sessions []string `json:"sessions,omitempty"`
 
@@ -80,7 +82,7 @@ func (a *Authority) issue(who *Principal, use, audience string, life time.Durati
 		Use: use, Kind: who.Kind, Method: who.Method, Bound: who.bound, Access: access,
 	}
 	if c.Bound == "" {
-		c.Groups = who.Groups // no account stores these groups
+		c.Groups, c.GroupSums = a.packGroups(who) // no account stores these groups
 	}
 	// An access token expires within minutes. It gets no sessions, so that pulls need no check for sign-outs.
 	if o := who.origin; o != nil && use != useAccess {
@@ -195,11 +197,11 @@ func (a *Authority) holder(p *policy, c claims) *Principal {
 		}
 	case c.Method == MethodCertificate:
 		if account, ok := p.accounts.get(c.Subject); ok {
-			return p.account(account, c.Groups, c.Method)
+			return p.account(account, a.unpackGroups(p, c), c.Method)
 		}
 		fallthrough
 	default:
-		return p.principal(meta.SubjectUser, c.Subject, c.Groups, c.Method)
+		return p.principal(meta.SubjectUser, c.Subject, a.unpackGroups(p, c), c.Method)
 	}
 	who.bound = a.signing.fingerprint(hash)
 	if !hmac.Equal([]byte(who.bound), []byte(c.Bound)) {

@@ -116,13 +116,19 @@ func (a *Authority) verifyWithKubernetes(ctx context.Context, p *policy, c proof
 	if err != nil {
 		return nil, err
 	}
+	if p.guest(g) == nil {
+		return nil, errDisabled(g.Name)
+	}
 	return a.accept(p, func(p *policy) *Principal { return p.guest(g) })
 }
 
 // guest returns the principal for a user of the Kubernetes cluster. Role bindings for the user's name count only if the
 // name begins with system:, because other names may belong to an account. The cluster decides about all actions that
-// are not granted here.
+// are not granted here. guest returns nil if the name is disabled, with or without the prefix of its records.
 func (p *policy) guest(g KubernetesUser) *Principal {
+	if p.rejects(g.Name) || p.marked(guests+g.Name) {
+		return nil
+	}
 	who := &Principal{Kind: meta.SubjectUser, Name: g.Name, Method: MethodKubernetes, actor: guests + g.Name}
 	subjects := []subject{{meta.SubjectGroup, GroupAuthenticated}, {meta.SubjectGroup, GroupUnauthenticated}}
 	if strings.HasPrefix(g.Name, reserved) {

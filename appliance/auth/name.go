@@ -17,12 +17,6 @@ const (
 	GroupUnauthenticated = "system:unauthenticated" // all clients, with or without a login
 )
 
-// GroupDisabled marks an account that an administrator has disabled (ADR 116).
-const GroupDisabled = "system:disabled"
-
-// Disabled reports whether an administrator has disabled an account.
-func Disabled(a meta.Account) bool { return slices.Contains(a.Groups, GroupDisabled) }
-
 // reserved is the prefix of names that the system assigns. Users cannot choose such names.
 const reserved = "system:"
 
@@ -41,6 +35,20 @@ func isOwnActor(name string) bool {
 
 // users is the prefix under which a user is recorded whose name equals one of the registry's own actors.
 const users = "user:"
+
+// UserActor returns the name under which the actions of a user are recorded.
+func UserActor(name string) string {
+	if isOwnActor(name) { // an old account, or a user of an OIDC issuer, can have such a name
+		return users + name
+	}
+	return name
+}
+
+// TokenActor returns the name under which the actions of a token are recorded.
+func TokenActor(name string) string { return robots + name }
+
+// TokenOfActor is the inverse of [TokenActor]. It returns false for other actors.
+func TokenOfActor(actor string) (name string, is bool) { return strings.CutPrefix(actor, robots) }
 
 // robots is the prefix under which robots are recorded. The name of an account cannot have this prefix, because it
 // cannot contain a colon. Certificates and OIDC tokens with such a name are refused.
@@ -73,6 +81,14 @@ func CheckName(name string) error {
 		return fmt.Errorf("%w %q: the registry records its own acts under this name; choose another", ErrName, name)
 	case strings.Contains(name, ":"):
 		return fmt.Errorf("%w %q: a colon would end the name in HTTP Basic authentication", ErrName, name)
+	}
+	return checkPrintable(name)
+}
+
+// CheckLoginName returns [ErrName] if no user can have this name, with or without an account.
+func CheckLoginName(name string) error {
+	if isRecordOfAnother(name) {
+		return fmt.Errorf("%w %q: this is not the name of a user; to revoke a token, run skerry token delete", ErrName, name)
 	}
 	return checkPrintable(name)
 }

@@ -66,6 +66,9 @@ type OIDC struct {
 	keys atomic.Pointer[issuerKeys] // nil until a fetch has succeeded
 	want chan struct{}              // requests for a fetch
 
+	overage atomic.Pointer[Overage] // the last one, or nil
+	lacked  atomic.Bool             // a token without the groups claim was logged
+
 	mu      sync.Mutex    // guards the fields below
 	round   chan struct{} // closed when the next fetch ends
 	fetched time.Time     // when the last fetch ended
@@ -375,7 +378,7 @@ func (o *OIDC) verify(ctx context.Context, raw string, now func() time.Time) (us
 	if err != nil {
 		return user{}, cmp.Or(signed.err, err)
 	}
-	var c map[string]json.RawMessage
+	var c claimSet
 	if err := token.Claims(&c); err != nil {
 		return user{}, fmt.Errorf("read claims: %w", err)
 	}
@@ -383,14 +386,18 @@ func (o *OIDC) verify(ctx context.Context, raw string, now func() time.Time) (us
 		return user{}, err
 	}
 	u, err := o.user(c)
+	if err != nil {
+		return user{}, err
+	}
+	o.reportMissingGroups(ctx, c, u.name, now())
 	u.until, u.nonce = token.Expiry, token.Nonce
-	return u, err
+	return u, nil
 }
 
 // user returns the name and the groups in the claims of a token.
-func (o *OIDC) user(c map[string]json.RawMessage) (u user, err error) {
+func (o *OIDC) user(c claimSet) (u user, err error) {
 	var name string
-	if err := json.Unmarshal(c[o.cfg.UsernameClaim], &name); err != nil || name == "" {
+	if err := json.Unmarshal(c.get(o.cfg.UsernameClaim), &name); err != nil || name == "" {
 		return u, fmt.Errorf("token has no claim %q that names its user", o.cfg.UsernameClaim)
 	}
 	if v, ok := c["email_verified"]; ok && o.cfg.UsernameClaim == "email" && strings.Trim(string(v), `"`) != "true" {
@@ -409,9 +416,9 @@ func (o *OIDC) user(c map[string]json.RawMessage) (u user, err error) {
 
 // groups reads the groups claim, which is a list or one name. It drops groups that begin with system:, because only the
 // registry assigns those.
-func (o *OIDC) groups(c map[string]json.RawMessage) (groups []string, err error) {
-	raw, ok := c[o.cfg.GroupsClaim]
-	if o.cfg.GroupsClaim == "" || !ok {
+func (o *OIDC) groups(c claimSet) (groups []string, err error) {
+	raw := c.get(o.cfg.GroupsClaim)
+	if o.cfg.GroupsClaim == "" || raw == nil {
 		return nil, nil
 	}
 	var list []string

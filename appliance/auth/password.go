@@ -165,11 +165,13 @@ func (a *Authority) cacheLogin(p *policy, c proof, hash string) (*login, error) 
 	bound := a.signing.fingerprint(hash)
 	l, err := a.accept(p, func(p *policy) *Principal {
 		account, ok := p.accounts.get(c.name)
-		if !ok || a.signing.fingerprint(account.Secret) != bound || Disabled(account) {
-			return nil // the account was deleted or disabled, or its password was changed
+		if !ok || a.signing.fingerprint(account.Secret) != bound {
+			return nil // the account was deleted, or its password was changed
 		}
 		who := p.account(account, nil, MethodPassword)
-		who.bound = bound
+		if who != nil {
+			who.bound = bound
+		}
 		return who
 	})
 	if err == nil {

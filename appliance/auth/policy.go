@@ -54,7 +54,11 @@ func compile(generation uint64, a meta.Access, anyone KubernetesUser) *policy {
 		if p.grants[s] == nil {
 			p.grants[s] = newGrants(s)
 		}
-		p.grants[s].add(b.On, roleActions(b.Role))
+		if b.Disables() {
+			p.grants[s].disabled = true
+		} else {
+			p.grants[s].add(b.On, roleActions(b.Role))
+		}
 	}
 	p.anonymous = p.unauthenticated()
 	return p
@@ -122,6 +126,7 @@ type grants struct {
 	repositories map[string]Action
 	globs        []glob
 	group        string // the name of the subject if it is a group
+	disabled     bool   // the subject is a disabled name
 }
 
 func newGrants(s subject) *grants {
@@ -223,8 +228,14 @@ func (g *grants) over(pattern string) Action {
 func administrators() *grants { return &grants{all: everything} }
 
 // principal returns the principal of a login that is no account. It ignores groups that only a directory may give.
+// It returns nil for a user whose name is disabled.
 func (p *policy) principal(kind meta.SubjectKind, name string, groups []string, method Method) *Principal {
-	return p.inGroups(kind, name, p.withoutDirectoryGroups(groups, ""), method)
+	if kind == meta.SubjectUser && p.rejects(name) {
+		return nil
+	}
+	who := p.inGroups(kind, name, p.withoutDirectoryGroups(groups, ""), method)
+	who.brought = who.Groups
+	return who
 }
 
 // inGroups returns the principal of a login, and keeps groups. It removes the two built-in groups, because the policy
@@ -234,12 +245,9 @@ func (p *policy) inGroups(kind meta.SubjectKind, name string, groups []string, m
 		return g == GroupAuthenticated || g == GroupUnauthenticated
 	})
 	// A login keeps the permissions of the anonymous user, so that logging in never takes a permission away.
-	who := &Principal{Kind: kind, Name: name, Groups: groups, Method: method, actor: name, may: p.anyone.May}
-	switch {
-	case kind == meta.SubjectToken:
-		who.actor = robots + name
-	case isOwnActor(name): // an old account, or a user of an OIDC issuer, can have such a name
-		who.actor = users + name
+	who := &Principal{Kind: kind, Name: name, Groups: groups, Method: method, actor: UserActor(name), may: p.anyone.May}
+	if kind == meta.SubjectToken {
+		who.actor = TokenActor(name)
 	}
 	subjects := []subject{{kind, name}, {meta.SubjectGroup, GroupAuthenticated}, {meta.SubjectGroup, GroupUnauthenticated}}
 	for _, g := range groups {
@@ -262,7 +270,7 @@ func (p *policy) grantsOf(subjects []subject) (all []*grants) {
 // account returns the principal of an account that is also in groups. It returns nil if the account is disabled or
 // stopped, or if its directory was deleted.
 func (p *policy) account(a meta.Account, groups []string, method Method) *Principal {
-	if Disabled(a) {
+	if Disabled(a) || p.marked(a.Name) {
 		return nil
 	}
 	directory := ""
@@ -271,9 +279,9 @@ func (p *policy) account(a meta.Account, groups []string, method Method) *Princi
 			return nil
 		}
 	}
-	groups = append(p.withoutDirectoryGroups(a.Groups, directory), p.withoutDirectoryGroups(groups, "")...)
-	who := p.inGroups(meta.SubjectUser, a.Name, groups, method)
-	who.Since, who.Directory = a.Created, directory
+	groups = p.withoutDirectoryGroups(groups, "")
+	who := p.inGroups(meta.SubjectUser, a.Name, append(p.withoutDirectoryGroups(a.Groups, directory), groups...), method)
+	who.Since, who.Directory, who.brought = a.Created, directory, groups
 	if a.Admin {
 		who.grants = append([]*grants{administrators()}, who.grants...)
 	}

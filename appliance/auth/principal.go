@@ -45,6 +45,9 @@ type Principal struct {
 	// Directory is the directory to which the account of a user belongs, or "".
 	Directory string
 
+	// brought are the groups that came with the credentials, and not from an account.
+	brought []string
+
 	actor  string
 	grants []*grants
 	owner  *Principal // for a user's token, the account that limits its grants; otherwise nil

@@ -1,6 +1,10 @@
 package auth
 
-import "strings"
+import (
+	"strings"
+
+	"skerry.dev/skerry/meta"
+)
 
 // An Action is a set of operations on a repository, with one bit for each.
 type Action uint8
@@ -58,3 +62,9 @@ func roleNames() string {
 	}
 	return strings.Join(names, ", ")
 }
+
+// Administers reports whether a binding lets its subject administer the registry.
+func Administers(b meta.Binding) bool { return b.On == "*" && roleActions(b.Role)&Administer != 0 }
+
+// CreatesTokens reports whether a role lets a user create tokens that are not personal.
+func CreatesTokens(role string) bool { return roleActions(role)&Delegate != 0 }

@@ -244,9 +244,19 @@ func (a *Authority) verifyOIDCToken(ctx context.Context, p *policy, c proof) (*l
 		}
 		return nil, errors.Join(ErrBadCredentials, expired(err))
 	}
+	return a.acceptIssued(p, user)
+}
+
+// acceptIssued returns the login for the user in a verified token of an OIDC issuer.
+func (a *Authority) acceptIssued(p *policy, u user) (*login, error) {
+	if p.rejects(u.name) {
+		return nil, errDisabled(u.name)
+	}
 	return a.accept(p, func(p *policy) *Principal {
-		who := p.principal(meta.SubjectUser, user.name, user.groups, MethodOIDC)
-		who.until = user.until
+		who := p.principal(meta.SubjectUser, u.name, u.groups, MethodOIDC)
+		if who != nil {
+			who.until = u.until
+		}
 		return who
 	})
 }

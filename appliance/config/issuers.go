@@ -100,6 +100,18 @@ func (c OIDC) IssuerPaths() (all []string) {
 	return slices.DeleteFunc(all, func(path string) bool { return path == "" })
 }
 
+// Warnings returns the doubts about the rules in IssuerFiles.
+func (c OIDC) Warnings() (all []string) {
+	for _, path := range c.IssuerFiles {
+		if f, err := readIssuer(path); err == nil { // conflicts reports the error
+			for _, doubt := range f.Doubts() {
+				all = append(all, path+": "+doubt.Text)
+			}
+		}
+	}
+	return all
+}
+
 // conflicts returns what is wrong with the issuers.
 func (c OIDC) conflicts() []Conflict {
 	if _, err := c.openUnnamed(nil); err != nil {

@@ -34,3 +34,15 @@ func TestMistakesInTheFileOfAnIssuerAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestADoubtfulFileOfAnIssuerStaysValid(t *testing.T) {
+	const text = "name: ci\nissuer: https://gitlab.com\naudience: a\nrequired-claims: [ref=v*, id=\"4711\"]\n"
+	path := filepath.Join(t.TempDir(), "ci.yaml")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c := config.OIDC{IssuerFiles: []string{path}}
+	if _, err := c.Open(nil); err != nil || len(c.Warnings()) != 3 {
+		t.Errorf("error %v, warnings %q; want three warnings", err, c.Warnings())
+	}
+}

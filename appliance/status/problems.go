@@ -52,7 +52,7 @@ func modeProblems(s api.Status) []problem.Problem {
 func (p *Parts) slowProblems() []problem.Problem {
 	return slices.Concat(p.Backups.RecipientProblems(), p.Access.TokenProblems(), p.GC.Problems(),
 		p.checkpointProblems(), p.Objects.QuotaProblems(), p.Kubernetes.StreamProblems(), p.logRepairs(),
-		p.Cache.PullSecretProblems(), p.Objects.ScanRolloutProblems(), p.upgradeSteps())
+		p.Cache.PullSecretProblems(), p.Objects.ScanRolloutProblems(), p.Access.IssuerProblems(), p.upgradeSteps())
 }
 
 func (p *Parts) checkpointProblems() []problem.Problem {

@@ -46,6 +46,7 @@ type Sources struct {
 // an error, Load returns the part of the configuration that it could read.
 func Load(from Sources) (*Configuration, error) {
 	conf, err := resolve(from)
+	conf.Resolved.Warnings = append(conf.Resolved.Warnings, conf.Values.OIDC.Warnings()...)
 	return conf, conf.conflicts(conf.doubts(err), conf.Values.Conflicts())
 }
 

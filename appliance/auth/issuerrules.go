@@ -1,0 +1,102 @@
+package auth
+
+import (
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// ownerClaims returns the claims of a public issuer that a stranger cannot choose, the best one first. It returns nil
+// for other issuers. GitHub's job_workflow_ref is not among them, because anybody can call a public workflow.
+func ownerClaims(at *url.URL) []string {
+	switch strings.ToLower(at.Hostname()) {
+	case "token.actions.githubusercontent.com":
+		return []string{
+			"repository_owner_id", "repository_owner", "repository_id", "repository", "enterprise_id", "enterprise",
+			"actor_id", "actor", "workflow_ref", "sub",
+		}
+	case "gitlab.com":
+		return []string{
+			"namespace_id", "namespace_path", "project_id", "project_path", "job_namespace_id", "job_namespace_path",
+			"job_project_id", "job_project_path", "user_id", "user_login", "user_email", "groups", "groups_direct",
+			"preferred_username", "nickname", "email", "sub",
+		}
+	case "accounts.google.com":
+		return []string{"hd", "email", "sub"}
+	}
+	return nil
+}
+
+// IsPublicIssuer reports whether an issuer is known to give tokens to anybody.
+func IsPublicIssuer(at *url.URL) bool { return ownerClaims(at) != nil }
+
+// A Doubt is a valid rule of a named issuer that probably does not do what its author meant.
+type Doubt struct {
+	Issuer string // the name
+	Text   string
+	Public bool // strangers can log in; otherwise the rule probably rejects the intended users
+}
+
+// Doubts returns the doubts about the required claims of all named issuers.
+func (all Issuers) Doubts() (found []Doubt) {
+	for _, o := range all {
+		if o.cfg.Name != "" {
+			found = append(found, o.cfg.Doubts()...)
+		}
+	}
+	return found
+}
+
+// Doubts returns the doubts about the required claims of a named issuer.
+func (c OIDCConfig) Doubts() (found []Doubt) {
+	if text := c.missingOwner(); text != "" {
+		found = append(found, Doubt{c.Name, text, true})
+	}
+	for _, claim := range slices.Sorted(maps.Keys(c.RequiredClaims)) {
+		for _, value := range c.RequiredClaims[claim] {
+			if advice := literalAdvice(claim, value); advice != "" {
+				text := fmt.Sprintf("required-claims: %s=%s is compared literally; %s", claim, value, advice)
+				found = append(found, Doubt{c.Name, text, false})
+			}
+		}
+	}
+	return found
+}
+
+// missingOwner returns a warning if the issuer is public, and no required claim keeps strangers out.
+func (c OIDCConfig) missingOwner() string {
+	at, err := url.Parse(c.Issuer)
+	if err != nil || strings.Trim(at.Path, "/") != "" { // with a path, GitHub's issuer belongs to one enterprise
+		return ""
+	}
+	owners := ownerClaims(at)
+	if owners == nil || slices.ContainsFunc(owners, func(claim string) bool { return c.RequiredClaims[claim] != nil }) {
+		return ""
+	}
+	return fmt.Sprintf("required-claims name no owner, so any stranger with an account at %s can log in, and gets "+
+		"the roles of %s; add a claim such as %s", at.Host, GroupAuthenticated, owners[0])
+}
+
+// literalAdvice returns advice if a rule seems to use a syntax that required claims do not have.
+func literalAdvice(claim, value string) string {
+	switch {
+	case claim == "" || value == "":
+	case strings.ContainsAny(claim+value, "\"`“”‘’") || strings.HasPrefix(claim, "'") || strings.HasPrefix(value, "'"):
+		return "remove the quotation marks"
+	case strings.ContainsAny(claim[len(claim)-1:], "!~<>^") || strings.ContainsAny(value[:1], "=~!<>"):
+		return "the only operator is ="
+	case strings.Contains(value, "${") || strings.Contains(value, "{{") || value[0] == '$':
+		return "variables are not expanded"
+	case strings.ContainsAny(claim+value, "*?") || value[0] == '^' || strings.HasSuffix(value, "$"):
+		return "wildcards and regular expressions do not work, so list each value"
+	case strings.ContainsAny(value[:1], "[({") || strings.Contains(value, ",") && !strings.Contains(value, "="):
+		return "to accept several values, repeat the claim"
+	case strings.Contains(value, "|") && claim != "sub": // Auth0 has this sign in its subjects
+		return "to accept several values, repeat the claim"
+	case value != strings.ToLower(value) && slices.Contains([]string{"true", "false"}, strings.ToLower(value)):
+		return "write " + strings.ToLower(value)
+	}
+	return ""
+}
