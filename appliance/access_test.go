@@ -355,10 +355,10 @@ func TestADeletedAdminStaysDeleted(t *testing.T) {
 		t.Fatal(err)
 	}
 	root := &api.Client{HTTP: http.DefaultClient, Base: n.url, User: "root", Password: password}
-	if err := root.DeleteUser(t.Context(), "admin"); err != nil {
+	if _, err := root.DeleteUser(t.Context(), "admin"); err != nil {
 		t.Fatal(err)
 	}
-	if err := root.DeleteUser(t.Context(), "root"); err == nil {
+	if _, err := root.DeleteUser(t.Context(), "root"); err == nil {
 		t.Error("the last administrator was deleted")
 	}
 	n.stop()

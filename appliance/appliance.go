@@ -277,6 +277,8 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	a.access = access.New(access.Config{
 		Settings: a.cfg, Live: &a.live, Dir: a.dir, Log: a.log, Cluster: a.cluster, Meta: a.meta,
 		Kubernetes: a.kubernetes.Auth(),
+		JoinTokens: func() access.JoinTokens { return a.members.Operator() },
+		SiteTokens: func() ([]api.UnusedSiteToken, error) { return a.sites.AsCentre.UnusedTokens() },
 	})
 	a.server = server.New(server.Config{
 		Settings: a.cfg, Live: &a.live, Log: a.log, Cluster: a.cluster, Objects: a.objects, Storage: a.storage,

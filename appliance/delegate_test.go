@@ -94,7 +94,8 @@ func TestATokenNeverHasMoreThanItsOwner(t *testing.T) {
 	n.sees(403, ticket, "DELETE", "/v2/team/app/manifests/v1", nil)
 
 	// The account goes, and its tokens go with it. Its next owner does not get them.
-	answers(t, 200, n.client().DeleteUser(ctx, "ann"))
+	_, err = n.client().DeleteUser(ctx, "ann")
+	answers(t, 200, err)
 	n.sees(401, push, "GET", "/v2/team/web/manifests/v1", nil)
 	n.sees(401, ticket, "GET", "/v2/team/app/manifests/v1", nil)
 	n.account("ann", "registry-editor on team")

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/access/directory"
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/cluster"
@@ -34,6 +35,10 @@ type Config struct {
 	Cluster    *cluster.Cluster
 	Meta       *meta.Store
 	Kubernetes auth.Kubernetes // authenticates users of the Kubernetes cluster; nil without a cluster
+
+	// These parts are opened later. They have credentials that a user can create.
+	JoinTokens func() JoinTokens
+	SiteTokens func() ([]api.UnusedSiteToken, error)
 }
 
 // A Control decides who may use the registry, and records what they do. [Control.Open] must be called before anything
@@ -41,7 +46,7 @@ type Config struct {
 type Control struct {
 	Config
 	rates   *rates
-	editing sync.Mutex // held while an account is read and then changed or deleted
+	editing sync.Mutex // held with meta.AccountsLock, so that the requests of one node do not poll for that lock
 
 	// Open sets these fields.
 	oidc        auth.Issuers
@@ -72,7 +77,7 @@ func (a *Control) Open(ctx context.Context) (err error) {
 	a.Audit.recent.now = a.Cluster.Clock.Now
 	a.Directories, err = directory.Open(directory.Config{
 		Meta: a.Meta, Log: a.Log, Now: a.Cluster.Clock.Latest, Leading: a.Cluster.Leading, Record: a.Audit.recordAccount,
-		Machine: time.Now, Isolated: a.Settings.Isolated,
+		Machine: time.Now, Isolated: a.Settings.Isolated, Demoted: accounts{a}.demotedByDirectory,
 	})
 	if err != nil {
 		return err

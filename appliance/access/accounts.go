@@ -31,9 +31,9 @@ type Role struct {
 
 // Users implements api.AccessOperator.
 func (o accounts) Users(context.Context) ([]api.User, error) {
-	all, err := o.access.Meta.Accounts()
-	users := make([]api.User, len(all))
-	for i, a := range all {
+	all, err := o.access.Meta.Access()
+	users := make([]api.User, len(all.Accounts))
+	for i, a := range all.Accounts {
 		m, _ := auth.MemberOf(a)
 		if m.Directory != "" && !slices.Contains(o.access.Directories.Names(), m.Directory) {
 			m.Stopped = "the directory was deleted"
@@ -49,6 +49,8 @@ func (o accounts) Users(context.Context) ([]api.User, error) {
 			AdminByRole: active && !a.Admin && who.Throughout("*")&auth.Administer != 0,
 		}
 	}
+	users = withDisabledNames(users, all.Bindings)
+	slices.SortFunc(users, func(a, b api.User) int { return cmp.Compare(a.Name, b.Name) })
 	return users, err
 }
 
@@ -70,6 +72,7 @@ func (o accounts) AddUser(ctx context.Context, name string, q api.UserRequest, a
 	if err := o.createAccount(ctx, account, actor); err != nil {
 		return "", err
 	}
+	o.noteAuthor(ctx, name, actor)
 	return made, nil
 }
 
@@ -81,7 +84,11 @@ func (o accounts) SetPassword(
 	if err != nil {
 		return "", err
 	}
-	return made, o.setSecret(ctx, name, hash, actor)
+	if err := o.setSecret(ctx, name, hash, actor); err != nil {
+		return "", err
+	}
+	o.noteAuthor(ctx, name, actor)
+	return made, nil
 }
 
 // firstSecret is [accounts.secretFor] for a new account, which may bring the hash of its password.
@@ -109,30 +116,6 @@ func (o accounts) secretFor(ctx context.Context, chosen string) (made, hash stri
 	}
 	hash, err = o.access.hashPassword(ctx, chosen)
 	return "", hash, err
-}
-
-// DeleteUser implements api.AccessOperator.
-func (o accounts) DeleteUser(ctx context.Context, name, actor string) error {
-	o.access.editing.Lock()
-	defer o.access.editing.Unlock()
-	if err := o.checkOtherAdmin(name); err != nil {
-		return err
-	}
-	err := o.access.Meta.DeleteAccount(ctx, name, actor)
-	if errors.Is(err, meta.ErrConflict) {
-		return lastAdmin(name)
-	}
-	if err != nil {
-		return err
-	}
-	// The tokens of the account ended with it. If one cannot be deleted now, it only stays in the list.
-	all, err := o.access.Meta.Tokens()
-	for _, t := range all {
-		if auth.OwnerOf(t) == name {
-			err = errors.Join(err, o.access.Meta.DeleteToken(ctx, t.Name, actor))
-		}
-	}
-	return err
 }
 
 // Tokens implements api.AccessOperator.
@@ -170,7 +153,11 @@ func (o accounts) describeTokens(all []meta.Token, bindings []meta.Binding) ([]a
 
 // AddToken implements api.AccessOperator.
 func (o accounts) AddToken(ctx context.Context, name string, q api.TokenRequest, actor string) (string, error) {
-	return o.addToken(ctx, name, q, actor, o.ownerOf(name, actor))
+	owner, err := o.ownerOf(name, actor)
+	if err != nil {
+		return "", err
+	}
+	return o.addToken(ctx, name, q, actor, owner)
 }
 
 // addToken creates a token that belongs to the account owner, or a robot if owner is empty.
@@ -212,12 +199,16 @@ func (o accounts) addToken(ctx context.Context, name string, q api.TokenRequest,
 
 // DeleteToken implements api.AccessOperator.
 func (o accounts) DeleteToken(ctx context.Context, name, actor string) error {
-	return o.access.Meta.DeleteToken(ctx, name, actor)
+	if err := o.access.Meta.DeleteToken(ctx, name, actor); err != nil {
+		return err
+	}
+	return o.warnOfRemains(ctx, func(all inventory) ([]string, error) { return all.madeWith(name), nil })
 }
 
 // Grants implements api.AccessOperator.
 func (o accounts) Grants(context.Context) ([]api.Grant, error) {
 	all, err := o.access.Meta.Bindings()
+	all = slices.DeleteFunc(all, meta.Binding.Disables)
 	grants := make([]api.Grant, len(all))
 	for i, b := range all {
 		grants[i] = api.Grant(b)
@@ -252,7 +243,12 @@ func noSuchToken(name string) error {
 
 // Revoke implements api.AccessOperator.
 func (o accounts) Revoke(ctx context.Context, g api.Grant, actor string) error {
-	return o.access.Meta.Revoke(ctx, meta.Binding(g), actor)
+	lost := meta.Binding(g)
+	if err := o.access.Meta.Revoke(ctx, lost, actor); err != nil || !auth.CreatesTokens(lost.Role) {
+		return err
+	}
+	ctx = context.WithoutCancel(ctx) // the role is revoked, even if the client has gone
+	return o.warnOfRemains(ctx, func(all inventory) ([]string, error) { return o.demote(ctx, all, lost, actor) })
 }
 
 // invalid marks an error as the caller's fault.

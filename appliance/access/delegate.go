@@ -164,7 +164,7 @@ func (d delegate) DeleteToken(ctx context.Context, name, actor string) error {
 	if !slices.ContainsFunc(tokens, named(name)) {
 		return fmt.Errorf("delete token %.255q: %w", name, meta.ErrNotFound)
 	}
-	return d.all.DeleteToken(ctx, name, actor)
+	return d.all.access.Meta.DeleteToken(ctx, name, actor) // the user may not see what the token has created
 }
 
 // Grants implements api.DelegateOperator. It returns the roles in the namespaces that the user administers, and the
@@ -175,6 +175,7 @@ func (d delegate) Grants(context.Context) ([]api.Grant, error) {
 	for _, b := range all.Bindings {
 		visible := b.Kind == meta.SubjectToken && slices.ContainsFunc(tokens, named(b.Subject))
 		switch {
+		case b.Disables():
 		case visible, d.who.Delegates(b.On) && !d.ownedByOther(b, all.Tokens):
 			grants = append(grants, api.Grant(b))
 		case b.Kind == meta.SubjectUser && b.Subject == d.who.Name,
@@ -222,14 +223,22 @@ func (d delegate) Revoke(ctx context.Context, g api.Grant, actor string) error {
 	if err := d.allowed(g); err != nil {
 		return err
 	}
-	_, all, err := d.visible()
+	tokens, all, err := d.visible()
 	if err != nil {
 		return err
 	}
 	if d.ownedByOther(meta.Binding(g), all.Tokens) {
 		return fmt.Errorf("revoke %s of %s %s on %s: %w", g.Role, g.Kind, g.Subject, g.On, meta.ErrNotFound)
 	}
-	return d.all.Revoke(ctx, g, actor)
+	if err := d.all.access.Meta.Revoke(ctx, meta.Binding(g), actor); err != nil || !auth.CreatesTokens(g.Role) {
+		return err
+	}
+	return d.all.warnOfRemains(ctx, func(all inventory) ([]string, error) {
+		seen := all.only(func(c credential) bool {
+			return c.kind == accessToken && slices.ContainsFunc(tokens, named(c.name))
+		})
+		return d.all.demote(ctx, seen, meta.Binding(g), actor)
+	})
 }
 
 // allowed returns an error unless the user may grant and revoke a role for a pattern.

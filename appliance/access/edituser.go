@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
@@ -14,35 +13,121 @@ import (
 
 // EditUser implements api.AccessOperator.
 func (o accounts) EditUser(ctx context.Context, name string, q api.UserEdit, actor string) (api.UserEdited, error) {
-	o.access.editing.Lock()
-	defer o.access.editing.Unlock()
-	was, err := o.account(name)
+	var result api.UserEdited
+	d := departure{name: name}
+	err := o.locked(ctx, func(ctx context.Context) error {
+		was, err := o.access.Meta.Account(name)
+		if d.external = errors.Is(err, meta.ErrNotFound); d.external {
+			result.Changed, err = o.editExternal(ctx, name, q, actor)
+			return err
+		}
+		if err == nil {
+			d, err = o.departureOf(was)
+		}
+		if err == nil {
+			result.Changed, err = o.editAccount(ctx, was, q, actor)
+		}
+		return err
+	})
 	if err != nil {
 		return api.UserEdited{}, err
 	}
-	if err := o.checkEdit(was, q); err != nil {
-		return api.UserEdited{}, err
-	}
-	next := edited(was, q)
-	result := api.UserEdited{Changed: next.Admin != was.Admin || !slices.Equal(next.Groups, was.Groups)}
-	if result.Changed {
-		if err := o.storeEdit(ctx, next, actor); err != nil {
-			return api.UserEdited{}, err
-		}
-	}
-	if auth.Disabled(next) || q.Admin != nil && !*q.Admin {
-		result.Warnings, err = o.remainingAccess(next)
+	stays, err := o.administers(name)
+	if q.Disabled != nil && *q.Disabled || q.Admin != nil && !*q.Admin || len(q.RemoveGroups) > 0 && !stays {
+		var w withdrawal
+		w, err = o.withdraw(ctx, d, actor)
+		result.Revoked, result.Warnings = w.revoked, w.remaining
 	}
 	return result, err
+}
+
+// DeleteUser implements api.AccessOperator.
+func (o accounts) DeleteUser(ctx context.Context, name, actor string) (api.UserDeleted, error) {
+	var d departure
+	err := o.locked(ctx, func(ctx context.Context) error {
+		was, err := o.account(name)
+		if errors.Is(err, meta.ErrNotFound) && o.access.oidc.Claims(name) {
+			return invalid(fmt.Errorf("%.255q has no account here; to reject its logins, run skerry user edit --disable", name))
+		}
+		if err == nil {
+			d, err = o.departureOf(was)
+		}
+		if err == nil {
+			err = o.deleteAccount(ctx, name, actor)
+		}
+		return err
+	})
+	if err != nil {
+		return api.UserDeleted{}, err
+	}
+	_ = o.forgetAuthor(ctx, name) // a record without an account is ignored
+	d.deleted = true
+	w, err := o.withdraw(ctx, d, actor)
+	return api.UserDeleted{Revoked: w.revoked, Warnings: append(w.remaining, o.otherLogins(name)...)}, err
+}
+
+// locked calls f while no other request on any node edits or deletes a user. f reads the latest accounts.
+func (o accounts) locked(ctx context.Context, f func(context.Context) error) error {
+	o.access.editing.Lock()
+	defer o.access.editing.Unlock()
+	called := false
+	err := o.access.Meta.Locked(ctx, meta.AccountsLock, func(ctx context.Context) error {
+		called = true
+		return f(ctx)
+	})
+	if !called && errors.Is(err, meta.ErrConflict) {
+		return fmt.Errorf("%w: another request is changing users, so nothing was changed; try again", api.ErrConflict)
+	}
+	return err
+}
+
+// departureOf returns the departure of an account that is not changed yet.
+func (o accounts) departureOf(a meta.Account) (departure, error) {
+	byRole, err := o.administers(a.Name)
+	return departure{name: a.Name, admin: a.Admin || byRole}, err
 }
 
 // account returns an account, or an error that names it.
 func (o accounts) account(name string) (meta.Account, error) {
 	a, err := o.access.Meta.Account(name)
 	if errors.Is(err, meta.ErrNotFound) {
-		err = fmt.Errorf("%w: there is no user %.255q; run skerry user list to see what exists", err, name)
+		err = errNoUser(name)
 	}
 	return a, err
+}
+
+func errNoUser(name string) error {
+	return fmt.Errorf("%w: there is no user %.255q; run skerry user list to see what exists", meta.ErrNotFound, name)
+}
+
+func (o accounts) deleteAccount(ctx context.Context, name, actor string) error {
+	if err := o.checkOtherAdmin(name); err != nil {
+		return err
+	}
+	err := o.access.Meta.DeleteAccount(ctx, name, actor)
+	if errors.Is(err, meta.ErrConflict) {
+		return lastAdmin(name)
+	}
+	return err
+}
+
+// editAccount changes an account, and reports whether it differs from before.
+func (o accounts) editAccount(ctx context.Context, was meta.Account, q api.UserEdit, actor string) (bool, error) {
+	if err := o.checkEdit(was, q); err != nil {
+		return false, err
+	}
+	next := edited(was, q)
+	changed := next.Admin != was.Admin || !slices.Equal(next.Groups, was.Groups)
+	if changed {
+		if err := o.storeEdit(ctx, next, actor); err != nil {
+			return false, err
+		}
+	}
+	marked, err := o.access.Authority.Marked(was.Name) // a directory can create the account of a disabled name
+	if marked && q.Disabled != nil && !*q.Disabled {
+		return true, o.unmark(ctx, was.Name, actor)
+	}
+	return changed, err
 }
 
 // checkEdit returns an error if the groups of an account cannot be changed as q asks.
@@ -91,7 +176,7 @@ func edited(a meta.Account, q api.UserEdit) meta.Account {
 
 // storeEdit stores an edited account, unless its secret has changed meanwhile.
 func (o accounts) storeEdit(ctx context.Context, a meta.Account, actor string) error {
-	if !isActiveAdmin(a) {
+	if !a.Admin || auth.Disabled(a) {
 		if err := o.checkOtherAdmin(a.Name); err != nil {
 			return err
 		}
@@ -116,42 +201,28 @@ func (o accounts) storeEdit(ctx context.Context, a meta.Account, actor string) e
 	return err
 }
 
-// checkOtherAdmin returns an error if name is the only administrator who is not disabled.
+// checkOtherAdmin returns an error if name is the only administrator who can log in.
 func (o accounts) checkOtherAdmin(name string) error {
 	all, err := o.access.Meta.Accounts()
-	admins := slices.DeleteFunc(all, func(a meta.Account) bool { return !isActiveAdmin(a) })
-	if len(admins) == 1 && admins[0].Name == name {
+	if err != nil {
+		return err
+	}
+	var admins []string
+	for _, a := range slices.DeleteFunc(all, func(a meta.Account) bool { return !a.Admin }) {
+		if active, err := o.administers(a.Name); err != nil {
+			return err
+		} else if active {
+			admins = append(admins, a.Name)
+		}
+	}
+	if slices.Equal(admins, []string{name}) {
 		return lastAdmin(name)
 	}
-	return err
+	return nil
 }
-
-func isActiveAdmin(a meta.Account) bool { return a.Admin && !auth.Disabled(a) }
 
 func lastAdmin(name string) error {
 	return fmt.Errorf("%w: %s is the last administrator; create another one first", api.ErrConflict, name)
-}
-
-// remainingAccess describes the access that a user keeps who was disabled, or has lost the administrator flag.
-func (o accounts) remainingAccess(a meta.Account) (warnings []string, err error) {
-	who, active, err := o.access.Authority.PrincipalOf(meta.SubjectUser, a.Name)
-	if err != nil {
-		return nil, err
-	}
-	if active && who.Throughout("*")&auth.Administer != 0 {
-		warnings = append(warnings, a.Name+" still administers the registry, with the role cluster-admin on *.")
-	}
-	tokens, err := o.access.Meta.Tokens()
-	var names []string
-	for _, t := range tokens {
-		if t.Actor == a.Name && auth.OwnerOf(t) == "" {
-			names = append(names, t.Name)
-		}
-	}
-	if len(names) > 0 {
-		warnings = append(warnings, a.Name+" created tokens that keep their permissions: "+strings.Join(names, ", ")+".")
-	}
-	return warnings, err
 }
 
 // groupsOf returns the groups of an account as people see them.

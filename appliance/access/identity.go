@@ -33,7 +33,11 @@ func (o accounts) WhoAmI(r *http.Request) (api.Identity, error) {
 
 // UserIdentity implements api.AccessOperator.
 func (o accounts) UserIdentity(_ context.Context, name string) (api.Identity, error) {
-	if _, err := o.account(name); err != nil {
+	marked, err := o.access.Authority.Marked(name)
+	if err == nil && !marked {
+		_, err = o.account(name)
+	}
+	if err != nil {
 		return api.Identity{}, err
 	}
 	return o.identityOf(meta.SubjectUser, name)

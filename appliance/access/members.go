@@ -47,7 +47,15 @@ func (o accounts) SetLDAP(ctx context.Context, name, ldap, actor string) error {
 // ConfirmLeft implements api.AccessOperator.
 func (o accounts) ConfirmLeft(ctx context.Context, ldap string) (api.LDAPLeft, error) {
 	names, err := o.access.Directories.ConfirmLeft(ctx, ldap)
-	return api.LDAPLeft{Users: names}, err
+	if err != nil {
+		return api.LDAPLeft{}, err
+	}
+	return api.LDAPLeft{Users: names}, o.warnOfRemains(ctx, func(all inventory) (sentences []string, _ error) {
+		for _, name := range names { // demotedByDirectory has revoked their join tokens
+			sentences = append(sentences, departure{name: name}.remains(all).describe(name)...)
+		}
+		return sentences, nil
+	})
 }
 
 // setSecret gives an account the hash of a new password. An account of a directory becomes a local one, and loses the
@@ -98,6 +106,11 @@ func (o accounts) createAccount(ctx context.Context, a meta.Account, actor strin
 		return fmt.Errorf("%w: the account %s already exists, and names must differ in more than letter case; "+
 			"choose another name", api.ErrConflict, other)
 	}
+	if marked, err := o.access.Authority.Marked(a.Name); err != nil {
+		return err
+	} else if marked {
+		return invalid(fmt.Errorf("the name %s is disabled; run skerry user edit %[1]s --enable first", a.Name))
+	}
 	// A first login can take the name at any time. Without one, the older command keeps the way back to an older version.
 	if len(directories) > 0 {
 		err = o.access.Meta.ReplaceAccount(ctx, a, "", actor)
@@ -113,13 +126,24 @@ func (o accounts) createAccount(ctx context.Context, a meta.Account, actor strin
 }
 
 // ownerOf returns the account to which a new token of an administrator belongs, or "" for a robot. The token ann/NAME
-// that the user ann of a directory creates must end when ann leaves.
-func (o accounts) ownerOf(token, actor string) string {
-	a, err := o.access.Meta.Account(actor)
-	if _, is := auth.MemberOf(a); err == nil && is && strings.HasPrefix(token, actor+"/") {
-		return actor
+// that ann creates, herself or with a personal token, must end when ann leaves.
+func (o accounts) ownerOf(token, actor string) (string, error) {
+	creator := meta.Grantee{Kind: meta.SubjectUser, Name: actor}
+	if name, is := auth.TokenOfActor(actor); is {
+		creator = meta.Grantee{Kind: meta.SubjectToken, Name: name}
 	}
-	return ""
+	stored, err := o.access.Meta.AccessOf([]meta.Grantee{creator})
+	owner := ""
+	switch {
+	case len(stored.Tokens) > 0:
+		owner = auth.OwnerOf(stored.Tokens[0])
+	case len(stored.Accounts) > 0 && actor != auth.ActorLocal:
+		owner = actor
+	}
+	if !strings.HasPrefix(token, owner+"/") {
+		owner = ""
+	}
+	return owner, err
 }
 
 // recordAccount records that a directory has created, stopped or restored an account.

@@ -8,4 +8,5 @@ import (
 
 func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, teamKind)
+	recordtest.Frozen(t, authorKind)
 }

@@ -13,18 +13,19 @@ import (
 
 // An AccessOperator manages accounts. Its errors wrap [ErrInvalid], [ErrConflict] or an error of package meta.
 type AccessOperator interface {
-	// Users lists the accounts, sorted by name.
+	// Users lists the accounts and the disabled names without an account, sorted by name.
 	Users(ctx context.Context) ([]User, error)
 	// AddUser creates an account. If r has no password, AddUser generates a password and returns it.
 	AddUser(ctx context.Context, name string, r UserRequest, actor string) (password string, err error)
-	// EditUser changes the groups of an account, its administrator flag, or whether it is disabled.
+	// EditUser changes the groups of an account, its administrator flag, or whether it is disabled. It can also disable
+	// and enable a name without an account.
 	EditUser(ctx context.Context, name string, q UserEdit, actor string) (UserEdited, error)
 	// UserIdentity returns the effective permissions of an account.
 	UserIdentity(ctx context.Context, name string) (Identity, error)
 	// WhoAmI returns the effective permissions of the sender of r.
 	WhoAmI(r *http.Request) (Identity, error)
-	// DeleteUser deletes an account and its roles.
-	DeleteUser(ctx context.Context, name, actor string) error
+	// DeleteUser deletes an account, its roles and its personal credentials.
+	DeleteUser(ctx context.Context, name, actor string) (UserDeleted, error)
 	// SetLDAP gives an account to the user with its name in a directory. The account keeps its tokens and roles.
 	SetLDAP(ctx context.Context, name, directory, actor string) error
 	// TestLDAP goes through the steps of a login with a directory. A step that fails is no error.
@@ -74,6 +75,8 @@ type User struct {
 	Disabled bool      `json:"disabled,omitempty"` // by an administrator
 	// AdminByRole is set if the user administers the registry without the flag Admin.
 	AdminByRole bool `json:"adminByRole,omitempty"`
+	// External is set for a disabled name without an account. Created is then the time at which it was disabled.
+	External bool `json:"external,omitempty"`
 
 	LDAP         string    `json:"ldap,omitempty"`    // the directory that checks the password; absent for a local account
 	Stopped      string    `json:"stopped,omitempty"` // why the account cannot be used, such as "disabled"
@@ -154,8 +157,8 @@ func (h *handler) accountRoutes() []route {
 			}),
 			parameter{"admin", "true creates an administrator"}, parameter{"group", "a group of the user (repeatable)"}),
 		h.forAdmins("DELETE "+usersPath+"/{name}", "Delete a user",
-			answer(func(r *http.Request, actor string, _ none) (none, error) {
-				return none{}, h.Operator.DeleteUser(r.Context(), r.PathValue("name"), actor)
+			answer(func(r *http.Request, actor string, _ none) (UserDeleted, error) {
+				return h.Operator.DeleteUser(r.Context(), r.PathValue("name"), actor)
 			})),
 	)
 }

@@ -32,8 +32,8 @@ func (c *Client) SetPassword(ctx context.Context, name string, q PasswordRequest
 }
 
 // DeleteUser is [AccessOperator.DeleteUser].
-func (c *Client) DeleteUser(ctx context.Context, name string) error {
-	return c.call(ctx, http.MethodDelete, usersPath+"/"+url.PathEscape(name), nil, nil)
+func (c *Client) DeleteUser(ctx context.Context, name string) (d UserDeleted, err error) {
+	return d, c.call(ctx, http.MethodDelete, usersPath+"/"+url.PathEscape(name), nil, &d)
 }
 
 // Tokens is [AccessOperator.Tokens].

@@ -37,12 +37,21 @@ type UserEdit struct {
 	RemoveGroups []string `json:"removeGroups,omitempty"`
 	Admin        *bool    `json:"admin,omitempty"`
 	Disabled     *bool    `json:"disabled,omitempty"`
+	// External confirms that a name without an account is meant, even if the registry has never seen it.
+	External bool `json:"external,omitempty"`
 }
 
 // UserEdited is the result of a [UserEdit].
 type UserEdited struct {
 	Changed  bool     `json:"changed"`
 	Warnings []string `json:"warnings,omitempty"` // about access that remains
+	Revoked  []string `json:"revoked,omitempty"`  // a sentence for each kind of credentials that was deleted
+}
+
+// UserDeleted is the result of deleting a user. The fields are those of [UserEdited].
+type UserDeleted struct {
+	Warnings []string `json:"warnings,omitempty"`
+	Revoked  []string `json:"revoked,omitempty"`
 }
 
 const whoAmIPath = Prefix + "/whoami"

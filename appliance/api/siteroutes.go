@@ -29,7 +29,8 @@ func (h *handler) siteRoutes() []route {
 				return h.Operator.Rollouts(r.Context(), r.URL.Query().Get("name"))
 			}), parameter{"name", "one rollout, with its images and sites"}),
 		h.forAdmins("POST "+Prefix+"/sitetokens", "Create a join token for a site",
-			answer(func(r *http.Request, _ string, q SiteTokenRequest) (SiteToken, error) {
+			answer(func(r *http.Request, actor string, q SiteTokenRequest) (SiteToken, error) {
+				q.Actor = actor
 				return h.Operator.SiteToken(r.Context(), q)
 			})),
 		h.forAdmins("POST "+Prefix+"/rolloutchanges", "Pause or resume a rollout",

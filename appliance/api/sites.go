@@ -132,6 +132,13 @@ type SiteTokenRequest struct {
 	Site    string `json:"site"`
 	Disk    bool   `json:"disk,omitempty"`    // the token does not expire, because it travels on a disk
 	Replace bool   `json:"replace,omitempty"` // end the login of a site that has joined
+	Actor   string `json:"actor,omitempty"`   // set by the registry
+}
+
+// An UnusedSiteToken is a token with which a site can still join.
+type UnusedSiteToken struct {
+	Site  string
+	Actor string // the user who created it; "" if a version before 1.3 did
 }
 
 // A SiteToken lets one registry join as a site.

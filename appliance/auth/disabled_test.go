@@ -51,7 +51,8 @@ func TestADisabledNameIsRejectedWithEveryMethod(t *testing.T) {
 			w.must(w.store.PutAccount(t.Context(), a))
 		},
 		"name": func(w *world, disabled bool) {
-			if w.must(w.store.DisableName(t.Context(), "ann", "")); !disabled {
+			w.must(w.store.DisableName(t.Context(), "ann", ""))
+			if !disabled {
 				w.must(w.store.Revoke(t.Context(), meta.DisabledName("ann"), ""))
 			}
 		},

@@ -46,6 +46,8 @@ func userCommand() *cli.Command {
 			},
 			{
 				Name: "delete", Usage: "delete users and their granted roles", ArgsUsage: "NAME…",
+				Description: "The command also revokes their personal tokens and join tokens. It lists other credentials that\n" +
+					"they created, which keep working.",
 				Flags: cmdutil.ConnectFlags(), Action: userDelete, BashComplete: completeNames(accounts),
 			},
 		},
@@ -168,6 +170,9 @@ func userList(c *cli.Context) error {
 			if u.Disabled {
 				login = "disabled"
 			}
+			if u.External {
+				login += ", no account"
+			}
 			line(u.Name, yes(u.Admin || u.AdminByRole), login, strings.Join(u.Groups, ","), human.Time(u.Created))
 		}
 	})
@@ -180,7 +185,9 @@ func userDelete(c *cli.Context) error {
 	}
 	users, _ := client.Users(c.Context) // only for a warning, which must not prevent the deletion
 	return cmdutil.EachArg(c, func(name string) error {
-		err := cmdutil.NameNotFound(client.DeleteUser(c.Context, name), "user", name, "user list")
+		deleted, err := client.DeleteUser(c.Context, name)
+		err = cmdutil.NameNotFound(err, "user", name, "user list")
+		tellWithdrawal(c, deleted.Revoked, deleted.Warnings)
 		if err == nil && slices.ContainsFunc(users, func(u api.User) bool { return u.Name == name && u.LDAP != "" }) {
 			cmdutil.Row(c.App.ErrWriter, "Warning: "+name+
 				" can log in again if the directory allows it. Disable the user there.")

@@ -12,9 +12,13 @@ import (
 
 func TestDeletingADirectoryUserWarnsThatTheUserCanReturn(t *testing.T) {
 	users := []api.User{{Name: "ann", LDAP: "corp", Disabled: true}, {Name: "bob"}}
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		if err := json.NewEncoder(w).Encode(users); err != nil {
+		var answer any = users
+		if r.Method == http.MethodDelete {
+			answer = api.UserDeleted{}
+		}
+		if err := json.NewEncoder(w).Encode(answer); err != nil {
 			t.Error(err)
 		}
 	}))

@@ -15,13 +15,17 @@ func userEditCommand() *cli.Command {
 	return &cli.Command{
 		Name: "edit", Usage: "change a user's groups or administrator flag, or disable the user", ArgsUsage: "NAME",
 		Description: "The user keeps the password, roles and tokens. Changes take effect on the next request.\n" +
-			"   skerry user edit ann --add-group ops --remove-group dev",
+			"   skerry user edit ann --add-group ops --remove-group dev\n" +
+			"Disabling or demoting revokes the user's join tokens, and lists other credentials that remain.\n" +
+			"A user of an OIDC issuer has no account, and can only be disabled:\n" +
+			"   skerry user edit oidc/dex:ann@example.org --disable",
 		Flags: cmdutil.ConnectFlags(
 			&cli.StringSliceFlag{Name: "add-group", Usage: "add the user to `GROUP` (repeatable)"},
 			&cli.StringSliceFlag{Name: "remove-group", Usage: "remove the user from `GROUP` (repeatable)"},
 			&cli.BoolFlag{Name: "admin", Usage: "give the user all permissions; --admin=false revokes them"},
 			&cli.BoolFlag{Name: "disable", Usage: "reject the user's logins, sessions and personal tokens"},
 			&cli.BoolFlag{Name: "enable", Usage: "undo --disable"},
+			&cli.BoolFlag{Name: "external", Usage: "with --disable, accept a name that the registry does not know"},
 		),
 		Action: userEdit, BashComplete: completeNames(accounts),
 	}
@@ -30,6 +34,7 @@ func userEditCommand() *cli.Command {
 // userEditOf reads the flags of skerry user edit.
 func userEditOf(c *cli.Context) (api.UserEdit, error) {
 	q := api.UserEdit{AddGroups: c.StringSlice("add-group"), RemoveGroups: c.StringSlice("remove-group")}
+	q.External = c.Bool("external")
 	if c.IsSet("admin") {
 		q.Admin = new(c.Bool("admin"))
 	}
@@ -64,13 +69,21 @@ func userEdit(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, warning := range edited.Warnings {
-		_, _ = fmt.Fprintln(c.App.ErrWriter, "Warning:", plain.Line(warning))
-	}
+	tellWithdrawal(c, edited.Revoked, edited.Warnings)
 	if !edited.Changed {
 		return cmdutil.Succeeded(c, nil, "The user %s is unchanged.", args[0])
 	}
 	return cmdutil.Succeeded(c, nil, "Changed the user %s.", args[0])
+}
+
+// tellWithdrawal prints which credentials of a user were revoked, and which remain.
+func tellWithdrawal(c *cli.Context, revoked, warnings []string) {
+	for _, sentence := range revoked {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, plain.Line(sentence))
+	}
+	for _, warning := range warnings {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "Warning:", plain.Line(warning))
+	}
 }
 
 // warnOfPassword prints a warning if a new password is very short.

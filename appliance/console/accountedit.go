@@ -1,6 +1,7 @@
 package console
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 
@@ -42,6 +43,9 @@ func (v *visit) showAccount(name string, m mistake) error {
 		v.checkbox("admin", "Administers the registry", p.Admin),
 		v.checkbox("disabled", "Disabled: logins, sessions and personal tokens are rejected", p.Disabled),
 	}
+	if p.External {
+		p.Flags = p.Flags[1:]
+	}
 	if p.May, err = v.permissionsOf(meta.SubjectUser, name); err != nil {
 		return err
 	}
@@ -80,14 +84,46 @@ func (v *visit) editAccount(name string) error {
 	if err != nil {
 		return err
 	}
-	r := result{Sign: "ok", Title: "The user " + name + " was changed.", Lines: edited.Warnings}
-	if !edited.Changed {
-		r.Title = "The user " + name + " is unchanged."
+	return v.accountEdited(name, edited)
+}
+
+// disableName disables a user who may have no account.
+func (v *visit) disableName(name string) error {
+	edited, err := v.control().EditUser(v.r.Context(), name, api.UserEdit{
+		Disabled: new(true), External: v.r.PostForm.Has("external"),
+	})
+	if m, is := reasonOf(err); is {
+		if m.code == http.StatusNotFound {
+			m.Error = "The registry does not know this name. Check its spelling."
+		}
+		return v.accounts(accountForm{Disable: disableForm{m, name}}, nil)
 	}
-	if len(r.Lines) > 0 {
+	if err != nil {
+		return err
+	}
+	return v.accountEdited(name, edited)
+}
+
+func (v *visit) accountEdited(name string, edited api.UserEdited) error {
+	title := "The user " + name + " was changed."
+	if !edited.Changed {
+		title = "The user " + name + " is unchanged."
+	}
+	return v.accountChanged(title, edited.Revoked, edited.Warnings)
+}
+
+// accountChanged shows the list of users with the result of a change. It never shortens the credentials that remain.
+func (v *visit) accountChanged(title string, revoked, remaining []string) error {
+	r := result{Sign: "ok", Title: title, Lines: slices.Concat(revoked, remaining)}
+	if len(remaining) > 0 {
 		r.Sign = "warn"
 	}
-	return v.done(accountsRoot, r)
+	all := append(v.warnings(), r.Lines...)
+	if len(all) <= linesMax && !slices.ContainsFunc(all, func(line string) bool { return len(line) > lineMax }) {
+		return v.done(accountsRoot, r)
+	}
+	v.shown = &result{Sign: "warn", Title: title, Lines: all}
+	return v.accounts(accountForm{}, nil)
 }
 
 // groupsIn splits a list of groups at its commas. A name can have spaces.

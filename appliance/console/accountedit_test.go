@@ -1,7 +1,9 @@
 package console_test
 
 import (
+	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -37,7 +39,7 @@ func TestADisabledUserLosesAllAccessUntilEnabled(t *testing.T) {
 		_, page, _ = root.post(edit, root.form(edit+"?name=admin", field, value))
 		wantText(t, page, "is the last administrator")
 	}
-	if err := r.admin.DeleteUser(t.Context(), "admin"); err == nil {
+	if _, err := r.admin.DeleteUser(t.Context(), "admin"); err == nil {
 		t.Fatal("only a disabled administrator is left")
 	}
 	wantText(t, root.leads(edit, root.form(edit+"?name=ann", "disabled", "", "remove", "dev"), list), ">ops team<")
@@ -74,4 +76,33 @@ func TestNewPasswordsNeedTheMinimumLength(t *testing.T) {
 	}
 	_, err := r.admin.AddUser(t.Context(), "ann", api.UserRequest{Password: "abcd"})
 	r.must(err)
+}
+
+func TestTheConsoleNamesEachCredentialThatRemains(t *testing.T) {
+	t.Parallel()
+	r := startRegistry(t)
+	root := r.visitor(r.admin.User, r.admin.Password)
+	r.account("ann", "registry-admin")
+	var names []string
+	for n := range 20 {
+		names = append(names, fmt.Sprintf("web/%060d", n))
+		r.token(r.client(login{meta.SubjectUser, "ann", secret}), names[n])
+	}
+	const remove = "/console/accounts/-/delete"
+	_, page, _ := root.post(remove, url.Values{"name": {"ann"}, "typed": {"ann"}})
+	wantText(t, page, append(names, "was deleted")...)
+}
+
+func TestTheConsoleDisablesAUserWithoutAnAccount(t *testing.T) {
+	t.Parallel()
+	r := startRegistry(t)
+	root := r.visitor(r.admin.User, r.admin.Password)
+	const disable, edit, list = "/console/accounts/-/disable", "/console/accounts/-/edit", "/console/accounts/"
+	_, page, _ := root.post(disable, url.Values{"user": {"node-7"}})
+	wantText(t, page, "does not know this name")
+	wantText(t, root.leads(disable, url.Values{"user": {"node-7"}, "external": {"on"}}, list), "no account, disabled")
+	page = root.leads(edit, root.form(edit+"?name=node-7", "disabled", ""), list)
+	if strings.Contains(page, "no account,") {
+		t.Error("the name is still disabled")
+	}
 }

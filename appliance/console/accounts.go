@@ -37,6 +37,9 @@ type account struct {
 
 // Login returns who checks the password of the account, and why the account is stopped.
 func (a account) Login() string {
+	if a.External {
+		return "no account, disabled"
+	}
 	if a.Disabled {
 		return cmp.Or(a.LDAP, "local") + ", disabled"
 	}
@@ -58,6 +61,20 @@ type accountForm struct {
 
 	Name, Groups string
 	Admin        bool
+
+	Disable disableForm // the other form of the page
+}
+
+// A disableForm disables a name.
+type disableForm struct {
+	mistake
+
+	Name string
+}
+
+// Field returns the field for the name.
+func (f disableForm) Field() textField {
+	return textField{Name: "user", Label: "Name", Value: f.Name, Required: true, Hint: "Such as oidc/dex:ann@example.org"}
 }
 
 // NameField returns the field for the name.
@@ -101,7 +118,7 @@ func (v *visit) accounts(form accountForm, made *madeSecret) error {
 		}
 		p.Accounts = append(p.Accounts, a)
 	}
-	return v.show(form.status(), "accounts.html", "Users", "accounts", p)
+	return v.show(max(form.status(), form.Disable.status()), "accounts.html", "Users", "accounts", p)
 }
 
 // accountsForm handles the forms about accounts.
@@ -112,6 +129,8 @@ func (v *visit) accountsForm(rest string) error {
 		return v.newAccount(name)
 	case "-/edit":
 		return v.editAccount(name)
+	case "-/disable":
+		return v.disableName(strings.TrimSpace(v.r.PostForm.Get("user")))
 	case "-/password":
 		secret, err := v.control().SetPassword(v.r.Context(), name, api.PasswordRequest{})
 		if err != nil {
@@ -142,8 +161,9 @@ func (v *visit) newAccount(name string) error {
 func (v *visit) deleteAccount(name string) error {
 	q := question{
 		Crumbs: []crumb{{"Users", accountsRoot}, {"Delete", v.r.URL.Path}}, Title: "Delete the user " + name + "?",
-		Warning: "This cannot be undone.", Lines: []string{"The user's roles and tokens are also deleted. Images are kept."},
-		Label: "Type the name to confirm", Typed: strings.TrimSpace(v.r.PostForm.Get("typed")), Button: "Delete user",
+		Warning: "This cannot be undone.",
+		Lines:   []string{"The user's roles, personal tokens and join tokens are also deleted. Images are kept."},
+		Label:   "Type the name to confirm", Typed: strings.TrimSpace(v.r.PostForm.Get("typed")), Button: "Delete user",
 		Danger: true, Back: accountsRoot, Hidden: []hidden{{"name", name}},
 	}
 	users, err := v.Operator.Users(v.r.Context())
@@ -161,8 +181,9 @@ func (v *visit) deleteAccount(name string) error {
 		q.Error = "The name is " + name + "."
 		return v.ask("accounts", q)
 	}
-	if err := v.control().DeleteUser(v.r.Context(), name); err != nil {
+	deleted, err := v.control().DeleteUser(v.r.Context(), name)
+	if err != nil {
 		return v.askAgain("accounts", q, err)
 	}
-	return v.done(accountsRoot, result{Sign: "ok", Title: "The user " + name + " was deleted."})
+	return v.accountChanged("The user "+name+" was deleted.", deleted.Revoked, deleted.Warnings)
 }

@@ -128,6 +128,7 @@ type visit struct {
 	secure bool          // true only if the browser is known to use https
 	who    *auth.Principal
 	viewer api.Viewer
+	shown  *result // the result of this visit's own form, if it is too long for a cookie
 }
 
 // policy is the Content-Security-Policy. Pages may load only files of the console, and no site may frame them.

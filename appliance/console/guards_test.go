@@ -102,7 +102,9 @@ func TestANewAccountSeesNothingOfADeletedOne(t *testing.T) {
 		return v, activities
 	}
 	old, _ := use("ann/laptop")
-	r.must(r.admin.DeleteUser(t.Context(), "ann"))
+	if _, err := r.admin.DeleteUser(t.Context(), "ann"); err != nil {
+		t.Fatal(err)
+	}
 	if _, seen := use("ann/phone"); strings.Contains(seen, "laptop") || !strings.Contains(seen, "phone") {
 		t.Errorf("the new account sees %s", seen)
 	}

@@ -83,6 +83,9 @@ func (v *visit) setResult(sealed string, seconds int) {
 
 // result returns the result of the last form, and deletes its cookie. It returns nil if there is no result.
 func (v *visit) result() *result {
+	if v.shown != nil {
+		return v.shown
+	}
 	c, err := v.r.Cookie(cookieResult)
 	if err != nil || v.r.Method != http.MethodGet {
 		return nil

@@ -160,8 +160,7 @@ func (v *visit) login() error {
 		name = cookiePlain
 	}
 	v.setSessionCookie(name, sealed)
-	v.leadTo(p.To)
-	return nil
+	return v.signedIn(p.To)
 }
 
 // notSignedIn shows the sign-in form again, with the reason why the login has failed.

@@ -43,7 +43,7 @@ func (v *visit) signInAt(server string) error {
 		v.Log.WarnContext(v.r.Context(), "sign-in rejected by the other server", "server", server, "err", err)
 		p.Error = "You were not signed in there, or you have no access to this registry."
 	case errors.Is(err, auth.ErrTooLong):
-		p.Error = "You are in too many groups for a browser. Sign in with a token."
+		p.Error = "Too many of your groups have roles, so the session does not fit into a browser. Ask an administrator."
 	case err != nil:
 		return v.notSignedIn(p, err)
 	}
@@ -55,7 +55,15 @@ func (v *visit) signInAt(server string) error {
 		name = cookieSecure
 	}
 	v.setSessionCookie(name, session)
-	v.leadTo(p.To)
+	return v.signedIn(p.To)
+}
+
+// signedIn leads to a page after a sign-in. That page shows the warnings of the sign-in, such as a group overage.
+func (v *visit) signedIn(to string) error {
+	if v.warnings() != nil {
+		return v.done(to, result{Title: "You are signed in."})
+	}
+	v.leadTo(to)
 	return nil
 }
 

@@ -36,6 +36,11 @@ func usersAndTokens(w *tour) {
 	w.await(push(w.ci, "team/app:by-token"))
 	w.rejected(http.StatusForbidden, "", push(w.ci, "others/app:v1"))
 	w.rejected(http.StatusUnauthorized, "", pull(revoked, "team/app:v1"))
+
+	w.follow("skerry user edit ann --disable")
+	w.rejected(http.StatusUnauthorized, "", pull(w.ann, "team/app:v1"))
+	w.run("skerry user edit ann --enable")
+	w.await(pull(w.ann, "team/app:v1"))
 }
 
 // keys rotates the keys. The later steps use the same logins.

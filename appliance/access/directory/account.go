@@ -224,7 +224,8 @@ func (p *provider) replace(ctx context.Context, was, next meta.Account) error {
 		return err
 	}
 	before, _ := auth.MemberOf(was)
-	switch after, _ := auth.MemberOf(next); {
+	after, _ := auth.MemberOf(next)
+	switch {
 	case was.Secret == "":
 		p.d.cfg.Record(ctx, p.actor(), next.Name, "created")
 	case after.Stopped == before.Stopped:
@@ -232,6 +233,10 @@ func (p *provider) replace(ctx context.Context, was, next meta.Account) error {
 		p.d.cfg.Record(ctx, p.actor(), next.Name, "restored")
 	default:
 		p.d.cfg.Record(ctx, p.actor(), next.Name, "stopped: "+after.Stopped)
+	}
+	left := slices.ContainsFunc(was.Groups, func(g string) bool { return !slices.Contains(next.Groups, g) })
+	if (left || before.Stopped == "" && after.Stopped != "") && p.d.cfg.Demoted != nil {
+		p.d.cfg.Demoted(ctx, p.actor(), next)
 	}
 	return nil
 }
@@ -242,8 +247,7 @@ func (d *Directories) Adopt(ctx context.Context, name, directory, actor string) 
 	if p == nil {
 		return errNoDirectory(directory)
 	}
-	was, err := d.cfg.Meta.Account(name)
-	if err != nil {
+	if _, err := d.cfg.Meta.Account(name); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*ldap.Patience)
@@ -254,15 +258,21 @@ func (d *Directories) Adopt(ctx context.Context, name, directory, actor string) 
 	}
 	var groups []string
 	if err == nil {
-		err = p.checkAdoption(was, e)
-	}
-	if err == nil {
 		groups, err = p.readGroups(ctx, e)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", api.ErrConflict, err)
 	}
-	return d.cfg.Meta.ReplaceAccount(ctx, p.active(was, e, groups), was.Secret, actor)
+	return d.cfg.Meta.Locked(ctx, meta.AccountsLock, func(ctx context.Context) error {
+		was, err := d.cfg.Meta.Account(name) // with the edits that were made while the directory answered
+		if err != nil {
+			return err
+		}
+		if err := p.checkAdoption(was, e); err != nil {
+			return fmt.Errorf("%w: %w", api.ErrConflict, err)
+		}
+		return d.cfg.Meta.ReplaceAccount(ctx, p.active(was, e, groups), was.Secret, actor)
+	})
 }
 
 func errNoDirectory(name string) error {
@@ -282,7 +292,7 @@ func (p *provider) checkAdoption(account meta.Account, e ldap.Entry) error {
 		case other.Name == account.Name:
 		case p.owns(other, e), strings.EqualFold(other.Name, account.Name):
 			return fmt.Errorf("%s already has the account %s; run skerry user delete %[2]s first", e.DN, other.Name)
-		case other.Admin && !member:
+		case other.Admin && !member && !auth.Disabled(other):
 			localAdmin = true
 		}
 	}

@@ -105,3 +105,15 @@ func TestAGlobalCatalogThatHidesExpiryGetsAWarning(t *testing.T) {
 	}
 	w.reports("ann", "expired users keep their tokens")
 }
+
+func TestASuspensionIsReportedOnce(t *testing.T) {
+	w := newWorld(t, "stays", "leaves")
+	w.tries("stays", "right", nil, 1)
+	w.tries("leaves", "right", nil, 1)
+	w.change(func() { w.users["leaves"] = user{password: "right", disabled: true} })
+	w.Visit(t.Context())
+	w.Visit(t.Context())
+	if w.demoted.Load() != 1 {
+		t.Errorf("%d users were reported, want 1", w.demoted.Load())
+	}
+}

@@ -40,6 +40,8 @@ type Config struct {
 	Isolated bool
 	// Record writes to the audit log that actor has created, stopped or restored an account.
 	Record func(ctx context.Context, actor, account, result string)
+	// Demoted, if not nil, is called after actor has stopped an account, or has removed it from a group.
+	Demoted func(ctx context.Context, actor string, a meta.Account)
 }
 
 // Directories are all directories of the registry, as one node sees them. They are safe for concurrent use.

@@ -141,7 +141,11 @@ func (t *trial) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if auth.Disabled(account) {
+		stored, err := t.p.d.cfg.Meta.AccessOf([]meta.Grantee{{Kind: meta.SubjectUser, Name: auth.FoldName(account.Name)}})
+		if err != nil {
+			return err
+		}
+		if auth.Disabled(account) || slices.ContainsFunc(stored.Bindings, meta.Binding.Disables) {
 			return fmt.Errorf("%s is disabled in this registry; to undo that, run skerry user edit %[1]s --enable",
 				account.Name)
 		}
@@ -224,7 +228,7 @@ func (t *trial) unclaimed() error {
 	const shownMax = 20
 	all, err := t.p.d.cfg.Meta.Access()
 	var names []string
-	for _, b := range all.Bindings {
+	for _, b := range slices.DeleteFunc(all.Bindings, meta.Binding.Disables) {
 		if b.Kind == meta.SubjectUser && b.Subject == strings.ToLower(b.Subject) && !slices.Contains(names, b.Subject) &&
 			b.Subject != t.report.Account && t.p.checkName(ldap.Entry{Name: b.Subject}, all.Accounts) == nil {
 			if names = append(names, b.Subject); len(names) > shownMax {

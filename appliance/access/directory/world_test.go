@@ -22,9 +22,10 @@ import (
 type world struct {
 	*directory.Directories
 	*server
-	t     *testing.T
-	meta  *meta.Store
-	ahead atomic.Int64
+	t       *testing.T
+	meta    *meta.Store
+	demoted atomic.Int64
+	ahead   atomic.Int64
 	// meanwhile runs once, inside the next reading of the machine's clock.
 	meanwhile atomic.Pointer[func()]
 }
@@ -36,7 +37,8 @@ func newWorld(t *testing.T, users ...string) *world {
 	var err error
 	w.Directories, err = directory.Open(directory.Config{
 		Meta: w.meta, Log: slog.New(slog.DiscardHandler), Now: w.now, Leading: func() bool { return true },
-		Record: func(context.Context, string, string, string) {},
+		Record:  func(context.Context, string, string, string) {},
+		Demoted: func(context.Context, string, meta.Account) { w.demoted.Add(1) },
 		Machine: func() time.Time {
 			if f := w.meanwhile.Swap(nil); f != nil {
 				(*f)()

@@ -32,6 +32,7 @@ type login struct {
 	Once    ed25519.PublicKey `json:"once,omitempty"`
 	Epoch   string            `json:"epoch,omitempty"` // an unused token ends with it
 	Expires time.Time         `json:"expires,omitzero"`
+	Actor   string            `json:"actor,omitempty"`
 
 	// Set by the join.
 	SecretHash string `json:"secretHash,omitempty"`
@@ -91,7 +92,7 @@ func (c *Centre) Token(ctx context.Context, q api.SiteTokenRequest) (t api.SiteT
 	}
 	token := sites.NewToken(s.name, c.Fingerprint(), []byte(key.PublicKey))
 	l := login{UID: s.uid, Disk: q.Disk, Scope: before.Scope, Key: key.hash().ID(), Once: token.Public(), Epoch: epoch}
-	l.Serial, l.Written = before.Serial, before.Written
+	l.Serial, l.Written, l.Actor = before.Serial, before.Written, q.Actor
 	if !q.Disk {
 		l.Expires = c.Now().Add(tokenFor)
 	}
@@ -99,6 +100,44 @@ func (c *Centre) Token(ctx context.Context, q api.SiteTokenRequest) (t api.SiteT
 		return t, err
 	}
 	return api.SiteToken{Site: s.name, Token: token.Text(), Expires: l.Expires}, nil
+}
+
+// unused reports whether the token is neither used nor expired.
+func (l login) unused(epoch string, now time.Time) bool {
+	return l.Once != nil && l.SecretHash == "" && l.Epoch == epoch && (l.Expires.IsZero() || !now.After(l.Expires))
+}
+
+// UnusedTokens returns the tokens with which a site can still join. Any node may call it.
+func (c *Centre) UnusedTokens() (all []api.UnusedSiteToken, err error) {
+	_, epoch, err := c.identityAndEpoch()
+	if err != nil {
+		return nil, err
+	}
+	stored, err := loginKind.List(c.Meta.DB)
+	if err != nil || len(stored) == 0 {
+		return nil, err
+	}
+	ring, err := c.keyRing()
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range stored {
+		s, err := c.site(r.Name)
+		if errors.Is(err, meta.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		l, err := c.login(s)
+		if err != nil {
+			return nil, err
+		}
+		if _, usable := ring.signerFor(l); usable && l.unused(epoch, c.Latest()) {
+			all = append(all, api.UnusedSiteToken{Site: s.name, Actor: l.Actor})
+		}
+	}
+	return all, nil
 }
 
 // Join uses the token of a site. The same request may be repeated, because its answer can be lost. Join returns
@@ -134,7 +173,7 @@ func (c *Centre) Join(ctx context.Context, j sites.Join) (joined sites.Joined, e
 		return joined, errToken
 	case l.SecretHash == j.SecretHash && l.PublicKey == j.PublicKey:
 		return joined, nil
-	case l.SecretHash != "" || !usable || l.Epoch != epoch || !l.Expires.IsZero() && c.Latest().After(l.Expires):
+	case !usable || !l.unused(epoch, c.Latest()):
 		return joined, errToken
 	}
 	l.SecretHash = j.SecretHash

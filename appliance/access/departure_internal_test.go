@@ -1,0 +1,126 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"skerry.dev/skerry/appliance/access/directory"
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/cluster"
+	"skerry.dev/skerry/meta"
+)
+
+// invitations are join tokens by their ID, with their creator.
+type invitations map[string]string
+
+func (all invitations) Invitations(context.Context) (list []api.Invitation, _ error) {
+	for id, actor := range all {
+		list = append(list, api.Invitation{ID: id, Actor: actor})
+	}
+	return list, nil
+}
+
+func (all invitations) RevokeInvitation(_ context.Context, id, _ string) error {
+	delete(all, id)
+	return nil
+}
+
+// departureWorld returns a registry with the administrators admin and ann. ann has made the join token j.
+func departureWorld(t *testing.T) (accounts, invitations) {
+	_, start := activityWorld(t)
+	a, joins := start("one"), invitations{"j": "ann"}
+	a.Cluster.Clock = cluster.NewClock(time.Now)
+	a.Audit.log = a.Log
+	a.JoinTokens = func() JoinTokens { return joins }
+	a.SiteTokens = func() ([]api.UnusedSiteToken, error) { return []api.UnusedSiteToken{{Site: "old-ship"}}, nil }
+	var errs [4]error
+	a.Directories, errs[0] = directory.Open(directory.Config{Meta: a.Meta, Log: a.Log, Now: time.Now, Machine: time.Now})
+	a.Authority, errs[1] = auth.New(auth.Config{Source: a.Meta.DB, Key: make([]byte, signingKeyBytes)})
+	errs[2] = a.Meta.PutAccount(t.Context(), meta.Account{Name: "admin", Secret: "x$1", Admin: true})
+	errs[3] = a.Meta.PutAccount(t.Context(), meta.Account{Name: "ann", Secret: "x$1", Admin: true})
+	if err := errors.Join(errs[:]...); err != nil {
+		t.Fatal(err)
+	}
+	return accounts{a}, joins
+}
+
+func wantNamed(t *testing.T, sentences []string, err error, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if err != nil || !strings.Contains(strings.Join(sentences, "\n"), name) {
+			t.Errorf("%s is not named in %q (%v)", name, sentences, err)
+		}
+	}
+}
+
+func TestCredentialsOfEarlierVersionsAreRevokedOrNamed(t *testing.T) {
+	o, _ := departureWorld(t)
+	if err := o.access.Meta.CreateToken(t.Context(), meta.Token{Name: "ann/old", Actor: "ann"}, nil); err != nil {
+		t.Fatal(err)
+	}
+	edited, err := o.EditUser(t.Context(), "ann", api.UserEdit{Disabled: new(true)}, "admin")
+	wantNamed(t, edited.Warnings, err, "ann/old", "old-ship", "backups")
+	deleted, err := o.DeleteUser(t.Context(), "ann", "admin")
+	wantNamed(t, deleted.Revoked, err, "ann/old")
+	if left, err := o.Tokens(t.Context()); len(left) > 0 || err != nil {
+		t.Errorf("tokens: %v, %v", left, err)
+	}
+}
+
+func TestAListThatCannotBeReadIsNotEmpty(t *testing.T) {
+	o, joins := departureWorld(t)
+	sites := o.access.SiteTokens
+	o.access.SiteTokens = func() ([]api.UnusedSiteToken, error) { return nil, meta.ErrCorrupt }
+	if _, err := o.DeleteUser(t.Context(), "ann", "admin"); !strings.Contains(fmt.Sprint(err), "user edit ann --disable") {
+		t.Errorf("the deletion says: %v", err)
+	}
+	o.access.SiteTokens = sites
+	if _, err := o.EditUser(t.Context(), "ann", api.UserEdit{Disabled: new(true)}, "admin"); err != nil || len(joins) > 0 {
+		t.Errorf("after the advice, the join tokens are %v (%v)", joins, err)
+	}
+}
+
+func TestAUserWhoStillAdministersKeepsJoinTokens(t *testing.T) {
+	o, joins := departureWorld(t)
+	role := api.Grant{Role: "cluster-admin", Kind: meta.SubjectUser, Subject: "ann", On: "*"}
+	if err := o.Grant(t.Context(), role, "admin"); err != nil {
+		t.Fatal(err)
+	}
+	edited, err := o.EditUser(t.Context(), "ann", api.UserEdit{Admin: new(false)}, "admin")
+	wantNamed(t, edited.Warnings, err, "still administers", "admit nodes: j.")
+	if err := o.Revoke(t.Context(), role, "admin"); err != nil || len(joins) > 0 {
+		t.Errorf("without the role, the join tokens are %v (%v)", joins, err)
+	}
+}
+
+func TestASuspensionByADirectoryRevokesJoinTokens(t *testing.T) {
+	o, joins := departureWorld(t)
+	ann := meta.Account{Name: "ann", Secret: auth.Member{Directory: "corp", Stopped: "disabled"}.Secret(), Admin: true}
+	if err := o.access.Meta.PutAccount(t.Context(), ann); err != nil {
+		t.Fatal(err)
+	}
+	o.demotedByDirectory(t.Context(), "system:ldap:corp", ann)
+	if len(joins) > 0 {
+		t.Errorf("the join tokens are %v", joins)
+	}
+	if _, err := o.DeleteUser(t.Context(), "admin", "local"); !errors.Is(err, api.ErrConflict) {
+		t.Errorf("only a suspended administrator would be left: %v", err)
+	}
+}
+
+func TestWarningsThatAreLeftOutAreMentioned(t *testing.T) {
+	var all inventory
+	for n := range 500 {
+		all = append(all, credential{name: fmt.Sprint("token-", n)})
+	}
+	sentences, ctx := all.describe("ann"), outcome.WithWarnings(t.Context())
+	wantNamed(t, sentences, nil, "token-0,", "token-499.")
+	warn(ctx, sentences)
+	wantNamed(t, outcome.Warnings(ctx), nil, "More credentials remain")
+}

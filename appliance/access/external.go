@@ -1,0 +1,107 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/meta"
+)
+
+// editExternal disables or enables a name without an account, such as a user of an OIDC issuer. The caller must hold
+// the lock of the accounts.
+func (o accounts) editExternal(ctx context.Context, name string, q api.UserEdit, actor string) (bool, error) {
+	marked, err := o.access.Authority.Marked(name)
+	if err != nil {
+		return false, err
+	}
+	if err := o.checkExternal(ctx, name, marked || q.External, q); err != nil {
+		return false, err
+	}
+	switch {
+	case *q.Disabled == marked:
+		return false, nil
+	case marked:
+		return true, o.unmark(ctx, name, actor)
+	}
+	return true, o.access.Meta.DisableName(ctx, auth.FoldName(name), actor)
+}
+
+// checkExternal returns an error unless q only disables or enables a name that is meant as that of an external user.
+func (o accounts) checkExternal(ctx context.Context, name string, meant bool, q api.UserEdit) error {
+	other, err := o.access.Authority.OtherSpelling(name)
+	if err != nil {
+		return err
+	}
+	if other != "" {
+		return fmt.Errorf("%w: there is no user %.255q; did you mean %s?", meta.ErrNotFound, name, other)
+	}
+	if err := auth.CheckLoginName(name); err != nil {
+		return invalid(err)
+	}
+	if !meant { // a typing error must not look like revoked access
+		if meant, err = o.knowsExternal(ctx, name); err != nil {
+			return err
+		}
+	}
+	switch {
+	case !meant && q.Disabled != nil && *q.Disabled:
+		return fmt.Errorf("%w; for a user of an OIDC issuer, a client certificate, a directory or Kubernetes, "+
+			"add --external", errNoUser(name))
+	case !meant:
+		return errNoUser(name)
+	case q.Disabled == nil || q.Admin != nil || len(q.AddGroups)+len(q.RemoveGroups) > 0:
+		return invalid(fmt.Errorf("%s has no account here, so it can only be disabled or enabled; "+
+			"change its permissions with skerry role", name))
+	}
+	return nil
+}
+
+// knowsExternal reports whether a name is that of an issuer's user, has a role, or has created credentials.
+func (o accounts) knowsExternal(ctx context.Context, name string) (bool, error) {
+	if o.access.oidc.Claims(name) {
+		return true, nil
+	}
+	stored, err := o.access.Meta.AccessOf([]meta.Grantee{{Kind: meta.SubjectUser, Name: name}})
+	if err != nil || len(stored.Bindings) > 0 {
+		return err == nil, err
+	}
+	all, err := o.inventory(ctx)
+	return len(all.from(departure{name: name}.isCreator)) > 0, err
+}
+
+// unmark enables a name that was disabled while it had no account.
+func (o accounts) unmark(ctx context.Context, name, actor string) error {
+	err := o.access.Meta.Revoke(ctx, meta.DisabledName(auth.FoldName(name)), actor)
+	if errors.Is(err, meta.ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// withDisabledNames marks the users whose names are disabled, and adds the disabled names without an account.
+func withDisabledNames(users []api.User, bindings []meta.Binding) []api.User {
+	for _, b := range bindings {
+		if !b.Disables() {
+			continue
+		}
+		if i := slices.IndexFunc(users, func(u api.User) bool { return auth.FoldName(u.Name) == b.Subject }); i >= 0 {
+			users[i].Disabled = true
+		} else {
+			users = append(users, api.User{Name: b.Subject, Created: b.Created, Disabled: true, External: true})
+		}
+	}
+	return users
+}
+
+// otherLogins returns a warning if the name of a deleted account can still log in without the account.
+func (o accounts) otherLogins(name string) []string {
+	if !o.access.oidc.CanName(name) && o.access.Settings.ClientCA == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("A client certificate or an OIDC token with the name %s can still log in. "+
+		"To reject it, run skerry user edit %[1]s --disable --external.", name)}
+}
