@@ -78,6 +78,7 @@ func (m *manifests) allCharts() []namedChart {
 	for _, r := range m.flux.releases {
 		c := m.flux.locate(r)
 		c.by, c.Values, c.unread = r.by, r.Values, r.unread
+		c.optional = true
 		all = append(all, c)
 	}
 	return all

@@ -150,6 +150,7 @@ func k3sChart(spec any) namedChart {
 	c.addValues(spec, "values")
 	c.addSettings(spec, "set")
 	c.skipValues(spec, "valuesSecrets")
+	c.optional = true
 	return c
 }
 

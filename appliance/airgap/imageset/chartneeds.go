@@ -31,7 +31,9 @@ func (f *File) needCharts(ctx context.Context, s *Set, n *Needs) error {
 		_, err := f.chart.needLocal(ctx, s)
 		return err
 	}
-	n.Problems = s.takeCharts(ctx, f.charts, func(r chartRepository) error { return f.needRepository(ctx, s, n, r) })
+	need := func(r chartRepository) error { return f.needRepository(ctx, s, n, r) }
+	failed, optional := s.takeCharts(ctx, f.charts, need)
+	n.Problems = slices.Concat(failed, optional)
 	if f.openshift == nil {
 		return ctx.Err()
 	}

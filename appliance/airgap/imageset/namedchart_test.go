@@ -166,6 +166,23 @@ func TestANamedChartTravelsOrIsLacking(t *testing.T) {
 	}
 }
 
+// Version 1.2.0 left these charts out, with the exit code 0.
+func TestAFailedChartOfFluxOrK3sIsOnlyLeftOut(t *testing.T) {
+	for _, text := range []string{
+		fluxRelease("{chart: {spec: {chart: gone, sourceRef: {kind: HelmRepository, name: shop}}}}") +
+			fluxSource("HelmRepository", "{url: '"+chartsURL+"'}"),
+		object("helm.cattle.io/v1", "HelmChart", "{chart: gone, repo: '"+chartsURL+"'}"),
+	} {
+		s, err := newChartServers(t).resolve(t, []byte(pod("{containers: [{image: r.test/a}]}")+text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(s.Lacking) != 0 || len(s.Notes) != 1 || !strings.Contains(s.Notes[0], "the chart gone and its images") {
+			t.Errorf("%s\nlacking %q, notes %q", text, s.Lacking, s.Notes)
+		}
+	}
+}
+
 func TestTheImagesOfAListedChartAreNeeded(t *testing.T) {
 	s, err := newChartServers(t).resolve(t, withRepository(chartsURL, "{name: app}"))
 	if err != nil {
