@@ -2,9 +2,7 @@ package files
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"path"
 	"slices"
 	"strings"
@@ -29,7 +27,7 @@ type listing struct {
 func (d Downloader) list(ctx context.Context, at fileset.Address) (listing, error) {
 	l := listing{at: at}
 	top, payload, err := d.From.Manifest(ctx, "/"+at.Image())
-	if notFound(err) {
+	if remote.Missing(err) {
 		return l, fmt.Errorf("%s does not exist; skerry ls lists the repositories and their tags", at.Image())
 	}
 	if err != nil {
@@ -49,18 +47,13 @@ func (d Downloader) list(ctx context.Context, at fileset.Address) (listing, erro
 		switch {
 		case err == nil:
 			queue = append(queue, l.add(payload)...)
-		case !notFound(err):
+		case !remote.Missing(err):
 			return l, err
 		case !queue[i].optional:
 			return l, fileset.MissingPart(queue[i].digest)
 		}
 	}
 	return l, nil
-}
-
-func notFound(err error) bool {
-	e, is := errors.AsType[*remote.Error](err)
-	return is && e.Status == http.StatusNotFound
 }
 
 // A child is an entry of an index.

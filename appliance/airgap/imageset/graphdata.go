@@ -5,11 +5,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"net/url"
 	"os"
 	"path"
@@ -188,7 +186,7 @@ func (u *supplier) node(ctx context.Context, version, architecture string) (*rel
 		return n, nil
 	}
 	d, _, err := u.From.Manifest(ctx, image)
-	if e := new(remote.Error); errors.As(err, &e) && e.Status == http.StatusNotFound {
+	if remote.Missing(err) {
 		u.nodes[image] = nil
 		return nil, nil
 	}
