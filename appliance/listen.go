@@ -40,7 +40,7 @@ func (a *Appliance) publicHandler() http.Handler {
 	guard.Rest = kubernetes
 	control := api.Handler(guard)
 	guard.Admit = a.access.Scrapes
-	scrape := api.Admitted(guard, a.metrics.handler(a.log))
+	scrape := api.Admitted(guard, server.Scrapes(a.metrics.all, a.log))
 	limited := a.server.Limited(a.server.WatchPushes(a.registry))
 	rest := console.Handler(console.Config{
 		Off: a.cfg.ConsoleOff, CA: a.CA() != nil, Log: a.log, Operator: a.operator(), Catalog: a.catalog,

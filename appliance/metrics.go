@@ -4,21 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
-	"runtime"
-	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/appliance/server"
 )
-
-// scrapesMax is the limit for scrapes at a time.
-const scrapesMax = 4
 
 // metrics has the only registry of metrics, with the collectors of all parts. It also has the metrics of
 // package registry.
@@ -38,8 +32,8 @@ func newMetrics() *metrics {
 func (a *Appliance) openMetrics() error {
 	m := a.metrics
 	all := []prometheus.Collector{
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo(),
-		health.Collector(a.reporter.Recent),
+		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		server.BuildInfo(), health.Collector(a.reporter.Recent),
 	}
 	for _, part := range []interface{ Collectors() []prometheus.Collector }{
 		m.registry, a.meta.DB, a.cluster, a.cluster.Node, a.storage.Blobs, a.kubernetes, a.gc, a.access, a.server,
@@ -64,33 +58,6 @@ func (a *Appliance) openMetrics() error {
 	return nil
 }
 
-// buildInfo returns a gauge that is always 1. Its labels have the version.
-func buildInfo() prometheus.Collector {
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name:        "skerry_build_info",
-		Help:        "Always 1; the labels say what runs.",
-		ConstLabels: prometheus.Labels{"version": Version(), "go_version": runtime.Version()},
-	}, func() float64 { return 1 })
-}
-
-// handler serves the metrics. If a collector fails, its error is logged and the other metrics are served.
-func (m *metrics) handler(log *slog.Logger) http.Handler {
-	return promhttp.HandlerFor(m.all, promhttp.HandlerOpts{
-		ErrorLog:            scrapeLog{log},
-		ErrorHandling:       promhttp.ContinueOnError,
-		EnableOpenMetrics:   true,
-		MaxRequestsInFlight: scrapesMax,
-	})
-}
-
-// A scrapeLog is a logger for promhttp that writes to slog.
-type scrapeLog struct{ log *slog.Logger }
-
-// Println implements promhttp.Logger.
-func (l scrapeLog) Println(v ...any) {
-	l.log.Warn("metrics are incomplete", "err", strings.TrimSpace(fmt.Sprintln(v...)))
-}
-
 // listenMetrics opens the address for scrapers, if one is configured.
 func (a *Appliance) listenMetrics(ctx context.Context) (err error) {
 	if a.cfg.MetricsListen == "" {
@@ -108,7 +75,7 @@ func (a *Appliance) serveScrapers() (stop func() error) {
 	if a.metricsListener == nil {
 		return func() error { return nil }
 	}
-	srv := a.httpServer(a.metricsHandler())
+	srv := a.httpServer(a.server.ForScrapers(a.metrics.all))
 	done := make(chan error, 1)
 	go func() { done <- srv.Serve(a.metricsListener) }() // ends with stop
 	return func() error {
@@ -118,16 +85,4 @@ func (a *Appliance) serveScrapers() (stop func() error) {
 		}
 		return err
 	}
-}
-
-// metricsHandler returns the handler of the address for scrapers.
-func (a *Appliance) metricsHandler() http.Handler {
-	scrape := a.metrics.handler(a.log)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/metrics" {
-			scrape.ServeHTTP(w, r)
-			return
-		}
-		a.server.ServeProbe(w, r)
-	})
 }

@@ -51,11 +51,11 @@ func repair(ctx context.Context, cfg Config, from *handover, log *slog.Logger) (
 	}
 	standIn := server.Repairing{Log: log, Status: func() api.Status { return a.parts().WithoutMetadata(r.Message()) }}
 	defer standIn.Close()
-	a.metrics.all.MustRegister(append(status.RepairCollectors(standIn.Status), buildInfo())...)
+	a.metrics.all.MustRegister(append(status.RepairCollectors(standIn.Status), server.BuildInfo())...)
 	standIn.ServePublic(a.publicListener)
 	standIn.ServePublic(a.filesListener)
 	standIn.ServeLocal(a.socketListener)
-	standIn.ServeMetrics(a.metricsListener, a.metrics.handler(log))
+	standIn.ServeMetrics(a.metricsListener, server.Scrapes(a.metrics.all, log))
 	if err := r.Run(ctx); err != nil {
 		return err
 	}

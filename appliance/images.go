@@ -3,9 +3,19 @@ package appliance
 import (
 	"time"
 
+	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/appliance/images/edit"
 	"skerry.dev/skerry/appliance/registry"
 )
+
+// newCatalog makes the part that answers what the registry holds.
+func (a *Appliance) newCatalog() *catalog.Catalog {
+	return catalog.New(catalog.Config{
+		Log: a.log, Meta: a.meta, Blob: a.storage.ReadBlob, InUse: a.keep.FromDeletion,
+		Shared: func() bool { return a.storage.Bucket != nil }, FewCopies: a.storage.FewCopies,
+		FromCentre: a.sites.FetchedBytes, Disk: func() (catalog.Disk, error) { return a.parts().DiskUse() },
+	})
+}
 
 // editor deletes, restores, tags and copies images as a client of the registry.
 func (a *Appliance) editor() *edit.Editor {

@@ -1,0 +1,30 @@
+package status
+
+import (
+	"path/filepath"
+
+	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/images/catalog"
+)
+
+// DiskUse returns what the disk of this node is used for.
+func (p *Parts) DiskUse() (catalog.Disk, error) {
+	usage, err := p.Storage.Usage()
+	d := catalog.Disk{
+		Node: p.Settings.Node, Total: usage.Total, Free: usage.Free, Reserve: usage.Reserve, Inodes: usage.Inodes,
+		FreeInodes: usage.Inodes - usage.Files, Metadata: p.Dir.Join(datadir.Meta), Log: p.Dir.Join(datadir.Raft),
+		Spare:   p.Dir.Join(datadir.Spare),
+		Problem: p.Storage.Shortage(), FreeUnknown: !usage.Measured(),
+	}
+	if broken := p.Storage.DiskError(); broken != nil {
+		d.Problem = broken.Error()
+		return d, err
+	}
+	dir := filepath.Join(p.Dir.Origin, datadir.Storage) // blobstore/FORMAT.md describes its directories
+	d.Uploads = filepath.Join(dir, "uploads")
+	d.Quarantine = filepath.Join(dir, "quarantine")
+	if p.Storage.Bucket != nil || p.Cluster.Facts().Nodes > 0 {
+		d.Blobs = filepath.Join(dir, "blobs")
+	}
+	return d, err
+}
