@@ -90,9 +90,9 @@ func everyCommand(t testing.TB) [][]byte {
 	// Commands without an older form come last. A log for an older release lacks them, and others name entries by index.
 	w.must(w.ReplaceAccount(ctx, meta.Account{Name: "bob", Secret: "t"}, "", "root"))
 	w.must(w.MoveTags(ctx, []meta.TagMove{{Repo: "a", Tag: "moved", To: far.Digest}}, "alice"))
-	w.must(w.DisableName(ctx, "oidc/dex:ann", "alice"))
 	w.everyFleetCommand()
 	w.everyProjectCommand()
+	w.must(w.DisableName(ctx, "oidc/dex:ann", "alice"))
 	w.swapSecrets(1)
 	w.step(time.Hour)
 	seen := map[string]bool{}

@@ -140,9 +140,9 @@ func TestReservationCoversWhatCommandsTake(t *testing.T) {
 	s.tell(ctx)
 	s.fetch(ctx)
 	s.must(s.ReplaceAccount(ctx, meta.Account{Name: "user", Secret: fmt.Sprintf("%04000d", 0)}, "", ""))
-	s.must(s.DisableName(ctx, fmt.Sprintf("%0255d", 0), ""))
 	s.everyFleetCommand()
 	s.everyProjectCommand()
+	s.must(s.DisableName(ctx, fmt.Sprintf("%0255d", 0), ""))
 	s.swapSecrets(64 << 10)
 	s.step(time.Hour)
 	for _, c := range meta.CommandTypes() {
