@@ -294,7 +294,8 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	a.scans = a.newScans()
 	a.keys = keys.New(keys.Config{
 		Log: a.log, Meta: a.meta, Cluster: a.cluster, Clock: a.cluster.Clock, Activity: a.cluster.Activity.Next,
-		Centre: a.sites.AsCentre,
+		Centre: a.sites.AsCentre, Node: a.cluster, Members: a.members.Operator(), ResetAdmin: a.access.ResetAdmin,
+		IsSite: a.sites.AsSite.Joined,
 	})
 	if err := a.access.InitAdmin(ctx); err != nil {
 		return err

@@ -39,8 +39,8 @@ func (a *Appliance) peerStatus(context.Context) peer.Status {
 		Applied: s.AppliedIndex, Version: Version(), Level: meta.Level, Time: a.cluster.Clock.Wall(),
 		Kubernetes: a.kube != nil, Excess: a.cache.Evictor.Excess(), Detours: a.cluster.Detours(), Total: a.cluster.Total(),
 		Shared: a.cluster.Clock.Told(), Stuck: a.members.Stuck(), Integrity: a.parts().IntegrityProblems(),
-		Keys: a.cluster.NodeKeys(), OwnKey: a.cluster.Peers.ShownNodeKey(),
 	}
+	a.cluster.AddKeys(&status)
 	if s.Leading {
 		status.InUse = a.kubernetes.InUseStatus()
 		status.TriggersError = a.kubernetes.TriggersError()

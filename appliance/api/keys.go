@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 )
@@ -17,7 +18,10 @@ type KeysOperator interface {
 // The names of the keys.
 const (
 	KeyToken  = "token"
+	KeyCA     = "ca"
 	KeyCentre = "centre"
+
+	KeyNodePrefix = "node/" // the name of a node follows
 )
 
 // The phases of a key.
@@ -26,6 +30,10 @@ const (
 	KeyPublished = "Published" // the next key is known, but not used yet
 	KeyHandover  = "Handover"  // some sites still trust an earlier key
 	KeyExposed   = "Exposed"   // some sites still trust a compromised key
+
+	KeySwitching  = "Switching"  // the new CA is in use, and the former one is still published
+	KeyLockingOut = "LockingOut" // the rotation after a compromise runs
+	KeyMissing    = "Missing"    // the key of a node is not recorded
 )
 
 // A Key is the state of one key of the registry. It has no secret.
@@ -40,17 +48,51 @@ type Key struct {
 
 // A KeyRotation names the key to replace.
 type KeyRotation struct {
-	Key string `json:"key"`
+	Key    string `json:"key,omitempty"`
+	Finish bool   `json:"finish,omitempty"` // for the CA: use the one that an earlier request has published
+
+	// Compromised replaces all keys at once, and ends all that the former ones have signed. Key must be empty.
+	Compromised bool `json:"compromised,omitempty"`
+	// Remove and Keep have names or server IDs. Each node that does not respond must be in one of them.
+	Remove []string `json:"remove,omitempty"`
+	Keep   []string `json:"keep,omitempty"`
+	// Members are the server IDs of the nodes that may get the new keys. They are required if several nodes stay.
+	Members []string `json:"members,omitempty"`
+}
+
+// Check returns an error if the fields contradict each other.
+func (q KeyRotation) Check() error {
+	switch {
+	case q.Compromised && (q.Key != "" || q.Finish):
+		return errors.New("--compromised replaces all keys at once, so give neither a key nor --finish")
+	case !q.Compromised && len(q.Remove)+len(q.Keep) > 0:
+		return errors.New("--remove and --keep need --compromised")
+	case q.Finish && q.Key != KeyCA:
+		return errors.New("--finish is only for the key ca")
+	}
+	return nil
 }
 
 // object returns the object of the request in the audit log.
-func (q KeyRotation) object() string { return "key/" + q.Key }
+func (q KeyRotation) object() string {
+	switch {
+	case q.Compromised:
+		return "key/compromised"
+	case q.Finish:
+		return "key/" + q.Key + "/finish"
+	}
+	return "key/" + q.Key
+}
 
 // KeyRotated is the result of a [KeyRotation].
 type KeyRotated struct {
 	Keys []Key `json:"keys"`
 	// Remains says what the rotation has not done, with the remedies (I12).
 	Remains []string `json:"remains,omitempty"`
+	// Notes says what to check after a compromise.
+	Notes []string `json:"notes,omitempty"`
+	// Password is the new password of admin after a compromise.
+	Password string `json:"password,omitempty"`
 }
 
 const (

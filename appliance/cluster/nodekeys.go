@@ -149,6 +149,7 @@ func (c *Cluster) followTrust(ctx context.Context) (settled bool, err error) {
 	}
 	if want.Trust != c.keys.authority {
 		c.Peers.SetNodeKeys(want.Keys, want.Required) // first, because the other nodes may still have the former CA
+		//nolint:contextcheck // it only writes local files
 		if err := c.Peers.SetAuthority(t.Current, slices.Concat(t.Next.Cert, t.Former)); err != nil {
 			return false, err
 		}
@@ -224,7 +225,11 @@ func (c *Cluster) RecordOwnKey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	want := KeyRecord{Key: c.Peers.ShownNodeKey(), Label: t.Lockout.LabelFor(c.Server), CA: have.CA}
+	want := have
+	want.Key = c.Peers.ShownNodeKey()
+	if label := t.Lockout.LabelFor(c.Server); label != "" && label != have.Label {
+		want.Label, want.Replaced = label, c.Clock.Now().UTC().Truncate(time.Second)
+	}
 	if t.Stored == nil {
 		want.CA, err = c.Peers.CAHash()
 	}
@@ -233,7 +238,7 @@ func (c *Cluster) RecordOwnKey(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, CallMax)
 	defer cancel()
-	if t.Lockout.Running() {
+	if t.Lockout.Running() && !t.Lockout.Replaced {
 		if err := c.revokeSecret(ctx); err != nil {
 			return fmt.Errorf("revoke the cluster secret: %w", err)
 		}

@@ -36,7 +36,9 @@ type Lockout struct {
 	ID      string   `json:"id"`             // the label of the node keys that the members create for it
 	Members []string `json:"members"`        // the server IDs of the nodes that may stay
 	Kept    []string `json:"kept,omitempty"` // those of them that are not awaited
-	Done    bool     `json:"done,omitempty"` // the shared keys are replaced
+
+	Replaced bool `json:"replaced,omitempty"` // the shared keys are replaced
+	Done     bool `json:"done,omitempty"`     // the join tokens are deleted, and nodes may join again
 }
 
 // Running reports whether the lockout has begun and is not done.
@@ -67,12 +69,16 @@ func (c *Cluster) Trust() (t Trust, err error) {
 
 // A KeyRecord is the public key of a node.
 type KeyRecord struct {
-	Key   string `json:"key"`
-	Label string `json:"label,omitempty"` // the ID of the [Lockout] for which the node has created it
+	Key      string    `json:"key"`
+	Label    string    `json:"label,omitempty"`   // the ID of the [Lockout] for which the node has created it
+	Replaced time.Time `json:"replaced,omitzero"` // when it has done that
 	// CA is the hash of the node's CA, until the first rotation. So a CA that is replaced by hand still locks out the
 	// nodes that do not get it.
 	CA string `json:"ca,omitempty"`
 }
+
+// Fingerprint returns a short form of the key.
+func (r KeyRecord) Fingerprint() string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(r.Key))) }
 
 // KeyRecord returns the recorded key of a server, or the zero value if there is none.
 func (c *Cluster) KeyRecord(server string) (r KeyRecord, err error) {

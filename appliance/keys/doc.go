@@ -7,5 +7,7 @@
 // the entire stored value. So the request and the leader may both advance a rotation, and a crash needs no handling:
 // the next leader continues from the stored phase (ADR 146).
 //
+// The rotation after a compromise replaces all keys, in the order that lockout.go describes.
+//
 // The package decides when a key is made, used and dropped. The parts that use a key read it from the metadata.
 package keys

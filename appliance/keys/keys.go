@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/sites/centre"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
@@ -25,7 +27,8 @@ const (
 	leaderActor = "system:keys"
 )
 
-// Config has what [New] needs. All fields are required.
+// Config has what [New] needs. All fields are required. Without Node, only the token key and the centre's key are
+// available.
 type Config struct {
 	Log     *slog.Logger
 	Meta    *meta.Store
@@ -34,6 +37,13 @@ type Config struct {
 	Centre  *centre.Centre
 	// Activity returns a channel that is closed when the node has something to do.
 	Activity func() <-chan struct{}
+
+	Node    *cluster.Cluster
+	Members api.ClusterOperator
+	// ResetAdmin gives the first administrator a new password, and returns it. It returns "" if there is no such user.
+	ResetAdmin func(ctx context.Context, actor string) (string, error)
+	// IsSite reports whether this registry has credentials for a centre.
+	IsSite func() bool
 }
 
 // A Cluster is the part of cluster.Cluster that a [Rotator] needs.
@@ -76,6 +86,9 @@ var _ api.KeysOperator = (*Rotator)(nil)
 func New(cfg Config) *Rotator {
 	r := &Rotator{Config: cfg}
 	r.kinds = []kind{tokenKey{r}, centreKey{r}}
+	if cfg.Node != nil {
+		r.kinds = slices.Insert(r.kinds, 1, kind(caKey{r}))
+	}
 	return r
 }
 
@@ -93,17 +106,27 @@ func (r *Rotator) Keys(ctx context.Context) (all []api.Key, err error) {
 			all = append(all, key)
 		}
 	}
-	return all, nil
+	nodes, err := r.nodeRows(ctx)
+	return append(all, nodes...), err
 }
 
 // RotateKey implements [api.KeysOperator].
 func (r *Rotator) RotateKey(ctx context.Context, q api.KeyRotation, actor string) (done api.KeyRotated, err error) {
+	if err := q.Check(); err != nil {
+		return done, fmt.Errorf("%w: %w", api.ErrInvalid, err)
+	}
+	if err := r.Cluster.Confirm(ctx); err != nil {
+		return done, fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
+	}
+	if q.Compromised {
+		return r.lockOut(ctx, q, actor)
+	}
 	k, err := r.find(q.Key)
 	if err != nil {
 		return done, err
 	}
-	if err := r.Cluster.Confirm(ctx); err != nil {
-		return done, fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
+	if ca, is := k.(caKey); is {
+		k = confirmedCA{ca}
 	}
 	err = k.rotate(ctx, q, actor)
 	if errors.Is(err, meta.ErrConflict) {
@@ -134,7 +157,7 @@ func (r *Rotator) find(name string) (kind, error) {
 		}
 		names = append(names, k.name())
 	}
-	return nil, fmt.Errorf("%w: key %.50q: expected %s", api.ErrInvalid, name, strings.Join(names, " or "))
+	return nil, fmt.Errorf("%w: key %.50q: expected %s", api.ErrInvalid, name, strings.Join(names, ", "))
 }
 
 // await advances a rotation until it needs no further call, or for awaitMax. It returns the result of the last step.

@@ -53,7 +53,7 @@ func groups() []group {
 			"install", "kubernetes-install", "kubernetes-drains", "openshift", "migration", "openshift-migration",
 		}},
 		{"Configure", []string{"configuration", "certificates", "proxies", "machines"}},
-		{"Control access", []string{"access", "oidc", "ldap", "keys", "fips", "quotas", "signatures"}},
+		{"Control access", []string{"access", "oidc", "ldap", "keys", "compromise", "fips", "quotas", "signatures"}},
 		{"Manage content", []string{"images", "console", "webhooks", "files", "scans", "scans-coverage"}},
 		{"Store data", []string{"disk", "mounts", "object-storage", "backup", "kubernetes-backup"}},
 		{"Replicate", []string{"cluster", "caches", "sites", "rollouts", "bandwidth"}},

@@ -28,6 +28,7 @@ func steps() []step {
 		{"scans", "scans.md", scans, nil},
 		{"site", "sites.md", site, nil},
 		{"keys", "keys.md", keys, nil},
+		{"next CA", "certificates.md", nextCA, nil},
 		{"bundle", "air-gaps.md", bundle, nil},
 		{"audit log", "access.md", auditLog, prepareAuditLog},
 		{"scheduled backup", "backup.md", scheduledBackup, prepareBackups},

@@ -120,7 +120,8 @@ type Status struct {
 	// UnreachableLeader is the server ID of its leader, if it cannot connect to that node.
 	UnreachableLeader string `json:"unreachableLeader,omitempty"`
 
-	// Keys are the node keys in force on it, and OwnKey is its own public key. Older versions send neither.
+	// Keys are the node keys in force on it, if they are required. OwnKey is the fingerprint of its own key. Older
+	// versions send neither.
 	Keys   NodeKeys `json:"keys,omitzero"`
 	OwnKey string   `json:"ownKey,omitempty"`
 
