@@ -129,3 +129,13 @@ func TestAScanForAPackageNamesWhatItLeavesOut(t *testing.T) {
 		}
 	}
 }
+
+func TestASearchWithoutAMatchSaysWhatWasNotSearched(t *testing.T) {
+	for searched, want := range map[string]bool{api.SearchedPackage: true, api.SearchedID: false} {
+		var out strings.Builder
+		scanMatchRows(&out, understood(api.ScanQuery{Search: "Log4Shell"}, api.ScanReport{Searched: searched}), nil, false)
+		if strings.Contains(out.String(), "nicknames") != want {
+			t.Errorf("a search by %s: %s", searched, &out)
+		}
+	}
+}

@@ -67,6 +67,9 @@ func scanMatchRows(w io.Writer, q api.ScanQuery, all []*api.ScannedImage, wide b
 	defer cmdutil.Row(w)
 	if !anyMatch(all) {
 		cmdutil.Row(w, "No match for "+cmp.Or(q.ID, q.Package)+" in the packages that could be checked.")
+		if q.ID == "" && q.Search != "" {
+			cmdutil.Row(w, "Titles and nicknames are not searched. Use an ID, or the name of one package.")
+		}
 		return
 	}
 	write := func(image, pkg, version, fixedIn, use, path string) {

@@ -187,7 +187,8 @@ func (v *visit) serve() error {
 		return v.signInAt(server)
 	}
 	if _, rest, err := sectionOf(path + "/"); err == nil && rest == "" && path != "" { // the trailing slash is missing
-		http.Redirect(v.w, v.r, root+path+"/", http.StatusMovedPermanently)
+		to := url.URL{Path: root + path + "/", RawQuery: v.r.URL.RawQuery}
+		http.Redirect(v.w, v.r, to.String(), http.StatusMovedPermanently)
 		return nil
 	}
 	s, rest, err := v.section(path)

@@ -94,6 +94,12 @@ func TestTheSecurityPageAndTheMainSearch(t *testing.T) {
 	want(ann, "images/?q=CVE-1", "60 images have CVE-1.* 2 with unassessed items.* team/app9:1", "Nothing is called")
 	want(bob, "security/", "critical 0 0 0 0", "team/")
 	want(bob, "images/?q=CVE-1", "No match for CVE-1 in the packages that could be checked", "team/")
+	if _, _, header := ann.get("/console/security?q=CVE-1"); header.Get("Location") != "/console/security/?q=CVE-1" {
+		t.Errorf("an address without the slash leads to %q", header.Get("Location"))
+	}
+	scans.report.Searched = api.SearchedPackage
+	want(bob, "security/?q=Log4Shell", "No match for Log4Shell .* nicknames are not searched", "team/")
+	scans.report.Searched = api.SearchedID
 
 	scans.report.UnknownID = true
 	want(ann, "images/?q=CVE-2", "The database lacks CVE-2", "No match")

@@ -57,6 +57,9 @@ func (s *Service) Scan(ctx context.Context, v api.Viewer, query api.ScanQuery) (
 		return api.ScanReport{}, fmt.Errorf("%w: search for at least %d characters, without another ID or package",
 			api.ErrInvalid, api.ScanSearchMin)
 	}
+	if strings.Contains(q.Search, ",") { // no package would match the whole list
+		return api.ScanReport{}, fmt.Errorf("%w: search for one name at a time, without a comma", api.ErrInvalid)
+	}
 	spec, err := s.confirmedSpec(ctx)
 	if err != nil {
 		return api.ScanReport{}, err

@@ -146,7 +146,11 @@ func TestASearchFindsIDsAndPartsOfNames(t *testing.T) {
 		w.want(api.ScanQuery{Search: "alias-cve-1"}, pay)
 		w.want(api.ScanQuery{Search: "cve-404"}, "unknown ID")
 		w.want(api.ScanQuery{Search: "nothing"})
-		for _, q := range []api.ScanQuery{{Search: " "}, {Search: "zlib", ID: spring.ID}} {
+		w.want(api.ScanQuery{Search: "2021-44228"}, "unknown ID")
+		for text, want := range map[string]int{"log4j-core-2.14.1.jar": 1, "Apache Log4j2": 1, "apache log4j1": 0} {
+			w.equal(len(w.report(api.ScanQuery{Search: text}).Items), want)
+		}
+		for _, q := range []api.ScanQuery{{Search: " "}, {Search: "zlib,log4j"}, {Search: "zlib", ID: spring.ID}} {
 			_, err := w.service.Scan(w.Context(), admin, q)
 			w.equal(errors.Is(err, api.ErrInvalid), true)
 		}

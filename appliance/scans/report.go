@@ -98,9 +98,13 @@ func (r *report) interpretSearch() error {
 		return nil
 	}
 	ids, err := r.resolve(r.Search)
-	r.Searched = api.SearchedPackage
-	if len(ids) > 0 || scan.LooksLikeID(r.Search) {
+	switch cve := scan.CVEIn(r.Search); {
+	case len(ids) == 0 && cve != "":
+		r.Searched, r.ID = api.SearchedID, cve
+	case len(ids) > 0 || scan.LooksLikeID(r.Search):
 		r.Searched, r.ID = api.SearchedID, r.Search
+	default:
+		r.Searched = api.SearchedPackage
 	}
 	return err
 }

@@ -56,15 +56,16 @@ func (s *Segment) Packages(name string) *Search {
 	return q
 }
 
-// Containing is [Segment.Packages] with the packages whose names contain a text, in any spelling. It reads the names of
-// all packages.
+// Containing is [Segment.Packages] with the packages that match a [scan.Phrase]. It reads the names of all packages.
 func (s *Segment) Containing(text string) *Search {
 	q := s.Packages(text)
-	named, folded := q.wanted, scan.Fold(text)
-	contains := func(name string) bool { return strings.Contains(scan.Fold(name), folded) }
-	q.wanted = func(h *Hit) bool { return contains(h.Package) || contains(h.Source) || contains(h.Assumed) || named(h) }
+	named, phrase := q.wanted, scan.ParsePhrase(text)
+	q.wanted = func(h *Hit) bool {
+		matches := func(name string) bool { return phrase.Matches(name, h.Version) }
+		return matches(h.Package) || matches(h.Source) || matches(h.Assumed) || named(h)
+	}
 	err := s.eachName(func(p uint32, name string) {
-		if contains(name) {
+		if phrase.Matches(name, "") {
 			q.candidates.add(p)
 		}
 	})
