@@ -211,7 +211,6 @@ func killIn(p phase, before string, driver, victim *registry) (hit bool) {
 	})
 	if hit {
 		victim.Kill()
-		must(driver.t, victim.Launch())
 	}
 	driver.t.Cleanup(func() { <-ended })
 	return hit
@@ -257,11 +256,13 @@ func rotateWithKill(p phase, nodes []*registry, driver, victim int) (hit bool) {
 		third.Kill()
 		d.succeeds("cluster", "token", "create") // there is a leader
 	}
-	hit = killIn(p, before, d, nodes[victim])
+	if hit = killIn(p, before, d, nodes[victim]); hit {
+		must(d.t, nodes[victim].Launch())
+	}
 	if third != nil {
 		must(d.t, third.Launch())
 	}
-	if !hit && d.keyNow(p.key).Fingerprint == before && p.after == nil { // for example, an election has prevented it
+	if !hit && d.keyNow(p.key).Fingerprint == before { // for example, an election has prevented it
 		return false
 	}
 	if p.after != nil {
@@ -304,4 +305,26 @@ func TestANodeThatWasDownLearnsANewLeaderAndTheNewKeys(t *testing.T) {
 	})
 	must(t, down.Launch())
 	settle([]*registry{late, down}, "ca", before)
+}
+
+func TestALockoutThatLosesANodeAdmitsNoneAndCanBeRepeated(t *testing.T) {
+	t.Parallel()
+	c := start(t, skerry.Options{Args: []string{"--node", "one"}})
+	nodes := c.grow("two", "three")
+	before := c.keyNow("ca").Fingerprint
+	lockout := phase{key: "ca", name: "LockingOut", command: []string{"key", "rotate", "--compromised", "--yes"}}
+	if !killIn(lockout, before, c, nodes[2]) {
+		t.Fatal("the first phase was not seen")
+	}
+	c.awaitKey("ca", "LockingOut", "three")
+	c.says(1, "is not finished", "key", "rotate", "ca")
+	token := strings.TrimSpace(c.Must("cluster", "token", "create", "-q"))
+	joiner := stopped(t, filepath.Join(t.TempDir(), "d"), "--node", "new", "--join", c.URL, "--token", token)
+	joiner.refused("joins are paused")
+
+	c.says(0, "New password", "key", "rotate", "--compromised", "--yes", "--remove", "three")
+	settle(nodes[:2], "ca", before)
+	if out := c.Must("cluster", "token", "list"); strings.Contains(out, strings.Split(token, ".")[1]) {
+		t.Errorf("a join token from the time of the lockout remains:\n%s", out)
+	}
 }
