@@ -22,6 +22,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/console"
+	"skerry.dev/skerry/appliance/declare"
 	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/appliance/images/webhook"
 	"skerry.dev/skerry/appliance/keys"
@@ -88,6 +89,9 @@ type Appliance struct {
 	catalog    *catalog.Catalog
 	scans      *scans.Service
 	keys       *keys.Rotator
+	syncer     *declare.Syncer
+	directory  *declare.Directory
+	joinFile   *declare.JoinFile
 	jobs       *console.Jobs
 	reporter   *status.Reporter
 
@@ -310,6 +314,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 		Objects: a.objects, Cluster: a.cluster, Storage: a.storage, Meta: a.meta, Access: a.access,
 		Upstream: func(repo meta.RepoName) (string, bool) { return a.cache.UpstreamOf(repo) },
 	})
+	a.openDeclare()
 	a.jobs = console.NewJobs()
 	return nil
 }
@@ -320,7 +325,7 @@ func (a *Appliance) parts() *status.Parts {
 		Settings: &a.cfg, Started: a.started, Addr: a.addr, Dir: a.dir, Storage: a.storage, Cluster: a.cluster,
 		Meta: a.meta, Objects: a.objects, TLS: a.tls, Kubernetes: a.kubernetes, GC: a.gc, Backups: a.backups,
 		Access: a.access, Server: a.server, Members: a.members, Policy: a.policy, Cache: a.cache, Webhooks: a.webhooks,
-		Updates: a.updates, Deltas: a.sender, Sites: a.sites, Scans: a.scans,
+		Updates: a.updates, Deltas: a.sender, Sites: a.sites, Scans: a.scans, Declared: a.declareProblems,
 	}
 }
 
@@ -403,6 +408,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	serving, served := context.WithCancel(context.WithoutCancel(ctx))
 	g.Go(func() error {
 		defer served()
+		a.directory.AwaitStart(ctx)
 		return a.serve(ctx)
 	})
 	g.Go(func() error { return a.servePeers(serving) })
@@ -417,7 +423,9 @@ func (a *Appliance) Run(ctx context.Context) error {
 	g.Go(func() error { return a.access.Run(ctx) })
 	g.Go(func() error { return a.cluster.WhileLeading(ctx, a.keys.Lead) })
 	g.Go(func() error { return a.objects.Run(ctx) })
+	g.Go(func() error { return a.directory.Run(ctx) })
 	if !a.cfg.Isolated {
+		g.Go(func() error { return a.joinFile.Run(ctx) })
 		g.Go(func() error { return a.importer.Run(ctx) })
 		g.Go(func() error { return a.sites.Run(ctx) })
 		g.Go(func() error { return a.webhooks.Run(ctx) })

@@ -10,6 +10,7 @@
 //	server/      limits for requests and pushes, draining, probes
 //	diagnose/    archives about the state of all nodes
 //	keys/        replaces the keys of the registry
+//	declare/     sets up the registry from files
 //	scans/       vulnerabilities of images      results · scan · worker · inventory · rpm · match · scantest
 //	sites/       a centre and its sites         centre · agent · node · carrier · sitestest
 //	files/       files between a directory and a tag

@@ -31,6 +31,7 @@ type operator struct {
 	api.SitesOperator
 	api.ReadyOperator
 	api.StreamsOperator
+	api.SyncOperator
 	api.UpstreamOperator
 }
 
@@ -50,11 +51,12 @@ func (a *Appliance) operator() operator {
 		ImportOperator:   a.importer,
 		KeysOperator:     a.keys,
 		MirrorOperator:   a.importer,
-		ObjectOperator:   a.objects.Operator(),
+		ObjectOperator:   a.syncer.Operator(),
 		ScansOperator:    a.scans,
 		SitesOperator:    a.sites,
 		ReadyOperator:    a.checker(),
 		StreamsOperator:  inCluster,
+		SyncOperator:     a.syncer,
 		UpstreamOperator: setup.Setup{Objects: a.objects, Ping: a.cache.Ping, Editing: &a.editingUpstreams},
 	}
 	o.DiagnoseOperator = a.collector(o)

@@ -11,8 +11,8 @@ import (
 )
 
 // Reload applies the settings that can change at run time: ReadOnly, Rates, Grace, CollectEvery, ScrubPeriod,
-// MaintenanceWindows, UploadTTL, DrainTimeout, MinPasswordLength and Storage.DisableRedirect. All other fields must
-// stay the same.
+// MaintenanceWindows, UploadTTL, DrainTimeout, MinPasswordLength, Storage.DisableRedirect, and those for
+// [Appliance.ReloadObjects]. All other fields must stay the same.
 //
 // Reload also calls [Appliance.ReopenFiles]. If it returns an error, no setting has changed. Requests go on meanwhile.
 // Only one call may run at a time.

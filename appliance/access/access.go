@@ -39,6 +39,8 @@ type Config struct {
 	// These parts are opened later. They have credentials that a user can create.
 	JoinTokens func() JoinTokens
 	SiteTokens func() ([]api.UnusedSiteToken, error)
+	// Deleting is called before a command deletes a user or a token. It may be nil.
+	Deleting func(context.Context, meta.Grantee)
 }
 
 // A Control decides who may use the registry, and records what they do. [Control.Open] must be called before anything

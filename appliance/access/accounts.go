@@ -56,13 +56,8 @@ func (o accounts) Users(context.Context) ([]api.User, error) {
 
 // AddUser implements api.AccessOperator.
 func (o accounts) AddUser(ctx context.Context, name string, q api.UserRequest, actor string) (string, error) {
-	if err := auth.CheckName(name); err != nil {
-		return "", invalid(err)
-	}
-	for _, g := range q.Groups {
-		if err := auth.CheckGroup(g); err != nil {
-			return "", invalid(err)
-		}
+	if err := checkNames(name, q.Groups); err != nil {
+		return "", err
 	}
 	made, hash, err := o.firstSecret(ctx, q)
 	if err != nil {
@@ -74,6 +69,19 @@ func (o accounts) AddUser(ctx context.Context, name string, q api.UserRequest, a
 	}
 	o.noteAuthor(ctx, name, actor)
 	return made, nil
+}
+
+// checkNames returns an error if a new account must not have this name, or these groups.
+func checkNames(name string, groups []string) error {
+	if err := auth.CheckName(name); err != nil {
+		return invalid(err)
+	}
+	for _, g := range groups {
+		if err := auth.CheckGroup(g); err != nil {
+			return invalid(err)
+		}
+	}
+	return nil
 }
 
 // SetPassword implements api.AccessOperator.
@@ -162,10 +170,7 @@ func (o accounts) AddToken(ctx context.Context, name string, q api.TokenRequest,
 
 // addToken creates a token that belongs to the account owner, or a robot if owner is empty.
 func (o accounts) addToken(ctx context.Context, name string, q api.TokenRequest, actor, owner string) (string, error) {
-	if err := auth.CheckName(name); err != nil {
-		return "", invalid(err)
-	}
-	if err := o.access.Directories.CheckPresent(actor); err != nil {
+	if err := o.checkNewToken(name, actor); err != nil {
 		return "", err
 	}
 	q.Expires = o.access.Cluster.Clock.Ends(q.Expires, actor)
@@ -197,8 +202,17 @@ func (o accounts) addToken(ctx context.Context, name string, q api.TokenRequest,
 	return secret, err
 }
 
+// checkNewToken returns an error if actor must not create a token with this name.
+func (o accounts) checkNewToken(name, actor string) error {
+	if err := auth.CheckName(name); err != nil {
+		return invalid(err)
+	}
+	return o.access.Directories.CheckPresent(actor)
+}
+
 // DeleteToken implements api.AccessOperator.
 func (o accounts) DeleteToken(ctx context.Context, name, actor string) error {
+	o.access.deleting(ctx, meta.SubjectToken, name)
 	if err := o.access.Meta.DeleteToken(ctx, name, actor); err != nil {
 		return err
 	}

@@ -164,6 +164,9 @@ func (a *auditLog) loginFailed(ctx context.Context, f auth.Failure) {
 // fromSocket stands for the address of a client in records of requests through the socket in the data directory.
 const fromSocket = "socket"
 
+// howOwner is the login method of the owner of the data directory.
+const howOwner = "owner"
+
 // RecordRegistry records a push or a delete. It ignores requests that were not authenticated, because loginFailed
 // records those. The caller comes from the start of the request, because a token may expire while a large blob is sent.
 func (a *Control) RecordRegistry(r *http.Request, e registry.Event) {
@@ -246,11 +249,17 @@ func resultOf(status int) string {
 
 // RecordControl records what was asked of the control API over the network.
 func (a *Control) RecordControl(r *http.Request, actor string, err error) {
-	how := auth.MethodNone
+	who, from, how := a.callerOf(r, actor)
+	a.Audit.admin(r, who, from, how, err)
+}
+
+// callerOf describes the sender of a request over the network.
+func (a *Control) callerOf(r *http.Request, actor string) (who, from, how string) {
+	method := auth.MethodNone
 	if p, err := a.Authority.Authenticate(r); err == nil {
-		actor, how = p.String(), p.Method
+		actor, method = p.String(), p.Method
 	}
-	a.Audit.admin(r, actor, a.Settings.Front().Original(r).RemoteAddr, howOf(r, string(how)), err)
+	return actor, a.Settings.Front().Original(r).RemoteAddr, howOf(r, string(method))
 }
 
 // howOf returns how the sender of a request has logged in, or that the request came from the web console.
@@ -263,15 +272,21 @@ func howOf(r *http.Request, method string) string {
 
 // RecordLocal records a request to the control API that came through the socket.
 func (a *Control) RecordLocal(r *http.Request, actor string, err error) {
-	a.Audit.admin(r, actor, fromSocket, "owner", err)
+	a.Audit.admin(r, actor, fromSocket, howOwner, err)
 }
 
-// admin records a request to the control API. A dry run is no activity, because pages make one to show a preview.
+// admin records a request to the control API.
 func (a *auditLog) admin(r *http.Request, who, from, how string, err error) {
-	ended := outcome.Of(r.Context())
-	err = cmp.Or(err, ended.Err)
-	log := a.log.With("act", "admin", "who", who, "from", from, "how", how, "what", r.Method+" "+r.URL.RequestURI())
-	did := api.Activity{Who: who, From: from, Act: r.Method + " " + r.URL.RequestURI(), Result: "done"}
+	ended := *outcome.Of(r.Context())
+	ended.Err = cmp.Or(err, ended.Err)
+	a.record(r.Context(), api.Activity{Who: who, From: from, Act: r.Method + " " + r.URL.RequestURI()}, how, ended)
+}
+
+// record records an administrative action. A dry run is no activity, because pages make one to show a preview.
+func (a *auditLog) record(ctx context.Context, did api.Activity, how string, ended outcome.Outcome) {
+	err := ended.Err
+	did.Result = "done"
+	log := a.log.With("act", "admin", "who", did.Who, "from", did.From, "how", how, "what", did.Act)
 	if ended.Object != "" {
 		did.Object = ended.Object[:min(len(ended.Object), auditObjectMax)]
 		log = log.With("target", did.Object)
@@ -283,15 +298,15 @@ func (a *auditLog) admin(r *http.Request, who, from, how string, err error) {
 	switch {
 	case errors.Is(err, api.ErrForbidden):
 		did.Result = "denied"
-		log.InfoContext(r.Context(), auditMessage, "result", did.Result)
+		log.InfoContext(ctx, auditMessage, "result", did.Result)
 	case err != nil:
 		did.Result, did.Why = "failed", err.Error()
-		log.InfoContext(r.Context(), auditMessage, "result", did.Result, "err", err)
+		log.InfoContext(ctx, auditMessage, "result", did.Result, "err", err)
 	case ended.DryRun:
-		log.InfoContext(r.Context(), auditMessage, "result", "dry-run")
+		log.InfoContext(ctx, auditMessage, "result", "dry-run")
 		return
 	default:
-		log.InfoContext(r.Context(), auditMessage, "result", did.Result)
+		log.InfoContext(ctx, auditMessage, "result", did.Result)
 	}
 	a.recent.add(did)
 }

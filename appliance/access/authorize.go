@@ -73,7 +73,7 @@ func (a registryAuth) Authorize(_ http.ResponseWriter, r *http.Request, access .
 	registry.Caller, error,
 ) {
 	if auth.IsLocal(r) {
-		caller := registry.Caller{Name: auth.ActorLocal, How: "owner"}
+		caller := registry.Caller{Name: auth.ActorLocal, How: howOwner}
 		return withReason(caller, r), nil
 	}
 	p, err := a.authority.Authenticate(r)

@@ -104,6 +104,7 @@ func (o accounts) deleteAccount(ctx context.Context, name, actor string) error {
 	if err := o.checkOtherAdmin(name); err != nil {
 		return err
 	}
+	o.access.deleting(ctx, meta.SubjectUser, name)
 	err := o.access.Meta.DeleteAccount(ctx, name, actor)
 	if errors.Is(err, meta.ErrConflict) {
 		return lastAdmin(name)

@@ -92,12 +92,11 @@ func (o accounts) checkLocalGroups(groups []string) error {
 	return nil
 }
 
-// createAccount stores a local account. It returns [api.ErrConflict] if the name is taken in any letter case.
-func (o accounts) createAccount(ctx context.Context, a meta.Account, actor string) error {
+// checkNewAccount returns an error if the present accounts and directories do not allow a new local account.
+func (o accounts) checkNewAccount(a meta.Account) error {
 	if err := o.checkLocalGroups(a.Groups); err != nil {
 		return err
 	}
-	directories := o.access.Directories.Names()
 	other, err := o.access.Authority.OtherSpelling(a.Name)
 	if err != nil {
 		return err
@@ -111,6 +110,15 @@ func (o accounts) createAccount(ctx context.Context, a meta.Account, actor strin
 	} else if marked {
 		return invalid(fmt.Errorf("the name %s is disabled; run skerry user edit %[1]s --enable first", a.Name))
 	}
+	return nil
+}
+
+// createAccount stores a local account. It returns [api.ErrConflict] if the name is taken in any letter case.
+func (o accounts) createAccount(ctx context.Context, a meta.Account, actor string) (err error) {
+	if err := o.checkNewAccount(a); err != nil {
+		return err
+	}
+	directories := o.access.Directories.Names()
 	// A first login can take the name at any time. Without one, the older command keeps the way back to an older version.
 	if len(directories) > 0 {
 		err = o.access.Meta.ReplaceAccount(ctx, a, "", actor)

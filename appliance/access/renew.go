@@ -18,6 +18,8 @@ const (
 	renewMax = time.Minute
 	// renewAgain is the pause after a failed attempt.
 	renewAgain = 100 * time.Millisecond
+	// rolesAtOnce is the number of roles that the command to create a token can have.
+	rolesAtOnce = 100
 )
 
 // RenewToken implements api.DelegateOperator. It deletes the token and creates it again with its roles. If the node
@@ -50,27 +52,46 @@ func (o accounts) RenewToken(ctx context.Context, name, actor string) (secret st
 	roles := slices.DeleteFunc(all.Bindings, func(b meta.Binding) bool {
 		return b.Kind != meta.SubjectToken || b.Subject != name
 	})
+	if err := o.replaceToken(ctx, renewed, roles); err != nil {
+		return "", err
+	}
+	return secret, nil
+}
+
+// replaceToken deletes a token, and creates t with its name.
+func (o accounts) replaceToken(ctx context.Context, t meta.Token, roles []meta.Binding) error {
 	// From here on, the token must not get lost because the client goes away, or because another node becomes the leader.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewMax)
 	defer cancel()
-	if err := o.access.Meta.DeleteToken(ctx, name, actor); err != nil {
-		return "", err
+	if err := o.access.Meta.DeleteToken(ctx, t.Name, t.Actor); err != nil {
+		return err
 	}
-	for again := true; again; {
-		err = o.access.Meta.CreateToken(ctx, renewed, roles)
-		again = err != nil && !errors.Is(err, meta.ErrConflict) && wait.For(ctx, renewAgain)
+	err := o.createToken(ctx, t, roles)
+	for err != nil && !errors.Is(err, meta.ErrConflict) && wait.For(ctx, renewAgain) {
+		err = o.createToken(ctx, t, roles)
 	}
-	if errors.Is(err, meta.ErrConflict) { // an earlier attempt may have created it, although it returned an error
-		if all, err = o.access.Meta.Access(); err == nil && !slices.ContainsFunc(all.Tokens, func(t meta.Token) bool {
-			return t.Secret == hash
-		}) {
+	if err != nil {
+		return fmt.Errorf("the old secret was revoked, but there is no new one; create the token %s again: %w", t.Name, err)
+	}
+	return nil
+}
+
+// createToken creates a token with any number of roles. It can be repeated, because an attempt may have created the
+// token although it returned an error.
+func (o accounts) createToken(ctx context.Context, t meta.Token, roles []meta.Binding) error {
+	first := min(len(roles), rolesAtOnce)
+	err := o.access.Meta.CreateToken(ctx, t, roles[:first])
+	if errors.Is(err, meta.ErrConflict) {
+		var stored meta.Access
+		stored, err = o.access.Meta.AccessOf([]meta.Grantee{{Kind: meta.SubjectToken, Name: t.Name}})
+		if err == nil && (len(stored.Tokens) == 0 || stored.Tokens[0].Secret != t.Secret) {
 			err = meta.ErrConflict
 		}
 	}
-	if err != nil {
-		return "", fmt.Errorf("the old secret was revoked, but there is no new one; create the token %s again: %w", name, err)
+	for i := first; i < len(roles) && err == nil; i++ {
+		err = o.access.Meta.Grant(ctx, roles[i], t.Actor)
 	}
-	return secret, nil
+	return err
 }
 
 // RenewToken implements api.DelegateOperator. The new secret gives the user all roles of the token. So the user must

@@ -20,7 +20,9 @@ const (
 )
 
 // Teams implements api.DelegateOperator.
-func (o accounts) Teams(context.Context) ([]api.Team, error) {
+func (o accounts) Teams(context.Context) ([]api.Team, error) { return o.teams() }
+
+func (o accounts) teams() ([]api.Team, error) {
 	stored, err := teamKind.List(o.access.Meta.DB)
 	if err != nil {
 		return nil, err
@@ -36,18 +38,27 @@ func (o accounts) Teams(context.Context) ([]api.Team, error) {
 
 // SetTeam implements api.DelegateOperator.
 func (o accounts) SetTeam(ctx context.Context, t api.Team, _ string) error {
-	if repo, err := meta.ParseRepoName(t.Name); err != nil || repo.Namespace() != t.Name {
-		return fmt.Errorf("%w: %.255q is not the name of a namespace", api.ErrInvalid, t.Name)
-	}
-	t.Title, t.Description = plain.Line(t.Title), plain.Line(t.Description)
-	if len(t.Title) > teamTitleMax || len(t.Description) > teamDescriptionMax {
-		return fmt.Errorf("%w: a title has at most %d bytes, and a description %d", api.ErrInvalid,
-			teamTitleMax, teamDescriptionMax)
+	t, err := checkTeam(t)
+	if err != nil {
+		return err
 	}
 	if t.Title == "" && t.Description == "" {
 		return teamKind.Delete(ctx, o.access.Meta, "", t.Name)
 	}
 	return teamKind.Put(ctx, o.access.Meta, "", t.Name, t)
+}
+
+// checkTeam returns the text of a team as it is stored.
+func checkTeam(t api.Team) (api.Team, error) {
+	if repo, err := meta.ParseRepoName(t.Name); err != nil || repo.Namespace() != t.Name {
+		return t, fmt.Errorf("%w: %.255q is not the name of a namespace", api.ErrInvalid, t.Name)
+	}
+	t.Title, t.Description = plain.Line(t.Title), plain.Line(t.Description)
+	if len(t.Title) > teamTitleMax || len(t.Description) > teamDescriptionMax {
+		return t, fmt.Errorf("%w: a title has at most %d bytes, and a description %d", api.ErrInvalid,
+			teamTitleMax, teamDescriptionMax)
+	}
+	return t, nil
 }
 
 // Teams implements api.DelegateOperator. It returns the teams from which the user may pull everything.

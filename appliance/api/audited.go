@@ -17,8 +17,7 @@ import (
 // objectInURL returns the object that the path or the query of a request names, for the audit log. It may be "".
 func objectInURL(r *http.Request) string {
 	if r.URL.Path == grantsPath && r.Method != http.MethodGet {
-		g := grantIn(r)
-		return fmt.Sprintf("%s/%s: %s on %s", strings.ToLower(string(g.Kind)), g.Subject, g.Role, g.On)
+		return grantIn(r).Target()
 	}
 	for path, kind := range map[string]string{
 		usersPath: "user", tokensPath: "token", teamsPath: "namespace", membersPath: "node", ldapPath: "ldap",
@@ -28,6 +27,11 @@ func objectInURL(r *http.Request) string {
 		}
 	}
 	return ""
+}
+
+// Target returns the name of a role binding in the audit log.
+func (g Grant) Target() string {
+	return fmt.Sprintf("%s/%s: %s on %s", strings.ToLower(string(g.Kind)), g.Subject, g.Role, g.On)
 }
 
 // nameObject gives the audit log the object that a request or a response names in its body, to which message points.
@@ -118,8 +122,8 @@ func (q UserEdit) summary() string {
 	return cmp.Or(strings.Join(all, ", "), "no change")
 }
 
-// changedRules names the rules for immutable tags that only one of the lists has.
-func changedRules(before, after []meta.TagRule) string {
+// ChangedRules names the rules for immutable tags that only one of the lists has.
+func ChangedRules(before, after []meta.TagRule) string {
 	var all []string
 	add := func(verb string, rules, others []meta.TagRule) {
 		for _, r := range rules {

@@ -84,6 +84,7 @@ func (h *handler) routes() []route {
 		h.siteDiskRoutes(),
 		h.identityRoutes(),
 		h.keyRoutes(),
+		h.syncRoutes(),
 		[]route{
 			h.importRoute(), h.mirrorPlanRoute(), h.admitRoute(), h.retentionRoute(), h.catalogsRoute(),
 			h.catalogSetupRoute(),

@@ -31,7 +31,7 @@ func (h *handler) objectRoutes() []route {
 				return h.Operator.Reveal(r.Context(), q, actor)
 			})),
 	}
-	for _, k := range resource.Kinds() {
+	for _, k := range append(resource.Kinds(), resource.Views()...) {
 		all = append(all,
 			h.forAdmins("GET "+k.Path(), "List the objects of the kind "+k.Name,
 				answer(func(r *http.Request, _ string, _ none) (objectList, error) {

@@ -32,7 +32,7 @@ func (h *handler) tagRuleRoutes() []route {
 				if err != nil {
 					return none{}, err
 				}
-				outcome.Of(r.Context()).Object = changedRules(before, q)
+				outcome.Of(r.Context()).Object = ChangedRules(before, q)
 				return none{}, h.Operator.SetTagRules(r.Context(), r.URL.Query().Get("was"), q, actor)
 			})),
 	}

@@ -31,6 +31,7 @@ type Operator interface {
 	ReadyOperator
 	ScansOperator
 	SitesOperator
+	SyncOperator
 	UpstreamOperator
 
 	// Status returns the state of the registry.
@@ -370,7 +371,7 @@ type ApplyRequest struct {
 // Applied is the result of an [ApplyRequest].
 type Applied struct {
 	Object   string            `json:"object"` // as in config.imageregistry/cluster
-	Result   string            `json:"result"` // created, configured or unchanged
+	Result   string            `json:"result"` // such as [ResultCreated]
 	DryRun   bool              `json:"dryRun,omitempty"`
 	Changes  []resource.Change `json:"changes,omitempty"`
 	Warnings []string          `json:"warnings,omitempty"` // about degraded conditions, and fields without an effect
@@ -379,6 +380,8 @@ type Applied struct {
 	// Namesake is an object of the Kubernetes cluster, as NAMESPACE/NAME. It replaces this Secret or ConfigMap as soon as
 	// another object names it.
 	Namesake string `json:"namesake,omitempty"`
+	// Overrides describe the changes by commands that a sync has left in force, although the document differs.
+	Overrides []string `json:"overrides,omitempty"`
 }
 
 // CheckNamesakes returns [ErrConflict] if one of the objects would be replaced by its namesake. It is for the dry run
@@ -413,6 +416,7 @@ type event struct {
 	Images  *ImagesReport `json:"images,omitempty"`
 	Plan    *MirrorPlan   `json:"plan,omitempty"`
 	Problem *meta.Problem `json:"problem,omitempty"`
+	Applied *Applied      `json:"applied,omitempty"`
 	Failure *Failure      `json:"failure,omitempty"`
 	Done    bool          `json:"done,omitempty"`
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -26,38 +26,28 @@ func applyCommand() *cli.Command {
 		Description: "Reads configuration objects in YAML or JSON, with the fields that OpenShift uses. A file may\n" +
 			"have several objects. If one object has an error, nothing is changed. A field that is left\n" +
 			"out gets its default value. FILE - means standard input. To change an object:\n" +
-			"   skerry get config.imageregistry -o yaml > config.yaml; edit config.yaml; skerry apply -f config.yaml",
-		Flags: cmdutil.ConnectFlags(
-			&cli.StringSliceFlag{
-				Name: "filename", Aliases: []string{"f"},
-				Usage: "read objects from `FILE`, or from a directory of .yaml, .yml and .json files (repeatable)",
-			},
+			"   skerry get config.imageregistry -o yaml > config.yaml; edit config.yaml; skerry apply -f config.yaml\n" +
+			"To sync a directory from git, with users, tokens and roles (see skerry manual gitops):\n" +
+			"   skerry apply --set main --prune -R -f registry/",
+		Flags: cmdutil.ConnectFlags(append(setFlags(),
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what would change, but change nothing"},
 			cmdutil.OutputFlag(),
-		),
+		)...),
 		Action: apply,
 	}
 }
 
 func apply(c *cli.Context) error {
-	files := objectFiles(c)
-	if len(files) == 0 {
-		return cmdutil.Usagef("specify the file with the objects, for example skerry apply -f config.yaml")
+	q, err := syncRequest(c)
+	if err != nil {
+		return err
 	}
-	var docs []resource.Part
-	for _, name := range files {
-		more, err := readObjects(c, name)
-		if err != nil {
-			return err
-		}
-		docs = append(docs, more...)
+	docs, skipped, err := readFiles(c)
+	if err != nil {
+		return err
 	}
-	docs, skipped := withoutOtherLogins(c, docs)
-	if len(docs) == 0 && skipped != nil {
-		return skipped
-	}
-	if docs = ownObjects(c, docs, files); len(docs) == 0 {
-		return errors.New("nothing was applied: no object is for the registry")
+	if q.Set != "" || slices.ContainsFunc(docs, isView) {
+		return cmp.Or(syncAndShow(c, q, docs), skipped)
 	}
 	client, err := cmdutil.Connect(c)
 	if err != nil {
@@ -69,6 +59,13 @@ func apply(c *cli.Context) error {
 	}
 	did, err := applyAll(c, client, referredFirst(docs, would), false)
 	return cmp.Or(errors.Join(showApplied(c, did), err), skipped)
+}
+
+// isView reports whether an object is a view. These depend on each other, so they need one request for all objects.
+func isView(doc resource.Part) bool {
+	about, _ := resource.Identify(doc.Text) // the registry reports an error
+	k, _ := resource.KindOf(about.Kind)
+	return k.IsView()
 }
 
 // ownObjects returns the objects for the registry. It names the objects for an OpenShift cluster on standard error.
@@ -157,60 +154,30 @@ func objectFiles(c *cli.Context) []string {
 	return append(names, c.Args().Slice()...)
 }
 
-// readObjects reads the objects in a file, or in the files of a directory.
-func readObjects(c *cli.Context, name string) (docs []resource.Part, err error) {
-	if entries, err := os.ReadDir(name); err == nil { // name is a directory
-		for _, e := range entries {
-			if e.IsDir() || !hasObjects(e.Name()) {
-				continue
-			}
-			more, err := readObjects(c, filepath.Join(name, e.Name()))
-			if err != nil {
-				return nil, err
-			}
-			docs = append(docs, more...)
-		}
-		if len(docs) == 0 {
-			err = fmt.Errorf("%s: the directory has no .yaml, .yml or .json file", name)
-		}
-		return docs, err
-	}
-	file, err := cmdutil.ReadFile(c, name)
-	if err != nil {
-		return nil, err
-	}
-	docs, err = resource.ObjectsToApply(file)
-	if err == nil && len(docs) == 0 {
-		err = errors.New("no objects found")
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	for i := range docs {
-		docs[i].Place = name + ", " + docs[i].Place
-	}
-	return docs, nil
-}
-
 func showApplied(c *cli.Context, all []api.Applied) error {
 	if len(all) == 0 {
 		return nil
 	}
-	return cmdutil.Show(c, all, func(w io.Writer) {
-		for _, a := range all {
-			text := a.Object + " " + a.Result
-			if a.DryRun {
-				text += " (dry run)"
-			}
-			cmdutil.Row(w, text)
-			for _, change := range a.Changes {
-				if a.DryRun || a.Result == "configured" {
-					cmdutil.Row(w, "  "+change.Path+": "+cmp.Or(change.From, "-")+" → "+cmp.Or(change.To, "-"))
-				}
-			}
-			for _, warning := range a.Warnings {
-				cmdutil.Row(w, "  note: "+warning)
+	return cmdutil.Show(c, all, func(w io.Writer) { appliedRows(w, all) })
+}
+
+func appliedRows(w io.Writer, all []api.Applied) {
+	for _, a := range all {
+		text := a.Object + " " + a.Result
+		if a.DryRun {
+			text += " (dry run)"
+		}
+		cmdutil.Row(w, text)
+		for _, change := range a.Changes {
+			if a.DryRun || a.Result == api.ResultConfigured {
+				cmdutil.Row(w, "  "+change.Path+": "+cmp.Or(change.From, "-")+" → "+cmp.Or(change.To, "-"))
 			}
 		}
-	})
+		for _, override := range a.Overrides {
+			cmdutil.Row(w, "  override: "+override)
+		}
+		for _, warning := range a.Warnings {
+			cmdutil.Row(w, "  note: "+warning)
+		}
+	}
 }

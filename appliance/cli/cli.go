@@ -45,6 +45,10 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		stderr = screen.New(daemon.Queued(queue.NewLane(), screen.Raw(stderr)))
 	}
 	stderr = daemon.ErrorOutput(stderr)
+	failed := exitFail
+	if commandOf(app.Commands, args) == "skerry diff" { // as for diff(1), 1 means a difference
+		failed = exitFound
+	}
 	var usage cmdutil.UsageError
 	var mistakes setting.Mistakes
 	var invalid settings.InvalidError
@@ -53,24 +57,26 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return exitOK
 	case errors.Is(err, cmdutil.ErrFound):
 		return exitFound
+	case errors.Is(err, errDrift):
+		return exitFail
 	case errors.As(err, &invalid):
 		_, _ = fmt.Fprintln(stderr, err)
-		return exitFail
+		return failed
 	case errors.As(err, &mistakes):
 		_, _ = fmt.Fprintln(stderr, err)
 		if mistakes.All(setting.Flag) {
 			return exitUsage
 		}
-		return exitFail
+		return failed
 	case errors.As(err, &usage):
 		_, _ = fmt.Fprintf(stderr, "skerry: %v\nSee %s --help.\n", err, commandOf(app.Commands, args))
 		return exitUsage
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
 		_, _ = fmt.Fprintln(stderr, "skerry: interrupted")
-		return exitFail
+		return failed
 	}
 	_, _ = fmt.Fprintf(stderr, "skerry: %v\n", err)
-	return exitFail
+	return failed
 }
 
 // metaQueue is the key of the *stall.Queue in front of the standard error, if the command uses one.

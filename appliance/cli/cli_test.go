@@ -36,6 +36,7 @@ func TestScripts(t *testing.T) {
 			"paste":     paste,
 			"uncomment": uncomment,
 			"wide":      wide,
+			"guide":     guide,
 
 			"fingerprint": fingerprint,
 			"gone":        gone,

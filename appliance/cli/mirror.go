@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/declare"
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
@@ -127,7 +127,7 @@ func mirrorPlan(c *cli.Context) error {
 			q.Images = append(q.Images, arg)
 			continue
 		}
-		docs, err := readObjects(c, arg)
+		docs, err := objectReader(c).Read(arg)
 		if err != nil {
 			return err
 		}
@@ -164,16 +164,11 @@ func mirrorPlan(c *cli.Context) error {
 
 // isObjectFile reports whether an argument names a file with objects, and not an image.
 func isObjectFile(arg string) bool {
-	if arg == "-" || hasObjects(arg) {
+	if arg == "-" || declare.HasObjects(arg) {
 		return true
 	}
 	info, err := os.Stat(arg)
 	return err == nil && info.Mode().IsRegular()
-}
-
-// hasObjects reports whether name has the extension of a file with objects.
-func hasObjects(name string) bool {
-	return slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(name)))
 }
 
 func tooSmall(p api.MirrorPlan) bool { return p.Disk != nil && *p.Disk > *p.DiskFree }

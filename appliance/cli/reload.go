@@ -25,7 +25,8 @@ func reloadCommand() *cli.Command {
 		Description: "Lists the changed settings: some take effect immediately, others need a restart. If the file has an\n" +
 			"error, no setting changes and the exit code is 1. In any case, the registry reopens the audit\n" +
 			"log and reads the certificate files again. If it cannot use them, it keeps the old ones, and the\n" +
-			"exit code is 3. SIGHUP does the same without a report.",
+			"exit code is 3. It also syncs objects-dir; if that fails, the exit code is 1. SIGHUP does the same\n" +
+			"without a report.",
 		Flags:  cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		Action: reload,
 	}

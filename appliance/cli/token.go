@@ -1,15 +1,18 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config/setting"
 	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/kube/resource"
 )
 
 func tokenCommand() *cli.Command {
@@ -32,6 +35,17 @@ func tokenCommand() *cli.Command {
 					&cli.StringFlag{Name: "role", Usage: "grant `ROLE` to the token; skerry role names lists the roles"},
 					&cli.StringSliceFlag{Name: "on", Usage: "grant the role for repositories that match `PATTERN` (repeatable)"},
 				), Action: tokenCreate,
+			},
+			{
+				Name: "generate", Usage: "print a new secret and its Token object, without a registry", ArgsUsage: "NAME",
+				Description: "The object goes to standard output, and has only the hash of the secret. The secret goes to\n" +
+					"standard error. It works at each registry that applies the object.\n" +
+					"   skerry token generate ci --expires 2030-01-31 > registry/token-ci.yaml",
+				Flags: []cli.Flag{
+					&cli.StringFlag{
+						Name: "expires", Value: "90d", Usage: "let the token expire at this `TIME`: for example 2030-01-31, 90d or never",
+					},
+				}, Action: tokenGenerate,
 			},
 			{
 				Name: "list", Usage: "list tokens", ArgsUsage: " ",
@@ -66,6 +80,37 @@ func tokenCreate(c *cli.Context) error {
 		return err
 	}
 	return tellSecret(c, secret, "Secret for "+args[0])
+}
+
+func tokenGenerate(c *cli.Context) error {
+	args, err := cmdutil.WantArgs(c, "NAME")
+	if err != nil {
+		return err
+	}
+	if err := auth.CheckName(args[0]); err != nil {
+		return cmdutil.Usage(err)
+	}
+	spec := resource.TokenSpec{Expires: c.String("expires")}
+	if _, err := spec.Expiry(); err != nil {
+		end, err := parseExpires(spec.Expires, time.Now().Truncate(time.Second))
+		if err != nil {
+			return cmdutil.Usagef("--expires %q: expected a date such as 2030-01-31, a duration such as 90d, or never",
+				spec.Expires)
+		}
+		spec.Expires = resource.ExpiryText(end)
+	}
+	var secret string
+	secret, spec.SecretHash = auth.NewToken()
+	kind, _ := resource.KindOf(resource.TokenKind) // this kind always exists
+	doc, err := kind.ViewDocument(args[0], spec)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(c.App.ErrWriter, "Secret for %s (it will not be shown again):\n%s\n", args[0], secret)
+	if err != nil {
+		return err
+	}
+	return printDocuments(c.App.Writer, doc)
 }
 
 // parseExpires parses a period such as 90d, and returns the time at which it ends. It returns the zero time for

@@ -97,6 +97,13 @@ type Config struct {
 	// this process is a pod, if there is one.
 	Kubeconfig string
 
+	// ObjectsDir is a directory with objects, which the node syncs at its start and at each reload. Default none.
+	ObjectsDir string
+	// ObjectsPruneKinds are the kinds that this sync may delete in addition to the default ones.
+	ObjectsPruneKinds []string
+	// SiteJoinFile has the URL of a centre and a token, with which the registry joins once. Default none.
+	SiteJoinFile string
+
 	// ConsoleOff turns off the web console.
 	ConsoleOff bool
 

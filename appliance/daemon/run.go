@@ -209,8 +209,8 @@ func (p *process) sendKeepAlive(ctx context.Context) {
 	p.supervisor.notify("WATCHDOG=1")
 }
 
-// reload reads the configuration again, and applies the settings that need no restart. If it returns an error, no
-// setting has changed. It logs the result in both cases.
+// reload reads the configuration again, and applies the settings that need no restart. Then it syncs objects-dir.
+// After any other error, no setting has changed. It logs the result in all cases.
 func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -249,6 +249,9 @@ func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	}
 	p.pending.set(problem.RestartNeeded.If(strings.Join(waiting, ", ")))
 	p.log.InfoContext(ctx, "reloaded", "file", next.File, "changes", len(changes))
+	if err := p.appliance.ReloadObjects(ctx); err != nil {
+		return report, fmt.Errorf("%w: the settings are reloaded, but objects-dir is not synced: %w", api.ErrInvalid, err)
+	}
 	return report, nil
 }
 

@@ -52,7 +52,7 @@ func groups() []group {
 		{"Install", []string{
 			"install", "kubernetes-install", "kubernetes-drains", "openshift", "migration", "openshift-migration",
 		}},
-		{"Configure", []string{"configuration", "certificates", "proxies", "machines"}},
+		{"Configure", []string{"configuration", "gitops", "certificates", "proxies", "machines"}},
 		{"Control access", []string{"access", "oidc", "ldap", "keys", "compromise", "fips", "quotas", "signatures"}},
 		{"Manage content", []string{"images", "console", "webhooks", "files", "scans", "scans-coverage"}},
 		{"Store data", []string{"disk", "mounts", "object-storage", "backup", "kubernetes-backup"}},

@@ -142,6 +142,9 @@ func (o *Objects) applyFrom(ctx context.Context, origin resource.Origin, doc []b
 // applyOnce applies d to the object as it is stored now.
 func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun bool) (applied api.Applied, err error) {
 	k := d.Kind
+	if k.IsView() {
+		return applied, fmt.Errorf("%w: a %s cannot be used here; store it with skerry apply", api.ErrInvalid, k.Name)
+	}
 	applied.Object = k.Short + "/" + d.Name
 	applied.Result = "configured"
 	old, err := o.stored(k, d.Name)

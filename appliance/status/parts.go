@@ -6,6 +6,7 @@ import (
 
 	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/access/admission"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/cluster/membership"
 	"skerry.dev/skerry/appliance/config"
@@ -51,4 +52,6 @@ type Parts struct {
 	Updates    *updates.Service
 	Sites      *node.Sites
 	Scans      *scans.Service
+
+	Declared func() []problem.Problem // returns the problems of objects from files; may be nil
 }

@@ -52,7 +52,15 @@ func modeProblems(s api.Status) []problem.Problem {
 func (p *Parts) slowProblems() []problem.Problem {
 	return slices.Concat(p.Backups.RecipientProblems(), p.Access.TokenProblems(), p.GC.Problems(),
 		p.checkpointProblems(), p.Objects.QuotaProblems(), p.Kubernetes.StreamProblems(), p.logRepairs(),
-		p.Cache.PullSecretProblems(), p.Objects.ScanRolloutProblems(), p.Access.IssuerProblems(), p.upgradeSteps())
+		p.Cache.PullSecretProblems(), p.Objects.ScanRolloutProblems(), p.Access.IssuerProblems(), p.upgradeSteps(),
+		p.declaredProblems())
+}
+
+func (p *Parts) declaredProblems() []problem.Problem {
+	if p.Declared == nil {
+		return nil
+	}
+	return p.Declared()
 }
 
 func (p *Parts) checkpointProblems() []problem.Problem {

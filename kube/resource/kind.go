@@ -65,9 +65,14 @@ var kinds = sync.OnceValue(func() []Kind {
 // Kinds returns all kinds, in the order in which they are shown.
 func Kinds() []Kind { return slices.Clone(kinds()) }
 
-// KindOf returns the kind with this Name, and reports whether it exists.
+// kindsAndViews returns all kinds that a document can have. The caller must not change the result.
+//
+//nolint:gochecknoglobals // built once and never changed
+var kindsAndViews = sync.OnceValue(func() []Kind { return slices.Concat(kinds(), views()) })
+
+// KindOf returns the kind or the view with this Name, and reports whether it exists.
 func KindOf(name string) (Kind, bool) {
-	for _, k := range kinds() {
+	for _, k := range kindsAndViews() {
 		if k.Name == name {
 			return k, true
 		}
@@ -79,7 +84,7 @@ func KindOf(name string) (Kind, bool) {
 // followed by the beginning of the group. The error lists all kinds.
 func FindKind(word string) (Kind, error) {
 	head, rest, _ := strings.Cut(strings.ToLower(word), ".")
-	for _, k := range kinds() {
+	for _, k := range kindsAndViews() {
 		named := head != "" && slices.Contains([]string{strings.ToLower(k.Name), k.Plural, k.Alias}, head)
 		rest := strings.TrimPrefix(strings.TrimPrefix(rest, k.Version), ".")
 		if named && (rest == "" || strings.HasPrefix(k.Group+".", rest+".")) {
@@ -90,7 +95,7 @@ func FindKind(word string) (Kind, error) {
 }
 
 func shortNames() (names []string) {
-	for _, k := range kinds() {
+	for _, k := range kindsAndViews() {
 		names = append(names, k.Short)
 	}
 	return names

@@ -49,7 +49,7 @@ func Identify(doc []byte) (Object, error) {
 		return o, fmt.Errorf("read object: %w", err)
 	}
 	if o.Kind == "" || o.APIVersion == "" {
-		return o, fmt.Errorf("not a configuration object: apiVersion and kind must be given")
+		return o, errNoObject
 	}
 	return o, nil
 }
@@ -116,13 +116,36 @@ func Decode(doc []byte) (Document, error) {
 	if err != nil {
 		return Document{}, err
 	}
+	return o.decode(doc, decode)
+}
+
+// DecodeJSON is [Decode] for a result of [Part.JSON]. It is much faster, because it parses no YAML.
+func DecodeJSON(doc []byte) (Document, error) {
+	if len(doc) > objectBytesMax {
+		return Document{}, plain.Limitf("the object has %d bytes, and the limit is %s", len(doc), plain.Bytes(objectBytesMax))
+	}
+	if err := plain.CheckJSON(doc); err != nil {
+		return Document{}, err
+	}
+	var o Object
+	_ = json.Unmarshal(doc, &o) // decodeJSON reports values of a wrong type with their paths
+	if o.Kind == "" || o.APIVersion == "" {
+		return Document{}, errNoObject
+	}
+	return o.decode(doc, decodeJSON)
+}
+
+var errNoObject = errors.New("not a configuration object: apiVersion and kind must be given")
+
+// decode reads and validates the document that o identifies.
+func (o Object) decode(doc []byte, read func(doc []byte, v any, p *problems) error) (Document, error) {
 	k, err := o.kind()
 	if err != nil {
 		return Document{}, err
 	}
 	d := Document{Kind: k, object: k.empty(), text: doc}
 	p := problems{rates: map[string]string{}}
-	if err := decode(doc, d.object, &p); err != nil {
+	if err := read(doc, d.object, &p); err != nil {
 		return d, err
 	}
 	noteBits(d.object, p.rates)
@@ -142,6 +165,9 @@ func Decode(doc []byte) (Document, error) {
 func (d Document) identity(p *problems) {
 	k, namespace := d.Kind, d.object.GetNamespace()
 	switch {
+	case k.IsView():
+		d.viewIdentity(p)
+		return
 	case k.Single() && d.Name != SingleName:
 		p.add("metadata.name", "%q: there is one %s and it is called %q", d.Name, k.Name, SingleName)
 	case !k.Single() && len(validation.IsDNS1123Subdomain(d.Name)) > 0:

@@ -8,6 +8,9 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
+// SetHint ends the warnings about a pin or a pause that a document has removed.
+const SetHint = ". To keep pins and pauses, use skerry apply --set NAME"
+
 // RolloutWarnings returns the ways in which a Rollout may select more than its author expects. old is the stored
 // document, or nil. Other kinds have no such warnings.
 func (d Document) RolloutWarnings(old []byte) (all []string, err error) {
@@ -24,6 +27,7 @@ func (d Document) RolloutWarnings(old []byte) (all []string, err error) {
 	var written struct { // only the text shows whether a field is empty or absent
 		Spec struct {
 			Sites  json.RawMessage  `json:"sites"`
+			Paused json.RawMessage  `json:"paused"`
 			Images []map[string]any `json:"images"`
 		} `json:"spec"`
 	}
@@ -40,7 +44,11 @@ func (d Document) RolloutWarnings(old []byte) (all []string, err error) {
 	}
 	if pin := before.Spec.Revision; pin != "" && next.Spec.Revision == "" {
 		all = append(all, fmt.Sprintf("spec.revision is removed, so the rollout follows pushes again; "+
-			"to restore the pin, run skerry rollout pin %s %s", d.Name, pin))
+			"to restore the pin, run skerry rollout pin %s %s", d.Name, pin)+SetHint)
+	}
+	if before.Spec.Paused && written.Spec.Paused == nil {
+		all = append(all, "spec.paused is removed, so the rollout continues; to pause it again, run skerry rollout pause "+
+			d.Name+SetHint)
 	}
 	return all, nil
 }

@@ -26,6 +26,8 @@ func TestApplyWarnsIfARolloutSelectsMore(t *testing.T) {
 		{`"images":[{"repository":"app","semver":"1"}]`, app, "semver is empty"},
 		{`"images":[{"repository":"app","semver":"1"}]`, "images: [{repository: app, tags: [a]}]", ""},
 		{`"revision":"sha256:ab"`, app, "skerry rollout pin a sha256:ab"},
+		{`"paused":true`, app, "skerry rollout pause a. To keep pins and pauses, use skerry apply --set"},
+		{`"paused":true`, app + ", paused: false", ""},
 	} {
 		d, err := decodeRollout(c.next)
 		if err != nil {

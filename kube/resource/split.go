@@ -21,6 +21,15 @@ type Part struct {
 	Place string // in the file, for messages: line 12, or line 12, items[3]
 }
 
+// JSON returns the object as JSON. It returns an error for a field that the text has twice.
+func (p Part) JSON() ([]byte, error) {
+	js, err := yaml.YAMLToJSONStrict(p.Text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: read object: %w", p.Place, err)
+	}
+	return js, nil
+}
+
 // Objects returns the objects in a file: its YAML documents, JSON values that follow one another, and the items of
 // lists. It leaves out documents without content. An error names the line. Objects returns [plain.ErrLimit] if the
 // file is past the limits for YAML, or has too many objects.

@@ -42,6 +42,11 @@ func decode(doc []byte, v any, p *problems) error {
 	if err != nil {
 		return fmt.Errorf("read object: %w", err)
 	}
+	return decodeJSON(js, v, p)
+}
+
+// decodeJSON is decode for JSON.
+func decodeJSON(js []byte, v any, p *problems) (err error) {
 	var tree map[string]any
 	if err := json.Unmarshal(js, &tree); err != nil {
 		return fmt.Errorf("read object: %w", err)

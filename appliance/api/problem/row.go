@@ -44,6 +44,7 @@ const (
 	Webhooks     Topic = "webhooks"
 	Sites        Topic = "sites"
 	Scans        Topic = "scans"
+	Files        Topic = "objects-from-files"
 )
 
 // Page returns the key of the console's page for the topic, or "".

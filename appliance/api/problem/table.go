@@ -22,6 +22,17 @@ var (
 		"No file descriptors are free.", Degrades, StopsPushes)
 )
 
+// These are the reasons about objects from files.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	ObjectsDirFails   = row("ObjectsDirFails", Warning, Files, "The files of objects-dir are not in force.", Local)
+	ObjectsDirDiffers = row("ObjectsDirDiffers", Warning, Files, "The nodes have different files in objects-dir.")
+	ObjectsLeftAlone  = row("ObjectsLeftAlone", Warning, Files, "An object does not follow objects-dir.")
+	ObjectOverridden  = row("ObjectOverridden", Note, Files, "A command overrides the file of an object.")
+	SiteJoinFails     = row("SiteJoinFails", Warning, Files, "The site cannot join with site-join-file.", Local)
+)
+
 // These are the reasons about the disk and the bucket.
 //
 //nolint:gochecknoglobals // never changed

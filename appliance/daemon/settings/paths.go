@@ -16,6 +16,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/config/service"
+	"skerry.dev/skerry/appliance/declare"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -51,6 +52,8 @@ func (conf *Configuration) pathConflicts(unit service.Unit, except ...string) (f
 		case value == "", slices.Contains(except, s.Key):
 		case s.IsPath():
 			err = conf.checkPath(unit, s.Key, value)
+		case s.Key == "objects-prune-kinds":
+			err = declare.CheckKinds(conf.Values.ObjectsPruneKinds)
 		case s.Key == "oidc-issuer-files":
 			for _, path := range conf.Values.OIDC.IssuerPaths() {
 				err = errors.Join(err, conf.checkPath(unit, s.Key, path))
@@ -65,9 +68,10 @@ func (conf *Configuration) pathConflicts(unit service.Unit, except ...string) (f
 	return found
 }
 
-// OwnPathConflicts is pathConflicts for the registry itself. A backup disk that hangs must not delay its start.
+// OwnPathConflicts is pathConflicts for the registry itself. A backup disk that hangs must not delay its start. The
+// sync reports the problems of objects-dir.
 func (conf *Configuration) OwnPathConflicts() []config.Conflict {
-	return conf.pathConflicts(service.Unit{}, "backup-dir")
+	return conf.pathConflicts(service.Unit{}, "backup-dir", "objects-dir")
 }
 
 func (conf *Configuration) checkPath(unit service.Unit, key, path string) error {
@@ -80,6 +84,8 @@ func (conf *Configuration) checkPath(unit service.Unit, key, path string) error 
 	switch key {
 	case "data":
 		return checkDataDirs(unit, path)
+	case "objects-dir":
+		return checkObjectsDir(unit, path)
 	case "audit-log":
 		return unit.CheckLog(path)
 	case "backup-dir":
@@ -138,8 +144,9 @@ func (conf *Configuration) WithPathAdvice(err error) error {
 // missingFiles returns the files that the settings tell the registry to read, and that do not exist.
 func (conf *Configuration) missingFiles() []string {
 	paths := slices.Clone(conf.Values.OIDC.IssuerPaths())
+	optional := []string{"data", "audit-log", "backup-dir", "objects-dir", "site-join-file"}
 	for _, s := range conf.Table {
-		if s.IsPath() && !slices.Contains([]string{"data", "audit-log", "backup-dir"}, s.Key) {
+		if s.IsPath() && !slices.Contains(optional, s.Key) {
 			paths = append(paths, s.Value.Texts()...)
 		}
 	}

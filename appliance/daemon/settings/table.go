@@ -29,6 +29,7 @@ func Table(v *Values) setting.Table {
 		metricsSettings(&v.Config),
 		accessSettings(&v.Config),
 		contentSettings(&v.Config),
+		objectSettings(&v.Config),
 		storageSettings(&v.Storage),
 		backupSettings(&v.Backup, &v.Maintenance),
 		logSettings(v),

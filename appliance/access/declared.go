@@ -1,0 +1,156 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/meta"
+)
+
+// groupsMax is the number of groups that the metadata stores for an account, including the mark of a disabled one.
+const groupsMax = 100
+
+// Declared changes accounts and tokens to a given state, with the functions of the commands. Each Check method changes
+// nothing, and returns the errors that the change would return.
+type Declared struct{ accounts accounts }
+
+// Declared returns the part for accounts and tokens from files.
+func (a *Control) Declared() Declared { return Declared{accounts{a}} }
+
+// Commands returns the functions for tokens, roles and namespaces, with the permissions of an administrator.
+func (d Declared) Commands() api.DelegateOperator { return d.accounts }
+
+// CheckUser is the dry run of [Declared.PutUser]. It does not check whether another administrator remains.
+func (d Declared) CheckUser(ctx context.Context, was, next meta.Account) error {
+	if len(next.Groups) > groupsMax {
+		return invalid(fmt.Errorf("a user can be in at most %d groups", groupsMax))
+	}
+	edit, differs := editTo(was, next)
+	err := d.accounts.checkEdit(was, edit)
+	if was.Name == "" {
+		err = errors.Join(checkNames(next.Name, groupsOf(next)), d.accounts.checkNewAccount(next))
+	}
+	features := featuresOf(was, next)
+	if differs && was.Name != "" {
+		features = append(features, meta.EditedUsers)
+	}
+	for _, f := range features {
+		d.accounts.access.Meta.Preview(ctx, f)
+		for _, n := range d.accounts.access.Cluster.Others() {
+			if about := f.About(); n.Level < about.Level {
+				return fmt.Errorf("%w: upgrade the node %s before you use %s", meta.ErrLevel, n.Name, about.Name)
+			}
+		}
+	}
+	return err
+}
+
+// featuresOf returns the features that all nodes need to read next.
+func featuresOf(was, next meta.Account) (all []meta.Feature) {
+	if next.Secret != was.Secret && auth.NeedsFIPSPasswords(next.Secret) {
+		all = append(all, meta.FIPSPasswords)
+	}
+	if auth.Disabled(next) && !auth.Disabled(was) {
+		all = append(all, meta.DisabledUsers)
+	}
+	return all
+}
+
+// PutUser creates the account next if was is zero. Otherwise it stores only the differences, so that it undoes no
+// concurrent change. It returns sentences about the credentials of a user who has lost access.
+func (d Declared) PutUser(ctx context.Context, was, next meta.Account, actor string) (notes []string, err error) {
+	o := d.accounts
+	for _, f := range featuresOf(was, next) {
+		if err := o.access.Meta.Require(ctx, f); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case was.Name == "":
+		err = o.createAccount(ctx, next, actor)
+	case next.Secret != was.Secret:
+		err = o.setSecret(ctx, next.Name, next.Secret, actor)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if next.Secret != was.Secret {
+		o.noteAuthor(ctx, next.Name, actor)
+	}
+	edit, differs := editTo(was, next)
+	if !differs || was.Name == "" {
+		return nil, nil
+	}
+	edited, err := o.EditUser(ctx, next.Name, edit, actor)
+	return append(edited.Revoked, edited.Warnings...), err
+}
+
+// editTo returns the edit that turns was into next, apart from the password.
+func editTo(was, next meta.Account) (q api.UserEdit, differs bool) {
+	if next.Admin != was.Admin {
+		q.Admin = &next.Admin
+	}
+	if auth.Disabled(next) != auth.Disabled(was) {
+		q.Disabled = new(auth.Disabled(next))
+	}
+	q.AddGroups = slices.DeleteFunc(groupsOf(next), func(g string) bool { return slices.Contains(was.Groups, g) })
+	q.RemoveGroups = slices.DeleteFunc(groupsOf(was), func(g string) bool { return slices.Contains(next.Groups, g) })
+	return q, q.Admin != nil || q.Disabled != nil || len(q.AddGroups)+len(q.RemoveGroups) > 0
+}
+
+// CheckToken is the dry run of [Declared.PutToken]. Unlike the command it accepts an end in the past, because a machine
+// may start from its files after that date.
+func (d Declared) CheckToken(name, actor string) error { return d.accounts.checkNewToken(name, actor) }
+
+// PutToken creates a token with roles. If replace is set, it first deletes the token with that name.
+func (d Declared) PutToken(ctx context.Context, t meta.Token, roles []meta.Binding, replace bool) error {
+	if replace {
+		return d.accounts.replaceToken(ctx, t, roles)
+	}
+	return d.accounts.createToken(ctx, t, roles)
+}
+
+// CheckGrant returns an error if a role cannot be granted.
+func (Declared) CheckGrant(b meta.Binding) error { return checkGrant(b) }
+
+// Teams returns the texts of all namespaces.
+func (d Declared) Teams() ([]api.Team, error) { return d.accounts.teams() }
+
+// CheckTeam returns the text of a namespace as it would be stored.
+func (Declared) CheckTeam(t api.Team) (api.Team, error) { return checkTeam(t) }
+
+func (a *Control) deleting(ctx context.Context, kind meta.SubjectKind, name string) {
+	if a.Deleting != nil {
+		a.Deleting(ctx, meta.Grantee{Kind: kind, Name: name})
+	}
+}
+
+// A Recorder writes the audit record for one change of a request that makes several.
+type Recorder func(ctx context.Context, ended outcome.Outcome)
+
+// RecorderOf returns a Recorder for a request to the control API. It identifies the caller now, because the changes may
+// end the caller's credentials.
+func (a *Control) RecorderOf(r *http.Request, actor string) Recorder {
+	from, how := fromSocket, howOwner
+	if actor != auth.ActorLocal {
+		actor, from, how = a.callerOf(r, actor)
+	}
+	return a.recorder(actor, from, how, r.Method+" "+r.URL.RequestURI())
+}
+
+// RecorderFor returns a Recorder for the changes that the node makes because of a setting.
+func (a *Control) RecorderFor(setting, what string) Recorder {
+	return a.recorder(auth.ActorLocal, setting, howOwner, what)
+}
+
+func (a *Control) recorder(who, from, how, what string) Recorder {
+	return func(ctx context.Context, ended outcome.Outcome) {
+		a.Audit.record(ctx, api.Activity{Who: who, From: from, Act: what}, how, ended)
+	}
+}

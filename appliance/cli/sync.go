@@ -1,0 +1,245 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/declare"
+	"skerry.dev/skerry/kube/resource"
+)
+
+// fileFlags returns the flags that name files with objects.
+func fileFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringSliceFlag{
+			Name: "filename", Aliases: []string{"f"},
+			Usage: "read objects from `FILE`, or from a directory of .yaml, .yml and .json files (repeatable)",
+		},
+		&cli.BoolFlag{
+			Name: "recursive", Aliases: []string{"R"}, Usage: "also read subdirectories, except names that begin with a dot",
+		},
+	}
+}
+
+// setFlags returns the flags that apply and diff share.
+func setFlags() []cli.Flag {
+	return append(fileFlags(),
+		&cli.StringFlag{Name: "set", Usage: "sync the objects as the set `NAME`, and keep emergency changes"},
+		&cli.BoolFlag{Name: "prune", Usage: "delete the members of the set that the files no longer have"},
+		pruneKindFlag(),
+		&cli.BoolFlag{Name: "reset", Usage: "end emergency changes, such as a pause or a deleted token"},
+	)
+}
+
+func pruneKindFlag() cli.Flag {
+	return &cli.StringSliceFlag{
+		Name: "prune-kind", Usage: "also allow the deletion of objects of this `KIND`, such as tagrule (repeatable)",
+	}
+}
+
+// syncRequest returns the request for the flags, without its documents.
+func syncRequest(c *cli.Context) (api.SyncRequest, error) {
+	q := api.SyncRequest{
+		Set: c.String("set"), Prune: c.Bool("prune"), PruneKinds: c.StringSlice("prune-kind"), Reset: c.Bool("reset"),
+		Delete: c.Command.Name == "delete", DryRun: c.Bool("dry-run") || c.Command.Name == "diff",
+	}
+	if c.IsSet("set") && q.Set == "" { // an empty variable must not cancel emergency changes
+		return q, cmdutil.Usagef("--set needs a name")
+	}
+	if err := declare.CheckRequest(q); err != nil {
+		return q, cmdutil.Usage(err)
+	}
+	if len(objectFiles(c)) == 0 {
+		return q, cmdutil.Usagef("specify the file with the objects, for example skerry %s -f config.yaml", c.Command.Name)
+	}
+	return q, nil
+}
+
+// readFiles returns the objects for the registry in the files of the command. skipped is [cmdutil.ErrFound] if the
+// files have a login provider that the registry cannot use.
+func readFiles(c *cli.Context) (docs []resource.Part, skipped, err error) {
+	files, reader := objectFiles(c), objectReader(c)
+	for _, name := range files {
+		more, err := reader.Read(name)
+		if err != nil {
+			return nil, nil, err
+		}
+		docs = append(docs, more...)
+	}
+	for _, dir := range reader.Skipped {
+		if c.Bool("prune") {
+			return nil, nil, fmt.Errorf("nothing was changed: --prune would delete the objects of %s; add -R", dir)
+		}
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "warning: skipped the directory %s; -R reads it\n", dir)
+	}
+	docs, skipped = withoutOtherLogins(c, docs)
+	switch {
+	case skipped != nil && c.Bool("prune"):
+		return nil, nil, errors.New("nothing was changed: --prune needs all objects; remove the skipped ones from the files")
+	case skipped != nil && len(docs) == 0:
+		return nil, nil, skipped
+	}
+	if docs = ownObjects(c, docs, files); len(docs) == 0 {
+		return nil, nil, errors.New("nothing was applied: no object is for the registry")
+	}
+	return docs, skipped, nil
+}
+
+func objectReader(c *cli.Context) *declare.Reader {
+	return &declare.Reader{
+		Recursive: c.Bool("recursive"),
+		ReadFile:  func(name string) ([]byte, error) { return cmdutil.ReadFile(c, name) },
+	}
+}
+
+// sendSync sends all objects in one request. It never falls back to single requests, which keep no emergency change.
+func sendSync(c *cli.Context, q api.SyncRequest, docs []resource.Part) (_ []api.Applied, err error) {
+	if q.Documents, err = declare.Documents(docs); err != nil {
+		return nil, err
+	}
+	client, err := cmdutil.Connect(c)
+	if err != nil {
+		return nil, err
+	}
+	return client.Sync(c.Context, q)
+}
+
+// syncAndShow sends the objects, and prints the results.
+func syncAndShow(c *cli.Context, q api.SyncRequest, docs []resource.Part) error {
+	all, err := sendSync(c, q, docs)
+	if err = errors.Join(showApplied(c, all), err); err == nil && slices.ContainsFunc(all, api.Applied.Incomplete) {
+		return cmdutil.ErrFound
+	}
+	return err
+}
+
+// deleteFiles is skerry delete -f.
+func deleteFiles(c *cli.Context) error {
+	q, err := syncRequest(c)
+	if err != nil {
+		return err
+	}
+	docs, skipped, err := readFiles(c)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(syncAndShow(c, q, docs), skipped)
+}
+
+// withFiles lets the command delete take files, too.
+func withFiles(command *cli.Command) *cli.Command {
+	byName := command.Action
+	command.ArgsUsage += " | -f FILE"
+	command.Description += "\nWith -f, the guards of skerry apply --prune apply. If an object is kept, the exit code is 3."
+	command.Flags = cmdutil.ConnectFlags(append(fileFlags(), pruneKindFlag(),
+		&cli.BoolFlag{Name: "dry-run", Usage: "with -f: show what would be deleted, but change nothing"})...)
+	command.Action = func(c *cli.Context) error {
+		if c.IsSet("filename") {
+			return deleteFiles(c)
+		}
+		for _, flag := range []string{"recursive", "prune-kind", "dry-run"} {
+			if c.IsSet(flag) {
+				return cmdutil.Usagef("--%s needs -f FILE", flag)
+			}
+		}
+		return byName(c)
+	}
+	return command
+}
+
+// errDrift is returned by a diff that has printed differences.
+var errDrift = errors.New("the registry differs from the files")
+
+func diffCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "diff",
+		Usage:     "show how the registry differs from files",
+		ArgsUsage: "[FILE...]",
+		Description: "This is the dry run of skerry apply with the same flags. It lists only the objects that differ.\n" +
+			"The exit code is 0 without a difference, 1 with one, 2 for bad usage, and 3 if the command\n" +
+			"cannot compare, for example because a file is invalid.",
+		Flags:  cmdutil.ConnectFlags(append(setFlags(), cmdutil.OutputFlag())...),
+		Action: diff,
+	}
+}
+
+func diff(c *cli.Context) error {
+	q, err := syncRequest(c)
+	if err != nil {
+		return err
+	}
+	docs, skipped, err := readFiles(c)
+	if err != nil {
+		return err
+	}
+	all, err := sendSync(c, q, docs)
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(a api.Applied) bool { return !a.Drifted() })
+	for i := range all {
+		all[i].Document = nil // it has the stored secrets as hidden values, and tells nothing new
+	}
+	if err := cmdutil.Show(c, all, func(w io.Writer) { appliedRows(w, all) }); err != nil || len(all) == 0 {
+		return cmp.Or(err, skipped)
+	}
+	return errDrift
+}
+
+func exportCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "export",
+		Usage: "print all objects, users, tokens, roles and tag rules",
+		Description: "skerry apply reads the output, also on another registry. The output has no images, no personal\n" +
+			"tokens, no LDAP accounts, and no objects that a Kubernetes cluster owns.",
+		Flags: cmdutil.ConnectFlags(
+			&cli.BoolFlag{Name: "show-secrets", Usage: "include secret values and hashes; the registry logs this"},
+			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "yaml", Usage: "use this `FORMAT`: yaml or json"},
+		),
+		Action: export,
+	}
+}
+
+func export(c *cli.Context) error {
+	format := c.String("output")
+	if format != "yaml" && format != "json" {
+		return cmdutil.Usagef("--output %q: expected yaml or json", format)
+	}
+	client, err := cmdutil.Connect(c)
+	if err != nil {
+		return err
+	}
+	e, err := client.Export(c.Context, api.ExportRequest{ShowSecrets: c.Bool("show-secrets")})
+	if err != nil {
+		return err
+	}
+	for _, sentence := range e.Omitted {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning: not exported:", sentence)
+	}
+	if format == "json" {
+		return cmdutil.Show(c, map[string]any{"apiVersion": "v1", "kind": "List", "items": e.Items}, nil)
+	}
+	return printDocuments(c.App.Writer, e.Items...)
+}
+
+// printDocuments prints JSON documents as a YAML stream. Each begins with a marker, so that outputs can be joined.
+func printDocuments(w io.Writer, docs ...json.RawMessage) error {
+	for _, doc := range docs {
+		text, err := resource.YAML(doc)
+		if err != nil {
+			return err
+		}
+		if _, err := fmt.Fprintf(w, "---\n%s", text); err != nil {
+			return err
+		}
+	}
+	return nil
+}

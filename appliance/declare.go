@@ -1,0 +1,38 @@
+package appliance
+
+import (
+	"context"
+	"slices"
+
+	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/declare"
+	"skerry.dev/skerry/meta"
+)
+
+// openDeclare opens the parts that set up the registry from files.
+func (a *Appliance) openDeclare() {
+	a.syncer = declare.New(declare.Config{
+		Log: a.log, Meta: a.meta, Cluster: a.cluster, Objects: a.objects, Access: a.access,
+		SetTagRules: func(ctx context.Context, was string, rules []meta.TagRule, actor string) error {
+			return operator{a: a}.SetTagRules(ctx, was, rules, actor)
+		},
+	})
+	a.access.Deleting = a.syncer.Deleting
+	a.directory = declare.NewDirectory(a.syncer, &a.live)
+	a.joinFile = declare.NewJoinFile(a.syncer, &a.live, a.sites, a.sites.AsSite.Joined)
+}
+
+// declareProblems returns the problems of these parts, or nil before they are open.
+func (a *Appliance) declareProblems() []problem.Problem {
+	if a.joinFile == nil {
+		return nil
+	}
+	return slices.Concat(a.directory.Problems(), a.joinFile.Problems(), a.syncer.Problems())
+}
+
+// ReloadObjects reads objects-dir and site-join-file again. It returns an error if the objects are not in force. It
+// needs a running appliance.
+func (a *Appliance) ReloadObjects(ctx context.Context) error {
+	a.joinFile.Reload()
+	return a.directory.Reload(ctx)
+}

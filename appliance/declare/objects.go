@@ -1,0 +1,129 @@
+package declare
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// planObject plans a configuration object. If it changes, the dry run of skerry apply validates it.
+func (r *run) planObject(ctx context.Context, s *step) (err error) {
+	d, doc := s.value.(resource.Document), s.doc // planOne has tested the other types
+	if s.kind.Name == resource.RolloutKind {
+		if doc, err = r.withEmergencies(s); err != nil {
+			return err
+		}
+		if d, err = resource.DecodeJSON(doc); err != nil {
+			return mistake("%w", err)
+		}
+	}
+	unchanged, err := r.Objects.Unchanged(d)
+	if err != nil || unchanged && s.kind.Referable() { // a copy from the cluster always differs, by its mark
+		return err
+	}
+	if r.Set != "" { // otherwise the dry run refuses the object
+		if why, err := r.Objects.OwnedByCluster(ctx, s.kind, s.name, false); err != nil || why != "" {
+			s.Result, s.Warnings, s.after = api.ResultSkipped, []string{why}, nil
+			return err
+		}
+	}
+	if unchanged {
+		return nil
+	}
+	s.change = func(ctx context.Context) error { return r.applyObject(ctx, s, doc, false) }
+	return r.applyObject(ctx, s, doc, true)
+}
+
+// applyObject applies a document as skerry apply does, and gives the result to the step.
+func (r *run) applyObject(ctx context.Context, s *step, doc []byte, dryRun bool) error {
+	applied, err := r.Objects.Operator().ApplyObject(ctx, api.ApplyRequest{Document: string(doc), DryRun: dryRun}, r.actor)
+	if err != nil {
+		return err
+	}
+	if r.Set != "" {
+		for i, warning := range applied.Warnings {
+			applied.Warnings[i] = strings.TrimSuffix(warning, resource.SetHint)
+		}
+	}
+	applied.Overrides = s.Overrides
+	s.Applied = applied
+	return nil
+}
+
+// withEmergencies returns the document of a Rollout with the pin and the pause that must stay. The document names the
+// stored version, so it cannot overwrite a later pause.
+func (r *run) withEmergencies(s *step) ([]byte, error) {
+	if s.after == nil {
+		return s.doc, nil
+	}
+	var file struct{ Spec emergency }
+	var tree map[string]any
+	if err := errors.Join(json.Unmarshal(s.doc, &file), json.Unmarshal(s.doc, &tree)); err != nil {
+		return nil, mistake("%w", err)
+	}
+	newPin := s.after.note(fieldRevision, fingerprint(string(file.Spec.Revision)))
+	newPause := s.after.note(fieldPaused, fingerprint(flag(file.Spec.Paused)))
+	stored, version, err := r.storedEmergency(s.name)
+	if err != nil || version == 0 || r.Reset {
+		return s.doc, err
+	}
+	spec, _ := tree["spec"].(map[string]any) // a valid Rollout has images and a name
+	metadata, _ := tree["metadata"].(map[string]any)
+	if newPin {
+		stored.Revision = file.Spec.Revision
+	}
+	if newPause {
+		stored.Paused = file.Spec.Paused
+	}
+	spec[fieldRevision], spec[fieldPaused] = stored.Revision, stored.Paused
+	metadata["resourceVersion"] = strconv.FormatUint(version, 10)
+	s.Overrides = s.after.rolloutOverrides(stored)
+	return json.Marshal(tree)
+}
+
+// An emergency has the fields of a Rollout that undo, pin and pause change.
+type emergency struct {
+	Revision digest.Digest
+	Paused   bool
+}
+
+// storedEmergency returns these fields of a stored Rollout, and its version. The version is 0 if there is no Rollout.
+func (s *Syncer) storedEmergency(name string) (emergency, uint64, error) {
+	stored, err := s.Meta.Resource(resource.RolloutKind, "", name)
+	if errors.Is(err, meta.ErrNotFound) {
+		return emergency{}, 0, nil
+	}
+	if err != nil {
+		return emergency{}, 0, err
+	}
+	rollout, err := resource.ReadRollout(stored.Doc)
+	return emergency{rollout.Spec.Revision, rollout.Spec.Paused}, stored.Version, err
+}
+
+// rolloutOverrides describes how a Rollout differs from its file.
+func (m member) rolloutOverrides(stored emergency) (all []string) {
+	switch {
+	case fingerprint(string(stored.Revision)) == m.Applied[fieldRevision]:
+	case stored.Revision == "":
+		all = append(all, "it was unpinned by hand")
+	default:
+		all = append(all, fmt.Sprintf("it was pinned to %s by hand", stored.Revision))
+	}
+	switch {
+	case fingerprint(flag(stored.Paused)) == m.Applied[fieldPaused]:
+	case stored.Paused:
+		all = append(all, "it was paused by hand")
+	default:
+		all = append(all, "it was resumed by hand")
+	}
+	return all
+}

@@ -1,0 +1,122 @@
+package declare
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// problemsListed limits the problems with one reason that name an object. One more problem counts the other objects.
+const problemsListed = 10
+
+// watched has what the status shows about members, as of two generations of the metadata. It is immutable.
+type watched struct {
+	generations [2]uint64
+	overrides   []problem.Problem
+	tokens      []meta.Token
+}
+
+// Problems returns the overrides of all sets, and their tokens that expire soon or have expired.
+func (s *Syncer) Problems() []problem.Problem {
+	w := s.watched.Load()
+	if now := [2]uint64{s.Meta.ResourceGeneration(), s.Meta.AccessGeneration()}; w == nil || w.generations != now {
+		w = &watched{generations: now}
+		if err := s.watch(w); err != nil {
+			return problem.StateUnknown.If("cannot read the members of sets: " + err.Error())
+		}
+		s.watched.Store(w)
+	}
+	all, now := slices.Clone(w.overrides), s.Cluster.Clock.Latest()
+	for _, t := range w.tokens {
+		verb := expiryVerb(t, now)
+		if verb == "" || auth.ExpiresSoon(t.Created, t.Expires, now) { // package access reports these
+			continue
+		}
+		reason := problem.TokenExpired
+		if now.Before(t.Expires) {
+			reason = problem.TokenExpiring
+		}
+		all = append(all, reason.New("Change spec.expires in its file, or remove the token there.").About("token/"+t.Name).
+			Titled(fmt.Sprintf("The token %s %s on %s.", t.Name, verb, t.Expires.UTC().Format(time.DateOnly))))
+	}
+	return limited(all)
+}
+
+// watch fills w. It is cheap if there is no set.
+func (s *Syncer) watch(w *watched) error {
+	members, err := readMembers(s.Meta.DB, emergencyKinds()...)
+	if err != nil || len(members) == 0 {
+		return err
+	}
+	st, err := s.readState()
+	if err != nil {
+		return err
+	}
+	st.members = members
+	byName := func(a, b key) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.name, b.name)) }
+	for _, k := range slices.SortedFunc(maps.Keys(members), byName) {
+		m := members[k]
+		if m.Set == "" {
+			continue
+		}
+		if t, exists := st.tokens[k.name]; exists && k.kind == resource.TokenKind {
+			w.tokens = append(w.tokens, t)
+		}
+		overrides, err := s.overridesOf(st, k)
+		if err != nil {
+			return err
+		}
+		if len(overrides) > 0 {
+			text := fmt.Sprintf("%s: %s. Change its file, or end all overrides with skerry apply --set %s --reset.",
+				k, strings.Join(overrides, "; "), m.Set)
+			w.overrides = append(w.overrides, problem.ObjectOverridden.New(text).About(k.String()))
+		}
+	}
+	return nil
+}
+
+// overridesOf describes how commands have changed a member since its last sync.
+func (s *Syncer) overridesOf(st *state, k key) ([]string, error) {
+	m, field := st.members[k], hashField(k.kind)
+	if field == "" {
+		stored, version, err := s.storedEmergency(k.name)
+		if err != nil || version == 0 {
+			return nil, err
+		}
+		return m.rolloutOverrides(stored), nil
+	}
+	switch stored := st.hashOf(k); {
+	case m.Applied[field] == "": // its first sync is unfinished
+	case stored == "":
+		return []string{deletedByHand}, nil
+	case k.kind == resource.UserKind:
+		return m.disabledOverride(auth.Disabled(st.accounts[k.name])), nil
+	case m.Renewal == nil && m.revokedNow(field, stored) != "":
+		return []string{replacedByHand}, nil
+	}
+	return nil, nil
+}
+
+// limited returns at most problemsListed problems of each reason, and counts the others.
+func limited(all []problem.Problem) (listed []problem.Problem) {
+	counts := map[problem.Reason]int{}
+	for _, p := range all {
+		if counts[p.Reason]++; counts[p.Reason] <= problemsListed {
+			listed = append(listed, p)
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(counts)) {
+		if more := counts[reason] - problemsListed; more > 0 {
+			listed = append(listed, reason.New(fmt.Sprintf("This applies to %d more. Run skerry diff with the files.", more)))
+		}
+	}
+	return listed
+}

@@ -1,0 +1,237 @@
+package declare
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// dropped returns the members of the set that the files no longer name.
+func (r *run) dropped() (items []item) {
+	for k, m := range r.state.members {
+		if kind, known := resource.KindOf(k.kind); known && m.Set == r.Set && !r.state.planned[k] {
+			items = append(items, item{kind: kind, name: k.name})
+		}
+	}
+	slices.SortFunc(items, inOrder)
+	return items
+}
+
+// planRemovals returns the steps that delete items, which must be in the order of their writes.
+func (r *run) planRemovals(ctx context.Context, items []item) (steps []*step, err error) {
+	removed := map[key]bool{}
+	for _, i := range slices.Backward(items) { // so the roles of a user are known before the user
+		s, err := r.planRemoval(ctx, i, removed)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", i.key(), err)
+		}
+		removed[i.key()] = s.change != nil
+		steps = append(steps, s)
+	}
+	return steps, nil
+}
+
+func (r *run) planRemoval(ctx context.Context, i item, removed map[key]bool) (*step, error) {
+	s := newStep(i)
+	s.removes = true
+	exists, err := r.exists(i)
+	if err != nil {
+		return nil, err
+	}
+	if !exists {
+		s.Result, s.silent = api.ResultAbsent, r.Prune
+		r.release(s)
+		return s, nil
+	}
+	if !i.kind.IsView() {
+		if why, err := r.Objects.OwnedByCluster(ctx, i.kind, i.name, true); err != nil || why != "" {
+			s.Result, s.Warnings, s.silent = api.ResultSkipped, []string{why}, r.Prune
+			r.release(s)
+			return s, err
+		}
+	}
+	if why := r.guard(i, removed); why != "" {
+		s.Result, s.Warnings = api.ResultKept, []string{why}
+		return s, nil
+	}
+	s.Result = api.ResultDeleted
+	r.remove(s)
+	r.release(s)
+	return s, nil
+}
+
+// release lets a step of pruning end the membership of its object. The record forgets the fingerprints first, so that a
+// crash does not look like a deletion by hand. Revoked hashes stay known.
+func (r *run) release(s *step) {
+	if !r.Prune {
+		return
+	}
+	s.before = r.state.members[s.key()].clone()
+	if field := hashField(s.kind.Name); field != "" {
+		s.before.rememberRevoked(field, r.state.hashOf(s.key()))
+		s.before.Applied, s.before.Pending, s.before.Renewal = nil, "", nil
+	}
+	s.after = s.before.clone()
+	s.after.Set, s.after.Applied = "", nil
+}
+
+// remove lets a step delete its object, with the function of the command.
+func (r *run) remove(s *step) {
+	accounts := r.Access.Declared().Commands()
+	switch s.kind.Name {
+	case resource.UserKind:
+		s.Warnings = r.state.goesWith(s.name)
+		s.change = func(ctx context.Context) error {
+			deleted, err := r.Access.Operator().DeleteUser(ctx, s.name, r.actor)
+			s.Warnings = slices.Concat(s.Warnings, deleted.Revoked, deleted.Warnings)
+			return ignoreAbsent(err)
+		}
+	case resource.TokenKind:
+		s.change = func(ctx context.Context) error { return ignoreAbsent(accounts.DeleteToken(ctx, s.name, r.actor)) }
+	case resource.RoleBindingKind:
+		grant := api.Grant(r.state.bindings[s.name])
+		s.target = grant.Target()
+		s.change = func(ctx context.Context) error { return ignoreAbsent(accounts.Revoke(ctx, grant, r.actor)) }
+	case resource.NamespaceKind:
+		s.change = func(ctx context.Context) error { return accounts.SetTeam(ctx, api.Team{Name: s.name}, r.actor) }
+	case resource.TagRuleKind:
+		r.replaceRule(s)
+	default:
+		if s.kind.Single() {
+			s.Warnings = []string{"it gets its defaults"}
+		}
+		s.change = func(ctx context.Context) error {
+			name := api.ObjectName{Kind: s.kind.Name, Name: s.name}
+			return ignoreAbsent(r.Objects.Operator().DeleteObject(ctx, name, r.actor))
+		}
+	}
+}
+
+func ignoreAbsent(err error) error {
+	if errors.Is(err, meta.ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// goesWith describes the roles and the tokens that end with a user.
+func (st *state) goesWith(user string) (all []string) {
+	for _, b := range st.roles[resource.Subject{Kind: meta.SubjectUser, Name: user}] {
+		all = append(all, fmt.Sprintf("the role %s on %s goes with it", b.Role, b.On))
+	}
+	for name, t := range st.tokens {
+		if auth.OwnerOf(t) == user {
+			all = append(all, "the token "+name+" goes with it")
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// guard returns why an object must not be deleted, or "". removed has the objects that the request deletes before it.
+func (r *run) guard(i item, removed map[key]bool) string {
+	switch {
+	case i.kind.Name == resource.UserKind && r.state.administers(i.name, removed):
+		return "files never delete an administrator; first set admin: false and remove the role cluster-admin, " +
+			"or run skerry user delete"
+	case r.isCallers(i):
+		return "your own access depends on it; let another administrator delete it"
+	case r.mayRemove(i.kind):
+		return ""
+	}
+	why := "other objects may need it"
+	switch i.kind.Name {
+	case resource.TagRuleKind, resource.RolloutKind, resource.UpstreamKind, resource.RetentionKind, resource.PrunerKind:
+		why = "without it, images may be deleted"
+	}
+	return fmt.Sprintf("%s. To delete it, add --prune-kind %s, or add that kind to objects-prune-kinds", why, i.kind.Short)
+}
+
+// mayRemove reports whether the request may delete objects of a kind. The default kinds protect no image.
+func (r *run) mayRemove(k resource.Kind) bool {
+	switch k.Name {
+	case resource.UserKind, resource.TokenKind, resource.RoleBindingKind, resource.NamespaceKind, resource.QuotaKind,
+		resource.LimitRangeKind, resource.WebhookKind:
+		return true
+	}
+	return slices.ContainsFunc(r.PruneKinds, func(word string) bool {
+		named, _ := resource.FindKind(word) // the request is valid
+		return named.Name == k.Name
+	})
+}
+
+// administers reports whether an account is an administrator, by its flag or by a role that is not removed.
+func (st *state) administers(name string, removed map[key]bool) bool {
+	a := st.accounts[name]
+	roles := slices.Clone(st.roles[resource.Subject{Kind: meta.SubjectUser, Name: name}])
+	for _, group := range a.Groups {
+		roles = append(roles, st.roles[resource.Subject{Kind: meta.SubjectGroup, Name: group}]...)
+	}
+	return a.Admin || slices.ContainsFunc(roles, func(b meta.Binding) bool {
+		return auth.Administers(b) && !removed[key{resource.RoleBindingKind, bindingName(b)}]
+	})
+}
+
+// isCallers reports whether the caller needs an object to log in, or to administer the registry.
+func (r *run) isCallers(i item) bool {
+	if r.actor == auth.ActorLocal { // the socket needs no login
+		return false
+	}
+	user := r.actor
+	token, byToken := auth.TokenOfActor(r.actor)
+	if byToken {
+		user = auth.OwnerOf(r.state.tokens[token])
+	}
+	account, hasAccount := r.state.accounts[user]
+	switch b := r.state.bindings[i.name]; {
+	case i.kind.Name == resource.UserKind:
+		return i.name == user
+	case i.kind.Name == resource.TokenKind:
+		return i.name == token
+	case i.kind.Name == resource.LDAPKind:
+		return i.name == directoryOf(account)
+	case i.kind.Name != resource.RoleBindingKind || !auth.Administers(b):
+		return false
+	case b.Kind == meta.SubjectToken:
+		return byToken && b.Subject == token
+	case account.Admin:
+		return false
+	case b.Kind == meta.SubjectUser:
+		return b.Subject == user
+	default: // the groups of a user without an account are unknown, and everybody is in a virtual group
+		return user != "" && !hasAccount || slices.Contains(account.Groups, b.Subject) || auth.CheckGroup(b.Subject) != nil
+	}
+}
+
+// withRemovals appends the removals to the other steps. The deletion of a user or a token also ends its roles, which
+// the files may still name.
+func (r *run) withRemovals(steps, removals []*step) ([]*step, error) {
+	pruned := map[resource.Subject]bool{}
+	for _, s := range removals {
+		if s.change != nil && hashField(s.kind.Name) != "" {
+			pruned[s.key().subject()] = true
+		}
+	}
+	var first, last []*step
+	var mistakes []error
+	for _, s := range steps {
+		switch b, _ := s.value.(meta.Binding); {
+		case !pruned[subjectOf(b)]:
+			first = append(first, s)
+		case b.Kind == meta.SubjectToken:
+			mistakes = append(mistakes, s.errorAt(fmt.Errorf("the files no longer have the token %s; remove its roles, too",
+				b.Subject)))
+		default: // the name may belong to an OIDC issuer or a directory now
+			r.grant(s, b)
+			s.Warnings = []string{"the account " + b.Subject + " is deleted, but the files still grant this role to its name"}
+			last = append(last, s)
+		}
+	}
+	return slices.Concat(first, removals, last), refusal(mistakes)
+}

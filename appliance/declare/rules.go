@@ -1,0 +1,89 @@
+package declare
+
+import (
+	"context"
+	"slices"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// These are the limits of package meta for tag rules. A plan checks them, because a refused write would come too late.
+const (
+	rulesMax   = 1000
+	patternMax = 512
+)
+
+func (r *run) planBinding(s *step, b meta.Binding) error {
+	_, hasToken := r.state.tokens[b.Subject]
+	_, exists := r.state.bindings[s.name]
+	switch {
+	case r.state.personal(subjectOf(b)):
+		return mistake("%s is a personal token, whose roles files cannot declare", b.Subject)
+	case r.state.gone[subjectOf(b)] && !exists:
+		s.Result = api.ResultAbsent
+		s.Overrides = []string{key{string(b.Kind), b.Subject}.String() + " was deleted by hand, with its roles"}
+		return nil
+	case b.Kind == meta.SubjectToken && !hasToken && !r.state.planned[key{resource.TokenKind, b.Subject}]:
+		return mistake("the token %s does not exist; add a Token from skerry token generate", b.Subject)
+	}
+	if exists {
+		return nil
+	}
+	if _, err := r.differs(s, bindingSpec(b)); err != nil {
+		return err
+	}
+	r.grant(s, b)
+	return r.Access.Declared().CheckGrant(b)
+}
+
+// grant lets a step create a binding.
+func (r *run) grant(s *step, b meta.Binding) {
+	s.Result, s.target = api.ResultCreated, api.Grant(b).Target()
+	s.change = func(ctx context.Context) error { return r.Access.Declared().Commands().Grant(ctx, api.Grant(b), r.actor) }
+}
+
+func (r *run) planNamespace(s *step, spec resource.NamespaceSpec) error {
+	team, err := r.Access.Declared().CheckTeam(api.Team{Name: s.name, Title: spec.Title, Description: spec.Description})
+	if err != nil {
+		return err
+	}
+	if _, exists := r.state.teams[s.name]; !exists && team == (api.Team{Name: s.name}) {
+		return nil // a namespace without a text has no record
+	}
+	if differs, err := r.differs(s, namespaceSpec(team)); err != nil || !differs {
+		return err
+	}
+	s.change = func(ctx context.Context) error { return r.Access.Declared().Commands().SetTeam(ctx, team, r.actor) }
+	return nil
+}
+
+func (r *run) planRule(s *step, rule meta.TagRule) error {
+	if differs, err := r.differs(s, ruleSpec(rule)); err != nil || !differs {
+		return err
+	}
+	if max(len(rule.Repositories), len(rule.Tags), len(rule.Except)) > patternMax || rule.Repositories == "" {
+		return mistake("a pattern has 1 to %d bytes", patternMax)
+	}
+	if err := naming.CheckTagRule(rule.Repositories, rule.Tags, rule.Except); err != nil {
+		return mistake("%w", err)
+	}
+	r.replaceRule(s, rule)
+	return nil
+}
+
+// replaceRule lets a step replace the rule with its name by next, in one change. Without next, it removes the rule.
+func (r *run) replaceRule(s *step, next ...meta.TagRule) {
+	s.change = func(ctx context.Context) error {
+		was, err := r.Meta.TagRules()
+		if err != nil {
+			return err
+		}
+		rules := slices.DeleteFunc(slices.Clone(was), func(rule meta.TagRule) bool { return ruleName(rule) == s.name })
+		rules = append(rules, next...)
+		s.target = api.ChangedRules(was, rules)
+		return r.SetTagRules(ctx, api.TagRulesVersion(was), rules, r.actor)
+	}
+}

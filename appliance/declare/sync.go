@@ -1,0 +1,208 @@
+package declare
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"skerry.dev/skerry/appliance/access"
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/cluster"
+	"skerry.dev/skerry/appliance/objects"
+	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/meta"
+)
+
+const (
+	// lockName is the lock that a sync holds while it plans and writes.
+	lockName = "sync"
+	// lockFor is how long the lock outlasts a node that has stopped.
+	lockFor = 15 * time.Second
+	// lockWait is how long a sync waits for another one.
+	lockWait = 2 * lockFor
+	// lockAgain is the pause between two attempts to take the lock.
+	lockAgain = 200 * time.Millisecond
+	// stepTries limits the attempts of one step.
+	stepTries = 5
+)
+
+// Config has what [New] needs. All fields are required.
+type Config struct {
+	Log     *slog.Logger
+	Meta    *meta.Store
+	Cluster *cluster.Cluster
+	Objects *objects.Objects
+	Access  *access.Control
+	// SetTagRules is [api.Operator.SetTagRules].
+	SetTagRules func(ctx context.Context, was string, rules []meta.TagRule, actor string) error
+}
+
+// A Syncer applies, compares, deletes and exports documents. It is safe for concurrent use.
+type Syncer struct {
+	Config
+	busy    chan struct{} // has a value while this node holds or awaits the lock
+	watched atomic.Pointer[watched]
+}
+
+// New returns a Syncer.
+func New(cfg Config) *Syncer { return &Syncer{Config: cfg, busy: make(chan struct{}, 1)} }
+
+// A run is one request. It is for one goroutine.
+type run struct {
+	*Syncer
+	api.SyncRequest
+	actor  string
+	record access.Recorder   // nil if the caller writes the audit record
+	done   func(api.Applied) // gets the result for each object
+	state  *state
+}
+
+// Sync implements [api.SyncOperator].
+func (s *Syncer) Sync(r *http.Request, q api.SyncRequest, actor string, done func(api.Applied)) error {
+	return (&run{Syncer: s, SyncRequest: q, actor: actor, record: s.Access.RecorderOf(r, actor), done: done}).
+		sync(r.Context())
+}
+
+// sync validates all documents, and then makes the changes.
+func (r *run) sync(ctx context.Context) error {
+	items, err := itemsOf(r.SyncRequest)
+	if err != nil {
+		return err
+	}
+	planAndWrite := func(ctx context.Context) error {
+		steps, err := r.plan(ctx, items)
+		if err != nil {
+			return err
+		}
+		return r.write(ctx, steps)
+	}
+	if !r.DryRun {
+		return r.locked(ctx, planAndWrite)
+	}
+	if err := r.confirm(ctx); err != nil {
+		return err
+	}
+	return planAndWrite(ctx)
+}
+
+// confirm returns nil if this node has all committed changes.
+func (s *Syncer) confirm(ctx context.Context) error {
+	if err := s.Cluster.Confirm(ctx); err != nil {
+		return fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
+	}
+	return nil
+}
+
+// locked calls f while no other sync runs on any node. It renews the lock, and ends the context of f if that fails.
+func (s *Syncer) locked(ctx context.Context, f func(context.Context) error) error {
+	if err := s.confirm(ctx); err != nil { // fails at once without a quorum
+		return err
+	}
+	select {
+	case s.busy <- struct{}{}:
+		defer func() { <-s.busy }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	holder := "node " + s.Cluster.Server // so a node that was killed does not wait for itself
+	take := func(ctx context.Context) error { return s.Meta.TakeLock(ctx, lockName, holder, lockFor) }
+	err := take(ctx)
+	for end := time.Now().Add(lockWait); errors.Is(err, meta.ErrConflict); err = take(ctx) {
+		if time.Now().After(end) || !wait.For(ctx, lockAgain) {
+			return fmt.Errorf("%w: another sync is running, so nothing was changed; try again", api.ErrConflict)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	held, release := context.WithCancelCause(ctx)
+	var renewing sync.WaitGroup
+	renewing.Go(func() { // ends with held
+		for wait.For(held, lockFor/3) {
+			if err := take(held); err != nil {
+				release(fmt.Errorf("the sync has lost its lock; repeat it: %w", err))
+			}
+		}
+	})
+	if err = f(held); err != nil && held.Err() != nil {
+		err = context.Cause(held)
+	}
+	release(nil)
+	renewing.Wait()
+	dropping, cancel := context.WithTimeout(context.WithoutCancel(ctx), lockFor)
+	defer cancel()
+	_ = s.Meta.DropLock(dropping, lockName, holder) // otherwise it ends by itself
+	return err
+}
+
+// write carries out the steps in order, and stops at the first error. In a dry run it only reports them.
+func (r *run) write(ctx context.Context, steps []*step) error {
+	for _, s := range steps {
+		if !r.DryRun {
+			var err error
+			if s, err = r.writeFresh(ctx, s); err != nil {
+				return fmt.Errorf("%s: %w; repeat the command for the remaining objects", s.Object, err)
+			}
+		}
+		s.DryRun = r.DryRun
+		if !s.silent {
+			r.done(s.Applied)
+		}
+	}
+	return nil
+}
+
+// writeFresh carries out a step, and repeats it after a failure that may pass. For example, a killed process leaves the
+// lock of the accounts behind for some seconds.
+func (r *run) writeFresh(ctx context.Context, s *step) (*step, error) {
+	for tries := 1; ; tries++ {
+		fresh, err := r.planAgain(ctx, s)
+		if err != nil {
+			return s, err
+		}
+		err = r.writeOne(ctx, fresh)
+		mayPass := errors.Is(err, meta.ErrConflict) || errors.Is(err, api.ErrConflict) || errors.Is(err, meta.ErrUnavailable)
+		if !mayPass || tries == stepTries || ctx.Err() != nil {
+			return fresh, err
+		}
+	}
+}
+
+// planAgain plans a step anew if it changes an object with emergency fields, because commands do not take the lock of
+// syncs.
+func (r *run) planAgain(ctx context.Context, s *step) (*step, error) {
+	if s.change == nil || s.removes || !hasEmergencies(s.kind.Name) {
+		return s, nil
+	}
+	if err := r.state.refresh(r.Meta.DB, s.key()); err != nil {
+		return nil, err
+	}
+	return r.planOne(ctx, s.item)
+}
+
+// writeOne stores the record of a member, changes the object, and completes the record. After a crash in between, the
+// object is a member already, and the same request changes it again.
+func (r *run) writeOne(ctx context.Context, s *step) error {
+	if s.change != nil {
+		if err := errors.Join(ctx.Err(), r.Access.Audit.Full()); err != nil {
+			return err
+		}
+		if err := r.storeMember(ctx, s.key(), s.before); err != nil {
+			return err
+		}
+		err := s.change(ctx)
+		if r.record != nil {
+			r.record(ctx, outcome.Outcome{Object: s.target, Change: s.Result, Err: err})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return r.storeMember(ctx, s.key(), s.after)
+}
