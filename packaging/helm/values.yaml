@@ -27,6 +27,10 @@ zones: prefer
 # settings: {trusted-proxies: [10.244.0.0/16]}
 settings: {}
 
+# Users, tokens, roles, upstreams and other objects that the registry syncs and prunes (see skerry manual gitops).
+# objects: [{apiVersion: skerry.dev/v1, kind: Upstream, metadata: {name: quay}, spec: {registry: quay.io}}]
+objects: []
+
 # Host names that clients use, for the certificate.
 names: []
 

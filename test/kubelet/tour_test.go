@@ -54,9 +54,10 @@ func installChart(t *testing.T, m *machine.Machine, s tour.Settings) *machine.Re
 	m.Run(t, fmt.Sprintf(`%s --values - <<-'END'
 		replicas: 3
 		settings: %s
+		objects: %s
 		extraVolumes: [{name: tour, configMap: {name: tour}}, {name: backup, persistentVolumeClaim: {claimName: backup}}]
 		extraVolumeMounts: [{name: tour, mountPath: /etc/files, readOnly: true}, {name: backup, mountPath: /backup}]
-		END`, install, settings))
+		END`, install, settings, s.Objects["users.json"]))
 	r := m.Connect(t, "skerry", "skerry")
 	inPod := machine.Manual(t, "backup.md", "skerry backup init /backup/skerry/")
 	m.Run(t, strings.Replace(inPod, "/backup/skerry/", "/backup/spare/", 1))

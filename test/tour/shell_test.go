@@ -26,6 +26,13 @@ func TestTourFromAShell(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		objects := t.TempDir()
+		for name, content := range settings.Objects {
+			if err := os.WriteFile(filepath.Join(objects, name), []byte(content), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		settings.Values["objects-dir"] = objects
 		s := skerry.New(t, skerry.Options{Args: flags(settings)})
 		s.Must("backup", "init", use.BackupDir+"/")
 		s.Restart()

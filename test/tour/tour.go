@@ -30,6 +30,7 @@ func steps() []step {
 		{"keys", "keys.md", keys, nil},
 		{"next CA", "certificates.md", nextCA, nil},
 		{"bundle", "air-gaps.md", bundle, nil},
+		{"objects from files", "gitops.md", objectsFromFiles, prepareObjects},
 		{"audit log", "access.md", auditLog, prepareAuditLog},
 		{"scheduled backup", "backup.md", scheduledBackup, prepareBackups},
 		{"encrypted backup", "backup.md", encryptedBackup, nil},
@@ -55,6 +56,8 @@ type Use struct {
 type Settings struct {
 	Values map[string]any    // by their keys in skerry.yaml; each is a string or a []string
 	Files  map[string]string // the contents of [Use.FileDir], by name
+	// Objects are the files for objects-dir, by name. Each has one line with a JSON list, which is also a value of Helm.
+	Objects map[string]string
 }
 
 // A Registry is the registry under test.
@@ -74,7 +77,7 @@ type Registry struct {
 func Run(t *testing.T, use Use) {
 	t.Helper()
 	w := newTour(t, use)
-	settings := Settings{Values: map[string]any{}, Files: map[string]string{}}
+	settings := Settings{Values: map[string]any{}, Files: map[string]string{}, Objects: map[string]string{}}
 	for _, s := range steps() {
 		if s.prepare != nil {
 			w.page = s.page

@@ -30,6 +30,12 @@ func (m *machine) configure(s tour.Settings) tour.Registry {
 	for name, content := range s.Files {
 		m.run(fmt.Sprintf("install -g skerry -m 640 /dev/stdin /etc/skerry/%s <<'END'\n%s\nEND", name, content))
 	}
+	for name, content := range s.Objects {
+		m.run(fmt.Sprintf("umask 077; mkdir -p /etc/skerry/objects/team; cat >/etc/skerry/objects/team/%s <<'END'\n%s\nEND",
+			name, content))
+	}
+	m.run("chgrp -R skerry /etc/skerry/objects && chmod -R g+rX /etc/skerry/objects") // as gitops.md says
+	s.Values["objects-dir"] = "/etc/skerry/objects"
 	var lines []byte
 	for key, value := range s.Values {
 		text, _ := json.Marshal(value) // strings always encode

@@ -19,6 +19,7 @@ After helm upgrade --reuse-values, a value that the earlier chart did not have i
 {{- include "skerry.priority" $ -}}
 {{- include "skerry.fips" $ -}}
 {{- include "skerry.podMetadata" $ -}}
+{{- include "skerry.objects" $ -}}
 {{- include "skerry.extraVolumes" $ -}}
 {{- include "skerry.extraEnv" $ -}}
 {{- if .resources }}{{ $_ := set $node "resources" .resources }}{{ else }}{{ $_ := unset $node "resources" }}{{ end -}}

@@ -76,3 +76,17 @@
 {{- $_ := set $container "env" (append $container.env $extra) -}}
 {{- end -}}
 {{- end -}}
+
+{{- /* The setting is a variable, so that a pod has it only together with the volume. */ -}}
+{{- define "skerry.objects" -}}
+{{- if .values.objects -}}
+{{- if hasKey .values.settings "objects-dir" }}{{ fail "objects: remove settings.objects-dir, because the chart sets it" }}{{ end -}}
+{{- $pod := .object.spec.template -}}
+{{- $container := first $pod.spec.containers -}}
+{{- $dir := "/etc/skerry-objects" -}}
+{{- $_ := set $pod.spec "volumes" (append $pod.spec.volumes (dict "name" "objects" "secret" (dict "secretName" "skerry-objects"))) -}}
+{{- $_ := set $container "volumeMounts" (append $container.volumeMounts (dict "name" "objects" "mountPath" $dir "readOnly" true)) -}}
+{{- $_ := set $container "env" (append $container.env (dict "name" "SKERRY_OBJECTS_DIR" "value" $dir)) -}}
+{{- $_ := set $pod.metadata.annotations "skerry.dev/objects" (toJson .values.objects | sha256sum) -}}
+{{- end -}}
+{{- end -}}
