@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/opencontainers/go-digest"
 
@@ -29,11 +28,9 @@ func (h *front) checkWhole(q *fileRequest) error {
 	}
 }
 
-// checkPartTags returns an error if a push would tag a part. It allows tags that are made from the digest, because
-// they only keep a manifest from garbage collection.
+// checkPartTags returns an error if a push would tag a part, even one without a mark.
 func (h *front) checkPartTags(r *http.Request, p push) error {
-	isName := func(tag meta.Tag) bool { return !strings.Contains(string(tag), p.digest.Encoded()[:12]) }
-	if !slices.ContainsFunc(p.tags, isName) || !json.Valid(p.payload) {
+	if !fileset.HasName(p.digest, p.tags...) || !json.Valid(p.payload) {
 		return nil
 	}
 	m := manifest.Skim(p.payload)

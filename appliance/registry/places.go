@@ -73,10 +73,23 @@ func (h *front) orElsewhere(w http.ResponseWriter, r *http.Request, t target, er
 			err = now // containerd sends its login only after a challenge
 		}
 		if t.digest == "" && !h.mayBeElsewhere(r, at, now) {
-			return err // this repository may have the tag, but cannot tell now
+			return withDoubt(t, err, now) // this repository may have the tag, but cannot tell now
 		}
 	}
 	return err
+}
+
+// withDoubt adds the failure of an upstream to the 404 of another repository. The status stays, because clients read a
+// tag before they push it, and a push must not depend on an upstream.
+func withDoubt(t target, err, failure error) error {
+	said, is := errors.AsType[*remote.Error](failure)
+	f := *translate(t, err)
+	if !is || f.status != http.StatusNotFound {
+		return err
+	}
+	f.message += "; the image may exist, because " + said.Error()
+	f.cause = err
+	return &f
 }
 
 // serveForAny answers a request, without its login if the repository refuses that.

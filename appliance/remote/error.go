@@ -55,7 +55,7 @@ type Error struct {
 // Error implements error.
 func (e *Error) Error() string {
 	if errors.Is(e.Err, ErrOurs) || errors.Is(e.Err, ErrBlocked) || errors.Is(e.Err, ErrSchema1) || e.Unasked() ||
-		e.Status == 0 && errors.Is(e.Err, ErrStale) {
+		e.Status == 0 && (Partial(e.Err) || errors.Is(e.Err, errPage)) {
 		return e.From + ": " + e.Err.Error()
 	}
 	text := e.From

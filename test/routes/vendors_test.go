@@ -15,6 +15,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/test/rounds"
 	"skerry.dev/skerry/test/skerry"
 )
@@ -45,6 +46,39 @@ func TestEveryRouteWithTheHabitsOfVendors(t *testing.T) {
 			v.withExpiredPassword()
 		})
 	}
+}
+
+func TestNoRouteTakesAPartForItsDirectory(t *testing.T) {
+	t.Parallel()
+	const why = "only one part of a large directory"
+	v := newVisit(t, nil)
+	var part ocispec.Descriptor
+	var keep string
+	v.far.locked(func() {
+		whole := v.far.image("os/rpm", artifactType, "file", nil, "whole")
+		payload := bytes.Replace(v.far.content["os/rpm/manifests/"+whole.Digest.String()],
+			[]byte(`"text":"file"`), fmt.Appendf(nil, `%q:"true"`, fileset.PartMark), 1)
+		keep = "digest-sha256-" + digest.FromBytes(payload).Encoded()
+		part = v.far.store("os/rpm", "manifests", whole.MediaType, payload, "1", keep, "last")
+	})
+	source := v.far.host + "/os/rpm"
+	v.want(3, []string{why}, "import", source+":1", "old/rpm", "--dry-run")
+	v.want(3, []string{"rpm:1: ", "rpm:last: ", why}, "import", source, "old/rpm", "--tags", "*")
+	v.wantGet("old/rpm/tags/list", http.StatusOK, fmt.Sprintf(`[%q,"whole"]`, keep))
+	v.want(3, []string{"rpm:1: ", "rpm:last: ", why},
+		"bundle", "create", filepath.Join(v.dir, "all"), "--insecure", v.far.host, source+":*")
+
+	v.want(0, nil, "import", source+"@"+part.Digest.String())
+	v.wantGet("up/os/rpm/manifests/1", http.StatusOK, fileset.PartMark)
+	v.want(3, []string{why}, "ready", "--file", v.write("images.txt", source+":1\n"))
+
+	part.Annotations = map[string]string{ocispec.AnnotationRefName: "r.example/os/rpm:1"}
+	v.want(3, []string{"No tag", why}, v.onFar("load", v.writeLayout("os/rpm", part))...)
+	v.far.locked(func() {
+		if tags := v.far.tags("site/r.example/os/rpm"); !slices.Equal(tags, []string{keep}) {
+			t.Errorf("after the load, the tags are %q", tags)
+		}
+	})
 }
 
 // A visit is a Skerry with a mock as its upstream "up".
@@ -104,6 +138,23 @@ func (v *visit) write(name, text string) string {
 	return file
 }
 
+// writeLayout writes an OCI layout with the content of a repository of the mock, and returns its directory.
+func (v *visit) writeLayout(repository string, root ocispec.Descriptor) string {
+	if err := os.MkdirAll(filepath.Join(v.dir, "layout/blobs/sha256"), 0o700); err != nil {
+		v.t.Fatal(err)
+	}
+	v.far.locked(func() {
+		for path, content := range v.far.content {
+			if strings.HasPrefix(path, repository+"/") {
+				v.write("layout/blobs/sha256/"+digest.FromBytes(content).Encoded(), string(content))
+			}
+		}
+	})
+	index, _ := json.Marshal(fields{"schemaVersion": 2, "manifests": []any{root}})
+	v.write("layout/index.json", string(index))
+	return filepath.Dir(v.write("layout/oci-layout", `{"imageLayoutVersion":"1.0.0"}`))
+}
+
 func (v *visit) has(l limit) bool { return slices.Contains(v.limits, l) }
 
 // want runs a command, and checks its exit code and parts of its output.
@@ -129,7 +180,7 @@ func (v *visit) gaps() (code int, parts []string) {
 	case v.has(noVulnerable):
 		return 3, []string{"x1", whyVulnerable}
 	case v.has(noEndOfTheList):
-		return 3, []string{"may be truncated"}
+		return 3, []string{"app: the list may be truncated"}
 	}
 	return 0, nil
 }
@@ -176,6 +227,11 @@ func (v *visit) mirror() {
 	v.Must("patch", "upstream", "up", "-p", "spec: {mirror: [{repository: mirrored/app, tags: ['*1']}]}")
 	last := part{path: "/manifests/" + v.lastTag(), contains: []byte("fixed")}
 	v.Await("the mirror", func() error { return target{v.Server, "up/mirrored/app"}.lacks([]part{last}) })
+	if v.has(noEndOfTheList) {
+		if out, _ := v.Run("mirror", "plan"); !strings.Contains(out, "may be truncated") {
+			v.t.Errorf("the plan is\n%s", out)
+		}
+	}
 	if _, parts := v.gaps(); parts != nil {
 		v.Await("the gap of the mirror", func() error {
 			out, _ := v.Run("mirror", "status")
@@ -191,6 +247,9 @@ func (v *visit) createBundle() (dir string) {
 	dir = filepath.Join(v.dir, "bundle")
 	code, parts := v.gaps()
 	team := v.far.host + "/team/"
+	if v.has(noEndOfTheList) {
+		v.want(1, parts, "bundle", "create", dir+"-empty", "--insecure", v.far.host, team+"app:z*")
+	}
 	v.want(code, parts, "bundle", "create", dir, "--insecure", v.far.host,
 		team+"app:*1", team+"copy:a1", team+"artifact:a1")
 	return dir
@@ -266,6 +325,8 @@ func (v *visit) withExpiredPassword() {
 	v.far.locked(func() { v.far.password = "second-password" })
 	v.wantGet("up/late/app/manifests/1", http.StatusForbidden, "credentials")
 	v.wantGet("late/app/manifests/1?ns="+v.far.host, http.StatusForbidden, "credentials")
+	v.Must("patch", "upstream", "up", "-p", "spec: {shortNames: true}")
+	v.wantGet("short/app/manifests/1", http.StatusNotFound, "the image may exist")
 	v.PushTyped("behind/app:1", artifactType, ocispec.MediaTypeImageLayer, []byte("ours"))
 	v.Must("apply", "-f", v.write("mirrors.yaml", fmt.Sprintf("{apiVersion: config.openshift.io/v1, "+
 		"kind: ImageTagMirrorSet, metadata: {name: m}, spec: {imageTagMirrors: [{source: %q, mirrors: [%q]}]}}",

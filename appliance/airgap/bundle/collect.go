@@ -15,6 +15,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"golang.org/x/sync/errgroup"
 
+	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/naming"
@@ -290,6 +291,9 @@ func (c *collector) tags(ctx context.Context, pattern string) ([]string, error) 
 	if len(tags) > 0 {
 		return tags, nil
 	}
+	if err != nil {
+		return nil, fmt.Errorf("it is unknown whether a tag fits: %w", err)
+	}
 	return nil, fmt.Errorf("none of the %d %w", len(all), errNoTagFits)
 }
 
@@ -312,6 +316,9 @@ var errOtherPlatforms = errors.New("the image is for other platforms")
 // image collects an image with everything that belongs to it. After an error, it has added no manifest.
 func (c *collector) image(ctx context.Context, root Manifest) error {
 	if payload, known := c.payloads[root.Digest]; known {
+		if err := fileset.CheckTags(root.Digest, payload, root.Tags...); err != nil {
+			return err
+		}
 		c.add(root, payload)
 		return nil
 	}
@@ -340,6 +347,11 @@ func (c *collector) image(ctx context.Context, root Manifest) error {
 
 // check validates a manifest of the walk, and compares the platforms of the root with the requested ones.
 func (c *collector) check(ctx context.Context, root Manifest, n graph.Node) error {
+	if n.Digest == root.Digest {
+		if err := fileset.CheckTags(n.Digest, n.Payload, root.Tags...); err != nil {
+			return err
+		}
+	}
 	refs, err := parseManifest(n.Payload)
 	switch made := c.source.content[n.Digest] != nil; {
 	case err != nil && n.Attached:

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/oci/fileset"
 )
 
 const (
@@ -102,6 +104,9 @@ func (o *loading) put(ctx context.Context, repository string, w *waiting) error 
 	if len(tags) == 0 {
 		tags = []tagging{{}}
 	}
+	if o.To.foreign != nil { // Skerry checks this itself
+		tags = o.unlessPart(repository, m, payload, tags)
+	}
 	for _, t := range tags {
 		if err := o.name(ctx, repository, m, payload, t); err != nil {
 			return err
@@ -109,6 +114,21 @@ func (o *loading) put(ctx context.Context, repository string, w *waiting) error 
 	}
 	o.report.Manifests++
 	return nil
+}
+
+// unlessPart returns tags, unless they would let a part of a directory pass for the directory. Then it reports them as
+// untagged, and returns the tag that only keeps the manifest. The caller must hold mu.
+func (o *loading) unlessPart(repository string, m Manifest, payload []byte, tags []tagging) []tagging {
+	why := fileset.CheckTags(m.Digest, payload, m.Tags...)
+	if why == nil {
+		return tags
+	}
+	for _, tag := range m.Tags {
+		if fileset.HasName(m.Digest, tag) {
+			o.report.Untagged = append(o.report.Untagged, Refusal{Name: repository + ":" + tag, Why: why.Error()})
+		}
+	}
+	return []tagging{{tags: []string{keepTag(m.Digest)}}}
 }
 
 // name pushes a manifest with tags. If the registry forbids a tag, name pushes the manifest without this tag and

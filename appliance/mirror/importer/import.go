@@ -17,6 +17,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote"
@@ -52,6 +53,8 @@ type transfer struct {
 	progress  func(api.ImportReport) // never called concurrently; may be nil
 	last      meta.Manifest          // the last manifest that was read from the origin
 	name      string                 // of the image that is being imported, for the report
+	as        meta.Tag               // its tag here; may be empty
+	cut       string                 // the gap about a list of tags that may lack some; may be empty
 	scheduled bool                   // it is a run of a mirror
 	ofPattern bool                   // it is one of several repositories, so the filter need not match
 	everyTag  bool                   // attachment tags are also copied if their images are not
@@ -191,9 +194,9 @@ func (im *Importer) newTransfer(q api.ImportRequest) (i *transfer, from selectio
 }
 
 // image imports one image, and sets the tag to it if as is given. If the image has none of the requested platforms,
-// image imports nothing and adds that to the report.
+// or is only one part of a directory, image imports nothing and adds that to the report.
 func (i *transfer) image(ctx context.Context, as meta.Tag, d digest.Digest) error {
-	i.name = i.at.Name + "@" + d.String()
+	i.name, i.as = i.at.Name+"@"+d.String(), as
 	if as != "" {
 		i.name = i.at.Name + ":" + string(as)
 	}
@@ -212,6 +215,10 @@ func (i *transfer) image(ctx context.Context, as meta.Tag, d digest.Digest) erro
 		err = i.countParts(ctx, d)
 	} else {
 		err = i.importParts(ctx, as, d)
+	}
+	if errors.Is(err, fileset.ErrOnlyPart) {
+		i.reportGap(fmt.Sprintf("%s: %v", i.name, err), err)
+		return nil
 	}
 	if err != nil {
 		return err

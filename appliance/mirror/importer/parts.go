@@ -10,6 +10,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/mirror/cache"
+	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote/source"
@@ -67,7 +68,15 @@ func (i *transfer) walk(
 	if i.narrow != nil {
 		s = i.narrow(s)
 	}
-	g, err := graph.Walk(ctx, s, from.root, graph.Options{Platform: source.Platforms(i.platforms), Visit: visit})
+	checked := func(ctx context.Context, n graph.Node) error {
+		if n.Parent == "" {
+			if err := fileset.CheckTags(n.Digest, n.Payload, i.as); err != nil {
+				return err
+			}
+		}
+		return visit(ctx, n)
+	}
+	g, err := graph.Walk(ctx, s, from.root, graph.Options{Platform: source.Platforms(i.platforms), Visit: checked})
 	if err != nil {
 		return g, err
 	}

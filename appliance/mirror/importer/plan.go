@@ -181,6 +181,8 @@ func (u *planned) countDownloads(ctx context.Context, p *plan, tell func(api.Imp
 		}
 		if j.from.tags == nil || len(j.i.report.Images) == 0 {
 			u.Errors = append(u.Errors, j.i.report.Lacking...)
+		} else if j.i.cut != "" {
+			u.Errors = append(u.Errors, j.i.cut)
 		}
 		u.Images = u.Images + len(j.i.report.Images)
 		u.Bytes = u.Bytes + j.i.report.TotalBytes

@@ -23,7 +23,8 @@ func (i *transfer) tags(ctx context.Context, fits func(string) bool) error {
 	err := i.Upstreams.AskNames(ctx, i.at, func(r remote.Repository) (err error) {
 		names, err = i.registry().Tags(ctx, r)
 		if len(names) > 0 && remote.Partial(err) {
-			i.reportGap(fmt.Sprintf("new tags of %v", err), err)
+			i.cut = fmt.Sprintf("other tags of %v", err)
+			i.reportGap(i.cut, err)
 			return nil
 		}
 		return err

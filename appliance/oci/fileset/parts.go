@@ -1,9 +1,12 @@
 package fileset
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sort"
+	"strings"
 
 	"github.com/opencontainers/go-digest"
 
@@ -23,6 +26,22 @@ var ErrOnlyPart = errors.New("the manifest is only one part of a large directory
 
 // IsPart reports whether a manifest says that it is a part. Parts of version 1.2.0 do not.
 func IsPart(m manifest.Skimmed) bool { return !m.IsIndex() && m.Annotations().Get(PartMark) == "true" }
+
+// HasName reports whether one of the tags would let the manifest d pass for a directory. Tags that are made from the
+// digest do not, because they only keep a manifest from garbage collection.
+func HasName[Tag ~string](d digest.Digest, tags ...Tag) bool {
+	return slices.ContainsFunc(tags, func(tag Tag) bool {
+		return tag != "" && !strings.Contains(string(tag), d.Encoded()[:12])
+	})
+}
+
+// CheckTags returns [ErrOnlyPart] if the manifest d is a part, and one of the tags would let it pass for its directory.
+func CheckTags[Tag ~string](d digest.Digest, payload []byte, tags ...Tag) error {
+	if HasName(d, tags...) && json.Valid(payload) && IsPart(manifest.Skim(payload)) {
+		return ErrOnlyPart
+	}
+	return nil
+}
 
 // ManifestBytesMax limits all manifests of a split directory together. Copies and bundles take up to 64 MiB, with the
 // signatures.

@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/images/whole"
+	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
@@ -146,6 +147,9 @@ func (k *check) findIn(ctx context.Context, i image, repo meta.RepoName) (f find
 	m, err := k.Whole.Meta.Manifest(repo, f.digest)
 	if err == nil && manifest.Stored(m.Payload).IsChart() {
 		f.charts = []string{string(repo) + "@" + f.digest.String()}
+	}
+	if err == nil && i.digest == "" && fileset.CheckTags(f.digest, m.Payload, i.tag) != nil {
+		f.why = "it is only one part of a large directory"
 	}
 	if meta.Absent(err) { // only an upstream has the manifest
 		return f, nil
