@@ -223,6 +223,22 @@ func TestASyncKeepsEmergencyActions(t *testing.T) {
 	awaitProblem(t, c, problem.ObjectOverridden, "")
 }
 
+func TestASyncKeepsThePasswordAfterACompromise(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	n.robot("ci")
+	files, stolen := syncOf(t, n.exported()...), declaredLogin{secret: n.password}
+	n.syncs(files)
+	n.noError(n.client().DeleteToken(t.Context(), "ci"))
+	_, err := n.client().RotateKey(t.Context(), api.KeyRotation{Compromised: true})
+	n.noError(err)
+	password, err := os.ReadFile(filepath.Join(n.data, "admin-password"))
+	n.noError(err)
+	n.password = strings.TrimSpace(string(password))
+	n.syncs(files, "token/ci absent")
+	n.logsIn("admin", stolen, false)
+}
+
 func TestASyncKeepsARehashedPassword(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: t.TempDir()})

@@ -58,6 +58,9 @@ func get(c *cli.Context) error {
 		case "sites", "rollouts":
 			table = showBriefs
 		}
+		if kinds[0].IsView() {
+			table = showViews
+		}
 	}
 	items := []json.RawMessage{}
 	var missing []error
@@ -246,6 +249,23 @@ func showObjects(c *cli.Context, v any, items []json.RawMessage) error {
 				cells = append(cells, s.Metadata.Version, s.message())
 			}
 			cmdutil.Row(w, cells...)
+		}
+	})
+}
+
+// showViews is showObjects for views, which have no status.
+func showViews(c *cli.Context, v any, items []json.RawMessage) error {
+	rows, _, err := tableOf[struct {
+		Metadata struct{ Name string }
+		Spec     json.RawMessage
+	}](c, items)
+	if err != nil {
+		return err
+	}
+	return cmdutil.Show(c, v, func(w io.Writer) {
+		cmdutil.Row(w, "NAME", "SPEC")
+		for _, row := range rows {
+			cmdutil.Row(w, row.Metadata.Name, string(row.Spec))
 		}
 	})
 }

@@ -75,7 +75,7 @@ func (s *Syncer) watch(w *watched) error {
 			return err
 		}
 		if len(overrides) > 0 {
-			text := fmt.Sprintf("%s: %s. Change its file, or end all overrides with skerry apply --set %s --reset.",
+			text := fmt.Sprintf("%s: %s. Change its file, or add --reset to skerry apply --set %s to end all overrides.",
 				k, strings.Join(overrides, "; "), m.Set)
 			w.overrides = append(w.overrides, problem.ObjectOverridden.New(text).About(k.String()))
 		}

@@ -42,7 +42,9 @@ func (r *run) planBinding(s *step, b meta.Binding) error {
 // grant lets a step create a binding.
 func (r *run) grant(s *step, b meta.Binding) {
 	s.Result, s.target = api.ResultCreated, api.Grant(b).Target()
-	s.change = func(ctx context.Context) error { return r.Access.Declared().Commands().Grant(ctx, api.Grant(b), r.actor) }
+	s.change = func(ctx context.Context) error {
+		return r.Access.Declared().Commands().Grant(ctx, api.Grant(b), r.actor)
+	}
 }
 
 func (r *run) planNamespace(s *step, spec resource.NamespaceSpec) error {
