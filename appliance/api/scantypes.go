@@ -165,6 +165,8 @@ type ScansStatus struct {
 	Node string `json:"node"`
 	// Replaces is the node that the Scanner names, if it has left the cluster and Node scans instead.
 	Replaces string `json:"replaces,omitempty"`
+	// DeletesOldDatabases is spec.deleteOldDatabases of the Scanner.
+	DeletesOldDatabases bool `json:"deletesOldDatabases,omitempty"`
 	// Error is why the state is unknown. The fields below are then empty.
 	Error string `json:"error,omitempty"`
 	ScanState

@@ -10,7 +10,7 @@ import (
 )
 
 // pruningRows adds the automatic deletions to the status: the next run of the pruner, and the retention rules.
-func pruningRows(w io.Writer, p api.PruningStatus) {
+func pruningRows(w io.Writer, p api.PruningStatus, scans *api.ScansStatus) {
 	nothing := "nothing is deleted automatically"
 	if r := p.Retention; r != nil {
 		nothing = "only the retention rules delete images automatically"
@@ -23,6 +23,9 @@ func pruningRows(w io.Writer, p api.PruningStatus) {
 			rules = "no tag is deleted: " + r.Error
 		}
 		defer cmdutil.Row(w, "Retention", rules)
+	}
+	if scans != nil && scans.DeletesOldDatabases {
+		nothing += ", except old vulnerability databases"
 	}
 	switch {
 	case p.Error != "":

@@ -139,3 +139,12 @@ func TestASearchWithoutAMatchSaysWhatWasNotSearched(t *testing.T) {
 		}
 	}
 }
+
+func TestTheStatusNamesTheDeletionOfOldDatabases(t *testing.T) {
+	var out strings.Builder
+	pruningRows(&out, api.PruningStatus{Unset: true}, &api.ScansStatus{DeletesOldDatabases: true})
+	want := "nothing is deleted automatically, except old vulnerability databases"
+	if !strings.Contains(out.String(), want) {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+}

@@ -96,7 +96,7 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 	deltaRow(w, s.Deltas)
 	contentRows(w, s)
 	scansRow(w, s.Scans)
-	pruningRows(w, s.Pruning)
+	pruningRows(w, s.Pruning, s.Scans)
 	backupcmd.StatusRows(w, s.Backup)
 	clockRows(w, s.Clock)
 	for _, d := range s.Quarantined {

@@ -63,7 +63,7 @@ func (s *Service) Status(ctx context.Context) *api.ScansStatus {
 		return nil
 	}
 	node, substitute := s.place(spec.Node)
-	status := &api.ScansStatus{Node: node}
+	status := &api.ScansStatus{Node: node, DeletesOldDatabases: spec.DeleteOldDatabases}
 	if substitute {
 		status.Replaces = spec.Node
 	}
