@@ -284,6 +284,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 		JoinTokens: func() access.JoinTokens { return a.members.Operator() },
 		SiteTokens: func() ([]api.UnusedSiteToken, error) { return a.sites.AsCentre.UnusedTokens() },
 	})
+	a.objects.Deleted = a.access.ObjectDeleted
 	a.server = server.New(server.Config{
 		Settings: a.cfg, Live: &a.live, Log: a.log, Cluster: a.cluster, Objects: a.objects, Storage: a.storage,
 		GC: a.gc, Access: a.access, Meta: a.meta, Traffic: a.traffic, Reopening: a.reopening, Queue: a.queue,

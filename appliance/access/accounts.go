@@ -216,7 +216,7 @@ func (o accounts) DeleteToken(ctx context.Context, name, actor string) error {
 	if err := o.access.Meta.DeleteToken(ctx, name, actor); err != nil {
 		return err
 	}
-	return o.warnOfRemains(ctx, func(all inventory) ([]string, error) { return all.madeWith(name), nil })
+	return o.warnOfMadeWith(ctx, name)
 }
 
 // Grants implements api.AccessOperator.

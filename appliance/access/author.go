@@ -11,55 +11,87 @@ import (
 	"skerry.dev/skerry/meta/record"
 )
 
-// authorKind is the kind of the records about accounts whose password another user has set, and so may know.
-const authorKind record.Kind[passwordAuthor] = "PasswordAuthor"
+// These kinds of records say which other user has changed an account.
+const (
+	authorKind   record.Kind[author] = "PasswordAuthor" // has set the password, and so may know it
+	promoterKind record.Kind[author] = "AdminAuthor"    // has made the account an administrator
+)
 
-type passwordAuthor struct {
+type author struct {
 	Actor string `json:"actor"`
 }
 
-// noteAuthor records who has set the password of an account. It only warns of a failure, because the caller must still
-// get the new password.
+// noteAuthor records who has set the password of an account.
 func (o accounts) noteAuthor(ctx context.Context, name, actor string) {
-	ctx = context.WithoutCancel(ctx) // the password is stored, even if the client has gone
+	o.note(ctx, authorKind, name, actor, "set the password of "+name)
+}
+
+// notePromotion records who has changed an account that did not administer the registry, if it does so now.
+func (o accounts) notePromotion(ctx context.Context, name, actor string) {
+	if is, err := o.administers(name); is || err != nil { // the record of any other account is ignored
+		o.note(ctx, promoterKind, name, actor, "made "+name+" an administrator")
+	}
+}
+
+// note records the author of a change. It only warns of a failure, because the change is stored, and the caller must
+// still get a new password.
+func (o accounts) note(ctx context.Context, kind record.Kind[author], name, actor, did string) {
+	ctx = context.WithoutCancel(ctx) // the change is stored, even if the client has gone
 	var err error
 	if actor == auth.UserActor(name) || actor == auth.ActorLocal {
-		err = o.forgetAuthor(ctx, name)
+		err = o.forgetAuthor(ctx, kind, name)
 	} else {
-		err = authorKind.Put(ctx, o.access.Meta, "", name, passwordAuthor{actor})
+		err = kind.Put(ctx, o.access.Meta, "", name, author{actor})
 	}
 	if err != nil {
-		o.access.Log.WarnContext(ctx, "cannot record who set a password", "name", name, "who", actor, "err", err)
-		outcome.Warn(ctx, "the registry could not record who set the password of "+name)
+		o.access.Log.WarnContext(ctx, "cannot record who changed a user", "name", name, "who", actor, "err", err)
+		outcome.Warn(ctx, "the registry could not record who "+did)
 	}
 }
 
 // forgetAuthor deletes the record of an account. If there is none, it writes nothing to the log.
-func (o accounts) forgetAuthor(ctx context.Context, name string) error {
-	if _, err := authorKind.Stored(o.access.Meta.DB, "", name); errors.Is(err, meta.ErrNotFound) {
+func (o accounts) forgetAuthor(ctx context.Context, kind record.Kind[author], name string) error {
+	if _, err := kind.Stored(o.access.Meta.DB, "", name); errors.Is(err, meta.ErrNotFound) {
 		return nil
 	}
-	return authorKind.Delete(ctx, o.access.Meta, "", name)
+	return kind.Delete(ctx, o.access.Meta, "", name)
 }
 
-// passwordsSetByOthers returns a credential for each local account that has a record.
-func (o accounts) passwordsSetByOthers(all []meta.Account) (found inventory, err error) {
-	local := map[string]bool{}
-	for _, a := range all {
-		_, member := auth.MemberOf(a)
-		local[a.Name] = !member
-	}
-	stored, err := authorKind.List(o.access.Meta.DB)
+// authors returns the actors of all records of a kind, by the name of the account.
+func (o accounts) authors(kind record.Kind[author]) (map[string]string, error) {
+	stored, err := kind.List(o.access.Meta.DB)
 	if err != nil {
-		return nil, fmt.Errorf("list passwords: %w", err)
+		return nil, fmt.Errorf("list who changed users: %w", err)
 	}
+	actors := map[string]string{}
 	for _, r := range stored {
-		author, err := authorKind.Decode(r)
+		a, err := kind.Decode(r)
 		if err != nil {
 			return nil, err
 		}
-		if local[r.Name] {
-			found = append(found, credential{kind: password, name: r.Name, creator: author.Actor})
+		actors[r.Name] = a.Actor
+	}
+	return actors, nil
+}
+
+// changedByOthers returns a credential for each local password, and for each administrator, that has a record.
+func (o accounts) changedByOthers(all []meta.Account) (found inventory, err error) {
+	passwords, passwordsErr := o.authors(authorKind)
+	promotions, promotionsErr := o.authors(promoterKind)
+	if err := errors.Join(passwordsErr, promotionsErr); err != nil {
+		return nil, err
+	}
+	for _, a := range all {
+		if _, member := auth.MemberOf(a); !member && passwords[a.Name] != "" {
+			found = append(found, credential{kind: password, name: a.Name, creator: passwords[a.Name]})
+		}
+		if promotions[a.Name] == "" {
+			continue
+		}
+		if is, err := o.administers(a.Name); err != nil {
+			return nil, err
+		} else if is {
+			found = append(found, credential{kind: adminUser, name: a.Name, creator: promotions[a.Name]})
 		}
 	}
 	return found, nil

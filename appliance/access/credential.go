@@ -36,6 +36,7 @@ const (
 	siteToken
 	password  // of another user
 	adminRole // of another user or of a group
+	adminUser // an account that was created as an administrator, or was edited to be one
 	credentialKinds
 )
 
@@ -73,8 +74,8 @@ func (o accounts) inventory(ctx context.Context) (all inventory, err error) {
 	for _, s := range sites {
 		all = append(all, credential{kind: siteToken, name: s.Site, creator: s.Actor})
 	}
-	passwords, err := o.passwordsSetByOthers(stored.Accounts)
-	return append(all, passwords...), err
+	changed, err := o.changedByOthers(stored.Accounts)
+	return append(all, changed...), err
 }
 
 // from returns the credentials of the creators for which is returns true, and all that were created with these.
@@ -128,6 +129,7 @@ func (all inventory) describe(creator string) (sentences []string) {
 		siteToken:   {"created unused site tokens for", "To replace one, run skerry site token SITE."},
 		password:    {"set the passwords of", "To replace one, run skerry user passwd NAME."},
 		adminRole:   {"granted cluster-admin to", "To review that, run skerry role list."},
+		adminUser:   {"made these users administrators", "To review that, run skerry user list."},
 	}
 	for kind, text := range texts {
 		var names []string

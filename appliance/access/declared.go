@@ -110,10 +110,18 @@ func (d Declared) CheckToken(name, actor string) error { return d.accounts.check
 
 // PutToken creates a token with roles. If replace is set, it first deletes the token with that name.
 func (d Declared) PutToken(ctx context.Context, t meta.Token, roles []meta.Binding, replace bool) error {
-	if replace {
-		return d.accounts.replaceToken(ctx, t, roles)
+	o := d.accounts
+	if !replace {
+		return o.createToken(ctx, t, roles)
 	}
-	return d.accounts.createToken(ctx, t, roles)
+	old, err := o.access.Meta.AccessOf([]meta.Grantee{{Kind: meta.SubjectToken, Name: t.Name}})
+	if err == nil {
+		err = o.replaceToken(ctx, t, roles)
+	}
+	if err == nil && len(old.Tokens) > 0 && old.Tokens[0].Secret != t.Secret {
+		o.warnOfOldSecret(ctx, t.Name)
+	}
+	return err
 }
 
 // CheckGrant returns an error if a role cannot be granted.

@@ -8,6 +8,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -36,6 +37,11 @@ func (o accounts) warnOfRemains(ctx context.Context, find func(inventory) ([]str
 			"run skerry token list and skerry cluster token list: %w", err)
 	}
 	return nil
+}
+
+// warnOfMadeWith names the credentials that were created with a token whose secret has ended.
+func (o accounts) warnOfMadeWith(ctx context.Context, token string) error {
+	return o.warnOfRemains(ctx, func(all inventory) ([]string, error) { return all.madeWith(token), nil })
 }
 
 // madeWith returns sentences about the credentials that were created with a token.
@@ -120,4 +126,36 @@ func (o accounts) demotedByDirectory(ctx context.Context, actor string, a meta.A
 	if err != nil {
 		o.access.Log.ErrorContext(ctx, "cannot revoke the credentials of a user", "name", a.Name, "err", err)
 	}
+}
+
+// ObjectDeleted must be called after a user has deleted an object. The deletion of a directory suspends its users, so
+// their credentials are revoked or named.
+func (a *Control) ObjectDeleted(ctx context.Context, kind, name, actor string) error {
+	if kind != resource.LDAPKind {
+		return nil
+	}
+	o := accounts{a}
+	ctx = context.WithoutCancel(ctx) // the directory is deleted, even if the client has gone
+	return o.warnOfRemains(ctx, func(all inventory) ([]string, error) { return o.withdrawMembers(ctx, all, name, actor) })
+}
+
+// withdrawMembers revokes or names the credentials of all users of a directory.
+func (o accounts) withdrawMembers(ctx context.Context, all inventory, ldap, actor string) ([]string, error) {
+	users, err := o.access.Meta.Accounts()
+	if err != nil {
+		return nil, err
+	}
+	var sentences []string
+	creators := all.creators()
+	for _, a := range users {
+		if m, _ := auth.MemberOf(a); m.Directory != ldap || !a.Admin && !slices.Contains(creators, a.Name) {
+			continue
+		}
+		w, err := o.withdrawFrom(ctx, all, departure{name: a.Name, admin: a.Admin}, actor)
+		sentences = slices.Concat(sentences, w.revoked, w.remaining)
+		if err != nil {
+			return sentences, err
+		}
+	}
+	return sentences, nil
 }

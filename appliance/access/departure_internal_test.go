@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/cluster"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -123,4 +124,79 @@ func TestWarningsThatAreLeftOutAreMentioned(t *testing.T) {
 	wantNamed(t, sentences, nil, "token-0,", "token-499.")
 	warn(ctx, sentences)
 	wantNamed(t, outcome.Warnings(ctx), nil, "More credentials remain")
+}
+
+func TestAdministratorsThatAUserMadeAreNamed(t *testing.T) {
+	o, _ := departureWorld(t)
+	ctx := t.Context()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(nil, o.Grant(ctx, api.Grant{Role: "cluster-admin", Kind: meta.SubjectGroup, Subject: "ops", On: "*"}, "admin"))
+	for _, name := range []string{"flagged", "grouped", "plain", "former"} {
+		must(o.AddUser(ctx, name, api.UserRequest{}, "admin"))
+	}
+	for _, name := range []string{"enabled", "other"} {
+		must(o.AddUser(ctx, name, api.UserRequest{Admin: true}, "admin"))
+	}
+	must(o.EditUser(ctx, "enabled", api.UserEdit{Disabled: new(true)}, "admin"))
+	for name, q := range map[string]api.UserEdit{
+		"flagged": {Admin: new(true)}, "grouped": {AddGroups: []string{"ops"}}, "enabled": {Disabled: new(false)},
+		"plain": {AddGroups: []string{"dev"}}, "other": {AddGroups: []string{"dev"}}, "former": {Admin: new(true)},
+	} {
+		must(o.EditUser(ctx, name, q, "ann"))
+	}
+	must(o.EditUser(ctx, "former", api.UserEdit{Admin: new(false)}, "admin"))
+	must(o.AddUser(ctx, "created", api.UserRequest{Admin: true}, "ann"))
+	must(nil, o.forgetAuthor(ctx, authorKind, "created")) // as after a change of the own password
+
+	edited, err := o.EditUser(ctx, "ann", api.UserEdit{Disabled: new(true)}, "admin")
+	wantNamed(t, edited.Warnings, err, "ann made these users administrators: created, enabled, flagged, grouped. ")
+}
+
+func TestANewSecretNamesWhatTheOldOneCreated(t *testing.T) {
+	o, joins := departureWorld(t)
+	joins["of-ci"] = auth.TokenActor("ci")
+	if err := o.access.Meta.CreateToken(t.Context(), meta.Token{Name: "ci", Secret: "old"}, nil); err != nil {
+		t.Fatal(err)
+	}
+	ctx := outcome.WithWarnings(t.Context())
+	_, err := o.RenewToken(ctx, "ci", "admin")
+	wantNamed(t, outcome.Warnings(ctx), err, "admit nodes: of-ci.")
+
+	for _, want := range []int{1, 0} { // the second time, the secret stays
+		ctx = outcome.WithWarnings(t.Context())
+		err = Declared{o}.PutToken(ctx, meta.Token{Name: "ci", Secret: "declared"}, nil, true)
+		if got := outcome.Warnings(ctx); err != nil || len(got) != want {
+			t.Errorf("a declared secret gives the warnings %q (%v), want %d", got, err, want)
+		}
+	}
+
+	o.access.SiteTokens = func() ([]api.UnusedSiteToken, error) { return nil, meta.ErrCorrupt }
+	secret, err := o.RenewToken(ctx, "ci", "admin")
+	if wantNamed(t, outcome.Warnings(ctx), err, "may remain"); secret == "" {
+		t.Error("the new secret is lost")
+	}
+}
+
+func TestTheDeletionOfADirectoryRevokesOrNames(t *testing.T) {
+	o, joins := departureWorld(t)
+	joins["k"] = "bob"
+	ctx, store := outcome.WithWarnings(t.Context()), o.access.Meta
+	if err := errors.Join(
+		store.PutAccount(ctx, meta.Account{Name: "ann", Secret: auth.Member{Directory: "corp"}.Secret()}),
+		store.PutAccount(ctx, meta.Account{Name: "bob", Secret: auth.Member{Directory: "lab"}.Secret()}),
+		store.CreateToken(ctx, meta.Token{Name: "ci", Actor: "ann"}, nil),
+		o.access.ObjectDeleted(ctx, resource.WebhookKind, "lab", "admin"),
+	); err != nil {
+		t.Fatal(err)
+	}
+	err := o.access.ObjectDeleted(ctx, resource.LDAPKind, "corp", "admin")
+	wantNamed(t, outcome.Warnings(ctx), err, "Revoked join tokens: j.", "permissions: ci.")
+	if len(joins) != 1 || joins["k"] == "" {
+		t.Errorf("the join tokens are %v, want only k", joins)
+	}
 }

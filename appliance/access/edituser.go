@@ -32,6 +32,10 @@ func (o accounts) EditUser(ctx context.Context, name string, q api.UserEdit, act
 	if err != nil {
 		return api.UserEdited{}, err
 	}
+	enabled := q.Disabled != nil && !*q.Disabled
+	if result.Changed && !d.external && (!d.admin || enabled) {
+		o.notePromotion(ctx, name, actor)
+	}
 	stays, err := o.administers(name)
 	if q.Disabled != nil && *q.Disabled || q.Admin != nil && !*q.Admin || len(q.RemoveGroups) > 0 && !stays {
 		var w withdrawal
@@ -60,7 +64,8 @@ func (o accounts) DeleteUser(ctx context.Context, name, actor string) (api.UserD
 	if err != nil {
 		return api.UserDeleted{}, err
 	}
-	_ = o.forgetAuthor(ctx, name) // a record without an account is ignored
+	_ = o.forgetAuthor(ctx, authorKind, name) // a record without an account is ignored
+	_ = o.forgetAuthor(ctx, promoterKind, name)
 	d.deleted = true
 	w, err := o.withdraw(ctx, d, actor)
 	return api.UserDeleted{Revoked: w.revoked, Warnings: append(w.remaining, o.otherLogins(name)...)}, err

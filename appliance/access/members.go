@@ -130,6 +130,9 @@ func (o accounts) createAccount(ctx context.Context, a meta.Account, actor strin
 		return fmt.Errorf("%w: the account %s already exists; change its password with skerry user passwd",
 			api.ErrConflict, a.Name)
 	}
+	if err == nil {
+		o.notePromotion(ctx, a.Name, actor)
+	}
 	return err
 }
 

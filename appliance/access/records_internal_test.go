@@ -9,4 +9,5 @@ import (
 func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, teamKind)
 	recordtest.Frozen(t, authorKind)
+	recordtest.Frozen(t, promoterKind)
 }

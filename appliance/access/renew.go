@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
@@ -55,7 +56,16 @@ func (o accounts) RenewToken(ctx context.Context, name, actor string) (secret st
 	if err := o.replaceToken(ctx, renewed, roles); err != nil {
 		return "", err
 	}
+	o.warnOfOldSecret(ctx, name)
 	return secret, nil
+}
+
+// warnOfOldSecret names the credentials that were created with a token whose secret was replaced. It only warns of a
+// failure, because the caller must still get the new secret.
+func (o accounts) warnOfOldSecret(ctx context.Context, token string) {
+	if err := o.warnOfMadeWith(ctx, token); err != nil {
+		outcome.Warn(ctx, err.Error())
+	}
 }
 
 // replaceToken deletes a token, and creates t with its name.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/access/directory"
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/meta"
 )
@@ -43,6 +44,8 @@ func TestARobotSurvivesItsNewSecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.Directories = directories
+	a.JoinTokens = func() JoinTokens { return invitations{} }
+	a.SiteTokens = func() ([]api.UnusedSiteToken, error) { return nil, nil }
 	grants := []meta.Binding{{Role: "registry-viewer", On: "team"}}
 	if err := a.Meta.CreateToken(t.Context(), meta.Token{Name: "ci", Secret: "old"}, grants); err != nil {
 		t.Fatal(err)

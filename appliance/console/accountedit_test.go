@@ -46,6 +46,17 @@ func TestADisabledUserLosesAllAccessUntilEnabled(t *testing.T) {
 	wantAccess(true)
 }
 
+func TestANewSecretWarnsOfWhatTheOldOneCreated(t *testing.T) {
+	t.Parallel()
+	r := startRegistry(t)
+	made, err := r.admin.AddToken(t.Context(), "ci", api.TokenRequest{Role: "cluster-admin", On: []string{"*"}})
+	r.must(err)
+	r.token(r.client(login{meta.SubjectToken, "ci", made}), "child")
+	root := r.visitor(r.admin.User, r.admin.Password)
+	_, page, _ := root.post("/console/robots/-/secret", url.Values{"name": {"ci"}})
+	wantText(t, page, "has a new secret", "keep their permissions: child.")
+}
+
 func TestActivityNamesTheObjects(t *testing.T) {
 	t.Parallel()
 	r := startRegistry(t)

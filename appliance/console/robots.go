@@ -102,6 +102,7 @@ type madeSecret struct {
 	Title    string
 	Name     string
 	Secret   string
+	Warnings []string
 	Commands []command
 }
 
@@ -112,7 +113,7 @@ func (v *visit) made(title, name, secret string) *madeSecret {
 	login := func(program ...string) string {
 		return " echo " + secret + " | " + plain.Command(append(program, "-u", name, "--password-stdin", v.at.Host)...)
 	}
-	return &madeSecret{title, name, secret, []command{
+	return &madeSecret{title, name, secret, v.warnings(), []command{
 		{"Log in with podman", login("podman", "login")},
 		{"Log in with docker", login("docker", "login")},
 		{"Log in with helm", login("helm", "registry", "login")},

@@ -39,6 +39,8 @@ type Config struct {
 	// Brief returns the status of a Site or of a Rollout. If it is nil, they have none.
 	Brief func(kind, name string) resource.Brief
 	Check func(resource.Document) error // returns an error to refuse an object that a user applies
+	// Deleted, if not nil, is called after a user has deleted an object. The user gets its error.
+	Deleted func(ctx context.Context, kind, name, actor string) error
 }
 
 // Cluster is the connection to the other nodes. It must be safe for concurrent use.

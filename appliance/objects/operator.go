@@ -140,7 +140,10 @@ func (o operator) DeleteObject(ctx context.Context, q api.ObjectName, actor stri
 	o.objects.Cluster.Spread(ctx)
 	o.objects.reconcile(ctx, k)
 	if errors.Is(err, meta.ErrFull) { // the default applies even if it is not stored
-		return nil
+		err = nil
+	}
+	if err == nil && o.objects.Deleted != nil {
+		err = o.objects.Deleted(ctx, r.Kind, r.Name, actor)
 	}
 	return err
 }
