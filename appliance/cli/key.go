@@ -72,6 +72,9 @@ func keyRotate(c *cli.Context) error {
 		}
 	}
 	done, err := client.RotateKey(c.Context, q)
+	if err != nil && c.Context.Err() != nil {
+		return errRotationInterrupted(q)
+	}
 	if err != nil {
 		return err
 	}
@@ -88,6 +91,15 @@ func keyRotate(c *cli.Context) error {
 	return nil
 }
 
+// errRotationInterrupted says that the end of the command is not the end of the rotation.
+func errRotationInterrupted(q api.KeyRotation) error {
+	const text = "interrupted, but the leader continues a rotation that has begun; "
+	if q.Compromised {
+		return errors.New(text + "repeat the command to get a new password of admin, and the list of what remains")
+	}
+	return errors.New(text + "see skerry key list")
+}
+
 // keyRotation returns the request that the command line describes.
 func keyRotation(c *cli.Context) (api.KeyRotation, error) {
 	q := api.KeyRotation{
@@ -97,8 +109,11 @@ func keyRotation(c *cli.Context) (api.KeyRotation, error) {
 	if err := q.Check(); err != nil {
 		return q, cmdutil.Usagef("%v", err)
 	}
-	if q.Compromised && c.NArg() == 0 {
+	switch {
+	case c.NArg() == 0 && q.Compromised:
 		return q, nil
+	case c.NArg() == 0:
+		return q, cmdutil.Usagef("give the key token, ca or centre; after the loss of a disk or a backup, give --compromised")
 	}
 	_, err := cmdutil.WantArgs(c, "KEY")
 	return q, err
@@ -144,7 +159,8 @@ func showKeys(c *cli.Context, result any, all []api.Key, password string) error 
 				rotated = human.ShortAge(k.Rotated)
 			}
 			cmdutil.Row(w, k.Name, rotated, k.Phase, awaited(k.Awaited), cmp.Or(k.Fingerprint, noValue))
-			notes = append(notes, k.Notes...)
+			fresh := slices.DeleteFunc(slices.Clone(k.Notes), func(n string) bool { return slices.Contains(notes, n) })
+			notes = append(notes, fresh...)
 		}
 		if password != "" {
 			_, _ = fmt.Fprintf(w, "\nNew password of admin: %s\n", password)

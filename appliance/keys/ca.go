@@ -50,6 +50,9 @@ func (c caKey) status(ctx context.Context) (key api.Key, exists bool, err error)
 			"fingerprint. Then run skerry key rotate ca --finish"}
 	case t.Former != nil:
 		key.Phase = api.KeySwitching
+	case len(key.Awaited) > 0:
+		key.Notes = []string{"these nodes have not confirmed the present keys, and may trust earlier ones; start or " +
+			"remove them: " + strings.Join(key.Awaited, ", ")}
 	}
 	if c.Node.Peers == nil {
 		return key, true, nil

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/sites/centre"
 	"skerry.dev/skerry/appliance/wait"
@@ -25,6 +24,9 @@ const (
 	advanceEvery = time.Second
 	// leaderActor is the actor of the phases that the leader stores by itself.
 	leaderActor = "system:keys"
+	// staleNote is a note of each key that the leader has not confirmed (I15).
+	staleNote = "this node does not reach a leader, so these keys may have been replaced; ask another node before " +
+		"you trust a fingerprint"
 )
 
 // Config has what [New] needs. All fields are required. Without Node, only the token key and the centre's key are
@@ -94,13 +96,14 @@ func New(cfg Config) *Rotator {
 
 // Keys implements [api.KeysOperator].
 func (r *Rotator) Keys(ctx context.Context) (all []api.Key, err error) {
-	if err := r.Cluster.Confirm(ctx); err != nil {
-		outcome.Warn(ctx, "this node does not reach a leader, so the list may be out of date")
-	}
+	stale := r.Cluster.Confirm(ctx) != nil
 	for _, k := range r.kinds {
 		key, exists, err := k.status(ctx)
 		if err != nil {
 			return nil, err
+		}
+		if stale { // the response to a read has no warnings
+			key.Notes = append(key.Notes, staleNote)
 		}
 		if exists {
 			all = append(all, key)

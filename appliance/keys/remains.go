@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/cluster"
@@ -43,7 +44,7 @@ func (r *Rotator) report(ctx context.Context, done *api.KeyRotated, failed error
 	stored, storedErr := r.storedRemains(ctx)
 	passwords, passwordsErr := r.passwordRemains()
 	done.Remains = slices.Concat(done.Remains, sites, stored, passwords)
-	done.Notes, err = r.reviews()
+	done.Notes, err = r.reviews(done.Password != "")
 	return cmp.Or(sitesErr, storedErr, passwordsErr, err)
 }
 
@@ -142,26 +143,29 @@ func (r *Rotator) passwordRemains() ([]string, error) {
 	return remains, err
 }
 
-// reviews returns what the operator must check, although it need not be compromised.
-func (r *Rotator) reviews() (notes []string, err error) {
+// reviews returns what the operator must check, although it need not be compromised. reset means that
+// admin has a new password, so that this user needs no review.
+func (r *Rotator) reviews(reset bool) (notes []string, err error) {
 	if r.Node.Peers != nil {
 		notes = append(notes, "clients of the registry's own CA must run skerry trust with the new fingerprint; until "+
 			"then they reject this registry, and trust the thief")
 	}
-	access, err := r.Meta.Access()
+	stored, err := r.Meta.Access()
 	var made []string
 	add := func(created time.Time, what string) {
 		if created.After(r.Clock.Before(recent)) {
 			made = append(made, what)
 		}
 	}
-	for _, a := range access.Accounts {
-		add(a.Created, "user "+a.Name)
+	for _, a := range stored.Accounts {
+		if !reset || a.Name != access.AdminName {
+			add(a.Created, "user "+a.Name)
+		}
 	}
-	for _, t := range access.Tokens {
+	for _, t := range stored.Tokens {
 		add(t.Created, "token "+t.Name)
 	}
-	for _, b := range access.Bindings {
+	for _, b := range stored.Bindings {
 		add(b.Created, fmt.Sprintf("role %s of %s %s", b.Role, b.Kind, b.Subject))
 	}
 	if len(made) > 0 {

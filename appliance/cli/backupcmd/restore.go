@@ -93,7 +93,8 @@ func restore(c *cli.Context) error {
 func warnOfRestored(c *cli.Context, r backup.Report) {
 	_, _ = fmt.Fprintln(c.App.ErrWriter, "warning: a restore undoes each revocation since the backup. Deleted tokens, "+
 		"disabled or deleted users, old passwords, revoked roles and replaced keys work again. Revoke them again before "+
-		"clients connect: see skerry user list, skerry token list, skerry cluster token list and skerry role list")
+		"clients connect: see skerry user list, skerry token list, skerry cluster token list and skerry role list. "+
+		"If the backup is older than a run of skerry key rotate --compromised, run that again")
 	switch {
 	case r.KeepsRecipients:
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "New backups are encrypted to the same recipients, until you change "+
