@@ -120,27 +120,21 @@ func (r *Rotator) storedRemains(ctx context.Context) (remains []string, err erro
 	return remains, err
 }
 
-// passwordRemains names the users whose passwords can be guessed from their hashes. Generated ones are too long.
+// passwordRemains names the users whose passwords can be guessed from their hashes. Generated ones are too long, and
+// nothing of a password in a directory is stored.
 func (r *Rotator) passwordRemains() ([]string, error) {
 	accounts, err := r.Meta.Accounts()
-	var local, ldap []string
+	var names []string
 	for _, a := range accounts {
-		if _, member := auth.MemberOf(a); member {
-			ldap = append(ldap, a.Name)
-		} else if !auth.IsGenerated(a.Secret) {
-			local = append(local, a.Name)
+		if _, member := auth.MemberOf(a); !member && !auth.IsGenerated(a.Secret) {
+			names = append(names, a.Name)
 		}
 	}
-	var remains []string
-	if len(local) > 0 {
-		remains = append(remains, "the thief can guess the chosen passwords of these users offline; replace each with "+
-			"skerry user passwd: "+strings.Join(local, ", "))
+	if len(names) == 0 {
+		return nil, err
 	}
-	if len(ldap) > 0 {
-		remains = append(remains, "with a stolen disk, the thief can guess the LDAP passwords of these users offline; "+
-			"let them change their passwords: "+strings.Join(ldap, ", "))
-	}
-	return remains, err
+	return []string{"the thief can guess the chosen passwords of these users offline; replace each with " +
+		"skerry user passwd: " + strings.Join(names, ", ")}, err
 }
 
 // reviews returns what the operator must check, although it need not be compromised. reset means that
