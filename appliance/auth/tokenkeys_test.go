@@ -36,8 +36,10 @@ func (w *world) storeKeysAs(doc []byte) {
 // issued has one credential of each kind that a token key protects.
 type issued struct{ access, refresh, session, cookie string }
 
-func (w *world) issueAll(name, secret string) (i issued) {
+// issueAll returns each kind of signed credential for ann.
+func (w *world) issueAll(secret string) (i issued) {
 	w.t.Helper()
+	const name = "ann"
 	got := w.token(basic(name, secret), url.Values{"offline_token": {"true"}})
 	i.access, i.refresh, i.cookie = got.Token, got.RefreshToken, w.signIn(name, secret)
 	var err error
@@ -67,10 +69,10 @@ func (w *world) accepts(i issued, valid bool) {
 func TestCredentialsLastAsLongAsTheirKey(t *testing.T) {
 	w := newRotatingWorld(t)
 	secret, robot := w.made("ann"), w.robot("ci", 0)
-	first := w.issueAll("ann", secret)
+	first := w.issueAll(secret)
 	next := auth.NewTokenKey()
 	w.storeKeys(auth.TokenKeys{Current: next, Retired: []auth.TokenKey{{}}})
-	second := w.issueAll("ann", secret)
+	second := w.issueAll(secret)
 	for _, keys := range []auth.TokenKeys{
 		{Next: &next}, // as on a node that has not applied the switch yet
 		{Current: next, Retired: []auth.TokenKey{{}}},
@@ -91,7 +93,7 @@ func TestCredentialsLastAsLongAsTheirKey(t *testing.T) {
 	w.restart()
 	w.accepts(first, false)
 	w.accepts(second, false)
-	w.accepts(w.issueAll("ann", secret), true)
+	w.accepts(w.issueAll(secret), true)
 	w.in(w.bearer(robot))
 	if failed := w.failures(); len(failed) > 0 {
 		t.Errorf("failed logins were reported: %+v", failed)
@@ -100,7 +102,7 @@ func TestCredentialsLastAsLongAsTheirKey(t *testing.T) {
 
 func TestARunningRequestGetsNoTokenForADroppedKey(t *testing.T) {
 	w := newRotatingWorld(t)
-	who := w.in(w.bearer(w.issueAll("ann", w.made("ann")).session))
+	who := w.in(w.bearer(w.issueAll(w.made("ann")).session))
 	w.must(w.IssueFor(who))
 	w.storeKeys(auth.TokenKeys{Current: auth.NewTokenKey()})
 	if err := w.IssueFor(who); !errors.Is(err, auth.ErrExpired) {
@@ -111,10 +113,10 @@ func TestARunningRequestGetsNoTokenForADroppedKey(t *testing.T) {
 func TestOnlyItsOwnProcessAcceptsATemporaryKey(t *testing.T) {
 	w := newRotatingWorld(t)
 	secret := w.made("ann")
-	original := w.issueAll("ann", secret)
+	original := w.issueAll(secret)
 	w.cfg.Temporary = new(auth.NewTokenKey())
 	w.restart()
-	ofCopy := w.issueAll("ann", secret)
+	ofCopy := w.issueAll(secret)
 	w.accepts(original, true)
 	w.accepts(ofCopy, true)
 	w.cfg.Temporary = nil
@@ -124,7 +126,7 @@ func TestOnlyItsOwnProcessAcceptsATemporaryKey(t *testing.T) {
 
 func TestUnreadableKeysReviveNoEarlierOne(t *testing.T) {
 	w := newRotatingWorld(t)
-	first := w.issueAll("ann", w.made("ann"))
+	first := w.issueAll(w.made("ann"))
 	w.storeKeysAs([]byte("{"))
 	if _, err := w.bearer(first.access); err == nil {
 		t.Error("a token was accepted")

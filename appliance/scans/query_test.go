@@ -24,8 +24,14 @@ var member = api.Viewer{MayPull: func(_ context.Context, repo meta.RepoName) (bo
 // seenBy returns the responses to all kinds of queries.
 func (w *world) seenBy(s *scans.Service, v api.Viewer) (all []string) {
 	for _, q := range []api.ScanQuery{
-		{}, {ID: spring.ID}, {Package: "spring"}, {Package: "secret"}, one("team/pay:1"), one("hidden/a:1"), one("out:1"),
-		{Search: "ring"}, {Search: "secr"}, {Search: spring.ID},
+		{},
+		{ID: spring.ID},
+		{Package: "spring"},
+		{Package: "secret"},
+		one("team/pay:1"), one("hidden/a:1"), one("out:1"),
+		{Search: "ring"},
+		{Search: "secr"},
+		{Search: spring.ID},
 	} {
 		r, err := s.Scan(w.Context(), v, q)
 		text, _ := json.Marshal(r)

@@ -3,7 +3,6 @@ package sites
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,8 +27,8 @@ func HashKey(public string) KeyHash {
 func ParseFingerprint(text string) (KeyHash, error) {
 	text = strings.ToLower(plain.Unquote(text))
 	if strings.HasPrefix(text, "sha256:") {
-		return "", errors.New("this is the fingerprint of a CA; run skerry key list at the centre, " +
-			"and copy the fingerprint that starts with " + fingerprintPrefix)
+		return "", fmt.Errorf("this is the fingerprint of a CA; run skerry key list at the centre, "+
+			"and copy the fingerprint that starts with %q", fingerprintPrefix)
 	}
 	hash := strings.TrimPrefix(text, fingerprintPrefix)
 	if raw, err := hex.DecodeString(hash); err != nil || len(raw) != sha256.Size {

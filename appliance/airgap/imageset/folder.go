@@ -32,7 +32,7 @@ func Open(path string) (*File, error) {
 	if err := filepath.WalkDir(path+string(filepath.Separator), d.visit); err != nil {
 		return nil, err
 	}
-	return d.manifests.file(), nil
+	return d.file(), nil
 }
 
 func isPacked(path string) bool { return strings.HasSuffix(path, ".tgz") }

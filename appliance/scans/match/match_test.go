@@ -254,8 +254,10 @@ func TestTheLibrariesOfTheDistributionAreListedWithTheirOwner(t *testing.T) {
 	r := run(t, job,
 		read(t, job, files{library, debian[0], dpkg(deb("deb", "1")), text("var/lib/dpkg/info/deb.md5sums", "0  "+name)}),
 		read(t, job, files{library, rhel, rpms(rpm("rpm", "1", "Red Hat", "/"+name))}),
-		read(t, job, scantest.Alpine("3.23"), files{library,
-			text("lib/apk/db/installed", "P:apk\nV:1-r0\nF:usr/share/shop\nR:package.json\n\nP:tar\nV:1-r0\n")}))
+		read(t, job, scantest.Alpine("3.23"), files{
+			library,
+			text("lib/apk/db/installed", "P:apk\nV:1-r0\nF:usr/share/shop\nR:package.json\n\nP:tar\nV:1-r0\n"),
+		}))
 	for i, owner := range []string{"deb", "rpm", "apk"} {
 		want := scan.Package{Type: "node-pkg", Name: "lodash", Version: "4.17.20", Path: "/" + name, Owner: owner}
 		listed := func(n uint32) bool { return reflect.DeepEqual(r.Packages[n], want) }
