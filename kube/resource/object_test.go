@@ -111,6 +111,10 @@ func TestAWrongObjectIsRefusedWithTheFieldsPath(t *testing.T) {
 		"apiVersion: v1\nkind: Secret\nmetadata: {name: a, namespace: default}",
 		"apiVersion: v1\nkind: ConfigMap\nmetadata: {name: A_b}",
 		"apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {'a/b': c}",
+		"apiVersion: v1\nkind: Secret\nmetadata: {name: a}\nstringData: {a:s3cret, b=s3cret, c s3cret}",
+		"apiVersion: v1\nkind: Secret\nmetadata: {name: a}\ndata: {a: s3cret!}",
+		"apiVersion: access.skerry.dev/v1\nkind: User\nmetadata: {name: a}\nspec: {passwordHash:$2b$s3cret, $2y$s3cret}",
+		"apiVersion: access.skerry.dev/v1\nkind: TagRule\nspec: {repositories: [a], tags: 1.10}",
 		"apiVersion: v1\nkind: Pod\nmetadata: {name: a}",
 		"apiVersion: v2\nkind: Secret\nmetadata: {name: a}",
 		"- a",
@@ -120,6 +124,9 @@ func TestAWrongObjectIsRefusedWithTheFieldsPath(t *testing.T) {
 		if err == nil {
 			t.Errorf("taken:\n%s", doc)
 			continue
+		}
+		if strings.Contains(err.Error(), "s3cret") {
+			t.Errorf("the error has a secret: %v", err)
 		}
 		mistaken := doc[strings.LastIndex(doc, "\n")+1:]
 		b.WriteString(mistaken + "\n\t" + strings.ReplaceAll(err.Error(), "\n", "\n\t") + "\n")

@@ -72,6 +72,12 @@ func validateSecret(o *corev1.Secret, p *problems) {
 	for key := range o.StringData {
 		keys[key] = true
 	}
+	for _, key := range sortedKeys(keys) {
+		if shown, hint := withoutValue(key); shown != key {
+			p.add("data", "key %q: expected letters, digits, -, _ and dots%s", shown, hint)
+			delete(keys, key)
+		}
+	}
 	validateKeys(keys, p)
 	if o.Type != corev1.SecretTypeTLS {
 		return

@@ -2,6 +2,7 @@ package resource
 
 import (
 	"cmp"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,9 +21,14 @@ type problems struct {
 	count int
 	later *[]string         // if not nil, gets the paths of unknown fields, which are then no errors
 	rates map[string]string // if not nil, gets the text of each rate by its path
+	// unread has the paths of values that could not be read. They look missing, which must not become a second error.
+	unread []string
 }
 
 func (p *problems) add(path, format string, args ...any) {
+	if slices.Contains(p.unread, path) {
+		return
+	}
 	if p.count++; p.count <= problemsMax {
 		p.found = append(p.found, fmt.Errorf("%s: "+format, append([]any{path}, args...)...))
 	}
@@ -112,6 +118,9 @@ func unknown(tree any, t reflect.Type, path string, p *problems) (any, bool) {
 	read, err := readValue(tree, t, path)
 	if err != nil {
 		p.add(path, "%v", err)
+		if len(p.unread) < problemsMax {
+			p.unread = append(p.unread, path)
+		}
 		return tree, p.later != nil // Known leaves the error to Decode
 	}
 	if hasUnmarshaler(t) {
@@ -142,6 +151,11 @@ func readValue(value any, t reflect.Type, path string) (any, error) {
 	case hasUnmarshaler(t):
 		js, err := json.Marshal(value)
 		return value, cmp.Or(err, json.Unmarshal(js, reflect.New(t).Interface()))
+	}
+	if text, is := value.(string); is && t == reflect.TypeFor[[]byte]() {
+		if _, err := base64.StdEncoding.DecodeString(text); err != nil {
+			return nil, errors.New("expected base64; encode the value, or use stringData for plain text in a Secret")
+		}
 	}
 	return value, checkType(value, t)
 }
@@ -195,13 +209,31 @@ func unknownIn(node map[string]any, t reflect.Type, path string, p *problems) {
 			*p.later = append(*p.later, at)
 			delete(node, name)
 		case t.Kind() == reflect.Struct:
-			hint := ""
-			if p.count < problemsMax {
-				hint = suggestName(name, sortedKeys(known))
-			}
-			p.add(at, "unknown field%s", hint)
+			p.unknownField(path, name, known)
 			delete(node, name) // otherwise the decoder could read it, unchecked, as a field in another letter case
 		}
+	}
+}
+
+// unknownField reports a name that the fields at path do not have.
+func (p *problems) unknownField(path, name string, known map[string]reflect.Type) {
+	shown, hint := withoutValue(name)
+	if hint == "" && p.count < problemsMax {
+		hint = suggestName(name, sortedKeys(known))
+	}
+	p.add(strings.TrimPrefix(path+"."+shown, "."), "unknown field%s", hint)
+}
+
+// withoutValue returns a key for a message. YAML reads {key:value} and {key=value} as one key. The value can be a
+// secret, and messages are logged, so it is cut off. hint is the remedy, if there is one.
+func withoutValue(key string) (shown, hint string) {
+	switch i := strings.IndexAny(key, ":= $"); {
+	case i < 0:
+		return key, ""
+	case key[i] == ':', key[i] == '=':
+		return key[:i+1] + "…", "; put a colon and a space between the name and the value"
+	default:
+		return key[:i+1] + "…", ""
 	}
 }
 
