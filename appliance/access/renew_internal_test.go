@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -35,7 +36,9 @@ func (u *unsteady) Propose(ctx context.Context, command []byte) (result []byte, 
 	return result, err
 }
 
-func TestARobotSurvivesItsNewSecret(t *testing.T) {
+// renewalWorld returns a node with the token ci, which has the given number of roles.
+func renewalWorld(t *testing.T, roles int) (*agreement, *Control) {
+	t.Helper()
 	log, start := activityWorld(t)
 	a := start("one")
 	a.Cluster.Clock = cluster.NewClock(time.Now)
@@ -46,10 +49,42 @@ func TestARobotSurvivesItsNewSecret(t *testing.T) {
 	a.Directories = directories
 	a.JoinTokens = func() JoinTokens { return invitations{} }
 	a.SiteTokens = func() ([]api.UnusedSiteToken, error) { return nil, nil }
-	grants := []meta.Binding{{Role: "registry-viewer", On: "team"}}
-	if err := a.Meta.CreateToken(t.Context(), meta.Token{Name: "ci", Secret: "old"}, grants); err != nil {
+	if err := a.Meta.CreateToken(t.Context(), meta.Token{Name: "ci", Secret: "old"}, nil); err != nil {
 		t.Fatal(err)
 	}
+	for i := range roles {
+		b := meta.Binding{Role: "registry-viewer", Kind: meta.SubjectToken, Subject: "ci", On: fmt.Sprint("team", i)}
+		if err := a.Meta.Grant(t.Context(), b, "admin"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return log, a
+}
+
+// checkRenewed fails the test unless the token has a new secret and the given number of roles.
+func checkRenewed(t *testing.T, a *Control, secret string, roles int) {
+	t.Helper()
+	all, err := a.Meta.Access()
+	if err != nil || len(all.Tokens) != 1 || len(all.Bindings) != roles {
+		t.Fatalf("there are %d tokens and %d roles (%v), want 1 and %d", len(all.Tokens), len(all.Bindings), err, roles)
+	}
+	if hash := all.Tokens[0].Secret; hash == "old" || secret == "" {
+		t.Errorf("the secret is %q, and its hash is %q", secret, hash)
+	}
+}
+
+func TestARenewalKeepsMoreRolesThanOneCommandHolds(t *testing.T) {
+	const roles = rolesAtOnce + 2
+	_, a := renewalWorld(t, roles)
+	secret, err := accounts{a}.RenewToken(t.Context(), "ci", "admin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkRenewed(t, a, secret, roles)
+}
+
+func TestARobotSurvivesItsNewSecret(t *testing.T) {
+	log, a := renewalWorld(t, 1)
 	ctx, leave := context.WithCancel(t.Context())
 	u := &unsteady{agreement: log, after: leave} // the client goes away, too
 	a.Meta = meta.NewStore(log.db, u, meta.StoreConfig{Now: time.Now})
@@ -57,11 +92,5 @@ func TestARobotSurvivesItsNewSecret(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := a.Meta.Access()
-	if err != nil || len(all.Tokens) != 1 || len(all.Bindings) != 1 {
-		t.Fatalf("there are %d tokens and %d roles (%v), want one of each", len(all.Tokens), len(all.Bindings), err)
-	}
-	if hash := all.Tokens[0].Secret; hash == "old" || secret == "" {
-		t.Errorf("the secret is %q, and its hash is %q", secret, hash)
-	}
+	checkRenewed(t, a, secret, 1)
 }
