@@ -124,6 +124,9 @@ func (d Declared) PutToken(ctx context.Context, t meta.Token, roles []meta.Bindi
 	return err
 }
 
+// CheckNames returns an error if the name of a new user or token is invalid, or one of its groups.
+func (Declared) CheckNames(name string, groups []string) error { return checkNames(name, groups) }
+
 // CheckGrant returns an error if a role cannot be granted.
 func (Declared) CheckGrant(b meta.Binding) error { return checkGrant(b) }
 

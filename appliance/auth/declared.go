@@ -26,6 +26,8 @@ func DeclaredPassword(hash string) (string, error) {
 		return "", errors.New("this is the hash of a token; hash a password with htpasswd -B -C 10")
 	case strings.HasPrefix(hash, schemeSHA256+"$"):
 		intact = isSHA256(hash, saltBytes)
+	case strings.Contains(hash, ":$2"):
+		return "", errors.New("this is a whole line of htpasswd; remove the name and the colon before the hash")
 	default:
 		return ImportHash(strings.TrimPrefix(hash, schemeBcrypt))
 	}

@@ -79,13 +79,8 @@ func (r *run) planUser(ctx context.Context, s *step, spec resource.UserSpec) (er
 	}
 	next := meta.Account{Name: s.name, Admin: spec.Admin}
 	next.Groups = slices.Compact(slices.Sorted(slices.Values(spec.Groups)))
-	if slices.Contains(next.Groups, auth.GroupDisabled) {
-		return mistake("spec.groups: %s is reserved; set spec.disabled instead", auth.GroupDisabled)
-	}
-	if spec.PasswordHash != "" && spec.PasswordHash != resource.Hidden {
-		if next.Secret, err = auth.DeclaredPassword(spec.PasswordHash); err != nil {
-			return mistake("spec.passwordHash: %w", err)
-		}
+	if next.Secret, err = readUser(spec); err != nil {
+		return err
 	}
 	if next.Secret, err = r.hashFor(s, next.Secret); err != nil || s.Result == api.ResultAbsent {
 		return err
@@ -169,11 +164,8 @@ func (r *run) planToken(s *step, spec resource.TokenSpec) (err error) {
 	}
 	next := meta.Token{Name: s.name, Actor: r.actor}
 	next.Expires, _ = spec.Expiry() // the document is valid
-	if spec.SecretHash != resource.Hidden {
-		if err := auth.CheckTokenHash(spec.SecretHash); err != nil {
-			return mistake("spec.secretHash: %w", err)
-		}
-		next.Secret = spec.SecretHash
+	if next.Secret, err = readToken(spec); err != nil {
+		return err
 	}
 	switch next.Secret, err = r.hashFor(s, next.Secret); {
 	case err != nil || s.Result == api.ResultAbsent:

@@ -80,7 +80,7 @@ func TestAMountedSecretIsReadOnce(t *testing.T) {
 	if parts, err := (&Reader{Recursive: true}).Read(dir); err != nil || len(parts) != 1 {
 		t.Errorf("got %d objects, %v", len(parts), err)
 	}
-	for target, want := range map[string]string{".": "a directory above it", "unmounted": "no such file"} {
+	for target, want := range map[string]string{".": "a directory above it", "unmounted": "remove the link"} {
 		link := filepath.Join(dir, "link")
 		must(os.Symlink(target, link))
 		if _, err := (&Reader{Recursive: true}).Read(dir); err == nil || !strings.Contains(err.Error(), want) {

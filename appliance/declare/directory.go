@@ -90,7 +90,11 @@ func CheckDirectory(dir string) error {
 	if err != nil {
 		return err
 	}
-	if _, err = itemsOf(api.SyncRequest{Documents: docs}); err != nil {
+	items, err := itemsOf(api.SyncRequest{Documents: docs})
+	if err == nil {
+		err = checkOffline(items)
+	}
+	if err != nil {
 		return errors.New(strings.TrimPrefix(textOf(err), "nothing was changed:\n"))
 	}
 	return nil

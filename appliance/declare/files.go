@@ -70,9 +70,13 @@ func (r *Reader) entry(name string, above []fs.FileInfo) ([]resource.Part, error
 		return nil, nil
 	}
 	switch info, err := os.Stat(name); {
-	case err != nil && (r.Recursive || HasObjects(name)): // a broken link may stand for a directory with objects
+	case err != nil && !r.Recursive && !HasObjects(name):
+		return nil, nil
+	case errors.Is(err, fs.ErrNotExist): // it may stand for a directory with objects
+		return nil, fmt.Errorf("%s: the target of this link is missing; correct or remove the link", name)
+	case err != nil:
 		return nil, err
-	case err != nil, !info.IsDir() && !HasObjects(name), info.IsDir() && hidden:
+	case !info.IsDir() && !HasObjects(name), info.IsDir() && hidden:
 		return nil, nil
 	case info.IsDir() && !r.Recursive:
 		r.Skipped = append(r.Skipped, name)

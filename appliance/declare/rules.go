@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -34,6 +33,11 @@ func (r *run) planBinding(s *step, b meta.Binding) error {
 	}
 	if _, err := r.differs(s, bindingSpec(b)); err != nil {
 		return err
+	}
+	user := key{resource.UserKind, b.Subject}
+	if b.Kind == meta.SubjectUser && r.state.accounts[b.Subject].Name == "" && !r.state.planned[user] {
+		s.Warnings = append(s.Warnings, "there is no local user "+b.Subject+
+			", so the role is for a client certificate, an OIDC user or an LDAP user with this name")
 	}
 	r.grant(s, b)
 	return r.Access.Declared().CheckGrant(b)
@@ -66,11 +70,8 @@ func (r *run) planRule(s *step, rule meta.TagRule) error {
 	if differs, err := r.differs(s, ruleSpec(rule)); err != nil || !differs {
 		return err
 	}
-	if max(len(rule.Repositories), len(rule.Tags), len(rule.Except)) > patternMax || rule.Repositories == "" {
-		return mistake("a pattern has 1 to %d bytes", patternMax)
-	}
-	if err := naming.CheckTagRule(rule.Repositories, rule.Tags, rule.Except); err != nil {
-		return mistake("%w", err)
+	if err := checkRule(rule); err != nil {
+		return err
 	}
 	r.replaceRule(s, rule)
 	return nil
