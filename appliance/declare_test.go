@@ -374,7 +374,7 @@ func TestAKilledSyncFinishesWhenRepeated(t *testing.T) {
 	for killed := true; killed && entries < 200; entries += rounds.Of(3, 1) {
 		n.sync(from)
 		var err error
-		killed, err = n.a.SyncAndDie(t.Context(), to, entries)
+		killed, err = n.a.SyncAndDie(t.Context(), to, entries, rounds.Of(false, true))
 		n.noError(err)
 		n.sync(to)
 		if got := n.exported(); !slices.Equal(got, want) {
@@ -398,7 +398,7 @@ func TestAKilledSyncRevivesNoToken(t *testing.T) {
 				n.sync(syncOf(t, tokenDoc(name, login, "never")))
 			}
 			var err error
-			killed, err = n.a.SyncAndDie(t.Context(), q, entries)
+			killed, err = n.a.SyncAndDie(t.Context(), q, entries, false)
 			n.noError(err)
 			deleted := n.client().DeleteToken(t.Context(), name) == nil
 			n.sync(q)

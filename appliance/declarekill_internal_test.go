@@ -13,18 +13,18 @@ import (
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/raft"
-	"skerry.dev/skerry/test/rounds"
 )
 
 // A mortalLog ends the goroutine that proposes one entry too many. Only deferred calls follow, and these drop locks.
 type mortalLog struct {
-	node *raft.Node
-	left int
+	node    *raft.Node
+	left    int
+	atLocks bool // the entries of locks count too; the next sync may then wait for ten seconds
 }
 
 func (m *mortalLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	isLock := bytes.Contains(command, []byte(meta.AccountsLock)) || bytes.Contains(command, []byte("tag-rules"))
-	if isLock && rounds.Of(true, false) { // the next sync would wait for ten seconds
+	if isLock && !m.atLocks {
 		return m.node.Propose(ctx, command)
 	}
 	if m.left--; m.left == -1 {
@@ -34,10 +34,13 @@ func (m *mortalLog) Propose(ctx context.Context, command []byte) ([]byte, error)
 }
 
 // SyncAndDie runs a sync that is killed after it has written some entries to the log. It reports whether that happened.
-func (a *Appliance) SyncAndDie(ctx context.Context, q api.SyncRequest, entries int) (killed bool, err error) {
+func (a *Appliance) SyncAndDie(
+	ctx context.Context, q api.SyncRequest, entries int, atLocks bool,
+) (killed bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	store := meta.NewStore(a.meta.DB, &mortalLog{a.cluster.Node, entries}, meta.StoreConfig{Self: a.cluster.Self})
+	log := &mortalLog{a.cluster.Node, entries, atLocks}
+	store := meta.NewStore(a.meta.DB, log, meta.StoreConfig{Self: a.cluster.Self})
 	forObjects, forAccess := a.objects.Config, a.access.Config
 	forObjects.Meta, forObjects.Changed, forAccess.Meta = store, func(_, _ *objects.Effective) {}, store
 	mortalObjects, mortalAccess := objects.New(forObjects), access.New(forAccess)
