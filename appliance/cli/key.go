@@ -72,7 +72,7 @@ func keyRotate(c *cli.Context) error {
 		}
 	}
 	done, err := client.RotateKey(c.Context, q)
-	if err != nil && c.Context.Err() != nil {
+	if err != nil && c.Err() != nil {
 		return errRotationInterrupted(q)
 	}
 	if err != nil {
