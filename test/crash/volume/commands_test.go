@@ -42,6 +42,8 @@ secret create docker-registry three --docker-server registry.example --docker-us
 upstream create hub --registry registry.example --skip-test
 quota create small --namespace team --hard storage=1Gi
 apply -f WORK/objects.yaml
+diff -f WORK/objects.yaml
+export => kind: User
 get all
 patch upstream hub -p {"spec":{"offline":true}}
 edit upstream hub
