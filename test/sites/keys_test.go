@@ -141,7 +141,7 @@ func TestASiteDoesNotReturnToARestoredCopy(t *testing.T) {
 	c, backup := start(t, skerry.Options{}), filepath.Join(t.TempDir(), "backup.tar")
 	c.says(1, "has never had a site", "key", "rotate", "centre")
 	s, offline := c.site("ship"), c.site("offline")
-	late := c.token("add", "late")
+	late := c.token("add", "late", "--every", "1s")
 	c.push("team/app:1=one")
 	c.Must("rollout", "create", "base", "team/app")
 	c.await("ship", "Ready", "")
