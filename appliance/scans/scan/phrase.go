@@ -20,12 +20,14 @@ type word struct{ text, stem, major string }
 
 // ParsePhrase interprets the text of a search.
 func ParsePhrase(text string) Phrase {
-	const stemMin = 3 // s3 is not version 3 of every name with an s
+	const stemMin = 3  // s3 is not version 3 of every name with an s
+	const majorMax = 2 // digits; a longer number belongs to the name, as in curve25519
 	text = withHyphens(text)
 	p := Phrase{whole: Fold(text)}
 	for _, name := range namesIn(strings.ToLower(text)) {
 		w := word{text: Fold(name)}
-		if w.stem = strings.TrimRightFunc(w.text, unicode.IsDigit); len(w.stem) < stemMin {
+		w.stem = strings.TrimRightFunc(w.text, unicode.IsDigit)
+		if len(w.stem) < stemMin || len(w.text)-len(w.stem) > majorMax {
 			w.stem = w.text
 		}
 		w.major = w.text[len(w.stem):]

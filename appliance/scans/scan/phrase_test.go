@@ -20,6 +20,7 @@ func TestAPhraseMatchesANameAsPeopleWriteIt(t *testing.T) {
 		{"@babel/core", "7.1.0", []string{"@babel/core@7", "pkg:npm/%40babel/core@7.1.0"}, []string{"@vue/core"}},
 		{"PyYAML", "5.0", []string{"pyyaml==5.3.1", "PyYAML-5.3.1-py3-none-any.whl"}, nil},
 		{"golang.org/x/net", "v0.1.0", []string{"golang.org/x/net@v0.17.0", "x/net v0.17.0"}, []string{"x/text"}},
+		{"curve448", "", []string{"curve448", "curve2"}, []string{"curve25519"}},
 		{"openssl", "1:3.0.7-1", []string{"openssl3", "openssl_3.0.7"}, []string{"openssl1"}},
 		{"log4j-core.jar", "", []string{"log4j2"}, nil},
 		{"lib-1.2.jar", "", []string{"1.2"}, nil},
