@@ -33,7 +33,7 @@ func (c claimSet) get(name string) json.RawMessage {
 	return nil
 }
 
-// omitsGroups reports whether the issuer says that it has left out the groups. Entra ID does that above 200 groups,
+// omitsGroups reports whether the token marks its groups as left out. Entra ID does that above 200 groups,
 // with a distributed claim of OpenID Connect, or with hasgroups in a token that travels in a URL.
 func (c claimSet) omitsGroups(claim string) bool {
 	return c.get("_claim_names."+claim) != nil || claim == "groups" && string(c["hasgroups"]) == "true"

@@ -91,7 +91,7 @@ func keyRotate(c *cli.Context) error {
 	return nil
 }
 
-// errRotationInterrupted says that the end of the command is not the end of the rotation.
+// errRotationInterrupted returns the error of an interrupted command, whose rotation may continue.
 func errRotationInterrupted(q api.KeyRotation) error {
 	const text = "interrupted, but the leader continues a rotation that has begun; "
 	if q.Compromised {

@@ -105,7 +105,7 @@ func (r *run) planUser(ctx context.Context, s *step, spec resource.UserSpec) (er
 	return r.Access.Declared().CheckUser(ctx, was, next)
 }
 
-// completeNewUser checks an account that does not exist yet. Without a hash, it gets a password that nobody knows.
+// completeNewUser checks an account that does not exist yet. Without a hash, it gets an unknown password.
 func (r *run) completeNewUser(s *step, spec resource.UserSpec, next *meta.Account) error {
 	if other := r.state.folded[auth.FoldName(s.name)]; other != "" && other != s.name {
 		return mistake("the files also have the user %s, and names must differ in more than letter case", other)

@@ -310,7 +310,7 @@ func (d *Directory) Problems() (all []problem.Problem) {
 	return limited(all)
 }
 
-// deletedSince reports whether somebody has deleted an object that pruning has kept.
+// deletedSince reports whether an object that pruning has kept was deleted afterwards.
 func (d *Directory) deletedSince(object, why string) bool {
 	word, name, _ := strings.Cut(object, "/")
 	k, err := resource.FindKind(word)
