@@ -42,7 +42,6 @@ linters:
             - "!**/appliance/remote/*_test.go" # whose upstream it is
             - "!**/appliance/images/webhook/event.go" # which writes its notifications
             - "!**/appliance/images/webhook/*_test.go"
-            - "!**/appliance/webhook_test.go"
             - "!**/test/**"
           deny:
             - {pkg: github.com/distribution/distribution, desc: only appliance/registry and blobstore/object open this door}

@@ -146,7 +146,7 @@ SYSTEM   = $$(grep -rl --include='*_test.go' '^//go:build system' $(SOURCES))
 SYSTEMS  = sed -n 's/^func \(Test[^(]*\).*/\1/p' $(SYSTEM) | paste -sd '|'
 # Packages start in this order. Their tests take long, so at the end they would leave a core idle. Those that wait and
 # those that compute take turns.
-LONGFIRST = ./appliance ./appliance/cli ./appliance/storage/replicate ./raft ./meta ./kube ./appliance/airgap/archive \
+LONGFIRST = ./test/node ./appliance/cli ./appliance/storage/replicate ./raft ./meta ./kube ./appliance/airgap/archive \
             ./kube/imagestream ./appliance/airgap/bundle ./kube/usage ./blobstore/object ./tls ./test/promises \
             ./test/routes ./test/tally ./test
 SOURCES  = ./appliance ./blobstore ./kube ./meta ./raft ./tls ./test
@@ -252,11 +252,11 @@ conformance: build ## the OCI distribution specification, section by section, ag
 ##@ Further stages of make test-all
 
 # In Go 1.26, all timers of a synctest bubble share one context of the race detector, which crashes if two threads fire
-# them at once. So one thread runs the tests, except in appliance: it has no bubbles, and its nodes have real deadlines.
+# them at once. So one thread runs the tests, except those of whole nodes: they have no bubbles, and real deadlines.
 race: ## unit tests with goroutines under the race detector (COUNT times)
 	@packaging/tools/packages $(RACE)
 	$(RACED) -cpu=1 $$(echo "$(RACY)" | grep -Fvx ./appliance)
-	$(RACED) ./appliance
+	$(RACED) ./appliance ./test/node
 
 all-rounds: build ## the long tests, and all seeds, faults and kills of those that run only a sample in make test
 	tests=$$(test/rounds/tests $(SAMPLED)) && \
@@ -396,7 +396,7 @@ corruption: build ## flipped bits, lost blocks and read errors in each kind of f
 	$(TAGGED),crash -v -timeout 0 ./test/corruption -args -faults $(FAULTS) -seed $(or $(SEED),1) -workers 8
 
 lost-state: ## each part of a data directory and each pair as missing, empty and older; then salvages (FAULTS)
-	$(HEAP) $(TEST) -run WithLostState -parallel 3 -timeout 0 ./appliance -args -all-losses
+	$(HEAP) $(TEST) -run WithLostState -parallel 3 -timeout 0 ./test/node -args -all-losses
 	$(HEAP) $(TEST) -v -run Salvage -timeout 0 ./meta -args -salvage-faults $(FAULTS)
 
 chaos: build ## an hour of chaos (CHAOS) among three nodes (NODES); it tells its SEED, to repeat it

@@ -182,7 +182,7 @@ func openDisk(
 	}
 	a.live.Set(cfg)
 	a.startFiles = cfg.StartFiles()
-	a.reporter = status.NewReporter(a.parts, log)
+	a.reporter = status.NewReporter(a.Parts, log)
 	defer func() {
 		if err != nil {
 			err = errors.Join(datadir.NamedError(err), a.Close())
@@ -249,7 +249,7 @@ func openStores(
 	// The configuration objects in the metadata, and the blobs.
 	a.objects = objects.New(objects.Config{
 		Settings: a.cfg, Live: &a.live, Dir: a.dir, Log: log, Cluster: a.cluster, Meta: a.meta, Addr: a.addr,
-		Facts: status.Facts(a.parts), Changed: a.objectsChanged, Check: a.checkObject,
+		Facts: status.Facts(a.Parts), Changed: a.objectsChanged, Check: a.checkObject,
 		Kubernetes: kubernetes.Source(a.cluster.Kube), Now: a.cluster.Clock.Now, Activity: a.Activity,
 	})
 	return a, a.storage.Open(ctx, a.cluster, a.objects)
@@ -320,8 +320,8 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	return nil
 }
 
-// parts returns the parts that are open so far, for questions about their state.
-func (a *Appliance) parts() *status.Parts {
+// Parts returns the parts that are open so far, for questions about their state.
+func (a *Appliance) Parts() *status.Parts {
 	return &status.Parts{
 		Settings: &a.cfg, Started: a.started, Addr: a.addr, Dir: a.dir, Storage: a.storage, Cluster: a.cluster,
 		Meta: a.meta, Objects: a.objects, TLS: a.tls, Kubernetes: a.kubernetes, GC: a.gc, Backups: a.backups,

@@ -13,7 +13,7 @@ func (a *Appliance) newCatalog() *catalog.Catalog {
 	return catalog.New(catalog.Config{
 		Log: a.log, Meta: a.meta, Blob: a.storage.ReadBlob, InUse: a.keep.FromDeletion,
 		Shared: func() bool { return a.storage.Bucket != nil }, FewCopies: a.storage.FewCopies,
-		FromCentre: a.sites.FetchedBytes, Disk: func() (catalog.Disk, error) { return a.parts().DiskUse() },
+		FromCentre: a.sites.FetchedBytes, Disk: func() (catalog.Disk, error) { return a.Parts().DiskUse() },
 	})
 }
 

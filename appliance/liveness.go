@@ -35,7 +35,7 @@ func (a *Appliance) Problems(ctx context.Context) []problem.Problem { return a.r
 func (a *Appliance) Activity() <-chan struct{} { return a.cluster.Activity.Next() }
 
 // HealthKey returns a text that changes with most problems of the node. It reads only memory.
-func (a *Appliance) HealthKey() string { return a.parts().ProblemsKey() }
+func (a *Appliance) HealthKey() string { return a.Parts().ProblemsKey() }
 
 // Alive returns an error if a read of the metadata does not end before ctx does, because then no pull works.
 //

@@ -49,7 +49,7 @@ func repair(ctx context.Context, cfg Config, from *handover, log *slog.Logger) (
 	if err := a.listen(ctx); err != nil {
 		return err
 	}
-	standIn := server.Repairing{Log: log, Status: func() api.Status { return a.parts().WithoutMetadata(r.Message()) }}
+	standIn := server.Repairing{Log: log, Status: func() api.Status { return a.Parts().WithoutMetadata(r.Message()) }}
 	defer standIn.Close()
 	a.metrics.all.MustRegister(append(status.RepairCollectors(standIn.Status), server.BuildInfo())...)
 	standIn.ServePublic(a.publicListener)

@@ -2,6 +2,7 @@
 // ladder, tidiness, and, in the packages below it, the running binary judged
 // from outside.
 //
+//	node/         whole nodes and clusters inside the test process
 //	skerry/       starts bin/skerry for a test, and stops, kills and restarts it
 //	await/        polls for a condition, and finds free ports
 //	rounds/       a sample of the rounds for make test, and all for make test-all

@@ -123,6 +123,7 @@ var ladder = map[string][]string{
 	"test/kubelet":         {"test/kubelet/machine", "test/skerry"},
 	"test/kubelet/machine": {"test/await", "test/skerry"},
 	"test/line":            {},
+	"test/node":            {},
 	"test/refused":         {},
 	"test/rounds":          {},
 	"test/routes":          {"test/skerry"},

@@ -1,0 +1,132 @@
+package node_test
+
+import (
+	"crypto/rand"
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+const sourcesHead = "apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n"
+
+func TestAStoredRuleThatCanMatchNothingStopsAllRetention(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	for _, tag := range []string{"v1", "build-1"} {
+		n.push("team/app", tag, []byte(rand.Text()))
+	}
+	const broken = `{"apiVersion": "skerry.dev/v1", "kind": "RetentionPolicy", "metadata": {"name": "cluster"},
+		"spec": {"rules": [{"repositories": ["*"], "tags": ["“v*”"]}]}}`
+	if err := putObject(t, n.a, resource.RetentionKind, broken); err != nil {
+		t.Fatal(err)
+	}
+	n.apply(strings.Replace(retentionHead, "builds", "others", 1) +
+		`  - {repositories: ["*"], keep: {mostRecentlyPushedCount: 1}}`)
+
+	const cause = "can match no tag"
+	if _, err := n.client().Retain(t.Context(), api.RetentionRequest{}); err == nil ||
+		!strings.Contains(err.Error(), cause) {
+		t.Errorf("retention: %v, want the cause", err)
+	}
+	n.want(http.StatusOK, http.MethodGet, "/v2/team/app/manifests/v1", "", nil)
+	if !strings.Contains(n.status(), "RetentionFails") {
+		t.Error("the status has no problem")
+	}
+	k, _ := resource.KindOf(resource.RetentionKind)
+	doc, err := n.client().Object(t.Context(), k, "cluster")
+	if err != nil || !strings.Contains(string(doc), cause) || !strings.Contains(n.status(), cause) {
+		t.Fatalf("the object and the status must name the cause: %s, %v", doc, err)
+	}
+
+	if a := n.apply(strings.Replace(string(doc), `["“v*”"]`, `["v*"]`, 1)); len(a.Warnings) > 0 {
+		t.Errorf("the corrected policy says %q", a.Warnings)
+	}
+	if got := decided(n.retain(true), false); !slices.Equal(got, []string{"team/app:build-1", "team/app:v1"}) {
+		t.Errorf("after the correction, %q stay", got)
+	}
+}
+
+func TestTheAPIRefusesRulesThatCanMatchNothing(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	status, _, answer := n.tryApply(sourcesHead+"spec: {registrySources: {blockedRegistries: [up.test/*]}}", false)
+	if status == http.StatusOK || !strings.Contains(answer, "can match no image") {
+		t.Errorf("blockedRegistries: status %d: %s", status, answer)
+	}
+	err := n.client().ChangeTagRules(t.Context(), func([]meta.TagRule) ([]meta.TagRule, error) {
+		return []meta.TagRule{{Repositories: "*", Tags: "^v.*"}}, nil
+	})
+	if err == nil || !strings.Contains(err.Error(), "can match no tag") {
+		t.Errorf("a rule for protected tags: %v", err)
+	}
+	n.push("team/app", "v1", []byte("x"))
+	n.push("app", "v1", []byte("x"))
+	a := n.apply(retentionHead + "  - {repositories: [team, app]}")
+	if len(a.Warnings) != 1 || !strings.Contains(a.Warnings[0], "team/*") {
+		t.Errorf("a namespace in the place of a repository: %q", a.Warnings)
+	}
+}
+
+func TestAMirrorAnswersForAllSpellingsOfARegistry(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	n.apply(sourcesHead + "spec: {externalRegistryHostnames: [Ours.test]}")
+	for _, repo := range []string{"up.test/a", "up.test-443/b", "up.test-05000/c", "ours.test/d"} {
+		n.push(repo, "1", []byte(repo))
+	}
+	for path, status := range map[string]int{
+		"a/manifests/1?ns=Up.test.":      http.StatusOK,
+		"a/manifests/1?ns=up.test:443":   http.StatusOK,
+		"b/manifests/1?ns=up.test:443":   http.StatusOK,
+		"c/manifests/1?ns=up.test:05000": http.StatusOK,
+		"a/manifests/1?ns=up.test:5000":  http.StatusNotFound,
+		"d/manifests/1?ns=ours.test:443": http.StatusNotFound, // no other registry
+	} {
+		n.want(status, http.MethodGet, "/v2/"+path, "", nil)
+	}
+}
+
+func TestTheKeyOfACAMayHaveAnySpelling(t *testing.T) {
+	t.Parallel()
+	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
+	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
+	l := newLine(t, far)
+	s := httptest.NewTLSServer(http.HandlerFunc(l.pass))
+	atEnd(t, s.Close)
+	l.host = strings.TrimPrefix(s.URL, "https://")
+	padded := strings.Replace(l.host, ":", ":0", 1)
+	near.giveLogin(padded, far.password)
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})
+	near.apply(fmt.Sprintf("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ours}\ndata: {%q: %q}\n",
+		strings.Replace(padded, ":", "..", 1), ca))
+	near.apply(sourcesHead + "spec: {additionalTrustedCA: {name: ours}}")
+	near.upstream(l, "freshFor: 0s")
+	near.want(http.StatusOK, http.MethodGet, "/v2/plant/org/app/manifests/1", "", nil)
+}
+
+// Roles take team for a namespace. In a rule it is one repository, so the rule would not keep the releases.
+func TestARuleThatNamesANamespaceDeletesNothing(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	n.push("team/app", "v1", []byte("release"))
+	n.push("team/app", "build", []byte("build"))
+	const others = `, tags: ["v*"]}` + "\n" + `  - {repositories: ["*"], keep: {mostRecentlyPushedCount: 1}}`
+	n.apply(retentionHead + "  - {repositories: [team]" + others)
+	_, err := n.client().Retain(t.Context(), api.RetentionRequest{})
+	if err == nil || !strings.Contains(err.Error(), "'team/*'") || !strings.Contains(n.status(), "'team/*'") {
+		t.Errorf("retention and status do not both name the remedy: %v", err)
+	}
+	n.apply(retentionHead + `  - {repositories: [team, "team/*"]` + others)
+	if got := decided(n.retain(true), false); !slices.Contains(got, "team/app:v1") {
+		t.Errorf("%v stay, want the release", got)
+	}
+}

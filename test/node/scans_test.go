@@ -1,0 +1,29 @@
+package node_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/meta"
+)
+
+// idleScanner selects no image, because this test program has no worker.
+const idleScanner = "apiVersion: skerry.dev/v1\nkind: Scanner\nmetadata: {name: cluster}\n" +
+	"spec: {database: 'none:2', repositories: [none/*]}\n"
+
+func TestAScannerWaitsForAllNodesToKnowIt(t *testing.T) {
+	t.Parallel()
+	a, client := operate(t, appliance.Config{})
+	older := meta.Node{Server: "old", Name: "old", Address: "127.0.0.1:1", Role: meta.RoleFull, Level: 11}
+	if _, err := a.Parts().Meta.PutNode(t.Context(), older, ""); err != nil {
+		t.Fatal(err)
+	}
+	_, err := client.ApplyObject(t.Context(), api.ApplyRequest{Document: idleScanner})
+	answers(t, http.StatusConflict, err)
+	if !strings.Contains(err.Error(), "upgrade old") {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,34 @@
+package node_test
+
+import (
+	"context"
+	"net/http"
+	"testing"
+	"time"
+
+	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/auth"
+)
+
+func TestALoadKeepsATagThatANewerBundleSetsMeanwhile(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	n.putImage("org/app", "1", []byte("{}"), layer(1, 10))
+	b := carried(t, n, "org/app:1")
+	n.putImage("org/app", "1", []byte("{}"), layer(2, 10))
+	overtaken := false
+	to := bundle.Target{HTTP: &http.Client{Transport: loggedIn{n}}, Base: n.url}
+	to.Changer = func(context.Context, string, string) (string, error) {
+		if overtaken {
+			return "admin: " + auth.WhyBundle(time.Now().Add(time.Hour)), nil
+		}
+		overtaken = true
+		n.putImage("org/app", "1", []byte("{}"), layer(3, 10)) //nolint:contextcheck // it uses the test's
+		return "admin", nil
+	}
+	r, err := bundle.Loader{To: to}.Load(t.Context(), b)
+	if err != nil || r.Tags != 0 || len(r.Kept) != 1 {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
