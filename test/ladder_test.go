@@ -82,6 +82,7 @@ var ladder = map[string][]string{
 	"packaging":               {},
 	"raft":                    {},
 	"tls":                     {},
+	"tls/tlstest":             {},
 
 	"kube":             {}, // the connection; those below do something with it
 	"kube/apiserver":   {"kube/patch"},
@@ -135,7 +136,7 @@ var ladder = map[string][]string{
 	"test/skerry":          {"test/await", "test/clock"},
 	"test/storage":         {"blobstore", "blobstore/blobstoretest", "blobstore/object", "test/skerry"},
 	"test/tally":           {},
-	"test/peers":           {},
+	"test/peers":           {"tls/tlstest"},
 	"test/tour": { // of the registry's code, only what makes test data
 		"appliance/openshift/release/releasetest", "appliance/scans/scan", "appliance/scans/scantest",
 		"test/kubelet/machine", "test/peers", "test/skerry",
@@ -148,7 +149,7 @@ var ladder = map[string][]string{
 var doors = map[string][]string{
 	"crypto/tls": {
 		"tls", "test/skerry", "test/bench", "test/conformance", "test/crash", "test/clients", "test/packaging",
-		"test/kubelet/machine", "test/peers",
+		"test/kubelet/machine", "test/peers", "tls/tlstest",
 	},
 	"filippo.io/age":                         {"appliance/trust/encryption"},
 	"github.com/BurntSushi/toml":             {"appliance/nodeconfig"},
