@@ -33,7 +33,7 @@ var everywhere = []string{
 	"appliance/api/outcome", "appliance/build", "appliance/lru", "appliance/oci/fileset", "appliance/oci/manifest",
 	"appliance/oci/naming", "appliance/plain", "appliance/trace", "appliance/wait", "blobstore/durable",
 	"blobstore/stall", "test/crash/point", "tls/certfile", "appliance/plain/human", "appliance/plain/screen",
-	"appliance/fips", "appliance/lazy", "appliance/api/problem",
+	"appliance/fips", "appliance/lazy", "appliance/api/problem", "appliance/oci/ocitest",
 }
 
 // ladder says which packages of ours a package may import. Each package outside appliance needs a row. A package inside
@@ -64,6 +64,7 @@ var ladder = map[string][]string{
 	"appliance/airgap/imageset/chart": {},
 	"appliance/nodeconfig":            {},
 	"appliance/oci/layer":             {},
+	"appliance/oci/ocitest":           {},
 	"appliance/oci/sqlite":            {},
 	"appliance/openshift/release":     {"appliance/oci/layer", "appliance/trust"}, // no network, no files
 	"appliance/registry/deletion":     {"meta"},
