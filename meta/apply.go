@@ -30,7 +30,8 @@ func getState(tx *txn) (s stateRecord, err error) {
 	if v == nil {
 		return s, nil
 	}
-	return s, decode(v, &s)
+	err = decode(v, &s)
+	return s, err
 }
 
 // A change is one command being applied. A DB has one change and reuses it, to save an allocation for each command. So

@@ -121,7 +121,8 @@ func (c *checker) checkTag(k, v []byte) {
 // newest returns the newest event in a tag's history.
 func (c *checker) newest(r repoID, t Tag) (rec eventRecord, generation int64, ok bool) {
 	for generation, v := range history(c.tx, r, t) {
-		return rec, generation, c.decodes(bucketHistory, keyEvent(r, t, generation), v, &rec)
+		ok = c.decodes(bucketHistory, keyEvent(r, t, generation), v, &rec)
+		return rec, generation, ok
 	}
 	return rec, 0, false
 }

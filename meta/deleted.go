@@ -53,7 +53,8 @@ func getTombstone(tx *txn, r repoID, i id) (g tombstone, found bool, err error) 
 	if v == nil {
 		return g, false, nil
 	}
-	return g, true, decode(v, &g)
+	err = decode(v, &g)
+	return g, true, err
 }
 
 func (g tombstone) deleted(repo RepoName) (Deleted, error) {

@@ -115,7 +115,8 @@ func (c *change) lastGeneration(r repoID, t Tag) int64 {
 // lastEvent returns the newest event of a tag. The tag must have one.
 func lastEvent(tx *txn, r repoID, t Tag) (rec eventRecord, err error) {
 	for _, v := range history(tx, r, t) {
-		return rec, decode(v, &rec)
+		err = decode(v, &rec)
+		return rec, err
 	}
 	return rec, fmt.Errorf("tag %s has no history: %w", t, ErrCorrupt)
 }

@@ -98,7 +98,8 @@ func getNode(tx *txn, n NodeID) (rec nodeRecord, found bool, err error) {
 	if v == nil {
 		return rec, false, nil
 	}
-	return rec, true, decode(v, &rec)
+	err = decode(v, &rec)
+	return rec, true, err
 }
 
 // Nodes returns all nodes that ever registered, including removed ones, sorted by id. It reads a cached list, and

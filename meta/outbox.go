@@ -118,7 +118,8 @@ func getOutbox(tx *txn) (rec outboxRecord, err error) {
 	if v == nil {
 		return rec, nil
 	}
-	return rec, decode(v, &rec)
+	err = decode(v, &rec)
+	return rec, err
 }
 
 // Outbox returns the state of the outbox.

@@ -39,7 +39,8 @@ func getRepo(tx *txn, r repoID) (rec repoRecord, err error) {
 	if v == nil {
 		return rec, fmt.Errorf("repository %d has no record: %w", r, ErrCorrupt)
 	}
-	return rec, decode(v, &rec)
+	err = decode(v, &rec)
+	return rec, err
 }
 
 // ensureRepo returns the id of a repository, and creates it if needed.

@@ -8,8 +8,8 @@ import (
 )
 
 // Users is [AccessOperator.Users].
-func (c *Client) Users(ctx context.Context) (all []User, err error) {
-	return all, c.call(ctx, http.MethodGet, usersPath, nil, &all)
+func (c *Client) Users(ctx context.Context) ([]User, error) {
+	return fetch[[]User](ctx, c, http.MethodGet, usersPath, nil)
 }
 
 // AddUser is [AccessOperator.AddUser].
@@ -32,13 +32,13 @@ func (c *Client) SetPassword(ctx context.Context, name string, q PasswordRequest
 }
 
 // DeleteUser is [AccessOperator.DeleteUser].
-func (c *Client) DeleteUser(ctx context.Context, name string) (d UserDeleted, err error) {
-	return d, c.call(ctx, http.MethodDelete, usersPath+"/"+url.PathEscape(name), nil, &d)
+func (c *Client) DeleteUser(ctx context.Context, name string) (UserDeleted, error) {
+	return fetch[UserDeleted](ctx, c, http.MethodDelete, usersPath+"/"+url.PathEscape(name), nil)
 }
 
 // Tokens is [AccessOperator.Tokens].
-func (c *Client) Tokens(ctx context.Context) (all []Token, err error) {
-	return all, c.call(ctx, http.MethodGet, tokensPath, nil, &all)
+func (c *Client) Tokens(ctx context.Context) ([]Token, error) {
+	return fetch[[]Token](ctx, c, http.MethodGet, tokensPath, nil)
 }
 
 // AddToken is [AccessOperator.AddToken].
@@ -65,8 +65,8 @@ func (c *Client) DeleteToken(ctx context.Context, name string) error {
 }
 
 // Grants is [AccessOperator.Grants].
-func (c *Client) Grants(ctx context.Context) (all []Grant, err error) {
-	return all, c.call(ctx, http.MethodGet, grantsPath, nil, &all)
+func (c *Client) Grants(ctx context.Context) ([]Grant, error) {
+	return fetch[[]Grant](ctx, c, http.MethodGet, grantsPath, nil)
 }
 
 // Grant is [AccessOperator.Grant].

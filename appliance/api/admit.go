@@ -50,6 +50,6 @@ func (h *handler) admitRoute() route {
 }
 
 // Admit is [AdmitOperator.Admit].
-func (c *Client) Admit(ctx context.Context, q AdmitRequest) (a Admission, err error) {
-	return a, c.call(ctx, http.MethodPost, admitPath, q, &a)
+func (c *Client) Admit(ctx context.Context, q AdmitRequest) (Admission, error) {
+	return fetch[Admission](ctx, c, http.MethodPost, admitPath, q)
 }

@@ -77,8 +77,8 @@ func (h *handler) releasesRoute() route {
 }
 
 // Releases is [CatalogsOperator.Releases]. An older server answers with the status 404.
-func (c *Client) Releases(ctx context.Context) (all []Release, err error) {
-	return all, c.call(ctx, http.MethodGet, releasesPath, nil, &all)
+func (c *Client) Releases(ctx context.Context) ([]Release, error) {
+	return fetch[[]Release](ctx, c, http.MethodGet, releasesPath, nil)
 }
 
 func (h *handler) catalogsRoute() route {

@@ -54,25 +54,25 @@ func (c *Client) Status(ctx context.Context) (s Status, err error) {
 }
 
 // Collect is [Operator.Collect].
-func (c *Client) Collect(ctx context.Context, q CollectRequest) (r CollectReport, err error) {
-	return r, c.call(ctx, http.MethodPost, Prefix+"/collect", q, &r)
+func (c *Client) Collect(ctx context.Context, q CollectRequest) (CollectReport, error) {
+	return fetch[CollectReport](ctx, c, http.MethodPost, Prefix+"/collect", q)
 }
 
 // Prune is [Operator.Prune].
-func (c *Client) Prune(ctx context.Context, q PruneRequest) (r meta.PruneReport, err error) {
-	return r, c.call(ctx, http.MethodPost, Prefix+"/prune", q, &r)
+func (c *Client) Prune(ctx context.Context, q PruneRequest) (meta.PruneReport, error) {
+	return fetch[meta.PruneReport](ctx, c, http.MethodPost, Prefix+"/prune", q)
 }
 
 // History is [ImagesOperator.History].
-func (c *Client) History(ctx context.Context, repo, tag string) (h []meta.TagEvent, err error) {
+func (c *Client) History(ctx context.Context, repo, tag string) ([]meta.TagEvent, error) {
 	q := url.Values{"repository": {repo}, "tag": {tag}}
-	return h, c.call(ctx, http.MethodGet, Prefix+"/history?"+q.Encode(), nil, &h)
+	return fetch[[]meta.TagEvent](ctx, c, http.MethodGet, Prefix+"/history?"+q.Encode(), nil)
 }
 
 // Deleted is [EditOperator.DeletedImages].
-func (c *Client) Deleted(ctx context.Context, repo string) (d []meta.Deleted, err error) {
+func (c *Client) Deleted(ctx context.Context, repo string) ([]meta.Deleted, error) {
 	q := url.Values{"repository": {repo}}
-	return d, c.call(ctx, http.MethodGet, Prefix+"/deleted?"+q.Encode(), nil, &d)
+	return fetch[[]meta.Deleted](ctx, c, http.MethodGet, Prefix+"/deleted?"+q.Encode(), nil)
 }
 
 // Undelete is [Operator.Undelete].
@@ -81,8 +81,8 @@ func (c *Client) Undelete(ctx context.Context, q UndeleteRequest) error {
 }
 
 // TagRules is [Operator.TagRules].
-func (c *Client) TagRules(ctx context.Context) (rules []meta.TagRule, err error) {
-	return rules, c.call(ctx, http.MethodGet, Prefix+"/tagrules", nil, &rules)
+func (c *Client) TagRules(ctx context.Context) ([]meta.TagRule, error) {
+	return fetch[[]meta.TagRule](ctx, c, http.MethodGet, Prefix+"/tagrules", nil)
 }
 
 // ChangeTagRules calls change with the rules for immutable tags, and stores the result. If another client has changed
@@ -105,14 +105,15 @@ func (c *Client) ChangeTagRules(ctx context.Context, change func([]meta.TagRule)
 }
 
 // Reload is [Operator.Reload].
-func (c *Client) Reload(ctx context.Context) (r ReloadReport, err error) {
-	return r, c.call(ctx, http.MethodPost, Prefix+"/reload", nil, &r)
+func (c *Client) Reload(ctx context.Context) (ReloadReport, error) {
+	return fetch[ReloadReport](ctx, c, http.MethodPost, Prefix+"/reload", nil)
 }
 
 // Object is [Operator.Object].
-func (c *Client) Object(ctx context.Context, k resource.Kind, name string) (doc json.RawMessage, err error) {
+func (c *Client) Object(ctx context.Context, k resource.Kind, name string) (json.RawMessage, error) {
 	namespace, name := k.Place(name)
-	return doc, c.call(ctx, http.MethodGet, k.ObjectPath(url.PathEscape(namespace), url.PathEscape(name)), nil, &doc)
+	path := k.ObjectPath(url.PathEscape(namespace), url.PathEscape(name))
+	return fetch[json.RawMessage](ctx, c, http.MethodGet, path, nil)
 }
 
 // Objects is [Operator.Objects].
@@ -123,13 +124,13 @@ func (c *Client) Objects(ctx context.Context, k resource.Kind) ([]json.RawMessag
 }
 
 // Reveal is [Operator.Reveal].
-func (c *Client) Reveal(ctx context.Context, n ObjectName) (doc json.RawMessage, err error) {
-	return doc, c.call(ctx, http.MethodPost, Prefix+"/objects/reveal", n, &doc)
+func (c *Client) Reveal(ctx context.Context, n ObjectName) (json.RawMessage, error) {
+	return fetch[json.RawMessage](ctx, c, http.MethodPost, Prefix+"/objects/reveal", n)
 }
 
 // ApplyObject is [Operator.ApplyObject].
-func (c *Client) ApplyObject(ctx context.Context, q ApplyRequest) (a Applied, err error) {
-	return a, c.call(ctx, http.MethodPost, Prefix+"/objects/apply", q, &a)
+func (c *Client) ApplyObject(ctx context.Context, q ApplyRequest) (Applied, error) {
+	return fetch[Applied](ctx, c, http.MethodPost, Prefix+"/objects/apply", q)
 }
 
 // DeleteObject is [Operator.DeleteObject].
@@ -169,6 +170,13 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 		return fmt.Errorf("receive backup: %w", err)
 	}
 	return nil
+}
+
+// fetch sends a request, and returns the decoded response.
+func fetch[T any](ctx context.Context, c *Client, method, path string, in any) (T, error) {
+	var out T
+	err := c.call(ctx, method, path, in, &out)
+	return out, err
 }
 
 func (c *Client) call(ctx context.Context, method, path string, in, out any) error {

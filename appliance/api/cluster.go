@@ -139,8 +139,8 @@ func (c *Client) AcceptClock(ctx context.Context) error {
 }
 
 // Members is [ClusterOperator.Members].
-func (c *Client) Members(ctx context.Context) (all []Member, err error) {
-	return all, c.call(ctx, http.MethodGet, membersPath, nil, &all)
+func (c *Client) Members(ctx context.Context) ([]Member, error) {
+	return fetch[[]Member](ctx, c, http.MethodGet, membersPath, nil)
 }
 
 // RemoveMember is [ClusterOperator.RemoveMember].
@@ -162,8 +162,8 @@ func (c *Client) DrainMember(ctx context.Context, name string, back bool) error 
 }
 
 // Digest is [ClusterOperator.Digest].
-func (c *Client) Digest(ctx context.Context) (d MetaDigest, err error) {
-	return d, c.call(ctx, http.MethodGet, digestPath, nil, &d)
+func (c *Client) Digest(ctx context.Context) (MetaDigest, error) {
+	return fetch[MetaDigest](ctx, c, http.MethodGet, digestPath, nil)
 }
 
 // Invite is [ClusterOperator.Invite].
@@ -175,8 +175,8 @@ func (c *Client) Invite(ctx context.Context, ends time.Time) (token string, err 
 }
 
 // Invitations is [ClusterOperator.Invitations].
-func (c *Client) Invitations(ctx context.Context) (all []Invitation, err error) {
-	return all, c.call(ctx, http.MethodGet, invitationsPath, nil, &all)
+func (c *Client) Invitations(ctx context.Context) ([]Invitation, error) {
+	return fetch[[]Invitation](ctx, c, http.MethodGet, invitationsPath, nil)
 }
 
 // RevokeInvitation is [ClusterOperator.RevokeInvitation].

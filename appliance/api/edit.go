@@ -166,11 +166,11 @@ func (c *Client) changeImages(
 }
 
 // CopyImage is [EditOperator.CopyImage].
-func (c *Client) CopyImage(ctx context.Context, q CopyRequest) (i CopiedImage, err error) {
-	return i, c.call(ctx, http.MethodPost, imagesCopyPath, q, &i)
+func (c *Client) CopyImage(ctx context.Context, q CopyRequest) (CopiedImage, error) {
+	return fetch[CopiedImage](ctx, c, http.MethodPost, imagesCopyPath, q)
 }
 
 // RevertTag is [EditOperator.RevertTag].
-func (c *Client) RevertTag(ctx context.Context, q RevertRequest) (i CopiedImage, err error) {
-	return i, c.call(ctx, http.MethodPost, imagesRevertPath, q, &i)
+func (c *Client) RevertTag(ctx context.Context, q RevertRequest) (CopiedImage, error) {
+	return fetch[CopiedImage](ctx, c, http.MethodPost, imagesRevertPath, q)
 }

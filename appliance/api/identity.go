@@ -72,18 +72,18 @@ func (h *handler) identityRoutes() []route {
 }
 
 // WhoAmI is [AccessOperator.WhoAmI].
-func (c *Client) WhoAmI(ctx context.Context) (i Identity, err error) {
-	return i, c.call(ctx, http.MethodGet, whoAmIPath, nil, &i)
+func (c *Client) WhoAmI(ctx context.Context) (Identity, error) {
+	return fetch[Identity](ctx, c, http.MethodGet, whoAmIPath, nil)
 }
 
 // UserIdentity is [AccessOperator.UserIdentity].
-func (c *Client) UserIdentity(ctx context.Context, name string) (i Identity, err error) {
-	return i, c.call(ctx, http.MethodGet, usersPath+"/"+url.PathEscape(name)+"/permissions", nil, &i)
+func (c *Client) UserIdentity(ctx context.Context, name string) (Identity, error) {
+	return fetch[Identity](ctx, c, http.MethodGet, usersPath+"/"+url.PathEscape(name)+"/permissions", nil)
 }
 
 // EditUser is [AccessOperator.EditUser].
-func (c *Client) EditUser(ctx context.Context, name string, q UserEdit) (e UserEdited, err error) {
-	return e, c.call(ctx, http.MethodPost, usersPath+"/"+url.PathEscape(name)+"/edit", q, &e)
+func (c *Client) EditUser(ctx context.Context, name string, q UserEdit) (UserEdited, error) {
+	return fetch[UserEdited](ctx, c, http.MethodPost, usersPath+"/"+url.PathEscape(name)+"/edit", q)
 }
 
 // GroupRemark returns a remark if g is for a group that has none of the users, and otherwise "".

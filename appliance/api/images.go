@@ -411,7 +411,7 @@ func (f Filter) values() url.Values {
 }
 
 // Repositories is [ImagesOperator.Repositories].
-func (c *Client) Repositories(ctx context.Context, q RepositoriesQuery) (p RepositoryPage, err error) {
+func (c *Client) Repositories(ctx context.Context, q RepositoriesQuery) (RepositoryPage, error) {
 	v := q.values()
 	if q.Within != "" {
 		v.Set("within", q.Within)
@@ -422,11 +422,11 @@ func (c *Client) Repositories(ctx context.Context, q RepositoriesQuery) (p Repos
 	if q.Untagged {
 		v.Set("untagged", "true")
 	}
-	return p, c.call(ctx, http.MethodGet, repositoriesPath+"?"+v.Encode(), nil, &p)
+	return fetch[RepositoryPage](ctx, c, http.MethodGet, repositoriesPath+"?"+v.Encode(), nil)
 }
 
 // Tags is [ImagesOperator.Tags].
-func (c *Client) Tags(ctx context.Context, q TagsQuery) (p TagPage, err error) {
+func (c *Client) Tags(ctx context.Context, q TagsQuery) (TagPage, error) {
 	v := q.values()
 	v.Set("repository", string(q.Repository))
 	if q.Untagged {
@@ -435,16 +435,16 @@ func (c *Client) Tags(ctx context.Context, q TagsQuery) (p TagPage, err error) {
 	if q.Prefix != "" {
 		v.Set("prefix", q.Prefix)
 	}
-	return p, c.call(ctx, http.MethodGet, imageTagsPath+"?"+v.Encode(), nil, &p)
+	return fetch[TagPage](ctx, c, http.MethodGet, imageTagsPath+"?"+v.Encode(), nil)
 }
 
 // Image is [ImagesOperator.Image].
-func (c *Client) Image(ctx context.Context, repo, reference string) (i Image, err error) {
+func (c *Client) Image(ctx context.Context, repo, reference string) (Image, error) {
 	v := url.Values{"repository": {repo}, "reference": {reference}}
-	return i, c.call(ctx, http.MethodGet, imagePath+"?"+v.Encode(), nil, &i)
+	return fetch[Image](ctx, c, http.MethodGet, imagePath+"?"+v.Encode(), nil)
 }
 
 // DiskUsage is [ImagesOperator.DiskUsage].
-func (c *Client) DiskUsage(ctx context.Context) (u DiskUsage, err error) {
-	return u, c.call(ctx, http.MethodGet, diskPath, nil, &u)
+func (c *Client) DiskUsage(ctx context.Context) (DiskUsage, error) {
+	return fetch[DiskUsage](ctx, c, http.MethodGet, diskPath, nil)
 }

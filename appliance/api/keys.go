@@ -112,11 +112,11 @@ func (h *handler) keyRoutes() []route {
 }
 
 // Keys is [KeysOperator.Keys].
-func (c *Client) Keys(ctx context.Context) (all []Key, err error) {
-	return all, c.call(ctx, http.MethodGet, keysPath, nil, &all)
+func (c *Client) Keys(ctx context.Context) ([]Key, error) {
+	return fetch[[]Key](ctx, c, http.MethodGet, keysPath, nil)
 }
 
 // RotateKey is [KeysOperator.RotateKey].
-func (c *Client) RotateKey(ctx context.Context, q KeyRotation) (r KeyRotated, err error) {
-	return r, c.call(ctx, http.MethodPost, keyRotationsPath, q, &r)
+func (c *Client) RotateKey(ctx context.Context, q KeyRotation) (KeyRotated, error) {
+	return fetch[KeyRotated](ctx, c, http.MethodPost, keyRotationsPath, q)
 }

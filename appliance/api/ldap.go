@@ -81,9 +81,8 @@ func (h *handler) ldapRoutes() []route {
 }
 
 // TestLDAP is [AccessOperator.TestLDAP].
-func (c *Client) TestLDAP(ctx context.Context, q LDAPTest) (r LDAPReport, err error) {
-	err = c.call(ctx, http.MethodPost, ldapTestPath+"?"+url.Values{"user": {q.User}}.Encode(), q, &r)
-	return r, err
+func (c *Client) TestLDAP(ctx context.Context, q LDAPTest) (LDAPReport, error) {
+	return fetch[LDAPReport](ctx, c, http.MethodPost, ldapTestPath+"?"+url.Values{"user": {q.User}}.Encode(), q)
 }
 
 // SetLDAP is [AccessOperator.SetLDAP].
@@ -93,7 +92,6 @@ func (c *Client) SetLDAP(ctx context.Context, name, directory string) error {
 }
 
 // ConfirmLeft is [AccessOperator.ConfirmLeft].
-func (c *Client) ConfirmLeft(ctx context.Context, directory string) (left LDAPLeft, err error) {
-	err = c.call(ctx, http.MethodPost, ldapPath+"/"+url.PathEscape(directory)+"/confirm-left", nil, &left)
-	return left, err
+func (c *Client) ConfirmLeft(ctx context.Context, directory string) (LDAPLeft, error) {
+	return fetch[LDAPLeft](ctx, c, http.MethodPost, ldapPath+"/"+url.PathEscape(directory)+"/confirm-left", nil)
 }

@@ -38,6 +38,6 @@ type Adoption struct {
 }
 
 // Adopt is [StreamsOperator.Adopt].
-func (c *Client) Adopt(ctx context.Context, q AdoptRequest) (all []Adoption, err error) {
-	return all, c.call(ctx, http.MethodPost, streamsPath+"/adopt", q, &all)
+func (c *Client) Adopt(ctx context.Context, q AdoptRequest) ([]Adoption, error) {
+	return fetch[[]Adoption](ctx, c, http.MethodPost, streamsPath+"/adopt", q)
 }

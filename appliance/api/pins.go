@@ -86,11 +86,12 @@ func (r RolloutRevision) Summary() string {
 }
 
 // PinRollout is [SitesOperator.PinRollout].
-func (c *Client) PinRollout(ctx context.Context, q RolloutPin) (p RolloutPinned, err error) {
-	return p, c.call(ctx, http.MethodPost, Prefix+"/rolloutpins", q, &p)
+func (c *Client) PinRollout(ctx context.Context, q RolloutPin) (RolloutPinned, error) {
+	return fetch[RolloutPinned](ctx, c, http.MethodPost, Prefix+"/rolloutpins", q)
 }
 
 // RolloutHistory is [SitesOperator.RolloutHistory].
-func (c *Client) RolloutHistory(ctx context.Context, name string) (all []RolloutRevision, err error) {
-	return all, c.call(ctx, http.MethodGet, Prefix+"/reports/revisions?rollout="+url.QueryEscape(name), nil, &all)
+func (c *Client) RolloutHistory(ctx context.Context, name string) ([]RolloutRevision, error) {
+	path := Prefix + "/reports/revisions?rollout=" + url.QueryEscape(name)
+	return fetch[[]RolloutRevision](ctx, c, http.MethodGet, path, nil)
 }

@@ -54,6 +54,6 @@ func (h *handler) retentionRoute() route {
 }
 
 // Retain is [EditOperator.Retain].
-func (c *Client) Retain(ctx context.Context, q RetentionRequest) (r RetentionReport, err error) {
-	return r, c.call(ctx, http.MethodPost, retentionPath, q, &r)
+func (c *Client) Retain(ctx context.Context, q RetentionRequest) (RetentionReport, error) {
+	return fetch[RetentionReport](ctx, c, http.MethodPost, retentionPath, q)
 }

@@ -175,16 +175,16 @@ func (h *handler) siteDiskRoutes() []route {
 }
 
 // SiteDisk is [SiteDisksOperator.SiteDisk].
-func (c *Client) SiteDisk(ctx context.Context, q SiteDiskRequest) (d SiteDisk, err error) {
-	return d, c.call(ctx, http.MethodPost, Prefix+"/sitedisks", q, &d)
+func (c *Client) SiteDisk(ctx context.Context, q SiteDiskRequest) (SiteDisk, error) {
+	return fetch[SiteDisk](ctx, c, http.MethodPost, Prefix+"/sitedisks", q)
 }
 
 // SiteReport is [SiteDisksOperator.SiteReport].
-func (c *Client) SiteReport(ctx context.Context, report Signed) (r SiteReported, err error) {
-	return r, c.call(ctx, http.MethodPost, Prefix+"/sitereports", report, &r)
+func (c *Client) SiteReport(ctx context.Context, report Signed) (SiteReported, error) {
+	return fetch[SiteReported](ctx, c, http.MethodPost, Prefix+"/sitereports", report)
 }
 
 // CentreDisk is [SiteDisksOperator.CentreDisk].
-func (c *Client) CentreDisk(ctx context.Context, q CentreDiskRequest) (d CentreDisk, err error) {
-	return d, c.call(ctx, http.MethodPost, Prefix+"/centredisks", q, &d)
+func (c *Client) CentreDisk(ctx context.Context, q CentreDiskRequest) (CentreDisk, error) {
+	return fetch[CentreDisk](ctx, c, http.MethodPost, Prefix+"/centredisks", q)
 }

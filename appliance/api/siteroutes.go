@@ -113,44 +113,44 @@ func (h *handler) readSiteBody(r *http.Request, q SiteCall) ([]byte, error) {
 }
 
 // Sites is [SitesOperator.Sites].
-func (c *Client) Sites(ctx context.Context, q SitesQuery) (all []SiteStatus, err error) {
+func (c *Client) Sites(ctx context.Context, q SitesQuery) ([]SiteStatus, error) {
 	query := url.Values{"selector": {q.Selector}, "state": {q.State}}
-	return all, c.call(ctx, http.MethodGet, Prefix+"/reports/sites?"+query.Encode(), nil, &all)
+	return fetch[[]SiteStatus](ctx, c, http.MethodGet, Prefix+"/reports/sites?"+query.Encode(), nil)
 }
 
 // Site is [SitesOperator.Site].
-func (c *Client) Site(ctx context.Context, name string) (s SiteStatus, err error) {
-	return s, c.call(ctx, http.MethodGet, Prefix+"/reports/sites/"+url.PathEscape(name), nil, &s)
+func (c *Client) Site(ctx context.Context, name string) (SiteStatus, error) {
+	return fetch[SiteStatus](ctx, c, http.MethodGet, Prefix+"/reports/sites/"+url.PathEscape(name), nil)
 }
 
 // SiteToken is [SitesOperator.SiteToken].
-func (c *Client) SiteToken(ctx context.Context, q SiteTokenRequest) (t SiteToken, err error) {
-	return t, c.call(ctx, http.MethodPost, Prefix+"/sitetokens", q, &t)
+func (c *Client) SiteToken(ctx context.Context, q SiteTokenRequest) (SiteToken, error) {
+	return fetch[SiteToken](ctx, c, http.MethodPost, Prefix+"/sitetokens", q)
 }
 
 // Rollouts is [SitesOperator.Rollouts].
-func (c *Client) Rollouts(ctx context.Context, name string) (r Rollouts, err error) {
-	return r, c.call(ctx, http.MethodGet, Prefix+"/reports/rollouts?name="+url.QueryEscape(name), nil, &r)
+func (c *Client) Rollouts(ctx context.Context, name string) (Rollouts, error) {
+	return fetch[Rollouts](ctx, c, http.MethodGet, Prefix+"/reports/rollouts?name="+url.QueryEscape(name), nil)
 }
 
 // ChangeRollout is [SitesOperator.ChangeRollout].
-func (c *Client) ChangeRollout(ctx context.Context, q RolloutChange) (r RolloutChanged, err error) {
-	return r, c.call(ctx, http.MethodPost, Prefix+"/rolloutchanges", q, &r)
+func (c *Client) ChangeRollout(ctx context.Context, q RolloutChange) (RolloutChanged, error) {
+	return fetch[RolloutChanged](ctx, c, http.MethodPost, Prefix+"/rolloutchanges", q)
 }
 
 // Withdraw is [SitesOperator.Withdraw].
-func (c *Client) Withdraw(ctx context.Context, q WithdrawRequest) (w Withdrawn, err error) {
-	return w, c.call(ctx, http.MethodPost, Prefix+"/withdrawals", q, &w)
+func (c *Client) Withdraw(ctx context.Context, q WithdrawRequest) (Withdrawn, error) {
+	return fetch[Withdrawn](ctx, c, http.MethodPost, Prefix+"/withdrawals", q)
 }
 
 // Centre is [SitesOperator.Centre].
-func (c *Client) Centre(ctx context.Context) (s CentreStatus, err error) {
-	return s, c.call(ctx, http.MethodGet, Prefix+"/centre", nil, &s)
+func (c *Client) Centre(ctx context.Context) (CentreStatus, error) {
+	return fetch[CentreStatus](ctx, c, http.MethodGet, Prefix+"/centre", nil)
 }
 
 // ChangeCentre is [SitesOperator.ChangeCentre].
-func (c *Client) ChangeCentre(ctx context.Context, q CentreChange) (s CentreStatus, err error) {
-	return s, c.call(ctx, http.MethodPost, Prefix+"/centre", q, &s)
+func (c *Client) ChangeCentre(ctx context.Context, q CentreChange) (CentreStatus, error) {
+	return fetch[CentreStatus](ctx, c, http.MethodPost, Prefix+"/centre", q)
 }
 
 // packedFrom is the size in bytes from which an answer to a site is compressed.

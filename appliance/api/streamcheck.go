@@ -37,7 +37,7 @@ type StreamFinding struct {
 }
 
 // CheckStream is [StreamsOperator.CheckStream].
-func (c *Client) CheckStream(ctx context.Context, repo meta.RepoName) (check StreamCheck, err error) {
+func (c *Client) CheckStream(ctx context.Context, repo meta.RepoName) (StreamCheck, error) {
 	path := streamsPath + "/check?" + url.Values{"repository": {string(repo)}}.Encode()
-	return check, c.call(ctx, http.MethodGet, path, nil, &check)
+	return fetch[StreamCheck](ctx, c, http.MethodGet, path, nil)
 }

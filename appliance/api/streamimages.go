@@ -21,7 +21,7 @@ type StreamImages struct {
 }
 
 // StreamImages is [StreamsOperator.StreamImages].
-func (c *Client) StreamImages(ctx context.Context, namespace string) (all []StreamImages, err error) {
+func (c *Client) StreamImages(ctx context.Context, namespace string) ([]StreamImages, error) {
 	path := streamsPath + "/images?" + url.Values{"namespace": {namespace}}.Encode()
-	return all, c.call(ctx, http.MethodGet, path, nil, &all)
+	return fetch[[]StreamImages](ctx, c, http.MethodGet, path, nil)
 }

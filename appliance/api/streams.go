@@ -125,8 +125,8 @@ func (h *handler) streams(r *http.Request, _ string, _ none) (Streams, error) {
 }
 
 // Streams is [StreamsOperator.Streams].
-func (c *Client) Streams(ctx context.Context) (s Streams, err error) {
-	return s, c.call(ctx, http.MethodGet, streamsPath, nil, &s)
+func (c *Client) Streams(ctx context.Context) (Streams, error) {
+	return fetch[Streams](ctx, c, http.MethodGet, streamsPath, nil)
 }
 
 // CreateStream is [EditOperator.CreateStream].
@@ -136,6 +136,6 @@ func (c *Client) CreateStream(ctx context.Context, repo meta.RepoName, q StreamR
 }
 
 // RetryStreams is [StreamsOperator.RetryStreams].
-func (c *Client) RetryStreams(ctx context.Context) (n int, err error) {
-	return n, c.call(ctx, http.MethodPost, streamsPath+"/retry", nil, &n)
+func (c *Client) RetryStreams(ctx context.Context) (int, error) {
+	return fetch[int](ctx, c, http.MethodPost, streamsPath+"/retry", nil)
 }

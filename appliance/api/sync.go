@@ -123,6 +123,6 @@ func (c *Client) Sync(ctx context.Context, q SyncRequest) (all []Applied, err er
 }
 
 // Export is [SyncOperator.Export].
-func (c *Client) Export(ctx context.Context, q ExportRequest) (e Export, err error) {
-	return e, c.call(ctx, http.MethodPost, exportPath, q, &e)
+func (c *Client) Export(ctx context.Context, q ExportRequest) (Export, error) {
+	return fetch[Export](ctx, c, http.MethodPost, exportPath, q)
 }

@@ -36,8 +36,8 @@ func (h *handler) teamRoutes() []route {
 }
 
 // Teams is [DelegateOperator.Teams].
-func (c *Client) Teams(ctx context.Context) (all []Team, err error) {
-	return all, c.call(ctx, http.MethodGet, teamsPath, nil, &all)
+func (c *Client) Teams(ctx context.Context) ([]Team, error) {
+	return fetch[[]Team](ctx, c, http.MethodGet, teamsPath, nil)
 }
 
 // SetTeam is [DelegateOperator.SetTeam].

@@ -34,6 +34,6 @@ func (h *handler) updateSetupRoute() route {
 }
 
 // UpdateSetup is [CatalogsOperator.UpdateSetup]. An older server answers with the status 404.
-func (c *Client) UpdateSetup(ctx context.Context) (u UpdateSetup, err error) {
-	return u, c.call(ctx, http.MethodGet, updateSetupPath, nil, &u)
+func (c *Client) UpdateSetup(ctx context.Context) (UpdateSetup, error) {
+	return fetch[UpdateSetup](ctx, c, http.MethodGet, updateSetupPath, nil)
 }

@@ -64,7 +64,6 @@ func (h *handler) upstreamRoute() route {
 }
 
 // SetUpUpstream is [UpstreamOperator.SetUpUpstream].
-func (c *Client) SetUpUpstream(ctx context.Context, q UpstreamSetup) (r UpstreamReport, err error) {
-	err = c.call(ctx, http.MethodPost, upstreamSetupPath, q, &r)
-	return r, err
+func (c *Client) SetUpUpstream(ctx context.Context, q UpstreamSetup) (UpstreamReport, error) {
+	return fetch[UpstreamReport](ctx, c, http.MethodPost, upstreamSetupPath, q)
 }

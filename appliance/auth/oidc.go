@@ -253,7 +253,8 @@ func readKey(raw json.RawMessage) (k jose.JSONWebKey, err error) {
 	if raw, err = json.Marshal(members); err != nil {
 		return k, err
 	}
-	return k, json.Unmarshal(raw, &k)
+	err = json.Unmarshal(raw, &k)
+	return k, err
 }
 
 // A signature is the [oidc.KeySet] for one token. It keeps the error of the verification, because the library passes on

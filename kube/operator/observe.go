@@ -81,7 +81,8 @@ func (o *Operator) observe(ctx context.Context, set *statefulSet, in imported) (
 		return s, err
 	}
 	s.observeSecrets(in)
-	return s, o.readSecrets(&s)
+	err = o.readSecrets(&s)
+	return s, err
 }
 
 // inForce returns the settings that the registry uses.

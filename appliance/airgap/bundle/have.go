@@ -118,7 +118,8 @@ func (t Target) page(r *http.Request, key string) (names []string, more bool, er
 	if err := json.NewDecoder(io.LimitReader(answer.Body, manifestBytesMax)).Decode(&fields); err != nil {
 		return nil, false, fmt.Errorf("list %s: %w", key, err)
 	}
-	return names, strings.Contains(answer.Header.Get("Link"), "next"), json.Unmarshal(fields[key], &names)
+	err = json.Unmarshal(fields[key], &names)
+	return names, strings.Contains(answer.Header.Get("Link"), "next"), err
 }
 
 // Write writes the list to a file. If key is not nil, it also writes a signature next to the file.

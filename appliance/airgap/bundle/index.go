@@ -164,7 +164,8 @@ func readIndex(dir string, trusted Keys) (x Index, err error) {
 		return x, fmt.Errorf("%s has format %d, and this program knows %d: use the version that wrote it, or a newer one",
 			filepath.Join(dir, IndexName), x.Version, version)
 	}
-	return x, x.check()
+	err = x.check()
+	return x, err
 }
 
 // check returns an error if the index is inconsistent. The index comes from outside, so it cannot be trusted.

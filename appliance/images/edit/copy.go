@@ -202,7 +202,8 @@ func (e *Editor) RevertTag(r *http.Request, q api.RevertRequest) (i api.CopiedIm
 		return i, err
 	}
 	i = api.CopiedImage{Repository: repo, Tag: t, Digest: d, Was: presentImage(history)}
-	return i, e.setTag(r, repo, t, m, &i.Was)
+	err = e.setTag(r, repo, t, m, &i.Was)
+	return i, err
 }
 
 // presentImage returns to which image a tag points, or "" if the tag is deleted.

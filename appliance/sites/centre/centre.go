@@ -177,5 +177,6 @@ func (c *Centre) begin(ctx context.Context) (id identity, epoch string, err erro
 	if err != nil {
 		return id, "", err
 	}
-	return id, epoch, json.Unmarshal(doc, &id)
+	err = json.Unmarshal(doc, &id)
+	return id, epoch, err
 }
