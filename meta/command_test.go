@@ -94,6 +94,7 @@ func everyCommand(t testing.TB) [][]byte {
 	w.everyProjectCommand()
 	w.must(w.DisableName(ctx, "oidc/dex:ann", "alice"))
 	w.swapSecrets(1)
+	w.must(w.RaiseLevel(ctx))
 	w.step(time.Hour)
 	seen := map[string]bool{}
 	for _, c := range w.log {

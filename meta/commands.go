@@ -82,11 +82,12 @@ var theCommands = sync.OnceValue(func() *commandIndex {
 		{182, "RepeatTag", 13, changesImages, by((*change).repeatTag)},
 		{190, "DisableName", 13, spreads | changesAccess, by((*change).disableName)},
 		{195, "SwapSecrets", 13, spreads | changesAccess, by((*change).swapSecrets)},
+		{200, "Level14", 14, 0, by((*change).level14)},
 	})
 })
 
 // Level is the highest level in the table of commands. A command is not proposed before all nodes have its level.
-const Level = 13
+const Level = 14
 
 // A commandType is a row in the table of commands.
 type commandType struct {

@@ -34,3 +34,8 @@ func (db *DB) level() (uint16, error) {
 	})
 	return c.level, err
 }
+
+// level14 is a command behind [Store.Require]. It only raises the cluster to the level of release 1.4.
+type level14 struct{ stamp }
+
+func (*change) level14(*level14) (any, error) { return nil, nil }

@@ -45,6 +45,9 @@ const (
 
 // Locked calls f while no other caller on any node is in a call of Locked with the same name. f sees all that earlier
 // calls have changed, and must end with its context.
+//
+// The lock is a lease: it ends after lockedMax, even if f still runs. Commands do not check it, so a late command of a
+// stalled f can apply while another caller has the lock. A write that must never do so needs its own condition.
 func (s *Store) Locked(ctx context.Context, name string, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, lockedMax)
 	defer cancel()

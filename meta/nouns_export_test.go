@@ -38,6 +38,11 @@ func (db *DB) AddStreamChange(c StreamChange) { db.streams.add([]StreamChange{c}
 // Allows says whether a command of a level to come may be proposed.
 func (s *Store) Allows() error { return s.allowed(&commandType{level: Level + 1}, stamp{}) }
 
+// RaiseLevel proposes the command that only raises the cluster to the present level.
+func (s *Store) RaiseLevel(ctx context.Context) error {
+	return s.propose(ctx, level14{s.stamp("")}, nil)
+}
+
 // Kind says what a command does, for tests that step in before it is applied.
 func Kind(command []byte) string {
 	t, _, err := splitCommand(command)

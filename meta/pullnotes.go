@@ -151,7 +151,7 @@ func (s *Store) tryPulls(ctx context.Context, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	// This starts the time for going back, even if pulls are counted already.
-	_ = s.upgradeFinal(ctx, &commandType{level: Level})
+	_ = s.UpgradeFinal(ctx, Level)
 	err := s.upgradeFinal(ctx, typeOf(countPulls{}))
 	if err == nil {
 		err = s.beginCounting(ctx)

@@ -95,6 +95,16 @@ func TestAFeatureOfTheOlderReleaseKeepsTheRollback(t *testing.T) {
 	}
 }
 
+func TestOnlyWhatTheOlderReleaseLacksWaitsForTheEndOfTheRollback(t *testing.T) {
+	w, ctx := upgradedWorld(t, 13), t.Context()
+	w.must(w.UpgradeFinal(ctx, 13))
+	w.wants(w.UpgradeFinal(ctx, 14), meta.ErrLevel)
+	w.wantRollback("1.3")
+	w.pass(24 * time.Hour)
+	w.must(w.UpgradeFinal(ctx, 14))
+	w.wantRollback("")
+}
+
 func TestTheRollbackLastsForADayAfterTheLastUpgrade(t *testing.T) {
 	w, ctx := newWorld(t), outcome.WithWarnings(t.Context())
 	w.must(w.Founded(ctx))
@@ -120,8 +130,8 @@ func TestTheRollbackLastsForADayAfterTheLastUpgrade(t *testing.T) {
 }
 
 func TestEachNewCommandWaitsOrHasAFeature(t *testing.T) {
-	// These wait for the end of the rollback. For 160, the caller of Require names the feature.
-	exempt := []int{121, 122, 123, 124, 125, 160, 164, 181, 182}
+	// These wait for the end of the rollback. For 160 and 200, the caller of Require names the feature.
+	exempt := []int{121, 122, 123, 124, 125, 160, 164, 181, 182, 200}
 	for _, c := range meta.CommandTypes() {
 		named := slices.ContainsFunc(meta.Features(), func(f meta.Feature) bool {
 			return int(f.About().Level) == c.Level && slices.Contains(f.About().Commands, uint16(c.Number))

@@ -144,6 +144,7 @@ func TestReservationCoversWhatCommandsTake(t *testing.T) {
 	s.everyProjectCommand()
 	s.must(s.DisableName(ctx, fmt.Sprintf("%0255d", 0), ""))
 	s.swapSecrets(64 << 10)
+	s.must(s.RaiseLevel(ctx))
 	s.step(time.Hour)
 	for _, c := range meta.CommandTypes() {
 		w, seen := s.most[c.Name]

@@ -28,14 +28,22 @@ func (s *Store) Founded(ctx context.Context) error {
 	return err
 }
 
-// upgradeFinal returns [ErrLevel] as long as a program that does not know commands of type t may have to read the
-// database again. Commands that no user has asked for must wait until it returns nil. The first call after the upgrade
-// of the last node starts the time for going back.
+// UpgradeFinal returns [ErrLevel] as long as a program below a level runs on a node, or may be started again. Data that
+// such a program cannot read, and that no user has asked for, must wait until it returns nil. The first call after the
+// upgrade of the last node starts the time for going back.
+func (s *Store) UpgradeFinal(ctx context.Context, level uint16) error {
+	return s.upgradeFinal(ctx, &commandType{level: level})
+}
+
+// upgradeFinal is [Store.UpgradeFinal] for commands of type t.
 func (s *Store) upgradeFinal(ctx context.Context, t *commandType) error {
 	if level, err := s.level(); err != nil || level >= t.level {
 		return err
 	}
 	if err := s.allowed(t, nil); err != nil {
+		return err
+	}
+	if known, err := s.knownBeforeUpgrade(t.level); err != nil || known {
 		return err
 	}
 	if _, err := s.InitSecret(ctx, upgradedSecret, strconv.AppendInt(nil, s.now().UnixMilli(), 10)); err != nil {
@@ -45,6 +53,15 @@ func (s *Store) upgradeFinal(ctx context.Context, t *commandType) error {
 		return ErrLevel
 	}
 	return nil
+}
+
+// knownBeforeUpgrade reports whether the nodes had a level before their last upgrade. Without a record, it is false.
+func (db *DB) knownBeforeUpgrade(level uint16) (bool, error) {
+	if upgraded, err := db.Upgraded(); err != nil || !upgraded {
+		return false, err
+	}
+	older, err := db.upgradedFrom()
+	return older >= level, err
 }
 
 // proposeIfFinal proposes a command that no administrator has asked for, unless upgradeFinal returns an error.
