@@ -15,6 +15,14 @@ import (
 	"skerry.dev/skerry/tls"
 )
 
+// A removed node fences itself when it finds this text in the response of a peer, which may run another version.
+func TestTheTextOfErrNotMemberIsFrozen(t *testing.T) {
+	const released = "this node was removed from the cluster: give it a new data directory and join again"
+	if got := ErrNotMember.Error(); got != released {
+		t.Errorf("got %q, want %q", got, released)
+	}
+}
+
 func TestEachCauseHasItsRemedy(t *testing.T) {
 	refused := func(err error) error { return errors.Join(tls.ErrRefused, err) }
 	for _, c := range []struct {
