@@ -6,7 +6,7 @@
 //
 // # Adding a kind
 //
-// A kind is one file and one row. zone.go is the smallest example.
+// zone.go is the smallest example.
 //
 //  1. Write a file with the name of the kind, the Go type of its objects, and a function that returns its [Kind]. The
 //     Kind has the short names, and a form with the fields, the validation and the references to Secrets and
@@ -14,6 +14,9 @@
 //  2. Add that function to the table in kind.go. If the kind has fields that limit something, list them in
 //     emptylimits.go.
 //  3. Run go test ./kube/resource -run Reference -update, which adds the fields to the manual.
+//  4. Decide which of these functions must know the kind, and add the decisions to test/kinds_test.go. requireFeature
+//     in appliance/objects rejects objects that an older node would ignore. In appliance/declare, rank orders a sync,
+//     and guard and mayRemove limit what it deletes. storedRemains in appliance/keys lists stolen secrets.
 //
 // Then the commands apply, get, delete and explain, the completion, the control API and the archives of diagnose know
 // the kind. To put its objects into force, or to give them a status, see the package appliance/objects.
