@@ -348,7 +348,8 @@ func TestPruningHasGuards(t *testing.T) {
 func TestASyncSkipsObjectsOfKubernetes(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, nowhere(t))})
-	n.noError(n.a.Parts().Kubernetes.Registry().Note(t.Context(), resource.Kubernetes{Server: "there", Kinds: []string{resource.PrunerKind}}))
+	managed := resource.Kubernetes{Server: "there", Kinds: []string{resource.PrunerKind}}
+	n.noError(n.a.Parts().Kubernetes.Registry().Note(t.Context(), managed))
 	pruner := "{apiVersion: imageregistry.operator.openshift.io/v1, kind: ImagePruner, metadata: {name: cluster}, " +
 		"spec: {keepTagRevisions: 9}}"
 	n.syncs(syncOf(t, pruner, viewDoc("Namespace", "team", "title: Team")), "imagepruner/cluster skipped", "team created")
@@ -374,7 +375,7 @@ func TestAKilledSyncFinishesWhenRepeated(t *testing.T) {
 	for killed := true; killed && entries < 200; entries += rounds.Of(3, 1) {
 		n.sync(from)
 		var err error
-		killed, err = n.a.SyncAndDie(t.Context(), to, entries, rounds.Of(false, true))
+		killed, err = n.syncAndDie(to, entries, rounds.Of(false, true))
 		n.noError(err)
 		n.sync(to)
 		if got := n.exported(); !slices.Equal(got, want) {
@@ -398,7 +399,7 @@ func TestAKilledSyncRevivesNoToken(t *testing.T) {
 				n.sync(syncOf(t, tokenDoc(name, login, "never")))
 			}
 			var err error
-			killed, err = n.a.SyncAndDie(t.Context(), q, entries, false)
+			killed, err = n.syncAndDie(q, entries, false)
 			n.noError(err)
 			deleted := n.client().DeleteToken(t.Context(), name) == nil
 			n.sync(q)

@@ -65,9 +65,7 @@ func TestManifestsOpenNoBlobsOfOtherRepositories(t *testing.T) {
 		"unlinked": `{"config":` + hidden + `}`,
 		"size":     `{"config":` + configDescriptor(config, -1) + `}`,
 	} {
-		if err := n.a.StoreManifest(t.Context(), "team/index", tag, other, []byte(body)); err != nil {
-			t.Fatal(err)
-		}
+		n.storeManifest("team/index", tag, other, []byte(body))
 		if got := n.readersShowing("team", string(tag)); len(got) > 0 {
 			t.Errorf("the stored manifest %s is a permission for %q", body, got)
 		}
@@ -75,9 +73,7 @@ func TestManifestsOpenNoBlobsOfOtherRepositories(t *testing.T) {
 
 	// Another registry has a manifest that names the configuration, but does not have the configuration.
 	claim := []byte(`{"schemaVersion":2,"config":` + hidden + `}`)
-	if err := far.a.StoreManifest(t.Context(), "index", "claim", manifestType, claim); err != nil {
-		t.Fatal(err)
-	}
+	far.storeManifest("index", "claim", manifestType, claim)
 	n.want(http.StatusOK, http.MethodGet, "/v2/plant/index/manifests/claim", "", nil)
 	if got := n.readersShowing("plant", "claim"); len(got) > 0 || l.gets("/blobs/") == 0 {
 		t.Errorf("a manifest of a cache is a permission for %q; its upstream was asked %d times", got, l.gets("/blobs/"))
@@ -110,10 +106,7 @@ func TestAStoredManifestThatWouldBeRefusedStaysUsable(t *testing.T) {
 	config := []byte(tellingConfig)
 	n.putBlob("team/index", config)
 	body := []byte(`{"schemaVersion":2,"schemaVersion":2,"config":` + configDescriptor(config, len(config)) + `}`)
-	err := n.a.StoreManifest(t.Context(), "team/index", "v1", manifestType, body, digest.FromBytes(config))
-	if err != nil {
-		t.Fatal(err)
-	}
+	n.storeManifest("team/index", "v1", manifestType, body, digest.FromBytes(config))
 	n.want(http.StatusCreated, http.MethodPut, "/v2/team/index/manifests/v2", manifestType, body)
 	n.putBlob("new/index", config)
 	n.want(http.StatusBadRequest, http.MethodPut, "/v2/new/index/manifests/v1", manifestType, body)
@@ -128,4 +121,13 @@ func TestAStoredManifestThatWouldBeRefusedStaysUsable(t *testing.T) {
 		t.Errorf("the copy is %s", got)
 	}
 	n.want(http.StatusAccepted, http.MethodDelete, "/v2/team/index/manifests/"+digest.FromBytes(body).String(), "", nil)
+}
+
+// storeManifest stores a manifest with these references and without checks, as an earlier version may have done.
+func (n *node) storeManifest(repo meta.RepoName, tag meta.Tag, kind string, payload []byte, blobs ...digest.Digest) {
+	n.t.Helper()
+	n.noError(n.a.Parts().Meta.PutManifest(n.t.Context(), meta.PutManifest{
+		Repo: repo, Tags: []meta.Tag{tag}, Digest: digest.FromBytes(payload), MediaType: kind, Payload: payload,
+		Blobs: blobs, Actor: "admin",
+	}))
 }

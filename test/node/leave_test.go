@@ -162,7 +162,9 @@ func TestANodeIsEmptyWhenOthersHaveWhatItHad(t *testing.T) {
 	if err := leaving.Parts().Members.BeginLeaving(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	within(t, "the leaving node hands over its blob", func() error { return leaving.Parts().Members.Empty(t.Context(), leaving.Parts().Cluster.Self()) })
+	within(t, "the leaving node hands over its blob", func() error {
+		return leaving.Parts().Members.Empty(t.Context(), leaving.Parts().Cluster.Self())
+	})
 	c.stops[1]()
 	if status := do(0, http.MethodGet, "/v2/team/app/blobs/"+d, nil); status != http.StatusOK {
 		t.Errorf("the other one has it not: %d", status)

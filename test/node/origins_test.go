@@ -343,7 +343,8 @@ func TestRegistrySourcesHoldForOrigins(t *testing.T) {
 			"spec: {registrySources: {" + text + "}}\n")
 	}
 	bring := func() error {
-		return near.a.Parts().Cache.ImportFrom(t.Context(), "team/app", "live", d, meta.Origin{Name: l.host + "/org/app", Via: "team/app"})
+		origin := meta.Origin{Name: l.host + "/org/app", Via: "team/app"}
+		return near.a.Parts().Cache.ImportFrom(t.Context(), "team/app", "live", d, origin)
 	}
 	if err := bring(); err == nil || !strings.Contains(err.Error(), "TLS handshake") {
 		t.Errorf("plain HTTP that nobody allowed: %v", err)

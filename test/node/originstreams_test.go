@@ -183,7 +183,8 @@ func TestASilentClusterHoldsNoPushUp(t *testing.T) {
 		return asked() > 0
 	})
 	// Whoever follows streams has to come back, so that is no stream without the tag.
-	if err := near.a.Parts().Cache.ImportTag(t.Context(), "broken/app", "1"); err == nil || errors.Is(err, meta.ErrNotFound) {
+	err := near.a.Parts().Cache.ImportTag(t.Context(), "broken/app", "1")
+	if err == nil || errors.Is(err, meta.ErrNotFound) {
 		t.Errorf("import of what the cluster did not say: %v", err)
 	}
 }

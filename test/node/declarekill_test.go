@@ -1,4 +1,4 @@
-package appliance
+package node_test
 
 import (
 	"bytes"
@@ -15,14 +15,14 @@ import (
 	"skerry.dev/skerry/raft"
 )
 
-// A mortalLog ends the goroutine that proposes one entry too many. Only deferred calls follow, and these drop locks.
-type mortalLog struct {
+// A killingLog ends the goroutine that proposes one entry too many. Only deferred calls follow, and these drop locks.
+type killingLog struct {
 	node    *raft.Node
 	left    int
 	atLocks bool // the entries of locks count too; the next sync may then wait for ten seconds
 }
 
-func (m *mortalLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
+func (m *killingLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	isLock := bytes.Contains(command, []byte(meta.AccountsLock)) || bytes.Contains(command, []byte("tag-rules"))
 	if isLock && !m.atLocks {
 		return m.node.Propose(ctx, command)
@@ -33,23 +33,22 @@ func (m *mortalLog) Propose(ctx context.Context, command []byte) ([]byte, error)
 	return m.node.Propose(ctx, command)
 }
 
-// SyncAndDie runs a sync that is killed after it has written some entries to the log. It reports whether that happened.
-func (a *Appliance) SyncAndDie(
-	ctx context.Context, q api.SyncRequest, entries int, atLocks bool,
-) (killed bool, err error) {
-	ctx, cancel := context.WithCancel(ctx)
+// syncAndDie runs a sync that is killed after it has written some entries to the log. It reports whether that happened.
+func (n *node) syncAndDie(q api.SyncRequest, entries int, atLocks bool) (killed bool, err error) {
+	ctx, cancel := context.WithCancel(n.t.Context())
 	defer cancel()
-	log := &mortalLog{a.cluster.Node, entries, atLocks}
-	store := meta.NewStore(a.meta.DB, log, meta.StoreConfig{Self: a.cluster.Self})
-	forObjects, forAccess := a.objects.Config, a.access.Config
+	p := n.p.Parts()
+	log := &killingLog{p.Cluster.Node, entries, atLocks}
+	store := meta.NewStore(p.Meta.DB, log, meta.StoreConfig{Self: p.Cluster.Self})
+	forObjects, forAccess := p.Objects.Config, p.Access.Config
 	forObjects.Meta, forObjects.Changed, forAccess.Meta = store, func(_, _ *objects.Effective) {}, store
-	mortalObjects, mortalAccess := objects.New(forObjects), access.New(forAccess)
-	mortalAccess.Audit, mortalAccess.Authority, mortalAccess.Directories = a.access.Audit, a.access.Authority,
-		a.access.Directories
+	killableObjects, killableAccess := objects.New(forObjects), access.New(forAccess)
+	killableAccess.Audit, killableAccess.Authority, killableAccess.Directories = p.Access.Audit, p.Access.Authority,
+		p.Access.Directories
 	syncer := declare.New(declare.Config{
-		Log: a.log, Meta: store, Cluster: a.cluster, Objects: mortalObjects, Access: mortalAccess,
+		Log: p.Objects.Log, Meta: store, Cluster: p.Cluster, Objects: killableObjects, Access: killableAccess,
 		SetTagRules: func(ctx context.Context, was string, rules []meta.TagRule, actor string) error {
-			_, err := mortalObjects.SetTagRules(ctx, was, rules, actor)
+			_, err := killableObjects.SetTagRules(ctx, was, rules, actor)
 			return err
 		},
 	})
