@@ -7,96 +7,17 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/meta"
 )
-
-// client speaks to the control API as the administrator.
-func (n *node) client() *api.Client {
-	return &api.Client{HTTP: n.over, Base: n.url, User: "admin", Password: n.password}
-}
-
-// robot makes a robot with roles, "role on pattern" each, and returns its secret.
-func (n *node) robot(name string, grants ...string) string {
-	n.t.Helper()
-	secret, err := n.client().AddToken(n.t.Context(), name, api.TokenRequest{Expires: time.Now().Add(time.Hour)})
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	for _, g := range grants {
-		n.grant(meta.SubjectToken, name, g)
-	}
-	return secret
-}
-
-func (n *node) grant(kind meta.SubjectKind, subject, grant string) {
-	n.t.Helper()
-	role, on, _ := strings.Cut(grant, " on ")
-	if err := n.client().Grant(n.t.Context(), api.Grant{Role: role, Kind: kind, Subject: subject, On: on}); err != nil {
-		n.t.Fatal(err)
-	}
-}
-
-// A reply is a response that was read.
-type reply struct {
-	status int
-	head   http.Header
-	body   string
-}
-
-// as sends a request with a bearer; "" sends none.
-func (n *node) as(bearer, method, path string, body []byte) reply {
-	n.t.Helper()
-	req, err := http.NewRequestWithContext(n.t.Context(), method, n.url+path, bytes.NewReader(body))
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	if bearer != "" {
-		req.Header.Set("Authorization", "Bearer "+bearer)
-	}
-	req.Header.Set("Content-Type", manifestType)
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	return reply{resp.StatusCode, resp.Header, string(b)}
-}
-
-// sees wants a status of a request with a bearer.
-func (n *node) sees(status int, bearer, method, path string, body []byte) reply {
-	n.t.Helper()
-	got := n.as(bearer, method, path, body)
-	if got.status != status {
-		n.t.Errorf("%s %s: status %d, want %d: %s", method, path, got.status, status, got.body)
-	}
-	return got
-}
-
-// ticket gets a token of /token with a bearer, or anonymously.
-func (n *node) ticket(bearer string, scopes ...string) string {
-	n.t.Helper()
-	q := url.Values{"service": {strings.TrimPrefix(n.url, "http://")}, "scope": scopes}
-	var t struct{ Token string }
-	if err := json.Unmarshal([]byte(n.sees(200, bearer, "GET", "/token?"+q.Encode(), nil).body), &t); err != nil {
-		n.t.Fatal(err)
-	}
-	return t.Token
-}
 
 // A digest is no permission (I7): each way that there is to get at a blob of a
 // repository that one may not pull is tried.

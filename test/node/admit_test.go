@@ -12,44 +12,8 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
-
-// posing sends what is meant for any registry to the one that has a socket.
-type posing struct{ *api.Client }
-
-func (p posing) RoundTrip(r *http.Request) (*http.Response, error) {
-	to := r.Clone(r.Context())
-	to.URL.Scheme, to.URL.Host = "http", "skerry"
-	answer, err := p.HTTP.Transport.RoundTrip(to)
-	if err == nil {
-		answer.Request = r
-	}
-	return answer, err
-}
-
-// carried is a bundle of images that near has, which it poses to be other registries with.
-func carried(t *testing.T, near *node, images ...string) *bundle.Bundle {
-	t.Helper()
-	client, err := remote.New(remote.Config{Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) {
-		return posing{socket(near.data)}, nil
-	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	q := bundle.Request{Images: images, PartSize: 1 << 20}
-	from := bundle.Registries{Client: client, Here: "this.registry"}
-	if _, err := (bundle.Creator{From: from}).Create(t.Context(), dir, q); err != nil {
-		t.Fatal(err)
-	}
-	b, err := bundle.Open(dir, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b
-}
 
 // The policy for what comes over the network holds for what comes on a disk, with the signatures that are there.
 func TestOnlyWhatIsSignedIsLoaded(t *testing.T) {

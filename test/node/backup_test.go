@@ -60,8 +60,6 @@ func (b *slowBackup) restore() (data string, report *backup.Report) {
 	return data, report
 }
 
-const large = 48 * mib
-
 func TestABackupGoesOnPastABlobThatCannotBeRead(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
@@ -119,12 +117,6 @@ func TestABackupThatWasDamagedLaterIsRestoredWithoutTheDamagedBlob(t *testing.T)
 	if got, err := os.ReadFile(blobFile(data, later)); err != nil || !bytes.Equal(got, later) {
 		t.Errorf("restored %q (%v)", got, err)
 	}
-}
-
-// blobFile is where a blob rests.
-func blobFile(data string, content []byte) string {
-	enc := digest.FromBytes(content).Encoded()
-	return filepath.Join(data, "storage", "blobs", "sha256", enc[:2], enc)
 }
 
 func TestABackupHoldsWhatIsDeletedMeanwhile(t *testing.T) {

@@ -15,46 +15,6 @@ import (
 	"skerry.dev/skerry/appliance/api"
 )
 
-// cache starts a registry that is a pull-through cache of another one, under the name plant.
-func cache(t *testing.T, spec string) (far, near *node, l *line) {
-	t.Helper()
-	return cacheWith(t, appliance.Config{Data: t.TempDir()}, spec)
-}
-
-// cacheWith is cache with another configuration.
-func cacheWith(t *testing.T, cfg appliance.Config, spec string) (far, near *node, l *line) {
-	t.Helper()
-	far, near = start(t, appliance.Config{Data: t.TempDir()}), start(t, cfg)
-	l = newLine(t, far)
-	near.giveLogin(l.host, far.password)
-	near.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n" +
-		"spec: {registrySources: {insecureRegistries: ['" + l.host + "']}}\n")
-	near.upstream(l, spec)
-	return far, near, l
-}
-
-func (n *node) upstream(l *line, spec string) {
-	n.t.Helper()
-	n.apply("apiVersion: skerry.dev/v1\nkind: Upstream\nmetadata: {name: plant}\n" +
-		fmt.Sprintf("spec: {registry: '%s', %s}\n", l.host, spec))
-}
-
-// head asks which manifest a tag names, and whether that is certain.
-func (n *node) head(path string) (status int, d digest.Digest, warning string) {
-	n.t.Helper()
-	req, err := http.NewRequestWithContext(n.t.Context(), http.MethodHead, n.url+path, nil)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	req.SetBasicAuth("admin", n.password)
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	_ = resp.Body.Close() // it is empty
-	return resp.StatusCode, digest.Digest(resp.Header.Get("Docker-Content-Digest")), resp.Header.Get("Warning")
-}
-
 func TestACacheAnswersWhenItsUpstreamDoesNot(t *testing.T) {
 	t.Parallel()
 	far, near, l := cache(t, "freshFor: 0s")

@@ -2,12 +2,8 @@ package node_test
 
 import (
 	"cmp"
-	"context"
-	cryptotls "crypto/tls"
 	"encoding/json"
 	"errors"
-	"io"
-	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,68 +15,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/test/await"
 )
-
-// A member is an appliance of several, on loopback.
-type member struct {
-	t     *testing.T
-	a     *appliance.Appliance
-	data  string
-	url   string
-	local *api.Client // by the socket, as an operator on the machine
-}
-
-// member starts one whose clock is ahead, until the end of the test.
-func newMember(t *testing.T, name string, ahead time.Duration, cfg appliance.Config, logs ...io.Writer) *member {
-	t.Helper()
-	cfg.Data, cfg.Node, cfg.Listen = t.TempDir(), name, "127.0.0.1:0"
-	cfg.DiskSoft, cfg.DiskHigh, cfg.DiskCritical, cfg.SettleTime = 100, 100, 100, time.Millisecond
-	cfg.Election = cmp.Or(cfg.Election, steadyLeader)
-	cfg = withClock(cfg, func() time.Time { return time.Now().Add(ahead) })
-	all := io.MultiWriter(append(logs, t.Output())...)
-	log := slog.New(slog.NewTextHandler(all, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), log.With("at", name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	done := make(chan error, 1)
-	go func() { done <- a.Run(ctx) }() // ended by the cleanup
-	atEnd(t, func() {
-		cancel()
-		if err := errors.Join(<-done, a.Close()); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
-	})
-	return &member{t, a, cfg.Data, "https://" + a.Addr().String(), socket(cfg.Data)}
-}
-
-// do sends a request as a balancer would, under one name for all.
-func (m *member) do(method, path string, body io.Reader, auth func(*http.Request)) (int, []byte) {
-	m.t.Helper()
-	req, err := http.NewRequestWithContext(m.t.Context(), method, m.url+path, body)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	req.Host = "registry.example"
-	auth(req)
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}}}
-	defer client.CloseIdleConnections()
-	resp, err := client.Do(req)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	return resp.StatusCode, b
-}
-
-// within polls until a function returns nil.
-var within = await.Within(time.Minute).Every(20 * time.Millisecond).Success
 
 // TestAWrongClockIsNotTheClusters has the second of three nodes an hour off: what it
 // makes that has an end is good on the others, and theirs there.

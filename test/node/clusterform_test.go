@@ -13,11 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
-	"skerry.dev/skerry/test/await"
 )
-
-// freeAddresses returns addresses for nodes.
-var freeAddresses = await.OwnAddresses
 
 // TestNodesWithOneConfigurationBecomeOneCluster starts three at once.
 func TestNodesWithOneConfigurationBecomeOneCluster(t *testing.T) {

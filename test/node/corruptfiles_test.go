@@ -25,10 +25,6 @@ func (f *fragile) readFile(name string) []byte {
 	return b
 }
 
-func (f *fragile) writeFile(name string, b []byte) {
-	f.must(os.WriteFile(filepath.Join(f.cfg.Data, name), b, 0o600))
-}
-
 // wantCheckNames checks the stopped node, and expects a problem or an error with the name of a file.
 func (f *fragile) wantCheckNames(name string) {
 	f.t.Helper()

@@ -72,13 +72,6 @@ func syncOf(t *testing.T, docs ...string) api.SyncRequest {
 	return q
 }
 
-func (n *node) noError(err error) {
-	n.t.Helper()
-	if err != nil {
-		n.t.Fatal(err)
-	}
-}
-
 // sync returns a line for each object that has drifted, with its overrides and notes.
 func (n *node) sync(q api.SyncRequest) string {
 	n.t.Helper()

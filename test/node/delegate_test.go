@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -24,15 +23,6 @@ func (n *node) account(name string, grants ...string) *api.Client {
 		n.grant(meta.SubjectUser, name, g)
 	}
 	return &api.Client{HTTP: http.DefaultClient, Base: n.url, User: name, Password: password}
-}
-
-// answers fails unless err is that of an answer with a status; 200 is none.
-func answers(t *testing.T, status int, err error) {
-	t.Helper()
-	f := &api.Failure{Code: http.StatusOK}
-	if err != nil && !errors.As(err, &f) || f.Code != status {
-		t.Errorf("%v, want status %d", err, status)
-	}
 }
 
 func request(role string, on ...string) api.TokenRequest {

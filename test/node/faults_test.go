@@ -3,7 +3,6 @@ package node_test
 import (
 	"errors"
 	"io/fs"
-	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -16,10 +15,6 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config/datadir"
 )
-
-func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
-
-func digestOf(b []byte) string { return digest.FromBytes(b).String() }
 
 func TestADataDirectoryHasOneUser(t *testing.T) {
 	t.Parallel()

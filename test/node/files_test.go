@@ -86,19 +86,6 @@ func (n *node) askFile(status int, request string, headers ...string) reply {
 	return reply{resp.StatusCode, resp.Header, string(body)}
 }
 
-// has checks the body, if it is not "*", and headers whose names and values alternate.
-func (r reply) has(t *testing.T, body string, headers ...string) {
-	t.Helper()
-	if body != "*" && r.body != body {
-		t.Errorf("body %.300q, want %.300q", r.body, body)
-	}
-	for i := 0; i < len(headers); i += 2 {
-		if got := r.head.Get(headers[i]); got != headers[i+1] {
-			t.Errorf("%s: %q, want %q", headers[i], got, headers[i+1])
-		}
-	}
-}
-
 func basicLogin(user, password string) string {
 	return "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+password))
 }

@@ -51,28 +51,6 @@ func awaitBcrypt(t *testing.T, c *api.Client, want string) {
 	})
 }
 
-// logIn waits until node i accepts the password "secret" of a user.
-func (s *fleet) logIn(i int, user string) {
-	s.t.Helper()
-	n := s.public(i)
-	within(s.t, "the login of "+user, func() error {
-		req, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, n.url+"/v2/", nil)
-		if err != nil {
-			return err
-		}
-		req.SetBasicAuth(user, "secret")
-		resp, err := n.over.Do(req)
-		if err != nil {
-			return err
-		}
-		defer resp.Body.Close()
-		if resp.StatusCode != http.StatusOK {
-			return errors.New(resp.Status)
-		}
-		return nil
-	})
-}
-
 func TestThreeNodesWorkWithOnlyApprovedAlgorithms(t *testing.T) {
 	t.Parallel()
 	fipstest.Run(t, "only", func(t *testing.T) {
@@ -132,5 +110,27 @@ func TestS3WorksInFIPSModeAndIsReported(t *testing.T) {
 		n := start(t, appliance.Config{Data: t.TempDir(), Storage: bucket})
 		n.push("team/app", "1", []byte("layer"))
 		n.awaitStatus("MD5 checksums of uploads to S3")
+	})
+}
+
+// logIn waits until node i accepts the password "secret" of a user.
+func (s *fleet) logIn(i int, user string) {
+	s.t.Helper()
+	n := s.public(i)
+	within(s.t, "the login of "+user, func() error {
+		req, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, n.url+"/v2/", nil)
+		if err != nil {
+			return err
+		}
+		req.SetBasicAuth(user, "secret")
+		resp, err := n.over.Do(req)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			return errors.New(resp.Status)
+		}
+		return nil
 	})
 }

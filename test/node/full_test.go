@@ -216,22 +216,6 @@ func TestAFullDiskIsCollectedOutsideOfTheWindow(t *testing.T) {
 
 func heapTag(i int) string { return fmt.Sprintf("/v2/full/heap/manifests/t%d", i) }
 
-// fill writes a file until the disk has no byte left.
-func fill(t *testing.T, path string) {
-	t.Helper()
-	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	at := int64(0)
-	for size := int64(mib); size > 0; size /= 4 {
-		for syscall.Fallocate(int(f.Fd()), 0, at, size) == nil {
-			at += size
-		}
-	}
-}
-
 // occupy makes a file that takes so many bytes of the disk, without writing them.
 func occupy(t *testing.T, path string, size int64) {
 	t.Helper()

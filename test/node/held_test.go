@@ -5,28 +5,12 @@ import (
 	"net/http"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
 )
-
-// pruned returns the manifests that a run of the pruner deletes which keeps nothing for its age.
-func (n *node) pruned(q api.PruneRequest) (all []string) {
-	n.t.Helper()
-	q.KeepYoungerThan = new(time.Duration)
-	r, err := n.client().Prune(n.t.Context(), q)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	for _, m := range r.Manifests {
-		all = append(all, string(m.Repo)+"@"+m.Digest.String())
-	}
-	slices.Sort(all)
-	return all
-}
 
 // asAdmin sends requests with the administrator's password.
 type asAdmin struct{ *node }

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -97,23 +96,4 @@ func TestNonsenseOfAMemberHarmsNothing(t *testing.T) {
 			t.Errorf("%s does not say who it was:\n%s", at, all)
 		}
 	}
-}
-
-// lines is a log that a test reads while it is written.
-type lines struct {
-	mu sync.Mutex
-	b  strings.Builder
-}
-
-// Write implements io.Writer.
-func (l *lines) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(b)
-}
-
-func (l *lines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
 }

@@ -1,16 +1,10 @@
 package node_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"io"
-	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -18,50 +12,8 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/test/await"
-	"skerry.dev/skerry/test/refused"
 )
-
-// operate runs a node that others can join until the test ends, and is its operator.
-func operate(t *testing.T, cfg appliance.Config) (*appliance.Appliance, *api.Client) {
-	t.Helper()
-	cfg.Data, cfg.Listen, cfg.DiskSoft, cfg.DiskHigh, cfg.DiskCritical = t.TempDir(), "127.0.0.1:0", 100, 100, 100
-	cfg.SettleTime = time.Millisecond
-	log := slog.New(slog.NewTextHandler(t.Output(), nil)).With("node", cfg.Node)
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), log)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	done := make(chan error, 1)
-	go func() { done <- a.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := errors.Join(<-done, a.Close()); err != nil {
-			t.Errorf("%s: %v", cfg.Node, err)
-		}
-	})
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return datadir.Dial(ctx, cfg.Data)
-	}
-	return a, &api.Client{HTTP: &http.Client{Transport: &http.Transport{DialContext: dial}}, Base: "http://skerry"}
-}
-
-// nowhere returns the URL of an API server that does not answer.
-func nowhere(t *testing.T) string { return "http://" + refused.Address(t) }
-
-// kubeconfig names an API server.
-func kubeconfig(t *testing.T, server string) (file string) {
-	t.Helper()
-	file = filepath.Join(t.TempDir(), "kubeconfig")
-	if err := os.WriteFile(file, []byte(`{"apiVersion": "v1", "kind": "Config", "current-context": "a",
-		"contexts": [{"name": "a", "context": {"cluster": "a"}}],
-		"clusters": [{"name": "a", "cluster": {"server": "`+server+`"}}]}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
-}
 
 // Others may still see the API server, and begin to run an old image.
 func TestPruningWaitsForNewsOfTheCluster(t *testing.T) {

@@ -2,18 +2,13 @@ package node_test
 
 import (
 	"bytes"
-	"context"
 	cryptotls "crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -72,61 +67,6 @@ func TestANodeThatComesBackIsNotDrained(t *testing.T) {
 	if state := nodeState(start(t, cfg).a); state != meta.NodeDraining {
 		t.Errorf("one that was drained by hand is %s", state)
 	}
-}
-
-// A couple is a cluster of two nodes.
-type couple struct {
-	nodes    [2]*appliance.Appliance
-	stops    [2]func()
-	password string
-}
-
-// startCouple starts nodes that reach each other at addresses. configure changes the settings of a node.
-func startCouple(t *testing.T, addresses []string, configure func(node int, cfg *appliance.Config)) (c couple) {
-	t.Helper()
-	secret := config.NewClusterSecret()
-	var opening sync.WaitGroup
-	dirs := [2]string{t.TempDir(), t.TempDir()}
-	for i, at := range addresses {
-		opening.Go(func() {
-			cfg := appliance.Config{
-				Data: dirs[i], Listen: at, Node: fmt.Sprint("n", i), DiskSoft: 100, DiskHigh: 100, DiskCritical: 100,
-				Peers: config.Peers{Addresses: addresses, Secret: secret}, SettleTime: time.Millisecond,
-				Election: steadyLeader,
-			}
-			configure(i, &cfg)
-			log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-			a, err := appliance.Open(t.Context(), smallFiles(cfg), log.With("node", cfg.Node))
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
-			ended := make(chan struct{})
-			go func() { // ends with stop
-				defer close(ended)
-				if err := errors.Join(a.Run(ctx), a.Close()); err != nil {
-					t.Error(err)
-				}
-			}()
-			c.nodes[i], c.stops[i] = a, sync.OnceFunc(func() { stop(); <-ended })
-		})
-	}
-	opening.Wait()
-	for _, stop := range c.stops {
-		if stop != nil {
-			atEnd(t, stop)
-		}
-	}
-	if t.Failed() {
-		t.FailNow()
-	}
-	password, err := os.ReadFile(filepath.Join(dirs[0], "admin-password")) // of who founds: the first by name
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.password = strings.TrimSpace(string(password))
-	return c
 }
 
 // Nobody who leaves takes along what only it has.

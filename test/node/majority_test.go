@@ -1,9 +1,7 @@
 package node_test
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -112,23 +110,4 @@ func changesAreRefused(t *testing.T, client *api.Client) {
 	if upload.Body.Close(); upload.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("an upload begins with the status %s, though it cannot end", upload.Status)
 	}
-}
-
-// ownNode runs a node until stop or the end of the test.
-func ownNode(t *testing.T, cfg appliance.Config) (stop func()) {
-	t.Helper()
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	ended := make(chan struct{})
-	go func() { // ends with stop
-		defer close(ended)
-		_ = a.Run(ctx) // without a majority it cannot say goodbye
-		_ = a.Close()
-	}()
-	stop = func() { cancel(); <-ended }
-	atEnd(t, stop)
-	return stop
 }

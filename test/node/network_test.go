@@ -2,8 +2,6 @@ package node_test
 
 import (
 	"context"
-	cryptotls "crypto/tls"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -13,133 +11,15 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"skerry.dev/skerry/appliance"
-	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/tls"
 )
-
-// A fleet is a cluster whose nodes can be stopped, and started again with other settings.
-type fleet struct {
-	t     *testing.T
-	cfgs  []appliance.Config
-	stops []func()
-}
-
-// newFleet starts a node at each address. The others join the first one with a token.
-func newFleet(t *testing.T, addresses []string) *fleet {
-	t.Helper()
-	s := &fleet{t: t}
-	for _, at := range addresses {
-		cfg := s.next(at)
-		s.stops = append(s.stops, ownNode(t, cfg))
-		cfg.Join, cfg.Token = "", ""
-		s.cfgs = append(s.cfgs, cfg)
-	}
-	s.recorded(addresses)
-	return s
-}
-
-// next returns the settings of a further node.
-func (s *fleet) next(address string) appliance.Config {
-	s.t.Helper()
-	cfg := appliance.Config{
-		Data: s.t.TempDir(), Listen: address, Node: fmt.Sprint("n", len(s.cfgs)), VoteAfter: time.Millisecond,
-		DiskSoft: 100, DiskHigh: 100, DiskCritical: 100, SettleTime: time.Millisecond,
-	}
-	if len(s.cfgs) > 0 {
-		cfg.Join = s.cfgs[0].Listen
-		within(s.t, "a token", func() (err error) {
-			cfg.Token, err = s.local(0).Invite(s.t.Context(), time.Now().Add(time.Hour))
-			return err
-		})
-	}
-	return cfg
-}
-
-func (s *fleet) local(i int) *api.Client { return socket(s.cfgs[i].Data) }
-
-// public returns a client of node i.
-func (s *fleet) public(i int) *node {
-	s.t.Helper()
-	password, err := os.ReadFile(filepath.Join(s.cfgs[0].Data, "admin-password"))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	over := &http.Transport{TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
-	return &node{
-		t: s.t, url: "https://" + s.cfgs[i].Listen, password: strings.TrimSpace(string(password)),
-		over: &http.Client{Transport: over},
-	}
-}
-
-func (s *fleet) stopAll() {
-	var stopping sync.WaitGroup
-	for _, stop := range s.stops {
-		stopping.Go(stop)
-	}
-	stopping.Wait()
-}
-
-func (s *fleet) start(i int) { s.stops[i] = ownNode(s.t, s.cfgs[i]) }
-
-// move stops all nodes, and starts them at the addresses, which become their peers.
-func (s *fleet) move(addresses []string) {
-	s.stopAll()
-	peers := config.Peers{Addresses: addresses, Expect: len(addresses), Secret: config.NewClusterSecret()}
-	for i, at := range addresses {
-		s.cfgs[i].Listen, s.cfgs[i].Advertise, s.cfgs[i].Peers = at, at, peers
-		s.start(i)
-	}
-}
-
-// recorded waits until all nodes vote, and the first one lists them at the addresses.
-func (s *fleet) recorded(addresses []string) {
-	s.t.Helper()
-	within(s.t, "the addresses are recorded", func() error {
-		members, err := s.local(0).Members(s.t.Context())
-		if !slices.EqualFunc(members, addresses, func(m api.Member, at string) bool { return m.Voter && m.Address == at }) {
-			return errors.Join(err, fmt.Errorf("members %+v, want voters at %v", members, addresses))
-		}
-		return nil
-	})
-}
-
-// reports waits until the status of node i has all the words, and returns it.
-func (s *fleet) reports(i int, words ...string) (status api.Status) {
-	s.t.Helper()
-	within(s.t, "the status", func() (err error) {
-		status, err = s.local(i).Status(s.t.Context())
-		text := fmt.Sprint(status.WriteError, status.Conditions)
-		if slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(text, w) }) {
-			return errors.Join(err, fmt.Errorf("%s, want %q", text, words))
-		}
-		return err
-	})
-	return status
-}
-
-// takesPush waits until node i accepts an image.
-func (s *fleet) takesPush(i int, content string) {
-	s.t.Helper()
-	within(s.t, "a push", func() error {
-		n := s.public(i)
-		status, answer := n.putBlob("team/app", []byte(content))
-		if status == http.StatusCreated {
-			status, answer = n.do(http.MethodPut, "/v2/team/app/manifests/"+content, manifestType, manifestOf([]byte(content)))
-		}
-		if status != http.StatusCreated {
-			return fmt.Errorf("%d: %s", status, answer)
-		}
-		return nil
-	})
-}
 
 func TestNodesFindEachOtherAtNewAddresses(t *testing.T) {
 	t.Parallel()

@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -21,63 +20,6 @@ const (
 	imagePath  = "/apis/config.openshift.io/v1/images/cluster"
 	configHead = "apiVersion: imageregistry.operator.openshift.io/v1\nkind: Config\nmetadata: {name: cluster}\n"
 )
-
-// tryApply returns what came of an apply.
-func (n *node) tryApply(doc string, dryRun bool) (int, api.Applied, string) {
-	n.t.Helper()
-	body, err := json.Marshal(api.ApplyRequest{Document: doc, DryRun: dryRun})
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	status, answer := n.do(http.MethodPost, api.Prefix+"/objects/apply", "application/json", body)
-	var a api.Applied
-	if status == http.StatusOK {
-		if err := json.Unmarshal([]byte(answer), &a); err != nil {
-			n.t.Fatal(err)
-		}
-	}
-	return status, a, answer
-}
-
-func (n *node) apply(doc string) api.Applied {
-	n.t.Helper()
-	status, a, answer := n.tryApply(doc, false)
-	if status != http.StatusOK {
-		n.t.Fatalf("apply: status %d: %s", status, answer)
-	}
-	return a
-}
-
-// config applies a Config with a spec in YAML's flow style.
-func (n *node) config(spec string) api.Applied {
-	n.t.Helper()
-	return n.apply(configHead + "spec: " + spec)
-}
-
-// condition is one of the Config's.
-func (n *node) condition(kind string) api.Condition {
-	n.t.Helper()
-	var s api.Status
-	if err := json.Unmarshal([]byte(n.status()), &s); err != nil {
-		n.t.Fatal(err)
-	}
-	for _, c := range s.Conditions {
-		if c.Type == kind {
-			return c
-		}
-	}
-	n.t.Fatalf("no condition %s in %+v", kind, s.Conditions)
-	return api.Condition{}
-}
-
-func (n *node) wantCondition(kind, status, reason string) api.Condition {
-	n.t.Helper()
-	c := n.condition(kind)
-	if c.Status != status || c.Reason != reason {
-		n.t.Errorf("%s is %s/%s, want %s/%s: %s", kind, c.Status, c.Reason, status, reason, c.Message)
-	}
-	return c
-}
 
 func newNode(t *testing.T) *node {
 	t.Helper()

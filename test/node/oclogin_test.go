@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -12,29 +11,6 @@ import (
 
 	"skerry.dev/skerry/appliance"
 )
-
-// ask sends a request as oc does, and returns the answer with its body.
-func (n *node) ask(method, where, body string, change func(*http.Request)) (*http.Response, string) {
-	n.t.Helper()
-	req, err := http.NewRequestWithContext(n.t.Context(), method, where, strings.NewReader(body))
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	req.Header.Set("X-Csrf-Token", "1")
-	if change != nil {
-		change(req)
-	}
-	resp, err := ownTransport().RoundTrip(req) // does not follow redirects
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	return resp, string(b)
-}
 
 // The requests are those of oc login --username.
 func TestOCLogsInWithAPassword(t *testing.T) {

@@ -1,14 +1,9 @@
 package node_test
 
 import (
-	"encoding/base64"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,121 +15,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/meta"
-	"skerry.dev/skerry/test/await"
 )
-
-// A line is between a node and another registry, which is a node, too. It counts what comes,
-// and can be cut, or spoiled.
-type line struct {
-	to   http.Handler
-	host string
-
-	cut    atomic.Bool
-	answer atomic.Pointer[http.HandlerFunc] // in place of the registry's; nil: that one's
-	mu     sync.Mutex
-	asked  map[string]int // by path
-}
-
-func newLine(t *testing.T, to *node) *line {
-	t.Helper()
-	at, err := url.Parse(to.url)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l := &line{asked: map[string]int{}, to: &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		r.SetURL(at)
-		r.Out.Host = r.In.Host // by which it names the realm
-		if r.In.TLS != nil {
-			r.Out.Header.Set("X-Forwarded-Proto", "https")
-		}
-	}}}
-	s := httptest.NewServer(http.HandlerFunc(l.pass))
-	atEnd(t, s.Close)
-	l.host = strings.TrimPrefix(s.URL, "http://")
-	return l
-}
-
-func (l *line) pass(w http.ResponseWriter, r *http.Request) {
-	if l.cut.Load() {
-		panic(http.ErrAbortHandler)
-	}
-	l.mu.Lock()
-	if r.Header.Get("Authorization") != "" && r.Method == http.MethodGet {
-		l.asked[r.URL.Path]++
-	}
-	l.mu.Unlock()
-	if answer := l.answer.Load(); answer != nil {
-		(*answer)(w, r)
-		return
-	}
-	l.to.ServeHTTP(w, r)
-}
-
-// gets is how often clients that had logged in got something whose path has part in it.
-func (l *line) gets(part string) (n int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for path, times := range l.asked {
-		if strings.Contains(path, part) {
-			n += times
-		}
-	}
-	return n
-}
-
-// giveLogin lets n into the registry at host.
-func (n *node) giveLogin(host, password string) {
-	n.t.Helper()
-	login := base64.StdEncoding.EncodeToString([]byte("admin:" + password))
-	text := fmt.Sprintf(`{"auths": {%q: {"auth": %q}}}`, host, login)
-	n.apply("apiVersion: v1\nkind: Secret\n" +
-		"metadata: {name: installation-pull-secrets, namespace: openshift-image-registry}\n" +
-		"data: {.dockerconfigjson: " + base64.StdEncoding.EncodeToString([]byte(text)) + "}\n")
-}
-
-// layeredOf is a manifest of a configuration and one layer.
-func layeredOf(config, layer []byte) []byte {
-	return fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":%q,`+
-		`"config":{"mediaType":"application/vnd.oci.image.config.v1+json","digest":%q,"size":%d},`+
-		`"layers":[{"mediaType":"application/vnd.oci.image.layer.v1.tar","digest":%q,"size":%d}]}`,
-		manifestType, digest.FromBytes(config), len(config), digest.FromBytes(layer), len(layer))
-}
-
-// layers has the smaller blobs that layer has made, because tests ask for them again and again.
-var layers sync.Map
-
-// layer is a blob of some size, different for each seed. The caller must not change it.
-func layer(seed byte, size int) []byte {
-	key := [2]int{int(seed), size}
-	if b, ok := layers.Load(key); ok {
-		return b.([]byte)
-	}
-	const block = 32 << 10
-	random, b := rand.NewChaCha8([32]byte{seed}), make([]byte, size)
-	for at := 0; at < size; at += block { // only the begin of each block is new
-		_, _ = random.Read(b[at:min(at+1024, size)])
-	}
-	if size < 10*mib {
-		layers.Store(key, b)
-	}
-	return b
-}
-
-// putImage pushes an image of a configuration and one layer.
-func (n *node) putImage(repo, tag string, config, layer []byte) digest.Digest {
-	n.t.Helper()
-	for _, b := range [][]byte{config, layer} {
-		if status, answer := n.putBlob(repo, b); status != http.StatusCreated {
-			n.t.Fatalf("push blob: status %d: %s", status, answer)
-		}
-	}
-	m := layeredOf(config, layer)
-	n.want(http.StatusCreated, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, manifestType, m)
-	return digest.FromBytes(m)
-}
-
-// soon is like eventually, for slow background work.
-var soon = await.Within(5 * time.Minute).Until
 
 func TestAnImageOfAnotherRegistryIsFetchedThroughAndStays(t *testing.T) {
 	t.Parallel()

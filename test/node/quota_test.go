@@ -12,16 +12,6 @@ import (
 
 const quotaPath = "/apis/skerry.dev/v1/resourcequotas/team"
 
-// quota applies a ResourceQuota for the namespace team.
-func (n *node) quota(hard string) {
-	n.t.Helper()
-	a := n.apply("apiVersion: skerry.dev/v1\nkind: ResourceQuota\nmetadata: {name: team}\n" +
-		"spec: {namespace: team, contact: ops@example.com, hard: " + hard + "}")
-	if len(a.Warnings) > 0 {
-		n.t.Errorf("warnings %q", a.Warnings)
-	}
-}
-
 func TestAQuotaHoldsFromItsObjectToItsDeletion(t *testing.T) {
 	t.Parallel()
 	n := metered(t, appliance.Config{})

@@ -12,16 +12,6 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// rates changes the limits on requests per second by a reload.
-func (n *node) rates(r config.Rates) {
-	n.t.Helper()
-	cfg := appliance.Config{Data: n.data, Listen: "127.0.0.1:0", TLS: config.TLSOff, Node: "test", Rates: r}
-	cfg.DiskSoft, cfg.DiskHigh, cfg.DiskCritical = 100, 100, 100
-	if err := n.a.Reload(cfg); err != nil {
-		n.t.Fatal(err)
-	}
-}
-
 // untilRefused calls ask until it is refused, which must not happen before a pull of some layers is complete.
 func untilRefused(t *testing.T, ask func() reply) reply {
 	t.Helper()

@@ -1,8 +1,6 @@
 package node_test
 
 import (
-	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -10,19 +8,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance"
-	"skerry.dev/skerry/appliance/api"
 )
-
-// collectNow runs skerry gc --now.
-func (n *node) collectNow(dryRun bool) (r api.CollectReport) {
-	n.t.Helper()
-	answer := n.want(http.StatusOK, http.MethodPost, "/apis/skerry.dev/v1/collect", "application/json",
-		fmt.Appendf(nil, `{"now":true,"dryRun":%t}`, dryRun))
-	if err := json.Unmarshal([]byte(answer), &r); err != nil {
-		n.t.Fatal(err)
-	}
-	return r
-}
 
 func uploadFiles(t *testing.T, data string) []string {
 	t.Helper()

@@ -16,29 +16,6 @@ import (
 	"skerry.dev/skerry/test/rounds"
 )
 
-const retentionHead = "apiVersion: skerry.dev/v1\nkind: RetentionPolicy\nmetadata: {name: builds}\nspec:\n  rules:\n"
-
-// retain applies the retention rules and returns the report.
-func (n *node) retain(dryRun bool) api.RetentionReport {
-	n.t.Helper()
-	r, err := n.client().Retain(n.t.Context(), api.RetentionRequest{DryRun: dryRun})
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	return r
-}
-
-// decided returns the tags that go, or those that stay, as team/app:1.
-func decided(r api.RetentionReport, deleted bool) (all []string) {
-	for _, t := range r.Images {
-		if t.Delete == deleted {
-			all = append(all, string(t.Repository)+":"+string(t.Tag))
-		}
-	}
-	slices.Sort(all)
-	return all
-}
-
 func (n *node) tags(repo string) string {
 	n.t.Helper()
 	return n.want(http.StatusOK, http.MethodGet, "/v2/"+repo+"/tags/list", "", nil)

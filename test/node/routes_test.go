@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -11,8 +10,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"math/big"
-	"net"
-	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,7 +18,6 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
-	"skerry.dev/skerry/appliance/config/datadir"
 )
 
 // routeSecret is a Secret with a certificate for a host.
@@ -54,15 +50,6 @@ func routeSecret(t *testing.T, name, host string) string {
 		t.Fatal(err)
 	}
 	return string(doc)
-}
-
-// socket speaks to the control API of a data directory.
-func socket(data string) *api.Client {
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return datadir.Dial(ctx, data)
-	}
-	transport := &http.Transport{DialContext: dial, DisableKeepAlives: true}
-	return &api.Client{HTTP: &http.Client{Transport: transport}, Base: "http://skerry"}
 }
 
 // shown is the first name of the certificate that a client gets who asks for host.

@@ -10,10 +10,6 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// idleScanner selects no image, because this test program has no worker.
-const idleScanner = "apiVersion: skerry.dev/v1\nkind: Scanner\nmetadata: {name: cluster}\n" +
-	"spec: {database: 'none:2', repositories: [none/*]}\n"
-
 func TestAScannerWaitsForAllNodesToKnowIt(t *testing.T) {
 	t.Parallel()
 	a, client := operate(t, appliance.Config{})

@@ -13,7 +13,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"skerry.dev/skerry/appliance"
@@ -22,21 +21,6 @@ import (
 	"skerry.dev/skerry/appliance/storage/backup"
 	"skerry.dev/skerry/meta"
 )
-
-// disk mounts a small file system of its own for a data directory.
-func disk(t *testing.T, size string) string {
-	t.Helper()
-	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-		t.Fatalf("mount a small tmpfs (this test needs to be root): %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Errorf("unmount: %v", err)
-		}
-	})
-	return filepath.Join(dir, "data")
-}
 
 // A full disk cuts a record off. The next one that is written begins on a line of its own.
 func TestARecordThatWasCutOffTakesNoOther(t *testing.T) {

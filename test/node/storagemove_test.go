@@ -55,13 +55,6 @@ func (n *node) until(what string, is func(status string) bool) {
 	})
 }
 
-func (n *node) pull(content []byte) {
-	n.t.Helper()
-	if got := n.want(http.StatusOK, http.MethodGet, blobPath("team/app", content), "", nil); got != string(content) {
-		n.t.Errorf("pulled %q", got)
-	}
-}
-
 // A Config that names a bucket has blobs go there without a restart, at the address
 // that clients know, and a restart finds them.
 func TestSpecStorageBringsABucketIntoUse(t *testing.T) {

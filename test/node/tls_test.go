@@ -18,7 +18,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -92,20 +91,6 @@ func certify(t *testing.T, cn string) (cert, key []byte) {
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
-}
-
-// said tells when a log says some words.
-type said struct {
-	words string
-	told  chan struct{}
-	once  sync.Once
-}
-
-func (s *said) Write(b []byte) (int, error) {
-	if strings.Contains(string(b), s.words) {
-		s.once.Do(func() { close(s.told) })
-	}
-	return len(b), nil
 }
 
 func TestCertificateFilesAreServedAndReloaded(t *testing.T) {

@@ -22,13 +22,6 @@ import (
 
 const updatesPath = "/api/upgrades_info/graph"
 
-func (n *node) pushMade(repo, tag string, i releasetest.Image) releasetest.Image {
-	n.t.Helper()
-	to := releasetest.Target{URL: n.url, Client: n.over, User: "admin", Password: n.password}
-	releasetest.Push(n.t, to, repo, tag, i)
-	return i
-}
-
 // pushGraphData pushes graph data whose channel stable-4.20 has 4.20.1 and one more version.
 func (n *node) pushGraphData(tag, version string) releasetest.Image {
 	n.t.Helper()

@@ -14,12 +14,6 @@ import (
 	"skerry.dev/skerry/appliance/config"
 )
 
-// closed returns a setting whose maintenance window begins in half a day.
-func closed() []string {
-	begin := time.Now().UTC().Add(12 * time.Hour)
-	return []string{begin.Format("15:04-") + begin.Add(time.Hour).Format("15:04")}
-}
-
 // during fails the test if is is true at any time for a while.
 func during(t *testing.T, what string, is func() bool) {
 	t.Helper()

@@ -14,12 +14,6 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// zone says how the line to the ship is.
-func (n *node) zone(link string) {
-	n.t.Helper()
-	n.apply("apiVersion: skerry.dev/v1\nkind: Zone\nmetadata: {name: ship}\nspec: {link: {" + link + "}}\n")
-}
-
 // Two nodes are ashore and one on a ship, which may take in 200 kB a second.
 func TestAZoneTakesInNoMoreThanItMay(t *testing.T) {
 	t.Parallel()

@@ -4,14 +4,17 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -20,14 +23,14 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/mirror/delta/child"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
-
-const manifestType = "application/vnd.oci.image.manifest.v1+json"
 
 // atOnce is how many tests run at once if -parallel does not say otherwise. They wait for nodes more than they compute.
 const atOnce = "4"
@@ -191,31 +194,6 @@ func (n *node) status() string {
 	return n.want(http.StatusOK, http.MethodGet, "/apis/skerry.dev/v1/status", "", nil)
 }
 
-func blobPath(repo string, content []byte) string {
-	return "/v2/" + repo + "/blobs/" + digest.FromBytes(content).String()
-}
-
-// putBlob returns the status of a push of one blob.
-func (n *node) putBlob(repo string, content []byte) (int, string) {
-	n.t.Helper()
-	path := "/v2/" + repo + "/blobs/uploads/?digest=" + digest.FromBytes(content).String()
-	return n.do(http.MethodPost, path, "application/octet-stream", content)
-}
-
-// push pushes an image of one blob.
-func (n *node) push(repo, tag string, content []byte) {
-	n.t.Helper()
-	if status, answer := n.putBlob(repo, content); status != http.StatusCreated {
-		n.t.Fatalf("push blob: status %d: %s", status, answer)
-	}
-	n.want(http.StatusCreated, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, manifestType, manifestOf(content))
-}
-
-func manifestOf(content []byte) []byte {
-	return fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":%q,"config":{"mediaType":"application/vnd.oci.empty.v1+json",`+
-		`"digest":%q,"size":%d},"layers":[]}`, manifestType, digest.FromBytes(content), len(content))
-}
-
 const mib = 1 << 20
 
 // eventually polls until a condition is true.
@@ -230,4 +208,151 @@ func checkClean(t *testing.T, data string) {
 	if err != nil {
 		t.Error(err)
 	}
+}
+
+// client speaks to the control API as the administrator.
+func (n *node) client() *api.Client {
+	return &api.Client{HTTP: n.over, Base: n.url, User: "admin", Password: n.password}
+}
+
+// socket speaks to the control API of a data directory.
+func socket(data string) *api.Client {
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return datadir.Dial(ctx, data)
+	}
+	transport := &http.Transport{DialContext: dial, DisableKeepAlives: true}
+	return &api.Client{HTTP: &http.Client{Transport: transport}, Base: "http://skerry"}
+}
+
+func (n *node) noError(err error) {
+	n.t.Helper()
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// head asks which manifest a tag names, and whether that is certain.
+func (n *node) head(path string) (status int, d digest.Digest, warning string) {
+	n.t.Helper()
+	req, err := http.NewRequestWithContext(n.t.Context(), http.MethodHead, n.url+path, nil)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	req.SetBasicAuth("admin", n.password)
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	_ = resp.Body.Close() // it is empty
+	return resp.StatusCode, digest.Digest(resp.Header.Get("Docker-Content-Digest")), resp.Header.Get("Warning")
+}
+
+// ask sends a request as oc does, and returns the answer with its body.
+func (n *node) ask(method, where, body string, change func(*http.Request)) (*http.Response, string) {
+	n.t.Helper()
+	req, err := http.NewRequestWithContext(n.t.Context(), method, where, strings.NewReader(body))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	req.Header.Set("X-Csrf-Token", "1")
+	if change != nil {
+		change(req)
+	}
+	resp, err := ownTransport().RoundTrip(req) // does not follow redirects
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	b, err := io.ReadAll(resp.Body)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return resp, string(b)
+}
+
+// answers fails unless err is that of an answer with a status; 200 is none.
+func answers(t *testing.T, status int, err error) {
+	t.Helper()
+	f := &api.Failure{Code: http.StatusOK}
+	if err != nil && !errors.As(err, &f) || f.Code != status {
+		t.Errorf("%v, want status %d", err, status)
+	}
+}
+
+// collectNow runs skerry gc --now.
+func (n *node) collectNow(dryRun bool) (r api.CollectReport) {
+	n.t.Helper()
+	answer := n.want(http.StatusOK, http.MethodPost, "/apis/skerry.dev/v1/collect", "application/json",
+		fmt.Appendf(nil, `{"now":true,"dryRun":%t}`, dryRun))
+	if err := json.Unmarshal([]byte(answer), &r); err != nil {
+		n.t.Fatal(err)
+	}
+	return r
+}
+
+// pruned returns the manifests that a run of the pruner deletes which keeps nothing for its age.
+func (n *node) pruned(q api.PruneRequest) (all []string) {
+	n.t.Helper()
+	q.KeepYoungerThan = new(time.Duration)
+	r, err := n.client().Prune(n.t.Context(), q)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	for _, m := range r.Manifests {
+		all = append(all, string(m.Repo)+"@"+m.Digest.String())
+	}
+	slices.Sort(all)
+	return all
+}
+
+// retain applies the retention rules and returns the report.
+func (n *node) retain(dryRun bool) api.RetentionReport {
+	n.t.Helper()
+	r, err := n.client().Retain(n.t.Context(), api.RetentionRequest{DryRun: dryRun})
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return r
+}
+
+// decided returns the tags that go, or those that stay, as team/app:1.
+func decided(r api.RetentionReport, deleted bool) (all []string) {
+	for _, t := range r.Images {
+		if t.Delete == deleted {
+			all = append(all, string(t.Repository)+":"+string(t.Tag))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// edited is a report in a line: what was changed, and what was refused.
+func edited(r api.ImagesReport) string {
+	var all []string
+	for _, i := range r.Images {
+		all = append(all, fmt.Sprint(i.Repository, i.Tags))
+	}
+	for _, i := range r.Refused {
+		all = append(all, "not "+i.Image)
+	}
+	slices.Sort(all)
+	return fmt.Sprintf("%s; %d manifests", strings.Join(all, ", "), r.Manifests)
+}
+
+// closed returns a setting whose maintenance window begins in half a day.
+func closed() []string {
+	begin := time.Now().UTC().Add(12 * time.Hour)
+	return []string{begin.Format("15:04-") + begin.Add(time.Hour).Format("15:04")}
+}
+
+// within polls until a function returns nil.
+var within = await.Within(time.Minute).Every(20 * time.Millisecond).Success
+
+// soon is like eventually, for slow background work.
+var soon = await.Within(5 * time.Minute).Until
+
+// waitFor returns as soon as f does not fail, and fails the test after 30 seconds.
+func waitFor(t *testing.T, f func() error) {
+	t.Helper()
+	await.Within(30*time.Second).Success(t, "the expected state", f)
 }

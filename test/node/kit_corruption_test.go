@@ -232,3 +232,7 @@ func (f *fragile) must(err error) {
 		f.t.Fatal(err)
 	}
 }
+
+func (f *fragile) writeFile(name string, b []byte) {
+	f.must(os.WriteFile(filepath.Join(f.cfg.Data, name), b, 0o600))
+}
