@@ -90,7 +90,7 @@ func TestABackupThatWasDamagedLaterIsRestoredWithoutTheDamagedBlob(t *testing.T)
 	first, later := []byte("the bytes of the first image"), []byte("later")
 	n.push("a/first", "1", first)
 	n.push("a/later", "1", later)
-	n.putImage("b/untagged", digest.FromBytes(layeredOf(later, first)).String(), later, first)
+	n.putImage("b/untagged", layeredImage(later, first).Digest.String(), later, first)
 	if status, answer := n.putBlob("c/refused", first); status != http.StatusCreated { // no image needs it there
 		t.Fatalf("push blob: status %d: %s", status, answer)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 func TestACacheAnswersWhenItsUpstreamDoesNot(t *testing.T) {
@@ -266,15 +267,9 @@ func TestAnImportBringsAllThatBelongsToAnImage(t *testing.T) {
 	t.Parallel()
 	far, near, l := cache(t, "freshFor: 0s")
 	one, two := layer(1, 300_000), layer(2, 300_000)
-	amd, arm := far.putImage("org/app", "amd64", []byte("{1}"), one), far.putImage("org/app", "arm64", []byte("{2}"), two)
-	size := len(layeredOf([]byte("{1}"), one))
-	const kind = "application/vnd.oci.image.index.v1+json"
-	index := fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":%q,"manifests":[
-		{"mediaType":%q,"digest":%q,"size":%d,"platform":{"os":"linux","architecture":"amd64"}},
-		{"mediaType":%q,"digest":%q,"size":%d,"platform":{"os":"linux","architecture":"arm64"}}]}`,
-		kind, manifestType, amd, size, manifestType, arm, size)
-	far.want(http.StatusCreated, http.MethodPut, "/v2/org/app/manifests/v1", kind, index)
-	d := digest.FromBytes(index)
+	amd := far.pushImage("org/app", "amd64", layeredImage([]byte("{1}"), one))
+	arm := far.pushImage("org/app", "arm64", layeredImage([]byte("{2}"), two))
+	d := far.putManifest("org/app", "v1", ocitest.Index(amd.On("amd64"), arm.On("arm64"))).Digest
 	signature := strings.Replace(d.String(), ":", "-", 1) + ".sig"
 	far.putImage("org/app", signature, []byte("{3}"), []byte("signature"))
 	q := api.ImportRequest{Source: l.host + "/org/app:v1", Platforms: []string{"linux/aarch64"}}
@@ -297,14 +292,15 @@ func TestAnImportBringsAllThatBelongsToAnImage(t *testing.T) {
 	}
 	near.want(http.StatusNotFound, http.MethodGet, "/v2/team/lost/manifests/v1", "", nil)
 	pinned := api.ImportRequest{
-		Source: " docker://" + l.host + "/org/app:v2@" + arm.String() + " ", Repository: "team/app",
+		Source: " docker://" + l.host + "/org/app:v2@" + arm.Digest.String() + " ", Repository: "team/app",
 	}
 	r, err = near.client().Import(t.Context(), pinned, func(api.ImportReport) {})
 	if err != nil || r.Images[0].Tag != "v2" {
 		t.Errorf("by tag and digest: %+v (%v)", r, err)
 	}
 	q.Repository, q.Tag, q.Mode = "team/app", "single", "Legacy"
-	if r, err = near.client().Import(t.Context(), q, func(api.ImportReport) {}); err != nil || r.Images[0].Digest != arm {
+	r, err = near.client().Import(t.Context(), q, func(api.ImportReport) {})
+	if err != nil || r.Images[0].Digest != arm.Digest {
 		t.Errorf("of an index: %+v (%v)", r, err)
 	}
 	if h, err := near.client().History(t.Context(), "team/app", "single"); err != nil || h[0].Actor != "admin: import" {
@@ -316,7 +312,7 @@ func TestAnImportBringsAllThatBelongsToAnImage(t *testing.T) {
 	near.want(http.StatusOK, http.MethodGet, blobPath("plant/org/app", []byte("signature")), "", nil)
 	near.want(http.StatusOK, http.MethodGet, blobPath("plant/org/app", two), "", nil)
 	near.want(http.StatusOK, http.MethodGet, blobPath("team/app", two), "", nil)
-	near.want(http.StatusServiceUnavailable, http.MethodGet, "/v2/plant/org/app/manifests/"+amd.String(), "", nil)
+	near.want(http.StatusServiceUnavailable, http.MethodGet, "/v2/plant/org/app/manifests/"+amd.Digest.String(), "", nil)
 	l.cut.Store(false)
 	q = api.ImportRequest{Source: l.host + "/org/app:v1"} // the other platform comes on top
 	soon(t, "the rest comes", func() bool {
@@ -474,14 +470,9 @@ func TestALostPartKeepsOnlyItsImageAway(t *testing.T) {
 	far, near, l := cache(t, "")
 	far.putImage("org/app", "a", []byte("{1}"), []byte("lost"))
 	far.putImage("org/app", "b", []byte("{2}"), []byte("spoilt"))
-	good := far.putImage("org/app", "c", []byte("{3}"), []byte("good"))
-	const kind = "application/vnd.oci.image.index.v1+json"
-	index := fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":%q,"manifests":[
-		{"mediaType":%q,"digest":%q,"size":%d,"platform":{"os":"linux","architecture":"amd64"}},
-		{"mediaType":%q,"digest":%q,"size":%d,"platform":{"os":"linux","architecture":"arm64"}}]}`, kind,
-		manifestType, digest.FromString("elsewhere"), 100,
-		manifestType, good, len(layeredOf([]byte("{3}"), []byte("good"))))
-	far.want(http.StatusCreated, http.MethodPut, "/v2/org/app/manifests/d", kind, index)
+	good := far.pushImage("org/app", "c", layeredImage([]byte("{3}"), []byte("good")))
+	absent := imageOfBlob([]byte("elsewhere"))
+	far.putManifest("org/app", "d", ocitest.Index(absent.On("amd64"), good.On("arm64")))
 	answer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case strings.HasSuffix(r.URL.Path, blobPath("org/app", []byte("lost"))):

@@ -13,8 +13,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/opencontainers/go-digest"
-
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror/delta"
@@ -302,7 +300,7 @@ func TestADeltaNeedsBothLayersInTheRepository(t *testing.T) {
 	}
 
 	s.want(http.StatusAccepted, http.MethodDelete,
-		"/v2/secret/app/manifests/"+digest.FromBytes(layeredOf([]byte(`{"version":1}`), v1)).String(), "", nil)
+		"/v2/secret/app/manifests/"+layeredImage([]byte(`{"version":1}`), v1).Digest.String(), "", nil)
 	s.want(http.StatusAccepted, http.MethodDelete, blobPath("secret/app", v1), "", nil)
 	want("deleted old layer", "", s.askDelta(owner, "secret/app", "1", v2, v1))
 }

@@ -16,7 +16,7 @@ import (
 	"skerry.dev/skerry/test/rounds"
 )
 
-// A staff is the administrators of a cluster, each with a client for each node.
+// staff are the administrators of a cluster, each with a client for each node.
 type staff struct {
 	t    *testing.T
 	urls []string

@@ -14,6 +14,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 func silent(api.ImagesReport) {}
@@ -21,17 +22,8 @@ func silent(api.ImagesReport) {}
 // pushIndex pushes an index with two images of one blob each, and a signature of it.
 func (n *node) pushIndex(repo, tag string) {
 	n.t.Helper()
-	var parts []string
-	for _, platform := range []string{"one", "two"} {
-		m := manifestOf([]byte(repo + platform))
-		d := digest.FromBytes(m).String()
-		n.push(repo, d, []byte(repo+platform))
-		parts = append(parts, fmt.Sprintf(`{"mediaType":%q,"digest":%q,"size":%d}`, manifestType, d, len(m)))
-	}
-	const indexType = "application/vnd.oci.image.index.v1+json"
-	index := fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":%q,"manifests":[%s]}`, indexType, strings.Join(parts, ","))
-	n.want(http.StatusCreated, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, indexType, index)
-	signature := strings.Replace(digest.FromBytes(index).String(), ":", "-", 1) + ".sig"
+	index := n.pushImage(repo, tag, ocitest.Index(imageOfBlob([]byte(repo+"one")), imageOfBlob([]byte(repo+"two"))))
+	signature := "sha256-" + index.Digest.Encoded() + ".sig"
 	n.push(repo, signature, []byte(repo+"signature"))
 }
 

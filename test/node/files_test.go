@@ -3,7 +3,6 @@ package node_test
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +21,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
 )
 
@@ -32,25 +32,18 @@ const fileTime = "Tue, 02 Jan 2024 03:04:05 GMT"
 func (n *node) putFiles(repo, tag string, files ...string) ocispec.Descriptor {
 	n.t.Helper()
 	m := ocispec.Manifest{
-		MediaType: manifestType, ArtifactType: "application/vnd.unknown.artifact.v1", Config: ocispec.DescriptorEmptyJSON,
-		Annotations: map[string]string{ocispec.AnnotationCreated: "2024-01-02T03:04:05Z"},
+		ArtifactType: "application/vnd.unknown.artifact.v1",
+		Annotations:  map[string]string{ocispec.AnnotationCreated: "2024-01-02T03:04:05Z"},
 	}
-	m.SchemaVersion = 2
-	n.putBlob(repo, []byte("{}"))
+	var blobs []ocitest.Blob
 	for i := 0; i < len(files); i += 2 {
-		n.putBlob(repo, []byte(files[i+1]))
 		title, packed := strings.CutSuffix(files[i], "/")
-		m.Layers = append(m.Layers, ocispec.Descriptor{
-			MediaType: "text/html", Digest: digest.FromString(files[i+1]), Size: int64(len(files[i+1])),
-			Annotations: map[string]string{ocispec.AnnotationTitle: title, "io.deis.oras.content.unpack": fmt.Sprint(packed)},
-		})
+		b := ocitest.NewBlob("text/html", files[i+1])
+		b.Annotations = map[string]string{ocispec.AnnotationTitle: title, "io.deis.oras.content.unpack": fmt.Sprint(packed)}
+		blobs = append(blobs, b)
 	}
-	payload, err := json.Marshal(m)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	n.want(http.StatusCreated, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, manifestType, payload)
-	return ocispec.Descriptor{MediaType: manifestType, Digest: digest.FromBytes(payload), Size: int64(len(payload))}
+	config := ocitest.Blob{Descriptor: ocispec.DescriptorEmptyJSON, Content: []byte("{}")}
+	return n.pushImage(repo, tag, ocitest.NewFrom(m, config, blobs...)).Descriptor
 }
 
 // askFile sends a request, "METHOD PATH" or "PATH", with headers whose names and values alternate. It follows no
@@ -146,13 +139,7 @@ func TestAnIndexHasTheFilesOfAllItsManifests(t *testing.T) {
 	n.publish("os")
 	first := n.putFiles("os/disk", "a", "same", "1", "x86", "2")
 	second := n.putFiles("os/disk", "b", "same", "3", "arm", "4")
-	index := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex, Manifests: []ocispec.Descriptor{first, second}}
-	index.SchemaVersion = 2
-	payload, err := json.Marshal(index)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n.want(http.StatusCreated, http.MethodPut, "/v2/os/disk/manifests/1", index.MediaType, payload)
+	n.putManifest("os/disk", "1", ocitest.Index(ocitest.Image{Descriptor: first}, ocitest.Image{Descriptor: second}))
 	n.askFile(200, "/files/os/disk:1/same").has(t, "1")
 	n.askFile(200, "/files/os/disk:1/arm").has(t, "4")
 	n.askFile(200, "/files/os/disk@"+second.Digest.String()+"/same").has(t, "3")

@@ -7,11 +7,9 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
-	"math/big"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -23,6 +21,8 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/tls/tlstest"
 )
 
 // A signer signs images as cosign does.
@@ -48,19 +48,9 @@ func (s signer) sign(n *node, d digest.Digest, name string) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	config := []byte("{}")
-	for _, b := range [][]byte{config, payload} {
-		if status, answer := n.putBlob(repo, b); status != http.StatusCreated {
-			n.t.Fatalf("push blob: status %d: %s", status, answer)
-		}
-	}
-	m := fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":%q,`+
-		`"config":{"mediaType":"application/vnd.oci.image.config.v1+json","digest":%q,"size":2},`+
-		`"layers":[{"mediaType":"application/vnd.dev.cosign.simplesigning.v1+json","digest":%q,"size":%d,`+
-		`"annotations":{"dev.cosignproject.cosign/signature":%q}}]}`, manifestType,
-		digest.FromBytes(config), digest.FromBytes(payload), len(payload), base64.StdEncoding.EncodeToString(value))
-	tag := strings.Replace(d.String(), ":", "-", 1) + ".sig"
-	n.want(http.StatusCreated, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, manifestType, m)
+	claim := ocitest.NewBlob("application/vnd.dev.cosign.simplesigning.v1+json", payload)
+	claim.Annotations = map[string]string{"dev.cosignproject.cosign/signature": base64.StdEncoding.EncodeToString(value)}
+	n.pushImage(repo, "sha256-"+d.Encoded()+".sig", ocitest.New(ocitest.Config("{}"), claim))
 }
 
 // requires has n require a signature by s of what comes from a registry.
@@ -159,16 +149,13 @@ func TestAnUnsignedImageDoesNotKeepTheOthersOut(t *testing.T) {
 func TestWhatAnIndexListsIsCoveredByItsSignature(t *testing.T) {
 	t.Parallel()
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
-	const kind = "application/vnd.oci.image.index.v1+json"
-	child := far.putImage("org/app", "amd64", []byte("{}"), layer(1, 1000))
-	index := fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":%q,"manifests":[{"mediaType":%q,"digest":%q,"size":%d}]}`,
-		kind, manifestType, child, len(layeredOf([]byte("{}"), layer(1, 1000))))
-	far.want(http.StatusCreated, http.MethodPut, "/v2/org/app/manifests/1", kind, index)
+	image := far.pushImage("org/app", "amd64", layeredImage([]byte("{}"), layer(1, 1000)))
+	index, child := far.putManifest("org/app", "1", ocitest.Index(image)).Digest, image.Digest
 	l, s := newLine(t, far), newSigner(t)
 	near.giveLogin(l.host, far.password)
 	near.requires(s, l.host)
-	s.sign(far, digest.FromBytes(index), l.host+"/org/app")
-	if err := importImage(t, near.a, "team/app", "1", l.host+"/org/app", digest.FromBytes(index)); err != nil {
+	s.sign(far, index, l.host+"/org/app")
+	if err := importImage(t, near.a, "team/app", "1", l.host+"/org/app", index); err != nil {
 		t.Fatal(err)
 	}
 	path := "/v2/team/app/manifests/" + child.String()
@@ -202,24 +189,14 @@ func TestABrokenPolicyIsRefusedAndTold(t *testing.T) {
 	if !strings.Contains(n.status(), "expected at least one requirement") || n.value("skerry_trust_policy_ok") != 0 {
 		t.Errorf("it is not told what is wrong: %s", n.status())
 	}
-	root := authority(t, time.Now().AddDate(0, 0, 20))
+	template := tlstest.Template("Signers")
+	template.NotAfter = time.Now().AddDate(0, 0, 20)
+	root := tlstest.SelfSigned(t, template).CertPEM
 	n.policy(fmt.Sprintf(`{"default": [{"type": "sigstoreSigned", "pki": {"caRootsData": %q, "subjectEmail": "a@b.c"}}]}`,
 		base64.StdEncoding.EncodeToString(root)), "")
 	if !strings.Contains(n.status(), "CN=Signers") || n.value("skerry_trust_ending_certificates") != 1 {
 		t.Errorf("it is not told that a certificate ends: %s", n.status())
 	}
-}
-
-// authority is the certificate of one, PEM.
-func authority(t *testing.T, until time.Time) []byte {
-	t.Helper()
-	about := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "Signers"}, NotAfter: until}
-	key := newSigner(t)
-	der, err := x509.CreateCertificate(rand.Reader, about, about, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
 func TestACacheKeepsTheLastImageThatWasSigned(t *testing.T) {
@@ -256,7 +233,7 @@ func TestTagsAreForWhatIsSigned(t *testing.T) {
 	t.Parallel()
 	n, team := start(t, appliance.Config{Data: t.TempDir()}), newSigner(t)
 	config, content := []byte("{}"), layer(1, 1000)
-	m := layeredOf(config, content)
+	m := layeredImage(config, content).Payload
 	d := digest.FromBytes(m)
 	n.putImage("free/app", "1", config, content)
 	for _, b := range [][]byte{config, content} {

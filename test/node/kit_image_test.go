@@ -1,14 +1,15 @@
 package node_test
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"path/filepath"
 	"sync"
 
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/openshift/release/releasetest"
 )
 
@@ -48,17 +49,16 @@ func layer(seed byte, size int) []byte {
 	return b
 }
 
-func manifestOf(content []byte) []byte {
-	return fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":%q,"config":{"mediaType":"application/vnd.oci.empty.v1+json",`+
-		`"digest":%q,"size":%d},"layers":[]}`, manifestType, digest.FromBytes(content), len(content))
+func imageOfBlob(content []byte) ocitest.Image {
+	return ocitest.New(ocitest.NewBlob(ocispec.MediaTypeEmptyJSON, content))
 }
 
-// layeredOf is a manifest of a configuration and one layer.
-func layeredOf(config, layer []byte) []byte {
-	return fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":%q,`+
-		`"config":{"mediaType":"application/vnd.oci.image.config.v1+json","digest":%q,"size":%d},`+
-		`"layers":[{"mediaType":"application/vnd.oci.image.layer.v1.tar","digest":%q,"size":%d}]}`,
-		manifestType, digest.FromBytes(config), len(config), digest.FromBytes(layer), len(layer))
+// manifestOf returns the manifest that push sends.
+func manifestOf(content []byte) []byte { return imageOfBlob(content).Payload }
+
+// layeredImage returns an image of a configuration and one layer.
+func layeredImage(config, layer []byte) ocitest.Image {
+	return ocitest.New(ocitest.Config(config), ocitest.NewBlob(ocispec.MediaTypeImageLayer, layer))
 }
 
 // putBlob returns the status of a push of one blob.
@@ -68,26 +68,29 @@ func (n *node) putBlob(repo string, content []byte) (int, string) {
 	return n.do(http.MethodPost, path, "application/octet-stream", content)
 }
 
+// pushImage pushes an image with all its parts, as the administrator.
+func (n *node) pushImage(repo, tag string, image ocitest.Image) ocitest.Image {
+	n.t.Helper()
+	return image.Push(n.t, ocitest.Registry{URL: n.url, Client: n.over, User: "admin", Password: n.password}, repo, tag)
+}
+
+// putManifest pushes a manifest or an index without its parts.
+func (n *node) putManifest(repo, tag string, image ocitest.Image) ocitest.Image {
+	n.t.Helper()
+	n.want(http.StatusCreated, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, image.MediaType, image.Payload)
+	return image
+}
+
 // push pushes an image of one blob.
 func (n *node) push(repo, tag string, content []byte) {
 	n.t.Helper()
-	if status, answer := n.putBlob(repo, content); status != http.StatusCreated {
-		n.t.Fatalf("push blob: status %d: %s", status, answer)
-	}
-	n.want(http.StatusCreated, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, manifestType, manifestOf(content))
+	n.pushImage(repo, tag, imageOfBlob(content))
 }
 
 // putImage pushes an image of a configuration and one layer.
 func (n *node) putImage(repo, tag string, config, layer []byte) digest.Digest {
 	n.t.Helper()
-	for _, b := range [][]byte{config, layer} {
-		if status, answer := n.putBlob(repo, b); status != http.StatusCreated {
-			n.t.Fatalf("push blob: status %d: %s", status, answer)
-		}
-	}
-	m := layeredOf(config, layer)
-	n.want(http.StatusCreated, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, manifestType, m)
-	return digest.FromBytes(m)
+	return n.pushImage(repo, tag, layeredImage(config, layer)).Digest
 }
 
 func (n *node) pushMade(repo, tag string, i releasetest.Image) releasetest.Image {

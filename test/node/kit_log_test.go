@@ -27,7 +27,7 @@ func (l *lines) String() string {
 	return l.b.String()
 }
 
-// said tells when a log says some words.
+// said closes a channel when a log has some words.
 type said struct {
 	words string
 	told  chan struct{}

@@ -154,6 +154,12 @@ func start(t *testing.T, cfg appliance.Config) *node {
 	return n
 }
 
+// newNode is start with the default settings.
+func newNode(t *testing.T) *node {
+	t.Helper()
+	return start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
+}
+
 // do sends one request and returns status and body.
 func (n *node) do(method, path, kind string, body []byte) (int, string) {
 	n.t.Helper()

@@ -9,6 +9,12 @@ import (
 	"skerry.dev/skerry/appliance/config"
 )
 
+const (
+	configPath = "/apis/imageregistry.operator.openshift.io/v1/configs/cluster"
+	imagePath  = "/apis/config.openshift.io/v1/images/cluster"
+	configHead = "apiVersion: imageregistry.operator.openshift.io/v1\nkind: Config\nmetadata: {name: cluster}\n"
+)
+
 const retentionHead = "apiVersion: skerry.dev/v1\nkind: RetentionPolicy\nmetadata: {name: builds}\nspec:\n  rules:\n"
 
 // idleScanner selects no image, because this test program has no worker.

@@ -24,7 +24,7 @@ func cache(t *testing.T, spec string) (far, near *node, l *line) {
 	return cacheWith(t, appliance.Config{Data: t.TempDir()}, spec)
 }
 
-// cacheWith is cache with another configuration.
+// cacheWith is startCache with another configuration.
 func cacheWith(t *testing.T, cfg appliance.Config, spec string) (far, near *node, l *line) {
 	t.Helper()
 	far, near = start(t, appliance.Config{Data: t.TempDir()}), start(t, cfg)
@@ -52,14 +52,14 @@ func (n *node) giveLogin(host, password string) {
 		"data: {.dockerconfigjson: " + base64.StdEncoding.EncodeToString([]byte(text)) + "}\n")
 }
 
-// zone says how the line to the ship is.
+// zone applies the Zone named ship, with these settings of its link.
 func (n *node) zone(link string) {
 	n.t.Helper()
 	n.apply("apiVersion: skerry.dev/v1\nkind: Zone\nmetadata: {name: ship}\nspec: {link: {" + link + "}}\n")
 }
 
-// A line is between a node and another registry, which is a node, too. It counts what comes,
-// and can be cut, or spoiled.
+// A line is between a node and its upstream, which is a node, too. It counts requests, and a test can cut it
+// or replace its answers.
 type line struct {
 	to   http.Handler
 	host string
@@ -117,7 +117,7 @@ func (l *line) gets(part string) (n int) {
 	return n
 }
 
-// carried is a bundle of images that near has, which it poses to be other registries with.
+// carried returns a bundle of images. It reads them from near, whatever registry they name.
 func carried(t *testing.T, near *node, images ...string) *bundle.Bundle {
 	t.Helper()
 	client, err := remote.New(remote.Config{Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) {

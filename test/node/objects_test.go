@@ -15,17 +15,6 @@ import (
 	"skerry.dev/skerry/appliance/api"
 )
 
-const (
-	configPath = "/apis/imageregistry.operator.openshift.io/v1/configs/cluster"
-	imagePath  = "/apis/config.openshift.io/v1/images/cluster"
-	configHead = "apiVersion: imageregistry.operator.openshift.io/v1\nkind: Config\nmetadata: {name: cluster}\n"
-)
-
-func newNode(t *testing.T) *node {
-	t.Helper()
-	return start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
-}
-
 func TestReadOnlyTakesEffectAtOnce(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)

@@ -14,6 +14,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
 )
 
@@ -248,7 +249,7 @@ func TestANamedDigestIsNoPermission(t *testing.T) {
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	secret := layer(1, 100_000)
 	near.push("team/secret", "1", secret)
-	forged := layeredOf([]byte("{}"), secret)
+	forged := layeredImage([]byte("{}"), secret).Payload
 	l := newLine(t, far)
 	forge := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -279,36 +280,28 @@ func TestPlatformsOfAnIndexComeWhenTheyAreAskedFor(t *testing.T) {
 	t.Parallel()
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	one, two := layer(1, 70_000), layer(2, 70_000)
-	children := []digest.Digest{
-		far.putImage("org/app", "amd64", []byte("{1}"), one), far.putImage("org/app", "arm64", []byte("{2}"), two),
-	}
-	const kind = "application/vnd.oci.image.index.v1+json"
-	size := len(layeredOf([]byte("{1}"), one))
-	var list []string
-	for _, c := range children {
-		list = append(list, fmt.Sprintf(`{"mediaType":%q,"digest":%q,"size":%d}`, manifestType, c, size))
-	}
-	index := fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":%q,"manifests":[%s]}`, kind, strings.Join(list, ","))
-	far.want(http.StatusCreated, http.MethodPut, "/v2/org/app/manifests/1", kind, index)
+	amd := far.pushImage("org/app", "amd64", layeredImage([]byte("{1}"), one))
+	arm := far.pushImage("org/app", "arm64", layeredImage([]byte("{2}"), two))
+	index := far.putManifest("org/app", "1", ocitest.Index(amd, arm))
 	l := newLine(t, far)
 	near.giveLogin(l.host, far.password)
-	if err := importImage(t, near.a, "team/app", "1", l.host+"/org/app", digest.FromBytes(index)); err != nil {
+	if err := importImage(t, near.a, "team/app", "1", l.host+"/org/app", index.Digest); err != nil {
 		t.Fatal(err)
 	}
 	got := near.want(http.StatusOK, http.MethodGet, "/v2/team/app/manifests/1", "", nil)
-	if got != string(index) {
+	if got != string(index.Payload) {
 		t.Error("the index is another one")
 	}
 	if n := l.gets("/manifests/"); n != 1 {
 		t.Errorf("%d manifests were asked for, of which one was needed", n)
 	}
-	near.want(http.StatusOK, http.MethodGet, "/v2/team/app/manifests/"+children[1].String(), "", nil)
+	near.want(http.StatusOK, http.MethodGet, "/v2/team/app/manifests/"+arm.Digest.String(), "", nil)
 	near.want(http.StatusOK, http.MethodGet, blobPath("team/app", two), "", nil)
 	near.want(http.StatusNotFound, http.MethodGet, "/v2/team/app/manifests/"+digest.FromString("x").String(), "", nil)
 	l.cut.Store(true)
-	near.want(http.StatusOK, http.MethodGet, "/v2/team/app/manifests/"+children[1].String(), "", nil)
+	near.want(http.StatusOK, http.MethodGet, "/v2/team/app/manifests/"+arm.Digest.String(), "", nil)
 	near.want(http.StatusOK, http.MethodGet, blobPath("team/app", two), "", nil)
-	status, answer := near.do(http.MethodGet, "/v2/team/app/manifests/"+children[0].String(), "", nil)
+	status, answer := near.do(http.MethodGet, "/v2/team/app/manifests/"+amd.Digest.String(), "", nil)
 	if status != http.StatusServiceUnavailable {
 		t.Errorf("the other platform, without the registry that has it: %d %s", status, answer)
 	}

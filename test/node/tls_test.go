@@ -2,17 +2,11 @@ package node_test
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	cryptotls "crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/json"
-	"encoding/pem"
 	"io"
 	"log/slog"
-	"math/big"
 	"net"
 	"net/http"
 	"os"
@@ -25,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/tls/tlstest"
 )
 
 func TestPlainHTTPIsForLoopback(t *testing.T) {
@@ -69,28 +64,13 @@ func TestTLSOptionsThatDoNotGoTogetherAreRefused(t *testing.T) {
 	}
 }
 
-// certify makes a CA that is its own leaf, PEM with the key behind it.
+// certify returns a CA that is its own leaf and expires in an hour, and its key, as PEM.
 func certify(t *testing.T, cn string) (cert, key []byte) {
 	t.Helper()
-	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &x509.Certificate{
-		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: cn},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, c, c, &k.PublicKey, k)
-	if err != nil {
-		t.Fatal(err)
-	}
-	keyDER, err := x509.MarshalPKCS8PrivateKey(k)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
+	template := tlstest.Template(cn, "127.0.0.1")
+	template.IsCA, template.BasicConstraintsValid, template.NotAfter = true, true, time.Now().Add(time.Hour)
+	pair := tlstest.SelfSigned(t, template)
+	return pair.CertPEM, pair.KeyPEM
 }
 
 func TestCertificateFilesAreServedAndReloaded(t *testing.T) {
