@@ -37,7 +37,7 @@ func (m *killingLog) Propose(ctx context.Context, command []byte) ([]byte, error
 func (n *node) syncAndDie(q api.SyncRequest, entries int, atLocks bool) (killed bool, err error) {
 	ctx, cancel := context.WithCancel(n.t.Context())
 	defer cancel()
-	p := n.p.Parts()
+	p := n.a.Parts()
 	log := &killingLog{p.Cluster.Node, entries, atLocks}
 	store := meta.NewStore(p.Meta.DB, log, meta.StoreConfig{Self: p.Cluster.Self})
 	forObjects, forAccess := p.Objects.Config, p.Access.Config

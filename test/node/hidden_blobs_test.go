@@ -110,7 +110,7 @@ func TestAStoredManifestThatWouldBeRefusedStaysUsable(t *testing.T) {
 	n.want(http.StatusCreated, http.MethodPut, "/v2/team/index/manifests/v2", manifestType, body)
 	n.putBlob("new/index", config)
 	n.want(http.StatusBadRequest, http.MethodPut, "/v2/new/index/manifests/v1", manifestType, body)
-	_, err = n.client().CopyImage(t.Context(), api.CopyRequest{Source: "team/index:v1", Target: "copy/index"})
+	_, err := n.client().CopyImage(t.Context(), api.CopyRequest{Source: "team/index:v1", Target: "copy/index"})
 	if err != nil {
 		t.Fatal(err)
 	}
