@@ -32,7 +32,8 @@
 //	auth/        credentials and roles          ldap
 //	trust/       signatures                     encryption
 //	process/     limited processes for hostile input
-//	oci/         the parsers of all ways in     manifest · naming · payload · fileset · graph · ocitest olm · layer · sqlite
+//	oci/         the parsers of all ways in     manifest · naming · payload · fileset · graph · olm · layer · sqlite
+//	                                            ocitest
 //	fips/        the FIPS mode, its exceptions  fipstest
 //	trace/ · plain/ · wait/ · lru/ · build/     spans, text as people write it, pauses, small caches, the version
 //	                                            in plain: human · screen · in build: licenses

@@ -1,8 +1,6 @@
 package cli_test
 
 import (
-	"archive/tar"
-	"bytes"
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
@@ -14,13 +12,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/fstest"
 	"time"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // A vendor is an update service and a registry without tags. It maps digests, and the word graph, to its answers.
@@ -42,29 +40,16 @@ func (v vendor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// add stores a blob or a manifest, and returns its descriptor.
-func (v vendor) add(mediaType, text string) string {
-	d := digest.FromString(text)
-	v[d.String()] = text
-	return fmt.Sprintf(`{"mediaType":%q,"digest":%q,"size":%d}`, mediaType, d, len(text))
-}
-
 // image stores an image whose list of components has the given text.
 func (v vendor) image(t *testing.T, references string) digest.Digest {
 	t.Helper()
-	var layer bytes.Buffer
-	w := tar.NewWriter(&layer)
-	if err := w.AddFS(fstest.MapFS{"release-manifests/image-references": {Data: []byte(references)}}); err != nil {
-		t.Fatal(err)
+	layer := ocitest.Tar(t, ocitest.Text("release-manifests/image-references", references))
+	config := ocitest.Config(`{"os":"linux","architecture":"amd64"}`)
+	image := ocitest.New(config, ocitest.NewBlob(ocispec.MediaTypeImageLayer, layer))
+	for d, content := range image.Contents() {
+		v[d.String()] = string(content)
 	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	manifest := fmt.Sprintf(`{"schemaVersion":2,"mediaType":%q,"config":%s,"layers":[%s]}`,
-		ocispec.MediaTypeImageManifest, v.add(ocispec.MediaTypeImageConfig, `{"os":"linux","architecture":"amd64"}`),
-		v.add(ocispec.MediaTypeImageLayer, layer.String()))
-	v.add("", manifest)
-	return digest.FromString(manifest)
+	return image.Digest
 }
 
 // startVendor serves 4.20.1 to 4.20.5. Updates lead from 1 over 3 to 4, the second with a risk.

@@ -2,9 +2,7 @@ package console_test
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/http/cookiejar"
@@ -15,12 +13,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"golang.org/x/crypto/bcrypt"
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // A registry is a whole registry on loopback, because forms change things through its control API.
@@ -92,28 +91,8 @@ func (r *registry) account(name, role string) *visitor {
 // push pushes an image with one file, as the administrator.
 func (r *registry) push(repo, tag, content string) {
 	r.Helper()
-	send := func(method, path, kind, body string) {
-		r.Helper()
-		req, err := http.NewRequestWithContext(r.Context(), method, r.url+"/v2/"+repo+path, strings.NewReader(body))
-		r.must(err)
-		req.Header.Set("Content-Type", kind)
-		req.SetBasicAuth(r.admin.User, r.admin.Password)
-		resp, err := http.DefaultClient.Do(req)
-		r.must(err)
-		defer resp.Body.Close()
-		if answer, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusCreated {
-			r.Fatalf("%s %s: %s %s", method, path, resp.Status, answer)
-		}
-	}
-	d := digest.FromString(content)
-	send(http.MethodPost, "/blobs/uploads/?digest="+d.String(), "application/octet-stream", content)
-	const kind = "application/vnd.oci.image.manifest.v1+json"
-	manifest, err := json.Marshal(map[string]any{
-		"schemaVersion": 2, "mediaType": kind, "layers": []any{},
-		"config": map[string]any{"mediaType": "application/vnd.oci.empty.v1+json", "digest": d, "size": len(content)},
-	})
-	r.must(err)
-	send(http.MethodPut, "/manifests/"+tag, kind, string(manifest))
+	to := ocitest.Registry{URL: r.url, User: r.admin.User, Password: r.admin.Password}
+	ocitest.New(ocitest.NewBlob(ocispec.MediaTypeEmptyJSON, content)).Push(r, to, repo, tag)
 }
 
 // tags returns the tags of web/shop as TAG=DIGEST.

@@ -1,7 +1,6 @@
 package files_test
 
 import (
-	"archive/tar"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -27,6 +26,7 @@ import (
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/files"
 	"skerry.dev/skerry/appliance/oci/fileset"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -334,24 +334,19 @@ func TestAFileGetsItsNameOnlyWithTheRightBytes(t *testing.T) {
 // layer adds a layer with entries as for directory. "NAME#OTHER" is a hard link.
 func (r *registry) layer(t *testing.T, entries ...string) ocispec.Descriptor {
 	t.Helper()
-	var b strings.Builder
-	w := tar.NewWriter(&b)
+	var all []ocitest.File
 	for _, e := range entries {
 		at := strings.IndexAny(e, "=>#")
-		head, content := &tar.Header{Name: e[:at], Linkname: e[at+1:], Typeflag: tar.TypeLink}, ""
-		switch e[at] {
+		switch name, rest := e[:at], e[at+1:]; e[at] {
 		case '=':
-			content = e[at+1:]
-			head = &tar.Header{Name: e[:at], Size: int64(len(content)), Mode: 0o700}
+			all = append(all, ocitest.File{Name: name, Content: rest, Mode: 0o700})
 		case '>':
-			head.Typeflag = tar.TypeSymlink
+			all = append(all, ocitest.File{Name: name, Symlink: rest})
+		default:
+			all = append(all, ocitest.File{Name: name, HardLink: rest})
 		}
-		must(t, w.WriteHeader(head))
-		_, err := io.WriteString(w, content)
-		must(t, err)
 	}
-	must(t, w.Close())
-	return r.add(b.String())
+	return r.add(string(ocitest.Tar(t, all...)))
 }
 
 func TestFilesComeOutOfAnImageAsAContainerSeesThem(t *testing.T) {

@@ -5,4 +5,5 @@
 //	graph     finds everything that belongs to an image
 //	naming    cleans the names of registries and images, and checks patterns for them
 //	payload   reads the components of a release image of OpenShift
+//	ocitest   builds images for tests
 package oci

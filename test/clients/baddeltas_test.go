@@ -5,7 +5,6 @@ package clients
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
@@ -26,6 +25,7 @@ import (
 
 	"skerry.dev/skerry/appliance/mirror/delta"
 	"skerry.dev/skerry/appliance/mirror/delta/deltatest"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 var badDeltas = flag.Int("bad-deltas", 0, "how many bad deltas are sent; 0 means one of each kind")
@@ -190,18 +190,10 @@ func (m *mockSender) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	for i, layer := range [][]byte{f.old, f.layer} {
 		config, d := fmt.Appendf(nil, `{"version":%d}`, i), digest.FromBytes(layer)
-		image := ocispec.Manifest{
-			MediaType: ocispec.MediaTypeImageManifest,
-			Config: ocispec.Descriptor{
-				MediaType: ocispec.MediaTypeImageConfig, Digest: digest.FromBytes(config), Size: int64(len(config)),
-			},
-			Layers: []ocispec.Descriptor{{MediaType: ocispec.MediaTypeImageLayerGzip, Digest: d, Size: int64(len(layer))}},
-		}
-		image.SchemaVersion = 2
-		manifest, _ := json.Marshal(image)
+		image := ocitest.New(ocitest.Config(config), ocitest.NewBlob(ocispec.MediaTypeImageLayerGzip, layer))
 		body := map[string][]byte{
-			strconv.Itoa(1 + i): manifest, digest.FromBytes(manifest).String(): manifest,
-			image.Config.Digest.String(): config, d.String(): layer,
+			strconv.Itoa(1 + i): image.Payload, image.Digest.String(): image.Payload,
+			image.Blobs[0].Digest.String(): config, d.String(): layer,
 		}[last]
 		if body == nil {
 			continue

@@ -24,6 +24,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/openshift/release/releasetest"
 	"skerry.dev/skerry/appliance/openshift/updates/updatestest"
@@ -80,11 +81,7 @@ func (g *farSide) sigstore() (policy map[string]string, sign func(digest.Digest)
 		sum := sha256.Sum256(claim)
 		value, err := ecdsa.SignASN1(rand.Reader, key, sum[:])
 		g.must(err)
-		text := fmt.Appendf(nil,
-			`{"schemaVersion": 2, "config": {"mediaType": %q, "digest": %q, "size": 2}, "layers": [{"digest": %q,
-			"size": %d, "mediaType": "application/vnd.dev.cosign.simplesigning.v1+json",
-			"annotations": {"dev.cosignproject.cosign/signature": %q}}]}`,
-			ocispec.MediaTypeImageConfig, digest.FromString("{}"), digest.FromBytes(claim), len(claim), encode(value))
+		text := ocitest.Cosign(claim, encode(value)).Payload
 		g.vendor.Add(trust.Tag(d), releasetest.Of(payload.Artifact{Manifest: text, Blobs: [][]byte{[]byte("{}"), claim}}))
 	}
 }

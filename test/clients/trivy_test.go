@@ -3,16 +3,15 @@
 package clients
 
 import (
-	"archive/tar"
-	"compress/gzip"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"go.etcd.io/bbolt"
+
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // TestTrivyScansWithTheDatabaseFromTheRegistry carries the database of vulnerabilities to a site without a network, in
@@ -76,26 +75,7 @@ func (b *box) scan(image string, more ...string) (found, log string) {
 // archive writes files into a gzipped tar archive of the box.
 func (b *box) archive(name string, files map[string]string) string {
 	b.t.Helper()
-	f, err := os.Create(b.path(name))
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	defer f.Close()
-	z := gzip.NewWriter(f)
-	w := tar.NewWriter(z)
-	for name, text := range files {
-		err := w.WriteHeader(&tar.Header{Name: filepath.ToSlash(name), Mode: 0o644, Size: int64(len(text))})
-		if err == nil {
-			_, err = w.Write([]byte(text))
-		}
-		if err != nil {
-			b.t.Fatal(err)
-		}
-	}
-	if err := w.Close(); err != nil {
-		b.t.Fatal(err)
-	}
-	if err := z.Close(); err != nil {
+	if err := os.WriteFile(b.path(name), ocitest.Layer(b.t, ocitest.Files(files)...), 0o644); err != nil {
 		b.t.Fatal(err)
 	}
 	return b.path(name)

@@ -5,13 +5,12 @@ package cluster
 import (
 	"bytes"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"net/http"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // An image is a pushed manifest with its blobs.
@@ -35,37 +34,18 @@ func (n *node) push(repo, tag string) *image {
 }
 
 func (n *node) tryPush(repo, tag string) (*image, error) {
-	img := &image{blobs: map[digest.Digest][]byte{}}
 	layer := make([]byte, layerSize)
-	if _, err := rand.Read(layer); err != nil {
-		return nil, err
-	}
-	m := ocispec.Manifest{Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest}
-	for i, b := range [][]byte{fmt.Appendf(nil, `{"author":"%x"}`, layer[:8]), layer} {
-		d := ocispec.Descriptor{MediaType: ocispec.MediaTypeImageLayer, Digest: digest.FromBytes(b), Size: int64(len(b))}
-		img.blobs[d.Digest] = b
-		status, _, body, err := n.try(http.MethodPost, "/v2/"+repo+"/blobs/uploads/?digest="+d.Digest.String(), nil, b)
+	_, _ = rand.Read(layer) // never fails
+	built := ocitest.NewImage(fmt.Sprintf("%x", layer[:8]), layer)
+	for _, r := range built.Requests(repo, tag) {
+		status, _, body, err := n.try(r.Method, r.Path, http.Header{"Content-Type": {r.ContentType}}, r.Body)
 		if err != nil || status != http.StatusCreated {
-			return nil, fmt.Errorf("push blob: %d %s: %w", status, body, err)
-		}
-		if i == 0 {
-			d.MediaType = ocispec.MediaTypeImageConfig
-			m.Config = d
-		} else {
-			m.Layers = append(m.Layers, d)
+			return nil, fmt.Errorf("%s %s: %d %s: %w", r.Method, r.Path, status, body, err)
 		}
 	}
-	var err error
-	if img.manifest, err = json.Marshal(m); err != nil {
-		return nil, err
-	}
-	img.digest = digest.FromBytes(img.manifest)
-	status, _, body, err := n.try(http.MethodPut, "/v2/"+repo+"/manifests/"+tag,
-		http.Header{"Content-Type": {m.MediaType}}, img.manifest)
-	if err != nil || status != http.StatusCreated {
-		return nil, fmt.Errorf("push manifest: %d %s: %w", status, body, err)
-	}
-	return img, nil
+	blobs := built.Contents()
+	delete(blobs, built.Digest)
+	return &image{manifest: built.Payload, digest: built.Digest, blobs: blobs}, nil
 }
 
 // try sends one request as the cluster's account.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -39,11 +39,8 @@ func TestAPromiseThatIsForgottenHarmsNothing(t *testing.T) {
 		content := []byte(time.Now().String())
 		d := digest.FromBytes(content)
 		blob, upload := "/v2/team/app/blobs/"+d.String(), "/v2/team/app/blobs/uploads/?digest="+d.String()
-		of := ocispec.Descriptor{MediaType: ocispec.MediaTypeImageLayer, Digest: d, Size: int64(len(content))}
-		manifest := encode(t, ocispec.Manifest{
-			Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
-			Config: of, Layers: []ocispec.Descriptor{of},
-		})
+		of := ocitest.NewBlob(ocispec.MediaTypeImageLayer, content)
+		manifest := ocitest.New(of, of).Payload
 		do(told, http.StatusCreated, http.MethodPost, upload, content)
 		time.Sleep(1500 * time.Millisecond) //nolint:forbidigo // the grace of the push, by the clock of other processes
 		do(told, http.StatusOK, http.MethodHead, blob, nil)

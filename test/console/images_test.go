@@ -6,25 +6,21 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
-	"io"
 	"math/rand/v2"
 	"net/http"
-	"net/url"
 	"path"
 	"strings"
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/test/skerry"
 )
 
 const (
-	typeIndex    = "application/vnd.oci.image.index.v1+json"
-	typeManifest = "application/vnd.oci.image.manifest.v1+json"
-	typeConfig   = "application/vnd.oci.image.config.v1+json"
-	typeLayer    = "application/vnd.oci.image.layer.v1.tar+gzip"
+	typeConfig = "application/vnd.oci.image.config.v1+json"
+	typeLayer  = "application/vnd.oci.image.layer.v1.tar+gzip"
 
 	password = "correct horse battery staple"
 	// host is what clients call the registry, which the commands on the pages must have.
@@ -123,25 +119,20 @@ func (r *registry) call(method, path string, body any) {
 	}
 }
 
-func digest(b []byte) string {
-	sum := sha256.Sum256(b)
-	return "sha256:" + hex.EncodeToString(sum[:])
-}
-
 // push pushes an image as the account that has made it.
 func (r *registry) push(i image) {
 	r.t.Helper()
 	repo, tag, _ := strings.Cut(i.name, ":")
-	var index []object
+	var entries []ocitest.Image
 	for _, arch := range i.archs {
-		var layers, history []object
+		var layers []ocitest.Blob
+		var history []object
 		labels := object{"org.opencontainers.image.revision": "8f2c1ab"}
 		if repo == "payments/ledger" {
 			labels[hostile] = hostile
 		}
 		for _, l := range i.layers {
-			content := made(l, arch)
-			layers = append(layers, r.blob(i.by, repo, typeLayer, content))
+			layers = append(layers, ocitest.NewBlob(typeLayer, made(l, arch)))
 			history = append(history, object{"created_by": l.command}, object{"created_by": "ENV TZ=UTC", "empty_layer": true})
 		}
 		config, err := json.Marshal(object{
@@ -155,14 +146,13 @@ func (r *registry) push(i image) {
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		manifest := object{
-			"schemaVersion": 2, "mediaType": typeManifest, "config": r.blob(i.by, repo, typeConfig, config), "layers": layers,
-		}
-		child := r.manifest(i.by, repo, "", typeManifest, manifest)
-		child["platform"] = object{"os": "linux", "architecture": arch}
-		index = append(index, child)
+		entries = append(entries, ocitest.New(ocitest.Config(config), layers...).On(arch))
 	}
-	r.manifest(i.by, repo, tag, typeIndex, object{"schemaVersion": 2, "mediaType": typeIndex, "manifests": index})
+	to := r.Target()
+	if i.by != "" {
+		to.User, to.Password = i.by, password
+	}
+	ocitest.Index(entries...).Push(r.t, to, repo, tag)
 }
 
 // made returns the bytes of a layer.
@@ -170,49 +160,4 @@ func made(l layer, arch string) []byte {
 	content := make([]byte, l.size)
 	_, _ = rand.NewChaCha8(sha256.Sum256([]byte(l.command + arch))).Read(content) // never fails
 	return content
-}
-
-func (r *registry) blob(by, repo, mediaType string, content []byte) object {
-	r.t.Helper()
-	d := digest(content)
-	to := "/v2/" + repo + "/blobs/uploads/?digest=" + url.QueryEscape(d)
-	r.send(by, http.MethodPost, to, "application/octet-stream", content)
-	return object{"mediaType": mediaType, "digest": d, "size": len(content)}
-}
-
-func (r *registry) manifest(by, repo, tag, mediaType string, content object) object {
-	r.t.Helper()
-	text, err := json.Marshal(content)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	d := digest(text)
-	if tag == "" {
-		tag = d
-	}
-	r.send(by, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, mediaType, text)
-	return object{"mediaType": mediaType, "digest": d, "size": len(text)}
-}
-
-// send sends a request that must create something.
-func (r *registry) send(by, method, path, mediaType string, body []byte) {
-	r.t.Helper()
-	req, err := http.NewRequestWithContext(r.t.Context(), method, r.URL+path, bytes.NewReader(body))
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	req.Header.Set("Content-Type", mediaType)
-	req.SetBasicAuth(r.User, r.Password)
-	if by != "" {
-		req.SetBasicAuth(by, password)
-	}
-	resp, err := r.Client().Do(req)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	answer, _ := io.ReadAll(resp.Body) // only for the message
-	if resp.StatusCode != http.StatusCreated {
-		r.t.Fatalf("%s %s: %s %s", method, path, resp.Status, answer)
-	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/chromedp/chromedp"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/appliance/scans/scantest"
 )
@@ -21,11 +22,11 @@ func (r *registry) scanImages() {
 	r.Options.Env = append(r.Options.Env, "SKERRY_DATA="+r.Options.Data)
 	r.PushTyped("trivy/db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType,
 		scantest.Database(r.t, time.Now().Add(-5*time.Hour), scantest.Advisories()...))
-	for name, file := range map[string]scantest.File{
+	for name, file := range map[string]ocitest.File{
 		"web/pay:4.2": scantest.Spring4Shell(r.t), "payments/batch:7": scantest.Spring4Shell(r.t),
 		"web/ui:1.0": scantest.Node("lodash", "4.17.20"), "web/docs:2.1": scantest.Node("unversioned", ""),
 	} {
-		r.PushTyped(name, typeConfig, typeLayer, scantest.Layer(r.t, append(scantest.Debian(), file)...))
+		r.PushTyped(name, typeConfig, typeLayer, ocitest.Layer(r.t, append(scantest.Debian(), file)...))
 	}
 	r.Must("scanner", "create", "--database", "trivy/db:2", "--repositories", "web/*", "--repositories", "payments/*")
 	r.t.Cleanup(func() { r.Must("scanner", "delete") })

@@ -3,18 +3,14 @@
 package directories_test
 
 import (
-	"archive/tar"
-	"bytes"
 	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,6 +18,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -80,17 +77,7 @@ exec dockerd --storage-driver vfs --bridge none --iptables=false --ip6tables=fal
 
 // image returns the image app:1 in the format of docker save.
 func (d *desk) image() string {
-	pack := func(files map[string]string) string {
-		var b bytes.Buffer
-		to := tar.NewWriter(&b)
-		for _, name := range slices.Sorted(maps.Keys(files)) {
-			must(d.t, to.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(files[name]))}))
-			_, err := to.Write([]byte(files[name]))
-			must(d.t, err)
-		}
-		must(d.t, to.Close())
-		return b.String()
-	}
+	pack := func(files map[string]string) string { return string(ocitest.Tar(d.t, ocitest.Files(files)...)) }
 	files := map[string]string{}
 	var names, ids []string
 	for i := range 12 {

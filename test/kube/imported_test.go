@@ -4,12 +4,11 @@ package kube
 
 import (
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -77,28 +76,5 @@ func (s *streamSite) imported(t *testing.T, _, two string) {
 // listLayout is the smallest list of images, of one.
 func listLayout(t *testing.T) (dir string) {
 	t.Helper()
-	dir = layout(t, "app")
-	file := filepath.Join(dir, "index.json")
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var index struct {
-		SchemaVersion int              `json:"schemaVersion"`
-		MediaType     string           `json:"mediaType"`
-		Manifests     []map[string]any `json:"manifests"`
-	}
-	if err := json.Unmarshal(text, &index); err != nil {
-		t.Fatal(err)
-	}
-	index.MediaType = "application/vnd.oci.image.index.v1+json"
-	index.Manifests[0]["platform"] = map[string]string{"os": "linux", "architecture": "amd64"}
-	if text, err = json.Marshal(index); err != nil {
-		t.Fatal(err)
-	}
-	digest := hash(string(text))
-	write(t, filepath.Join(dir, "blobs", "sha256", digest[len("sha256:"):]), string(text), 0o600)
-	write(t, file, fmt.Sprintf(`{"schemaVersion": 2, "manifests": [{"mediaType": %q, "digest": %q, "size": %d}]}`,
-		index.MediaType, digest, len(text)), 0o600)
-	return dir
+	return ocitest.Index(namedImage("app").On("amd64")).WriteLayout(t, t.TempDir(), "")
 }

@@ -6,9 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"strings"
 	"testing"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -109,16 +109,7 @@ func (s *rolloutSite) release(tag, name string) string {
 // releaseIndex pushes an index of one image to the centre, and returns its digest.
 func (s *rolloutSite) releaseIndex(tag, image string) string {
 	s.t.Helper()
-	const kind = "application/vnd.oci.image.index.v1+json"
-	manifests := "/v2/team/" + s.repo + "/manifests/"
-	_, head, body := s.centre.Do(http.MethodGet, manifests+image, nil, nil)
-	index := fmt.Sprintf(`{"schemaVersion": 2, "mediaType": %q, "manifests": [
-		{"mediaType": %q, "digest": %q, "size": %d, "platform": {"os": "linux", "architecture": "amd64"}}]}`,
-		kind, head.Get("Content-Type"), image, len(body))
-	head = http.Header{"Content-Type": {kind}}
-	code, _, body := s.centre.Do(http.MethodPut, manifests+tag, head, strings.NewReader(index))
-	if code != http.StatusCreated {
-		s.t.Fatalf("push the index: %d %s", code, body)
-	}
-	return hash(index)
+	_, head, body := s.centre.Do(http.MethodGet, "/v2/team/"+s.repo+"/manifests/"+image, nil, nil)
+	entry := ocitest.Image{Descriptor: ocitest.NewBlob(head.Get("Content-Type"), body).Descriptor}
+	return ocitest.Index(entry.On("amd64")).Push(s.t, s.centre.Target(), "team/"+s.repo, tag).Digest.String()
 }

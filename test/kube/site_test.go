@@ -3,9 +3,7 @@
 package kube
 
 import (
-	"bytes"
-	"crypto/sha256"
-	"encoding/json"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/kube/plane"
 	"skerry.dev/skerry/test/skerry"
@@ -165,30 +164,12 @@ func (s *site) ends(what string, over func() bool) {
 // layout is an image of nothing but a name.
 func layout(t *testing.T, name string) (dir string) {
 	t.Helper()
-	dir = t.TempDir()
-	put := func(kind, text string) map[string]any {
-		sum := fmt.Sprintf("%x", sha256.Sum256([]byte(text)))
-		write(t, filepath.Join(dir, "blobs", "sha256", sum), text, 0o600)
-		return map[string]any{
-			"mediaType": "application/vnd.oci.image." + kind + ".v1+json", "digest": "sha256:" + sum, "size": len(text),
-		}
-	}
-	text := func(v any) string {
-		b, err := json.Marshal(v)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(b)
-	}
-	config := put("config", `{"architecture": "amd64", "os": "linux", "config": {"Labels": {"name": "`+name+`"}},
-		"rootfs": {"type": "layers", "diff_ids": []}}`)
-	manifest := put("manifest", text(map[string]any{
-		"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json", "config": config, "layers": []any{},
-	}))
-	index := map[string]any{"schemaVersion": 2, "manifests": []any{manifest}}
-	write(t, filepath.Join(dir, "index.json"), text(index), 0o600)
-	write(t, filepath.Join(dir, "oci-layout"), `{"imageLayoutVersion": "1.0.0"}`, 0o600)
-	return dir
+	return namedImage(name).WriteLayout(t, t.TempDir(), "")
+}
+
+func namedImage(name string) ocitest.Image {
+	return ocitest.New(ocitest.Config(`{"architecture": "amd64", "os": "linux",
+		"config": {"Labels": {"name": "` + name + `"}}, "rootfs": {"type": "layers", "diff_ids": []}}`))
 }
 
 func write(t testing.TB, path, text string, mode os.FileMode) {
@@ -203,33 +184,11 @@ func write(t testing.TB, path, text string, mode os.FileMode) {
 
 // pushImage pushes an image of nothing but a name, as its registry's administrator.
 func pushImage(s *skerry.Server, client *http.Client, repo, tag, name string) (digest string, err error) {
-	config := []byte(`{"architecture": "amd64", "os": "linux", "config": {"Labels": {"name": "` + name + `"}}}`)
-	d := hash(string(config))
-	manifest := fmt.Appendf(nil, `{"schemaVersion": 2, "layers": [],
-		"mediaType": "application/vnd.oci.image.manifest.v1+json",
-		"config": {"mediaType": "application/vnd.oci.image.config.v1+json", "digest": %q, "size": %d}}`, d, len(config))
-	for _, q := range []struct {
-		method, path, kind string
-		body               []byte
-	}{
-		{http.MethodPost, "/v2/" + repo + "/blobs/uploads/?digest=" + d, "application/octet-stream", config},
-		{http.MethodPut, "/v2/" + repo + "/manifests/" + tag, "application/vnd.oci.image.manifest.v1+json", manifest},
-	} {
-		r, err := http.NewRequest(q.method, s.URL+q.path, bytes.NewReader(q.body))
-		if err != nil {
-			return "", err
-		}
-		r.SetBasicAuth(s.User, s.Password)
-		r.Header.Set("Content-Type", q.kind)
-		answer, err := client.Do(r)
-		if err != nil {
-			return "", err
-		}
-		text, err := io.ReadAll(answer.Body)
-		_ = answer.Body.Close()
-		if err != nil || answer.StatusCode != http.StatusCreated {
-			return "", fmt.Errorf("%s %s: %s: %s (%w)", q.method, q.path, answer.Status, text, err)
-		}
+	config := `{"architecture": "amd64", "os": "linux", "config": {"Labels": {"name": "` + name + `"}}}`
+	image := ocitest.New(ocitest.Config(config))
+	to := ocitest.Registry{URL: s.URL, Client: client, User: s.User, Password: s.Password}
+	if err := image.TryPush(context.Background(), to, repo, tag); err != nil {
+		return "", err
 	}
-	return hash(string(manifest)), nil
+	return image.Digest.String(), nil
 }

@@ -11,6 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/kube/plane"
 	"skerry.dev/skerry/test/skerry"
@@ -169,24 +173,10 @@ func (s *streamSite) pushedAgain(t *testing.T, one, _ string) {
 
 func (s *streamSite) listed(t *testing.T, _, _ string) {
 	image := s.digest("team/app", "1")
-	index := fmt.Sprintf(`{"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json", "manifests": [
-		{"mediaType": "application/vnd.oci.image.manifest.v1+json", "digest": %q, "size": 1}]}`, image)
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, s.URL+"/v2/team/app/manifests/list",
-		strings.NewReader(index))
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.SetBasicAuth(s.User, s.Password)
-	req.Header.Set("Content-Type", "application/vnd.oci.image.index.v1+json")
-	resp, err := s.Client().Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _ = resp.Body.Close(); resp.StatusCode != http.StatusCreated {
-		t.Fatal(resp.Status)
-	}
+	entry := ocispec.Descriptor{MediaType: ocispec.MediaTypeImageManifest, Digest: digest.Digest(image), Size: 1}
+	index := ocitest.Index(ocitest.Image{Descriptor: entry}).Push(t, s.Target(), "team/app", "list")
 	s.becomes(t, "the stream has the index", func() bool { return len(s.history("team", "app", "list")) == 1 })
-	text, err := s.kubectl("get", "images.image.openshift.io", resp.Header.Get("Docker-Content-Digest"),
+	text, err := s.kubectl("get", "images.image.openshift.io", index.Digest.String(),
 		"--output", "jsonpath={.dockerImageManifests[0].digest} {.dockerImageManifests[0].architecture}")
 	if err != nil || text != image+" unknown" {
 		t.Errorf("the Image has %q (%v)", text, err)

@@ -3,18 +3,16 @@
 package kube
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/kube/plane"
 	"skerry.dev/skerry/test/skerry"
@@ -210,26 +208,11 @@ func (f follower) object(t *testing.T, trigger map[string]any) map[string]any {
 // its name by digest.
 func (s *site) pushes(t *testing.T, author string) string {
 	t.Helper()
-	digest := func(b []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(b)) }
-	put := func(method, path, kind string, body []byte) {
-		t.Helper()
-		status, _, said := s.Do(method, "/v2/team/web"+path, http.Header{"Content-Type": {kind}}, bytes.NewReader(body))
-		if status != http.StatusCreated {
-			t.Fatalf("%s %s: %d %s", method, path, status, said)
-		}
-	}
-	config := []byte(text(t, map[string]any{
+	config := ocitest.Config(text(t, map[string]any{
 		"architecture": "amd64", "os": "linux", "author": author,
 		"rootfs": map[string]any{"type": "layers", "diff_ids": []any{}},
 	}))
-	put(http.MethodPost, "/blobs/uploads/?digest="+digest(config), "application/octet-stream", config)
-	const kind = "application/vnd.oci.image."
-	manifest := []byte(text(t, map[string]any{
-		"schemaVersion": 2, "mediaType": kind + "manifest.v1+json", "layers": []any{},
-		"config": map[string]any{"mediaType": kind + "config.v1+json", "digest": digest(config), "size": len(config)},
-	}))
-	put(http.MethodPut, "/manifests/prod", kind+"manifest.v1+json", manifest)
-	return s.Addr + "/team/web@" + digest(manifest)
+	return s.Addr + "/team/web@" + ocitest.New(config).Push(t, s.Target(), "team/web", "prod").Digest.String()
 }
 
 func text(t *testing.T, v any) string {

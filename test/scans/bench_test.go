@@ -15,6 +15,7 @@ import (
 
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/appliance/scans/scantest"
 	"skerry.dev/skerry/test/skerry"
@@ -86,8 +87,8 @@ func measure(t testing.TB, pid int, argument string, work func()) (c cost) {
 // Both sides get the image from the registry. Its CPU time counts only against Skerry.
 func BenchmarkFirstScan(b *testing.B) {
 	s := newSite(b)
-	s.push("app", scantest.Layer(b, thisDebian(b)...), scantest.Layer(b, tree(b, skerry.Binary(b), "skerry")...),
-		scantest.Layer(b, slices.Concat(scantest.Languages(b), application(0))...))
+	s.push("app", ocitest.Layer(b, thisDebian(b)...), ocitest.Layer(b, tree(b, skerry.Binary(b), "skerry")...),
+		ocitest.Layer(b, slices.Concat(scantest.Languages(b), application(0))...))
 	s.pushDatabase(s.packDatabase())
 	theirs := measure(b, os.Getpid(), "--offline-scan", func() { check(b, s.trivy("app").Run()) })
 	ours := measure(b, s.PID(), scan.Command, func() {
@@ -155,11 +156,11 @@ func (s *site) growDatabase() {
 func (s *site) pushFleet() {
 	var layers []ocispec.Descriptor
 	for n := range applications {
-		layers = append(layers, s.blob("fleet", ocispec.MediaTypeImageLayerGzip, scantest.Layer(s.t, application(n)...)))
+		layers = append(layers, s.blob("fleet", ocispec.MediaTypeImageLayerGzip, ocitest.Layer(s.t, application(n)...)))
 	}
 	config := s.blob("fleet", ocispec.MediaTypeImageConfig, []byte(`{"os":"linux","architecture":"amd64"}`))
 	for n := range bases {
-		below := s.blob("fleet", ocispec.MediaTypeImageLayerGzip, scantest.Layer(s.t, base(n)...))
+		below := s.blob("fleet", ocispec.MediaTypeImageLayerGzip, ocitest.Layer(s.t, base(n)...))
 		for i, layer := range layers {
 			s.manifest("fleet", fmt.Sprint(n*applications+i), config, below, layer)
 		}

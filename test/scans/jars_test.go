@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/appliance/scans/scantest"
 )
@@ -69,7 +70,7 @@ func TestRealJarsGetOnlyTheirOwnFindings(t *testing.T) {
 		}
 	}
 	s.store(rows...)
-	s.push("jars", scantest.Layer(t, layer...))
+	s.push("jars", ocitest.Layer(t, layer...))
 	s.pushDatabase(s.packDatabase())
 	s.Must("scanner", "create", "--database", "db:2")
 	found := map[string][]string{}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/appliance/scans/scantest"
 	"skerry.dev/skerry/test/skerry"
@@ -112,7 +113,7 @@ func realImages(t *testing.T) map[string][]files {
 	}
 	databases := moduleDir(t, "github.com/knqyf263/go-rpmdb@v0.1.1") + "/pkg/testdata/"
 	rhel := scantest.Release("rhel", "9.4")
-	for file, release := range map[string]scantest.File{
+	for file, release := range map[string]ocitest.File{
 		"centos5-plain/Packages": rhel, "centos7-many/Packages": rhel, "centos8-modularitylabel/Packages": rhel,
 		"ubi8-s390x/Packages": rhel, "fedora35-plus-mongo/rpmdb.sqlite": rhel,
 		"cbl-mariner-2.0/rpmdb.sqlite": scantest.Release("mariner", "2.0"),
@@ -125,7 +126,7 @@ func realImages(t *testing.T) map[string][]files {
 
 // madeImages have their findings in the advisories of scantest.
 func madeImages(t *testing.T) map[string][]files {
-	text, rpms, rhel := scantest.Text, scantest.RPMs, scantest.Release("rhel", "9.4")
+	text, rpms, rhel := ocitest.Text, scantest.RPMs, scantest.Release("rhel", "9.4")
 	openssl, bash := scantest.RPM("openssl", "3.0", "Red Hat", "/a"), scantest.RPM("bash", "5", "Red Hat", "/b")
 	return map[string][]files{
 		"languages":  {scantest.Languages(t)},
@@ -163,9 +164,9 @@ var intended = map[string]string{
 
 // pushMixed compresses the first layer with gzip, and the others with zstd.
 func (s *site) pushMixed(repo string, layers []files) {
-	packed := [][]byte{scantest.Layer(s.t, layers[0]...)}
+	packed := [][]byte{ocitest.Layer(s.t, layers[0]...)}
 	for _, layer := range layers[1:] {
-		packed = append(packed, zstd.EncodeTo(nil, scantest.Tar(s.t, layer...)))
+		packed = append(packed, zstd.EncodeTo(nil, ocitest.Tar(s.t, layer...)))
 	}
 	s.push(repo, packed...)
 }

@@ -18,12 +18,13 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/appliance/scans/scantest"
 	"skerry.dev/skerry/test/skerry"
 )
 
-type files = []scantest.File
+type files = []ocitest.File
 
 func check(t testing.TB, err error) {
 	t.Helper()
@@ -52,7 +53,7 @@ func newSite(t testing.TB) *site {
 	return s
 }
 
-func (s *site) write(dir string, f scantest.File) {
+func (s *site) write(dir string, f ocitest.File) {
 	check(s.t, os.MkdirAll(filepath.Join(s.cache, dir), 0o700))
 	check(s.t, os.WriteFile(filepath.Join(s.cache, dir, f.Name), []byte(f.Content), 0o600))
 }
@@ -162,7 +163,7 @@ func tree(t testing.TB, from, to string) (all files) {
 		}
 		content, err := os.ReadFile(name)
 		name = path.Join(to, strings.TrimPrefix(name, from))
-		all = append(all, scantest.File{Name: name, Content: string(content), Mode: int64(info.Mode().Perm())})
+		all = append(all, ocitest.File{Name: name, Content: string(content), Mode: int64(info.Mode().Perm())})
 		return err
 	}))
 	return all

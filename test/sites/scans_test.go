@@ -11,6 +11,7 @@ import (
 
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/appliance/scans/scantest"
 	"skerry.dev/skerry/test/skerry"
@@ -35,7 +36,7 @@ func TestScansWithADatabaseFromEverySource(t *testing.T) {
 	}
 	c := start(t, skerry.Options{})
 	c.PushTyped("team/pay:4.2", ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayerGzip,
-		scantest.Layer(t, append(scantest.Debian(), scantest.Spring4Shell(t))...))
+		ocitest.Layer(t, append(scantest.Debian(), scantest.Spring4Shell(t))...))
 	gate := []string{"scan", "team/pay:4.2", "--fail-on", "critical", "--timeout", "60s"}
 	c.says(1, "scans are off", gate...)
 	c.says(1, "is not a node", "scanner", "create", "--database", "trivy/db:2", "--node", "typo")

@@ -15,9 +15,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/opencontainers/go-digest"
-
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -92,21 +91,8 @@ func (r *registry) cosign(image string, key []byte) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	for _, blob := range []string{"{}", payload} {
-		r.Do(http.MethodPost, "/v2/team/app/blobs/uploads/?digest="+digest.FromString(blob).String(), nil,
-			strings.NewReader(blob))
-	}
-	const kind = "application/vnd.oci.image.manifest.v1+json"
-	m := fmt.Sprintf(`{"schemaVersion":2,"mediaType":%q,`+
-		`"config":{"mediaType":"application/vnd.oci.image.config.v1+json","digest":%q,"size":2},`+
-		`"layers":[{"mediaType":"application/vnd.dev.cosign.simplesigning.v1+json","digest":%q,"size":%d,`+
-		`"annotations":{"dev.cosignproject.cosign/signature":%q}}]}`,
-		kind, digest.FromString("{}"), digest.FromString(payload), len(payload), strings.TrimSpace(string(signature)))
-	path := "/v2/team/app/manifests/" + strings.Replace(d, ":", "-", 1) + ".sig"
-	code, _, body := r.Do(http.MethodPut, path, http.Header{"Content-Type": {kind}}, strings.NewReader(m))
-	if code != http.StatusCreated {
-		r.t.Fatalf("push the signature: %d %s", code, body)
-	}
+	tag := strings.Replace(d, ":", "-", 1) + ".sig"
+	ocitest.Cosign([]byte(payload), strings.TrimSpace(string(signature))).Push(r.t, r.Target(), "team/app", tag)
 }
 
 func TestThePolicyOfASiteDecidesByLine(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/test/await"
 )
 
@@ -80,17 +81,14 @@ func (s *Server) PushTyped(name, configType, layerType string, layer []byte) {
 }
 
 func (s *Server) push(repo, tag, configType, layerType string, config, layer []byte) error {
+	image := ocitest.New(ocitest.NewBlob(configType, config), ocitest.NewBlob(layerType, layer))
 	for _, blob := range [][]byte{layer, config} {
 		path := "/v2/" + repo + "/blobs/uploads/?digest=" + digest.FromBytes(blob).String()
 		if _, err := s.want(http.StatusCreated, http.MethodPost, path, blob); err != nil {
 			return err
 		}
 	}
-	manifest := fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":"application/vnd.oci.image.manifest.v1+json",`+
-		`"config":{"mediaType":%q,"digest":%q,"size":%d},`+
-		`"layers":[{"mediaType":%q,"digest":%q,"size":%d}]}`,
-		configType, digest.FromBytes(config), len(config), layerType, digest.FromBytes(layer), len(layer))
-	_, err := s.want(http.StatusCreated, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, manifest)
+	_, err := s.want(http.StatusCreated, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, image.Payload)
 	return err
 }
 
@@ -106,4 +104,9 @@ func (s *Server) Pull(repo, tag string, layer []byte) error {
 		err = fmt.Errorf("%s:%s is another image", repo, tag)
 	}
 	return err
+}
+
+// Target returns the server as the target of [ocitest.Image.Push], with the login that [Server.Do] uses.
+func (s *Server) Target() ocitest.Registry {
+	return ocitest.Registry{URL: s.URL, Client: s.client, User: s.User, Password: s.Password}
 }

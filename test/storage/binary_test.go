@@ -4,7 +4,6 @@ package storage
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,6 +18,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/blobstore/blobstoretest"
 	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
@@ -145,45 +145,11 @@ func skopeo(t *testing.T, args ...string) {
 // layout is an image on the disk, of a small and a large layer, and its layers.
 func layout(t *testing.T) (dir string, layers []ocispec.Descriptor) {
 	t.Helper()
-	dir = t.TempDir()
-	put := func(mediaType string, b []byte) ocispec.Descriptor {
-		d := digest.FromBytes(b)
-		path := filepath.Join(dir, "blobs", "sha256", d.Encoded())
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, b, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return ocispec.Descriptor{MediaType: mediaType, Digest: d, Size: int64(len(b))}
-	}
-	asJSON := func(v any) []byte {
-		b, err := json.Marshal(v)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return b
-	}
-	layers = []ocispec.Descriptor{
-		put(ocispec.MediaTypeImageLayer, blobstoretest.Noise(1000)),
-		put(ocispec.MediaTypeImageLayer, blobstoretest.Noise(large)),
-	}
-	m := ocispec.Manifest{MediaType: ocispec.MediaTypeImageManifest, Layers: layers}
-	m.SchemaVersion = 2
-	m.Config = put(ocispec.MediaTypeImageConfig,
-		[]byte(`{"architecture":"amd64","os":"linux","rootfs":{"type":"layers","diff_ids":[]}}`))
-	index := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex, Manifests: []ocispec.Descriptor{
-		put(ocispec.MediaTypeImageManifest, asJSON(m)),
-	}}
-	index.SchemaVersion = 2
-	for name, b := range map[string][]byte{
-		"index.json": asJSON(index), "oci-layout": []byte(`{"imageLayoutVersion":"1.0.0"}`),
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), b, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return dir, layers
+	config := ocitest.Config(`{"architecture":"amd64","os":"linux","rootfs":{"type":"layers","diff_ids":[]}}`)
+	first := ocitest.NewBlob(ocispec.MediaTypeImageLayer, blobstoretest.Noise(1000))
+	second := ocitest.NewBlob(ocispec.MediaTypeImageLayer, blobstoretest.Noise(large))
+	dir = ocitest.New(config, first, second).WriteLayout(t, t.TempDir(), "")
+	return dir, []ocispec.Descriptor{first.Descriptor, second.Descriptor}
 }
 
 // holdsNoBlobs fails unless the data directory has neither blobs nor uploads.

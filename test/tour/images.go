@@ -7,6 +7,7 @@ import (
 
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/appliance/scans/scantest"
 )
@@ -61,10 +62,10 @@ func scans(w *tour) {
 			scantest.Database(w.t, time.Now().Add(-age), scantest.Advisories()...))
 		w.follow("skerry import ghcr.io/aquasecurity/trivy-db:2", "ghcr.io", w.upstreamAddr)
 	}
-	for image, file := range map[string]scantest.File{
+	for image, file := range map[string]ocitest.File{
 		"team/pay:4.2": scantest.Spring4Shell(w.t), "team/pay:4.3": scantest.Node("harmless", "1.0.0"),
 	} {
-		w.ci.PushTyped(image, ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayerGzip, scantest.Layer(w.t, file))
+		w.ci.PushTyped(image, ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayerGzip, ocitest.Layer(w.t, file))
 	}
 	update(25 * time.Hour)
 	w.follow("skerry scanner create")

@@ -1,9 +1,6 @@
 package bundle_test
 
 import (
-	"archive/tar"
-	"bytes"
-	"compress/gzip"
 	"context"
 	"errors"
 	"io"
@@ -22,6 +19,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 const mib = 1 << 20
@@ -340,20 +338,7 @@ func TestFilesOfAnImage(t *testing.T) {
 
 // layer returns a compressed layer. files alternates names and contents.
 func layer(t *testing.T, files ...string) []byte {
-	t.Helper()
-	var b bytes.Buffer
-	z := gzip.NewWriter(&b)
-	w := tar.NewWriter(z)
-	for i := 0; i < len(files); i += 2 {
-		err := w.WriteHeader(&tar.Header{Name: files[i], Mode: 0o644, Size: int64(len(files[i+1]))})
-		if _, more := w.Write([]byte(files[i+1])); err != nil || more != nil {
-			t.Fatal(err, more)
-		}
-	}
-	if err := errors.Join(w.Close(), z.Close()); err != nil {
-		t.Fatal(err)
-	}
-	return b.Bytes()
+	return ocitest.Layer(t, ocitest.Texts(files...)...)
 }
 
 // Artifactory answers 403 for signatures and tags that do not exist.

@@ -14,27 +14,25 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/archive"
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // twoPlatforms returns an index for amd64 and arm64, and all its blobs by name. The platforms share their first layer.
 func twoPlatforms() (index digest.Digest, blobs map[string]string) {
 	blobs = map[string]string{}
-	put := func(name, mediaType, text string) string {
-		blobs[name] = text
-		return fmt.Sprintf(`"mediaType":%q,"digest":%q,"size":%d`, mediaType, digest.FromString(text), len(text))
+	layer := func(name string) ocitest.Blob {
+		blobs[name] = name
+		return ocitest.NewBlob(ocispec.MediaTypeImageLayer, name)
 	}
-	layer := func(name string) string { return put(name, ocispec.MediaTypeImageLayer, name) }
-	var children []string
-	for _, arch := range []string{"amd64", "arm64"} {
-		platform := fmt.Sprintf(`{"os":"linux","architecture":%q}`, arch)
-		text := fmt.Sprintf(`{"schemaVersion":2,"mediaType":%q,"config":{%s},"layers":[{%s},{%s},{%s}]}`,
-			ocispec.MediaTypeImageManifest, put(arch+"-config", ocispec.MediaTypeImageConfig, platform),
-			layer("shared"), layer(arch+"-1"), layer(arch+"-2"))
-		children = append(children, "{"+put(arch, ocispec.MediaTypeImageManifest, text)+`,"platform":`+platform+"}")
+	platform := func(arch string) ocitest.Image {
+		config := fmt.Sprintf(`{"os":"linux","architecture":%q}`, arch)
+		i := ocitest.New(ocitest.Config(config), layer("shared"), layer(arch+"-1"), layer(arch+"-2"))
+		blobs[arch], blobs[arch+"-config"] = string(i.Payload), config
+		return i.On(arch)
 	}
-	blobs["index"] = fmt.Sprintf(`{"schemaVersion":2,"mediaType":%q,"manifests":[%s]}`,
-		ocispec.MediaTypeImageIndex, strings.Join(children, ","))
-	return digest.FromString(blobs["index"]), blobs
+	both := ocitest.Index(platform("amd64"), platform("arm64"))
+	blobs["index"] = string(both.Payload)
+	return both.Digest, blobs
 }
 
 func TestPlatformsThatACacheNeverFetchedAreNoDamage(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"path"
@@ -25,6 +24,7 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/airgap/imageset"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -95,15 +95,7 @@ func (r *catalogs) put(mediaType string, v any) ocispec.Descriptor {
 // push stores a catalog with files under the tag of index. It is for amd64 in Docker's format, for arm64 in OCI's
 // format, and has an attestation. push returns the index and its children.
 func (r *catalogs) push(files map[string]string) (ocispec.Descriptor, []ocispec.Descriptor) {
-	var archive bytes.Buffer
-	w := tar.NewWriter(&archive)
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		r.must(w.WriteHeader(&tar.Header{Name: name, Size: int64(len(files[name]))}))
-		_, err := io.WriteString(w, files[name])
-		r.must(err)
-	}
-	r.must(w.Close())
-	layer := r.put(ocispec.MediaTypeImageLayer, archive.Bytes())
+	layer := r.put(ocispec.MediaTypeImageLayer, ocitest.Tar(r.t, ocitest.Files(files)...))
 	var children []ocispec.Descriptor
 	for _, c := range [][3]string{
 		{"linux", "amd64", dockerManifest},

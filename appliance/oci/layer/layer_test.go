@@ -15,13 +15,13 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/layer"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/plain"
-	"skerry.dev/skerry/appliance/scans/scantest"
 )
 
 // The rules of merging are tested together with all callers, in scans/inventory/stacks_test.go.
 
-type entries = []scantest.File
+type entries = []ocitest.File
 
 // An image has one layer, and counts how often it is opened.
 type image struct {
@@ -54,14 +54,14 @@ func readFile(_ string, r io.Reader) error {
 func TestLinksCostFewReads(t *testing.T) {
 	var all entries
 	for n := range 100 {
-		all = slices.Insert(all, 0, scantest.Text(fmt.Sprint(n), "good"))
-		all = append(all, scantest.File{Name: fmt.Sprint("d/", n), HardLink: fmt.Sprint(n)})
+		all = slices.Insert(all, 0, ocitest.Text(fmt.Sprint(n), "good"))
+		all = append(all, ocitest.File{Name: fmt.Sprint("d/", n), HardLink: fmt.Sprint(n)})
 	}
 	for want, each := range map[int]func(string, io.Reader) error{
 		1: func(string, io.Reader) error { return nil },
 		4: readFile,
 	} {
-		i := image{blob: scantest.Tar(t, all...)}
+		i := image{blob: ocitest.Tar(t, all...)}
 		if err := i.walk(each); err != nil || i.opened != want {
 			t.Errorf("%d reads, want %d: %v", i.opened, want, err)
 		}
@@ -71,7 +71,7 @@ func TestLinksCostFewReads(t *testing.T) {
 func TestEachReadOfALayerIsVerified(t *testing.T) {
 	all := entries{{Name: "x", Content: "good"}, {Name: "d/a", HardLink: "x"}, {Name: "d/b", Symlink: "a"}}
 	for n := 1; n <= 4; n++ {
-		i := image{blob: scantest.Tar(t, all...), forged: n}
+		i := image{blob: ocitest.Tar(t, all...), forged: n}
 		err := i.walk(func(name string, r io.Reader) error {
 			_ = readFile(name, r) // even if the caller drops the error
 			return layer.ErrLastLayer
@@ -86,7 +86,7 @@ func TestInvalidLayersAreErrors(t *testing.T) {
 	long := strings.Repeat("a", 3000)
 	manyLinks := entries{{Name: "x"}}
 	for n := range 65 {
-		manyLinks = append(manyLinks, scantest.File{Name: fmt.Sprint("d/", n), HardLink: "x"})
+		manyLinks = append(manyLinks, ocitest.File{Name: fmt.Sprint("d/", n), HardLink: "x"})
 	}
 	for n, c := range []struct {
 		want string
@@ -104,7 +104,7 @@ func TestInvalidLayersAreErrors(t *testing.T) {
 		{"without a file name", slices.Repeat(entries{{Name: "./"}}, 10_001)},
 		{"limit of 64 reads", manyLinks},
 	} {
-		i := image{blob: scantest.Tar(t, c.all...)}
+		i := image{blob: ocitest.Tar(t, c.all...)}
 		if err := i.walk(readFile); err == nil || !strings.Contains(err.Error(), c.want) || errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("case %d: %v, want %q", n, err, c.want)
 		}
@@ -112,7 +112,7 @@ func TestInvalidLayersAreErrors(t *testing.T) {
 }
 
 func TestTheMemoryForLinksIsLimited(t *testing.T) {
-	blob := scantest.Tar(t, entries{{Name: "a/b/c/d/e", Symlink: "x"}, {Name: "b", Symlink: "x"}}...)
+	blob := ocitest.Tar(t, entries{{Name: "a/b/c/d/e", Symlink: "x"}, {Name: "b", Symlink: "x"}}...)
 	var last error
 	for _, err := range layer.Entries(bytes.NewReader(blob), layer.Options{LinkBytesMax: 1000}) {
 		last = err
@@ -125,7 +125,7 @@ func TestTheMemoryForLinksIsLimited(t *testing.T) {
 func TestManyLinksAreALimitOnlyForAPathThroughThem(t *testing.T) {
 	var links entries
 	for _, name := range strings.Fields("a b c d e f g h") {
-		links = append(links, scantest.File{Name: name, Symlink: "x"})
+		links = append(links, ocitest.File{Name: name, Symlink: "x"})
 	}
 	for want, more := range map[string]entries{
 		"x/early":  {{Name: "a/early"}},
@@ -133,7 +133,7 @@ func TestManyLinksAreALimitOnlyForAPathThroughThem(t *testing.T) {
 		`"h/late" leads through one of too many symbolic links`: {{Name: "h/late"}},
 		`"i/hard" leads through one of too many symbolic links`: {{Name: "i", HardLink: "h"}, {Name: "i/hard"}},
 	} {
-		got, blob := "", scantest.Tar(t, append(links, more...)...)
+		got, blob := "", ocitest.Tar(t, append(links, more...)...)
 		for e, err := range layer.Entries(bytes.NewReader(blob), layer.Options{LinkBytesMax: 1000, ManyLinks: true}) {
 			if got = e.Name; errors.Is(err, plain.ErrLimit) {
 				got = err.Error()
@@ -162,8 +162,8 @@ func TestTheStoredFormOfAMaskIsFrozen(t *testing.T) {
 
 // Files gives each name once, and only clean names below its directory.
 func FuzzFiles(f *testing.F) {
-	f.Add(scantest.Tar(f, entries{{Name: "a", Symlink: "d"}, {Name: "a/b"}, {Name: "d/c", HardLink: "a/b"}}...))
-	f.Add(scantest.Tar(f, entries{{Name: "d", Symlink: "/"}, {Name: "../b"}, {Name: "a/.wh..wh..opq"}}...))
+	f.Add(ocitest.Tar(f, entries{{Name: "a", Symlink: "d"}, {Name: "a/b"}, {Name: "d/c", HardLink: "a/b"}}...))
+	f.Add(ocitest.Tar(f, entries{{Name: "d", Symlink: "/"}, {Name: "../b"}, {Name: "a/.wh..wh..opq"}}...))
 	f.Fuzz(func(t *testing.T, blob []byte) {
 		seen := map[string]bool{}
 		i := image{blob: blob}

@@ -17,6 +17,8 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
+const claimType = "application/vnd.dev.cosign.simplesigning.v1+json"
+
 // A Blob is a configuration or a layer.
 type Blob struct {
 	ocispec.Descriptor
@@ -124,6 +126,13 @@ func (i Image) Referrer(name string) Image {
 
 // Signature returns a signature of the image, and the tag under which cosign stores it.
 func (i Image) Signature(name string) (signature Image, tag string) {
-	claim := NewBlob("application/vnd.dev.cosign.simplesigning.v1+json", i.Digest.String())
+	claim := NewBlob(claimType, i.Digest.String())
 	return New(namedConfig(name), claim), "sha256-" + i.Digest.Encoded() + ".sig"
+}
+
+// Cosign returns a claim and its signature, which is in base64, as cosign stores them.
+func Cosign(claim []byte, signature string) Image {
+	layer := NewBlob(claimType, claim)
+	layer.Annotations = map[string]string{"dev.cosignproject.cosign/signature": signature}
+	return New(Config("{}"), layer)
 }

@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"cmp"
 	"io"
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/klauspost/compress/gzip"
@@ -19,6 +21,22 @@ type File struct {
 
 // Text returns an ordinary file.
 func Text(name, content string) File { return File{Name: name, Content: content} }
+
+// Texts returns ordinary files. Names and contents alternate.
+func Texts(pairs ...string) (files []File) {
+	for pair := range slices.Chunk(pairs, 2) {
+		files = append(files, Text(pair[0], pair[1]))
+	}
+	return files
+}
+
+// Files returns ordinary files, sorted by name.
+func Files(contents map[string]string) (files []File) {
+	for _, name := range slices.Sorted(maps.Keys(contents)) {
+		files = append(files, Text(name, contents[name]))
+	}
+	return files
+}
 
 func check(t testing.TB, err error) {
 	t.Helper()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/appliance/scans/scantest"
 )
@@ -44,13 +45,13 @@ func list(t *testing.T, layer []byte, lower func(*walker)) *Inventory {
 var sharedBuffer = make([]byte, inMemoryMax)
 
 func TestALayerEndsAtItsLimits(t *testing.T) {
-	bomb := scantest.Zip(t, "a.jar", scantest.Text("b.jar", strings.Repeat("0", 1<<20)), scantest.Text("c", ""))
+	bomb := scantest.Zip(t, "a.jar", ocitest.Text("b.jar", strings.Repeat("0", 1<<20)), ocitest.Text("c", ""))
 	for want, lower := range map[string]func(*walker){
 		"too many bytes":    func(w *walker) { w.left.bytes = 100_000 },
 		"too many files":    func(w *walker) { w.left.entries = 0 },
 		"too many packages": func(w *walker) { w.left.weight = 100 },
 	} {
-		gap := list(t, scantest.Tar(t, bomb), lower).Gap
+		gap := list(t, ocitest.Tar(t, bomb), lower).Gap
 		if gap == nil || gap.Reason != scan.OverLimit || !strings.Contains(gap.Message, want) {
 			t.Errorf("%v, want %s", gap, want)
 		}
@@ -58,7 +59,7 @@ func TestALayerEndsAtItsLimits(t *testing.T) {
 	for range nestingMax {
 		bomb = scantest.Zip(t, "a.jar", bomb)
 	}
-	if gap := list(t, scantest.Tar(t, bomb), nil).Files[0].Gap; gap == nil || gap.Reason != scan.OverLimit {
+	if gap := list(t, ocitest.Tar(t, bomb), nil).Files[0].Gap; gap == nil || gap.Reason != scan.OverLimit {
 		t.Errorf("nested jars: %v", gap)
 	}
 }
@@ -66,17 +67,17 @@ func TestALayerEndsAtItsLimits(t *testing.T) {
 func TestOrdinaryEntriesCostOnlyTheirHashes(t *testing.T) {
 	const n = 500
 	classes := make([]string, 2*n)
-	var all []scantest.File
+	var all []ocitest.File
 	for i := range n {
 		name := fmt.Sprintf("opt/app-root/src/node_modules/icons-%d/dist/esm/Icon%d", i%2, i) // not sorted
-		all = append(all, scantest.File{Name: name, Mode: 0o775},
-			scantest.File{Name: name + "a", HardLink: name, Mode: 0o775},
-			scantest.File{Name: name + "b", Symlink: "c"}, scantest.Text(path.Dir(name)+"/.wh."+fmt.Sprint(i), ""),
-			scantest.Text(name+"d/package.json", `{"type":"module"}`))
+		all = append(all, ocitest.File{Name: name, Mode: 0o775},
+			ocitest.File{Name: name + "a", HardLink: name, Mode: 0o775},
+			ocitest.File{Name: name + "b", Symlink: "c"}, ocitest.Text(path.Dir(name)+"/.wh."+fmt.Sprint(i), ""),
+			ocitest.Text(name+"d/package.json", `{"type":"module"}`))
 		classes[2*i], classes[2*i+1] = fmt.Sprint("a/b", i), fmt.Sprint("a/c", i)
 	}
 	all = append(all, scantest.Jar(t, "a-1.jar", "", classes...))
-	v := list(t, scantest.Tar(t, all...), func(w *walker) { w.left.entries = len(all) })
+	v := list(t, ocitest.Tar(t, all...), func(w *walker) { w.left.entries = len(all) })
 	if v.Gap != nil || len(v.Files) != 1 || v.Weight > 8*6*n+1000 {
 		t.Errorf("%v, %d files, weight %d", v.Gap, len(v.Files), v.Weight)
 	}
@@ -85,7 +86,7 @@ func TestOrdinaryEntriesCostOnlyTheirHashes(t *testing.T) {
 // If this test fails, the readers have changed. Raise scan.ReaderVersion, unless no release has the present one, or
 // stored inventories are still complete. Then update the checksum.
 func TestChangedReadersGetANewVersion(t *testing.T) {
-	text, err := json.Marshal(list(t, scantest.Tar(t, samples(t)...), nil).Files)
+	text, err := json.Marshal(list(t, ocitest.Tar(t, samples(t)...), nil).Files)
 	const want = "version 2: e384bbed"
 	if got := fmt.Sprintf("version %d: %x", scan.ReaderVersion, crc32.ChecksumIEEE(text)); err != nil || got != want {
 		t.Errorf("%s, want %s; %v", got, want, err)
@@ -95,7 +96,7 @@ func TestChangedReadersGetANewVersion(t *testing.T) {
 func TestALargeFileLeavesNothingOnTheDisk(t *testing.T) {
 	program, dir := scantest.GoProgram(t, "../../run"), t.TempDir()
 	program.Content += strings.Repeat("0", inMemoryMax)
-	v := list(t, zstd.EncodeTo(nil, scantest.Tar(t, program)), func(w *walker) { w.dir = dir })
+	v := list(t, zstd.EncodeTo(nil, ocitest.Tar(t, program)), func(w *walker) { w.dir = dir })
 	left, _ := os.ReadDir(dir)
 	if len(left) > 0 || len(v.Files) != 1 || v.Files[0].Path != "run" || v.Files[0].Kind != Go {
 		t.Errorf("%+v; files: %v", v, left)
@@ -114,7 +115,7 @@ func TestAFileSystemIsNotAnEmptyLayer(t *testing.T) {
 }
 
 func TestAJarCanBeSearchedWithoutItsGroup(t *testing.T) {
-	v := list(t, scantest.Tar(t, scantest.Zip(t, "com.typesafe.akka.akka-actor_2.13-2.6.0.jar")), nil)
+	v := list(t, ocitest.Tar(t, scantest.Zip(t, "com.typesafe.akka.akka-actor_2.13-2.6.0.jar")), nil)
 	if p := v.Files[0].Packages[0]; p.Source != "akka-actor_2.13" {
 		t.Errorf("%+v", p)
 	}
@@ -138,8 +139,8 @@ func TestMergeAgreesWithAModel(t *testing.T) {
 	model := map[string]string{}
 	for n := range 200 {
 		dir, version := dirs[random.IntN(len(dirs))], fmt.Sprint(n)
-		added := scantest.Text(dirs[random.IntN(len(dirs))]+"/package.json", scantest.Node("a", version).Content)
-		var removal scantest.File
+		added := ocitest.Text(dirs[random.IntN(len(dirs))]+"/package.json", scantest.Node("a", version).Content)
+		var removal ocitest.File
 		switch random.IntN(7) {
 		case 0:
 			dir, removal.Name = "", ".wh..wh..opq"
@@ -148,11 +149,11 @@ func TestMergeAgreesWithAModel(t *testing.T) {
 		case 3, 4:
 			removal.Name = path.Dir(dir) + "/.wh." + path.Base(dir)
 		default:
-			removal = scantest.File{Name: dir, Symlink: "elsewhere"}
+			removal = ocitest.File{Name: dir, Symlink: "elsewhere"}
 		}
 		maps.DeleteFunc(model, func(name, _ string) bool { return dir == "" || strings.HasPrefix(name, dir+"/") })
 		model[added.Name] = version
-		layers = append(layers, list(t, scantest.Tar(t, added, removal), nil))
+		layers = append(layers, list(t, ocitest.Tar(t, added, removal), nil))
 		got, files := map[string]string{}, Merge(layers)
 		for _, f := range files {
 			got[f.Path] = f.Packages[0].Version
@@ -164,9 +165,9 @@ func TestMergeAgreesWithAModel(t *testing.T) {
 }
 
 // samples has a file for each reader, except for those of programs, which are Trivy's.
-func samples(f testing.TB) []scantest.File {
-	text := scantest.Text
-	all := slices.Concat(scantest.Debian(), scantest.Alpine("3.23"), scantest.Languages(f), []scantest.File{
+func samples(f testing.TB) []ocitest.File {
+	text := ocitest.Text
+	all := slices.Concat(scantest.Debian(), scantest.Alpine("3.23"), scantest.Languages(f), []ocitest.File{
 		scantest.RPMs(scantest.RPM("a", "1", "SUSE", "/a")), scantest.ContentSet("a"), scantest.Spring4Shell(f),
 		text("var/lib/dpkg/info/a.md5sums", "0  a\n"), text(lsbRelease, "DISTRIB_ID=Ubuntu\nDISTRIB_RELEASE=24.04"),
 		text(redHatRelease, "CentOS release 6.10"), text(apkRepositories, "/alpine/v3.23/main"),
@@ -178,7 +179,7 @@ func samples(f testing.TB) []scantest.File {
 		text("root/buildinfo/Dockerfile-a-1-1", `com.redhat.component="a" architecture=${b}c`),
 		text("var/lib/rpmmanifest/container-manifest-2", "a\t1-1\t0\t0\tv\t(none)\t0\tnoarch\t0\ta-1-1.src.rpm\n"),
 	})
-	return slices.DeleteFunc(all, func(file scantest.File) bool { return file.Mode != 0 })
+	return slices.DeleteFunc(all, func(file ocitest.File) bool { return file.Mode != 0 })
 }
 
 func FuzzReaders(f *testing.F) {
@@ -187,7 +188,7 @@ func FuzzReaders(f *testing.F) {
 		f.Add(uint8(i), file.Content)
 	}
 	f.Fuzz(func(t *testing.T, i uint8, content string) {
-		v := list(t, scantest.Tar(t, scantest.Text(files[int(i)%len(files)].Name, content)), nil)
+		v := list(t, ocitest.Tar(t, ocitest.Text(files[int(i)%len(files)].Name, content)), nil)
 		if v.Gap != nil && v.Gap.Reason != scan.OverLimit {
 			t.Errorf("one file has ended the layer: %v", v.Gap)
 		}
@@ -200,9 +201,9 @@ func FuzzReaders(f *testing.F) {
 }
 
 func FuzzLayer(f *testing.F) {
-	f.Add(scantest.Layer(f, scantest.Debian()...))
-	f.Add(scantest.Tar(f, scantest.Text("a/.wh.b", ""), scantest.Text("b", "{}"),
-		scantest.File{Name: "package.json", HardLink: "b"}, scantest.File{Name: "c", Symlink: "b"}))
+	f.Add(ocitest.Layer(f, scantest.Debian()...))
+	f.Add(ocitest.Tar(f, ocitest.Text("a/.wh.b", ""), ocitest.Text("b", "{}"),
+		ocitest.File{Name: "package.json", HardLink: "b"}, ocitest.File{Name: "c", Symlink: "b"}))
 	f.Fuzz(func(t *testing.T, layer []byte) {
 		v := list(t, layer, nil)
 		if files := Merge([]*Inventory{v, v}); len(files) != len(v.Files) {

@@ -18,9 +18,9 @@ import (
 
 	"skerry.dev/skerry/appliance/files"
 	"skerry.dev/skerry/appliance/oci/layer"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/inventory"
 	"skerry.dev/skerry/appliance/scans/scan"
-	"skerry.dev/skerry/appliance/scans/scantest"
 )
 
 // These tests compare the three users of package layer: scans, bundles (layer.Files) and downloads (files.Image).
@@ -112,16 +112,16 @@ func newImage(t *testing.T, stack string) image {
 	t.Helper()
 	i := image{blobs: map[digest.Digest][]byte{}}
 	for text := range strings.SplitSeq(stack, "|") {
-		var all []scantest.File
+		var all []ocitest.File
 		for name, value := range entries(text) {
-			all = append(all, map[byte]scantest.File{
+			all = append(all, map[byte]ocitest.File{
 				'=': {Name: name, Content: contentStart + value[1:] + contentEnd},
 				':': {Name: name + "/"},
 				'>': {Name: name, Symlink: value[1:]},
 				'#': {Name: name, HardLink: value[1:]},
 			}[value[0]])
 		}
-		blob := scantest.Tar(t, all...)
+		blob := ocitest.Tar(t, all...)
 		i.blobs[digest.FromBytes(blob)] = blob
 		i.layers = append(i.layers, ocispec.Descriptor{Digest: digest.FromBytes(blob), Size: int64(len(blob))})
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/scantest"
 )
 
@@ -47,7 +48,7 @@ const (
 func TestEachAnalyzerOfTrivyHasAReaderOrAGap(t *testing.T) {
 	c := newTable(t)
 	known := strings.Fields(withoutPackages + " " + ofReleases)
-	add := func(analyzer, want string, layer ...scantest.File) {
+	add := func(analyzer, want string, layer ...ocitest.File) {
 		known = append(known, analyzer)
 		c.add(analyzer, want, debian, layer)
 	}
@@ -92,7 +93,7 @@ func TestAnSBOMInAnImageAddsWhatNoOtherFileHas(t *testing.T) {
 	rows := append(scantest.Advisories(), scantest.Patched("bitnami", "redis", "CVE-2099-0003", "7.0.12", "BIT"),
 		scantest.Patched("npm", "@shop/cart", "CVE-2099-0003", "2.0.0", "GHSA"))
 	c := &table{t: t, job: newJob(t, rows...)}
-	spdx := func(name string, urls ...string) scantest.File {
+	spdx := func(name string, urls ...string) ocitest.File {
 		return text(name, `{"packages":[{"externalRefs":[{"referenceLocator":"`+
 			strings.Join(urls, `"},{"referenceLocator":"`)+`"}]}]}`)
 	}

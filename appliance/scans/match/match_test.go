@@ -15,16 +15,17 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/inventory"
 	"skerry.dev/skerry/appliance/scans/match"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/appliance/scans/scantest"
 )
 
-type files = []scantest.File
+type files = []ocitest.File
 
 var (
-	text, release, node = scantest.Text, scantest.Release, scantest.Node
+	text, release, node = ocitest.Text, scantest.Release, scantest.Node
 	dpkg, deb           = scantest.Dpkg, scantest.Deb
 	rpms, rpm           = scantest.RPMs, scantest.RPM
 
@@ -52,7 +53,7 @@ func newJob(t *testing.T, rows ...scantest.Row) scan.MatchJob {
 func read(t *testing.T, job scan.MatchJob, layers ...files) scan.Image {
 	var all [][]byte
 	for _, files := range layers {
-		layer := scantest.Tar(t, files...)
+		layer := ocitest.Tar(t, files...)
 		v, links, err := inventory.Read(t.Context(), bytes.NewReader(layer), scan.ReadJob{}, nil)
 		if links != nil {
 			v, _, err = inventory.Read(t.Context(), bytes.NewReader(layer), scan.ReadJob{}, links)

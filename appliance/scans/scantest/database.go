@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/scan"
 )
 
@@ -66,21 +67,22 @@ func Advisories() []Row {
 
 // Database returns the layer of a database. Its media type is [scan.DatabaseType].
 func Database(t testing.TB, built time.Time, rows ...Row) []byte {
-	return Layer(t, DatabaseFile(t, rows...), Metadata(2, built))
+	return ocitest.Layer(t, DatabaseFile(t, rows...), Metadata(2, built))
 }
 
 // Metadata returns the file that describes a database.
-func Metadata(schema int, built time.Time) File {
-	return Text("metadata.json", fmt.Sprintf(`{"Version":%d,"UpdatedAt":%q}`, schema, built.Format(time.RFC3339Nano)))
+func Metadata(schema int, built time.Time) ocitest.File {
+	return ocitest.Text("metadata.json",
+		fmt.Sprintf(`{"Version":%d,"UpdatedAt":%q}`, schema, built.Format(time.RFC3339Nano)))
 }
 
 // DatabaseFile returns the file with the rows of a database.
-func DatabaseFile(t testing.TB, rows ...Row) File {
+func DatabaseFile(t testing.TB, rows ...Row) ocitest.File {
 	file := filepath.Join(t.TempDir(), scan.DatabaseFile)
 	Store(t, file, rows...)
 	content, err := os.ReadFile(file)
 	check(t, err)
-	return Text(scan.DatabaseFile, string(content))
+	return ocitest.Text(scan.DatabaseFile, string(content))
 }
 
 // Store adds rows to a file, which it creates if needed.

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"path"
 	"slices"
+
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // RPM returns the header of a package for x86_64, with the release 1 and one file.
@@ -28,7 +30,7 @@ func RPM(name, version, vendor, file string) []byte {
 }
 
 // RPMs returns a database in the format NDB, with at most 254 headers.
-func RPMs(headers ...[]byte) File {
+func RPMs(headers ...[]byte) ocitest.File {
 	const pageSize, blockSize = 4096, 16
 	block := func(magic string, values ...int) []byte {
 		return append([]byte(magic), numbers(binary.LittleEndian, values...)...)
@@ -43,7 +45,7 @@ func RPMs(headers ...[]byte) File {
 	for len(slots) < pageSize {
 		slots = append(slots, block("Slot", 0, 0, 0)...)
 	}
-	return Text("var/lib/rpm/Packages.db", string(slots)+string(blobs))
+	return ocitest.Text("var/lib/rpm/Packages.db", string(slots)+string(blobs))
 }
 
 func numbers(order binary.AppendByteOrder, values ...int) (b []byte) {

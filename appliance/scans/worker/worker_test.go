@@ -19,6 +19,7 @@ import (
 
 	"github.com/aquasecurity/trivy/pkg/log"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/appliance/scans/scantest"
 	"skerry.dev/skerry/appliance/scans/worker"
@@ -75,7 +76,7 @@ func match(t *testing.T, database, dir string, layers ...[]byte) (r scantest.Rec
 }
 
 func TestALayerIsReadOnceForAllDatabases(t *testing.T) {
-	dir, layer := directory(t), scantest.Layer(t, scantest.Spring4Shell(t))
+	dir, layer := directory(t), ocitest.Layer(t, scantest.Spring4Shell(t))
 	if opened := read(t, dir, layer); opened != 1 {
 		t.Errorf("opened %d times", opened)
 	}
@@ -101,16 +102,16 @@ func TestALayerIsReadOnceForAllDatabases(t *testing.T) {
 
 func TestAHardLinkCostsASecondRead(t *testing.T) {
 	dir, lodash := directory(t), scantest.Node("lodash", "1.0.0")
-	layer := scantest.Layer(t, scantest.Text("1", lodash.Content), scantest.File{Name: lodash.Name, HardLink: "1"})
+	layer := ocitest.Layer(t, ocitest.Text("1", lodash.Content), ocitest.File{Name: lodash.Name, HardLink: "1"})
 	if opened, r := read(t, dir, layer), match(t, "", dir, layer); opened != 2 || len(r.Packages) != 1 {
 		t.Errorf("opened %d times: %+v", opened, r)
 	}
 }
 
 func TestAHostileLayerEndsOnlyTheWorker(t *testing.T) {
-	whole := scantest.Layer(t, scantest.Debian()...)
+	whole := ocitest.Layer(t, scantest.Debian()...)
 	for want, layer := range map[scan.Reason][]byte{
-		scan.ReaderCrashed: scantest.Layer(t, scantest.RustProgram(t, "a", `{"name":"a","dependencies":[7]}`)),
+		scan.ReaderCrashed: ocitest.Layer(t, scantest.RustProgram(t, "a", `{"name":"a","dependencies":[7]}`)),
 		scan.LayerDamaged:  whole[:len(whole)-4],
 	} {
 		dir := directory(t)
@@ -122,7 +123,7 @@ func TestAHostileLayerEndsOnlyTheWorker(t *testing.T) {
 }
 
 func TestAFaultOfTheMachineIsNeverStored(t *testing.T) {
-	layer := scantest.Layer(t, scantest.Text("a.jar", strings.Repeat("a", 5<<20)))
+	layer := ocitest.Layer(t, ocitest.Text("a.jar", strings.Repeat("a", 5<<20)))
 	for want, content := range map[string]io.Reader{
 		"do not match its digest": bytes.NewReader(layer[:20]),
 		"no peer":                 io.MultiReader(bytes.NewReader(layer[:20]), iotest.ErrReader(errors.New("no peer"))),
@@ -163,18 +164,18 @@ func TestABadDatabaseIsRefused(t *testing.T) {
 	head := file.Content[:2*os.Getpagesize()]
 	for want, layer := range map[string][]byte{
 		"it is empty":      scantest.Database(t, built),
-		"schema 3":         scantest.Layer(t, file, scantest.Metadata(3, built)),
-		"lacks trivy.db":   scantest.Layer(t, metadata),
+		"schema 3":         ocitest.Layer(t, file, scantest.Metadata(3, built)),
+		"lacks trivy.db":   ocitest.Layer(t, metadata),
 		`"A" is damaged`:   scantest.Database(t, built, scantest.Row{"debian 13", "bash", "A", "{"}),
-		"invalid database": scantest.Layer(t, scantest.Text(file.Name, strings.Repeat("a", 1<<17)), metadata),
-		"is truncated":     scantest.Layer(t, scantest.Text(file.Name, head), metadata),
+		"invalid database": ocitest.Layer(t, ocitest.Text(file.Name, strings.Repeat("a", 1<<17)), metadata),
+		"is truncated":     ocitest.Layer(t, ocitest.Text(file.Name, head), metadata),
 	} {
 		_, err := process.Unpack(t.Context(), scan.UnpackJob{Layer: scantest.Blob(layer), Dir: directory(t), Awaited: true})
 		if !errors.Is(err, scan.ErrDatabase) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
-	job := scan.UnpackJob{Layer: scantest.Blob(scantest.Layer(t, file)), Dir: directory(t), Room: 1, Awaited: true}
+	job := scan.UnpackJob{Layer: scantest.Blob(ocitest.Layer(t, file)), Dir: directory(t), Room: 1, Awaited: true}
 	if _, err := process.Unpack(t.Context(), job); !errors.Is(err, scan.ErrRoom) {
 		t.Errorf("without room: %v", err)
 	}

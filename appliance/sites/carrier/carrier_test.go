@@ -11,6 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/sites/carrier"
 	"skerry.dev/skerry/appliance/sites/sitestest"
 	"skerry.dev/skerry/kube/resource"
@@ -33,7 +34,7 @@ func onRoute(t *testing.T, test func(route)) {
 }
 
 // release pushes an image, and sends it with a rollout that is named after its repository.
-func (r route) release(repo meta.RepoName, i sitestest.Image) {
+func (r route) release(repo meta.RepoName, i ocitest.Image) {
 	r.Must(r.Centre.Push(repo, i, "stable"))
 	r.Centre.EditRollout(string(repo), func(spec *resource.RolloutSpec) {
 		spec.Images = []resource.RolloutImages{{Repository: string(repo)}}
@@ -70,10 +71,10 @@ func (r route) file(name string) string { return filepath.Join(string(r.disk), n
 func TestADiskCarriesOnlyWhatItsSiteLacks(t *testing.T) {
 	onRoute(t, func(r route) {
 		r.Centre.EditSite("ship", func(o *resource.SiteObject) { o.Spec.Platforms = []string{"linux/arm64"} })
-		image := sitestest.NewIndex("1", []byte("layer"))
+		image := ocitest.NewIndex("1", []byte("layer"))
 		signature, tag := image.Signature("key")
 		r.release("app", image)
-		r.Must(r.Centre.Push("app", signature, tag))
+		r.Must(r.Centre.Push("app", signature, meta.Tag(tag)))
 		first := r.write()
 		r.deliver("")
 		r.Must(r.ship.Pull("app", image.Digest, "linux/arm64"))
@@ -94,10 +95,10 @@ func TestADiskCarriesOnlyWhatItsSiteLacks(t *testing.T) {
 func TestTheNextDiskBringsALayerThatWasLeftOutAndLost(t *testing.T) {
 	onRoute(t, func(r route) {
 		base := make([]byte, 1<<20)
-		r.release("app", sitestest.NewImage("1", base))
+		r.release("app", ocitest.NewImage("1", base))
 		r.write()
 		r.deliver("")
-		r.release("app", sitestest.NewImage("2", base))
+		r.release("app", ocitest.NewImage("2", base))
 		if written := r.write(); written.Bytes >= int64(len(base)) {
 			r.T.Errorf("the update has %d bytes", written.Bytes)
 		}
@@ -110,8 +111,8 @@ func TestTheNextDiskBringsALayerThatWasLeftOutAndLost(t *testing.T) {
 
 func TestALargeRolloutDoesNotBlockASmallOne(t *testing.T) {
 	onRoute(t, func(r route) {
-		small := sitestest.NewImage("small", []byte("layer"))
-		r.release("large", sitestest.NewImage("large", make([]byte, 1000)))
+		small := ocitest.NewImage("small", []byte("layer"))
+		r.release("large", ocitest.NewImage("large", make([]byte, 1000)))
 		r.release("small", small)
 		r.write()
 		r.ship.SetFree(500)
@@ -132,7 +133,7 @@ func TestACorruptDiskIsRejectedAndTheNextOneWorks(t *testing.T) {
 		{"part-*", `"config"`, "the disk is corrupt"},
 	} {
 		onRoute(t, func(r route) {
-			r.release("app", sitestest.NewImage("1", []byte("program")))
+			r.release("app", ocitest.NewImage("1", []byte("program")))
 			r.write()
 			files, err := filepath.Glob(r.file(c.file))
 			r.Must(err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/sitestest"
 	"skerry.dev/skerry/meta"
@@ -71,7 +72,7 @@ const (
 
 // A build is an image with the facts that the registry must conclude from its tag and its configuration.
 type build struct {
-	sitestest.Image
+	ocitest.Image
 	tag    meta.Tag
 	series string // "" if the tag has none
 	number int    // within the series
@@ -105,7 +106,7 @@ func drawBuilds(seed uint64) []build {
 			"honest": first.AddDate(0, 0, n), "zero": time.Unix(0, 0).UTC(), "equal": first,
 			"false": first.AddDate(0, 0, random.IntN(9)), "future": first.AddDate(100, 0, -n),
 		}[dates()]
-		b.Image = sitestest.NewBuild(string(b.tag), b.date, random.IntN(6) == 0)
+		b.Image = ocitest.NewBuild(string(b.tag), b.date, random.IntN(6) == 0)
 		builds[n] = b
 	}
 	return builds

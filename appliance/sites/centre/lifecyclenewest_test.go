@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/sites"
-	"skerry.dev/skerry/appliance/sites/sitestest"
 	"skerry.dev/skerry/meta"
 )
 
@@ -32,7 +32,7 @@ func (l *lifecycle) facts(p *place) (all []fact) {
 		}
 		f.series, f.number = l.named(name.Tag).series, l.named(name.Tag).number
 		b := l.builds[f.position]
-		readable := func(i sitestest.Image) bool { return p.HasConfig(name.Repository, i) }
+		readable := func(i ocitest.Image) bool { return p.HasConfig(name.Repository, i) }
 		if b.date.Year() == 2020 && slices.ContainsFunc(b.Platforms(), readable) {
 			f.date = b.date
 		}

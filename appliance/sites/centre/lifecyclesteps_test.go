@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/opencontainers/go-digest"
-
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/sites"
@@ -76,7 +74,7 @@ func (l *lifecycle) sign(s step) {
 		return
 	}
 	attachment, tag := b.Signature("key")
-	tags := []meta.Tag{tag}
+	tags := []meta.Tag{meta.Tag(tag)}
 	if pick(&s, false, true) {
 		attachment, tags = b.Referrer("sbom"), nil
 	}
@@ -136,7 +134,7 @@ func (l *lifecycle) pullThrough(s step) {
 		for _, part := range parts {
 			l.Must(c.Manifest(l.request(), cachedRepo, "", part.Digest))
 			for _, blob := range part.Blobs {
-				l.Must(c.Download(l.T.Context(), cachedRepo, digest.FromBytes(blob), remote.ForClient, io.Discard))
+				l.Must(c.Download(l.T.Context(), cachedRepo, blob.Digest, remote.ForClient, io.Discard))
 			}
 		}
 	})

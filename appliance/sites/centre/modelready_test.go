@@ -11,6 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/sitestest"
 	"skerry.dev/skerry/kube/resource"
@@ -166,7 +167,7 @@ func (p promise) lackedPart(ref sites.Ref, platforms []string, s serving) (part 
 	return part
 }
 
-func entriesOf(ref sites.Ref) []sitestest.Image {
+func entriesOf(ref sites.Ref) []ocitest.Image {
 	if at := slices.IndexFunc(releases, func(r release) bool { return r.ref() == ref }); at >= 0 {
 		return releases[at].Entries
 	}

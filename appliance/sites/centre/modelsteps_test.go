@@ -9,6 +9,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/sitestest"
 	"skerry.dev/skerry/kube/resource"
@@ -100,9 +101,9 @@ func (m *model) regret(s step) {
 
 func (m *model) sign(s step) {
 	r := releases[s.image]
-	subject := pick(&s, append([]sitestest.Image{r.Image}, r.Entries...)...)
+	subject := pick(&s, append([]ocitest.Image{r.Image}, r.Entries...)...)
 	attachment, tag := subject.Signature(pick(&s, "first key", "second key"))
-	tags := []meta.Tag{tag}
+	tags := []meta.Tag{meta.Tag(tag)}
 	if pick(&s, false, false, true) {
 		attachment, tags = subject.Referrer("sbom"), nil
 	}
@@ -281,7 +282,8 @@ func (m *model) loseBlob(s step) {
 	if image.Entries != nil {
 		image = pick(&s, image.Entries...)
 	}
-	blob := pick(&s, image.Blobs[0], image.Blobs[1], []byte(image.Digest)) // the last is the layer of its attachments
+	// The last is the layer of its attachments.
+	blob := pick(&s, image.Blobs[0].Content, image.Blobs[1].Content, []byte(image.Digest))
 	m.logf("%s: lose the blob %.30q", site.Name, blob)
 	site.Lose(digest.FromBytes(blob))
 	site.harmed = m.Now()

@@ -9,6 +9,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/carrier"
 	"skerry.dev/skerry/appliance/sites/sitestest"
@@ -22,12 +23,12 @@ var (
 	rolloutNames = []string{"main", "extra"}
 	repositories = []meta.RepoName{"team/app", "team/db"}
 	releases     = []release{
-		{"team/app", "1.0.0", sitestest.NewImage("app 1.0", []byte("base"))},
-		{"team/app", "1.1.0", sitestest.NewImage("app 1.1", []byte("base"))},
-		{"team/app", "2.0.0", sitestest.NewIndex("app 2.0", []byte("new base"))},
-		{"team/db", "1.0.0", sitestest.NewImage("db 1.0", []byte("base"))},
-		{"team/app", "pr-17", sitestest.NewImage("app pr", []byte("new base"))},
-		{"team/db", "2.0.0", sitestest.NewImage("db 2.0", []byte("db base"))},
+		{"team/app", "1.0.0", ocitest.NewImage("app 1.0", []byte("base"))},
+		{"team/app", "1.1.0", ocitest.NewImage("app 1.1", []byte("base"))},
+		{"team/app", "2.0.0", ocitest.NewIndex("app 2.0", []byte("new base"))},
+		{"team/db", "1.0.0", ocitest.NewImage("db 1.0", []byte("base"))},
+		{"team/app", "pr-17", ocitest.NewImage("app pr", []byte("new base"))},
+		{"team/db", "2.0.0", ocitest.NewImage("db 2.0", []byte("db base"))},
 	}
 )
 
@@ -35,7 +36,7 @@ var (
 type release struct {
 	repo meta.RepoName
 	tag  meta.Tag
-	sitestest.Image
+	ocitest.Image
 }
 
 func (r release) ref() sites.Ref { return sites.Ref{Repository: r.repo, Digest: r.Digest} }

@@ -9,11 +9,12 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
 )
 
 // Load loads an image with the real loader. made is the time of a bundle, or zero for an archive of another tool.
-func (r *Registry) Load(repo meta.RepoName, i Image, tag meta.Tag, made time.Time) error {
+func (r *Registry) Load(repo meta.RepoName, i ocitest.Image, tag meta.Tag, made time.Time) error {
 	from := &archive{repo: bundle.Repository{Name: string(repo)}, made: made, files: map[digest.Digest][]byte{}}
 	for _, entry := range i.Entries {
 		from.add(entry)
@@ -32,14 +33,14 @@ type archive struct {
 	files map[digest.Digest][]byte
 }
 
-func (a *archive) add(i Image, tags ...string) {
+func (a *archive) add(i ocitest.Image, tags ...string) {
 	m := bundle.Manifest{Digest: i.Digest, MediaType: i.MediaType, Tags: tags, Child: len(tags) == 0}
 	a.repo.Manifests = append(a.repo.Manifests, m)
 	a.files[i.Digest] = i.Payload
-	for _, content := range i.Blobs {
-		if d := digest.FromBytes(content); a.files[d] == nil {
-			a.files[d] = content
-			a.blobs = append(a.blobs, bundle.Blob{Digest: d, Size: int64(len(content))})
+	for _, b := range i.Blobs {
+		if a.files[b.Digest] == nil {
+			a.files[b.Digest] = b.Content
+			a.blobs = append(a.blobs, bundle.Blob{Digest: b.Digest, Size: b.Size})
 		}
 	}
 }

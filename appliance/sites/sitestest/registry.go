@@ -13,6 +13,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
@@ -72,11 +73,11 @@ func (r *Registry) openFile(_ context.Context, d digest.Digest) (io.ReadSeekClos
 }
 
 // HasConfig reports whether a repository stores the manifest and the configuration of an image.
-func (r *Registry) HasConfig(repo meta.RepoName, i Image) bool {
+func (r *Registry) HasConfig(repo meta.RepoName, i ocitest.Image) bool {
 	if _, _, err := r.Meta.StatManifest(repo, i.Digest); err != nil {
 		return false
 	}
-	_, err := r.blob(repo, digest.FromBytes(i.Blobs[0]))
+	_, err := r.blob(repo, i.Blobs[0].Digest)
 	return err == nil
 }
 
@@ -135,14 +136,14 @@ func (r *Registry) putManifest(
 }
 
 // Push pushes an image as [User].
-func (r *Registry) Push(repo meta.RepoName, i Image, tags ...meta.Tag) error {
+func (r *Registry) Push(repo meta.RepoName, i ocitest.Image, tags ...meta.Tag) error {
 	for _, entry := range i.Entries {
 		if err := r.Push(repo, entry); err != nil {
 			return err
 		}
 	}
-	for _, content := range i.Blobs {
-		if err := r.putBlob(r.w.T.Context(), repo, content); err != nil {
+	for _, b := range i.Blobs {
+		if err := r.putBlob(r.w.T.Context(), repo, b.Content); err != nil {
 			return err
 		}
 	}

@@ -15,8 +15,9 @@ import (
 	"testing"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // SkerryImage is the name of the image with the program under test. The manifests of packaging use this name.
@@ -84,38 +85,26 @@ func skerryImage(program []byte) Image {
 	}
 }
 
-// parts returns the manifest and the blobs of the image. The layer is not compressed, which saves CPU.
-func (i Image) parts() (manifest, config, layer []byte) {
-	layer = pack(i.dirs, i.Files)
-	described := describe(ocispec.MediaTypeImageLayer, layer)
-	config, _ = json.Marshal(ocispec.Image{ // these types always encode
+// build returns the manifest and the blobs of the image. The layer is not compressed, which saves CPU.
+func (i Image) build() ocitest.Image {
+	layer := ocitest.NewBlob(ocispec.MediaTypeImageLayer, pack(i.dirs, i.Files))
+	config, _ := json.Marshal(ocispec.Image{ // this type always encodes
 		Platform: ocispec.Platform{OS: "linux", Architecture: runtime.GOARCH}, Config: i.Config,
-		RootFS: ocispec.RootFS{Type: "layers", DiffIDs: []digest.Digest{described.Digest}},
+		RootFS: ocispec.RootFS{Type: "layers", DiffIDs: []digest.Digest{layer.Digest}},
 	})
-	manifest, _ = json.Marshal(ocispec.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
-		Config: describe(ocispec.MediaTypeImageConfig, config), Layers: []ocispec.Descriptor{described},
-	})
-	return manifest, config, layer
+	return ocitest.New(ocitest.Config(config), layer)
 }
 
 // archive returns the image as an OCI archive for ctr.
 func (i Image) archive(name string) []byte {
-	manifest, config, layer := i.parts()
-	named := describe(ocispec.MediaTypeImageManifest, manifest)
-	named.Annotations = map[string]string{"io.containerd.image.name": name}
-	index, _ := json.Marshal(ocispec.Index{ // this type always encodes
-		Versioned: specs.Versioned{SchemaVersion: 2}, Manifests: []ocispec.Descriptor{named},
-	})
+	image := i.build()
+	image.Annotations = map[string]string{"io.containerd.image.name": name}
+	index := ocitest.Index(image).Payload
 	files := map[string][]byte{"oci-layout": []byte(`{"imageLayoutVersion": "1.0.0"}`), "index.json": index}
-	for _, blob := range [][]byte{manifest, config, layer} {
-		files["blobs/sha256/"+digest.FromBytes(blob).Encoded()] = blob
+	for d, blob := range image.Contents() {
+		files["blobs/sha256/"+d.Encoded()] = blob
 	}
 	return pack(nil, files)
-}
-
-func describe(mediaType string, blob []byte) ocispec.Descriptor {
-	return ocispec.Descriptor{MediaType: mediaType, Digest: digest.FromBytes(blob), Size: int64(len(blob))}
 }
 
 // pack returns a tar archive. Writes of valid headers to a buffer never fail.

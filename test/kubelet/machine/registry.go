@@ -187,15 +187,13 @@ func (r *Registry) Push(t testing.TB, name string) (d digest.Digest) {
 // TryPush pushes an image once, and returns the digest of its manifest.
 func (r *Registry) TryPush(ctx context.Context, name string, image Image) (digest.Digest, error) {
 	repo, tag, _ := strings.Cut(name, ":")
-	manifest, config, layer := image.parts()
-	for _, blob := range [][]byte{config, layer} {
-		path := fmt.Sprintf("/v2/%s/blobs/uploads/?digest=%s", repo, digest.FromBytes(blob))
-		if _, err := r.Do(ctx, http.MethodPost, path, blob); err != nil {
+	built := image.build()
+	for _, step := range built.Requests(repo, tag) {
+		if _, err := r.Do(ctx, step.Method, step.Path, step.Body); err != nil {
 			return "", err
 		}
 	}
-	_, err := r.Do(ctx, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, manifest)
-	return digest.FromBytes(manifest), err
+	return built.Digest, nil
 }
 
 // TryPull downloads an image once, checks its blobs, and returns the digest of its manifest.

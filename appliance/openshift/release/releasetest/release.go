@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/oci/payload"
 )
 
@@ -97,16 +97,13 @@ func NewImage(t testing.TB, architecture string, labels, files map[string]string
 		Platform: ocispec.Platform{OS: "linux", Architecture: architecture}, Config: ocispec.ImageConfig{Labels: labels},
 		RootFS: ocispec.RootFS{Type: "layers", DiffIDs: []digest.Digest{digest.FromBytes(tarOf(t, files))}},
 	})
-	return Of(payload.Artifact{Blobs: [][]byte{config, layer}, Manifest: encode(t, ocispec.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
-		Config: describe(ocispec.MediaTypeImageConfig, config),
-		Layers: []ocispec.Descriptor{describe(ocispec.MediaTypeImageLayerGzip, layer)},
-	})})
+	image := ocitest.New(ocitest.Config(config), ocitest.NewBlob(ocispec.MediaTypeImageLayerGzip, layer))
+	return Image{image.Descriptor, image.Payload, [][]byte{config, layer}}
 }
 
 // Of returns an artifact as an Image, so that it can be pushed.
 func Of(a payload.Artifact) Image {
-	return Image{describe(ocispec.MediaTypeImageManifest, a.Manifest), a.Manifest, a.Blobs}
+	return Image{ocitest.NewBlob(ocispec.MediaTypeImageManifest, a.Manifest).Descriptor, a.Manifest, a.Blobs}
 }
 
 // GraphData returns graph data as the vendor packs them. channels has the versions of each channel, and more has other
@@ -144,10 +141,6 @@ func tarOf(t testing.TB, files map[string]string) []byte {
 	}
 	must(t, w.Close())
 	return b.Bytes()
-}
-
-func describe(mediaType string, content []byte) ocispec.Descriptor {
-	return ocispec.Descriptor{MediaType: mediaType, Digest: digest.FromBytes(content), Size: int64(len(content))}
 }
 
 func encode(t testing.TB, v any) []byte {

@@ -11,9 +11,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/opencontainers/go-digest"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
-
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/oci/payload"
 )
 
@@ -52,10 +50,7 @@ func (s Signer) Sign(t testing.TB, repo string, i Image) Image {
 	sum := sha256.Sum256(text)
 	value, err := ecdsa.SignASN1(rand.Reader, s.key, sum[:])
 	must(t, err)
-	doc := fmt.Appendf(nil, `{"schemaVersion":2,"config":{"mediaType":%q,"digest":%q,"size":2},"layers":[{"mediaType":`+
-		`"application/vnd.dev.cosign.simplesigning.v1+json","digest":%q,"size":%d,"annotations":`+
-		`{"dev.cosignproject.cosign/signature":%q}}]}`, ocispec.MediaTypeImageConfig, digest.FromString("{}"),
-		digest.FromBytes(text), len(text), base64.StdEncoding.EncodeToString(value))
+	doc := ocitest.Cosign(text, base64.StdEncoding.EncodeToString(value)).Payload
 	signature := payload.Artifact{Manifest: doc, Blobs: [][]byte{[]byte("{}"), text}}
 	return Of(signature)
 }

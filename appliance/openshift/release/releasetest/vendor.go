@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"path"
@@ -17,6 +16,8 @@ import (
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // A Vendor is a registry, an update service (/graph, /graph-data) and a store of signatures (/signatures) in one server
@@ -144,33 +145,14 @@ func (v *Vendor) graphLocked(architecture string) []byte {
 }
 
 // A Target is a registry into which a test pushes.
-type Target struct {
-	URL            string       // such as http://127.0.0.1:5000
-	Client         *http.Client // nil means the default client
-	User, Password string       // may be empty
-}
+type Target = ocitest.Registry
 
 // Push copies an image into a repository, under a tag, or by its digest if tag is "".
 func Push(t testing.TB, to Target, repository, tag string, i Image) {
 	t.Helper()
-	send := func(method, what, mediaType string, body []byte) {
-		t.Helper()
-		r, err := http.NewRequestWithContext(t.Context(), method, to.URL+"/v2/"+repository+what, bytes.NewReader(body))
-		must(t, err)
-		r.Header.Set("Content-Type", mediaType)
-		if to.User != "" {
-			r.SetBasicAuth(to.User, to.Password)
-		}
-		answer, err := cmp.Or(to.Client, http.DefaultClient).Do(r)
-		must(t, err)
-		defer answer.Body.Close()
-		text, _ := io.ReadAll(answer.Body)
-		if answer.StatusCode != http.StatusCreated {
-			t.Fatalf("%s %s%s: %s: %s", method, repository, what, answer.Status, text)
-		}
-	}
+	image := ocitest.Image{Descriptor: i.Descriptor, Payload: i.Manifest}
 	for _, b := range i.Blobs {
-		send(http.MethodPost, "/blobs/uploads/?digest="+digest.FromBytes(b).String(), "application/octet-stream", b)
+		image.Blobs = append(image.Blobs, ocitest.NewBlob("", b))
 	}
-	send(http.MethodPut, "/manifests/"+cmp.Or(tag, i.Digest.String()), i.MediaType, i.Manifest)
+	image.Push(t, to, repository, tag)
 }
