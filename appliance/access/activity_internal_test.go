@@ -14,37 +14,14 @@ import (
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 )
 
-// An agreement is a log that agrees at once, or not at all.
-type agreement struct {
-	db    *meta.DB
-	index uint64
-	lost  bool
-}
-
-func (a *agreement) Propose(_ context.Context, command []byte) ([]byte, error) {
-	if a.lost {
-		return nil, errors.New("there is no leader")
-	}
-	a.index++
-	results, err := a.db.Apply([]uint64{a.index}, [][]byte{command}, nil)
-	if err != nil {
-		return nil, err
-	}
-	return results[0], nil
-}
-
 // activityWorld returns two nodes with the same metadata. Their clock moves with each activity.
-func activityWorld(t *testing.T) (log *agreement, start func(server string) *Control) {
+func activityWorld(t *testing.T) (log *metatest.Log, start func(server string) *Control) {
 	t.Helper()
-	db, err := meta.OpenDB(meta.DBConfig{Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = db.Close() })
-	log = &agreement{db: db}
-	store, now := meta.NewStore(db, log, meta.StoreConfig{Now: time.Now}), time.Unix(1_800_000_000, 0)
+	log = &metatest.Log{DB: metatest.Open(t).DB}
+	store, now := meta.NewStore(log.DB, log, meta.StoreConfig{Now: time.Now}), time.Unix(1_800_000_000, 0)
 	return log, func(server string) *Control {
 		a := New(Config{Meta: store, Cluster: &cluster.Cluster{Server: server}, Log: slog.New(slog.DiscardHandler)})
 		a.Audit = &auditLog{}
@@ -79,9 +56,9 @@ func TestActivitiesOfAllNodesSurviveARestart(t *testing.T) {
 	push(first, "1")
 	push(second, "2")
 	first.wants(t, "1")
-	log.lost = true
+	log.Before = func(context.Context) error { return errors.New("there is no leader") }
 	first.saveActivities(t.Context())
-	log.lost = false
+	log.Before = nil
 	push(first, "3")
 	first.saveActivities(t.Context())
 	second.saveActivities(t.Context())

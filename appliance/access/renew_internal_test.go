@@ -11,12 +11,13 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 )
 
 // An unsteady log loses its leader after each entry: once before the next entry, and once after it, but before the
 // answer.
 type unsteady struct {
-	*agreement
+	*metatest.Log
 	calls int
 	after func()
 }
@@ -27,7 +28,7 @@ func (u *unsteady) Propose(ctx context.Context, command []byte) (result []byte, 
 		return nil, ctx.Err()
 	}
 	if u.calls != 2 {
-		result, err = u.agreement.Propose(ctx, command)
+		result, err = u.Log.Propose(ctx, command)
 	}
 	u.after()
 	if u.calls == 2 || u.calls == 3 {
@@ -37,7 +38,7 @@ func (u *unsteady) Propose(ctx context.Context, command []byte) (result []byte, 
 }
 
 // renewalWorld returns a node with the token ci, which has the given number of roles.
-func renewalWorld(t *testing.T, roles int) (*agreement, *Control) {
+func renewalWorld(t *testing.T, roles int) (*metatest.Log, *Control) {
 	t.Helper()
 	log, start := activityWorld(t)
 	a := start("one")
@@ -86,8 +87,8 @@ func TestARenewalKeepsMoreRolesThanOneCommandHolds(t *testing.T) {
 func TestARobotSurvivesItsNewSecret(t *testing.T) {
 	log, a := renewalWorld(t, 1)
 	ctx, leave := context.WithCancel(t.Context())
-	u := &unsteady{agreement: log, after: leave} // the client goes away, too
-	a.Meta = meta.NewStore(log.db, u, meta.StoreConfig{Now: time.Now})
+	u := &unsteady{Log: log, after: leave} // the client goes away, too
+	a.Meta = meta.NewStore(log.DB, u, meta.StoreConfig{Now: time.Now})
 	secret, err := accounts{a}.RenewToken(ctx, "ci", "admin")
 	if err != nil {
 		t.Fatal(err)

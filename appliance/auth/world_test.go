@@ -16,6 +16,7 @@ import (
 
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 )
 
 // A world is an Authority over a real database, with a log that commits at once and a clock that only the test moves.
@@ -25,7 +26,6 @@ type world struct {
 	t     testing.TB
 	store *meta.Store
 	reads atomic.Int64 // calls of Source.Access
-	log   oneNode
 	cfg   auth.Config
 
 	records atomic.Int64 // that were read for single subjects
@@ -36,24 +36,6 @@ type world struct {
 	failed []auth.Failure
 }
 
-// oneNode is a log without peers.
-type oneNode struct {
-	db    *meta.DB
-	mu    sync.Mutex // held while a command is applied
-	index uint64
-}
-
-func (p *oneNode) Propose(_ context.Context, command []byte) ([]byte, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.index++
-	results, err := p.db.Apply([]uint64{p.index}, [][]byte{command}, nil)
-	if err != nil {
-		return nil, err
-	}
-	return results[0], nil
-}
-
 // host is the name of the registry in requests.
 const host = "registry.test:5000"
 
@@ -61,20 +43,8 @@ func signingKey() []byte { return []byte("a key of at least thirty-two bytes") }
 
 func newWorld(t testing.TB, change ...func(*auth.Config)) *world {
 	t.Helper()
-	db, err := meta.OpenDB(meta.DBConfig{Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		for p, err := range db.Check(context.Background()) {
-			t.Errorf("check: %+v %v", p, err)
-		}
-		if err := db.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	w := &world{t: t, log: oneNode{db: db}, clock: time.Unix(1_800_000_000, 0)}
-	w.store = meta.NewStore(db, &w.log, meta.StoreConfig{Now: w.now})
+	w := &world{t: t, clock: time.Unix(1_800_000_000, 0)}
+	w.store = metatest.OpenWith(t, metatest.Config{Now: w.now})
 	w.cfg = auth.Config{Source: source{w}, Key: signingKey(), Failed: w.fail, Now: w.now}
 	for _, c := range change {
 		c(&w.cfg)

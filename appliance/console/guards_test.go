@@ -68,7 +68,7 @@ func TestFormsHaveLimits(t *testing.T) {
 
 func TestSignOutWithoutAMajoritySaysSo(t *testing.T) {
 	w := newWorld(t)
-	authority, err := auth.New(auth.Config{Source: w.db, Records: stuck{w.store}, Key: make([]byte, 32)})
+	authority, err := auth.New(auth.Config{Source: w.store.DB, Records: stuck{w.store}, Key: make([]byte, 32)})
 	w.must(err)
 	w.Handler = console.Handler(console.Config{
 		Log: slog.New(slog.DiscardHandler), Authority: authority, Changeable: func() error { return meta.ErrUnavailable },

@@ -11,7 +11,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -20,15 +19,14 @@ import (
 	"skerry.dev/skerry/appliance/console"
 	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 )
 
 // A world is a console over real metadata, accounts and roles. It applies commands at once, without a replicated log.
 type world struct {
 	*testing.T
 	http.Handler
-	db         *meta.DB
 	store      *meta.Store
-	index      uint64
 	blobs      map[digest.Digest][]byte
 	status     api.Status
 	members    []api.Member
@@ -45,14 +43,8 @@ const host = "registry.test"
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	db, err := meta.OpenDB(meta.DBConfig{Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = db.Close() })
-	w := &world{T: t, db: db, blobs: map[digest.Digest][]byte{}}
+	w := &world{T: t, store: metatest.Open(t), blobs: map[digest.Digest][]byte{}}
 	w.status = api.Status{Version: "1.2.3", ReadReady: true, WriteReady: true, Disk: api.DiskStatus{Pressure: "normal"}}
-	w.store = meta.NewStore(db, w, meta.StoreConfig{Now: time.Now})
 	w.restart()
 	return w
 }
@@ -62,7 +54,7 @@ func (w *world) restart() {
 	w.Helper()
 	log := slog.New(slog.NewTextHandler(w.Output(), nil))
 	authority, err := auth.New(auth.Config{
-		Source: w.db, Key: []byte("a key of at least thirty-two bytes"), Log: log, OIDC: w.oidc,
+		Source: w.store.DB, Key: []byte("a key of at least thirty-two bytes"), Log: log, OIDC: w.oidc,
 	})
 	if err != nil {
 		w.Fatal(err)
@@ -102,16 +94,6 @@ func view(a *auth.Authority, r *http.Request) (api.Viewer, error) {
 			return p.Allow(ctx, auth.Pull, string(repo)) == nil, nil
 		},
 	}, nil
-}
-
-// Propose implements [meta.Proposer].
-func (w *world) Propose(_ context.Context, command []byte) ([]byte, error) {
-	w.index++
-	results, err := w.db.Apply([]uint64{w.index}, [][]byte{command}, nil)
-	if err != nil {
-		return nil, err
-	}
-	return results[0], nil
 }
 
 // Status implements [console.Operator].

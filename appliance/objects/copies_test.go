@@ -201,9 +201,10 @@ func TestARoundWithoutAChangeWritesNothing(t *testing.T) {
 	n.nameKey()
 	for _, *there = range []cluster{{}, {value: "other"}, {away: true}, {}} {
 		n.round()
-		before := n.index
-		if s := n.round(); n.index != before {
-			t.Errorf("%s: %d commands", s.State, n.index-before)
+		before, _ := n.Meta.Position()
+		s := n.round()
+		if after, _ := n.Meta.Position(); after != before {
+			t.Errorf("%s: %d commands", s.State, after-before)
 		}
 	}
 }

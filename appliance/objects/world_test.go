@@ -2,7 +2,6 @@ package objects_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -18,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 )
 
 // A node is Objects over a real database, with a log that commits at once.
@@ -29,9 +29,6 @@ type node struct {
 	full     atomic.Bool  // the log refuses commands
 	loads    atomic.Int64 // calls of Changed
 	messages lockedText   // of the logger
-
-	mu    sync.Mutex // held while a command is applied
-	index uint64
 }
 
 func newNode(t *testing.T, change ...func(*objects.Config)) *node {
@@ -39,15 +36,14 @@ func newNode(t *testing.T, change ...func(*objects.Config)) *node {
 	n := &node{t: t}
 	dir, err := datadir.Open(t.TempDir())
 	n.must(err)
-	db, err := meta.OpenDB(meta.DBConfig{Dir: dir.Join(datadir.Meta)})
-	n.must(err)
-	t.Cleanup(func() { n.must(errors.Join(db.Close(), dir.Close())) })
+	t.Cleanup(func() { n.must(dir.Close()) })
+	store := metatest.OpenWith(t, metatest.Config{Before: n.refuseIfFull})
 	cfg := objects.Config{
 		Settings: config.Config{Node: "one", Data: dir.Path}, Live: new(config.Live), Dir: dir,
 		Log: slog.New(slog.NewTextHandler(&n.messages, nil)), Cluster: n, Now: time.Now,
-		Meta: meta.NewStore(db, n, meta.StoreConfig{}), Addr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 5000},
-		Facts: facts{db}, Changed: func(_, _ *objects.Effective) { n.loads.Add(1) },
-		Check: func(resource.Document) error { return nil }, Activity: db.Changed,
+		Meta: store, Addr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 5000},
+		Facts: facts{store.DB}, Changed: func(_, _ *objects.Effective) { n.loads.Add(1) },
+		Check: func(resource.Document) error { return nil }, Activity: store.Changed,
 	}
 	for _, c := range change {
 		c(&cfg)
@@ -75,18 +71,11 @@ func (n *node) Leading() bool          { return !n.follower.Load() }
 func (*node) Spread(context.Context)   {}
 func (*node) FollowedElsewhere() error { return nil }
 
-func (n *node) Propose(_ context.Context, command []byte) ([]byte, error) {
+func (n *node) refuseIfFull(context.Context) error {
 	if n.full.Load() {
-		return nil, meta.ErrFull
+		return meta.ErrFull
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.index++
-	results, err := n.Meta.Apply([]uint64{n.index}, [][]byte{command}, nil)
-	if err != nil {
-		return nil, err
-	}
-	return results[0], nil
+	return nil
 }
 
 func (n *node) must(err error) {

@@ -303,12 +303,12 @@ func TestOnePushSetsManyTags(t *testing.T) {
 	m := w.image("a", "x")
 	for _, alg := range []digest.Algorithm{digest.SHA256, digest.SHA512} {
 		d := alg.FromBytes(m).String()
-		before := w.log.index
+		before := w.applied()
 		a := w.do("PUT", "/v2/a/manifests/"+d+"?tag=1.2.3&tag=1.2&tag=1&tag=latest&tag=1", m, typed).want(201)
 		if got := a.header.Values("OCI-Tag"); !slices.Equal(got, []string{"1.2.3", "1.2", "1", "latest"}) {
 			t.Errorf("OCI-Tag %q", got)
 		}
-		if n := w.log.index - before; n != 1 {
+		if n := w.applied() - before; n != 1 {
 			t.Errorf("%d commands for one push", n)
 		}
 		for _, tag := range []string{"1.2.3", "1.2", "1", "latest"} {
@@ -337,17 +337,17 @@ func numbers(n int) []string {
 func TestATaggedPushIsOneCommandAndAPullNone(t *testing.T) {
 	w := newWorld(t)
 	m := w.image("a", "x")
-	before := w.log.index
+	before := w.applied()
 	w.do("PUT", "/v2/a/manifests/v1", m, typed).want(201)
-	if n := w.log.index - before; n != 1 {
+	if n := w.applied() - before; n != 1 {
 		t.Errorf("%d commands for a tagged manifest", n)
 	}
-	before = w.log.index
+	before = w.applied()
 	w.do("GET", "/v2/a/manifests/v1", nil).want(200)
 	w.do("GET", "/v2/a/blobs/"+digest.FromString("layer of x").String(), nil).want(200)
 	w.do("HEAD", "/v2/a/blobs/"+digest.FromString("layer of x").String(), nil).want(200)
 	w.do("GET", "/v2/a/tags/list", nil).want(200)
-	if n := w.log.index - before; n != 0 {
+	if n := w.applied() - before; n != 0 {
 		t.Errorf("%d commands for a pull", n)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -24,6 +23,7 @@ import (
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -32,7 +32,7 @@ import (
 type world struct {
 	t     testing.TB
 	dir   string
-	log   *oneNode
+	log   logFaults
 	meta  *meta.Store
 	blobs *blobstore.Store
 	h     http.Handler
@@ -43,38 +43,31 @@ type world struct {
 // question renews it.
 const grace = 10 * time.Hour
 
-// oneNode is a log without peers.
-type oneNode struct {
-	db    *meta.DB
-	mu    sync.Mutex // held while a command is applied
-	index uint64
+// logFaults delays or refuses commands.
+type logFaults struct {
 	down  atomic.Bool           // no quorum
 	full  atomic.Bool           // no room on its disk
 	hook  func(context.Context) // called before a command is agreed on, if set
 	fails error                 // what a command comes to instead
 }
 
-func (p *oneNode) Propose(ctx context.Context, command []byte) ([]byte, error) {
-	if p.hook != nil {
-		p.hook(ctx)
+func (f *logFaults) before(ctx context.Context) error {
+	if f.hook != nil {
+		f.hook(ctx)
 	}
-	if p.down.Load() || ctx.Err() != nil {
-		return nil, fmt.Errorf("propose: %w", meta.ErrUnavailable)
+	if f.down.Load() || ctx.Err() != nil {
+		return fmt.Errorf("propose: %w", meta.ErrUnavailable)
 	}
-	if p.full.Load() {
-		return nil, fmt.Errorf("propose: %w", meta.ErrFull)
+	if f.full.Load() {
+		return fmt.Errorf("propose: %w", meta.ErrFull)
 	}
-	if p.fails != nil {
-		return nil, p.fails
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.index++
-	results, err := p.db.Apply([]uint64{p.index}, [][]byte{command}, nil)
-	if err != nil {
-		return nil, err
-	}
-	return results[0], nil
+	return f.fails
+}
+
+// applied returns the number of commands so far.
+func (w *world) applied() uint64 {
+	index, _ := w.meta.Position()
+	return index
 }
 
 func newWorld(t testing.TB, change ...func(*registry.Config)) *world {
@@ -88,17 +81,9 @@ func newWorld(t testing.TB, change ...func(*registry.Config)) *world {
 func openStores(t testing.TB, blobs blobstore.Config) *world {
 	t.Helper()
 	w := &world{t: t, dir: t.TempDir()}
-	db, err := meta.OpenDB(meta.DBConfig{Dir: filepath.Join(w.dir, "meta")})
-	w.must(err)
-	t.Cleanup(func() { w.must(db.Close()) })
-	t.Cleanup(func() { // before Close
-		for p, err := range db.Check(context.Background()) {
-			t.Errorf("check: %+v %v", p, err)
-		}
-	})
-	w.log = &oneNode{db: db}
-	w.meta = meta.NewStore(db, w.log, meta.StoreConfig{
-		Grace: grace, Now: func() time.Time { return time.Now().Add(time.Duration(w.later.Load())) },
+	w.meta = metatest.OpenWith(t, metatest.Config{
+		Grace: grace, Before: w.log.before,
+		Now: func() time.Time { return time.Now().Add(time.Duration(w.later.Load())) },
 	})
 	blobs.Dir, blobs.Reserve = filepath.Join(w.dir, "blobs"), -1
 	if blobs.High == 0 { // however full this machine's disk is

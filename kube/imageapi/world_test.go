@@ -23,6 +23,7 @@ import (
 	"skerry.dev/skerry/kube/apiserver"
 	"skerry.dev/skerry/kube/imageapi"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 )
 
 // A world is the metadata of a registry with the resources of the image API.
@@ -37,7 +38,6 @@ type world struct {
 	imports  atomic.Int64 // how often an image was imported
 
 	mu    sync.Mutex // guards the rest
-	index uint64
 	clock time.Time
 	tick  time.Duration // how far each look moves the clock
 	blobs map[digest.Digest][]byte
@@ -53,14 +53,14 @@ func newWorld(t testing.TB) *world {
 	}
 	w.dir = t.TempDir()
 	w.open()
-	t.Cleanup(func() { w.must(w.Close()) })
+	t.Cleanup(func() { metatest.Close(t, w.DB) })
 	return w
 }
 
 // restart stops and starts the registry.
 func (w *world) restart() {
 	w.t.Helper()
-	w.must(w.Close())
+	metatest.Close(w.t, w.DB)
 	w.open()
 }
 
@@ -68,7 +68,7 @@ func (w *world) open() {
 	w.t.Helper()
 	db, err := meta.OpenDB(meta.DBConfig{Dir: w.dir})
 	w.must(err)
-	w.Store = meta.NewStore(db, w, meta.StoreConfig{Now: w.now})
+	w.Store = meta.NewStore(db, &metatest.Log{DB: db}, meta.StoreConfig{Now: w.now})
 	w.api = w.node()
 	for _, r := range w.api.Resources() {
 		w.by[r.Name] = r
@@ -95,18 +95,6 @@ func (w *world) must(err error) {
 
 // ctx returns the context of a request from an administrator.
 func (w *world) ctx() context.Context { return apiserver.WithUser(w.t.Context(), user("*")) }
-
-// Propose agrees with itself.
-func (w *world) Propose(_ context.Context, command []byte) ([]byte, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.index++
-	results, err := w.Apply([]uint64{w.index}, [][]byte{command}, nil)
-	if err != nil {
-		return nil, err
-	}
-	return results[0], nil
-}
 
 // now is a minute later at each call.
 func (w *world) now() time.Time {

@@ -24,6 +24,7 @@ import (
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/kube/owner"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 	"skerry.dev/skerry/test/await"
 )
 
@@ -45,7 +46,6 @@ type world struct {
 
 	mu sync.Mutex // guards the rest
 	projects
-	index   uint64
 	made    map[string]int                 // namespace/name:tag → the generation of its source
 	created map[string]time.Time           // namespace/name:tag@digest → its last mapping
 	writes  int                            // requests that change something
@@ -72,10 +72,7 @@ func newWorld(t *testing.T) *world {
 	w.from, w.refusal = map[string]string{}, map[string]int{}
 	w.log, w.node = slog.DiscardHandler, sync.OnceValue(w.connect)
 	w.projects, w.made, w.created = newProjects(), map[string]int{}, map[string]time.Time{}
-	db, err := meta.OpenDB(meta.DBConfig{Dir: t.TempDir()})
-	w.must(err)
-	t.Cleanup(func() { w.must(db.Close()) })
-	w.Store = meta.NewStore(db, w, meta.StoreConfig{Now: func() time.Time { return time.Now().Add(w.skew) }})
+	w.Store = metatest.OpenWith(t, metatest.Config{Now: func() time.Time { return time.Now().Add(w.skew) }})
 	w.must(w.Founded(t.Context()))
 	w.api = httptest.NewTLSServer(http.HandlerFunc(w.serve))
 	t.Cleanup(w.api.Close)
@@ -100,18 +97,6 @@ func (w *world) must(err error) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-}
-
-// Propose agrees with itself.
-func (w *world) Propose(_ context.Context, command []byte) ([]byte, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.index++
-	results, err := w.Apply([]uint64{w.index}, [][]byte{command}, nil)
-	if err != nil {
-		return nil, err
-	}
-	return results[0], nil
 }
 
 // connect returns what every node has.

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -20,7 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/blobstore"
-	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 )
 
 // A site is a registry over real stores, without a login.
@@ -28,29 +27,22 @@ type site struct {
 	t      *testing.T
 	host   string
 	client *http.Client
-	db     *meta.DB
 	app    http.Handler
 
 	mu     sync.Mutex
-	index  uint64
 	before func(http.ResponseWriter, *http.Request) bool // returns true if it has answered; may be nil
 }
 
 func newSite(t *testing.T) *site {
 	t.Helper()
 	s := &site{t: t, client: http.DefaultClient}
-	dir := t.TempDir()
-	var err error
-	s.db, err = meta.OpenDB(meta.DBConfig{Dir: filepath.Join(dir, "meta")})
-	s.must(err)
-	t.Cleanup(func() { s.must(s.db.Close()) })
 	blobs, err := blobstore.Open(blobstore.Config{
-		Dir: filepath.Join(dir, "blobs"), Reserve: -1, Soft: 100, High: 100, Critical: 100,
+		Dir: t.TempDir(), Reserve: -1, Soft: 100, High: 100, Critical: 100,
 	})
 	s.must(err)
 	t.Cleanup(func() { s.must(blobs.Close()) })
 	app, err := registry.Handler(context.WithoutCancel(t.Context()), registry.Config{
-		Meta: meta.NewStore(s.db, s, meta.StoreConfig{}), Blobs: blobs, Secret: "s",
+		Meta: metatest.Open(t), Blobs: blobs, Secret: "s",
 	})
 	s.must(err)
 	s.app = app
@@ -65,18 +57,6 @@ func newSite(t *testing.T) *site {
 	t.Cleanup(server.Close)
 	s.host = strings.TrimPrefix(server.URL, "http://")
 	return s
-}
-
-// Propose applies a command at once, in place of a replicated log.
-func (s *site) Propose(_ context.Context, command []byte) ([]byte, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.index++
-	results, err := s.db.Apply([]uint64{s.index}, [][]byte{command}, nil)
-	if err != nil {
-		return nil, err
-	}
-	return results[0], nil
 }
 
 func (s *site) must(err error) {

@@ -15,28 +15,22 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 )
 
 // world is a catalog of metadata that a single node decides about. Its clock moves with each push.
 type world struct {
 	*testing.T
 	*catalog.Catalog
-	db    *meta.DB
 	store *meta.Store
-	index uint64
 	now   time.Time
 	blobs map[digest.Digest][]byte
 	inUse func() (meta.InUse, error)
 }
 
 func newWorld(t *testing.T) *world {
-	db, err := meta.OpenDB(meta.DBConfig{Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = db.Close() })
-	w := &world{T: t, db: db, now: time.Unix(1_800_000_000, 0), blobs: map[digest.Digest][]byte{}}
-	w.store = meta.NewStore(db, w, meta.StoreConfig{Now: func() time.Time { return w.now }})
+	w := &world{T: t, now: time.Unix(1_800_000_000, 0), blobs: map[digest.Digest][]byte{}}
+	w.store = metatest.OpenWith(t, metatest.Config{Now: func() time.Time { return w.now }})
 	w.inUse = func() (meta.InUse, error) { return nil, nil } //nolint:nilnil // there is no cluster
 	read := func(_ context.Context, _ meta.RepoName, d digest.Digest, _ int) ([]byte, error) {
 		return w.blobs[d], nil
@@ -47,16 +41,6 @@ func newWorld(t *testing.T) *world {
 		Shared: func() bool { return false },
 	})
 	return w
-}
-
-// Propose implements [meta.Proposer].
-func (w *world) Propose(_ context.Context, command []byte) ([]byte, error) {
-	w.index++
-	results, err := w.db.Apply([]uint64{w.index}, [][]byte{command}, nil)
-	if err != nil {
-		return nil, err
-	}
-	return results[0], nil
 }
 
 // push pushes an image for linux/arm64 with a layer of so many bytes, and returns its digest.
@@ -314,7 +298,7 @@ func TestAnImageSaysWhyItsStreamRefusesIt(t *testing.T) {
 	w.push("team/app", "v1", 10)
 	w.push("team/app", "v2", 10)
 	const why = "requested usage of storage exceeds the maximum limit per openshift.io/Image"
-	all, _, err := w.db.Messages(meta.Message{}, 1)
+	all, _, err := w.store.Messages(meta.Message{}, 1)
 	if err == nil {
 		err = w.store.SetAside(t.Context(), all, why)
 	}
@@ -331,7 +315,7 @@ func TestAnImageSaysWhyItsStreamRefusesIt(t *testing.T) {
 func TestListsAskNoOtherRegistry(t *testing.T) {
 	w := newWorld(t)
 	w.push("team/app", "1", 50)
-	m, err := w.db.TagManifest("team/app", "1")
+	m, err := w.store.TagManifest("team/app", "1")
 	if err != nil {
 		t.Fatal(err)
 	}

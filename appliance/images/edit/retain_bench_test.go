@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 )
 
 // BenchmarkRetention reports the CPU time for the decisions about 100,000 tags of one repository. Each tag has its own
@@ -17,7 +18,7 @@ func BenchmarkRetention(b *testing.B) {
 	const tags, kept = 100_000, 10
 	for _, c := range []struct{ name, actor string }{{"pushed", "ann"}, {"imported", "ann: import"}} {
 		b.Run(c.name, func(b *testing.B) {
-			log := newBatchLog(b)
+			log := &batchLog{db: metatest.Open(b).DB}
 			r := newRetained(b, meta.NewStore(log.db, log, meta.StoreConfig{}), kept)
 			for n := range tags {
 				r.put(fmt.Sprint("build-", n), c.actor, time.Unix(1e9+int64(n), 0))
@@ -52,16 +53,6 @@ type batchLog struct {
 	indexes  []uint64
 	commands [][]byte
 	success  []byte // the result of the first command
-}
-
-func newBatchLog(b *testing.B) *batchLog {
-	b.Helper()
-	db, err := meta.OpenDB(meta.DBConfig{Dir: b.TempDir()})
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.Cleanup(func() { _ = db.Close() })
-	return &batchLog{db: db}
 }
 
 func (l *batchLog) Propose(_ context.Context, command []byte) (result []byte, err error) {

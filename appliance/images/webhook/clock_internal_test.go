@@ -9,17 +9,13 @@ import (
 
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 )
 
 func TestAStepOfTheClockLosesAndRepeatsNoEvent(t *testing.T) {
 	for _, by := range []time.Duration{1000 * time.Hour, -1000 * time.Hour} {
-		db, err := meta.OpenDB(meta.DBConfig{Dir: t.TempDir()})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = db.Close() })
 		now := time.Date(2030, time.March, 1, 0, 0, 0, 0, time.UTC)
-		store := meta.NewStore(db, &owner{db: db}, meta.StoreConfig{Now: func() time.Time { return now }})
+		store := metatest.OpenWith(t, metatest.Config{Now: func() time.Time { return now }})
 		q, err := loadQueue(store, "1234", now)
 		if err != nil {
 			t.Fatal(err)

@@ -23,6 +23,7 @@ import (
 
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 )
 
 func TestEventsAreNamedAfterWhatHappened(t *testing.T) {
@@ -38,35 +39,21 @@ func TestEventsAreNamedAfterWhatHappened(t *testing.T) {
 	}
 }
 
-// An owner applies its commands itself. It fails as often as broken says.
-type owner struct {
-	db     *meta.DB
-	broken int
-}
+// logFaults refuses as many commands as broken says.
+type logFaults struct{ broken int }
 
-// Propose implements meta.Proposer.
-func (o *owner) Propose(_ context.Context, command []byte) ([]byte, error) {
-	if o.broken > 0 {
-		o.broken--
-		return nil, errors.New("broken")
+func (f *logFaults) before(context.Context) error {
+	if f.broken > 0 {
+		f.broken--
+		return errors.New("broken")
 	}
-	last, _ := o.db.Position()
-	results, err := o.db.Apply([]uint64{last + 1}, [][]byte{command}, nil)
-	if err != nil {
-		return nil, err
-	}
-	return results[0], nil
+	return nil
 }
 
 // TestPullsAreBounded notes more pulls than may wait, while nobody takes them.
 func TestPullsAreBounded(t *testing.T) {
-	db, err := meta.OpenDB(meta.DBConfig{Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = db.Close() }()
-	o := &owner{db: db}
-	store := meta.NewStore(db, o, meta.StoreConfig{})
+	var faults logFaults
+	store := metatest.OpenWith(t, metatest.Config{Before: faults.before})
 	var n notes
 	added := 0
 	fill := func() {
@@ -75,7 +62,7 @@ func TestPullsAreBounded(t *testing.T) {
 		}
 	}
 	fill()
-	o.broken = 1
+	faults.broken = 1
 	if err := n.store(t.Context(), store, "1234"); err == nil {
 		t.Fatal("nothing was broken")
 	}
@@ -187,13 +174,8 @@ func TestAPullIsNotifiedAsByDistribution(t *testing.T) {
 }
 
 func TestAQueueIsLoadedAsItWasSaved(t *testing.T) {
-	db, err := meta.OpenDB(meta.DBConfig{Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = db.Close() }()
-	o := &owner{db: db}
-	store := meta.NewStore(db, o, meta.StoreConfig{})
+	var faults logFaults
+	store := metatest.OpenWith(t, metatest.Config{Before: faults.before})
 	began := time.Now().Truncate(time.Millisecond)
 	var changes []meta.TagChange
 	for i := range 3*pageMax + 10 {
@@ -218,7 +200,7 @@ func TestAQueueIsLoadedAsItWasSaved(t *testing.T) {
 		t.Fatal(err)
 	}
 	q.collect(resource.Webhook{}, changes)
-	o.broken = 1
+	faults.broken = 1
 	if err := q.save(t.Context()); err == nil {
 		t.Fatal("nothing was broken")
 	}
