@@ -2,23 +2,17 @@ package kube_test
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/base64"
-	"encoding/pem"
-	"math/big"
 	"net/http"
 	"net/http/httptest"
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"skerry.dev/skerry/kube"
+	"skerry.dev/skerry/tls/tlstest"
 )
 
 const imageGroup = "image.openshift.io"
@@ -26,28 +20,8 @@ const imageGroup = "image.openshift.io"
 // newAggregator returns the certificate of an authority, and that of a client with a name.
 func newAggregator(t *testing.T, name string) (authority string, client *x509.Certificate) {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	issue := func(c, parent *x509.Certificate) *x509.Certificate {
-		c.SerialNumber, c.NotBefore, c.NotAfter = big.NewInt(1), time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
-		der, err := x509.CreateCertificate(rand.Reader, c, parent, key.Public(), key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		issued, err := x509.ParseCertificate(der)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return issued
-	}
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "front proxy"}, IsCA: true, BasicConstraintsValid: true}
-	ca := issue(template, template)
-	client = issue(&x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-	}, ca)
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Raw})), client
+	ca := tlstest.NewCA(t, "front proxy")
+	return string(ca.CertPEM), ca.Issue(t, tlstest.Client(name)).Cert
 }
 
 func TestTheRegistryKnowsItsOwnImageStreams(t *testing.T) {

@@ -9,11 +9,12 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"math/big"
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"skerry.dev/skerry/tls/tlstest"
 )
 
 // An issuer is somebody else's authority.
@@ -26,12 +27,11 @@ type issuer struct {
 
 func newIssuer(tb testing.TB, name string) *issuer {
 	tb.Helper()
-	i := &issuer{tb: tb, key: newKey(tb)}
-	i.pem, i.cert = i.sign(&x509.Certificate{
+	p := tlstest.SelfSigned(tb, x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
 		NotBefore: time.Now().Add(-100 * time.Hour), NotAfter: time.Now().Add(1000 * time.Hour),
-	}, nil, &i.key.PublicKey)
-	return i
+	})
+	return &issuer{tb: tb, key: p.Key, cert: p.Cert, pem: p.CertPEM}
 }
 
 func newKey(tb testing.TB) *ecdsa.PrivateKey {
@@ -45,9 +45,6 @@ func newKey(tb testing.TB) *ecdsa.PrivateKey {
 
 func (i *issuer) sign(c, parent *x509.Certificate, public *ecdsa.PublicKey) ([]byte, *x509.Certificate) {
 	i.tb.Helper()
-	if parent == nil {
-		parent = c
-	}
 	n, err := rand.Int(rand.Reader, big.NewInt(1<<62))
 	if err != nil {
 		i.tb.Fatal(err)
@@ -70,27 +67,14 @@ const since = time.Hour
 // issue makes a certificate that ends after life, and its key.
 func (i *issuer) issue(subject pkix.Name, life time.Duration, names ...string) (cert, key []byte) {
 	i.tb.Helper()
-	k := newKey(i.tb)
-	c := &x509.Certificate{
-		Subject: subject, NotBefore: time.Now().Add(-since), NotAfter: time.Now().Add(life),
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	}
+	c := tlstest.Template("", names...)
+	c.Subject, c.NotBefore, c.NotAfter = subject, time.Now().Add(-since), time.Now().Add(life)
+	c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	if life < 0 {
 		c.NotBefore = c.NotAfter.Add(-since)
 	}
-	for _, n := range names {
-		if ip := net.ParseIP(n); ip != nil {
-			c.IPAddresses = append(c.IPAddresses, ip)
-		} else {
-			c.DNSNames = append(c.DNSNames, n)
-		}
-	}
-	cert, _ = i.sign(c, i.cert, &k.PublicKey)
-	der, err := x509.MarshalPKCS8PrivateKey(k)
-	if err != nil {
-		i.tb.Fatal(err)
-	}
-	return cert, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
+	p := tlstest.Pair{Cert: i.cert, Key: i.key}.Issue(i.tb, c)
+	return p.CertPEM, p.KeyPEM
 }
 
 // server is issue for a server.

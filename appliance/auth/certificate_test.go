@@ -1,74 +1,38 @@
 package auth_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"errors"
 	"log/slog"
-	"math/big"
 	"net/http"
 	"net/http/httptest"
 	"testing"
-	"time"
 
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/tls/tlstest"
 )
 
 // A ca signs client certificates.
 type ca struct {
-	t    testing.TB
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
+	tlstest.Pair
+	t testing.TB
 }
 
 func newCA(t testing.TB) *ca {
 	t.Helper()
-	c := &ca{t: t}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "ca"}, IsCA: true, BasicConstraintsValid: true,
-		NotAfter: time.Now().Add(time.Hour), KeyUsage: x509.KeyUsageCertSign,
-	}
-	c.key, c.cert = c.make(template, nil)
-	return c
-}
-
-func (c *ca) make(template *x509.Certificate, parent *ca) (*ecdsa.PrivateKey, *x509.Certificate) {
-	c.t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	signer, by := key, template
-	if parent != nil {
-		signer, by = parent.key, parent.cert
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, by, key.Public(), signer)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return key, cert
+	return &ca{Pair: tlstest.NewCA(t, "ca"), t: t}
 }
 
 // client makes a client with a certificate.
 func (c *ca) client(srv *httptest.Server, name string, groups ...string) *http.Client {
 	c.t.Helper()
-	key, cert := c.make(&x509.Certificate{
-		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: name, Organization: groups},
-		NotAfter: time.Now().Add(time.Hour), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-	}, c)
+	cert := c.Issue(c.t, tlstest.Client(name, groups...)).TLS()
 	t := srv.Client().Transport.(*http.Transport).Clone()
 	// Send the certificate even if the server does not list its CA, as any client can.
 	t.TLSClientConfig.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		return &tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: key}, nil
+		return &cert, nil
 	}
 	c.t.Cleanup(t.CloseIdleConnections)
 	return &http.Client{Transport: t}
@@ -97,7 +61,7 @@ func TestClientCertificates(t *testing.T) {
 		rw.Header().Set("How", string(p.Method))
 	}))
 	srv.TLS = &tls.Config{ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: x509.NewCertPool()}
-	srv.TLS.ClientCAs.AddCert(trusted.cert)
+	srv.TLS.ClientCAs.AddCert(trusted.Cert)
 	srv.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)
 	srv.StartTLS()
 	defer srv.Close()
@@ -142,15 +106,13 @@ func TestClientCertificates(t *testing.T) {
 func TestACertificateThatAnotherNodeVerified(t *testing.T) {
 	w, trusted := newWorld(t), newCA(t)
 	w.grant("system:image-pusher", meta.SubjectUser, "node-1", "team")
-	_, cert := trusted.make(&x509.Certificate{
-		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "node-1"}, NotAfter: time.Now().Add(time.Hour),
-	}, trusted)
+	cert := trusted.Issue(t, tlstest.Template("node-1")).Cert
 	shown := httptest.NewRequest(http.MethodPut, "https://"+host+"/v2/", nil)
 	shown.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}}
 	if auth.Certificate(shown) != nil {
 		t.Error("a certificate counts that nobody verified")
 	}
-	shown.TLS.VerifiedChains = [][]*x509.Certificate{{cert, trusted.cert}}
+	shown.TLS.VerifiedChains = [][]*x509.Certificate{{cert, trusted.Cert}}
 	plain := httptest.NewRequest(http.MethodPut, "http://"+host+"/v2/", nil)
 	passed, err := auth.ForwardedRequest(plain, auth.Certificate(shown))
 	w.must(err)

@@ -1,12 +1,8 @@
 package object_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	cryptotls "crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -27,6 +23,7 @@ import (
 	"skerry.dev/skerry/blobstore/blobstoretest"
 	"skerry.dev/skerry/blobstore/object"
 	"skerry.dev/skerry/blobstore/object/backend"
+	"skerry.dev/skerry/tls/tlstest"
 )
 
 const (
@@ -104,22 +101,15 @@ func listKeys(w http.ResponseWriter, r *http.Request) {
 // fails the test. Go reads proxies and authorities only once, so the process must not have used them yet.
 func divert(t *testing.T, services map[string]http.HandlerFunc) {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &x509.Certificate{NotAfter: time.Now().Add(time.Hour)}
+	var template x509.Certificate
 	for host := range services {
-		c.DNSNames = append(c.DNSNames, host)
+		template.DNSNames = append(template.DNSNames, host)
 	}
-	der, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	pair := tlstest.SelfSigned(t, template)
 	all := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		services[r.Host](w, r)
 	}))
-	all.TLS = &cryptotls.Config{Certificates: []cryptotls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
+	all.TLS = &cryptotls.Config{Certificates: []cryptotls.Certificate{pair.TLS()}}
 	all.StartTLS()
 	t.Cleanup(all.Close)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -131,7 +121,7 @@ func divert(t *testing.T, services map[string]http.HandlerFunc) {
 		}
 	}))
 	t.Cleanup(proxy.Close)
-	t.Setenv("SSL_CERT_FILE", fileWith(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
+	t.Setenv("SSL_CERT_FILE", fileWith(t, pair.CertPEM))
 	t.Setenv("HTTP_PROXY", proxy.URL)
 	t.Setenv("HTTPS_PROXY", proxy.URL)
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "https://s3.test", nil)

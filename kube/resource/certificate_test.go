@@ -1,37 +1,20 @@
 package resource_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
-	"encoding/pem"
-	"math/big"
 	"strings"
 	"testing"
 	"time"
 
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/tls/tlstest"
 )
 
 // pair is a certificate for a name and its key, in PEM.
 func pair(t *testing.T, name string, until time.Time) (cert, key []byte) {
 	t.Helper()
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{name}, NotAfter: until}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pkcs8, err := x509.MarshalPKCS8PrivateKey(private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8})
+	p := tlstest.SelfSigned(t, x509.Certificate{DNSNames: []string{name}, NotBefore: time.Unix(0, 0), NotAfter: until})
+	return p.CertPEM, p.KeyPEM
 }
 
 func TestRouteCertificate(t *testing.T) {

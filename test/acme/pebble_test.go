@@ -3,20 +3,13 @@
 package acme
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	cryptotls "crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"math/big"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -28,6 +21,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/tls/tlstest"
 )
 
 // patience is how long anything may take that has to happen.
@@ -57,8 +51,8 @@ func newPebble(t *testing.T, life time.Duration) *pebble {
 	addr := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports[i]) }
 	p.http, p.tls = ports[0], ports[1]
 	p.listen, p.management, p.dns = addr(2), addr(3), addr(4)
-	p.directory, p.ca = "https://"+p.listen+"/dir", filepath.Join(p.dir, "cert.pem")
-	p.writeCert()
+	p.directory = "https://" + p.listen + "/dir"
+	p.ca, _ = tlstest.NewCA(t, "pebble", "127.0.0.1").Write(t, p.dir, "pebble")
 	p.program("pebble-challtestsrv", "-defaultIPv4", "127.0.0.1", "-defaultIPv6", "", "-dns01", p.dns,
 		"-http01", "", "-https01", "", "-tlsalpn01", "", "-management", addr(5))
 	return p
@@ -69,7 +63,7 @@ func (p *pebble) start() {
 	p.t.Helper()
 	config, err := json.Marshal(map[string]any{"pebble": map[string]any{
 		"listenAddress": p.listen, "managementListenAddress": p.management,
-		"certificate": p.ca, "privateKey": filepath.Join(p.dir, "key.pem"),
+		"certificate": p.ca, "privateKey": filepath.Join(p.dir, "pebble.key"),
 		"httpPort": p.http, "tlsPort": p.tls, "domainBlocklist": []string{"blocked.example"},
 		"certificateValidityPeriod":      int(p.life.Seconds()),
 		"externalAccountBindingRequired": p.accounts != nil, "externalAccountMACKeys": p.accounts,
@@ -148,36 +142,6 @@ func (p *pebble) roots() *x509.CertPool {
 		p.t.Fatalf("roots of pebble: %v\n%s", err, b)
 	}
 	return roots
-}
-
-// writeCert makes the certificate of pebble's own address, which is its own CA.
-func (p *pebble) writeCert() {
-	p.t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "pebble"},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	for file, block := range map[string]*pem.Block{
-		p.ca:                            {Type: "CERTIFICATE", Bytes: der},
-		filepath.Join(p.dir, "key.pem"): {Type: "PRIVATE KEY", Bytes: keyDER},
-	} {
-		if err := os.WriteFile(file, pem.EncodeToMemory(block), 0o600); err != nil {
-			p.t.Fatal(err)
-		}
-	}
 }
 
 func probe(c *http.Client, url string) error {

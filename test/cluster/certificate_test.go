@@ -4,27 +4,19 @@ package cluster
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	cryptotls "crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"fmt"
 	"io"
-	"math/big"
 	"net"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
+	"skerry.dev/skerry/tls/tlstest"
 )
 
 // A person is a client with its own source address, and with an optional certificate.
@@ -67,31 +59,9 @@ func (p *person) send(to *skerry.Server, method, path string, body []byte) (int,
 // certifier creates a CA for client certificates. It returns the CA's file, and a function that issues a certificate.
 func certifier(t *testing.T) (pemFile string, sign func(name string) cryptotls.Certificate) {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ca := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "people"}, IsCA: true, BasicConstraintsValid: true,
-		NotAfter: time.Now().Add(time.Hour), KeyUsage: x509.KeyUsageCertSign,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, ca, ca, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pemFile = filepath.Join(t.TempDir(), "people.crt")
-	writeFile(t, pemFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
-	return pemFile, func(name string) cryptotls.Certificate {
-		leaf := &x509.Certificate{
-			SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(time.Hour),
-			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-		}
-		der, err := x509.CreateCertificate(rand.Reader, leaf, ca, key.Public(), key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return cryptotls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
-	}
+	ca := tlstest.NewCA(t, "people")
+	pemFile, _ = ca.Write(t, t.TempDir(), "people")
+	return pemFile, func(name string) cryptotls.Certificate { return ca.Issue(t, tlstest.Client(name)).TLS() }
 }
 
 // TestACertificateIsTheSamePersonOnEveryNode begins an upload at one node, and continues it at the others.

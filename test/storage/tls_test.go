@@ -3,25 +3,19 @@
 package storage
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	cryptotls "crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
-	"math/big"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"skerry.dev/skerry/blobstore/object"
 	"skerry.dev/skerry/blobstore/object/backend"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/tls/tlstest"
 )
 
 // placesTLS are places for a process of its own, over TLS where addresses that clients
@@ -42,32 +36,7 @@ func onEachTLS(t *testing.T, test func(*testing.T, *place), others ...store) {
 func certificate(t *testing.T, dir, addr string) (cert, key string) {
 	t.Helper()
 	host, _, _ := net.SplitHostPort(addr)
-	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "object store"},
-		IPAddresses: []net.IP{net.ParseIP(host)}, NotAfter: time.Now().Add(time.Hour),
-		IsCA: true, BasicConstraintsValid: true,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &k.PublicKey, k)
-	if err != nil {
-		t.Fatal(err)
-	}
-	keyDER, err := x509.MarshalPKCS8PrivateKey(k)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, key = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
-	for file, block := range map[string]*pem.Block{
-		cert: {Type: "CERTIFICATE", Bytes: der}, key: {Type: "PRIVATE KEY", Bytes: keyDER},
-	} {
-		if err := os.WriteFile(file, pem.EncodeToMemory(block), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return cert, key
+	return tlstest.NewCA(t, "object store", host).Write(t, dir, "tls")
 }
 
 func openGCSTLS(t *testing.T) *place {

@@ -37,6 +37,14 @@ func Template(name string, hosts ...string) x509.Certificate {
 	return template
 }
 
+// Client describes the client certificate of a user.
+func Client(user string, groups ...string) x509.Certificate {
+	return x509.Certificate{
+		Subject:     pkix.Name{CommonName: user, Organization: groups},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
+}
+
 // NewCA returns a root CA. It is also a server certificate for the hosts.
 func NewCA(t testing.TB, name string, hosts ...string) Pair {
 	t.Helper()
@@ -59,7 +67,8 @@ func (p Pair) Issue(t testing.TB, template x509.Certificate) Pair {
 	template.NotAfter = cmp.Or(template.NotAfter, time.Now().AddDate(1, 0, 0))
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(t, err)
-	der, err := x509.CreateCertificate(rand.Reader, &template, cmp.Or(p.Cert, &template), key.Public(), cmp.Or(p.Key, key))
+	parent, signer := cmp.Or(p.Cert, &template), cmp.Or(p.Key, key)
+	der, err := x509.CreateCertificate(rand.Reader, &template, parent, key.Public(), signer)
 	must(t, err)
 	cert, err := x509.ParseCertificate(der)
 	must(t, err)
