@@ -37,34 +37,34 @@ func TestABlobIsReadThroughRepositoriesOneMayPull(t *testing.T) {
 		"/v2/secret/app/blobs/uploads/" + "00000000-0000-0000-0000-000000000000",
 	} {
 		for _, method := range []string{"GET", "HEAD"} {
-			n.sees(403, mallory, method, path, nil)
-			n.sees(401, "", method, path, nil)
-			n.sees(401, n.ticket("", "repository:secret/app:pull"), method, path, nil)
+			n.wantAs(403, mallory, method, path, nil)
+			n.wantAs(401, "", method, path, nil)
+			n.wantAs(401, n.token("", "repository:secret/app:pull"), method, path, nil)
 		}
 	}
 	// Through the repository that is one's own.
-	n.sees(404, mallory, "GET", "/v2/mine/app/blobs/"+d, nil)
-	n.sees(404, mallory, "GET", "/v2/mine/app/manifests/"+manifest, nil)
-	n.sees(202, mallory, "POST", "/v2/mine/app/blobs/uploads/?mount="+d+"&from=secret/app", nil)
-	n.sees(202, mallory, "POST", "/v2/mine/app/blobs/uploads/?mount="+d, nil)
-	n.sees(202, mallory, "POST", "/v2/mine/app/blobs/uploads/?mount="+d+"&from=secret%2Fapp", nil)
-	n.sees(202, mallory, "POST", "/v2/mine/app/blobs/uploads/?mount="+d+"&from=mine/../secret/app", nil)
-	n.sees(404, mallory, "GET", "/v2/mine/app/blobs/"+d, nil)
-	n.sees(404, mallory, "PUT", "/v2/mine/app/manifests/steal", manifestOf(secret)) // adopting it by reference
-	n.sees(404, mallory, "GET", "/v2/mine/app/manifests/steal", nil)
+	n.wantAs(404, mallory, "GET", "/v2/mine/app/blobs/"+d, nil)
+	n.wantAs(404, mallory, "GET", "/v2/mine/app/manifests/"+manifest, nil)
+	n.wantAs(202, mallory, "POST", "/v2/mine/app/blobs/uploads/?mount="+d+"&from=secret/app", nil)
+	n.wantAs(202, mallory, "POST", "/v2/mine/app/blobs/uploads/?mount="+d, nil)
+	n.wantAs(202, mallory, "POST", "/v2/mine/app/blobs/uploads/?mount="+d+"&from=secret%2Fapp", nil)
+	n.wantAs(202, mallory, "POST", "/v2/mine/app/blobs/uploads/?mount="+d+"&from=mine/../secret/app", nil)
+	n.wantAs(404, mallory, "GET", "/v2/mine/app/blobs/"+d, nil)
+	n.wantAs(404, mallory, "PUT", "/v2/mine/app/manifests/steal", manifestOf(secret)) // adopting it by reference
+	n.wantAs(404, mallory, "GET", "/v2/mine/app/manifests/steal", nil)
 
 	// With a token whose scope claims more, and one that covers the source but not by policy.
 	for _, scope := range []string{
 		"repository:secret/app:pull repository:mine/app:pull,push", "repository:*:pull", "repository:secret/app:*",
 	} {
-		ticket := n.ticket(mallory, scope)
-		if got := n.as(ticket, "GET", "/v2/secret/app/blobs/"+d, nil); got.status != 403 {
+		ticket := n.token(mallory, scope)
+		if got := n.doAs(ticket, "GET", "/v2/secret/app/blobs/"+d, nil); got.status != 403 {
 			t.Errorf("a token of scope %s: %d", scope, got.status)
 		}
 	}
 	// Who may pull the source may mount it.
 	n.grant(meta.SubjectToken, "mallory", "system:image-puller on secret")
-	n.sees(201, mallory, "POST", "/v2/mine/app/blobs/uploads/?mount="+d+"&from=secret/app", nil)
+	n.wantAs(201, mallory, "POST", "/v2/mine/app/blobs/uploads/?mount="+d+"&from=secret/app", nil)
 }
 
 // A token is good for what it was asked for, also when its owner may more.
@@ -74,23 +74,23 @@ func TestATokensScopeLimitsMountsToo(t *testing.T) {
 	content := []byte("a layer")
 	n.push("one/app", "v1", content)
 	robot := n.robot("r", "registry-editor on *")
-	narrow := n.ticket(robot, "repository:two/app:pull,push")
-	got := n.sees(401, narrow, "GET", "/v2/one/app/manifests/v1", nil)
+	narrow := n.token(robot, "repository:two/app:pull,push")
+	got := n.wantAs(401, narrow, "GET", "/v2/one/app/manifests/v1", nil)
 	challenge := got.head.Values("WWW-Authenticate")
 	if len(challenge) != 1 || !strings.Contains(challenge[0], `scope="repository:one/app:pull"`) ||
 		!strings.Contains(challenge[0], "insufficient_scope") {
 		t.Errorf("challenges %q", challenge)
 	}
-	got = n.sees(401, narrow, "POST", "/v2/two/app/blobs/uploads/?mount="+digestOf(content)+"&from=one/app", nil)
+	got = n.wantAs(401, narrow, "POST", "/v2/two/app/blobs/uploads/?mount="+digestOf(content)+"&from=one/app", nil)
 	both := `scope="repository:two/app:pull,push repository:one/app:pull"`
 	if c := got.head.Get("WWW-Authenticate"); !strings.Contains(c, both) {
 		t.Errorf("challenge %q", c)
 	}
-	n.sees(202, narrow, "POST", "/v2/two/app/blobs/uploads/?mount="+digestOf(content), nil)
-	wide := n.ticket(robot, "repository:two/app:pull,push", "repository:one/app:pull")
-	n.sees(201, wide, "POST", "/v2/two/app/blobs/uploads/?mount="+digestOf(content)+"&from=one/app", nil)
-	n.sees(401, n.ticket(robot, "repository:one/app:pull"), "DELETE", "/v2/one/app/manifests/v1", nil)
-	n.sees(202, n.ticket(robot, "repository:one/app:delete"), "DELETE", "/v2/one/app/manifests/v1", nil)
+	n.wantAs(202, narrow, "POST", "/v2/two/app/blobs/uploads/?mount="+digestOf(content), nil)
+	wide := n.token(robot, "repository:two/app:pull,push", "repository:one/app:pull")
+	n.wantAs(201, wide, "POST", "/v2/two/app/blobs/uploads/?mount="+digestOf(content)+"&from=one/app", nil)
+	n.wantAs(401, n.token(robot, "repository:one/app:pull"), "DELETE", "/v2/one/app/manifests/v1", nil)
+	n.wantAs(202, n.token(robot, "repository:one/app:delete"), "DELETE", "/v2/one/app/manifests/v1", nil)
 }
 
 func TestUploadsBelongToTheirRepository(t *testing.T) {
@@ -98,16 +98,16 @@ func TestUploadsBelongToTheirRepository(t *testing.T) {
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	ann := n.robot("ann", "registry-editor on ann")
 	mallory := n.robot("mallory", "registry-editor on mallory")
-	session := n.sees(202, ann, "POST", "/v2/ann/app/blobs/uploads/", nil).head.Get("Location")
-	n.sees(202, ann, "PATCH", session, []byte("half of"))
+	session := n.wantAs(202, ann, "POST", "/v2/ann/app/blobs/uploads/", nil).head.Get("Location")
+	n.wantAs(202, ann, "PATCH", session, []byte("half of"))
 	foreign := strings.Replace(session, "/v2/ann/app/", "/v2/mallory/app/", 1)
 	for _, method := range []string{"GET", "PATCH", "PUT", "DELETE"} {
 		path := "?digest=" + digestOf([]byte("half of"))
-		n.sees(403, mallory, method, session+path, nil)
-		n.sees(404, mallory, method, foreign+path, nil) // one's own name, another's id
+		n.wantAs(403, mallory, method, session+path, nil)
+		n.wantAs(404, mallory, method, foreign+path, nil) // one's own name, another's id
 	}
-	n.sees(204, ann, "GET", session, nil)
-	n.sees(201, ann, "PUT", session+"?digest="+digestOf([]byte("half of it")), []byte(" it"))
+	n.wantAs(204, ann, "GET", session, nil)
+	n.wantAs(201, ann, "PUT", session+"?digest="+digestOf([]byte("half of it")), []byte(" it"))
 }
 
 // Whatever a path is written like, it names one repository or none.
@@ -132,7 +132,7 @@ func TestPathTricks(t *testing.T) {
 	} {
 		u := strings.ReplaceAll(strings.ReplaceAll(path, " ", "%20"), "\\", "%5C")
 		for _, bearer := range []string{mallory, ""} {
-			got := n.as(bearer, "GET", u, nil)
+			got := n.doAs(bearer, "GET", u, nil)
 			if got.status < 400 || strings.Contains(got.body, digestOf(secret)) {
 				t.Errorf("GET %s: %d %s", path, got.status, got.body)
 			}
@@ -153,7 +153,7 @@ func TestTheCatalogShowsWhatOneMayPull(t *testing.T) {
 	list := func(bearer, query string) (names []string, next string) {
 		t.Helper()
 		var c struct{ Repositories []string }
-		got := n.sees(200, bearer, "GET", "/v2/_catalog"+query, nil)
+		got := n.wantAs(200, bearer, "GET", "/v2/_catalog"+query, nil)
 		if err := json.Unmarshal([]byte(got.body), &c); err != nil {
 			t.Fatal(err)
 		}
@@ -185,17 +185,17 @@ func TestTheCatalogShowsWhatOneMayPull(t *testing.T) {
 	if names, _ := list(nobody, ""); len(names) != 0 {
 		t.Errorf("who may nothing sees %q", names)
 	}
-	if names, _ := list(n.ticket(ann, "registry:catalog:*"), ""); strings.Join(names, " ") != want {
+	if names, _ := list(n.token(ann, "registry:catalog:*"), ""); strings.Join(names, " ") != want {
 		t.Errorf("with a token: %q", names)
 	}
-	n.sees(401, n.ticket(ann, "repository:ann/app0:pull"), "GET", "/v2/_catalog", nil)
-	n.sees(401, "", "GET", "/v2/_catalog", nil)
+	n.wantAs(401, n.token(ann, "repository:ann/app0:pull"), "GET", "/v2/_catalog", nil)
+	n.wantAs(401, "", "GET", "/v2/_catalog", nil)
 	n.grant(meta.SubjectGroup, "system:unauthenticated", "system:image-puller on bob")
-	challenge := n.sees(401, "", "GET", "/v2/_catalog", nil).head.Get("WWW-Authenticate")
+	challenge := n.wantAs(401, "", "GET", "/v2/_catalog", nil).head.Get("WWW-Authenticate")
 	if !strings.Contains(challenge, `scope="registry:catalog:*"`) {
 		t.Errorf("clients do not learn that a login would show more: %s", challenge)
 	}
-	if names, _ := list(n.ticket("", "registry:catalog:*"), ""); len(names) != 5 || names[0] != "bob/app0" {
+	if names, _ := list(n.token("", "registry:catalog:*"), ""); len(names) != 5 || names[0] != "bob/app0" {
 		t.Errorf("everybody sees %q", names)
 	}
 }
@@ -215,27 +215,27 @@ func TestAnonymousPull(t *testing.T) {
 			t.Errorf("challenges %q", c)
 		}
 	}
-	challenged(n.sees(401, "", "GET", "/v2/", nil))
-	challenged(n.sees(401, "", "GET", "/v2/public/app/manifests/v1", nil))
+	challenged(n.wantAs(401, "", "GET", "/v2/", nil))
+	challenged(n.wantAs(401, "", "GET", "/v2/public/app/manifests/v1", nil))
 	n.grant(meta.SubjectGroup, "system:unauthenticated", "system:image-puller on public")
-	challenged(n.sees(401, "", "GET", "/v2/", nil)) // there still is something to log in to
-	ticket := n.ticket("", "repository:public/app:pull,push")
-	n.sees(200, ticket, "GET", "/v2/", nil)
+	challenged(n.wantAs(401, "", "GET", "/v2/", nil)) // there still is something to log in to
+	ticket := n.token("", "repository:public/app:pull,push")
+	n.wantAs(200, ticket, "GET", "/v2/", nil)
 	for _, bearer := range []string{"", ticket, n.robot("r")} {
-		n.sees(200, bearer, "GET", "/v2/public/app/manifests/v1", nil)
-		n.sees(200, bearer, "GET", blobPath("public/app", content), nil)
+		n.wantAs(200, bearer, "GET", "/v2/public/app/manifests/v1", nil)
+		n.wantAs(200, bearer, "GET", blobPath("public/app", content), nil)
 	}
-	challenged(n.sees(401, "", "GET", "/v2/team/app/manifests/v1", nil))
-	challenged(n.sees(401, ticket, "PUT", "/v2/public/app/manifests/v1", manifestOf(content)))
-	challenged(n.sees(401, "", "DELETE", "/v2/public/app/manifests/v1", nil))
-	challenged(n.sees(401, "wrong", "GET", "/v2/public/app/manifests/v1", nil)) // what is said must be true
+	challenged(n.wantAs(401, "", "GET", "/v2/team/app/manifests/v1", nil))
+	challenged(n.wantAs(401, ticket, "PUT", "/v2/public/app/manifests/v1", manifestOf(content)))
+	challenged(n.wantAs(401, "", "DELETE", "/v2/public/app/manifests/v1", nil))
+	challenged(n.wantAs(401, "wrong", "GET", "/v2/public/app/manifests/v1", nil)) // what is said must be true
 	if err := n.client().Revoke(t.Context(), api.Grant{
 		Role: "system:image-puller", Kind: meta.SubjectGroup, Subject: "system:unauthenticated", On: "public",
 	}); err != nil {
 		t.Fatal(err)
 	}
-	n.sees(401, "", "GET", "/v2/public/app/manifests/v1", nil)
-	n.sees(401, ticket, "GET", "/v2/public/app/manifests/v1", nil)
+	n.wantAs(401, "", "GET", "/v2/public/app/manifests/v1", nil)
+	n.wantAs(401, ticket, "GET", "/v2/public/app/manifests/v1", nil)
 }
 
 func TestTheControlAPIIsForAdministrators(t *testing.T) {
@@ -243,26 +243,26 @@ func TestTheControlAPIIsForAdministrators(t *testing.T) {
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	robot := n.robot("r", "registry-admin on *", "cluster-admin on team")
 	for _, path := range []string{"/status", "/users", "/tokens", "/grants", "/backup"} {
-		n.sees(403, robot, "GET", "/apis/skerry.dev/v1"+path, nil)
-		n.sees(401, "", "GET", "/apis/skerry.dev/v1"+path, nil)
-		n.sees(401, "skr_WRONG", "GET", "/apis/skerry.dev/v1"+path, nil)
+		n.wantAs(403, robot, "GET", "/apis/skerry.dev/v1"+path, nil)
+		n.wantAs(401, "", "GET", "/apis/skerry.dev/v1"+path, nil)
+		n.wantAs(401, "skr_WRONG", "GET", "/apis/skerry.dev/v1"+path, nil)
 	}
-	n.sees(403, robot, "POST", "/apis/skerry.dev/v1/users/mallory?admin=true", nil)
+	n.wantAs(403, robot, "POST", "/apis/skerry.dev/v1/users/mallory?admin=true", nil)
 	admin := n.robot("boss", "cluster-admin on *")
-	n.sees(200, admin, "GET", "/apis/skerry.dev/v1/status", nil)
-	n.sees(403, n.ticket(admin, "registry:catalog:*"), "GET", "/apis/skerry.dev/v1/status", nil)
-	n.sees(400, admin, "POST", "/apis/skerry.dev/v1/tokens/x", nil) // without an end
+	n.wantAs(200, admin, "GET", "/apis/skerry.dev/v1/status", nil)
+	n.wantAs(403, n.token(admin, "registry:catalog:*"), "GET", "/apis/skerry.dev/v1/status", nil)
+	n.wantAs(400, admin, "POST", "/apis/skerry.dev/v1/tokens/x", nil) // without an end
 	for range 30 {
-		n.as("skr_WRONG", "GET", "/apis/skerry.dev/v1/status", nil)
+		n.doAs("skr_WRONG", "GET", "/apis/skerry.dev/v1/status", nil)
 	}
-	if got := n.sees(429, "skr_WRONG", "GET", "/apis/skerry.dev/v1/status", nil); got.head.Get("Retry-After") == "" {
+	if got := n.wantAs(429, "skr_WRONG", "GET", "/apis/skerry.dev/v1/status", nil); got.head.Get("Retry-After") == "" {
 		t.Error("429 without Retry-After")
 	}
-	if got := n.sees(429, "skr_WRONG", "GET", "/v2/", nil); got.head.Get("Retry-After") == "" ||
+	if got := n.wantAs(429, "skr_WRONG", "GET", "/v2/", nil); got.head.Get("Retry-After") == "" ||
 		!strings.Contains(got.body, "TOOMANYREQUESTS") {
 		t.Errorf("%+v", got)
 	}
-	n.sees(200, admin, "GET", "/v2/", nil) // verified before
+	n.wantAs(200, admin, "GET", "/v2/", nil) // verified before
 }
 
 // The account of the first start may be deleted once there is another
@@ -315,20 +315,20 @@ func TestEveryActIsAudited(t *testing.T) {
 	ann := n.robot("ann", "registry-editor on ann")
 	before := len(records(t, file))
 	content := []byte("x")
-	n.sees(201, ann, "POST", "/v2/ann/app/blobs/uploads/?digest="+digestOf(content), content)
-	n.sees(202, ann, "POST", "/v2/ann/app/blobs/uploads/", nil)
-	n.sees(201, ann, "POST", "/v2/ann/copy/blobs/uploads/?mount="+digestOf(content)+"&from=ann/app", nil)
-	n.sees(403, ann, "POST", "/v2/bob/app/blobs/uploads/", nil)
-	n.sees(201, ann, "PUT", "/v2/ann/app/manifests/v1", manifestOf(content))
-	n.sees(200, ann, "GET", "/v2/ann/app/manifests/v1", nil)
-	n.sees(403, ann, "PUT", "/v2/bob/app/manifests/v1", manifestOf(content))
-	n.sees(401, "", "PUT", "/v2/ann/app/manifests/v1", manifestOf(content))
-	n.sees(202, ann, "DELETE", "/v2/ann/app/manifests/v1", nil)
-	n.sees(404, ann, "DELETE", "/v2/ann/app/manifests/v1", nil)
-	n.sees(202, ann, "DELETE", blobPath("ann/app", content), nil) // a manifest refers to it
-	n.sees(202, ann, "DELETE", blobPath("ann/copy", content), nil)
-	n.sees(401, "skr_WRONG", "GET", "/v2/", nil)
-	n.sees(403, ann, "DELETE", "/apis/skerry.dev/v1/users/admin", nil)
+	n.wantAs(201, ann, "POST", "/v2/ann/app/blobs/uploads/?digest="+digestOf(content), content)
+	n.wantAs(202, ann, "POST", "/v2/ann/app/blobs/uploads/", nil)
+	n.wantAs(201, ann, "POST", "/v2/ann/copy/blobs/uploads/?mount="+digestOf(content)+"&from=ann/app", nil)
+	n.wantAs(403, ann, "POST", "/v2/bob/app/blobs/uploads/", nil)
+	n.wantAs(201, ann, "PUT", "/v2/ann/app/manifests/v1", manifestOf(content))
+	n.wantAs(200, ann, "GET", "/v2/ann/app/manifests/v1", nil)
+	n.wantAs(403, ann, "PUT", "/v2/bob/app/manifests/v1", manifestOf(content))
+	n.wantAs(401, "", "PUT", "/v2/ann/app/manifests/v1", manifestOf(content))
+	n.wantAs(202, ann, "DELETE", "/v2/ann/app/manifests/v1", nil)
+	n.wantAs(404, ann, "DELETE", "/v2/ann/app/manifests/v1", nil)
+	n.wantAs(202, ann, "DELETE", blobPath("ann/app", content), nil) // a manifest refers to it
+	n.wantAs(202, ann, "DELETE", blobPath("ann/copy", content), nil)
+	n.wantAs(401, "skr_WRONG", "GET", "/v2/", nil)
+	n.wantAs(403, ann, "DELETE", "/apis/skerry.dev/v1/users/admin", nil)
 	if err := n.client().DeleteToken(t.Context(), "ann"); err != nil {
 		t.Fatal(err)
 	}

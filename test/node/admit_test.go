@@ -28,9 +28,9 @@ func TestOnlyWhatIsSignedIsLoaded(t *testing.T) {
 	d = near.putImage("org/app", "other", []byte("{}"), layer(3, 1000))
 	newSigner(t).sign(near, d, "quay.io/org/app")
 	far.requires(team, "quay.io")
-	b := carried(t, near, "quay.io/org/app:unsigned", "quay.io/org/app:signed", "quay.io/org/app:other")
+	b := bundleOf(t, near, "quay.io/org/app:unsigned", "quay.io/org/app:signed", "quay.io/org/app:other")
 
-	client := socket(far.data)
+	client := socketClient(far.data)
 	r, err := bundle.Loader{
 		To: bundle.Target{HTTP: client.HTTP, Base: client.Base},
 		Admit: func(ctx context.Context, a bundle.Arrival) (string, error) {
@@ -72,10 +72,10 @@ func TestOnlyWhatIsSignedIsLoaded(t *testing.T) {
 	}
 }
 
-// loggedIn sends requests to a node as any client does, over the network.
-type loggedIn struct{ *node }
+// networkTransport sends requests to a node as any client does, over the network.
+type networkTransport struct{ *node }
 
-func (l loggedIn) RoundTrip(r *http.Request) (*http.Response, error) {
+func (l networkTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r.SetBasicAuth("admin", l.password)
 	return http.DefaultClient.Transport.RoundTrip(r)
 }
@@ -92,10 +92,10 @@ func TestSignedImagesAreLoadedWhereOnlyTheseHaveTags(t *testing.T) {
 	other := near.putImage("org/app", "other", []byte("{}"), layer(3, 1000))
 	team.sign(near, other, "quay.example:5000/org/app")
 	far.apply(strings.Replace(team.policyFor(t, "localhost"), "{policy.json:", `{pushes: "true", policy.json:`, 1))
-	b := carried(t, near, "org/app:1", "org/app:next", "org/app:stable", "quay.example:5000/org/app:other")
+	b := bundleOf(t, near, "org/app:1", "org/app:next", "org/app:stable", "quay.example:5000/org/app:other")
 	load := func() bundle.LoadReport {
 		t.Helper()
-		to := bundle.Target{HTTP: &http.Client{Transport: loggedIn{far}}, Base: far.url}
+		to := bundle.Target{HTTP: &http.Client{Transport: networkTransport{far}}, Base: far.url}
 		r, err := bundle.Loader{To: to}.Load(t.Context(), b)
 		if err != nil {
 			t.Fatal(err)

@@ -17,15 +17,15 @@ func TestNoRouteNamesAnAccountWithoutALogin(t *testing.T) {
 	robot := n.robot("telltale", "registry-editor on public")
 	n.putBlob("public/app", []byte("layer"))
 	for _, tag := range []string{"v1", "gone"} {
-		n.sees(http.StatusCreated, robot, http.MethodPut, "/v2/public/app/manifests/"+tag, manifestOf([]byte("layer")))
+		n.wantAs(http.StatusCreated, robot, http.MethodPut, "/v2/public/app/manifests/"+tag, manifestOf([]byte("layer")))
 	}
-	n.sees(http.StatusAccepted, robot, http.MethodDelete, "/v2/public/app/manifests/gone", nil)
+	n.wantAs(http.StatusAccepted, robot, http.MethodDelete, "/v2/public/app/manifests/gone", nil)
 	const of, kube = "?repository=public/app", "/apis/image.openshift.io/v1/"
 	for _, path := range []string{
 		"/repositories", "/tags" + of, "/image" + of + "&reference=v1", "/history" + of + "&tag=v1",
 	} {
 		for bearer, named := range map[string]bool{robot: true, "": false} {
-			got := n.sees(http.StatusOK, bearer, http.MethodGet, api.Prefix+path, nil)
+			got := n.wantAs(http.StatusOK, bearer, http.MethodGet, api.Prefix+path, nil)
 			if strings.Contains(got.body, "telltale") != named {
 				t.Errorf("%s, with a login %t: %s", path, named, got.body)
 			}
@@ -37,7 +37,7 @@ func TestNoRouteNamesAnAccountWithoutALogin(t *testing.T) {
 		"/apis/project.openshift.io/v1/projects", "/console/", "/console/images/", "/console/images/public/app",
 		"/console/images/public/app:v1", "/console/images/public/app?view=deleted",
 	} {
-		if got := n.as("", http.MethodGet, path, nil); strings.Contains(got.body, "telltale") {
+		if got := n.doAs("", http.MethodGet, path, nil); strings.Contains(got.body, "telltale") {
 			t.Errorf("%s: %s", path, got.body)
 		}
 	}

@@ -53,7 +53,7 @@ func (b *slowBackup) restore() (data string, report *backup.Report) {
 	t := b.n.t
 	t.Helper()
 	data = filepath.Join(t.TempDir(), "restored")
-	report, err := backup.Restore(t.Context(), data, config.Storage{}, io.MultiReader(&b.read, b.body), quiet())
+	report, err := backup.Restore(t.Context(), data, config.Storage{}, io.MultiReader(&b.read, b.body), discardLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +63,7 @@ func (b *slowBackup) restore() (data string, report *backup.Report) {
 func TestABackupGoesOnPastABlobThatCannotBeRead(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
-	first, later := layer(60, large), []byte("later")
+	first, later := layer(60, largeBlobSize), []byte("later")
 	n.push("a/first", "1", first)
 	n.push("a/later", "1", later)
 	b := n.beginBackup()
@@ -101,7 +101,7 @@ func TestABackupThatWasDamagedLaterIsRestoredWithoutTheDamagedBlob(t *testing.T)
 	archive := b.read.Bytes()
 	cut := archive[:bytes.Index(archive, first)+1]
 	to := filepath.Join(t.TempDir(), "cut")
-	_, err := backup.Restore(t.Context(), to, config.Storage{}, bytes.NewReader(cut), quiet())
+	_, err := backup.Restore(t.Context(), to, config.Storage{}, bytes.NewReader(cut), discardLogger())
 	if err == nil || !strings.Contains(err.Error(), "the archive is cut off") {
 		t.Errorf("an archive without its end: %v", err)
 	}
@@ -124,7 +124,7 @@ func TestABackupHoldsWhatIsDeletedMeanwhile(t *testing.T) {
 	n := start(t, appliance.Config{
 		Data: filepath.Join(t.TempDir(), "data"), Grace: time.Millisecond, OrphanAge: time.Nanosecond,
 	})
-	n.push("a/first", "1", layer(60, large))
+	n.push("a/first", "1", layer(60, largeBlobSize))
 	later := []byte("later")
 	n.push("a/later", "1", later)
 	b := n.beginBackup()
@@ -158,7 +158,7 @@ func TestABackupHoldsWhatIsDeletedMeanwhile(t *testing.T) {
 func TestADatabaseDoesNotGrowWithEveryPushWhileABackupCopiesBlobs(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
-	n.push("a/first", "1", layer(60, large))
+	n.push("a/first", "1", layer(60, largeBlobSize))
 	b := n.beginBackup()
 	size := func() int64 {
 		st, err := n.a.Parts().Meta.Stats()

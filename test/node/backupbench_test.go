@@ -32,14 +32,14 @@ func BenchmarkSecondBackup(b *testing.B) {
 	data, dir := b.TempDir(), b.TempDir()
 	a, err := appliance.Open(b.Context(), appliance.Config{
 		Data: data, Listen: "127.0.0.1:0", TLS: config.TLSOff, DiskSoft: 100, DiskHigh: 100, DiskCritical: 100,
-	}, quiet())
+	}, discardLogger())
 	check(err)
 	ctx, stop := context.WithCancel(b.Context())
 	var running errgroup.Group
 	running.Go(func() error { return a.Run(ctx) })
 	defer func() { stop(); check(running.Wait()); check(a.Close()) }()
 
-	client := socket(data)
+	client := socketClient(data)
 	content := func(i int) []byte { return fmt.Appendf(nil, "%01000d", i) }
 	var pushes errgroup.Group
 	pushes.SetLimit(32)

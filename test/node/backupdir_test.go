@@ -51,7 +51,7 @@ func TestASecondBackupReadsOnlyNewBlobs(t *testing.T) {
 		}
 	}
 	bucket.Bucket = "restored"
-	r, err := d.Restore(t.Context(), 0, t.TempDir(), bucket, quiet())
+	r, err := d.Restore(t.Context(), 0, t.TempDir(), bucket, discardLogger())
 	if err != nil || r.Blobs != 4 || len(s3.blobs("restored")) != 4 {
 		t.Errorf("restored %+v: %v", r, err)
 	}
@@ -65,7 +65,7 @@ func TestASecondBackupReadsOnlyNewBlobs(t *testing.T) {
 func TestScheduledBackupsShowInStatusAndMetrics(t *testing.T) {
 	t.Parallel()
 	cfg := appliance.Config{Data: t.TempDir(), Backup: config.Backup{Dir: filepath.Join(t.TempDir(), "backups")}}
-	n := metered(t, cfg)
+	n := startWithMetrics(t, cfg)
 	gauge := func(name string) float64 {
 		return n.scrape()["skerry_backup_"+name].GetMetric()[0].GetGauge().GetValue()
 	}
@@ -78,10 +78,10 @@ func TestScheduledBackupsShowInStatusAndMetrics(t *testing.T) {
 	if err := backup.Init(t.Context(), cfg.Backup.Dir, backup.Owner{}); err != nil {
 		t.Fatal(err)
 	}
-	n = metered(t, cfg)
+	n = startWithMetrics(t, cfg)
 	eventually(t, "the backup is made", func() bool { return gauge("age_seconds") >= 0 && gauge("failed") == 0 })
 	n.stop()
-	n = metered(t, appliance.Config{Data: cfg.Data})
+	n = startWithMetrics(t, appliance.Config{Data: cfg.Data})
 	s, err := n.client().Status(t.Context())
 	if err != nil || s.Backup.Last == nil || s.Backup.Last.Target != cfg.Backup.Dir || len(s.Backup.Problems) > 0 {
 		t.Errorf("after a restart: %+v, %v", s.Backup, err)

@@ -14,7 +14,7 @@ import (
 
 func TestACacheWithoutAListPassesTheFailureOn(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x")).String()
 	near.want(http.StatusOK, http.MethodGet, "/v2/plant/org/app/manifests/"+d, "", nil)
 	l.cut.Store(true)
@@ -24,7 +24,7 @@ func TestACacheWithoutAListPassesTheFailureOn(t *testing.T) {
 
 func TestACacheOfAStaleCacheIsStale(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x")).String()
 	near.want(http.StatusOK, http.MethodGet, "/v2/plant/org/app/manifests/1", "", nil)
 	stale := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -41,7 +41,7 @@ func TestACacheOfAStaleCacheIsStale(t *testing.T) {
 
 func TestABusyUpstreamMayHaveWhatItsMirrorLacks(t *testing.T) {
 	t.Parallel()
-	_, near, l := cache(t, "freshFor: 0s")
+	_, near, l := startCache(t, "freshFor: 0s")
 	near.apply("apiVersion: config.openshift.io/v1\nkind: ImageTagMirrorSet\nmetadata: {name: second}\n" +
 		"spec: {imageTagMirrors: [{source: '" + l.host + "/org', mirrors: ['" + l.host + "/empty']}]}\n")
 	busy := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -70,7 +70,7 @@ func (n *node) wantAbsent(path string, stale bool) {
 
 func TestAnUnsignedImageIsPulledInAnOutage(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	tag := trust.Tag(far.putImage("org/app", "1", []byte("{}"), []byte("x")))
 	const manifests = "/v2/plant/org/app/manifests/"
 	copyImage := func() string {
@@ -103,11 +103,11 @@ func TestAnUnsignedImageIsPulledInAnOutage(t *testing.T) {
 
 func TestAMirroredImageIsFirstPulledInAnOutage(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "")
+	far, near, l := startCache(t, "")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	far.putImage("org/app", "2", []byte("{}"), []byte("second"))
 	near.upstream(l, "mirror: [{repository: org/app}]")
-	soon(t, "the mirror has gone on to the second image", func() bool {
+	eventuallySlow(t, "the mirror has gone on to the second image", func() bool {
 		return l.gets(blobPath("org/app", []byte("x"))) > 0 && l.gets(blobPath("org/app", []byte("second"))) > 0
 	})
 	l.cut.Store(true)
@@ -119,7 +119,7 @@ func TestEveryNodeKnowsThatAnImageIsUnsigned(t *testing.T) {
 	t.Parallel()
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	signature := "/v2/plant/org/app/manifests/" + trust.Tag(far.putImage("org/app", "1", []byte("{}"), []byte("x")))
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	all, client, password := startThree(t)
 	var nodes []*node
 	for _, a := range all {
@@ -134,7 +134,7 @@ func TestEveryNodeKnowsThatAnImageIsUnsigned(t *testing.T) {
 	first.want(http.StatusNotFound, http.MethodGet, signature, "", nil)
 	l.cut.Store(true)
 	for _, n := range nodes[1:] {
-		soon(t, "another node repeats the 404", func() bool {
+		eventuallySlow(t, "another node repeats the 404", func() bool {
 			status, body := n.do(http.MethodGet, signature, "", nil)
 			return status == http.StatusNotFound && strings.Contains(body, "this response is cached")
 		})

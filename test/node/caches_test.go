@@ -18,7 +18,7 @@ import (
 
 func TestACacheAnswersWhenItsUpstreamDoesNot(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	content := layer(1, 200_000)
 	d := far.putImage("org/app", "1", []byte("{}"), content)
 	const path = "/v2/plant/org/app/manifests/1"
@@ -31,7 +31,7 @@ func TestACacheAnswersWhenItsUpstreamDoesNot(t *testing.T) {
 		t.Errorf("%d bytes", len(got))
 	}
 	moved := far.putImage("org/app", "1", []byte("{2}"), content)
-	soon(t, "the tag has moved with that of the upstream", func() bool {
+	eventuallySlow(t, "the tag has moved with that of the upstream", func() bool {
 		_, got, _ := near.head(path)
 		return got == moved
 	})
@@ -45,7 +45,7 @@ func TestACacheAnswersWhenItsUpstreamDoesNot(t *testing.T) {
 		l.cut.Store(answer == nil)
 		spoiled := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { answer(w) })
 		l.answer.Store(&spoiled)
-		soon(t, name+": the answer says that it may be old", func() bool {
+		eventuallySlow(t, name+": the answer says that it may be old", func() bool {
 			status, got, warning := near.head(path)
 			if status != http.StatusOK || got != moved {
 				t.Fatalf("%s: %d %s", name, status, got)
@@ -58,11 +58,11 @@ func TestACacheAnswersWhenItsUpstreamDoesNot(t *testing.T) {
 
 func TestWhatNobodyCanSayIsNotMissing(t *testing.T) {
 	t.Parallel()
-	_, near, l := cache(t, "")
+	_, near, l := startCache(t, "")
 	l.cut.Store(true)
 	near.want(http.StatusServiceUnavailable, http.MethodGet, "/v2/plant/org/app/tags/list", "", nil)
 	l.cut.Store(false)
-	soon(t, "the upstream says that there is no such repository", func() bool {
+	eventuallySlow(t, "the upstream says that there is no such repository", func() bool {
 		status, _ := near.do(http.MethodGet, "/v2/plant/org/app/tags/list", "", nil)
 		return status == http.StatusNotFound
 	})
@@ -70,13 +70,13 @@ func TestWhatNobodyCanSayIsNotMissing(t *testing.T) {
 
 func TestOneAddressServesEveryUpstreamAndNoOther(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "")
+	far, near, l := startCache(t, "")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	if status, got, _ := near.head("/v2/org/app/manifests/1?ns=" + l.host); status != http.StatusOK || got != d {
 		t.Errorf("by ns: %d %s", status, got)
 	}
 	near.want(http.StatusOK, http.MethodGet, blobPath("org/app", []byte("x"))+"?ns="+l.host, "", nil)
-	other := newLine(t, far)
+	other := newProxy(t, far)
 	answer := near.want(http.StatusNotFound, http.MethodGet, "/v2/org/app/manifests/1?ns="+other.host, "", nil)
 	if !strings.Contains(answer, "no upstream "+other.host) || other.gets("/") > 0 {
 		t.Errorf("a registry that nobody named is asked, or it is not said: %s", answer)
@@ -88,7 +88,7 @@ func TestAnUpstreamsCertificateIsTrustedByItsAuthority(t *testing.T) {
 	t.Parallel()
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	s := httptest.NewTLSServer(http.HandlerFunc(l.pass))
 	atEnd(t, s.Close)
 	l.host = strings.TrimPrefix(s.URL, "https://")
@@ -104,7 +104,7 @@ func TestAnUpstreamsCertificateIsTrustedByItsAuthority(t *testing.T) {
 		"data: {%q: %q}\n", strings.Replace(l.host, ":", "..", 1), ca))
 	near.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n" +
 		"spec: {additionalTrustedCA: {name: ours}}\n")
-	soon(t, "it is trusted", func() bool {
+	eventuallySlow(t, "it is trusted", func() bool {
 		status, _ := near.do(http.MethodGet, path, "", nil)
 		return status == http.StatusOK
 	})
@@ -123,7 +123,7 @@ func TestDockerHubIsFoundByAnyOfItsNames(t *testing.T) {
 
 func TestAnUpstreamThatIsOfflineIsNeverAsked(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	content := layer(1, 200_000)
 	far.putImage("org/app", "1", []byte("{}"), content)
 	far.putImage("org/app", "2", []byte("{}"), []byte("y"))
@@ -147,7 +147,7 @@ func TestAnUpstreamThatIsOfflineIsNeverAsked(t *testing.T) {
 
 func TestListsAreThoseOfTheUpstreamWhileItAnswers(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	for _, tag := range []string{"3", "2", "10"} {
 		far.putImage("org/app", tag, []byte("{}"), []byte("x"))
@@ -182,7 +182,7 @@ func TestListsAreThoseOfTheUpstreamWhileItAnswers(t *testing.T) {
 // upstream, by whichever name.
 func TestWhatIsDeletedInACacheIsFetchedAnew(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 1h")
+	far, near, l := startCache(t, "freshFor: 1h")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	const manifests = "/v2/plant/org/app/manifests/"
 	for _, name := range []string{"1", d.String()} {
@@ -214,8 +214,8 @@ func TestWhatIsDeletedInACacheIsFetchedAnew(t *testing.T) {
 
 func TestMirrorsAreAskedBeforeTheUpstream(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
-	second := newLine(t, far)
+	far, near, l := startCache(t, "freshFor: 0s")
+	second := newProxy(t, far)
 	near.giveLogin(second.host, far.password)
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	near.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n" +
@@ -235,7 +235,7 @@ func TestMirrorsAreAskedBeforeTheUpstream(t *testing.T) {
 
 func TestASourceThatIsNeverToBeContactedIsNotAskedForTags(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	near.apply("apiVersion: config.openshift.io/v1\nkind: ImageDigestMirrorSet\nmetadata: {name: second}\nspec: " +
 		"{imageDigestMirrors: [{source: '" + l.host + "', mirrors: [m.example], mirrorSourcePolicy: NeverContactSource}]}\n")
@@ -248,7 +248,7 @@ func TestASourceThatIsNeverToBeContactedIsNotAskedForTags(t *testing.T) {
 // An image that is named by its digest comes from a mirror for digests, with its signature. No mirror has tags.
 func TestAnImportByDigestNeedsNoMirrorForTags(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	signature := strings.Replace(d.String(), ":", "-", 1) + ".sig"
 	far.putImage("org/app", signature, []byte("{1}"), []byte("signature"))
@@ -265,7 +265,7 @@ func TestAnImportByDigestNeedsNoMirrorForTags(t *testing.T) {
 
 func TestAnImportBringsAllThatBelongsToAnImage(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	one, two := layer(1, 300_000), layer(2, 300_000)
 	amd := far.pushImage("org/app", "amd64", layeredImage([]byte("{1}"), one))
 	arm := far.pushImage("org/app", "arm64", layeredImage([]byte("{2}"), two))
@@ -315,7 +315,7 @@ func TestAnImportBringsAllThatBelongsToAnImage(t *testing.T) {
 	near.want(http.StatusServiceUnavailable, http.MethodGet, "/v2/plant/org/app/manifests/"+amd.Digest.String(), "", nil)
 	l.cut.Store(false)
 	q = api.ImportRequest{Source: l.host + "/org/app:v1"} // the other platform comes on top
-	soon(t, "the rest comes", func() bool {
+	eventuallySlow(t, "the rest comes", func() bool {
 		r, err = near.client().Import(t.Context(), q, func(api.ImportReport) {})
 		return err == nil
 	})
@@ -328,13 +328,13 @@ func TestAnImportBringsAllThatBelongsToAnImage(t *testing.T) {
 
 func TestAMirrorIsKeptUpToDate(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 1m")
+	far, near, l := startCache(t, "freshFor: 1m")
 	for _, tag := range []string{"1.0", "2.0", "0.9", "latest"} {
 		far.putImage("org/app", tag, []byte(`{"`+tag+`":1}`), layer(tag[0], 100_000))
 	}
 	// Package importer tests schedules and changed settings, in fake time.
 	near.upstream(l, "mirror: [{repository: org/app, semver: '>=1'}]")
-	soon(t, "what they name is here", func() bool {
+	eventuallySlow(t, "what they name is here", func() bool {
 		return !slices.ContainsFunc([]string{"1.0", "2.0"}, func(tag string) bool {
 			history, err := near.client().History(t.Context(), "plant/org/app", tag)
 			return err != nil || len(history) == 0
@@ -346,7 +346,7 @@ func TestAMirrorIsKeptUpToDate(t *testing.T) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	})
 	l.answer.Store(&away)
-	soon(t, "the tag follows the blobs", func() bool {
+	eventuallySlow(t, "the tag follows the blobs", func() bool {
 		status, _, _ := near.head("/v2/plant/org/app/manifests/2.0")
 		return status == http.StatusOK
 	})
@@ -359,7 +359,7 @@ func TestAMirrorIsKeptUpToDate(t *testing.T) {
 func TestEveryNodeSaysWhichMirrorsFail(t *testing.T) {
 	t.Parallel()
 	far := start(t, appliance.Config{Data: t.TempDir()})
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	all, client, password := startThree(t)
 	var nodes []*node
 	for _, a := range all {
@@ -370,7 +370,7 @@ func TestEveryNodeSaysWhichMirrorsFail(t *testing.T) {
 		"spec: {registrySources: {insecureRegistries: ['" + l.host + "']}}\n")
 	nodes[0].upstream(l, "mirror: [{repository: org/none}]")
 	for i, n := range nodes {
-		soon(t, fmt.Sprintf("node %d says it", i), func() bool {
+		eventuallySlow(t, fmt.Sprintf("node %d says it", i), func() bool {
 			s, err := n.client().Status(t.Context())
 			return err == nil && len(s.Upstreams) == 1 && len(s.Upstreams[0].Failing) == 1 &&
 				strings.HasPrefix(s.Upstreams[0].Failing[0], "org/none: ")
@@ -380,8 +380,8 @@ func TestEveryNodeSaysWhichMirrorsFail(t *testing.T) {
 
 func TestAShortNameIsLookedForInOrder(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "")
-	second := newLine(t, far)
+	far, near, l := startCache(t, "")
+	second := newProxy(t, far)
 	far.putImage("app", "1", []byte("{}"), []byte("x"))
 	far.putImage("org/app", "1", []byte("{}"), []byte("y"))
 	near.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\nspec: {registrySources: " +
@@ -409,7 +409,7 @@ func TestAShortNameIsLookedForInOrder(t *testing.T) {
 
 func TestAnImportNamesWhatDoesNotCome(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	far.putImage("org/app", "v1", []byte(`{"os":"linux","architecture":"amd64"}`), layer(1, 10))
 	far.putImage("org/app", "v2", []byte(`{"os":"linux","architecture":"arm64"}`), layer(2, 10))
 	q := api.ImportRequest{Source: l.host + "/org/app", Platforms: []string{"linux/arm64"}}
@@ -437,7 +437,7 @@ func TestAnImportNamesWhatDoesNotCome(t *testing.T) {
 // Registries list tags of deleted images, and tags of images in formats that are no longer supported.
 func TestOneTagDoesNotKeepTheOthersAway(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "")
+	far, near, l := startCache(t, "")
 	for _, tag := range []string{"a-gone", "b-old", "c-good"} {
 		far.putImage("org/app", tag, []byte("{}"), []byte("x"))
 	}
@@ -467,7 +467,7 @@ func TestOneTagDoesNotKeepTheOthersAway(t *testing.T) {
 // Old registries have lost layers that were in use, and others have only one platform of an image.
 func TestALostPartKeepsOnlyItsImageAway(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "")
+	far, near, l := startCache(t, "")
 	far.putImage("org/app", "a", []byte("{1}"), []byte("lost"))
 	far.putImage("org/app", "b", []byte("{2}"), []byte("spoilt"))
 	good := far.pushImage("org/app", "c", layeredImage([]byte("{3}"), []byte("good")))
@@ -505,7 +505,7 @@ func TestALostPartKeepsOnlyItsImageAway(t *testing.T) {
 func TestAnImportNeedsNoUpstream(t *testing.T) {
 	t.Parallel()
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	near.giveLogin(l.host, far.password)
 	near.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n" +
 		"spec: {registrySources: {insecureRegistries: ['" + l.host + "']}}\n")

@@ -24,7 +24,7 @@ func TestAWrongClockIsNotTheClusters(t *testing.T) {
 	for name, ahead := range map[string]time.Duration{"ahead": time.Hour, "behind": -time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			right := newMember(t, "n1", 0, appliance.Config{})
+			right := startMember(t, "n1", 0, appliance.Config{})
 			password, err := os.ReadFile(filepath.Join(right.data, "admin-password"))
 			if err != nil {
 				t.Fatal(err)
@@ -34,11 +34,11 @@ func TestAWrongClockIsNotTheClusters(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				return newMember(t, name, ahead, appliance.Config{Join: right.url, Token: token})
+				return startMember(t, name, ahead, appliance.Config{Join: right.url, Token: token})
 			}
 			third := join("n3", 0, right, 0)
 			wrong := join("n2", ahead, right, 0)
-			within(t, "its clock is known to be wrong", func() error {
+			succeeds(t, "its clock is known to be wrong", func() error {
 				for _, m := range []*member{right, wrong, third} {
 					m.a.Parts().Cluster.PollSoon()
 					s, err := m.local.Status(t.Context())
@@ -65,7 +65,7 @@ func TestAWrongClockIsNotTheClusters(t *testing.T) {
 				}
 			}
 
-			within(t, "a token is made", func() error { // a busy machine may be without a leader for a moment
+			succeeds(t, "a token is made", func() error { // a busy machine may be without a leader for a moment
 				if made, err := wrong.local.Tokens(t.Context()); err != nil || len(made) > 0 {
 					return err
 				}

@@ -78,7 +78,7 @@ func TestOperatorsStayAsLongAsTheirCatalog(t *testing.T) {
 	n.pushPart("unlisted", "c")
 	n.pushPart("newest", "d")
 	n.apply(retentionHead + `  - {repositories: [site/parts], tags: ["*"], keep: {mostRecentlyPushedCount: 1}}`)
-	if gone := decided(n.retain(false), true); len(gone) != 1 {
+	if gone := retentionTags(n.retain(false), true); len(gone) != 1 {
 		t.Errorf("retention has deleted %v, want one unlisted tag", gone)
 	}
 }

@@ -19,14 +19,14 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-func (f *fragile) readFile(name string) []byte {
+func (f *corruptibleNode) readFile(name string) []byte {
 	b, err := os.ReadFile(filepath.Join(f.cfg.Data, name))
 	f.must(err)
 	return b
 }
 
 // wantCheckNames checks the stopped node, and expects a problem or an error with the name of a file.
-func (f *fragile) wantCheckNames(name string) {
+func (f *corruptibleNode) wantCheckNames(name string) {
 	f.t.Helper()
 	var found string
 	err := appliance.Check(f.t.Context(), f.cfg.Data, config.Storage{}, slog.New(slog.DiscardHandler),
@@ -41,7 +41,7 @@ func (f *fragile) wantCheckNames(name string) {
 
 func TestCorruptIdentityFilesAreRepaired(t *testing.T) {
 	t.Parallel()
-	all := startFragile(t, 3)
+	all := startCorruptible(t, 3)
 	f := all[0]
 	if _, err := os.Stat(filepath.Join(f.cfg.Data, datadir.Member)); err != nil { // the founder
 		f = all[1]
@@ -70,7 +70,7 @@ func TestCorruptIdentityFilesAreRepaired(t *testing.T) {
 
 func TestFilesThatCannotBeRepairedStopTheStartWithARemedy(t *testing.T) {
 	t.Parallel()
-	f := startFragile(t, 1)[0]
+	f := startCorruptible(t, 1)[0]
 	f.stop()
 	wantRefused := func(name, remedy string) {
 		t.Helper()
@@ -105,7 +105,7 @@ func TestFilesThatCannotBeRepairedStopTheStartWithARemedy(t *testing.T) {
 
 func TestSingleNodeWithALostEntryServesStalePulls(t *testing.T) {
 	t.Parallel()
-	f := startFragile(t, 1)[0]
+	f := startCorruptible(t, 1)[0]
 	f.stop()
 	restoreCheckpoint := f.save("meta")
 	f.cfg.LogSegmentBytes = mib // so that the log is not truncated
@@ -137,7 +137,7 @@ func TestSingleNodeWithALostEntryServesStalePulls(t *testing.T) {
 // The chart gives a single pod a list of peers, too.
 func TestASingleNodeWithPeerSettingsServesPullsWithoutItsLog(t *testing.T) {
 	t.Parallel()
-	f := startFragile(t, 1)[0]
+	f := startCorruptible(t, 1)[0]
 	f.stop()
 	f.cfg.Peers = config.Peers{Addresses: []string{f.cfg.Listen}, Expect: 1, Secret: config.NewClusterSecret()}
 	f.remove("raft")
@@ -148,7 +148,7 @@ func TestASingleNodeWithPeerSettingsServesPullsWithoutItsLog(t *testing.T) {
 
 func TestHaltedNodeDoesNotReportALostQuorum(t *testing.T) {
 	t.Parallel()
-	all := startFragile(t, 3)
+	all := startCorruptible(t, 3)
 	f := all[2]
 	f.stop()
 	f.writeFile("raft/vote", make([]byte, 8192))
@@ -163,9 +163,9 @@ func TestHaltedNodeDoesNotReportALostQuorum(t *testing.T) {
 
 func TestTheCheckReportsTheLostDatabaseFileOfARunningNode(t *testing.T) {
 	t.Parallel()
-	f := startFragile(t, 1)[0]
+	f := startCorruptible(t, 1)[0]
 	check := func() (found string) {
-		f.must(socket(f.cfg.Data).Check(t.Context(), func(p meta.Problem) { found += p.What }))
+		f.must(socketClient(f.cfg.Data).Check(t.Context(), func(p meta.Problem) { found += p.What }))
 		return found
 	}
 	f.remove("meta/db-00000001.db")

@@ -26,6 +26,6 @@ func TestAChangedKeyOfTheBucketNeedsNoRestart(t *testing.T) {
 		Kind: "s3", Bucket: "images", Endpoint: s3.url, KeyFile: file,
 	}})
 	writeKey(t, file, "good")
-	soon(t, "the registry has reopened", n.reopened.Load)
+	eventuallySlow(t, "the registry has reopened", n.reopened.Load)
 	n.putImage("team/app", "1", []byte("{}"), layer(1, 100))
 }

@@ -340,7 +340,7 @@ func TestPruningHasGuards(t *testing.T) {
 
 func TestASyncSkipsObjectsOfKubernetes(t *testing.T) {
 	t.Parallel()
-	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, nowhere(t))})
+	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, unreachableURL(t))})
 	managed := resource.Kubernetes{Server: "there", Kinds: []string{resource.PrunerKind}}
 	n.noError(n.a.Parts().Kubernetes.Registry().Note(t.Context(), managed))
 	pruner := "{apiVersion: imageregistry.operator.openshift.io/v1, kind: ImagePruner, metadata: {name: cluster}, " +

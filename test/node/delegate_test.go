@@ -50,46 +50,46 @@ func TestATokenNeverHasMoreThanItsOwner(t *testing.T) {
 		"bob/x": request("registry-viewer", "team"), "team/x": request("registry-viewer", "team"),
 	} {
 		_, err := ann.AddToken(ctx, name, q)
-		answers(t, 403, err)
+		wantStatus(t, 403, err)
 	}
 	_, err := ann.AddToken(ctx, "ann/g", request(""))
-	answers(t, 400, err)
+	wantStatus(t, 400, err)
 	_, err = ann.AddToken(ctx, "ann/g", request("nothing", "team"))
-	answers(t, 400, err)
+	wantStatus(t, 400, err)
 
 	pull, err := ann.AddToken(ctx, "ann/pull", request("registry-viewer", "team/app"))
-	answers(t, 200, err)
+	wantStatus(t, 200, err)
 	push, err := ann.AddToken(ctx, "ann/push", request("registry-editor", "team"))
-	answers(t, 200, err)
-	n.sees(200, pull, "GET", "/v2/team/app/manifests/v1", nil)
-	n.sees(403, pull, "GET", "/v2/team/web/manifests/v1", nil)
-	n.sees(403, pull, "GET", "/v2/shared/app/manifests/v1", nil) // ann may, the token may not
-	n.sees(403, pull, "DELETE", "/v2/team/app/manifests/v1", nil)
-	n.sees(403, pull, "GET", "/apis/skerry.dev/v1/tokens", nil) // a token makes no tokens
+	wantStatus(t, 200, err)
+	n.wantAs(200, pull, "GET", "/v2/team/app/manifests/v1", nil)
+	n.wantAs(403, pull, "GET", "/v2/team/web/manifests/v1", nil)
+	n.wantAs(403, pull, "GET", "/v2/shared/app/manifests/v1", nil) // ann may, the token may not
+	n.wantAs(403, pull, "DELETE", "/v2/team/app/manifests/v1", nil)
+	n.wantAs(403, pull, "GET", "/apis/skerry.dev/v1/tokens", nil) // a token makes no tokens
 
 	// An administrator cannot give a token more than its owner has.
 	n.grant(meta.SubjectToken, "ann/push", "cluster-admin on *")
-	n.sees(403, push, "GET", "/v2/ops/base/manifests/v1", nil)
-	n.sees(403, push, "GET", "/apis/skerry.dev/v1/status", nil)
+	n.wantAs(403, push, "GET", "/v2/ops/base/manifests/v1", nil)
+	n.wantAs(403, push, "GET", "/apis/skerry.dev/v1/status", nil)
 
 	// The owner loses a permission, and the token loses it at once, also for tickets that were issued before.
-	ticket := n.ticket(push, "repository:team/app:pull,push,delete")
-	n.sees(200, ticket, "GET", "/v2/team/app/manifests/v1", nil)
+	ticket := n.token(push, "repository:team/app:pull,push,delete")
+	n.wantAs(200, ticket, "GET", "/v2/team/app/manifests/v1", nil)
 	n.grant(meta.SubjectUser, "ann", "registry-viewer on team")
-	answers(t, 200, n.client().Revoke(ctx, api.Grant{
+	wantStatus(t, 200, n.client().Revoke(ctx, api.Grant{
 		Role: "registry-editor", Kind: meta.SubjectUser, Subject: "ann", On: "team",
 	}))
-	n.sees(200, push, "GET", "/v2/team/web/manifests/v1", nil)
-	n.sees(403, push, "DELETE", "/v2/team/web/manifests/v1", nil)
-	n.sees(403, ticket, "DELETE", "/v2/team/app/manifests/v1", nil)
+	n.wantAs(200, push, "GET", "/v2/team/web/manifests/v1", nil)
+	n.wantAs(403, push, "DELETE", "/v2/team/web/manifests/v1", nil)
+	n.wantAs(403, ticket, "DELETE", "/v2/team/app/manifests/v1", nil)
 
 	// The account goes, and its tokens go with it. Its next owner does not get them.
 	_, err = n.client().DeleteUser(ctx, "ann")
-	answers(t, 200, err)
-	n.sees(401, push, "GET", "/v2/team/web/manifests/v1", nil)
-	n.sees(401, ticket, "GET", "/v2/team/app/manifests/v1", nil)
+	wantStatus(t, 200, err)
+	n.wantAs(401, push, "GET", "/v2/team/web/manifests/v1", nil)
+	n.wantAs(401, ticket, "GET", "/v2/team/app/manifests/v1", nil)
 	n.account("ann", "registry-editor on team")
-	n.sees(401, push, "GET", "/v2/team/web/manifests/v1", nil)
+	n.wantAs(401, push, "GET", "/v2/team/web/manifests/v1", nil)
 	if tokens, err := n.client().Tokens(ctx); err != nil || len(tokens) != 1 || tokens[0].Name != "ci" {
 		t.Errorf("%+v, %v", tokens, err)
 	}
@@ -101,22 +101,22 @@ func TestUsersChangeOnlyTheirOwnPasswords(t *testing.T) {
 	ctx := t.Context()
 	ann, bob := n.account("ann", "registry-editor on team"), n.account("bob")
 	secret, err := ann.AddToken(ctx, "ann/ci", request("registry-editor", "team"))
-	answers(t, 200, err)
+	wantStatus(t, 200, err)
 	ci := &api.Client{HTTP: http.DefaultClient, Base: n.url, User: "ann/ci", Password: secret}
 	for _, other := range []*api.Client{bob, ci} {
 		_, err = other.SetPassword(ctx, "ann", api.PasswordRequest{Password: "stolen password"})
-		answers(t, 403, err)
+		wantStatus(t, 403, err)
 	}
 	_, err = ann.SetPassword(ctx, "admin", api.PasswordRequest{})
-	answers(t, 403, err)
+	wantStatus(t, 403, err)
 
 	made, err := ann.SetPassword(ctx, "ann", api.PasswordRequest{})
-	answers(t, 200, err)
+	wantStatus(t, 200, err)
 	_, err = ann.Tokens(ctx)
-	answers(t, 401, err)
+	wantStatus(t, 401, err)
 	ann.Password = made
 	_, err = ann.Tokens(ctx)
-	answers(t, 200, err)
+	wantStatus(t, 200, err)
 }
 
 func TestAnAdministratorOfANamespaceStaysInIt(t *testing.T) {
@@ -130,48 +130,48 @@ func TestAnAdministratorOfANamespaceStaysInIt(t *testing.T) {
 	eve := n.account("eve", "registry-editor on a")
 	n.robot("a/wide", "registry-viewer on a", "registry-viewer on b") // of the administrators of both
 	_, err := bob.AddToken(ctx, "bob/own", request("registry-viewer", "b"))
-	answers(t, 200, err)
+	wantStatus(t, 200, err)
 
 	grant := func(role string, kind meta.SubjectKind, subject, on string) api.Grant {
 		return api.Grant{Role: role, Kind: kind, Subject: subject, On: on}
 	}
-	answers(t, 200, ann.Grant(ctx, grant("registry-viewer", meta.SubjectUser, "carl", "a")))
-	answers(t, 200, ann.Grant(ctx, grant("registry-admin", meta.SubjectGroup, "leads", "a/app")))
+	wantStatus(t, 200, ann.Grant(ctx, grant("registry-viewer", meta.SubjectUser, "carl", "a")))
+	wantStatus(t, 200, ann.Grant(ctx, grant("registry-admin", meta.SubjectGroup, "leads", "a/app")))
 	for _, g := range []api.Grant{
 		grant("registry-viewer", meta.SubjectUser, "ann", "b"), grant("registry-viewer", meta.SubjectUser, "ann", "*"),
 		grant("registry-viewer", meta.SubjectUser, "ann", "a*"), grant("registry-viewer", meta.SubjectUser, "ann", "?"),
 		grant("registry-viewer", meta.SubjectUser, "ann", "*/app"), grant("cluster-admin", meta.SubjectUser, "ann", "a"),
 	} {
-		answers(t, 403, ann.Grant(ctx, g))
-		answers(t, 403, ann.Revoke(ctx, g))
+		wantStatus(t, 403, ann.Grant(ctx, g))
+		wantStatus(t, 403, ann.Revoke(ctx, g))
 	}
-	answers(t, 403, eve.Grant(ctx, grant("registry-viewer", meta.SubjectUser, "carl", "a")))
-	answers(t, 403, ann.Revoke(ctx, grant("registry-admin", meta.SubjectUser, "bob", "b")))
+	wantStatus(t, 403, eve.Grant(ctx, grant("registry-viewer", meta.SubjectUser, "carl", "a")))
+	wantStatus(t, 403, ann.Revoke(ctx, grant("registry-admin", meta.SubjectUser, "bob", "b")))
 	// Tokens of others do not exist, whether they do or not.
 	for _, name := range []string{"bob/own", "a/wide", "nobody"} {
-		answers(t, 404, ann.Grant(ctx, grant("registry-viewer", meta.SubjectToken, name, "a")))
-		answers(t, 404, ann.DeleteToken(ctx, name))
+		wantStatus(t, 404, ann.Grant(ctx, grant("registry-viewer", meta.SubjectToken, name, "a")))
+		wantStatus(t, 404, ann.DeleteToken(ctx, name))
 	}
 
 	secret, err := ann.AddToken(ctx, "a/ci", request("registry-editor", "a"))
-	answers(t, 200, err)
-	n.sees(200, secret, "GET", "/v2/a/app/manifests/v1", nil)
-	n.sees(403, secret, "GET", "/v2/b/app/manifests/v1", nil)
+	wantStatus(t, 200, err)
+	n.wantAs(200, secret, "GET", "/v2/a/app/manifests/v1", nil)
+	n.wantAs(403, secret, "GET", "/v2/b/app/manifests/v1", nil)
 	for name, on := range map[string]string{"a/x": "b", "b/x": "a", "ci": "a", "*/x": "a"} {
 		_, err := ann.AddToken(ctx, name, request("registry-viewer", on))
-		answers(t, 403, err)
+		wantStatus(t, 403, err)
 	}
 	_, err = ann.Users(ctx)
-	answers(t, 403, err)
+	wantStatus(t, 403, err)
 
 	// The lists have no foreign name.
 	tokens, err := ann.Tokens(ctx)
-	answers(t, 200, err)
+	wantStatus(t, 200, err)
 	if len(tokens) != 1 || tokens[0].Name != "a/ci" {
 		t.Errorf("ann sees %+v", tokens)
 	}
 	grants, err := ann.Grants(ctx)
-	answers(t, 200, err)
+	wantStatus(t, 200, err)
 	if len(grants) != 6 || slices.ContainsFunc(grants, func(g api.Grant) bool {
 		return g.On == "b" || strings.HasPrefix(g.Subject, "bob")
 	}) {
@@ -183,8 +183,8 @@ func TestAnAdministratorOfANamespaceStaysInIt(t *testing.T) {
 	}
 
 	// Without the role, ann administers nothing. The robot is the team's, and stays.
-	answers(t, 200, n.client().Revoke(ctx, grant("registry-admin", meta.SubjectUser, "ann", "a")))
-	answers(t, 403, ann.Grant(ctx, grant("registry-viewer", meta.SubjectUser, "carl", "a")))
-	answers(t, 404, ann.DeleteToken(ctx, "a/ci"))
-	n.sees(200, secret, "GET", "/v2/a/app/manifests/v1", nil)
+	wantStatus(t, 200, n.client().Revoke(ctx, grant("registry-admin", meta.SubjectUser, "ann", "a")))
+	wantStatus(t, 403, ann.Grant(ctx, grant("registry-viewer", meta.SubjectUser, "carl", "a")))
+	wantStatus(t, 404, ann.DeleteToken(ctx, "a/ci"))
+	n.wantAs(200, secret, "GET", "/v2/a/app/manifests/v1", nil)
 }

@@ -200,7 +200,7 @@ func TestARepositoryGoesWithTagsOfPartsAndOfDigests(t *testing.T) {
 	n.push("team/app", string(meta.AttachedTags(n.part("team/app", "mirrored"))[0]), []byte("mirrored"))
 	r, err := n.client().DeleteImages(t.Context(), api.ImagesRequest{Images: []string{"team/app"}}, silent)
 	if err != nil || len(r.Refused) > 0 || r.Manifests != 22 {
-		t.Errorf("deleted %s, %v; want 22 manifests", edited(r), err)
+		t.Errorf("deleted %s, %v; want 22 manifests", editSummary(r), err)
 	}
 }
 
@@ -208,11 +208,11 @@ func TestAPartInUseOutlivesItsImage(t *testing.T) {
 	t.Parallel()
 	runs := digest.FromBytes(manifestOf([]byte("runs")))
 	audit := filepath.Join(t.TempDir(), "audit.log")
-	url := clusterWith(t, "team/app@"+runs.String())
+	url := fakeKubernetes(t, "team/app@"+runs.String())
 	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, url), AuditLog: audit})
 	rests := n.part("team/app", "rests")
 	image := n.listing("team/app", "1", n.part("team/app", "runs"), rests)
-	within(t, "the first read of the cluster", func() error {
+	succeeds(t, "the first read of the cluster", func() error {
 		_, err := n.client().DeleteImages(t.Context(), api.ImagesRequest{Images: []string{"team/app"}, DryRun: true}, silent)
 		return err
 	})
@@ -226,7 +226,7 @@ func TestAPartInUseOutlivesItsImage(t *testing.T) {
 
 func TestPartsStayWhileTheirUseIsUnknown(t *testing.T) {
 	t.Parallel()
-	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, nowhere(t))})
+	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, unreachableURL(t))})
 	part := n.part("team/app", "perhaps it runs")
 	image := n.listing("team/app", "1", part)
 	n.want(http.StatusAccepted, http.MethodDelete, "/v2/team/app/manifests/"+image.String(), "", nil)
@@ -242,7 +242,7 @@ func TestRetentionKeepsTheTagThatWasPushedLast(t *testing.T) {
 		time.Sleep(2 * time.Millisecond) //nolint:forbidigo // times of pushes are in milliseconds
 	}
 	n.apply(retentionHead + `  - {repositories: ["*"], tags: ["build-*"], keep: {mostRecentlyPushedCount: 1}}`)
-	if got := fmt.Sprint(decided(n.retain(false), false)); got != "[team/app:build-1]" {
+	if got := fmt.Sprint(retentionTags(n.retain(false), false)); got != "[team/app:build-1]" {
 		t.Errorf("%s stay, want the last push", got)
 	}
 }

@@ -20,18 +20,18 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A deltaShip is a cache with a budget, which has version 1 of org/app already.
-type deltaShip struct {
+// A deltaCache is a cache with a budget, which has version 1 of org/app already.
+type deltaCache struct {
 	*node
 	centre *node
-	line   *line
+	line   *upstreamProxy
 }
 
-func newDeltaShip(t *testing.T) deltaShip {
+func newDeltaCache(t *testing.T) deltaCache {
 	t.Helper()
 	cfg := appliance.Config{Data: t.TempDir(), MetricsListen: "127.0.0.1:0"}
-	far, near, l := cacheWith(t, cfg, "link: {monthlyBytes: 1G}")
-	s := deltaShip{near, far, l}
+	far, near, l := startCacheWith(t, cfg, "link: {monthlyBytes: 1G}")
+	s := deltaCache{near, far, l}
 	s.update(1)
 	return s
 }
@@ -45,14 +45,14 @@ func (n *node) pushVersion(repo string, version int) []byte {
 }
 
 // update publishes a version at the centre, and pulls it through the ship. It returns the bytes that the pull has cost.
-func (s deltaShip) update(version int) int64 {
+func (s deltaCache) update(version int) int64 {
 	s.t.Helper()
 	layer, before := s.centre.pushVersion("org/app", version), s.upstreamStatus().Used
 	s.want(http.StatusOK, http.MethodGet, fmt.Sprint("/v2/plant/org/app/manifests/", version), "", nil)
 	if s.want(http.StatusOK, http.MethodGet, blobPath("plant/org/app", layer), "", nil) != string(layer) {
 		s.t.Fatalf("version %d came with wrong bytes", version)
 	}
-	soon(s.t, "the layer is recorded", func() bool { // only then does a client that may push find it
+	eventuallySlow(s.t, "the layer is recorded", func() bool { // only then does a client that may push find it
 		status, _, _ := s.head(blobPath("plant/org/app", layer))
 		return status == http.StatusOK
 	})
@@ -60,7 +60,7 @@ func (s deltaShip) update(version int) int64 {
 }
 
 // deltasAre lets f answer the requests for deltas.
-func (s deltaShip) deltasAre(f http.HandlerFunc) {
+func (s deltaCache) deltasAre(f http.HandlerFunc) {
 	answer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Has("deltas") {
 			f(w, r)
@@ -72,7 +72,7 @@ func (s deltaShip) deltasAre(f http.HandlerFunc) {
 }
 
 // changed returns a handler that changes the centre's deltas.
-func (s deltaShip) changed(change func(head http.Header, body []byte) []byte) http.HandlerFunc {
+func (s deltaCache) changed(change func(head http.Header, body []byte) []byte) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		got := httptest.NewRecorder()
 		s.line.to.ServeHTTP(got, r)
@@ -108,12 +108,12 @@ const smallUpdate = 50_000
 
 func TestAnUpdateComesAsADelta(t *testing.T) {
 	t.Parallel()
-	s := newDeltaShip(t)
+	s := newDeltaCache(t)
 	if n := s.update(2); n > smallUpdate {
 		t.Errorf("a pull has cost %d bytes", n)
 	}
 	saved := s.upstreamStatus().Saved
-	counted := s.value("skerry_upstream_saved_bytes_total", "upstream", "plant")
+	counted := s.metric("skerry_upstream_saved_bytes_total", "upstream", "plant")
 	if saved < 1e6 || counted != float64(saved) {
 		t.Errorf("saved %d bytes, and the metric has %v", saved, counted)
 	}
@@ -141,7 +141,7 @@ func TestAnUpdateComesAsADelta(t *testing.T) {
 	s.line.answer.Store(nil)
 	s.stop()
 	s.node = start(t, appliance.Config{Data: s.data})
-	soon(t, "the savings are known after a restart", func() bool { return s.upstreamStatus().Saved > 2e6 })
+	eventuallySlow(t, "the savings are known after a restart", func() bool { return s.upstreamStatus().Saved > 2e6 })
 	before := s.upstreamStatus().Used
 	s.centre.pushVersion("org/app", 4)
 	q := api.ImportRequest{Source: s.line.host + "/org/app:4"}
@@ -150,7 +150,7 @@ func TestAnUpdateComesAsADelta(t *testing.T) {
 	}
 	s.centre.pushVersion("org/app", 5)
 	s.upstream(s.line, "link: {monthlyBytes: 1G}, mirror: [{repository: org/app}]")
-	soon(t, "the mirror has its delta", func() bool { return s.upstreamStatus().Saved > 4e6 })
+	eventuallySlow(t, "the mirror has its delta", func() bool { return s.upstreamStatus().Saved > 4e6 })
 	if n := s.upstreamStatus().Used - before; n > 2*smallUpdate {
 		t.Errorf("an import and a mirror have cost %d bytes", n)
 	}
@@ -158,11 +158,11 @@ func TestAnUpdateComesAsADelta(t *testing.T) {
 
 func TestAfterAFailedDeltaTheWholeLayerComes(t *testing.T) {
 	t.Parallel()
-	s := newDeltaShip(t)
+	s := newDeltaCache(t)
 	whole := func(why string, version int, failures float64) {
 		t.Helper()
 		n := s.update(version)
-		if got := s.value("skerry_delta_failures_total"); n < 1e6 || n > 12e5 || got != failures {
+		if got := s.metric("skerry_delta_failures_total"); n < 1e6 || n > 12e5 || got != failures {
 			t.Errorf("%s: %d bytes came, and %v deltas have failed", why, n, got)
 		}
 	}
@@ -186,7 +186,7 @@ func TestAfterAFailedDeltaTheWholeLayerComes(t *testing.T) {
 	if err := os.WriteFile(blobFile(s.data, old), damaged, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if s.update(5); s.value("skerry_delta_failures_total") != 1 {
+	if s.update(5); s.metric("skerry_delta_failures_total") != 1 {
 		t.Error("the sender is blamed for a damaged layer here")
 	}
 	if now, _ := os.ReadFile(blobFile(s.data, old)); bytes.Equal(now, damaged) {
@@ -196,11 +196,11 @@ func TestAfterAFailedDeltaTheWholeLayerComes(t *testing.T) {
 
 func TestNoClientGetsBytesOfAWrongDelta(t *testing.T) {
 	t.Parallel()
-	s := newDeltaShip(t)
+	s := newDeltaCache(t)
 	wrong := deltatest.Layer(2)
 	wrong[500_000] ^= 1 // in a stored block
 	s.deltasAre(sending(t, deltatest.Layer(1), wrong))
-	if s.update(2); s.value("skerry_delta_failures_total") != 1 {
+	if s.update(2); s.metric("skerry_delta_failures_total") != 1 {
 		t.Error("the wrong delta is not counted")
 	}
 	s.deltasAre(func(http.ResponseWriter, *http.Request) { t.Error("the sender is asked for a delta again") })
@@ -209,9 +209,9 @@ func TestNoClientGetsBytesOfAWrongDelta(t *testing.T) {
 
 func TestAReceiverOpensOnlyOldLayersThatItNamed(t *testing.T) {
 	t.Parallel()
-	s := newDeltaShip(t)
+	s := newDeltaCache(t)
 	s.deltasAre(sending(t, s.pushVersion("secret/app", 7), deltatest.Layer(2)))
-	if n := s.update(2); n < 1e6 || s.value("skerry_delta_failures_total") != 1 {
+	if n := s.update(2); n < 1e6 || s.metric("skerry_delta_failures_total") != 1 {
 		t.Errorf("a layer of another repository was used: %d bytes came", n)
 	}
 }
@@ -219,7 +219,7 @@ func TestAReceiverOpensOnlyOldLayersThatItNamed(t *testing.T) {
 // An older Skerry and other registries announce no format, and a later Skerry announces another one.
 func TestOnlyASenderOfTheSameFormatLearnsOldLayers(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "link: {monthlyBytes: 1G}")
+	far, near, l := startCache(t, "link: {monthlyBytes: 1G}")
 	answer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Has("old") {
 			t.Errorf("asked for %s", r.URL)
@@ -230,7 +230,7 @@ func TestOnlyASenderOfTheSameFormatLearnsOldLayers(t *testing.T) {
 		l.to.ServeHTTP(w, r)
 	})
 	l.answer.Store(&answer)
-	s := deltaShip{near, far, l}
+	s := deltaCache{near, far, l}
 	s.update(1)
 	s.update(2)
 }
@@ -244,7 +244,7 @@ func (n *node) askDelta(bearer, repo, format string, layer []byte, olds ...[]byt
 		names[i] = digestOf(old)
 	}
 	for range 100 {
-		got := n.as(bearer, http.MethodGet, blobPath(repo, layer)+"?deltas="+format+"&old="+strings.Join(names, ","), nil)
+		got := n.doAs(bearer, http.MethodGet, blobPath(repo, layer)+"?deltas="+format+"&old="+strings.Join(names, ","), nil)
 		if old := got.head.Get("Skerry-Delta-Old"); old != "" || got.body == string(layer) {
 			return old
 		}
@@ -257,7 +257,7 @@ func (n *node) askDelta(bearer, repo, format string, layer []byte, olds ...[]byt
 
 func TestADeltaNeedsBothLayersInTheRepository(t *testing.T) {
 	t.Parallel()
-	s := newDeltaShip(t)
+	s := newDeltaCache(t)
 	v1, v2, v3 := deltatest.Layer(1), s.pushVersion("secret/app", 2), s.pushVersion("secret/app", 3)
 	s.pushVersion("secret/app", 1)
 	s.pushVersion("mine/app", 2)
@@ -276,7 +276,7 @@ func TestADeltaNeedsBothLayersInTheRepository(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if made := s.value("skerry_deltas_total", "result", "made"); made != 1 {
+	if made := s.metric("skerry_deltas_total", "result", "made"); made != 1 {
 		t.Errorf("%v deltas were made for equal requests", made)
 	}
 	want("the other way round", digestOf(v2), s.askDelta(owner, "secret/app", "1", v1, v2))
@@ -284,7 +284,7 @@ func TestADeltaNeedsBothLayersInTheRepository(t *testing.T) {
 	s.grant(meta.SubjectGroup, "system:unauthenticated", "system:image-puller on secret")
 	want("anonymous, not made yet", "", s.askDelta("", "secret/app", "1", v3, v1))
 	want("anonymous, kept", digestOf(v1), s.askDelta("", "secret/app", "1", v2, v1))
-	s.sees(http.StatusOK, owner, http.MethodGet, blobPath("secret/app", v2)+"?deltas=1&old=,x,sha256:../", nil)
+	s.wantAs(http.StatusOK, owner, http.MethodGet, blobPath("secret/app", v2)+"?deltas=1&old=,x,sha256:../", nil)
 	want("another format", "", s.askDelta(owner, "secret/app", "1000", v2, v1))
 	want("old layer of another repository", "", s.askDelta(mallory, "mine/app", "1", v2, v1))
 	want("the same, not made yet", "", s.askDelta(mallory, "mine/app", "1", v2, v3))

@@ -16,17 +16,17 @@ import (
 	"skerry.dev/skerry/test/rounds"
 )
 
-// staff are the administrators of a cluster, each with a client for each node.
-type staff struct {
+// adminClients are the administrators of a cluster, each with a client for each node.
+type adminClients struct {
 	t    *testing.T
 	urls []string
 	over *http.Client
 	root *api.Client
 }
 
-func newStaff(t *testing.T) *staff {
+func newAdminClients(t *testing.T) *adminClients {
 	nodes, client, password := startThree(t)
-	s := &staff{t: t, over: &http.Client{Transport: keepingWarnings{client.Transport}}}
+	s := &adminClients{t: t, over: &http.Client{Transport: warningTransport{client.Transport}}}
 	for _, n := range nodes {
 		s.urls = append(s.urls, "https://"+n.Addr().String())
 	}
@@ -34,10 +34,10 @@ func newStaff(t *testing.T) *staff {
 	return s
 }
 
-// keepingWarnings adds the warnings of a response to the context of its request, as the command does.
-type keepingWarnings struct{ http.RoundTripper }
+// warningTransport adds the warnings of a response to the context of its request, as the command does.
+type warningTransport struct{ http.RoundTripper }
 
-func (k keepingWarnings) RoundTrip(r *http.Request) (*http.Response, error) {
+func (k warningTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := k.RoundTripper.RoundTrip(r)
 	if err == nil {
 		outcome.Warn(r.Context(), resp.Header.Values(outcome.WarningHeader)...)
@@ -45,18 +45,18 @@ func (k keepingWarnings) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-func (s *staff) client(node int, name, secret string) *api.Client {
+func (s *adminClients) client(node int, name, secret string) *api.Client {
 	return &api.Client{HTTP: s.over, Base: s.urls[node], User: name, Password: secret}
 }
 
-func (s *staff) must(err error) {
+func (s *adminClients) must(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-func (s *staff) user(by *api.Client, name string, q api.UserRequest) *api.Client {
+func (s *adminClients) user(by *api.Client, name string, q api.UserRequest) *api.Client {
 	s.t.Helper()
 	password, err := by.AddUser(s.t.Context(), name, q)
 	s.must(err)
@@ -64,7 +64,7 @@ func (s *staff) user(by *api.Client, name string, q api.UserRequest) *api.Client
 }
 
 // token creates a token that administers the registry.
-func (s *staff) token(by *api.Client, name string) *api.Client {
+func (s *adminClients) token(by *api.Client, name string) *api.Client {
 	s.t.Helper()
 	secret, err := by.AddToken(s.t.Context(), name, request("cluster-admin", "*"))
 	s.must(err)
@@ -72,7 +72,7 @@ func (s *staff) token(by *api.Client, name string) *api.Client {
 }
 
 // invite creates a join token, and returns its ID.
-func (s *staff) invite(by *api.Client) string {
+func (s *adminClients) invite(by *api.Client) string {
 	s.t.Helper()
 	token, err := by.Invite(s.t.Context(), time.Now().Add(time.Hour))
 	s.must(err)
@@ -80,7 +80,7 @@ func (s *staff) invite(by *api.Client) string {
 }
 
 // siteToken creates a site and its token.
-func (s *staff) siteToken(by *api.Client, name string) {
+func (s *adminClients) siteToken(by *api.Client, name string) {
 	s.t.Helper()
 	doc := "apiVersion: skerry.dev/v1\nkind: Site\nmetadata: {name: " + name + "}"
 	_, err := by.ApplyObject(s.t.Context(), api.ApplyRequest{Document: doc})
@@ -89,19 +89,19 @@ func (s *staff) siteToken(by *api.Client, name string) {
 	s.must(err)
 }
 
-func (s *staff) administers(c *api.Client) bool {
+func (s *adminClients) administers(c *api.Client) bool {
 	_, err := c.Users(s.t.Context())
 	return err == nil
 }
 
-// A way takes the permissions of an administrator away, and returns what the registry has said.
-type way struct {
+// A revocation takes the permissions of an administrator away, and returns what the registry has said.
+type revocation struct {
 	request api.UserRequest // of the administrator
 	role    api.Grant       // if set, it makes the user an administrator
 	leave   func(ctx context.Context, root *api.Client, name string, role api.Grant) ([]string, error)
 }
 
-func ways() map[string]way {
+func ways() map[string]revocation {
 	edit := func(q api.UserEdit) func(context.Context, *api.Client, string, api.Grant) ([]string, error) {
 		return func(ctx context.Context, root *api.Client, name string, _ api.Grant) ([]string, error) {
 			e, err := root.EditUser(ctx, name, q)
@@ -122,7 +122,7 @@ func ways() map[string]way {
 	}
 	flag := api.UserRequest{Admin: true}
 	in := func(group string) api.UserRequest { return api.UserRequest{Groups: []string{group}} }
-	return map[string]way{
+	return map[string]revocation{
 		"deleted":   {flag, api.Grant{}, remove},
 		"disabled":  {flag, api.Grant{}, edit(api.UserEdit{Disabled: new(true)})},
 		"demoted":   {flag, api.Grant{}, edit(api.UserEdit{Admin: new(false)})},
@@ -134,7 +134,7 @@ func ways() map[string]way {
 
 func TestEachCredentialOfADepartedAdministratorIsRevokedOrNamed(t *testing.T) {
 	t.Parallel()
-	s, ctx := newStaff(t), t.Context()
+	s, ctx := newAdminClients(t), t.Context()
 	s.token(s.root, "innocent")
 	s.siteToken(s.root, "innocent-ship")
 	kept := []string{s.invite(s.root)}
@@ -189,7 +189,7 @@ func TestEachCredentialOfADepartedAdministratorIsRevokedOrNamed(t *testing.T) {
 }
 
 // together calls f for two nodes at the same time, and returns the errors.
-func (s *staff) together(f func(node int, root *api.Client) error) (errs [2]error) {
+func (s *adminClients) together(f func(node int, root *api.Client) error) (errs [2]error) {
 	var running sync.WaitGroup
 	for node := range errs {
 		running.Go(func() { errs[node] = f(node, s.client(node+1, s.root.User, s.root.Password)) })
@@ -200,7 +200,7 @@ func (s *staff) together(f func(node int, root *api.Client) error) (errs [2]erro
 
 func TestEditsThroughTwoNodesAreAtomic(t *testing.T) {
 	t.Parallel()
-	s, ctx := newStaff(t), t.Context()
+	s, ctx := newAdminClients(t), t.Context()
 	s.user(s.root, "ann", api.UserRequest{Admin: true})
 	s.root = s.token(s.root, "root")
 	for node := range s.urls {

@@ -39,14 +39,14 @@ func TestPartsOfAnImageShareItsFate(t *testing.T) {
 		t.Fatalf("copied %+v, %v", copied, err)
 	}
 	deleted, err := admin.DeleteImages(t.Context(), api.ImagesRequest{Images: []string{"team/app:1.0"}}, silent)
-	if got := edited(deleted); err != nil || got != "team/app[1.0]; 4 manifests" || deleted.FreedBytes != 0 {
+	if got := editSummary(deleted); err != nil || got != "team/app[1.0]; 4 manifests" || deleted.FreedBytes != 0 {
 		t.Errorf("deleted %s, %d bytes, %v", got, deleted.FreedBytes, err)
 	}
 	if _, tags := n.do(http.MethodGet, "/v2/team/app/tags/list", "", nil); !strings.Contains(tags, `["other"]`) {
 		t.Errorf("left: %s", tags)
 	}
 	restored, err := admin.UndeleteImages(t.Context(), api.ImagesRequest{Images: []string{"team/app:1.0"}}, silent)
-	if got := edited(restored); err != nil || got != "team/app[1.0]; 4 manifests" {
+	if got := editSummary(restored); err != nil || got != "team/app[1.0]; 4 manifests" {
 		t.Errorf("restored %s, %v", got, err)
 	}
 	if left, err := admin.Deleted(t.Context(), ""); err != nil || len(left) > 0 {
@@ -55,13 +55,13 @@ func TestPartsOfAnImageShareItsFate(t *testing.T) {
 	// A part alone would leave a broken image.
 	part := "prod/app@" + digest.FromBytes(manifestOf([]byte("team/appone"))).String()
 	deleted, err = admin.DeleteImages(t.Context(), api.ImagesRequest{Images: []string{part}}, silent)
-	if got := edited(deleted); err != nil || got != "not "+part+"; 0 manifests" {
+	if got := editSummary(deleted); err != nil || got != "not "+part+"; 0 manifests" {
 		t.Errorf("deleted %s, %v", got, err)
 	}
 	deleted, err = admin.DeleteImages(t.Context(), api.ImagesRequest{Images: []string{"prod/app", "team/*:*"}}, silent)
 	freed := int64(len("other") + 3*len("team/app") + len("onetwosignature"))
 	if err != nil || deleted.Manifests != 9 || deleted.FreedBytes != freed {
-		t.Errorf("deleted %s, %d bytes, %v", edited(deleted), deleted.FreedBytes, err)
+		t.Errorf("deleted %s, %d bytes, %v", editSummary(deleted), deleted.FreedBytes, err)
 	}
 }
 
@@ -105,7 +105,7 @@ func TestIndexesThatListEachOtherAreDeletedInTime(t *testing.T) {
 		below = strings.Join(parts, ",")
 	}
 	r, err := n.client().DeleteImages(t.Context(), api.ImagesRequest{Images: []string{"team/app:top*"}}, silent)
-	if got := edited(r); err != nil || got != "team/app[top0], team/app[top1]; 80 manifests" {
+	if got := editSummary(r); err != nil || got != "team/app[top0], team/app[top1]; 80 manifests" {
 		t.Errorf("deleted %s, %v", got, err)
 	}
 	if _, err := n.client().CopyImage(t.Context(), api.CopyRequest{Source: "team/app:top0", Target: "a/b"}); err == nil {
@@ -138,12 +138,12 @@ func TestWhoMayDeleteInARepositoryMayDoItByName(t *testing.T) {
 		{editor, []string{"other/app:1", "*/app:1"}, "not other/app:1, team/app[1]; 1 manifests"},
 	} {
 		r, err := c.who.DeleteImages(t.Context(), api.ImagesRequest{Images: c.images}, silent)
-		if got := edited(r); err != nil || got != c.want {
+		if got := editSummary(r); err != nil || got != c.want {
 			t.Errorf("%s deletes %v: %s, %v, want %s", c.who.User, c.images, got, err, c.want)
 		}
 	}
 	r, err := viewer.UndeleteImages(t.Context(), api.ImagesRequest{Images: []string{"team/app"}}, silent)
-	if got := edited(r); err != nil || got != "not team/app; 0 manifests" {
+	if got := editSummary(r); err != nil || got != "not team/app; 0 manifests" {
 		t.Errorf("the viewer restores: %s, %v", got, err)
 	}
 	for who, want := range map[*api.Client]int{viewer: 1, editor: 1, login("stranger"): 0} {
@@ -152,7 +152,7 @@ func TestWhoMayDeleteInARepositoryMayDoItByName(t *testing.T) {
 		}
 	}
 	r, err = editor.UndeleteImages(t.Context(), api.ImagesRequest{Images: []string{"team/app"}}, silent)
-	if got := edited(r); err != nil || got != "team/app[1]; 1 manifests" {
+	if got := editSummary(r); err != nil || got != "team/app[1]; 1 manifests" {
 		t.Errorf("the editor restores: %s, %v", got, err)
 	}
 	for _, target := range []string{"other/app:2", "team/copy"} {
@@ -187,7 +187,7 @@ func TestWhoMayDeleteInARepositoryMayDoItByName(t *testing.T) {
 // Images that pods run stay, whichever pattern names them.
 func TestImagesOfTheKubernetesClusterStay(t *testing.T) {
 	t.Parallel()
-	url := clusterWith(t, "team/app:runs")
+	url := fakeKubernetes(t, "team/app:runs")
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data"), Kubeconfig: kubeconfig(t, url)})
 	n.push("team/app", "runs", []byte("runs"))
 	n.push("team/app", "rests", []byte("rests"))
@@ -197,7 +197,7 @@ func TestImagesOfTheKubernetesClusterStay(t *testing.T) {
 		r, err = n.client().DeleteImages(t.Context(), api.ImagesRequest{Images: []string{"team/app"}}, silent)
 		return err == nil || !strings.Contains(err.Error(), "nothing was deleted")
 	})
-	if got := edited(r); err != nil || got != "not team/app:runs, team/app[rests]; 1 manifests" {
+	if got := editSummary(r); err != nil || got != "not team/app:runs, team/app[rests]; 1 manifests" {
 		t.Errorf("deleted %s, %v", got, err)
 	}
 }

@@ -21,31 +21,31 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A site is a cache on a small disk, whose clock the test sets.
-type site struct {
+// A smallCache is a cache on a small disk, whose clock the test sets.
+type smallCache struct {
 	*node
 	far   *node
-	line  *line
+	line  *upstreamProxy
 	later atomic.Int64 // nanoseconds
 }
 
-func newSite(t *testing.T, spec string) *site {
+func newSmallCache(t *testing.T, spec string) *smallCache {
 	t.Helper()
-	s := &site{}
+	s := &smallCache{}
 	cfg := appliance.Config{
-		Data: disk(t, "100m"), LogSegmentBytes: mib, DiskLow: 56, DiskSoft: 60, DiskHigh: 90, DiskCritical: 95,
+		Data: smallDisk(t, "100m"), LogSegmentBytes: mib, DiskLow: 56, DiskSoft: 60, DiskHigh: 90, DiskCritical: 95,
 	}
-	s.far, s.node, s.line = cacheWith(t, withClock(cfg, func() time.Time {
+	s.far, s.node, s.line = startCacheWith(t, withClock(cfg, func() time.Time {
 		return time.Now().Add(time.Duration(s.later.Load()))
 	}), spec)
 	return s
 }
 
 // image is the layer of the image of that number.
-func (s *site) image(n byte) []byte { return layer(n, 4*mib) }
+func (s *smallCache) image(n byte) []byte { return layer(n, 4*mib) }
 
 // pull pulls an image, and half an hour passes.
-func (s *site) pull(repo string, n byte) {
+func (s *smallCache) pull(repo string, n byte) {
 	s.t.Helper()
 	s.want(http.StatusOK, http.MethodGet, fmt.Sprintf("/v2/%s/manifests/%d", repo, n), "", nil)
 	if got := s.want(http.StatusOK, http.MethodGet, blobPath(repo, s.image(n)), "", nil); got != string(s.image(n)) {
@@ -55,13 +55,13 @@ func (s *site) pull(repo string, n byte) {
 }
 
 // here says whether repo has the layer of an image on this disk.
-func (s *site) here(repo meta.RepoName, n byte) bool {
+func (s *smallCache) here(repo meta.RepoName, n byte) bool {
 	s.t.Helper()
 	c, _, err := s.a.Parts().Meta.RemoteBlob(repo, digest.FromBytes(s.image(n)))
 	return err != nil || !c.Remote // what was pushed has no claim
 }
 
-func (s *site) evicted() (e api.EvictionStatus) {
+func (s *smallCache) evicted() (e api.EvictionStatus) {
 	s.t.Helper()
 	var all api.Status
 	if err := json.Unmarshal([]byte(s.status()), &all); err != nil {
@@ -75,14 +75,14 @@ func (s *site) evicted() (e api.EvictionStatus) {
 
 func TestAFullDiskLosesWhatWasPulledLeastRecentlyAndCanBeFetchedAgain(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "freshFor: 1h, mirror: [{repository: org/mirrored}]")
+	s := newSmallCache(t, "freshFor: 1h, mirror: [{repository: org/mirrored}]")
 	far := s.far
 	for n := range byte(16) {
 		far.putImage("org/app", fmt.Sprint(n), []byte("{}"), s.image(n))
 	}
 	far.putImage("org/mirrored", "100", []byte("{}"), s.image(100))
 	far.putImage("org/ship", "101", []byte("{}"), s.image(101))
-	ship := newLine(t, far)
+	ship := newProxy(t, far)
 	upstream := func(spec string) {
 		s.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n" +
 			"spec: {registrySources: {insecureRegistries: ['" + s.line.host + "', '" + ship.host + "']}}\n")
@@ -99,7 +99,7 @@ func TestAFullDiskLosesWhatWasPulledLeastRecentlyAndCanBeFetchedAgain(t *testing
 	for _, n := range []byte{0, 1, 2, 0} { // 0 is not the oldest any more
 		s.pull("plant/org/app", n)
 	}
-	soon(t, "something was evicted", func() bool {
+	eventuallySlow(t, "something was evicted", func() bool {
 		for n := byte(3); n < 16 && s.evicted().Blobs == 0; n++ {
 			s.pull("plant/org/app", n)
 		}
@@ -130,7 +130,7 @@ func TestAFullDiskLosesWhatWasPulledLeastRecentlyAndCanBeFetchedAgain(t *testing
 // An upstream that is away cannot give anything again, and what it does not have any more is lost here, too.
 func TestNothingIsEvictedThatItsUpstreamDoesNotGive(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "freshFor: 1h")
+	s := newSmallCache(t, "freshFor: 1h")
 	for n := range byte(14) {
 		s.far.putImage("org/app", fmt.Sprint(n), []byte("{}"), s.image(n))
 	}
@@ -145,7 +145,7 @@ func TestNothingIsEvictedThatItsUpstreamDoesNotGive(t *testing.T) {
 	for n := range byte(14) {
 		s.pull("plant/org/app", n)
 	}
-	soon(t, "it says why the disk stays full", func() bool { return s.evicted().Error != "" })
+	eventuallySlow(t, "it says why the disk stays full", func() bool { return s.evicted().Error != "" })
 	if e := s.evicted(); e.Blobs > 0 {
 		t.Errorf("%+v", e)
 	}
@@ -153,13 +153,13 @@ func TestNothingIsEvictedThatItsUpstreamDoesNotGive(t *testing.T) {
 
 func TestNothingIsEvictedWhileDeletionIsSuspended(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "freshFor: 1h")
+	s := newSmallCache(t, "freshFor: 1h")
 	s.a.Parts().Meta.SuspendDeletion(errors.New("nodes disagree"))
 	for n := range byte(14) {
 		s.far.putImage("org/app", fmt.Sprint(n), []byte("{}"), s.image(n))
 		s.pull("plant/org/app", n)
 	}
-	soon(t, "an eviction has run", func() bool { return s.evicted().Error != "" || s.evicted().Blobs > 0 })
+	eventuallySlow(t, "an eviction has run", func() bool { return s.evicted().Error != "" || s.evicted().Blobs > 0 })
 	if e := s.evicted(); e.Blobs > 0 {
 		t.Errorf("%+v", e)
 	}
@@ -169,9 +169,9 @@ func TestNothingIsEvictedWhileDeletionIsSuspended(t *testing.T) {
 func TestTheLeaderEvictsForAllNodes(t *testing.T) {
 	t.Parallel()
 	far := start(t, appliance.Config{Data: t.TempDir()})
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	var later atomic.Int64 // nanoseconds
-	disks := []string{disk(t, "100m"), disk(t, "100m"), disk(t, "100m")}
+	disks := []string{smallDisk(t, "100m"), smallDisk(t, "100m"), smallDisk(t, "100m")}
 	nodes, client, password := startThree(t, func(_ int, c *appliance.Config) {
 		c.Data, disks, c.LogSegmentBytes = disks[0], disks[1:], mib
 		c.DiskLow, c.DiskSoft, c.DiskHigh, c.DiskCritical = 50, 60, 90, 95
@@ -205,7 +205,7 @@ func TestTheLeaderEvictsForAllNodes(t *testing.T) {
 	l.answer.Store(&slow)
 	for i, n := range all {
 		far.putImage("org/app", fmt.Sprint("for", i), []byte("{}"), []byte("x"))
-		soon(t, "each node knows the upstream", func() bool {
+		eventuallySlow(t, "each node knows the upstream", func() bool {
 			status, _ := n.do(http.MethodGet, fmt.Sprint("/v2/plant/org/app/manifests/for", i), "", nil)
 			return status == http.StatusOK
 		})
@@ -215,13 +215,13 @@ func TestTheLeaderEvictsForAllNodes(t *testing.T) {
 		t.Helper()
 		for most := n + 40; !done(); n++ {
 			if n == most { // five times what a disk holds; the leader looks at the other disks every few seconds
-				soon(t, "the leader notices", done)
+				eventuallySlow(t, "the leader notices", done)
 				return
 			}
 			content := layer(n, 4*mib)
 			far.putImage("org/app", fmt.Sprint(n), []byte("{}"), content)
 			from, path := all[int(n)%len(all)], blobPath("plant/org/app", content)
-			soon(t, "the image comes", func() bool { // not while a leader is elected, as on a busy machine
+			eventuallySlow(t, "the image comes", func() bool { // not while a leader is elected, as on a busy machine
 				status, _ := from.do(http.MethodGet, fmt.Sprintf("/v2/plant/org/app/manifests/%d", n), "", nil)
 				return status == http.StatusOK
 			})
@@ -235,9 +235,9 @@ func TestTheLeaderEvictsForAllNodes(t *testing.T) {
 		return !slices.ContainsFunc(all, func(n *node) bool { return !strings.Contains(n.status(), `"pressure":"normal"`) })
 	}
 	pullUntil(func() bool { return evicted(all[0]).Blobs > 0 })
-	soon(t, "all nodes have room", room)
+	eventuallySlow(t, "all nodes have room", room)
 	pullUntil(func() bool { return !room() })
-	soon(t, "all nodes have room once more, and say the same", func() bool {
+	eventuallySlow(t, "all nodes have room once more, and say the same", func() bool {
 		first := evicted(all[0]).Blobs
 		return room() && !slices.ContainsFunc(all, func(n *node) bool { return evicted(n).Blobs != first })
 	})
@@ -247,7 +247,7 @@ func TestTheLeaderEvictsForAllNodes(t *testing.T) {
 // again where bundles are needed.
 func TestWhatABundleBringsAgainIsNotEvicted(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "freshFor: 1h")
+	s := newSmallCache(t, "freshFor: 1h")
 	for n := range byte(3) {
 		s.far.putImage("org/app", fmt.Sprint(n), []byte("{}"), s.image(n))
 		s.pull("plant/org/app", n)
@@ -259,13 +259,13 @@ func TestWhatABundleBringsAgainIsNotEvicted(t *testing.T) {
 		}
 	}
 	evict(0, 1)
-	client := socket(s.data)
+	client := socketClient(s.data)
 	l := bundle.Loader{Prefix: "plant", To: bundle.Target{HTTP: client.HTTP, Base: client.Base, Local: true}}
 	have, err := l.To.Have(t.Context())
 	if err != nil || slices.Contains(have.Blobs, digest.FromBytes(s.image(1))) {
 		t.Errorf("%v: a bundle may leave out what can be evicted before it comes", err)
 	}
-	b := carried(t, s.far, "org/app:1")
+	b := bundleOf(t, s.far, "org/app:1")
 	for _, want := range []int{1, 0} { // the second time nothing is to be done
 		if r, err := l.Load(t.Context(), b); err != nil || r.Manifests != want || r.Blobs != 0 {
 			t.Errorf("loaded %+v %v, want %d manifests and no blob", r, err, want)
@@ -282,7 +282,7 @@ func TestWhatABundleBringsAgainIsNotEvicted(t *testing.T) {
 // Somebody who imports an image into a cache wants to have it also when its upstream does not give it any more.
 func TestAFullDiskKeepsWhatSomebodyHasImported(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "freshFor: 1h")
+	s := newSmallCache(t, "freshFor: 1h")
 	for n := range byte(16) {
 		s.far.putImage("org/app", fmt.Sprint(n), []byte("{}"), s.image(n))
 	}
@@ -294,7 +294,7 @@ func TestAFullDiskKeepsWhatSomebodyHasImported(t *testing.T) {
 		}
 	}
 	s.later.Add(int64(30 * time.Minute))
-	soon(t, "something was evicted", func() bool {
+	eventuallySlow(t, "something was evicted", func() bool {
 		for n := byte(2); n < 16 && s.evicted().Blobs == 0; n++ {
 			s.pull("plant/org/app", n)
 		}

@@ -19,7 +19,7 @@ import (
 func TestADataDirectoryHasOneUser(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
-	_, err := appliance.Open(t.Context(), appliance.Config{Data: n.data, Listen: "127.0.0.1:0"}, quiet())
+	_, err := appliance.Open(t.Context(), appliance.Config{Data: n.data, Listen: "127.0.0.1:0"}, discardLogger())
 	var used *datadir.InUseError
 	if !errors.As(err, &used) || used.PID == "" {
 		t.Fatalf("second user: %v, want an InUseError that names the first", err)

@@ -12,7 +12,7 @@ import (
 )
 
 // open starts the node, and waits until it listens.
-func (f *fragile) open() {
+func (f *corruptibleNode) open() {
 	f.t.Helper()
 	f.cfg.FilesHTTP = freeAddresses(f.t, 1)[0]
 	f.start()
@@ -20,7 +20,7 @@ func (f *fragile) open() {
 }
 
 // awaitPublic waits until a path of the public address has a status.
-func (f *fragile) awaitPublic(path string, want int) {
+func (f *corruptibleNode) awaitPublic(path string, want int) {
 	f.t.Helper()
 	f.await(fmt.Sprint(path, " has the status ", want), func() bool {
 		f.current.Load().Parts().Cluster.PollSoon()
@@ -30,7 +30,7 @@ func (f *fragile) awaitPublic(path string, want int) {
 }
 
 // wantFenced checks, without waiting, that the public routes fail with the cause. The local socket must work.
-func (f *fragile) wantFenced(cause, reason string) {
+func (f *corruptibleNode) wantFenced(cause, reason string) {
 	f.t.Helper()
 	var urls []string
 	for _, path := range []string{
@@ -55,17 +55,17 @@ func (f *fragile) wantFenced(cause, reason string) {
 }
 
 // expel removes another node from the cluster.
-func (f *fragile) expel(other *fragile) {
+func (f *corruptibleNode) expel(other *corruptibleNode) {
 	f.t.Helper()
 	f.await("the removal", func() bool {
-		_ = socket(f.cfg.Data).RemoveMember(f.t.Context(), other.cfg.Node, true) // an election may hide the result
+		_ = socketClient(f.cfg.Data).RemoveMember(f.t.Context(), other.cfg.Node, true) // an election may hide the result
 		return f.current.Load().Parts().Cluster.Node.Status().Voters < 3
 	})
 }
 
 func TestANodeThatWasRemovedWhileDownIsFencedUntilItsRecovery(t *testing.T) {
 	t.Parallel()
-	all := startFragile(t, 3)
+	all := startCorruptible(t, 3)
 	f := all[2]
 	f.stop()
 	all[0].expel(f)
@@ -84,21 +84,21 @@ func TestANodeThatWasRemovedWhileDownIsFencedUntilItsRecovery(t *testing.T) {
 	f.wantFenced("was removed", "NodeRemoved")
 
 	f.stop()
-	f.must(cluster.Recover(t.Context(), f.cfg.Data, quiet(), func(cluster.Remainder) error { return nil }))
+	f.must(cluster.Recover(t.Context(), f.cfg.Data, discardLogger(), func(cluster.Remainder) error { return nil }))
 	f.open()
 	f.awaitPublic("/readyz/writes", http.StatusOK)
 }
 
 func TestANodeThatWasRemovedWhileRunningIsFencedUntilItRejoins(t *testing.T) {
 	t.Parallel()
-	all := startFragile(t, 3)
+	all := startCorruptible(t, 3)
 	f := all[2]
 	all[0].expel(f)
 	f.awaitPublic("/readyz", http.StatusServiceUnavailable)
 	f.wantFenced("was removed", "NodeRemoved")
 
 	f.stop()
-	err := cluster.Recover(t.Context(), f.cfg.Data, quiet(), func(cluster.Remainder) error { return nil })
+	err := cluster.Recover(t.Context(), f.cfg.Data, discardLogger(), func(cluster.Remainder) error { return nil })
 	if err != nil && !strings.Contains(err.Error(), "skerry backup create") { // it succeeds if the log lacks the removal
 		t.Errorf("the recovery fails without a remedy: %v", err)
 	}
@@ -115,7 +115,7 @@ func TestAHaltedNodeIsFencedWhileItsPeersHaveALeader(t *testing.T) {
 	} {
 		t.Run(c.reason, func(t *testing.T) {
 			t.Parallel()
-			all := startFragile(t, 3)
+			all := startCorruptible(t, 3)
 			f := all[2]
 			f.stop()
 			f.writeFile(c.file, make([]byte, 8192))

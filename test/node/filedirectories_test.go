@@ -96,7 +96,7 @@ func TestASplitDirectoryIsWholeOrSaysSo(t *testing.T) {
 	if page := n.askFile(200, at+"a/", "Accept", "text/html").body; strings.Count(page, `href="`+at+"a/") != 4 {
 		t.Errorf("page:\n%s", page)
 	}
-	page := n.sees(http.StatusOK, "", http.MethodGet, "/console/images/os/deb:1", nil).body
+	page := n.wantAs(http.StatusOK, "", http.MethodGet, "/console/images/os/deb:1", nil).body
 	for _, want := range []string{`href="` + at + `a/1"`, `href="` + at + `b"`, "not here"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the console lacks %s", want)
@@ -132,7 +132,7 @@ func TestAPartNeverPassesForItsDirectory(t *testing.T) {
 	if err := json.Unmarshal([]byte(issued), &scoped); err != nil {
 		t.Fatal(err)
 	}
-	n.sees(http.StatusForbidden, scoped.Token, http.MethodPut, "/v2/os/prod/manifests/1", unmarked)
+	n.wantAs(http.StatusForbidden, scoped.Token, http.MethodPut, "/v2/os/prod/manifests/1", unmarked)
 
 	marked := bytes.Replace(unmarked, []byte(`"`+ocispec.AnnotationCreated), []byte(`"`+fileset.PartMark+`":"true","a`), 1)
 	for _, part := range [][]byte{unmarked, marked} {

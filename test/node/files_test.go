@@ -297,7 +297,7 @@ func TestADownloadIsAPull(t *testing.T) {
 	n.stop() // which saves the pulls
 	n = start(t, cfg)
 	wantPulls(t, []byte(n.want(http.StatusOK, http.MethodGet, pullsPath, "", nil)), 2)
-	page := n.sees(http.StatusOK, "", http.MethodGet, "/console/images/team/app:1", nil).body
+	page := n.wantAs(http.StatusOK, "", http.MethodGet, "/console/images/team/app:1", nil).body
 	if !strings.Contains(page, `href="`+at+`"`) || !strings.Contains(page, "curl -f -O "+n.url+at) {
 		t.Errorf("the console lacks the link or the command:\n%s", page)
 	}
@@ -329,7 +329,7 @@ func TestNoByteOfAnUnverifiedFileIsServed(t *testing.T) {
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	content := string(layer(3, 1<<20))
 	d := far.putFiles("org/os", "1", "disk.iso", content).Digest
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	all, client, password := startThree(t)
 	var nodes []*node
 	for _, a := range all {

@@ -39,7 +39,7 @@ func newIdentity(t *testing.T) encryption.Identity {
 // awaitBcrypt waits until the status of a node lists exactly these users with a bcrypt hash.
 func awaitBcrypt(t *testing.T, c *api.Client, want string) {
 	t.Helper()
-	within(t, "the users with bcrypt", func() error {
+	succeeds(t, "the users with bcrypt", func() error {
 		s, err := c.Status(t.Context())
 		if err != nil || s.FIPS == nil {
 			return errors.Join(err, errors.New("no FIPS status"))
@@ -57,12 +57,12 @@ func TestThreeNodesWorkWithOnlyApprovedAlgorithms(t *testing.T) {
 		ctx := t.Context()
 		var identity encryption.Identity
 		fips140.WithoutEnforcement(func() { identity = newIdentity(t) })
-		s, addresses := &fleet{t: t}, freeAddresses(t, 3)
+		s, addresses := &restartableCluster{t: t}, freeAddresses(t, 3)
 		for i, recipients := range [][]string{nil, nil, {identity.Recipient}} {
 			cfg := s.next(addresses[i])
 			cfg.Election = quickVoters
 			cfg.Backup.Recipients = recipients
-			ownNode(t, cfg)
+			runNode(t, cfg)
 			s.cfgs = append(s.cfgs, cfg)
 		}
 		s.recorded(addresses)
@@ -84,7 +84,7 @@ func TestThreeNodesWorkWithOnlyApprovedAlgorithms(t *testing.T) {
 		s.logIn(2, "bob")
 
 		var archive bytes.Buffer
-		within(t, "a node without the setting encrypts", func() error {
+		succeeds(t, "a node without the setting encrypts", func() error {
 			if !strings.Contains(s.public(1).status(), identity.Recipient) { //nolint:contextcheck // it uses the test's
 				return errors.New("it has no recipient")
 			}
@@ -96,7 +96,7 @@ func TestThreeNodesWorkWithOnlyApprovedAlgorithms(t *testing.T) {
 				t.Errorf("the archive has %q", secret)
 			}
 		}
-		r, err := backup.Restore(ctx, t.TempDir(), config.Storage{}, &archive, quiet(), identity)
+		r, err := backup.Restore(ctx, t.TempDir(), config.Storage{}, &archive, discardLogger(), identity)
 		if err != nil || !r.Encrypted || r.Blobs != 1 {
 			t.Errorf("restored %+v: %v", r, err)
 		}
@@ -114,10 +114,10 @@ func TestS3WorksInFIPSModeAndIsReported(t *testing.T) {
 }
 
 // logIn waits until node i accepts the password "secret" of a user.
-func (s *fleet) logIn(i int, user string) {
+func (s *restartableCluster) logIn(i int, user string) {
 	s.t.Helper()
 	n := s.public(i)
-	within(s.t, "the login of "+user, func() error {
+	succeeds(s.t, "the login of "+user, func() error {
 		req, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, n.url+"/v2/", nil)
 		if err != nil {
 			return err

@@ -19,7 +19,7 @@ func TestTheTokenServiceIsReachedThroughAProxy(t *testing.T) {
 		Data: t.TempDir(), AuditLog: audit, PublicURLs: []string{"https://registry.example"},
 		TrustedProxies: []string{"127.0.0.0/8"},
 	})
-	challenge := n.sees(http.StatusUnauthorized, "", "GET", "/v2/", nil).head.Get("WWW-Authenticate")
+	challenge := n.wantAs(http.StatusUnauthorized, "", "GET", "/v2/", nil).head.Get("WWW-Authenticate")
 	path, ok := strings.CutPrefix(challenge, `Bearer realm="https://registry.example`)
 	path, service, _ := strings.Cut(path, `",service="`)
 	if !ok || !strings.HasPrefix(path, "/v2/") || !strings.HasPrefix(service, `registry.example"`) {
@@ -41,7 +41,7 @@ func TestTheTokenServiceIsReachedThroughAProxy(t *testing.T) {
 		if err != nil || got.Token == "" {
 			t.Fatalf("%s: %s, %v", path, resp.Status, err)
 		}
-		n.sees(http.StatusOK, got.Token, "GET", "/v2/", nil)
+		n.wantAs(http.StatusOK, got.Token, "GET", "/v2/", nil)
 	}
 
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.url+"/v2/", nil)
@@ -65,7 +65,7 @@ func TestNodesThatHoldAnUploadKnowHowItsClientCame(t *testing.T) {
 	t.Parallel()
 	all := freeAddresses(t, 4)
 	public := all[2:]
-	c := startCouple(t, all[:2], func(node int, cfg *appliance.Config) {
+	c := startTwo(t, all[:2], func(node int, cfg *appliance.Config) {
 		cfg.PeerListen, cfg.Listen, cfg.TLS = cfg.Listen, public[node], config.TLSOff
 	})
 	ask := func(node int, method, path, password string) *http.Response {

@@ -22,7 +22,7 @@ import (
 // collecting make room again.
 func TestAFullDiskStopsWritesNotLife(t *testing.T) {
 	t.Parallel()
-	data := disk(t, "100m")
+	data := smallDisk(t, "100m")
 	cfg := appliance.Config{
 		Data: data, LogSegmentBytes: mib, Grace: time.Millisecond, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95,
 	}
@@ -54,7 +54,7 @@ func TestAFullDiskStopsWritesNotLife(t *testing.T) {
 
 	// Somebody else takes the rest, to the last byte.
 	hog := filepath.Join(filepath.Dir(data), "hog")
-	fill(t, hog)
+	fillDisk(t, hog)
 	eventually(t, "moving a tag is refused too", func() bool {
 		status, _ := n.do(http.MethodPut, "/v2/full/kept/manifests/2", manifestType, manifestOf(first))
 		return status == http.StatusInsufficientStorage
@@ -102,7 +102,7 @@ func TestAFullDiskStopsWritesNotLife(t *testing.T) {
 func TestAFullDiskIsEmptiedOfManyImages(t *testing.T) {
 	t.Parallel()
 	const images, layers = 300, 10
-	data := disk(t, "160m")
+	data := smallDisk(t, "160m")
 	n := start(t, appliance.Config{
 		Data: data, LogSegmentBytes: mib, Grace: time.Millisecond, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95,
 	})
@@ -121,7 +121,7 @@ func TestAFullDiskIsEmptiedOfManyImages(t *testing.T) {
 		paths = append(paths, "/v2/many/small/manifests/"+digestOf(image))
 	}
 	hog := filepath.Join(filepath.Dir(data), "hog")
-	fill(t, hog)
+	fillDisk(t, hog)
 	eventually(t, "the reserve is given up", func() bool { return strings.Contains(n.status(), `"reserveBytes":0`) })
 	if freeBytes(t, data) < 4*mib { // it was, while the disk was being filled, and went with it
 		info, err := os.Stat(hog)
@@ -150,14 +150,14 @@ func TestAFullDiskIsEmptiedOfManyImages(t *testing.T) {
 
 func TestProbesOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	data := disk(t, "64m")
-	n := metered(t, appliance.Config{
+	data := smallDisk(t, "64m")
+	n := startWithMetrics(t, appliance.Config{
 		Data: data, LogSegmentBytes: mib, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95,
 	})
 	n.probe(200, "/readyz/writes", "ok")
-	fill(t, filepath.Join(filepath.Dir(data), "hog"))
+	fillDisk(t, filepath.Join(filepath.Dir(data), "hog"))
 	eventually(t, "the disk counts as critical", func() bool {
-		return n.value("skerry_blobstore_pressure", "state", "critical") == 1
+		return n.metric("skerry_blobstore_pressure", "state", "critical") == 1
 	})
 	eventually(t, "writes are not ready", func() bool {
 		got, _ := n.do(http.MethodGet, "/readyz/writes", "", nil)
@@ -180,10 +180,10 @@ func TestProbesOnAFullDisk(t *testing.T) {
 // for a hang and kill what still serves reads.
 func TestAFullDiskIsNoHang(t *testing.T) {
 	t.Parallel()
-	data := disk(t, "64m")
+	data := smallDisk(t, "64m")
 	n := start(t, appliance.Config{Data: data, LogSegmentBytes: mib, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95})
 	n.push("full/app", "1", []byte("x"))
-	fill(t, filepath.Join(filepath.Dir(data), "hog"))
+	fillDisk(t, filepath.Join(filepath.Dir(data), "hog"))
 	eventually(t, "writes are refused", func() bool { return n.a.State().Writes != nil })
 	for i := range 300 { // until the log itself has no room
 		n.do(http.MethodPut, heapTag(i), manifestType, manifestOf([]byte("x")))
@@ -200,17 +200,17 @@ func TestAFullDiskIsNoHang(t *testing.T) {
 
 func TestAFullDiskIsCollectedOutsideOfTheWindow(t *testing.T) {
 	t.Parallel()
-	data := disk(t, "64m")
+	data := smallDisk(t, "64m")
 	n := start(t, appliance.Config{
 		Data: data, LogSegmentBytes: mib, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95,
-		Grace: time.Millisecond, CollectEvery: 10 * time.Millisecond, MaintenanceWindows: closed(),
+		Grace: time.Millisecond, CollectEvery: 10 * time.Millisecond, MaintenanceWindows: closedWindow(),
 	})
 	if status, answer := n.putBlob("a/b", []byte("junk")); status != http.StatusCreated {
 		t.Fatalf("push: %d %s", status, answer)
 	}
 	collected := func() bool { s, err := n.a.Parts().Meta.Stats(); return err == nil && s.Blobs == 0 }
 	during(t, "garbage was collected outside of the window", collected)
-	fill(t, filepath.Join(filepath.Dir(data), "hog"))
+	fillDisk(t, filepath.Join(filepath.Dir(data), "hog"))
 	eventually(t, "the garbage is collected", collected)
 }
 

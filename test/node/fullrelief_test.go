@@ -21,7 +21,7 @@ import (
 func TestWhatAFullDiskInterruptedIsFreedAtOnce(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{
-		Data: disk(t, "100m"), LogSegmentBytes: mib, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95,
+		Data: smallDisk(t, "100m"), LogSegmentBytes: mib, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95,
 	})
 	n.push("a/kept", "1", []byte("kept"))
 	var answer string
@@ -62,7 +62,7 @@ func TestWhatAFullDiskInterruptedIsFreedAtOnce(t *testing.T) {
 func TestTheAdviceForAFullDiskShowsWhatFillsIt(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{
-		Data: disk(t, "100m"), LogSegmentBytes: mib, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95,
+		Data: smallDisk(t, "100m"), LogSegmentBytes: mib, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95,
 	})
 	if err := os.WriteFile(filepath.Join(n.data, "other"), make([]byte, 90*mib), 0o600); err != nil {
 		t.Fatal(err)
@@ -106,7 +106,7 @@ func TestUploadsThatAFullDiskRefusedAreFreed(t *testing.T) {
 				t.Errorf("first chunk: status %d", status)
 			}
 			hog := filepath.Join(filepath.Dir(n.data), "hog")
-			fill(t, hog)
+			fillDisk(t, hog)
 			// The disk is checked every second. Until then, a chunk may use what the deleted reserve has freed.
 			eventually(t, "another chunk is refused", func() bool {
 				return n.patch(path, strings.NewReader("more"), 4) == http.StatusInsufficientStorage
@@ -119,7 +119,7 @@ func TestUploadsThatAFullDiskRefusedAreFreed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := start(t, appliance.Config{
-				Data: disk(t, "100m"), LogSegmentBytes: mib, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95,
+				Data: smallDisk(t, "100m"), LogSegmentBytes: mib, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95,
 			})
 			before := freeBytes(t, n.data)
 			path := n.beginUpload("a/b")
@@ -139,7 +139,7 @@ func TestUploadsThatAFullDiskRefusedAreFreed(t *testing.T) {
 func TestRestingUploadsGiveWayOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{
-		Data: disk(t, "100m"), LogSegmentBytes: mib, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95,
+		Data: smallDisk(t, "100m"), LogSegmentBytes: mib, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95,
 	})
 	for _, rest := range []time.Duration{10 * time.Minute, time.Minute} {
 		before := uploadFiles(t, n.data)

@@ -12,11 +12,11 @@ import (
 	"skerry.dev/skerry/appliance/api"
 )
 
-// asAdmin sends requests with the administrator's password.
-type asAdmin struct{ *node }
+// adminTransport sends requests with the administrator's password.
+type adminTransport struct{ *node }
 
 // RoundTrip implements [http.RoundTripper].
-func (a asAdmin) RoundTrip(r *http.Request) (*http.Response, error) {
+func (a adminTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.SetBasicAuth("admin", a.password)
 	return http.DefaultClient.Transport.RoundTrip(r)
@@ -25,7 +25,7 @@ func (a asAdmin) RoundTrip(r *http.Request) (*http.Response, error) {
 // An image that a bundle or an import brings by its digest has no tag, and is there on purpose.
 func TestThePrunerKeepsWhatSomebodyHasBroughtByDigest(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 1h")
+	far, near, l := startCache(t, "freshFor: 1h")
 	var all []digest.Digest
 	for n := range byte(4) {
 		all = append(all, far.putImage("org/app", fmt.Sprint(n), fmt.Appendf(nil, "{%d}", n), layer(n, 1000)))
@@ -44,13 +44,13 @@ func TestThePrunerKeepsWhatSomebodyHasBroughtByDigest(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	local := socket(near.data)
-	remote := &http.Client{Transport: asAdmin{near}}
+	local := socketClient(near.data)
+	remote := &http.Client{Transport: adminTransport{near}}
 	for prefix, to := range map[string]bundle.Target{
 		"disk": {HTTP: local.HTTP, Base: local.Base, Local: true}, "net": {HTTP: remote, Base: near.url},
 	} {
 		load := bundle.Loader{To: to, Prefix: prefix}
-		if _, err := load.Load(t.Context(), carried(t, far, "org/app@"+all[3].String())); err != nil {
+		if _, err := load.Load(t.Context(), bundleOf(t, far, "org/app@"+all[3].String())); err != nil {
 			t.Fatal(err)
 		}
 	}

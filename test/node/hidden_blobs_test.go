@@ -45,7 +45,7 @@ func (n *node) readersShowing(namespace, tag string) (paths []string) {
 // I7: the readers ask as the administrator, so only the link of the repository can keep the configuration from them.
 func TestManifestsOpenNoBlobsOfOtherRepositories(t *testing.T) {
 	t.Parallel()
-	far, n, l := cache(t, "")
+	far, n, l := startCache(t, "")
 	config := []byte(tellingConfig)
 	n.putImage("secret/index", "v1", config, []byte("layer"))
 	if got := n.readersShowing("secret", "v1"); len(got) != 4 { // this also fills the caches
@@ -79,7 +79,7 @@ func TestManifestsOpenNoBlobsOfOtherRepositories(t *testing.T) {
 		t.Errorf("a manifest of a cache is a permission for %q; its upstream was asked %d times", got, l.gets("/blobs/"))
 	}
 	far.putBlob("index", config)
-	soon(t, "the configuration that the upstream has is shown", func() bool {
+	eventuallySlow(t, "the configuration that the upstream has is shown", func() bool {
 		return len(n.readersShowing("plant", "claim")) == 4
 	})
 }

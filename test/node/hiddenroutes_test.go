@@ -19,8 +19,8 @@ import (
 	"skerry.dev/skerry/appliance/api"
 )
 
-// A question is a request about names that may be hidden.
-type question struct{ method, path, body string }
+// An apiRequest is a request about names that may be hidden.
+type apiRequest struct{ method, path, body string }
 
 // These are images of the hidden repository vault/app.
 const (
@@ -35,8 +35,8 @@ func (n *node) decoded(path string, v any) {
 	}
 }
 
-// controlQuestions has all routes of the control API, as its own description lists them.
-func (n *node) controlQuestions(image digest.Digest) (all []question) {
+// controlRequests has all routes of the control API, as its own description lists them.
+func (n *node) controlRequests(image digest.Digest) (all []apiRequest) {
 	var described struct{ Paths map[string]map[string]any }
 	n.decoded(api.Prefix+"/openapi", &described)
 	var images []string
@@ -64,7 +64,7 @@ func (n *node) controlQuestions(image digest.Digest) (all []question) {
 				path := strings.NewReplacer("{name}", name, "{namespace}", "vault", "{id}", "vault").Replace(path)
 				for _, query := range queries {
 					for _, body := range append([]string{""}, bodies[strings.TrimPrefix(path, api.Prefix)]...) {
-						all = append(all, question{strings.ToUpper(method), path + "?" + query, body})
+						all = append(all, apiRequest{strings.ToUpper(method), path + "?" + query, body})
 					}
 				}
 			}
@@ -73,8 +73,8 @@ func (n *node) controlQuestions(image digest.Digest) (all []question) {
 	return all
 }
 
-// kubernetesQuestions has all resources that the discovery lists, with all methods.
-func (n *node) kubernetesQuestions(image digest.Digest) (all []question) {
+// kubernetesRequests has all resources that the discovery lists, with all methods.
+func (n *node) kubernetesRequests(image digest.Digest) (all []apiRequest) {
 	var found struct {
 		Groups []struct{ PreferredVersion struct{ GroupVersion string } }
 	}
@@ -94,40 +94,41 @@ func (n *node) kubernetesQuestions(image digest.Digest) (all []question) {
 		for _, r := range list.Resources {
 			resource, sub, _ := strings.Cut(r.Name, "/")
 			path := root + "/" + resource
-			all = append(all, question{http.MethodGet, path, ""}, question{http.MethodGet, path + "?limit=1", ""})
+			all = append(all, apiRequest{http.MethodGet, path, ""}, apiRequest{http.MethodGet, path + "?limit=1", ""})
 			if r.Namespaced {
 				path = root + "/namespaces/vault/" + resource
 			}
-			all = append(all, question{http.MethodGet, path, ""}, question{http.MethodDelete, path, ""})
+			all = append(all, apiRequest{http.MethodGet, path, ""}, apiRequest{http.MethodDelete, path, ""})
 			for _, name := range []string{"vault", "app", "app:1", "app@" + image.String(), image.String()} {
 				one, body := strings.TrimSuffix(path+"/"+name+"/"+sub, "/"), `{"metadata":{"name":"`+name+`"}}`
-				all = append(all, question{http.MethodGet, one, ""}, question{http.MethodDelete, one, ""},
-					question{http.MethodPut, one, body}, question{http.MethodPatch, one, body}, question{http.MethodPost, path, body})
+				all = append(all, apiRequest{http.MethodGet, one, ""}, apiRequest{http.MethodDelete, one, ""},
+					apiRequest{http.MethodPut, one, body}, apiRequest{http.MethodPatch, one, body},
+					apiRequest{http.MethodPost, path, body})
 			}
 		}
 	}
-	return append(all, question{
+	return append(all, apiRequest{
 		http.MethodPost, "/apis/image.openshift.io/v1/namespaces/own/imagestreamtags",
 		`{"metadata":{"name":"copy:1"},"tag":{"from":{"kind":"ImageStreamTag","namespace":"vault","name":"app:1"}}}`,
 	})
 }
 
-func registryQuestions(image digest.Digest) (all []question) {
+func registryQuestions(image digest.Digest) (all []apiRequest) {
 	blob := digest.FromString(vaultContent).String()
 	for _, path := range []string{
 		"/tags/list", "/manifests/1", "/manifests/" + image.String(), "/blobs/" + blob, "/blobs/uploads/",
 		"/referrers/" + image.String(), "/blobs/uploads/?from=vault/app&mount=" + blob, "/blobs/uploads/?mount=" + blob,
 	} {
 		for method := range strings.FieldsSeq("GET HEAD OPTIONS POST PUT PATCH DELETE") {
-			all = append(all, question{method, "/v2/vault/app" + path, ""}, question{method, "/v2/own/app" + path, ""})
+			all = append(all, apiRequest{method, "/v2/vault/app" + path, ""}, apiRequest{method, "/v2/own/app" + path, ""})
 		}
 	}
-	return append(all, question{http.MethodGet, "/v2/_catalog", ""}, question{http.MethodGet, "/v2/_catalog?n=1", ""},
-		question{http.MethodGet, "/metrics", ""}, question{http.MethodGet, "/readyz?verbose", ""},
-		question{http.MethodPut, "/v2/own/app/manifests/1", string(manifestOf([]byte(vaultContent)))})
+	return append(all, apiRequest{http.MethodGet, "/v2/_catalog", ""}, apiRequest{http.MethodGet, "/v2/_catalog?n=1", ""},
+		apiRequest{http.MethodGet, "/metrics", ""}, apiRequest{http.MethodGet, "/readyz?verbose", ""},
+		apiRequest{http.MethodPut, "/v2/own/app/manifests/1", string(manifestOf([]byte(vaultContent)))})
 }
 
-func consoleQuestions(image digest.Digest) (all []question) {
+func consoleQuestions(image digest.Digest) (all []apiRequest) {
 	form := url.Values{
 		"tag": {"1"}, "digest": {image.String()}, "typed": {"vault/app"}, "what": {"vault/app:old"}, "name": {"vault/ci"},
 		"team": {"vault"}, "from": {"0"}, "until": {"9999999999999"}, "kind": {"Token"}, "role": {"registry-viewer"},
@@ -149,7 +150,7 @@ func consoleQuestions(image digest.Digest) (all []question) {
 	}
 	for _, page := range pages {
 		page = "/console/" + strings.TrimPrefix(page, ".")
-		all = append(all, question{http.MethodGet, page, ""}, question{http.MethodPost, page, form})
+		all = append(all, apiRequest{http.MethodGet, page, ""}, apiRequest{http.MethodPost, page, form})
 	}
 	return all
 }
@@ -158,12 +159,12 @@ func consoleQuestions(image digest.Digest) (all []question) {
 var varying = regexp.MustCompile(`\d{4}-\d\d-\d\d[T ]\d\d:\d\d[:.\d]*|just now|\d+ min ago|"resourceVersion":"\d+"`)
 
 // answers asks all questions as a user, or without a login if the name is empty.
-func (n *node) answers(name string, all []question) map[question]string {
+func (n *node) answers(name string, all []apiRequest) map[apiRequest]string {
 	var session *http.Cookie
 	if name != "" {
 		session = n.signIn(name, "password")
 	}
-	got := map[question]string{}
+	got := map[apiRequest]string{}
 	for _, q := range all {
 		if _, asked := got[q]; asked {
 			continue
@@ -214,8 +215,8 @@ func TestHiddenIsLikeAbsent(t *testing.T) {
 	control("POST", "/grants?role=registry-admin&kind=User&subject=ann&on=own", "")
 	image := digest.FromBytes(manifestOf([]byte(vaultContent)))
 	all := slices.Concat(
-		n.controlQuestions(image), n.kubernetesQuestions(image), registryQuestions(image), consoleQuestions(image))
-	absent := map[string]map[question]string{}
+		n.controlRequests(image), n.kubernetesRequests(image), registryQuestions(image), consoleQuestions(image))
+	absent := map[string]map[apiRequest]string{}
 	for _, name := range []string{"", "joe", "ann"} {
 		absent[name] = n.answers(name, all)
 	}
@@ -242,8 +243,8 @@ func TestHiddenIsLikeAbsent(t *testing.T) {
 				t.Errorf("%q asks %v\nhidden: %.200q\nabsent: %.200q", name, q, hidden[same:], was[same:])
 			}
 		}
-		activities := question{http.MethodGet, "/console/activity/?format=json", ""}
-		if text := n.answers(name, []question{activities})[activities]; strings.Contains(text, `"who":"admin"`) {
+		activities := apiRequest{http.MethodGet, "/console/activity/?format=json", ""}
+		if text := n.answers(name, []apiRequest{activities})[activities]; strings.Contains(text, `"who":"admin"`) {
 			t.Errorf("%q sees activities of others", name)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 
 func TestAnImportVisitsEachPartOnce(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	d := far.part("org/app", "an image")
 	for _, tag := range []string{"inner", "middle", "outer"} {
 		d = far.listing("org/app", tag, slices.Repeat([]digest.Digest{d}, 5)...)
@@ -30,7 +30,7 @@ func TestAnImportVisitsEachPartOnce(t *testing.T) {
 
 func TestAnImportRefusesABlobThatClaimsToBeEmpty(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	far.putBlob("org/app", []byte("x"))
 	lie := bytes.Replace(manifestOf([]byte("x")), []byte(`"size":1`), []byte(`"size":0`), 1)
 	far.want(http.StatusCreated, http.MethodPut, "/v2/org/app/manifests/1", manifestType, lie)

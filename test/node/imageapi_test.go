@@ -52,7 +52,7 @@ func TestImageStreamsImport(t *testing.T) {
 	t.Parallel()
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("layer"))
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n" +
 		"spec: {registrySources: {insecureRegistries: ['" + l.host + "']}}\n")
@@ -82,7 +82,7 @@ func TestImageStreamsFollowTheRoles(t *testing.T) {
 	robot := n.robot("robot", "registry-editor on mine")
 	const api = "/apis/image.openshift.io/v1/"
 	for _, all := range []string{"imagestreams", "imagestreamtags", "imagetags", "images"} {
-		got := n.sees(200, robot, "GET", api+all, nil).body
+		got := n.wantAs(200, robot, "GET", api+all, nil).body
 		if strings.Contains(got, "secret") || !strings.Contains(got, "mine") {
 			t.Errorf("list of %s: %s", all, got)
 		}
@@ -90,13 +90,13 @@ func TestImageStreamsFollowTheRoles(t *testing.T) {
 	answers := map[string]bool{}
 	for _, namespace := range []string{"secret", "absent"} {
 		path := api + "namespaces/" + namespace + "/imagestreams/app"
-		answers[strings.ReplaceAll(n.sees(403, robot, "GET", path, nil).body, namespace, "")] = true
-		n.sees(403, robot, "DELETE", path, nil)
+		answers[strings.ReplaceAll(n.wantAs(403, robot, "GET", path, nil).body, namespace, "")] = true
+		n.wantAs(403, robot, "DELETE", path, nil)
 	}
 	if len(answers) != 1 {
 		t.Errorf("the answers differ: %v", answers)
 	}
-	n.sees(200, robot, "DELETE", api+"namespaces/mine/imagestreams/app", nil)
+	n.wantAs(200, robot, "DELETE", api+"namespaces/mine/imagestreams/app", nil)
 	n.want(http.StatusOK, "GET", "/v2/secret/app/manifests/v1", "", nil)
 }
 

@@ -88,7 +88,7 @@ func TestOnlyWhatIsSignedComesIn(t *testing.T) {
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	near := start(t, appliance.Config{Data: t.TempDir(), AuditLog: records})
 	d := far.putImage("org/app", "1", []byte("{}"), layer(1, 1000))
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	near.giveLogin(l.host, far.password)
 	right, wrong := newSigner(t), newSigner(t)
 	near.requires(right, l.host+"/org")
@@ -131,7 +131,7 @@ func TestAnUnsignedImageDoesNotKeepTheOthersOut(t *testing.T) {
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	far.putImage("org/app", "a", []byte("{1}"), []byte("unsigned"))
 	d := far.putImage("org/app", "b", []byte("{2}"), []byte("signed"))
-	l, s := newLine(t, far), newSigner(t)
+	l, s := newProxy(t, far), newSigner(t)
 	near.giveLogin(l.host, far.password)
 	near.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n" +
 		"spec: {registrySources: {insecureRegistries: ['" + l.host + "']}}\n")
@@ -151,7 +151,7 @@ func TestWhatAnIndexListsIsCoveredByItsSignature(t *testing.T) {
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	image := far.pushImage("org/app", "amd64", layeredImage([]byte("{}"), layer(1, 1000)))
 	index, child := far.putManifest("org/app", "1", ocitest.Index(image)).Digest, image.Digest
-	l, s := newLine(t, far), newSigner(t)
+	l, s := newProxy(t, far), newSigner(t)
 	near.giveLogin(l.host, far.password)
 	near.requires(s, l.host)
 	s.sign(far, index, l.host+"/org/app")
@@ -173,7 +173,7 @@ func TestWhatAnIndexListsIsCoveredByItsSignature(t *testing.T) {
 
 func TestABrokenPolicyIsRefusedAndTold(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{})
+	n := startWithMetrics(t, appliance.Config{})
 	const broken = `{"default": [{"type": "sigstoreSigned", "keyPath": "/etc/other.pub"}]}`
 	status, _, answer := n.tryApply(policyObject(broken, "x"), false)
 	if status != http.StatusBadRequest || !strings.Contains(answer, "needs a key other.pub") {
@@ -186,7 +186,7 @@ func TestABrokenPolicyIsRefusedAndTold(t *testing.T) {
 	if err := takeObject(t, n.a, policyObject(`{"default": []}`, "")); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(n.status(), "expected at least one requirement") || n.value("skerry_trust_policy_ok") != 0 {
+	if !strings.Contains(n.status(), "expected at least one requirement") || n.metric("skerry_trust_policy_ok") != 0 {
 		t.Errorf("it is not told what is wrong: %s", n.status())
 	}
 	template := tlstest.Template("Signers")
@@ -194,14 +194,14 @@ func TestABrokenPolicyIsRefusedAndTold(t *testing.T) {
 	root := tlstest.SelfSigned(t, template).CertPEM
 	n.policy(fmt.Sprintf(`{"default": [{"type": "sigstoreSigned", "pki": {"caRootsData": %q, "subjectEmail": "a@b.c"}}]}`,
 		base64.StdEncoding.EncodeToString(root)), "")
-	if !strings.Contains(n.status(), "CN=Signers") || n.value("skerry_trust_ending_certificates") != 1 {
+	if !strings.Contains(n.status(), "CN=Signers") || n.metric("skerry_trust_ending_certificates") != 1 {
 		t.Errorf("it is not told that a certificate ends: %s", n.status())
 	}
 }
 
 func TestACacheKeepsTheLastImageThatWasSigned(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	s := newSigner(t)
 	near.requires(s, l.host)
 	const path = "/v2/plant/org/app/manifests/1"
@@ -211,7 +211,7 @@ func TestACacheKeepsTheLastImageThatWasSigned(t *testing.T) {
 		t.Errorf("a client is told %s", answer)
 	}
 	s.sign(far, d, l.host+"/org/app")
-	soon(t, "it is looked at again", func() bool {
+	eventuallySlow(t, "it is looked at again", func() bool {
 		status, got, _ := near.head(path)
 		return status == http.StatusOK && got == d
 	})
@@ -219,7 +219,7 @@ func TestACacheKeepsTheLastImageThatWasSigned(t *testing.T) {
 	tag := strings.Replace(d.String(), ":", "-", 1) + ".sig"
 	near.want(http.StatusOK, http.MethodGet, "/v2/plant/org/app/manifests/"+tag, "", nil)
 	far.putImage("org/app", "1", []byte("{2}"), []byte("x"))
-	soon(t, "it is seen that the tag has moved", func() bool {
+	eventuallySlow(t, "it is seen that the tag has moved", func() bool {
 		status, got, warning := near.head(path)
 		if status != http.StatusOK || got != d {
 			t.Fatalf("the tag names what nobody signed: %d %s", status, got)

@@ -11,7 +11,7 @@ import (
 // A registry that is taken out of its cluster does not keep every change for it from then on.
 func TestChangesAreKeptForNobodyWithoutACluster(t *testing.T) {
 	t.Parallel()
-	a, _ := operate(t, appliance.Config{Node: "alone"})
+	a, _ := startJoinable(t, appliance.Config{Node: "alone"})
 	if err := a.Parts().Meta.OpenOutbox(t.Context(), "a cluster that was"); err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func TestChangesAreKeptForNobodyWithoutACluster(t *testing.T) {
 // which machines and pods have certificates and logins.
 func TestImagesAreCalledByTheRegistrysService(t *testing.T) {
 	t.Parallel()
-	a, _ := operate(t, appliance.Config{Names: []string{"alone"}, Kubeconfig: kubeconfig(t, nowhere(t))})
+	a, _ := startJoinable(t, appliance.Config{Names: []string{"alone"}, Kubeconfig: kubeconfig(t, unreachableURL(t))})
 	if host := a.Parts().Objects.ImageHost(); !strings.HasPrefix(host, "alone:") {
 		t.Errorf("beside a cluster it is %s", host)
 	}

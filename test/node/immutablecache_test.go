@@ -35,7 +35,7 @@ func (n *node) protectAll(repositories string) string {
 
 func TestANewRuleForACacheGetsAWarning(t *testing.T) {
 	t.Parallel()
-	_, near, _ := cache(t, "")
+	_, near, _ := startCache(t, "")
 	for pattern, want := range map[string]bool{
 		"*": true, "*/app": true, "pl?nt/*": true, "plant/org/app": true, "plant": false, "plants/*": false, "team/*": false,
 	} {
@@ -50,13 +50,13 @@ func TestANewRuleForACacheGetsAWarning(t *testing.T) {
 
 func TestAProtectedCachedTagNamesItsRule(t *testing.T) {
 	t.Parallel()
-	far, near, _ := cache(t, "freshFor: 0s")
+	far, near, _ := startCache(t, "freshFor: 0s")
 	const path = "/v2/plant/org/app/manifests/1"
 	first := far.putImage("org/app", "1", []byte("{}"), layer(1, 100))
 	near.protectAll("plant/*")
 	near.want(http.StatusOK, http.MethodGet, path, "", nil)
 	far.putImage("org/app", "1", []byte("{2}"), layer(1, 100))
-	soon(t, "the warning names the rule", func() bool {
+	eventuallySlow(t, "the warning names the rule", func() bool {
 		_, got, warning := near.head(path)
 		return got == first && warning == `110 skerry "Response is Stale: the tag is immutable by rule 'plant/*' '*'"`
 	})

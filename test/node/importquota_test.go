@@ -23,7 +23,7 @@ func TestImportsIntoImageStreamsCountAsPushes(t *testing.T) {
 	}
 	index("mixed", small, large)
 	index("fitting", small, small)
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	n.giveLogin(l.host, far.password)
 	n.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\nspec: {registrySources: " +
 		"{insecureRegistries: ['" + l.host + "']}, allowedRegistriesForImport: [{domainName: '" + l.host + "'}]}\n")
@@ -57,7 +57,7 @@ func TestImportsIntoImageStreamsCountAsPushes(t *testing.T) {
 	// The registry imports this tag by itself, as it does on a schedule.
 	n.want(http.StatusCreated, http.MethodPut, api+"imagestreamtags/web:v1", "application/json", fmt.Appendf(nil,
 		`{"metadata":{"name":"web:v1"},"tag":{"from":{"kind":"DockerImage","name":"%s/org/app:large"}}}`, l.host))
-	soon(t, "the stream names the quota", func() bool {
+	eventuallySlow(t, "the stream names the quota", func() bool {
 		return strings.Contains(n.want(http.StatusOK, http.MethodGet, api+"imagestreams/web", "", nil), "exceeded quota team")
 	})
 }

@@ -23,13 +23,13 @@ import (
 // message.
 func TestNonsenseOfAMemberHarmsNothing(t *testing.T) {
 	t.Parallel()
-	log := new(lines)
-	n1 := newMember(t, "n1", 0, appliance.Config{}, log)
+	log := new(logBuffer)
+	n1 := startMember(t, "n1", 0, appliance.Config{}, log)
 	token, err := n1.local.Invite(t.Context(), time.Now().Add(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
-	n2 := newMember(t, "n2", 0, appliance.Config{Join: n1.url, Token: token}, log)
+	n2 := startMember(t, "n2", 0, appliance.Config{Join: n1.url, Token: token}, log)
 
 	authority := make([][]byte, 2)
 	for i, name := range []string{"ca.crt", "ca.key"} {

@@ -41,7 +41,7 @@ func TestPruningWaitsForNewsOfTheCluster(t *testing.T) {
 		_, _ = io.WriteString(w, answer)
 	}))
 	atEnd(t, cluster.Close)
-	_, node := operate(t, appliance.Config{Node: "first", Kubeconfig: kubeconfig(t, cluster.URL)})
+	_, node := startJoinable(t, appliance.Config{Node: "first", Kubeconfig: kubeconfig(t, cluster.URL)})
 	becomes := func(what string, is func(error) bool) {
 		t.Helper()
 		var err error
@@ -68,7 +68,7 @@ func TestPruningWaitsForNewsOfTheCluster(t *testing.T) {
 // take its ignorance for peace.
 func TestNothingIsPrunedWhereOnlyAnotherNodeHasAKubeconfig(t *testing.T) {
 	t.Parallel()
-	leader, first := operate(t, appliance.Config{Node: "first"})
+	leader, first := startJoinable(t, appliance.Config{Node: "first"})
 	if _, err := first.Prune(t.Context(), api.PruneRequest{}); err != nil {
 		t.Fatalf("without any cluster: %v", err)
 	}
@@ -76,8 +76,8 @@ func TestNothingIsPrunedWhereOnlyAnotherNodeHasAKubeconfig(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, second := operate(t, appliance.Config{
-		Node: "second", Join: leader.Addr().String(), Token: token, Kubeconfig: kubeconfig(t, nowhere(t)),
+	_, second := startJoinable(t, appliance.Config{
+		Node: "second", Join: leader.Addr().String(), Token: token, Kubeconfig: kubeconfig(t, unreachableURL(t)),
 	})
 	const want = "second has a kubeconfig, and first, which leads, has none"
 	says := func(what string, ask func() string) { // they hear of each other within seconds

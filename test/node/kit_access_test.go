@@ -55,8 +55,8 @@ func (r reply) has(t *testing.T, body string, headers ...string) {
 	}
 }
 
-// as sends a request with a bearer; "" sends none.
-func (n *node) as(bearer, method, path string, body []byte) reply {
+// doAs sends a request with a bearer; "" sends none.
+func (n *node) doAs(bearer, method, path string, body []byte) reply {
 	n.t.Helper()
 	req, err := http.NewRequestWithContext(n.t.Context(), method, n.url+path, bytes.NewReader(body))
 	if err != nil {
@@ -78,22 +78,22 @@ func (n *node) as(bearer, method, path string, body []byte) reply {
 	return reply{resp.StatusCode, resp.Header, string(b)}
 }
 
-// sees wants a status of a request with a bearer.
-func (n *node) sees(status int, bearer, method, path string, body []byte) reply {
+// wantAs wants a status of a request with a bearer.
+func (n *node) wantAs(status int, bearer, method, path string, body []byte) reply {
 	n.t.Helper()
-	got := n.as(bearer, method, path, body)
+	got := n.doAs(bearer, method, path, body)
 	if got.status != status {
 		n.t.Errorf("%s %s: status %d, want %d: %s", method, path, got.status, status, got.body)
 	}
 	return got
 }
 
-// ticket gets a token of /token with a bearer, or anonymously.
-func (n *node) ticket(bearer string, scopes ...string) string {
+// token gets a token of /token with a bearer, or anonymously.
+func (n *node) token(bearer string, scopes ...string) string {
 	n.t.Helper()
 	q := url.Values{"service": {strings.TrimPrefix(n.url, "http://")}, "scope": scopes}
 	var t struct{ Token string }
-	if err := json.Unmarshal([]byte(n.sees(200, bearer, "GET", "/token?"+q.Encode(), nil).body), &t); err != nil {
+	if err := json.Unmarshal([]byte(n.wantAs(200, bearer, "GET", "/token?"+q.Encode(), nil).body), &t); err != nil {
 		n.t.Fatal(err)
 	}
 	return t.Token

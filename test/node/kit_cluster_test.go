@@ -94,15 +94,15 @@ func startThree(t *testing.T, change ...func(node int, c *appliance.Config)) (
 	return all, &http.Client{Transport: transport}, password
 }
 
-// A couple is a cluster of two nodes.
-type couple struct {
+// A nodePair is a cluster of two nodes.
+type nodePair struct {
 	nodes    [2]*appliance.Appliance
 	stops    [2]func()
 	password string
 }
 
-// startCouple starts nodes that reach each other at addresses. configure changes the settings of a node.
-func startCouple(t *testing.T, addresses []string, configure func(node int, cfg *appliance.Config)) (c couple) {
+// startTwo starts nodes that reach each other at addresses. configure changes the settings of a node.
+func startTwo(t *testing.T, addresses []string, configure func(node int, cfg *appliance.Config)) (c nodePair) {
 	t.Helper()
 	secret := config.NewClusterSecret()
 	var opening sync.WaitGroup
@@ -149,20 +149,20 @@ func startCouple(t *testing.T, addresses []string, configure func(node int, cfg 
 	return c
 }
 
-// A fleet is a cluster whose nodes can be stopped, and started again with other settings.
-type fleet struct {
+// A restartableCluster is a cluster whose nodes can be stopped, and started again with other settings.
+type restartableCluster struct {
 	t     *testing.T
 	cfgs  []appliance.Config
 	stops []func()
 }
 
-// newFleet starts a node at each address. The others join the first one with a token.
-func newFleet(t *testing.T, addresses []string) *fleet {
+// startCluster starts a node at each address. The others join the first one with a token.
+func startCluster(t *testing.T, addresses []string) *restartableCluster {
 	t.Helper()
-	s := &fleet{t: t}
+	s := &restartableCluster{t: t}
 	for _, at := range addresses {
 		cfg := s.next(at)
-		s.stops = append(s.stops, ownNode(t, cfg))
+		s.stops = append(s.stops, runNode(t, cfg))
 		cfg.Join, cfg.Token = "", ""
 		s.cfgs = append(s.cfgs, cfg)
 	}
@@ -171,7 +171,7 @@ func newFleet(t *testing.T, addresses []string) *fleet {
 }
 
 // next returns the settings of a further node.
-func (s *fleet) next(address string) appliance.Config {
+func (s *restartableCluster) next(address string) appliance.Config {
 	s.t.Helper()
 	cfg := appliance.Config{
 		Data: s.t.TempDir(), Listen: address, Node: fmt.Sprint("n", len(s.cfgs)), VoteAfter: time.Millisecond,
@@ -179,7 +179,7 @@ func (s *fleet) next(address string) appliance.Config {
 	}
 	if len(s.cfgs) > 0 {
 		cfg.Join = s.cfgs[0].Listen
-		within(s.t, "a token", func() (err error) {
+		succeeds(s.t, "a token", func() (err error) {
 			cfg.Token, err = s.local(0).Invite(s.t.Context(), time.Now().Add(time.Hour))
 			return err
 		})
@@ -187,10 +187,10 @@ func (s *fleet) next(address string) appliance.Config {
 	return cfg
 }
 
-func (s *fleet) local(i int) *api.Client { return socket(s.cfgs[i].Data) }
+func (s *restartableCluster) local(i int) *api.Client { return socketClient(s.cfgs[i].Data) }
 
 // public returns a client of node i.
-func (s *fleet) public(i int) *node {
+func (s *restartableCluster) public(i int) *node {
 	s.t.Helper()
 	password, err := os.ReadFile(filepath.Join(s.cfgs[0].Data, "admin-password"))
 	if err != nil {
@@ -203,7 +203,7 @@ func (s *fleet) public(i int) *node {
 	}
 }
 
-func (s *fleet) stopAll() {
+func (s *restartableCluster) stopAll() {
 	var stopping sync.WaitGroup
 	for _, stop := range s.stops {
 		stopping.Go(stop)
@@ -211,10 +211,10 @@ func (s *fleet) stopAll() {
 	stopping.Wait()
 }
 
-func (s *fleet) start(i int) { s.stops[i] = ownNode(s.t, s.cfgs[i]) }
+func (s *restartableCluster) start(i int) { s.stops[i] = runNode(s.t, s.cfgs[i]) }
 
 // move stops all nodes, and starts them at the addresses, which become their peers.
-func (s *fleet) move(addresses []string) {
+func (s *restartableCluster) move(addresses []string) {
 	s.stopAll()
 	peers := config.Peers{Addresses: addresses, Expect: len(addresses), Secret: config.NewClusterSecret()}
 	for i, at := range addresses {
@@ -224,9 +224,9 @@ func (s *fleet) move(addresses []string) {
 }
 
 // recorded waits until all nodes vote, and the first one lists them at the addresses.
-func (s *fleet) recorded(addresses []string) {
+func (s *restartableCluster) recorded(addresses []string) {
 	s.t.Helper()
-	within(s.t, "the addresses are recorded", func() error {
+	succeeds(s.t, "the addresses are recorded", func() error {
 		members, err := s.local(0).Members(s.t.Context())
 		if !slices.EqualFunc(members, addresses, func(m api.Member, at string) bool { return m.Voter && m.Address == at }) {
 			return errors.Join(err, fmt.Errorf("members %+v, want voters at %v", members, addresses))
@@ -236,9 +236,9 @@ func (s *fleet) recorded(addresses []string) {
 }
 
 // reports waits until the status of node i has all the words, and returns it.
-func (s *fleet) reports(i int, words ...string) (status api.Status) {
+func (s *restartableCluster) reports(i int, words ...string) (status api.Status) {
 	s.t.Helper()
-	within(s.t, "the status", func() (err error) {
+	succeeds(s.t, "the status", func() (err error) {
 		status, err = s.local(i).Status(s.t.Context())
 		text := fmt.Sprint(status.WriteError, status.Conditions)
 		if slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(text, w) }) {
@@ -250,9 +250,9 @@ func (s *fleet) reports(i int, words ...string) (status api.Status) {
 }
 
 // takesPush waits until node i accepts an image.
-func (s *fleet) takesPush(i int, content string) {
+func (s *restartableCluster) takesPush(i int, content string) {
 	s.t.Helper()
-	within(s.t, "a push", func() error {
+	succeeds(s.t, "a push", func() error {
 		n := s.public(i)
 		status, answer := n.putBlob("team/app", []byte(content))
 		if status == http.StatusCreated {
@@ -265,8 +265,8 @@ func (s *fleet) takesPush(i int, content string) {
 	})
 }
 
-// ownNode runs a node until stop or the end of the test.
-func ownNode(t *testing.T, cfg appliance.Config) (stop func()) {
+// runNode runs a node until stop or the end of the test.
+func runNode(t *testing.T, cfg appliance.Config) (stop func()) {
 	t.Helper()
 	a, err := appliance.Open(t.Context(), smallFiles(cfg), slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -293,8 +293,8 @@ type member struct {
 	local *api.Client // by the socket, as an operator on the machine
 }
 
-// newMember starts a node whose clock is ahead, until the end of the test.
-func newMember(t *testing.T, name string, ahead time.Duration, cfg appliance.Config, logs ...io.Writer) *member {
+// startMember starts a node whose clock is ahead, until the end of the test.
+func startMember(t *testing.T, name string, ahead time.Duration, cfg appliance.Config, logs ...io.Writer) *member {
 	t.Helper()
 	cfg.Data, cfg.Node, cfg.Listen = t.TempDir(), name, "127.0.0.1:0"
 	cfg.DiskSoft, cfg.DiskHigh, cfg.DiskCritical, cfg.SettleTime = 100, 100, 100, time.Millisecond
@@ -315,7 +315,7 @@ func newMember(t *testing.T, name string, ahead time.Duration, cfg appliance.Con
 			t.Errorf("%s: %v", name, err)
 		}
 	})
-	return &member{t, a, cfg.Data, "https://" + a.Addr().String(), socket(cfg.Data)}
+	return &member{t, a, cfg.Data, "https://" + a.Addr().String(), socketClient(cfg.Data)}
 }
 
 // do sends a request as a balancer would, under one name for all.
@@ -341,8 +341,8 @@ func (m *member) do(method, path string, body io.Reader, auth func(*http.Request
 	return resp.StatusCode, b
 }
 
-// operate runs a node that others can join until the test ends, and returns a client of its socket.
-func operate(t *testing.T, cfg appliance.Config) (*appliance.Appliance, *api.Client) {
+// startJoinable runs a node that others can join until the test ends, and returns a client of its socket.
+func startJoinable(t *testing.T, cfg appliance.Config) (*appliance.Appliance, *api.Client) {
 	t.Helper()
 	cfg.Data, cfg.Listen, cfg.DiskSoft, cfg.DiskHigh, cfg.DiskCritical = t.TempDir(), "127.0.0.1:0", 100, 100, 100
 	cfg.SettleTime = time.Millisecond

@@ -25,8 +25,8 @@ import (
 	"skerry.dev/skerry/test/await"
 )
 
-// A fragile is a node whose files a test corrupts. Unlike start, its start does not wait for Open.
-type fragile struct {
+// A corruptibleNode is a node whose files a test corrupts. Unlike start, its start does not wait for Open.
+type corruptibleNode struct {
 	t       *testing.T
 	cfg     appliance.Config
 	current atomic.Pointer[appliance.Appliance]
@@ -35,11 +35,11 @@ type fragile struct {
 	ended   atomic.Pointer[error] // that error, since the last start
 }
 
-// startFragile starts a registry with the tag "precious". The logs are truncated, so they alone repair nothing.
-func startFragile(t *testing.T, nodes int) (all []*fragile) {
+// startCorruptible starts a registry with the tag "precious". The logs are truncated, so they alone repair nothing.
+func startCorruptible(t *testing.T, nodes int) (all []*corruptibleNode) {
 	addresses, secret := freeAddresses(t, 2*nodes), config.NewClusterSecret()
 	for i := range nodes {
-		f := &fragile{t: t, cfg: appliance.Config{
+		f := &corruptibleNode{t: t, cfg: appliance.Config{
 			Data: t.TempDir(), Listen: addresses[i], MetricsListen: addresses[nodes+i], Node: fmt.Sprint("n", i),
 			DiskSoft: 100, DiskHigh: 100, DiskCritical: 100, SettleTime: time.Millisecond, Election: time.Second,
 			LogSegmentBytes: 4096, LogSnapshotEntries: 4, LogTrailingEntries: 2, LogSnapshotEvery: 20 * time.Millisecond,
@@ -78,7 +78,7 @@ func startFragile(t *testing.T, nodes int) (all []*fragile) {
 	return all
 }
 
-func (f *fragile) start() {
+func (f *corruptibleNode) start() {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(f.t.Context()))
 	cfg := f.cfg
 	f.ended.Store(nil)
@@ -110,7 +110,7 @@ func (f *fragile) start() {
 }
 
 // await is like eventually, with time for several elections and polls.
-func (f *fragile) await(what string, is func() bool) {
+func (f *corruptibleNode) await(what string, is func() bool) {
 	f.t.Helper()
 	status := func() string {
 		_, body := f.local(http.MethodGet, api.Prefix+"/status", nil)
@@ -126,7 +126,7 @@ func (f *fragile) await(what string, is func() bool) {
 }
 
 // send returns the status 0 if there is no response.
-func (f *fragile) send(over *http.Transport, method, url string, body []byte) (int, string) {
+func (f *corruptibleNode) send(over *http.Transport, method, url string, body []byte) (int, string) {
 	req, err := http.NewRequestWithContext(f.t.Context(), method, url, bytes.NewReader(body))
 	f.must(err)
 	req.Header.Set("Content-Type", manifestType)
@@ -143,20 +143,20 @@ func (f *fragile) send(over *http.Transport, method, url string, body []byte) (i
 	return resp.StatusCode, string(b)
 }
 
-func (f *fragile) local(method, path string, body []byte) (int, string) {
+func (f *corruptibleNode) local(method, path string, body []byte) (int, string) {
 	data := f.cfg.Data
 	return f.send(&http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return datadir.Dial(ctx, data)
 	}}, method, "http://local"+path, body)
 }
 
-func (f *fragile) get(url string) (int, string) {
+func (f *corruptibleNode) get(url string) (int, string) {
 	return f.send(&http.Transport{
 		TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}, //nolint:gosec // this is not about certificates
 	}, http.MethodGet, url, nil)
 }
 
-func (f *fragile) push(tag string) {
+func (f *corruptibleNode) push(tag string) {
 	f.t.Helper()
 	f.await("a push of "+tag, func() bool {
 		f.local(http.MethodPost, "/v2/a/b/blobs/uploads/?digest="+digestOf([]byte(tag)), []byte(tag))
@@ -165,7 +165,7 @@ func (f *fragile) push(tag string) {
 	})
 }
 
-func (f *fragile) pull(tag string) {
+func (f *corruptibleNode) pull(tag string) {
 	f.t.Helper()
 	f.await("a pull of "+tag, func() bool {
 		_, body := f.local(http.MethodGet, "/v2/a/b/manifests/"+tag, nil)
@@ -174,7 +174,7 @@ func (f *fragile) pull(tag string) {
 }
 
 // reports waits until the status has the text.
-func (f *fragile) reports(text string) {
+func (f *corruptibleNode) reports(text string) {
 	f.t.Helper()
 	f.await("the status has "+text, func() bool {
 		status, body := f.local(http.MethodGet, api.Prefix+"/status", nil)
@@ -183,7 +183,7 @@ func (f *fragile) reports(text string) {
 }
 
 // flip changes one bit of each occurrence of text in the files that match pattern.
-func (f *fragile) flip(pattern, text string) {
+func (f *corruptibleNode) flip(pattern, text string) {
 	f.t.Helper()
 	files, _ := filepath.Glob(filepath.Join(f.cfg.Data, pattern))
 	flips := 0
@@ -205,7 +205,7 @@ func (f *fragile) flip(pattern, text string) {
 }
 
 // corruptRunning corrupts the database of a running node, and lets a scan find that.
-func (f *fragile) corruptRunning() {
+func (f *corruptibleNode) corruptRunning() {
 	f.t.Helper()
 	a := f.current.Load()
 	f.await("a scan fails", func() bool { // a write may have copied the page first
@@ -214,10 +214,10 @@ func (f *fragile) corruptRunning() {
 	})
 }
 
-func (f *fragile) remove(name string) { f.must(os.RemoveAll(filepath.Join(f.cfg.Data, name))) }
+func (f *corruptibleNode) remove(name string) { f.must(os.RemoveAll(filepath.Join(f.cfg.Data, name))) }
 
 // save copies a directory of the stopped node. restore puts the copy in its place.
-func (f *fragile) save(name string) (restore func()) {
+func (f *corruptibleNode) save(name string) (restore func()) {
 	dir, saved := filepath.Join(f.cfg.Data, name), filepath.Join(f.t.TempDir(), name)
 	f.must(os.CopyFS(saved, os.DirFS(dir)))
 	return func() {
@@ -226,13 +226,13 @@ func (f *fragile) save(name string) (restore func()) {
 	}
 }
 
-func (f *fragile) must(err error) {
+func (f *corruptibleNode) must(err error) {
 	f.t.Helper()
 	if err != nil {
 		f.t.Fatal(err)
 	}
 }
 
-func (f *fragile) writeFile(name string, b []byte) {
+func (f *corruptibleNode) writeFile(name string, b []byte) {
 	f.must(os.WriteFile(filepath.Join(f.cfg.Data, name), b, 0o600))
 }

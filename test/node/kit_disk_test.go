@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// disk mounts a small file system of its own for a data directory.
-func disk(t *testing.T, size string) string {
+// smallDisk mounts a small file system of its own for a data directory.
+func smallDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
@@ -24,8 +24,8 @@ func disk(t *testing.T, size string) string {
 	return filepath.Join(dir, "data")
 }
 
-// fill writes a file until the disk has no byte left.
-func fill(t *testing.T, path string) {
+// fillDisk writes a file until the disk has no byte left.
+func fillDisk(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.Create(path)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 
 const manifestType = "application/vnd.oci.image.manifest.v1+json"
 
-const large = 48 * mib
+const largeBlobSize = 48 * mib
 
 func digestOf(b []byte) string { return digest.FromBytes(b).String() }
 

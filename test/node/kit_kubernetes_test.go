@@ -24,12 +24,12 @@ func kubeconfig(t *testing.T, server string) (file string) {
 	return file
 }
 
-// nowhere returns the URL of an API server that does not answer.
-func nowhere(t *testing.T) string { return "http://" + refused.Address(t) }
+// unreachableURL returns the URL of an API server that does not answer.
+func unreachableURL(t *testing.T) string { return "http://" + refused.Address(t) }
 
-// clusterWith is the API server of a Kubernetes cluster with one pod, which runs an image of this registry. It has
+// fakeKubernetes is the API server of a Kubernetes cluster with one pod, which runs an image of this registry. It has
 // image streams only if some are given, in JSON.
-func clusterWith(t *testing.T, image string, streams ...string) (url string) {
+func fakeKubernetes(t *testing.T, image string, streams ...string) (url string) {
 	t.Helper()
 	more := ""
 	if len(streams) > 0 {

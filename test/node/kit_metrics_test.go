@@ -12,8 +12,8 @@ import (
 	"skerry.dev/skerry/appliance"
 )
 
-// metered starts an appliance with a listener for scrapers.
-func metered(t *testing.T, cfg appliance.Config) *node {
+// startWithMetrics starts an appliance with a listener for scrapers.
+func startWithMetrics(t *testing.T, cfg appliance.Config) *node {
 	t.Helper()
 	if cfg.Data == "" {
 		cfg.Data = filepath.Join(t.TempDir(), "data")
@@ -38,12 +38,12 @@ func (n *node) scrape() map[string]*dto.MetricFamily {
 	return families
 }
 
-// value is the value of a series; a test fails that asks for one that is not there.
-func (n *node) value(name string, labels ...string) float64 {
+// metric is the value of a series; a test fails that asks for one that is not there.
+func (n *node) metric(name string, labels ...string) float64 {
 	n.t.Helper()
 	family := n.scrape()[name]
 	for _, m := range family.GetMetric() {
-		if matches(m, labels) {
+		if hasLabels(m, labels) {
 			switch family.GetType() {
 			case dto.MetricType_COUNTER:
 				return m.GetCounter().GetValue()
@@ -58,8 +58,8 @@ func (n *node) value(name string, labels ...string) float64 {
 	return 0
 }
 
-// matches says whether a series has all of these labels, names and values in turn.
-func matches(m *dto.Metric, labels []string) bool {
+// hasLabels says whether a series has all of these labels, names and values in turn.
+func hasLabels(m *dto.Metric, labels []string) bool {
 	has := map[string]string{}
 	for _, l := range m.GetLabel() {
 		has[l.GetName()] = l.GetValue()

@@ -208,7 +208,8 @@ var eventually = await.Within(30 * time.Second).Until
 // checkClean fails the test when the data violates an invariant.
 func checkClean(t *testing.T, data string) {
 	t.Helper()
-	err := appliance.Check(context.WithoutCancel(t.Context()), data, config.Storage{}, quiet(), func(p meta.Problem) {
+	ctx := context.WithoutCancel(t.Context())
+	err := appliance.Check(ctx, data, config.Storage{}, discardLogger(), func(p meta.Problem) {
 		t.Errorf("check: %s %s: %s", p.Invariant, p.Where, p.What)
 	})
 	if err != nil {
@@ -221,8 +222,8 @@ func (n *node) client() *api.Client {
 	return &api.Client{HTTP: n.over, Base: n.url, User: "admin", Password: n.password}
 }
 
-// socket speaks to the control API of a data directory.
-func socket(data string) *api.Client {
+// socketClient speaks to the control API of a data directory.
+func socketClient(data string) *api.Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return datadir.Dial(ctx, data)
 	}
@@ -276,8 +277,8 @@ func (n *node) ask(method, where, body string, change func(*http.Request)) (*htt
 	return resp, string(b)
 }
 
-// answers fails unless err is that of an answer with a status; 200 is none.
-func answers(t *testing.T, status int, err error) {
+// wantStatus fails unless err is that of an answer with a status; 200 is none.
+func wantStatus(t *testing.T, status int, err error) {
 	t.Helper()
 	f := &api.Failure{Code: http.StatusOK}
 	if err != nil && !errors.As(err, &f) || f.Code != status {
@@ -321,8 +322,8 @@ func (n *node) retain(dryRun bool) api.RetentionReport {
 	return r
 }
 
-// decided returns the tags that go, or those that stay, as team/app:1.
-func decided(r api.RetentionReport, deleted bool) (all []string) {
+// retentionTags returns the tags that go, or those that stay, as team/app:1.
+func retentionTags(r api.RetentionReport, deleted bool) (all []string) {
 	for _, t := range r.Images {
 		if t.Delete == deleted {
 			all = append(all, string(t.Repository)+":"+string(t.Tag))
@@ -332,8 +333,8 @@ func decided(r api.RetentionReport, deleted bool) (all []string) {
 	return all
 }
 
-// edited is a report in a line: what was changed, and what was refused.
-func edited(r api.ImagesReport) string {
+// editSummary is a report in a line: what was changed, and what was refused.
+func editSummary(r api.ImagesReport) string {
 	var all []string
 	for _, i := range r.Images {
 		all = append(all, fmt.Sprint(i.Repository, i.Tags))
@@ -345,17 +346,17 @@ func edited(r api.ImagesReport) string {
 	return fmt.Sprintf("%s; %d manifests", strings.Join(all, ", "), r.Manifests)
 }
 
-// closed returns a setting whose maintenance window begins in half a day.
-func closed() []string {
+// closedWindow returns a setting whose maintenance window begins in half a day.
+func closedWindow() []string {
 	begin := time.Now().UTC().Add(12 * time.Hour)
 	return []string{begin.Format("15:04-") + begin.Add(time.Hour).Format("15:04")}
 }
 
-// within polls until a function returns nil.
-var within = await.Within(time.Minute).Every(20 * time.Millisecond).Success
+// succeeds polls until a function returns nil.
+var succeeds = await.Within(time.Minute).Every(20 * time.Millisecond).Success
 
-// soon is like eventually, for slow background work.
-var soon = await.Within(5 * time.Minute).Until
+// eventuallySlow is like eventually, for slow background work.
+var eventuallySlow = await.Within(5 * time.Minute).Until
 
 // waitFor returns as soon as f does not fail, and fails the test after 30 seconds.
 func waitFor(t *testing.T, f func() error) {

@@ -18,17 +18,17 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// cache starts a registry that is a pull-through cache of another one, under the name plant.
-func cache(t *testing.T, spec string) (far, near *node, l *line) {
+// startCache starts a registry that is a pull-through cache of another one, under the name plant.
+func startCache(t *testing.T, spec string) (far, near *node, l *upstreamProxy) {
 	t.Helper()
-	return cacheWith(t, appliance.Config{Data: t.TempDir()}, spec)
+	return startCacheWith(t, appliance.Config{Data: t.TempDir()}, spec)
 }
 
-// cacheWith is startCache with another configuration.
-func cacheWith(t *testing.T, cfg appliance.Config, spec string) (far, near *node, l *line) {
+// startCacheWith is startCache with another configuration.
+func startCacheWith(t *testing.T, cfg appliance.Config, spec string) (far, near *node, l *upstreamProxy) {
 	t.Helper()
 	far, near = start(t, appliance.Config{Data: t.TempDir()}), start(t, cfg)
-	l = newLine(t, far)
+	l = newProxy(t, far)
 	near.giveLogin(l.host, far.password)
 	near.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n" +
 		"spec: {registrySources: {insecureRegistries: ['" + l.host + "']}}\n")
@@ -36,7 +36,7 @@ func cacheWith(t *testing.T, cfg appliance.Config, spec string) (far, near *node
 	return far, near, l
 }
 
-func (n *node) upstream(l *line, spec string) {
+func (n *node) upstream(l *upstreamProxy, spec string) {
 	n.t.Helper()
 	n.apply("apiVersion: skerry.dev/v1\nkind: Upstream\nmetadata: {name: plant}\n" +
 		fmt.Sprintf("spec: {registry: '%s', %s}\n", l.host, spec))
@@ -58,9 +58,9 @@ func (n *node) zone(link string) {
 	n.apply("apiVersion: skerry.dev/v1\nkind: Zone\nmetadata: {name: ship}\nspec: {link: {" + link + "}}\n")
 }
 
-// A line is between a node and its upstream, which is a node, too. It counts requests, and a test can cut it
+// An upstreamProxy is between a node and its upstream, which is a node, too. It counts requests, and a test can cut it
 // or replace its answers.
-type line struct {
+type upstreamProxy struct {
 	to   http.Handler
 	host string
 
@@ -70,13 +70,13 @@ type line struct {
 	asked  map[string]int // by path
 }
 
-func newLine(t *testing.T, to *node) *line {
+func newProxy(t *testing.T, to *node) *upstreamProxy {
 	t.Helper()
 	at, err := url.Parse(to.url)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &line{asked: map[string]int{}, to: &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+	l := &upstreamProxy{asked: map[string]int{}, to: &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(at)
 		r.Out.Host = r.In.Host // by which it names the realm
 		if r.In.TLS != nil {
@@ -89,7 +89,7 @@ func newLine(t *testing.T, to *node) *line {
 	return l
 }
 
-func (l *line) pass(w http.ResponseWriter, r *http.Request) {
+func (l *upstreamProxy) pass(w http.ResponseWriter, r *http.Request) {
 	if l.cut.Load() {
 		panic(http.ErrAbortHandler)
 	}
@@ -106,7 +106,7 @@ func (l *line) pass(w http.ResponseWriter, r *http.Request) {
 }
 
 // gets is how often clients that had logged in got something whose path has part in it.
-func (l *line) gets(part string) (n int) {
+func (l *upstreamProxy) gets(part string) (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for path, times := range l.asked {
@@ -117,11 +117,11 @@ func (l *line) gets(part string) (n int) {
 	return n
 }
 
-// carried returns a bundle of images. It reads them from near, whatever registry they name.
-func carried(t *testing.T, near *node, images ...string) *bundle.Bundle {
+// bundleOf returns a bundle of images. It reads them from near, whatever registry they name.
+func bundleOf(t *testing.T, near *node, images ...string) *bundle.Bundle {
 	t.Helper()
 	client, err := remote.New(remote.Config{Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) {
-		return posing{socket(near.data)}, nil
+		return socketTransport{socketClient(near.data)}, nil
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -139,10 +139,10 @@ func carried(t *testing.T, near *node, images ...string) *bundle.Bundle {
 	return b
 }
 
-// posing sends what is meant for any registry to the one that has a socket.
-type posing struct{ *api.Client }
+// socketTransport sends what is meant for any registry to the one that has a socket.
+type socketTransport struct{ *api.Client }
 
-func (p posing) RoundTrip(r *http.Request) (*http.Response, error) {
+func (p socketTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	to := r.Clone(r.Context())
 	to.URL.Scheme, to.URL.Host = "http", "skerry"
 	answer, err := p.HTTP.Transport.RoundTrip(to)

@@ -95,8 +95,8 @@ func (r *receiver) gets(t *testing.T, want ...string) {
 	})
 }
 
-// hook applies a Webhook named ci that sends to r.
-func (n *node) hook(r *receiver, spec string) {
+// applyWebhook applies a Webhook named ci that sends to r.
+func (n *node) applyWebhook(r *receiver, spec string) {
 	n.t.Helper()
 	n.apply("apiVersion: skerry.dev/v1\nkind: Webhook\nmetadata: {name: ci}\n" +
 		"spec: {url: '" + r.URL + "/hook', addresses: Loopback" + spec + "}")

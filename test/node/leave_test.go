@@ -73,7 +73,7 @@ func TestANodeThatComesBackIsNotDrained(t *testing.T) {
 func TestANodeIsEmptyWhenOthersHaveWhatItHad(t *testing.T) {
 	t.Parallel()
 	addresses := freeAddresses(t, 2)
-	c := startCouple(t, addresses, func(int, *appliance.Config) {})
+	c := startTwo(t, addresses, func(int, *appliance.Config) {})
 	client := &http.Client{Transport: &http.Transport{
 		TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}, //nolint:gosec // this is not about certificates
 	}}
@@ -102,7 +102,7 @@ func TestANodeIsEmptyWhenOthersHaveWhatItHad(t *testing.T) {
 	if err := leaving.Parts().Members.BeginLeaving(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	within(t, "the leaving node hands over its blob", func() error {
+	succeeds(t, "the leaving node hands over its blob", func() error {
 		return leaving.Parts().Members.Empty(t.Context(), leaving.Parts().Cluster.Self())
 	})
 	c.stops[1]()

@@ -23,7 +23,7 @@ func (n *node) upstreamStatus() api.UpstreamStatus {
 
 func TestALinkIsNotFasterThanItMay(t *testing.T) {
 	t.Parallel()
-	far, near, _ := cache(t, "link: {bytesPerSecond: 200k}")
+	far, near, _ := startCache(t, "link: {bytesPerSecond: 200k}")
 	content := layer(1, 400_000)
 	far.putImage("org/app", "1", []byte("{}"), content)
 	near.want(http.StatusOK, http.MethodGet, "/v2/plant/org/app/manifests/1", "", nil)
@@ -36,7 +36,7 @@ func TestALinkIsNotFasterThanItMay(t *testing.T) {
 
 func TestWhenTheBytesOfAMonthAreSpentClientsGoOnUnlessTheyMayNot(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s, link: {monthlyBytes: 300k}")
+	far, near, l := startCache(t, "freshFor: 0s, link: {monthlyBytes: 300k}")
 	for _, tag := range []string{"1", "2", "3"} {
 		far.putImage("org/app", tag, []byte(`{"`+tag+`":1}`), layer(tag[0], 350_000))
 	}
@@ -55,7 +55,7 @@ func TestWhenTheBytesOfAMonthAreSpentClientsGoOnUnlessTheyMayNot(t *testing.T) {
 	pull("2")
 	near.stop()
 	near = start(t, appliance.Config{Data: near.data})
-	soon(t, "what came is known after a restart", func() bool { return near.upstreamStatus().Used >= 700_000 })
+	eventuallySlow(t, "what came is known after a restart", func() bool { return near.upstreamStatus().Used >= 700_000 })
 
 	near.upstream(l, "freshFor: 0s, mirror: [{repository: org/app}], link: {monthlyBytes: 300k, whenSpent: Nothing}")
 	before := l.gets("/")
@@ -70,14 +70,14 @@ func TestWhenTheBytesOfAMonthAreSpentClientsGoOnUnlessTheyMayNot(t *testing.T) {
 		t.Error("it was asked")
 	}
 	near.upstream(l, "mirror: [{repository: org/app}], link: {monthlyBytes: 3G}")
-	soon(t, "the mirror goes on with new bytes", func() bool { return near.upstreamStatus().Used >= 1_050_000 })
+	eventuallySlow(t, "the mirror goes on with new bytes", func() bool { return near.upstreamStatus().Used >= 1_050_000 })
 }
 
 func TestOutsideOfItsWindowsAnUpstreamIsForClients(t *testing.T) {
 	t.Parallel()
 	away := time.Now().UTC().AddDate(0, 0, 3).Format("Mon")
 	const mirrored = "mirror: [{repository: org/app}]"
-	far, near, l := cache(t, mirrored+", link: {windows: [{days: ["+away+"], from: 00:00, to: 01:00}]}")
+	far, near, l := startCache(t, mirrored+", link: {windows: [{days: ["+away+"], from: 00:00, to: 01:00}]}")
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	var asked atomic.Bool
 	watched := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -85,13 +85,13 @@ func TestOutsideOfItsWindowsAnUpstreamIsForClients(t *testing.T) {
 		l.to.ServeHTTP(w, r)
 	})
 	l.answer.Store(&watched)
-	later := newLine(t, far) // another one that has no windows, and whose turn is after that
+	later := newProxy(t, far) // another one that has no windows, and whose turn is after that
 	near.giveLogin(later.host, far.password)
 	near.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n" +
 		"spec: {registrySources: {insecureRegistries: ['" + l.host + "', '" + later.host + "']}}\n")
 	near.apply("apiVersion: skerry.dev/v1\nkind: Upstream\nmetadata: {name: z}\n" +
 		"spec: {registry: '" + later.host + "', " + mirrored + "}\n")
-	soon(t, "the one is mirrored", func() bool { return later.gets("/blobs/") > 0 })
+	eventuallySlow(t, "the one is mirrored", func() bool { return later.gets("/blobs/") > 0 })
 	if asked.Load() {
 		t.Error("the other one was asked")
 	}

@@ -36,7 +36,7 @@ func TestOnlyTheOwnerNamesFiles(t *testing.T) {
 	if err := os.WriteFile(file, []byte("secret"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	local := socket(n.data)
+	local := socketClient(n.data)
 	whole := `[{"path":"` + file + `","size":6}]`
 	pieces := `[{"path":"` + file + `","offset":3,"size":3},{"path":"` + file + `","offset":1,"size":2}]`
 	ask := func(client *http.Client, base, named, of string) int {
@@ -92,13 +92,13 @@ func TestABundleIsReadByTheRegistry(t *testing.T) {
 	near, far := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	large := layer(62, 135*mib)
 	d := near.putImage("org/app", "1", []byte("{}"), large)
-	b := carried(t, near, "quay.io/org/app:1")
-	client := socket(far.data)
+	b := bundleOf(t, near, "quay.io/org/app:1")
+	client := socketClient(far.data)
 	var steps []int64
 	r, err := bundle.Loader{
 		To:       bundle.Target{HTTP: client.HTTP, Base: client.Base, Local: true},
 		Progress: func(done, _ int64) { steps = append(steps, done) },
-	}.Load(t.Context(), oneByOne{b})
+	}.Load(t.Context(), serialBlobs{b})
 	if err != nil || r.Blobs != 2 {
 		t.Fatalf("loaded %+v %v, want 2 blobs", r, err)
 	}
@@ -111,7 +111,7 @@ func TestABundleIsReadByTheRegistry(t *testing.T) {
 	}
 }
 
-// oneByOne has blobs read one after the other.
-type oneByOne struct{ *bundle.Bundle }
+// serialBlobs has blobs read one after the other.
+type serialBlobs struct{ *bundle.Bundle }
 
-func (oneByOne) Streams() int { return 1 }
+func (serialBlobs) Streams() int { return 1 }

@@ -47,7 +47,7 @@ func losses(selection ...string) []string {
 }
 
 // copyOfData returns a copy of the data directory of the stopped node.
-func (f *fragile) copyOfData() string {
+func (f *corruptibleNode) copyOfData() string {
 	f.remove("storage/reserve")
 	dir := filepath.Join(f.t.TempDir(), "copy")
 	f.copyTree(dir, f.cfg.Data)
@@ -55,7 +55,7 @@ func (f *fragile) copyOfData() string {
 }
 
 // copyTree replaces a file or a directory by a copy of another one, which need not exist.
-func (f *fragile) copyTree(to, from string) {
+func (f *corruptibleNode) copyTree(to, from string) {
 	f.must(os.RemoveAll(to))
 	f.must(filepath.WalkDir(from, func(path string, entry fs.DirEntry, _ error) error {
 		target := to + strings.TrimPrefix(path, from)
@@ -72,7 +72,7 @@ func (f *fragile) copyTree(to, from string) {
 }
 
 // lose applies a result of losses to the stopped node.
-func (f *fragile) lose(loss, older string) {
+func (f *corruptibleNode) lose(loss, older string) {
 	for one := range strings.FieldsSeq(loss) {
 		part, state, _ := strings.Cut(one, "=")
 		for _, name := range directoryParts()[part] {
@@ -93,7 +93,7 @@ func (f *fragile) lose(loss, older string) {
 }
 
 // refusal returns the error of the start, or a status with one of the texts. It returns "" if there is neither.
-func (f *fragile) refusal(texts ...string) string {
+func (f *corruptibleNode) refusal(texts ...string) string {
 	if err := f.ended.Load(); err != nil {
 		return (*err).Error()
 	}
@@ -105,13 +105,13 @@ func (f *fragile) refusal(texts ...string) string {
 }
 
 // tagStatus returns the HTTP status for a tag.
-func (f *fragile) tagStatus(tag string) int {
+func (f *corruptibleNode) tagStatus(tag string) int {
 	status, _ := f.local(http.MethodGet, "/v2/a/b/manifests/"+tag, nil)
 	return status
 }
 
 // startOrRefuse starts a single node, and returns its refusal. It returns "" if the node has the tag "latest".
-func (f *fragile) startOrRefuse() (refusal string) {
+func (f *corruptibleNode) startOrRefuse() (refusal string) {
 	f.start()
 	f.await("a registry or a refusal", func() bool {
 		status := f.tagStatus("latest")
@@ -126,7 +126,7 @@ func (f *fragile) startOrRefuse() (refusal string) {
 
 func TestASingleNodeWithLostStateIsRightOrHasAWayForward(t *testing.T) {
 	t.Parallel()
-	f := startFragile(t, 1)[0]
+	f := startCorruptible(t, 1)[0]
 	f.stop()
 	older := f.copyOfData()
 	f.remove("spare") // the start makes a newer one
@@ -161,13 +161,13 @@ func TestASingleNodeWithLostStateIsRightOrHasAWayForward(t *testing.T) {
 	}
 }
 
-func (f *fragile) spareCopies() string {
+func (f *corruptibleNode) spareCopies() string {
 	files, _ := filepath.Glob(filepath.Join(f.cfg.Data, "spare", "*.db"))
 	return strings.Join(files, " ")
 }
 
 // wantBlobOrProblem expects the newest blob and a push. After a loss of blobs, it expects an unhealthy status.
-func (f *fragile) wantBlobOrProblem(loss string) {
+func (f *corruptibleNode) wantBlobOrProblem(loss string) {
 	_, blob := f.local(http.MethodGet, "/v2/a/b/blobs/"+digestOf([]byte("latest")), nil)
 	switch {
 	case strings.Contains(loss, "storage"):
@@ -180,9 +180,9 @@ func (f *fragile) wantBlobOrProblem(loss string) {
 }
 
 // salvageAfter expects that a salvage gives a working registry and reports any loss, unless no copy is left.
-func (f *fragile) salvageAfter(loss string) {
+func (f *corruptibleNode) salvageAfter(loss string) {
 	hopeless := f.spareCopies() == "" && (strings.Contains(loss, "meta=missing") || strings.Contains(loss, "meta=empty"))
-	report, err := cluster.Salvage(f.t.Context(), f.cfg.Data, quiet())
+	report, err := cluster.Salvage(f.t.Context(), f.cfg.Data, discardLogger())
 	if hopeless && strings.Contains(fmt.Sprint(err), "skerry restore") {
 		return
 	}
@@ -209,8 +209,8 @@ func TestAMemberWithLostStateElectsNoStaleLeader(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			all := startFragile(t, 3)
-			i := slices.IndexFunc(all, func(f *fragile) bool {
+			all := startCorruptible(t, 3)
+			i := slices.IndexFunc(all, func(f *corruptibleNode) bool {
 				_, err := os.Stat(filepath.Join(f.cfg.Data, "member"))
 				return (err == nil) == (name == "member")
 			})
@@ -219,7 +219,7 @@ func TestAMemberWithLostStateElectsNoStaleLeader(t *testing.T) {
 	}
 }
 
-func loseInCluster(damaged, stale, intact *fragile, cases []string) {
+func loseInCluster(damaged, stale, intact *corruptibleNode, cases []string) {
 	const election = 200 * time.Millisecond
 	damaged.stop()
 	stale.stop()
@@ -227,8 +227,8 @@ func loseInCluster(damaged, stale, intact *fragile, cases []string) {
 	damaged.start()
 	intact.push("latest")
 	damaged.pull("latest")
-	newest := map[*fragile]string{}
-	for _, f := range []*fragile{damaged, stale, intact} {
+	newest := map[*corruptibleNode]string{}
+	for _, f := range []*corruptibleNode{damaged, stale, intact} {
 		f.stop()
 		f.cfg.Election = election
 		newest[f] = f.copyOfData()
@@ -263,7 +263,7 @@ func loseInCluster(damaged, stale, intact *fragile, cases []string) {
 
 func TestOnlyARecoverySalvagesANodeOfACluster(t *testing.T) {
 	t.Parallel()
-	all := startFragile(t, 2)
+	all := startCorruptible(t, 2)
 	for _, f := range all {
 		f.stop()
 	}
@@ -272,11 +272,12 @@ func TestOnlyARecoverySalvagesANodeOfACluster(t *testing.T) {
 	f.remove("spare")
 	f.remove("members") // the database knows the other node, too
 	f.remove("member")
-	if _, err := cluster.Salvage(t.Context(), f.cfg.Data, quiet()); !strings.Contains(fmt.Sprint(err), "cluster recover") {
+	_, err := cluster.Salvage(t.Context(), f.cfg.Data, discardLogger())
+	if !strings.Contains(fmt.Sprint(err), "cluster recover") {
 		t.Fatalf("salvage of a member: %v", err)
 	}
 	proceed := func(cluster.SalvageReport) error { return nil }
-	report, err := cluster.SalvageCluster(t.Context(), f.cfg.Data, quiet(), proceed)
+	report, err := cluster.SalvageCluster(t.Context(), f.cfg.Data, discardLogger(), proceed)
 	if err != nil || !slices.Equal(report.Others, []string{"n0"}) {
 		t.Fatalf("report %+v, error %v", report, err)
 	}
@@ -288,7 +289,7 @@ func TestOnlyARecoverySalvagesANodeOfACluster(t *testing.T) {
 	joining.start()
 	joining.pull("precious")
 	joining.reports("Node n0 deletes nothing automatically")
-	_, err = socket(joining.cfg.Data).Collect(t.Context(), api.CollectRequest{Resume: true})
+	_, err = socketClient(joining.cfg.Data).Collect(t.Context(), api.CollectRequest{Resume: true})
 	f.must(err)
 	f.await("deletion resumes", func() bool { return f.refusal("Node n1 deletes nothing") == "" })
 }

@@ -78,7 +78,7 @@ func TestAFailingScrubIsAProblem(t *testing.T) {
 
 func TestAnOverdueScrubIsAProblem(t *testing.T) {
 	t.Parallel()
-	cfg := appliance.Config{Data: t.TempDir(), MaintenanceWindows: closed()}
+	cfg := appliance.Config{Data: t.TempDir(), MaintenanceWindows: closedWindow()}
 	start(t, cfg).stop()
 	last := []byte(`{"done":"2020-01-01T00:00:00Z"}`)
 	if err := os.WriteFile(filepath.Join(cfg.Data, "scrub"), last, 0o600); err != nil {

@@ -16,7 +16,9 @@ import (
 // Balancers ask /readyz/writes: it follows the majority, within seconds.
 func TestWithoutAMajorityWritesAreNotReady(t *testing.T) {
 	t.Parallel()
-	first, client := operate(t, appliance.Config{Node: "n0", MetricsListen: "127.0.0.1:0", VoteAfter: time.Millisecond})
+	first, client := startJoinable(t, appliance.Config{
+		Node: "n0", MetricsListen: "127.0.0.1:0", VoteAfter: time.Millisecond,
+	})
 	n := &node{t: t, a: first, metrics: "http://" + first.MetricsAddr().String()}
 	var (
 		cfgs  []appliance.Config
@@ -29,11 +31,11 @@ func TestWithoutAMajorityWritesAreNotReady(t *testing.T) {
 		})
 		joining := cfgs[i]
 		joining.Join = first.Addr().String()
-		within(t, "a token is made", func() (err error) { // a busy machine may be without a leader for a moment
+		succeeds(t, "a token is made", func() (err error) { // a busy machine may be without a leader for a moment
 			joining.Token, err = client.Invite(t.Context(), time.Now().Add(time.Hour))
 			return err
 		})
-		stops = append(stops, ownNode(t, joining))
+		stops = append(stops, runNode(t, joining))
 	}
 	ready := func(want int) func() bool {
 		return func() bool { status, _ := n.at("/readyz/writes"); return status == want }
@@ -62,7 +64,7 @@ func TestWithoutAMajorityWritesAreNotReady(t *testing.T) {
 		s, err := client.Status(t.Context())
 		return err == nil && slices.Equal(s.Cluster.Away, []string{"n1", "n2"})
 	})
-	ownNode(t, cfgs[0])
+	runNode(t, cfgs[0])
 	eventually(t, "writes are ready again", ready(http.StatusOK))
 	eventually(t, "the node takes part again", func() bool { // a busy machine may lose its leader once more
 		status, _ := n.at("/readyz/start")
@@ -70,7 +72,7 @@ func TestWithoutAMajorityWritesAreNotReady(t *testing.T) {
 	})
 
 	// A node that was removed while it was away must not advise to recover the cluster.
-	within(t, "n2 is removed", func() error { // a busy machine may lose its leader meanwhile
+	succeeds(t, "n2 is removed", func() error { // a busy machine may lose its leader meanwhile
 		members, err := client.Members(t.Context())
 		if err != nil || !slices.ContainsFunc(members, func(m api.Member) bool { return m.Name == "n2" }) {
 			return err
@@ -78,7 +80,7 @@ func TestWithoutAMajorityWritesAreNotReady(t *testing.T) {
 		return client.RemoveMember(t.Context(), "n2", true)
 	})
 	cfgs[1].MetricsListen = freeAddresses(t, 1)[0]
-	ownNode(t, cfgs[1])
+	runNode(t, cfgs[1])
 	removed := &node{t: t, metrics: "http://" + cfgs[1].MetricsListen}
 	eventually(t, "the removed node says so", func() bool {
 		_, answer := removed.at("/readyz/writes")

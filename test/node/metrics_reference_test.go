@@ -54,7 +54,7 @@ func TestMetricsReference(t *testing.T) {
 // exported is all that an appliance exports which is also a cache, a centre or a site, on a disk or with a bucket.
 func exported(t *testing.T) map[string]*dto.MetricFamily {
 	t.Helper()
-	n := metered(t, appliance.Config{})
+	n := startWithMetrics(t, appliance.Config{})
 	n.apply("apiVersion: skerry.dev/v1\nkind: Upstream\nmetadata: {name: quay.io}\n" +
 		"spec: {offline: true, link: {monthlyBytes: 1G}}\n")
 	n.zone("monthlyBytes: 1G")
@@ -69,9 +69,9 @@ func exported(t *testing.T) map[string]*dto.MetricFamily {
 	n.stop()
 	bucket := config.Storage{Kind: "s3", Bucket: "images", Endpoint: openS3(t).url, KeyFile: t.TempDir() + "/key"}
 	writeKey(t, bucket.KeyFile, "good")
-	all := metered(t, appliance.Config{Storage: bucket}).scrape()
+	all := startWithMetrics(t, appliance.Config{Storage: bucket}).scrape()
 	maps.Copy(all, site)
-	maps.Copy(all, metered(t, appliance.Config{Data: n.data, TLS: config.TLSSelf}).scrape())
+	maps.Copy(all, startWithMetrics(t, appliance.Config{Data: n.data, TLS: config.TLSSelf}).scrape())
 	return all
 }
 

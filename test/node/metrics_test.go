@@ -21,7 +21,7 @@ import (
 // What is scraped is what was done.
 func TestMetricsTellWhatWasDone(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{Grace: time.Millisecond})
+	n := startWithMetrics(t, appliance.Config{Grace: time.Millisecond})
 	content := []byte("what was pushed")
 	n.push("app/web", "1", content)
 	n.want(http.StatusOK, http.MethodGet, "/v2/app/web/manifests/1", "", nil)
@@ -32,7 +32,7 @@ func TestMetricsTellWhatWasDone(t *testing.T) {
 
 	check := func(want float64, name string, labels ...string) {
 		t.Helper()
-		if got := n.value(name, labels...); got != want {
+		if got := n.metric(name, labels...); got != want {
 			t.Errorf("%s %v is %v, want %v", name, labels, got, want)
 		}
 	}
@@ -64,23 +64,23 @@ func TestMetricsTellWhatWasDone(t *testing.T) {
 		"skerry_blobstore_disk_size_bytes", "skerry_blobstore_disk_free_bytes", "skerry_raft_log_size_bytes",
 		"skerry_meta_database_size_bytes", "skerry_meta_applied_index",
 	} {
-		if n.value(name) <= 0 {
+		if n.metric(name) <= 0 {
 			t.Errorf("%s is 0", name)
 		}
 	}
 	eventually(t, "a checkpoint makes it durable", func() bool {
-		return n.value("skerry_meta_durable_index") == n.value("skerry_meta_applied_index") &&
-			n.value("skerry_meta_checkpoint_duration_seconds") > 0
+		return n.metric("skerry_meta_durable_index") == n.metric("skerry_meta_applied_index") &&
+			n.metric("skerry_meta_checkpoint_duration_seconds") > 0
 	})
 
 	// A collection frees what was deleted.
 	n.want(http.StatusAccepted, http.MethodDelete, "/v2/app/web/manifests/"+digestOf(manifest), "", nil)
 	eventually(t, "the blob is collected", func() bool {
 		n.want(http.StatusOK, http.MethodPost, "/apis/skerry.dev/v1/collect", "application/json", []byte("{}"))
-		return n.value("skerry_gc_freed_blobs_total") == 1
+		return n.metric("skerry_gc_freed_blobs_total") == 1
 	})
 	check(float64(len(content)), "skerry_gc_freed_bytes_total")
-	if ago := time.Since(time.Unix(int64(n.value("skerry_gc_last_success_timestamp_seconds")), 0)); ago > time.Minute {
+	if ago := time.Since(time.Unix(int64(n.metric("skerry_gc_last_success_timestamp_seconds")), 0)); ago > time.Minute {
 		t.Errorf("the last collection was %s ago", ago)
 	}
 	check(0, "skerry_gc_runs_total", "result", "failure")
@@ -93,7 +93,7 @@ func TestMetricsTellWhatWasDone(t *testing.T) {
 // Damage is counted until nobody misses the blob any more.
 func TestMetricsTellOfDamage(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{})
+	n := startWithMetrics(t, appliance.Config{})
 	content := []byte("these bytes will rot")
 	n.push("rot/app", "1", content)
 	hex := strings.TrimPrefix(digestOf(content), "sha256:")
@@ -107,12 +107,12 @@ func TestMetricsTellOfDamage(t *testing.T) {
 		"skerry_blobstore_verified_bytes_total": float64(len(content)), "skerry_scrub_missing_blobs": 0,
 		"skerry_blobstore_quarantine_bytes": float64(len(content)),
 	} {
-		if got := n.value(name); got != want {
+		if got := n.metric(name); got != want {
 			t.Errorf("%s is %v, want %v", name, got, want)
 		}
 	}
 	n.push("rot/app", "1", content)
-	if got := n.value("skerry_scrub_damaged_blobs"); got != 0 {
+	if got := n.metric("skerry_scrub_damaged_blobs"); got != 0 {
 		t.Errorf("the blob was pushed again, and %v are damaged", got)
 	}
 }
@@ -121,11 +121,11 @@ func TestMetricsTellOfDamage(t *testing.T) {
 // restarts often would look as if it never scrubbed, or never had to.
 func TestMetricsRememberTheLastScrub(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{})
+	n := startWithMetrics(t, appliance.Config{})
 	const name = "skerry_scrub_last_success_timestamp_seconds"
 	var first float64
 	eventually(t, "the first scrub has a time from which it is due", func() bool {
-		first = n.value(name)
+		first = n.metric(name)
 		return first > 0
 	})
 	n.stop()
@@ -133,9 +133,9 @@ func TestMetricsRememberTheLastScrub(t *testing.T) {
 	if err := os.WriteFile(state, []byte(`{"done":"2020-01-02T03:04:05Z"}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	n = metered(t, appliance.Config{Data: n.data, ScrubPeriod: 100 * 365 * 24 * time.Hour})
+	n = startWithMetrics(t, appliance.Config{Data: n.data, ScrubPeriod: 100 * 365 * 24 * time.Hour})
 	eventually(t, "the time is that of the last scrub", func() bool {
-		return n.value(name) == float64(time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC).Unix())
+		return n.metric(name) == float64(time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC).Unix())
 	})
 }
 
@@ -143,7 +143,7 @@ func TestMetricsRememberTheLastScrub(t *testing.T) {
 // refused, and counted wherever it is tried.
 func TestMetricsOnThePublicAddressNeedPermission(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{})
+	n := startWithMetrics(t, appliance.Config{})
 	get := func(path string, change func(*http.Request)) int {
 		t.Helper()
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.url+path, nil)
@@ -184,21 +184,21 @@ func TestMetricsOnThePublicAddressNeedPermission(t *testing.T) {
 	}); got != http.StatusUnauthorized {
 		t.Errorf("mount with a wrong password: %d", got)
 	}
-	if got := n.value("skerry_auth_login_failures_total", "method", "password", "result", "failed"); got != 4 {
+	if got := n.metric("skerry_auth_login_failures_total", "method", "password", "result", "failed"); got != 4 {
 		t.Errorf("%v failed logins, want 4", got)
 	}
 	token := func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+auth.TokenPrefix+"x") }
 	if got := get("/v2/", token); got != http.StatusUnauthorized {
 		t.Errorf("bad token: %d", got)
 	}
-	if got := n.value("skerry_auth_login_failures_total", "method", "token", "result", "failed"); got != 1 {
+	if got := n.metric("skerry_auth_login_failures_total", "method", "token", "result", "failed"); got != 1 {
 		t.Errorf("%v failed tokens, want 1", got)
 	}
 }
 
 func TestMetricsAreNegotiatedAndCompressed(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{})
+	n := startWithMetrics(t, appliance.Config{})
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.metrics+"/metrics", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -229,7 +229,7 @@ func TestMetricsAreNegotiatedAndCompressed(t *testing.T) {
 // The names follow the conventions that tools rely on.
 func TestMetricsPassPromlint(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{TLS: config.TLSSelf})
+	n := startWithMetrics(t, appliance.Config{TLS: config.TLSSelf})
 	var families []*dto.MetricFamily
 	for _, f := range n.scrape() {
 		families = append(families, f)
@@ -246,11 +246,11 @@ func TestMetricsPassPromlint(t *testing.T) {
 // Two appliances in one process share no metric.
 func TestMetricsAreOfOneAppliance(t *testing.T) {
 	t.Parallel()
-	one, two := metered(t, appliance.Config{}), metered(t, appliance.Config{})
+	one, two := startWithMetrics(t, appliance.Config{}), startWithMetrics(t, appliance.Config{})
 	one.push("a/b", "1", []byte("x"))
 	push := []string{"object", "manifest", "operation", "push"}
-	if a, b := one.value("skerry_registry_operations_total", push...),
-		two.value("skerry_registry_operations_total", push...); a != 1 || b != 0 {
+	if a, b := one.metric("skerry_registry_operations_total", push...),
+		two.metric("skerry_registry_operations_total", push...); a != 1 || b != 0 {
 		t.Errorf("one push to the first: they counted %v and %v", a, b)
 	}
 }
@@ -260,7 +260,7 @@ func TestMetricsAreNotForTheNetworkUnlessForced(t *testing.T) {
 	cfg := appliance.Config{
 		Data: filepath.Join(t.TempDir(), "data"), Listen: "127.0.0.1:0", TLS: config.TLSOff, MetricsListen: "0.0.0.0:0",
 	}
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), quiet())
+	a, err := appliance.Open(t.Context(), smallFiles(cfg), discardLogger())
 	if err == nil {
 		t.Fatal("it started", a.Close())
 	}

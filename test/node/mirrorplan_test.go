@@ -21,7 +21,7 @@ func (n *node) plan(q api.MirrorPlanRequest) api.MirrorPlan {
 
 func TestAPlanTellsWhatAMirrorWouldBring(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "link: {bytesPerSecond: 100k, monthlyBytes: 10M}")
+	far, near, l := startCache(t, "link: {bytesPerSecond: 100k, monthlyBytes: 10M}")
 	shared := layer(1, 300_000)
 	far.putImage("org/app", "1", []byte("{}"), shared)
 	far.putImage("org/app", "2", []byte(`{"2":2}`), shared)
@@ -60,7 +60,7 @@ func TestAPlanTellsWhatAMirrorWouldBring(t *testing.T) {
 	near.want(http.StatusOK, http.MethodGet, "/v2/plant/org/app/manifests/1", "", nil)
 	near.want(http.StatusOK, http.MethodGet, blobPath("plant/org/app", shared), "", nil)
 	images := api.MirrorPlanRequest{Images: []string{l.host + "/org/app:1", l.host + "/org/app:3"}}
-	soon(t, "it is here", func() bool {
+	eventuallySlow(t, "it is here", func() bool {
 		p = near.plan(images)
 		return p.Bytes < 601_000
 	})
@@ -84,7 +84,7 @@ func TestAPlanTellsWhatAMirrorWouldBring(t *testing.T) {
 func TestAPlanReckonsWithTheLineOfTheZone(t *testing.T) {
 	t.Parallel()
 	cfg := appliance.Config{Data: t.TempDir(), Zone: "Ship"}
-	far, near, l := cacheWith(t, cfg, "link: {bytesPerSecond: 100k, monthlyBytes: 10M}")
+	far, near, l := startCacheWith(t, cfg, "link: {bytesPerSecond: 100k, monthlyBytes: 10M}")
 	far.putImage("org/app", "1", []byte("{}"), layer(1, 600_000))
 	images := api.MirrorPlanRequest{Images: []string{l.host + "/org/app:1"}}
 	const month = 28 * 24 * 3600

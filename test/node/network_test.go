@@ -35,7 +35,7 @@ func TestNodesFindEachOtherAtNewAddresses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			old := freeAddresses(t, c.nodes)
-			s := newFleet(t, old)
+			s := startCluster(t, old)
 			s.takesPush(0, "before")
 			moved := c.moved(old, freeAddresses(t, c.nodes))
 			s.move(moved)
@@ -57,15 +57,15 @@ func TestNodesFindEachOtherAtNewAddresses(t *testing.T) {
 
 func TestASingleNodeThatMovedTakesMembers(t *testing.T) {
 	t.Parallel()
-	s, moved := newFleet(t, freeAddresses(t, 1)), freeAddresses(t, 2)
+	s, moved := startCluster(t, freeAddresses(t, 1)), freeAddresses(t, 2)
 	s.move(moved[:1])
-	ownNode(t, s.next(moved[1]))
+	runNode(t, s.next(moved[1]))
 	s.recorded(moved)
 }
 
 func TestMovedNodesWithoutPeersNameTheRemedy(t *testing.T) {
 	t.Parallel()
-	s := newFleet(t, freeAddresses(t, 2))
+	s := startCluster(t, freeAddresses(t, 2))
 	s.stopAll()
 	s.cfgs[0].Listen = freeAddresses(t, 1)[0]
 	s.start(0)
@@ -78,7 +78,7 @@ func TestMovedNodesWithoutPeersNameTheRemedy(t *testing.T) {
 func TestAnAddressIsTriedBeforeANodeJoins(t *testing.T) {
 	t.Parallel()
 	at := freeAddresses(t, 3)
-	s := newFleet(t, at[:1])
+	s := startCluster(t, at[:1])
 	for _, c := range []struct {
 		node, advertise string
 		want            []string
@@ -104,7 +104,7 @@ func TestAnAddressIsTriedBeforeANodeJoins(t *testing.T) {
 func TestAChangedAddressIsTriedBeforeItIsRecorded(t *testing.T) {
 	t.Parallel()
 	at := freeAddresses(t, 3)
-	s := newFleet(t, at[:2])
+	s := startCluster(t, at[:2])
 	s.stops[1]()
 	s.cfgs[1].Advertise = at[2]
 	s.start(1)
@@ -117,7 +117,7 @@ func TestAChangedAddressIsTriedBeforeItIsRecorded(t *testing.T) {
 func TestANodeThatNeverAnsweredDoesNotCount(t *testing.T) {
 	t.Parallel()
 	at := freeAddresses(t, 2)
-	s := newFleet(t, at[:1])
+	s := startCluster(t, at[:1])
 	token, err := peer.ParseToken(s.next(at[1]).Token)
 	if err != nil {
 		t.Fatal(err)
@@ -141,10 +141,10 @@ func TestANodeThatNeverAnsweredDoesNotCount(t *testing.T) {
 func TestWritesAreNotReadyWithoutANodeForTheCopies(t *testing.T) {
 	t.Parallel()
 	at := freeAddresses(t, 3)
-	s := newFleet(t, at[:2])
+	s := startCluster(t, at[:2])
 	witness := s.next(at[2])
 	witness.Witness = true
-	ownNode(t, witness)
+	runNode(t, witness)
 	s.recorded(at)
 	s.stops[1]()
 	s.stops[0]() // so that only its vote shows that n1 took part
@@ -158,18 +158,18 @@ func TestWritesAreNotReadyWithoutANodeForTheCopies(t *testing.T) {
 
 func TestANodeThatRefusesIsNotAway(t *testing.T) {
 	t.Parallel()
-	for want, replace := range map[string]func(s *fleet){
-		"another CA": func(s *fleet) {
+	for want, replace := range map[string]func(s *restartableCluster){
+		"another CA": func(s *restartableCluster) {
 			if err := os.RemoveAll(filepath.Join(s.cfgs[1].Data, "tls")); err != nil {
 				s.t.Fatal(err)
 			}
 			s.start(1)
 		},
-		"another cluster": func(s *fleet) {
+		"another cluster": func(s *restartableCluster) {
 			s.cfgs[1].Data = s.t.TempDir()
 			s.start(1)
 		},
-		"another program": func(s *fleet) {
+		"another program": func(s *restartableCluster) {
 			l, err := net.Listen("tcp", s.cfgs[1].Listen)
 			if err != nil {
 				s.t.Fatal(err)
@@ -181,7 +181,7 @@ func TestANodeThatRefusesIsNotAway(t *testing.T) {
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
-			s := newFleet(t, freeAddresses(t, 2))
+			s := startCluster(t, freeAddresses(t, 2))
 			s.stops[1]()
 			replace(s)
 			status := s.reports(0, want, "other nodes respond")

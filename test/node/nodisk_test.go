@@ -119,7 +119,8 @@ func TestTheDiskOfAnotherRegistryIsLeftAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := appliance.Open(t.Context(), fresh, quiet()); !strings.Contains(fmt.Sprint(err), "empty storage/") {
+	_, err := appliance.Open(t.Context(), fresh, discardLogger())
+	if !strings.Contains(fmt.Sprint(err), "empty storage/") {
 		t.Errorf("first start: %v", err)
 	}
 	n = start(t, appliance.Config{Data: n.data, LogSegmentBytes: mib})

@@ -65,10 +65,10 @@ func TestAnIssuersUsersComeIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	const path = "/v2/team/app/manifests/v1"
-	eventually(t, "the keys are fetched", func() bool { return n.as(token, "GET", path, nil).status == http.StatusOK })
-	n.sees(200, token, "GET", path, nil)
-	n.sees(403, token, "DELETE", path, nil)
-	n.sees(200, n.ticket(token, "repository:team/app:pull"), "GET", path, nil)
+	eventually(t, "the keys are fetched", func() bool { return n.doAs(token, "GET", path, nil).status == http.StatusOK })
+	n.wantAs(200, token, "GET", path, nil)
+	n.wantAs(403, token, "DELETE", path, nil)
+	n.wantAs(200, n.token(token, "repository:team/app:pull"), "GET", path, nil)
 	n.password = token // of any name
 	n.want(http.StatusOK, "GET", path, "", nil)
 }
@@ -92,7 +92,7 @@ func TestAnIssuerThatIsAwayIsNotWaitedFor(t *testing.T) {
 	part := func(text string) string { return base64.RawURLEncoding.EncodeToString([]byte(text)) }
 	token := part(`{"alg":"ES256","kid":"k"}`) + "." + part(`{"iss":"https://`+l.Addr().String()+`"}`) + "." + part("?")
 	for _, path := range []string{"/v2/", "/v2/_token", "/apis/skerry.dev/v1/status", "/metrics"} {
-		got := n.sees(http.StatusServiceUnavailable, token, "GET", path, nil)
+		got := n.wantAs(http.StatusServiceUnavailable, token, "GET", path, nil)
 		if got.head.Get("Retry-After") == "" || !strings.Contains(got.body, "OIDC issuer https://"+l.Addr().String()) {
 			t.Errorf("%s: Retry-After %q: %s", path, got.head.Get("Retry-After"), got.body)
 		}

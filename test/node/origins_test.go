@@ -23,7 +23,7 @@ func TestAnImageOfAnotherRegistryIsFetchedThroughAndStays(t *testing.T) {
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	config, content := []byte(`{"os":"linux"}`), layer(1, 3<<20)
 	d := far.putImage("org/app", "1", config, content)
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	near.giveLogin(l.host, far.password)
 	if err := importImage(t, near.a, "team/app", "live", l.host+"/org/app", d); err != nil {
 		t.Fatal(err)
@@ -45,8 +45,8 @@ func TestAnImageOfAnotherRegistryIsFetchedThroughAndStays(t *testing.T) {
 		})
 	}
 	clients.Wait()
-	soon(t, "the configuration comes, too", func() bool { return l.gets(blobPath("org/app", config)) > 0 })
-	soon(t, "both are recorded", func() bool {
+	eventuallySlow(t, "the configuration comes, too", func() bool { return l.gets(blobPath("org/app", config)) > 0 })
+	eventuallySlow(t, "both are recorded", func() bool {
 		c, _, err := near.a.Parts().Meta.RemoteBlob("team/app", digest.FromBytes(config))
 		return err == nil && !c.Remote
 	})
@@ -69,7 +69,7 @@ func TestAnImageOfAnotherRegistryIsFetchedThroughAndStays(t *testing.T) {
 	// What is in another place of the same registry, too, does not come again.
 	l.cut.Store(false)
 	far.putImage("org/base", "1", config, content)
-	soon(t, "the line is believed again", func() bool {
+	eventuallySlow(t, "the line is believed again", func() bool {
 		return importImage(t, near.a, "third/app", "live", l.host+"/org/base", d) == nil
 	})
 	near.want(http.StatusOK, http.MethodGet, blobPath("third/app", content), "", nil)
@@ -83,7 +83,7 @@ func TestWhatAnotherRegistryDoesNotGiveIsSaid(t *testing.T) {
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	content := layer(1, 100_000)
 	d := far.putImage("org/app", "1", []byte("{}"), content)
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	from := l.host + "/org/app"
 	err := importImage(t, near.a, "team/app", "live", from, d)
 	if err == nil || !strings.Contains(err.Error(), "401") {
@@ -109,7 +109,7 @@ func TestWhatAnotherRegistryDoesNotGiveIsSaid(t *testing.T) {
 		_ = resp.Body.Close()
 	}
 	l.answer.Store(nil)
-	soon(t, "it is asked again", func() bool {
+	eventuallySlow(t, "it is asked again", func() bool {
 		status, got := near.do(http.MethodGet, path, "", nil)
 		return status == http.StatusOK && got == string(content)
 	})
@@ -137,7 +137,7 @@ func TestARedirectWithoutALengthIsNotPassedOn(t *testing.T) {
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	content := layer(1, 1<<20)
 	d := far.putImage("org/app", "1", []byte("{}"), content)
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	near.giveLogin(l.host, far.password)
 	if err := importImage(t, near.a, "team/app", "live", l.host+"/org/app", d); err != nil {
 		t.Fatal(err)
@@ -168,7 +168,7 @@ func TestABlobWithoutALengthFlows(t *testing.T) {
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	content := layer(1, 1<<20)
 	d := far.putImage("org/app", "1", []byte("{}"), content)
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	near.giveLogin(l.host, far.password)
 	if err := importImage(t, near.a, "team/app", "live", l.host+"/org/app", d); err != nil {
 		t.Fatal(err)
@@ -218,7 +218,7 @@ func TestRegistrySourcesHoldForOrigins(t *testing.T) {
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	content := layer(1, 100_000)
 	d := far.putImage("org/app", "1", []byte("{}"), content)
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	near.giveLogin(l.host, far.password)
 	sources := func(text string) {
 		near.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n" +
@@ -250,7 +250,7 @@ func TestANamedDigestIsNoPermission(t *testing.T) {
 	secret := layer(1, 100_000)
 	near.push("team/secret", "1", secret)
 	forged := layeredImage([]byte("{}"), secret).Payload
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	forge := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case strings.Contains(r.URL.Path, "/manifests/"):
@@ -283,7 +283,7 @@ func TestPlatformsOfAnIndexComeWhenTheyAreAskedFor(t *testing.T) {
 	amd := far.pushImage("org/app", "amd64", layeredImage([]byte("{1}"), one))
 	arm := far.pushImage("org/app", "arm64", layeredImage([]byte("{2}"), two))
 	index := far.putManifest("org/app", "1", ocitest.Index(amd, arm))
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	near.giveLogin(l.host, far.password)
 	if err := importImage(t, near.a, "team/app", "1", l.host+"/org/app", index.Digest); err != nil {
 		t.Fatal(err)
@@ -316,7 +316,7 @@ func TestWhatIsFetchedGoesToTheBucket(t *testing.T) {
 	}})
 	content := layer(1, 100_000)
 	d := far.putImage("org/app", "1", []byte("{}"), content)
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	near.giveLogin(l.host, far.password)
 	if err := importImage(t, near.a, "team/app", "live", l.host+"/org/app", d); err != nil {
 		t.Fatal(err)
@@ -325,8 +325,8 @@ func TestWhatIsFetchedGoesToTheBucket(t *testing.T) {
 		t.Errorf("%d blobs are there before they were fetched", n)
 	}
 	near.want(http.StatusOK, http.MethodGet, blobPath("team/app", content), "", nil)
-	soon(t, "both blobs are in the bucket", func() bool { return len(s3.blobs("images")) == 2 })
-	soon(t, "that is recorded", func() bool {
+	eventuallySlow(t, "both blobs are in the bucket", func() bool { return len(s3.blobs("images")) == 2 })
+	eventuallySlow(t, "that is recorded", func() bool {
 		c, _, err := near.a.Parts().Meta.RemoteBlob("team/app", digest.FromBytes(content))
 		return err == nil && !c.Remote
 	})

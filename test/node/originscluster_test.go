@@ -16,7 +16,7 @@ func TestThreeNodesFetchABlobOnce(t *testing.T) {
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	content := layer(1, 8<<20)
 	d := far.putImage("org/app", "1", []byte("{}"), content)
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	nodes, client, password := startThree(t)
 	first := &node{t: t, url: "https://" + nodes[0].Addr().String(), password: password, over: client}
 	first.giveLogin(l.host, far.password)

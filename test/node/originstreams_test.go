@@ -97,7 +97,7 @@ func TestWhatAStreamNamesIsPulledAtOnce(t *testing.T) {
 	t.Parallel()
 	c := &streamsAPI{objects: map[string]string{}}
 	near, far := c.besides(t), start(t, appliance.Config{Data: t.TempDir()})
-	l, ours := newLine(t, far), strings.TrimPrefix(near.url, "http://")
+	l, ours := newProxy(t, far), strings.TrimPrefix(near.url, "http://")
 	portal := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte("<html>Welcome. Log in first."))
 	}))
@@ -119,7 +119,7 @@ func TestWhatAStreamNamesIsPulledAtOnce(t *testing.T) {
 	c.stream(t, "shop", "here", fromDocker, "gone.invalid/here/app", mirrored)
 	c.stream(t, "shop", "there", fromDocker, "gone.invalid/there/app", elsewhere)
 
-	soon(t, "the cluster is known, and asked", func() bool {
+	eventuallySlow(t, "the cluster is known, and asked", func() bool {
 		status, _ := near.do(http.MethodGet, "/v2/prod/app/manifests/1", "", nil)
 		return status == http.StatusOK
 	})
@@ -177,7 +177,7 @@ func TestASilentClusterHoldsNoPushUp(t *testing.T) {
 		return c.asked
 	}
 	n := 0
-	soon(t, "the cluster is asked", func() bool {
+	eventuallySlow(t, "the cluster is asked", func() bool {
 		n++
 		near.want(http.StatusNotFound, http.MethodHead, fmt.Sprintf("/v2/team/app/manifests/%d", n), "", nil)
 		return asked() > 0

@@ -52,7 +52,7 @@ func TestNodesFindWhatLiesHere(t *testing.T) {
 				methods = append(methods, http.MethodHead)
 			}
 			for _, method := range methods {
-				got := near.as("", method, "/v2/"+path, nil)
+				got := near.doAs("", method, "/v2/"+path, nil)
 				if got.status != http.StatusOK || got.head.Get("Docker-Content-Digest") != want.String() {
 					t.Errorf("%s: %s %s: %d %s, want %s", when, method, path, got.status, got.body, want)
 				}
@@ -80,14 +80,14 @@ func TestACarriedImageIsFoundBesideACacheOfAnotherName(t *testing.T) {
 	near.apply("apiVersion: skerry.dev/v1\nkind: Upstream\nmetadata: {name: plant}\n" +
 		"spec: {registry: 'r.example:5000', offline: true}\n")
 	for _, path := range []string{"team/app/manifests/1?ns=r.example:5000", "plant/team/app/manifests/1"} {
-		got := near.as("", http.MethodGet, "/v2/"+path, nil)
+		got := near.doAs("", http.MethodGet, "/v2/"+path, nil)
 		if got.status != http.StatusUnauthorized {
 			t.Errorf("%s without a login: %d", path, got.status)
 		}
 	}
 	near.grant(meta.SubjectGroup, "system:unauthenticated", "system:image-puller on *")
 	for _, path := range []string{"team/app/manifests/1?ns=r.example:5000", "plant/team/app/manifests/1"} {
-		got := near.as("", http.MethodGet, "/v2/"+path, nil)
+		got := near.doAs("", http.MethodGet, "/v2/"+path, nil)
 		if got.status != http.StatusOK || got.head.Get("Docker-Content-Digest") != d.String() {
 			t.Errorf("%s: %d %s, want %s", path, got.status, got.body, d)
 		}
@@ -97,7 +97,7 @@ func TestACarriedImageIsFoundBesideACacheOfAnotherName(t *testing.T) {
 // A tag of an upstream must not name what somebody pushed here, while that upstream has it or does not answer.
 func TestAnUpstreamGoesFirst(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	theirs := far.putImage("org/app", "1", []byte("{}"), []byte("theirs"))
 	far.putImage("org/app", "2", []byte("{}"), []byte("theirs, too"))
 	ours := near.putImage("org/app", "1", []byte("{}"), []byte("ours"))
@@ -117,18 +117,18 @@ func TestAnUpstreamGoesFirst(t *testing.T) {
 // others could be those of projects here that somebody publishes there.
 func TestOfficialImagesComeThroughByTheirShortNames(t *testing.T) {
 	t.Parallel()
-	far, near, l := cache(t, "freshFor: 0s")
+	far, near, l := startCache(t, "freshFor: 0s")
 	d := far.putImage("library/nginx", "1", []byte("{}"), []byte("x"))
 	far.putImage("team/app", "1", []byte("{}"), []byte("y"))
 	near.apply("apiVersion: skerry.dev/v1\nkind: Upstream\nmetadata: {name: docker.io}\n" +
 		"spec: {registry: '" + l.host + "'}\n")
 	near.grant(meta.SubjectGroup, "system:unauthenticated", "system:image-puller on docker.io")
-	token := near.ticket("", "repository:library/nginx:pull")
-	got := near.as(token, http.MethodGet, "/v2/library/nginx/manifests/1", nil)
+	token := near.token("", "repository:library/nginx:pull")
+	got := near.doAs(token, http.MethodGet, "/v2/library/nginx/manifests/1", nil)
 	if got.status != http.StatusOK || got.head.Get("Docker-Content-Digest") != d.String() {
 		t.Errorf("an official image: %d %s", got.status, got.body)
 	}
-	if got := near.as(token, http.MethodGet, blobPath("library/nginx", []byte("x")), nil); got.body != "x" {
+	if got := near.doAs(token, http.MethodGet, blobPath("library/nginx", []byte("x")), nil); got.body != "x" {
 		t.Errorf("its layer: %d %s", got.status, got.body)
 	}
 	near.want(http.StatusNotFound, http.MethodGet, "/v2/team/app/manifests/1", "", nil)
@@ -150,8 +150,8 @@ func TestNamesDoNotTellWhatIsHere(t *testing.T) {
 		"/v2/secret/app/manifests/1?ns=quay.io", "/v2/docker.io/secret/app/manifests/1", "/v2/secret/app/manifests/1",
 		"/v2/library/nginx/manifests/1",
 	} {
-		there := near.as("", http.MethodGet, path, nil)
-		not := near.as("", http.MethodGet, strings.Replace(path, "/manifests/1", "/manifests/2", 1), nil)
+		there := near.doAs("", http.MethodGet, path, nil)
+		not := near.doAs("", http.MethodGet, strings.Replace(path, "/manifests/1", "/manifests/2", 1), nil)
 		if there.status != http.StatusUnauthorized || not.status != there.status ||
 			there.head.Get("Www-Authenticate") != not.head.Get("Www-Authenticate") {
 			t.Errorf("%s: %d %v, and %d %v where there is none", path, there.status, there.head, not.status, not.head)
@@ -160,13 +160,13 @@ func TestNamesDoNotTellWhatIsHere(t *testing.T) {
 	// Also if the first place to look may be read by everybody: the client is asked for a login.
 	near.grant(meta.SubjectGroup, "system:unauthenticated", "system:image-puller on docker.io")
 	for _, tag := range []string{"1", "2"} {
-		near.sees(http.StatusUnauthorized, "", http.MethodGet, "/v2/secret/app/manifests/"+tag+"?ns=docker.io", nil)
+		near.wantAs(http.StatusUnauthorized, "", http.MethodGet, "/v2/secret/app/manifests/"+tag+"?ns=docker.io", nil)
 	}
 	// With a login for the name that the client uses, as containerd and podman have it, the image is found.
 	secret := near.robot("node", "system:image-puller on *")
 	for _, name := range []string{"docker.io/secret/app", "library/nginx"} {
-		token := near.ticket(secret, "repository:"+name+":pull")
-		if got := near.as(token, http.MethodGet, "/v2/"+name+"/manifests/1", nil); got.status != http.StatusOK {
+		token := near.token(secret, "repository:"+name+":pull")
+		if got := near.doAs(token, http.MethodGet, "/v2/"+name+"/manifests/1", nil); got.status != http.StatusOK {
 			t.Errorf("%s with a login: %d %s", name, got.status, got.body)
 		}
 	}

@@ -35,7 +35,7 @@ func (n *node) judge(path string, got, status int, answer string, lines ...strin
 // wantReady checks that metrics say the same as the probes.
 func (n *node) wantReady(reads, writes float64) {
 	n.t.Helper()
-	r, w := n.value("skerry_health_ready", "of", "reads"), n.value("skerry_health_ready", "of", "writes")
+	r, w := n.metric("skerry_health_ready", "of", "reads"), n.metric("skerry_health_ready", "of", "writes")
 	if r != reads || w != writes {
 		n.t.Errorf("metrics say: reads %v, writes %v; want %v, %v", r, w, reads, writes)
 	}
@@ -44,7 +44,7 @@ func (n *node) wantReady(reads, writes float64) {
 // The answers are those of Kubernetes' API server, which people and tools know.
 func TestProbesOfAWellRegistry(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{})
+	n := startWithMetrics(t, appliance.Config{})
 	for _, path := range []string{"/livez", "/healthz", "/readyz", "/readyz/writes", "/readyz/start"} {
 		got, answer := n.do(http.MethodGet, path, "", nil)
 		if got != http.StatusOK || answer != "ok\n" {
@@ -64,12 +64,12 @@ func TestProbesOfAWellRegistry(t *testing.T) {
 
 func TestProbesOfAReadOnlyRegistry(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{ReadOnly: true})
+	n := startWithMetrics(t, appliance.Config{ReadOnly: true})
 	n.probe(200, "/readyz", "ok")
 	n.probe(503, "/readyz/writes", "[+]ping ok\n", "[-]read-only failed: ", "[+]disk ok\n", "readyz/writes check failed\n")
 	n.probe(200, "/readyz/writes?exclude=read-only", "ok")
 	n.wantReady(1, 0)
-	if got := n.value("skerry_health_check_ok", "check", "read-only"); got != 0 {
+	if got := n.metric("skerry_health_check_ok", "check", "read-only"); got != 0 {
 		t.Errorf("metrics say read-only is %v", got)
 	}
 }
@@ -92,7 +92,7 @@ func (n *node) at(path string) (int, string) {
 // uploading begins a push of a blob, which ends with finish.
 func (n *node) uploading(content string) (finish func() (status int)) {
 	n.t.Helper()
-	before := n.value("skerry_blobstore_uploads", "state", "receiving")
+	before := n.metric("skerry_blobstore_uploads", "state", "receiving")
 	body, upload := io.Pipe()
 	req, err := http.NewRequestWithContext(n.t.Context(), http.MethodPost,
 		n.url+"/v2/a/blobs/uploads/?digest="+digestOf([]byte(content)), body)
@@ -112,7 +112,7 @@ func (n *node) uploading(content string) (finish func() (status int)) {
 		answered <- resp.StatusCode
 	}()
 	eventually(n.t, "the upload runs", func() bool {
-		return n.value("skerry_blobstore_uploads", "state", "receiving") == before+1
+		return n.metric("skerry_blobstore_uploads", "state", "receiving") == before+1
 	})
 	return func() int {
 		if _, err := io.WriteString(upload, content); err != nil {
@@ -135,7 +135,7 @@ func (n *node) waitUntilStopping() {
 // takes no others.
 func TestProbesWhileStopping(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{})
+	n := startWithMetrics(t, appliance.Config{})
 	finish := n.uploading("slow")
 	stopped := make(chan struct{})
 	go func() { n.stop(); close(stopped) }()
@@ -156,7 +156,7 @@ func TestProbesWhileStopping(t *testing.T) {
 // applied meanwhile is named by the probe of writes, and by the metrics.
 func TestProbesOfALogThatStopped(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{})
+	n := startWithMetrics(t, appliance.Config{})
 	n.fails = true
 	first, second := n.uploading("first"), n.uploading("second")
 	obstacle := filepath.Join(n.data, "meta", "obstacle")
@@ -175,7 +175,7 @@ func TestProbesOfALogThatStopped(t *testing.T) {
 		t.Fatalf("push: %d: %s", got, answer)
 	}
 	n.waitUntilStopping()
-	if got := n.value("skerry_meta_checkpoint_failures_total"); got == 0 {
+	if got := n.metric("skerry_meta_checkpoint_failures_total"); got == 0 {
 		t.Error("no checkpoint failure was counted")
 	}
 	if got := first(); got != http.StatusServiceUnavailable {
@@ -183,7 +183,7 @@ func TestProbesOfALogThatStopped(t *testing.T) {
 	}
 	got, answer := n.at("/readyz/writes")
 	n.judge("/readyz/writes", got, 503, answer, "[-]log failed: state machine stopped", "[+]metadata ok\n")
-	if got := n.value("skerry_raft_accepting"); got != 0 {
+	if got := n.metric("skerry_raft_accepting"); got != 0 {
 		t.Errorf("metrics say that the log accepts: %v", got)
 	}
 	second()

@@ -24,17 +24,17 @@ import (
 	"skerry.dev/skerry/kube/resource"
 )
 
-// A watched node has all views of its problems.
-type watched struct {
+// problemViews is a node with all views of its problems.
+type problemViews struct {
 	*node
 	hook *receiver
 }
 
-func watch(t *testing.T, cfg appliance.Config) watched {
+func watch(t *testing.T, cfg appliance.Config) problemViews {
 	t.Helper()
 	cfg.HealthTime = 100 * time.Millisecond
-	w := watched{metered(t, cfg), newReceiver(t)}
-	w.node.hook(w.hook, ", events: [Problem]")
+	w := problemViews{startWithMetrics(t, cfg), newReceiver(t)}
+	w.node.applyWebhook(w.hook, ", events: [Problem]")
 	return w
 }
 
@@ -69,7 +69,7 @@ func (n *node) overview() string {
 }
 
 // views counts the problems by view and reason.
-func (w watched) views() map[string]map[problem.Reason]int {
+func (w problemViews) views() map[string]map[problem.Reason]int {
 	w.t.Helper()
 	all := map[string]map[problem.Reason]int{"status": {}, "systemd": {}, "metric": {}, "console": {}, "webhook": {}}
 	for _, family := range w.scrape()["skerry_health_problems"].GetMetric() { // first, because the status fills the cache
@@ -99,7 +99,7 @@ func (w watched) views() map[string]map[problem.Reason]int {
 }
 
 // agree waits until each view has each of the reasons n times.
-func (w watched) agree(n int, reasons ...problem.Reason) {
+func (w problemViews) agree(n int, reasons ...problem.Reason) {
 	w.t.Helper()
 	waitFor(w.t, func() (err error) {
 		for view, counts := range w.views() {
@@ -118,7 +118,7 @@ func (w watched) agree(n int, reasons ...problem.Reason) {
 }
 
 // wantState checks the status of an object.
-func (w watched) wantState(object, state string) {
+func (w problemViews) wantState(object, state string) {
 	w.t.Helper()
 	if got := w.want(http.StatusOK, http.MethodGet, api.Prefix+"/"+object, "", nil); !strings.Contains(got, state) {
 		w.t.Errorf("%s lacks %s: %s", object, state, got)
@@ -126,7 +126,7 @@ func (w watched) wantState(object, state string) {
 }
 
 // wantDegraded checks that the condition has the problems that degrade a managed registry, and no others.
-func (w watched) wantDegraded(all []problem.Problem, managed bool) {
+func (w problemViews) wantDegraded(all []problem.Problem, managed bool) {
 	w.t.Helper()
 	lines := strings.Split(w.condition("Degraded").Message, "\n")
 	for _, p := range all {
@@ -160,7 +160,7 @@ func TestAllViewsAgreeOnEachRowOfTheTable(t *testing.T) {
 			w.agree(1, reasons...)
 			w.wantDegraded(all, state == "Managed")
 			const metric = "skerry_health_findings"
-			counted := w.value(metric, "level", "critical") + w.value(metric, "level", "warning")
+			counted := w.metric(metric, "level", "critical") + w.metric(metric, "level", "warning")
 			if listed := len(problem.Serious(w.problems())); int(counted) != listed {
 				t.Errorf("the metric counts %v problems, and the status lists %d", counted, listed)
 			}
@@ -212,7 +212,7 @@ func TestALongLivedTokenWarnsAroundItsExpiry(t *testing.T) {
 		days.Store(int64(step.day))
 		w.agree(step.expiring, problem.TokenExpiring)
 		w.agree(step.expired, problem.TokenExpired)
-		if got := w.value("skerry_auth_expiring_tokens"); int(got) != step.expiring+step.expired {
+		if got := w.metric("skerry_auth_expiring_tokens"); int(got) != step.expiring+step.expired {
 			t.Errorf("day %d: the metric counts %v tokens", step.day, got)
 		}
 	}
@@ -282,7 +282,7 @@ func TestALostLayerStaysAProblemAfterARestart(t *testing.T) {
 	w.do(http.MethodGet, blobPath("team/app", content), "", nil)
 	w.agree(1, problem.BlobFilesMissing)
 	w.stop()
-	w.node = metered(t, appliance.Config{Data: w.data})
+	w.node = startWithMetrics(t, appliance.Config{Data: w.data})
 	listed := func() bool { return slices.ContainsFunc(w.problems(), problem.BlobFilesMissing.New("").Same) }
 	if !listed() {
 		t.Error("the restart has ended the problem")
@@ -297,7 +297,7 @@ func TestAReadOnlyNodeShowsOnTheOthers(t *testing.T) {
 	t.Parallel()
 	nodes, client, password := startThree(t, func(i int, c *appliance.Config) { c.ReadOnly = i == 2 })
 	n := &node{t: t, a: nodes[0], url: "https://" + nodes[0].Addr().String(), password: password, over: client}
-	soon(t, "the first node lists it", func() bool {
+	eventuallySlow(t, "the first node lists it", func() bool {
 		return slices.ContainsFunc(n.problems(), problem.ReadOnly.New("").Same)
 	})
 }

@@ -73,7 +73,7 @@ func TestNothingIsPrunedByARuleThatNobodySet(t *testing.T) {
 // An object of a cluster that is the default has been set by nobody either.
 func TestADefaultPrunerOfAClusterStaysADefault(t *testing.T) {
 	t.Parallel()
-	n := start(t, appliance.Config{Data: t.TempDir() + "/data", Kubeconfig: kubeconfig(t, nowhere(t))})
+	n := start(t, appliance.Config{Data: t.TempDir() + "/data", Kubeconfig: kubeconfig(t, unreachableURL(t))})
 	if n.suspended() {
 		t.Error("the default is suspended in a cluster")
 	}

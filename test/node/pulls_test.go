@@ -72,7 +72,7 @@ func TestCopiesAreNoPulls(t *testing.T) {
 func TestPullsFromEachNodeCount(t *testing.T) {
 	t.Parallel()
 	addresses := freeAddresses(t, 2)
-	c := startCouple(t, addresses, func(int, *appliance.Config) {})
+	c := startTwo(t, addresses, func(int, *appliance.Config) {})
 	if err := countPulls(t, c.nodes[0]); err != nil {
 		t.Fatal(err)
 	}

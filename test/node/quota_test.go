@@ -14,7 +14,7 @@ const quotaPath = "/apis/skerry.dev/v1/resourcequotas/team"
 
 func TestAQuotaHoldsFromItsObjectToItsDeletion(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{})
+	n := startWithMetrics(t, appliance.Config{})
 	n.push("team/app", "v1", []byte("first"))
 	size := len("first") + len(manifestOf([]byte("first")))
 	n.quota(fmt.Sprintf("{storage: %d, openshift.io/image-tags: 2}", size+1))
@@ -54,7 +54,7 @@ func TestAQuotaHoldsFromItsObjectToItsDeletion(t *testing.T) {
 		t.Errorf("the exported object is %s: %v", a.Result, a.Changes)
 	}
 	for name, want := range map[string]int{"used_bytes": size, "hard_bytes": size + 1, "used_tags": 2, "hard_tags": 2} {
-		if got := n.value("skerry_quota_"+name, "quota", "team"); got != float64(want) {
+		if got := n.metric("skerry_quota_"+name, "quota", "team"); got != float64(want) {
 			t.Errorf("skerry_quota_%s is %v, want %d", name, got, want)
 		}
 	}
@@ -68,7 +68,7 @@ func TestAQuotaHoldsFromItsObjectToItsDeletion(t *testing.T) {
 
 func TestALimitRangeHoldsFromItsObjectToItsDeletion(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{})
+	n := startWithMetrics(t, appliance.Config{})
 	const path = "/api/v1/namespaces/team/limitranges/core"
 	for _, namespace := range []string{"other", "team"} { // they have the same name
 		n.apply("apiVersion: v1\nkind: LimitRange\nmetadata: {name: core, namespace: " + namespace + "}\n" +
@@ -102,7 +102,7 @@ func TestAQuotaHoldsInTheWholeCluster(t *testing.T) {
 		name := fmt.Sprint("team", i)
 		at(i).apply("apiVersion: skerry.dev/v1\nkind: ResourceQuota\nmetadata: {name: " + name + "}\n" +
 			"spec: {namespace: " + name + ", hard: {storage: 1}}")
-		soon(t, name+" is in force", func() bool {
+		eventuallySlow(t, name+" is in force", func() bool {
 			return !strings.Contains(at(i).want(http.StatusOK, http.MethodGet, "/apis/skerry.dev/v1/resourcequotas/"+name,
 				"", nil), `"waiting"`)
 		})

@@ -39,24 +39,24 @@ func TestAnAccountCannotSendMoreRequestsThanItsLimit(t *testing.T) {
 	}
 	busy, calm := n.robot("busy", "system:image-puller on team"), n.robot("calm", "system:image-puller on team")
 	n.rates(config.Rates{Account: 2})
-	if all := n.sees(http.StatusOK, busy, "GET", "/v2/_catalog", nil); !strings.Contains(all.body, "team/r9") {
+	if all := n.wantAs(http.StatusOK, busy, "GET", "/v2/_catalog", nil); !strings.Contains(all.body, "team/r9") {
 		t.Errorf("catalog %s", all.body)
 	}
 	n.rates(config.Rates{Account: 1}) // another limit, so that all clients start anew
 
-	pull := func() reply { return n.as(busy, "GET", "/v2/team/r1/manifests/1", nil) }
+	pull := func() reply { return n.doAs(busy, "GET", "/v2/team/r1/manifests/1", nil) }
 	refused := untilRefused(t, pull)
 	const want = `{"errors":[{"code":"TOOMANYREQUESTS",` +
 		`"message":"too many requests from token:busy, try again in 1 seconds"}]}`
 	if refused.body != want || refused.head.Get("Retry-After") != "1" {
 		t.Errorf("Retry-After %s, answer\n%s, want\n%s", refused.head.Get("Retry-After"), refused.body, want)
 	}
-	if n.value("skerry_access_limited_requests_total", "client", "account") == 0 {
+	if n.metric("skerry_access_limited_requests_total", "client", "account") == 0 {
 		t.Error("the refusal was not counted")
 	}
-	n.sees(http.StatusOK, calm, "GET", "/v2/team/r1/manifests/1", nil)
+	n.wantAs(http.StatusOK, calm, "GET", "/v2/team/r1/manifests/1", nil)
 	for range 30 { // clients log in after a challenge, and must always get it
-		n.sees(http.StatusUnauthorized, "", "GET", "/v2/", nil)
+		n.wantAs(http.StatusUnauthorized, "", "GET", "/v2/", nil)
 	}
 
 	untilRefused(t, func() reply {
@@ -70,7 +70,7 @@ func TestAnAccountCannotSendMoreRequestsThanItsLimit(t *testing.T) {
 
 	n.rates(config.Rates{})
 	for range 30 {
-		n.sees(http.StatusOK, busy, "GET", "/v2/team/r1/manifests/1", nil)
+		n.wantAs(http.StatusOK, busy, "GET", "/v2/team/r1/manifests/1", nil)
 	}
 }
 

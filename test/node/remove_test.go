@@ -11,12 +11,12 @@ import (
 // majority.
 func TestARemovedNodeHasNoVote(t *testing.T) {
 	t.Parallel()
-	one := newMember(t, "n1", 0, appliance.Config{VoteAfter: time.Millisecond, Election: quickVoters})
+	one := startMember(t, "n1", 0, appliance.Config{VoteAfter: time.Millisecond, Election: quickVoters})
 	token, err := one.local.Invite(t.Context(), time.Now().Add(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
-	newMember(t, "n2", 0, appliance.Config{Join: one.url, Token: token})
+	startMember(t, "n2", 0, appliance.Config{Join: one.url, Token: token})
 	voters := func() (n int) {
 		all, err := one.local.Members(t.Context())
 		if err != nil {

@@ -16,7 +16,7 @@ import (
 
 func TestASingleNodeRepairsItsMetadata(t *testing.T) {
 	t.Parallel()
-	f := startFragile(t, 1)[0]
+	f := startCorruptible(t, 1)[0]
 	for tag, harm := range map[string]func(){
 		"flipped":      func() { f.flip("meta/*.db", "precious") },
 		"no-current":   func() { f.remove("meta/CURRENT") },
@@ -36,13 +36,13 @@ func TestASingleNodeRepairsItsMetadata(t *testing.T) {
 }
 
 // delayRepairs records so many recent repairs that the next one waits for minutes.
-func (f *fragile) delayRepairs() {
+func (f *corruptibleNode) delayRepairs() {
 	f.writeFile("repaired", fmt.Appendf(nil, `{"time":%q,"repeats":20}`, time.Now().Format(time.RFC3339)))
 }
 
 func TestARunningNodeRepairsItselfWithABackoff(t *testing.T) {
 	t.Parallel()
-	f := startFragile(t, 1)[0]
+	f := startCorruptible(t, 1)[0]
 	f.corruptRunning()
 	f.reports(`"repair":{"last"`)
 	f.pull("precious")
@@ -70,7 +70,7 @@ func TestARunningNodeRepairsItselfWithABackoff(t *testing.T) {
 
 func TestANodeWithoutASourceStaysAliveAndUnavailable(t *testing.T) {
 	t.Parallel()
-	f := startFragile(t, 1)[0]
+	f := startCorruptible(t, 1)[0]
 	f.stop()
 	restoreSpare := f.save("spare")
 	f.flip("meta/*.db", "precious")
@@ -96,7 +96,7 @@ func TestANodeWithoutASourceStaysAliveAndUnavailable(t *testing.T) {
 // Such a copy would give an outdated registry that looks complete.
 func TestASpareCopyThatTheLogDoesNotReachIsRejected(t *testing.T) {
 	t.Parallel()
-	f := startFragile(t, 1)[0]
+	f := startCorruptible(t, 1)[0]
 	f.stop()
 	vote := filepath.Join(f.cfg.Data, "raft", "vote")
 	restoreLog := f.save("raft")
@@ -122,7 +122,7 @@ func TestASpareCopyThatTheLogDoesNotReachIsRejected(t *testing.T) {
 
 func TestNodesRepairTheirMetadataFromPeers(t *testing.T) {
 	t.Parallel()
-	all := startFragile(t, 3)
+	all := startCorruptible(t, 3)
 	a, b, c := all[0], all[1], all[2]
 
 	a.corruptRunning()
@@ -179,7 +179,7 @@ func TestNodesRepairTheirMetadataFromPeers(t *testing.T) {
 func TestOnlyAMemberGetsASnapshot(t *testing.T) {
 	t.Parallel()
 	stranger := start(t, appliance.Config{Data: t.TempDir(), TLS: config.TLSSelf})
-	f := startFragile(t, 1)[0]
+	f := startCorruptible(t, 1)[0]
 	f.stop()
 	for _, name := range []string{"meta", "spare", "tls"} {
 		f.remove(name)
@@ -194,7 +194,7 @@ func TestOnlyAMemberGetsASnapshot(t *testing.T) {
 
 func TestACorruptLogIsReplacedByASnapshotOfTheLeader(t *testing.T) {
 	t.Parallel()
-	f := startFragile(t, 3)[2]
+	f := startCorruptible(t, 3)[2]
 	for tag, database := range map[string]bool{"in-the-log": false, "in-both-files": true} {
 		f.stop()
 		restoreCheckpoint := f.save("meta")

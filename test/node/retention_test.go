@@ -46,7 +46,8 @@ func TestRetentionKeepsTheNewestBuildsAndAllReleases(t *testing.T) {
 		t.Errorf("a dry run deletes: %s", got)
 	}
 	did := n.retain(false)
-	if !slices.Equal(decided(dry, true), decided(did, true)) || !slices.Equal(decided(dry, false), decided(did, false)) ||
+	if !slices.Equal(retentionTags(dry, true), retentionTags(did, true)) ||
+		!slices.Equal(retentionTags(dry, false), retentionTags(did, false)) ||
 		dry.Deleted != did.Deleted || dry.FreedBytes != did.FreedBytes || did.Deleted != builds-kept || did.FreedBytes == 0 {
 		t.Errorf("the dry run has %d tags and %d bytes, the run %d and %d",
 			dry.Deleted, dry.FreedBytes, did.Deleted, did.FreedBytes)
@@ -57,7 +58,7 @@ func TestRetentionKeepsTheNewestBuildsAndAllReleases(t *testing.T) {
 	}
 	want = append(want, "other/app:build-1", "team/app:v0", "team/app:v1", "team/app:v2", "team/app:v3", "team/app:v4")
 	slices.Sort(want)
-	if got := decided(did, false); !slices.Equal(got, want) {
+	if got := retentionTags(did, false); !slices.Equal(got, want) {
 		t.Errorf("kept %v, want %v", got, want)
 	}
 	for _, name := range want {
@@ -76,7 +77,7 @@ func TestRetentionKeepsTheNewestBuildsAndAllReleases(t *testing.T) {
 		t.Fatalf("undelete: %+v, %v", r, err)
 	}
 	if r := n.retain(false); r.Deleted != 0 {
-		t.Errorf("the next run deletes %v", decided(r, true))
+		t.Errorf("the next run deletes %v", retentionTags(r, true))
 	}
 	n.want(http.StatusOK, http.MethodGet, "/v2/team/app/manifests/build-9", "", nil)
 }
@@ -85,7 +86,7 @@ func TestRetentionKeepsTheNewestBuildsAndAllReleases(t *testing.T) {
 func TestRetentionSparesWhatIsNeeded(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{
-		Data: filepath.Join(t.TempDir(), "data"), Kubeconfig: kubeconfig(t, clusterWith(t, "team/app:runs")),
+		Data: filepath.Join(t.TempDir(), "data"), Kubeconfig: kubeconfig(t, fakeKubernetes(t, "team/app:runs")),
 	})
 	n.pushIndex("team/signed", "1")
 	for _, tag := range []string{"runs", "protected", "rests", "newest"} {
@@ -106,8 +107,8 @@ func TestRetentionSparesWhatIsNeeded(t *testing.T) {
 		time.Sleep(100 * time.Millisecond) //nolint:forbidigo // the cluster is looked at in real time
 	}
 	want := []string{"team/app:newest", "team/app:protected", "team/app:runs", "team/signed:1"}
-	if got := decided(r, false); err != nil || !slices.Equal(got, want) || r.Deleted != 1 {
-		t.Errorf("kept %v, deleted %v, %v, want %v", got, decided(r, true), err, want)
+	if got := retentionTags(r, false); err != nil || !slices.Equal(got, want) || r.Deleted != 1 {
+		t.Errorf("kept %v, deleted %v, %v, want %v", got, retentionTags(r, true), err, want)
 	}
 	if got := n.tags("team/signed"); !strings.Contains(got, ".sig") {
 		t.Errorf("the signature is gone: %s", got)
@@ -142,7 +143,7 @@ func TestRetentionKeepsWhatIsPulled(t *testing.T) {
 	}
 	pull()
 	passed.Store(int64(31 * day))
-	if r := n.retain(false); !slices.Equal(decided(r, true), []string{"team/app:unused"}) || r.Deleted != 1 {
+	if r := n.retain(false); !slices.Equal(retentionTags(r, true), []string{"team/app:unused"}) || r.Deleted != 1 {
 		t.Errorf("%+v", r)
 	}
 }

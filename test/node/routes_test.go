@@ -53,7 +53,7 @@ func TestRoutesAreServedWithTheirCertificates(t *testing.T) {
 	n := start(t, appliance.Config{
 		Data: filepath.Join(t.TempDir(), "data"), TLS: config.TLSSelf, Names: []string{"edge.example.com"},
 	})
-	client := socket(n.data)
+	client := socketClient(n.data)
 	apply := func(doc string) {
 		t.Helper()
 		if _, err := client.ApplyObject(t.Context(), api.ApplyRequest{Document: doc}); err != nil {
@@ -107,7 +107,7 @@ func TestRoutesAreServedWithTheirCertificates(t *testing.T) {
 	if got := n.shown(host); got != host {
 		t.Errorf("after a restart %s is shown the certificate of %s", host, got)
 	}
-	client = socket(n.data)
+	client = socketClient(n.data)
 	apply(configHead + "spec: {managementState: Managed, replicas: 1}")
 	if got := n.shown(host); got == host {
 		t.Errorf("the route is gone and its certificate still shown")

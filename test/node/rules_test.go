@@ -50,7 +50,7 @@ func TestAStoredRuleThatCanMatchNothingStopsAllRetention(t *testing.T) {
 	if a := n.apply(strings.Replace(string(doc), `["“v*”"]`, `["v*"]`, 1)); len(a.Warnings) > 0 {
 		t.Errorf("the corrected policy says %q", a.Warnings)
 	}
-	if got := decided(n.retain(true), false); !slices.Equal(got, []string{"team/app:build-1", "team/app:v1"}) {
+	if got := retentionTags(n.retain(true), false); !slices.Equal(got, []string{"team/app:build-1", "team/app:v1"}) {
 		t.Errorf("after the correction, %q stay", got)
 	}
 }
@@ -99,7 +99,7 @@ func TestTheKeyOfACAMayHaveAnySpelling(t *testing.T) {
 	t.Parallel()
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	s := httptest.NewTLSServer(http.HandlerFunc(l.pass))
 	atEnd(t, s.Close)
 	l.host = strings.TrimPrefix(s.URL, "https://")
@@ -126,7 +126,7 @@ func TestARuleThatNamesANamespaceDeletesNothing(t *testing.T) {
 		t.Errorf("retention and status do not both name the remedy: %v", err)
 	}
 	n.apply(retentionHead + `  - {repositories: [team, "team/*"]` + others)
-	if got := decided(n.retain(true), false); !slices.Contains(got, "team/app:v1") {
+	if got := retentionTags(n.retain(true), false); !slices.Contains(got, "team/app:v1") {
 		t.Errorf("%v stay, want the release", got)
 	}
 }

@@ -12,13 +12,13 @@ import (
 
 func TestAScannerWaitsForAllNodesToKnowIt(t *testing.T) {
 	t.Parallel()
-	a, client := operate(t, appliance.Config{})
+	a, client := startJoinable(t, appliance.Config{})
 	older := meta.Node{Server: "old", Name: "old", Address: "127.0.0.1:1", Role: meta.RoleFull, Level: 11}
 	if _, err := a.Parts().Meta.PutNode(t.Context(), older, ""); err != nil {
 		t.Fatal(err)
 	}
 	_, err := client.ApplyObject(t.Context(), api.ApplyRequest{Document: idleScanner})
-	answers(t, http.StatusConflict, err)
+	wantStatus(t, http.StatusConflict, err)
 	if !strings.Contains(err.Error(), "upgrade old") {
 		t.Error(err)
 	}

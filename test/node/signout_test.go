@@ -62,9 +62,9 @@ func TestSignOutAndOCLogoutLastOverARestart(t *testing.T) {
 	n := start(t, cfg)
 	ended, other := n.signIn("admin", n.password), n.signIn("admin", n.password)
 	token := n.ocToken(other)
-	n.sees(http.StatusOK, token, http.MethodGet, "/v2/", nil)
-	n.sees(http.StatusOK, token, http.MethodDelete, "/apis/oauth.openshift.io/v1/oauthaccesstokens/"+token, nil)
-	n.sees(http.StatusNotFound, "", http.MethodDelete, "/apis/oauth.openshift.io/v1/oauthaccesstokens/none", nil)
+	n.wantAs(http.StatusOK, token, http.MethodGet, "/v2/", nil)
+	n.wantAs(http.StatusOK, token, http.MethodDelete, "/apis/oauth.openshift.io/v1/oauthaccesstokens/"+token, nil)
+	n.wantAs(http.StatusNotFound, "", http.MethodDelete, "/apis/oauth.openshift.io/v1/oauthaccesstokens/none", nil)
 	if resp, text := n.browse(ended, http.MethodPost, "/console/signout", nil); resp.StatusCode != http.StatusSeeOther {
 		t.Fatalf("sign out: %d %s", resp.StatusCode, text)
 	}
@@ -76,8 +76,8 @@ func TestSignOutAndOCLogoutLastOverARestart(t *testing.T) {
 				t.Errorf("a page gets %d, and a form %d; want %d", page.StatusCode, form.StatusCode, want)
 			}
 		}
-		n.sees(http.StatusUnauthorized, token, http.MethodGet, "/v2/", nil)
-		n.sees(http.StatusUnauthorized, token, http.MethodGet, "/apis/skerry.dev/v1/status", nil)
+		n.wantAs(http.StatusUnauthorized, token, http.MethodGet, "/v2/", nil)
+		n.wantAs(http.StatusUnauthorized, token, http.MethodGet, "/apis/skerry.dev/v1/status", nil)
 		n.stop()
 		n = start(t, cfg)
 	}

@@ -23,7 +23,7 @@ func (n *node) joinedSite() *node {
 	if err := json.Unmarshal([]byte(answer), &token); err != nil {
 		n.t.Fatal(err)
 	}
-	site := metered(n.t, appliance.Config{})
+	site := startWithMetrics(n.t, appliance.Config{})
 	site.want(http.StatusOK, http.MethodPost, api.Prefix+"/centre", "application/json",
 		[]byte(`{"action":"join","url":"`+n.url+`","token":"`+token.Token+`"}`))
 	return site
@@ -32,10 +32,10 @@ func (n *node) joinedSite() *node {
 // reaches waits until a metric has a value.
 func (n *node) reaches(want float64, name string, labels ...string) {
 	n.t.Helper()
-	value := func() string { return fmt.Sprint("it is ", n.value(name, labels...)) }
+	value := func() string { return fmt.Sprint("it is ", n.metric(name, labels...)) }
 	await.Within(2*time.Minute).Showing(value).Until(n.t, fmt.Sprintf("%s %v is %v", name, labels, want), func() bool {
 		for _, m := range n.scrape()[name].GetMetric() {
-			if matches(m, labels) && m.GetGauge().GetValue()+m.GetCounter().GetValue() == want {
+			if hasLabels(m, labels) && m.GetGauge().GetValue()+m.GetCounter().GetValue() == want {
 				return true
 			}
 		}
@@ -45,7 +45,7 @@ func (n *node) reaches(want float64, name string, labels ...string) {
 
 func TestMetricsOfACentreAndItsSite(t *testing.T) {
 	t.Parallel()
-	centre := metered(t, appliance.Config{})
+	centre := startWithMetrics(t, appliance.Config{})
 	for name := range centre.scrape() {
 		if strings.HasPrefix(name, "skerry_site") || strings.HasPrefix(name, "skerry_centre") {
 			t.Errorf("a registry without sites exports %s", name)
@@ -61,7 +61,7 @@ func TestMetricsOfACentreAndItsSite(t *testing.T) {
 	centre.push("team/app", "1", []byte("an image for the ship"))
 	site.reaches(1, "skerry_centre_images", "state", "missing")
 	for _, name := range []string{"skerry_centre_remaining_bytes", "skerry_centre_last_contact_timestamp_seconds"} {
-		if site.value(name) == 0 {
+		if site.metric(name) == 0 {
 			t.Errorf("%s is 0", name)
 		}
 	}
@@ -76,7 +76,7 @@ func TestMetricsOfACentreAndItsSite(t *testing.T) {
 
 	centre.want(http.StatusUnauthorized, http.MethodPost, api.SitePath("ship", api.SiteSync), "application/json", nil)
 	centre.reaches(1, "skerry_site_syncs_total", "result", "refused")
-	if centre.value("skerry_site_syncs_total", "result", "ok") == 0 {
+	if centre.metric("skerry_site_syncs_total", "result", "ok") == 0 {
 		t.Error("no sync was counted")
 	}
 }

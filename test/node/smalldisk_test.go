@@ -25,7 +25,7 @@ import (
 // A full disk cuts a record off. The next one that is written begins on a line of its own.
 func TestARecordThatWasCutOffTakesNoOther(t *testing.T) {
 	t.Parallel()
-	dir := filepath.Dir(disk(t, "64k"))
+	dir := filepath.Dir(smallDisk(t, "64k"))
 	file := filepath.Join(dir, "audit.log")
 	n := start(t, appliance.Config{Data: t.TempDir(), AuditLog: file})
 	pushed := 0
@@ -38,7 +38,7 @@ func TestARecordThatWasCutOffTakesNoOther(t *testing.T) {
 		return content
 	}
 	push()
-	fill(t, filepath.Join(dir, "hog"))
+	fillDisk(t, filepath.Join(dir, "hog"))
 	for range 4096 / 100 { // until the page that the file has is full
 		push()
 	}
@@ -70,13 +70,13 @@ func TestARecordThatWasCutOffTakesNoOther(t *testing.T) {
 func TestARestoreToASmallDiskAsksForRoom(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
-	n.push("a/first", "1", layer(61, large))
+	n.push("a/first", "1", layer(61, largeBlobSize))
 	b := n.beginBackup()
 	if _, err := io.Copy(&b.read, b.body); err != nil {
 		t.Fatal(err)
 	}
-	small := filepath.Join(disk(t, "40m"), "data")
-	_, err := backup.Restore(t.Context(), small, config.Storage{}, &b.read, quiet())
+	small := filepath.Join(smallDisk(t, "40m"), "data")
+	_, err := backup.Restore(t.Context(), small, config.Storage{}, &b.read, discardLogger())
 	if err == nil || !strings.Contains(err.Error(), "the disk is too small for the backup: free space") {
 		t.Error(err)
 	}
@@ -87,18 +87,18 @@ func TestARestoreToASmallDiskAsksForRoom(t *testing.T) {
 
 func TestARepairOnANearlyFullDiskEndsWithPulls(t *testing.T) {
 	t.Parallel()
-	f := startFragile(t, 1)[0]
+	f := startCorruptible(t, 1)[0]
 	for i := range 300 { // their replay needs more room than is left
 		f.local(http.MethodPut, fmt.Sprint("/v2/a/b/manifests/v", i), manifestOf([]byte("precious")))
 	}
 	f.push("last")
 	f.stop()
 	data := f.copyOfData()
-	f.cfg.Data = disk(t, "60m")
+	f.cfg.Data = smallDisk(t, "60m")
 	f.copyTree(f.cfg.Data, data)
 	f.flip("meta/*.db", "precious")
 	f.writeFile("room", make([]byte, 3*mib))
-	fill(t, filepath.Join(filepath.Dir(f.cfg.Data), "hog"))
+	fillDisk(t, filepath.Join(filepath.Dir(f.cfg.Data), "hog"))
 	f.remove("room")
 	f.start()
 	f.pull("last")
@@ -107,7 +107,7 @@ func TestARepairOnANearlyFullDiskEndsWithPulls(t *testing.T) {
 
 func TestADiskWithoutInodesIsNamedAndServed(t *testing.T) {
 	t.Parallel()
-	cfg, content := appliance.Config{Data: disk(t, "100m,nr_inodes=200"), LogSegmentBytes: mib}, []byte("before")
+	cfg, content := appliance.Config{Data: smallDisk(t, "100m,nr_inodes=200"), LogSegmentBytes: mib}, []byte("before")
 	n := start(t, cfg)
 	n.push("a/b", "1", content)
 	hog := filepath.Join(filepath.Dir(cfg.Data), "hog")
@@ -140,7 +140,7 @@ func TestADiskWithoutInodesIsNamedAndServed(t *testing.T) {
 // A data directory in memory is told as what it is, and made nothing else of.
 func TestADirectoryInMemoryIsEphemeral(t *testing.T) {
 	t.Parallel()
-	n := start(t, appliance.Config{Data: disk(t, "64m"), LogSegmentBytes: mib})
+	n := start(t, appliance.Config{Data: smallDisk(t, "64m"), LogSegmentBytes: mib})
 	c := n.wantCondition("StorageExists", "True", "Creation Successful")
 	if !strings.Contains(c.Message, "in memory") {
 		t.Errorf("message %q", c.Message)
@@ -152,7 +152,7 @@ func TestADirectoryInMemoryIsEphemeral(t *testing.T) {
 // leave takes all the room but so many bytes of the file system of dir.
 func leave(t *testing.T, hog string, bytes int64) {
 	t.Helper()
-	fill(t, hog)
+	fillDisk(t, hog)
 	info, err := os.Stat(hog)
 	if err == nil {
 		err = os.Truncate(hog, info.Size()-bytes)
@@ -167,7 +167,7 @@ func leave(t *testing.T, hog string, bytes int64) {
 // one to be told to make room first; nor is the reserve theirs to give up.
 func TestWatermarksDoNotStopCheckAndRestore(t *testing.T) {
 	t.Parallel()
-	data := disk(t, "160m")
+	data := smallDisk(t, "160m")
 	hog := filepath.Join(filepath.Dir(data), "hog")
 	n := start(t, appliance.Config{Data: data, LogSegmentBytes: mib})
 	content := layer(61, 8*mib)
@@ -192,9 +192,9 @@ func TestWatermarksDoNotStopCheckAndRestore(t *testing.T) {
 		}
 	}
 
-	other := disk(t, "512m")
+	other := smallDisk(t, "512m")
 	leave(t, filepath.Join(filepath.Dir(other), "hog"), 12*mib) // more than 97 %
-	report, err := backup.Restore(t.Context(), other, config.Storage{}, &archive, quiet())
+	report, err := backup.Restore(t.Context(), other, config.Storage{}, &archive, discardLogger())
 	if err != nil || report.Blobs != 1 {
 		t.Fatalf("restored %+v (%v)", report, err)
 	}
@@ -206,7 +206,9 @@ func TestWatermarksDoNotStopCheckAndRestore(t *testing.T) {
 // checked is what an offline check finds wrong with a data directory.
 func checked(t *testing.T, data string) (all []meta.Problem) {
 	t.Helper()
-	err := appliance.Check(t.Context(), data, config.Storage{}, quiet(), func(p meta.Problem) { all = append(all, p) })
+	err := appliance.Check(t.Context(), data, config.Storage{}, discardLogger(), func(p meta.Problem) {
+		all = append(all, p)
+	})
 	if err != nil {
 		t.Error("check: ", err)
 	}

@@ -20,7 +20,8 @@ import (
 func restored(t *testing.T, archive []byte) string {
 	t.Helper()
 	data := t.TempDir()
-	if _, err := backup.Restore(t.Context(), data, config.Storage{}, bytes.NewReader(archive), quiet()); err != nil {
+	_, err := backup.Restore(t.Context(), data, config.Storage{}, bytes.NewReader(archive), discardLogger())
+	if err != nil {
 		t.Fatal(err)
 	}
 	return data
@@ -29,7 +30,7 @@ func restored(t *testing.T, archive []byte) string {
 func TestOnlyTheRestoredOneOfTwoRegistriesIsReady(t *testing.T) {
 	t.Parallel()
 	addresses := freeAddresses(t, 4)
-	s := newFleet(t, addresses[:3])
+	s := startCluster(t, addresses[:3])
 	var archive bytes.Buffer
 	if err := s.local(0).Backup(t.Context(), &archive); err != nil {
 		t.Fatal(err)
@@ -55,7 +56,7 @@ func TestOnlyTheRestoredOneOfTwoRegistriesIsReady(t *testing.T) {
 	further.Data, further.Node, further.Listen, further.Advertise = t.TempDir(), "n3", addresses[3], addresses[3]
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 	defer cancel()
-	if a, err := appliance.Open(ctx, further, quiet()); err == nil {
+	if a, err := appliance.Open(ctx, further, discardLogger()); err == nil {
 		t.Fatal("a new node has joined one of two registries", a.Close())
 	}
 
@@ -65,7 +66,7 @@ func TestOnlyTheRestoredOneOfTwoRegistriesIsReady(t *testing.T) {
 		s.cfgs[i].Data, s.cfgs[i].Peers.Addresses, s.cfgs[i].Peers.Expect = t.TempDir(), addresses[:1], 1
 		s.start(i)
 	}
-	within(t, "one registry", func() error {
+	succeeds(t, "one registry", func() error {
 		status, err := s.local(0).Status(t.Context())
 		if text := fmt.Sprint(status.Conditions); strings.Contains(text, "different registries") {
 			return errors.New(text)
@@ -91,7 +92,7 @@ func TestAWatchFromBeforeARestoreExpires(t *testing.T) {
 		Data: restored(t, []byte(archive)), Listen: freeAddresses(t, 1)[0], TLS: config.TLSOff,
 		DiskSoft: 100, DiskHigh: 100, DiskCritical: 100,
 	}
-	ownNode(t, cfg)
+	runNode(t, cfg)
 	n.url = "http://" + cfg.Listen
 	for i := range 10 {
 		n.push("team/app", strconv.Itoa(i), []byte{byte(i)})

@@ -30,7 +30,7 @@ func blockedOutput(t *testing.T) (output config.Output, unblock func()) {
 
 func TestAFullAuditQueueRefusesChangesAndShowsOnAllNodes(t *testing.T) {
 	t.Parallel()
-	s := newFleet(t, freeAddresses(t, 2))
+	s := startCluster(t, freeAddresses(t, 2))
 	s.takesPush(0, "before")
 	s.stops[1]()
 	output, unblock := blockedOutput(t)
@@ -58,7 +58,7 @@ func TestAFullAuditQueueRefusesChangesAndShowsOnAllNodes(t *testing.T) {
 
 func TestTheStatusDoesNotCountANodeThatHasJustStopped(t *testing.T) {
 	t.Parallel()
-	s := newFleet(t, freeAddresses(t, 3))
+	s := startCluster(t, freeAddresses(t, 3))
 	eventually(t, "all nodes respond", func() bool { return len(s.reports(0).Cluster.Away) == 0 })
 	s.stops[2]()
 	if away := s.reports(0).Cluster.Away; !slices.Contains(away, "n2") {
@@ -68,7 +68,7 @@ func TestTheStatusDoesNotCountANodeThatHasJustStopped(t *testing.T) {
 
 func TestALayerThatAPullMissesShowsInTheStatus(t *testing.T) {
 	t.Parallel()
-	n := metered(t, appliance.Config{})
+	n := startWithMetrics(t, appliance.Config{})
 	content := []byte("this file will be deleted")
 	n.push("team/app", "1", content)
 	hex := strings.TrimPrefix(digestOf(content), "sha256:")

@@ -26,22 +26,22 @@ func TestAnImageStreamThatRepeatsATagDoesNotKeepIt(t *testing.T) {
 			"metadata": {"name": %q, "namespace": "team"}, "status": {"tags": [%s]}}`, spec, name, strings.Join(status, ","))
 	}
 	promoted := `{"name": "promoted", "from": {"kind": "ImageStreamImage", "name": "app@` + of("promoted").String() + `"}}`
-	url := clusterWith(t, "team/app:runs", stream("app", "", tags...), stream("live", promoted, "promoted"))
+	url := fakeKubernetes(t, "team/app:runs", stream("app", "", tags...), stream("live", promoted, "promoted"))
 	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, url)})
 	for _, tag := range tags {
 		n.push("team/app", tag, []byte(tag))
 	}
 	q := api.ImagesRequest{Images: []string{"team/app:removed", "team/app:runs", "team/app:promoted"}}
 	var r api.ImagesReport
-	within(t, "the first read of the cluster", func() (err error) {
+	succeeds(t, "the first read of the cluster", func() (err error) {
 		r, err = n.client().DeleteImages(t.Context(), q, silent)
 		return err
 	})
-	if got := edited(r); len(r.Refused) != 2 || !strings.Contains(got, "team/app[removed]") {
+	if got := editSummary(r); len(r.Refused) != 2 || !strings.Contains(got, "team/app[removed]") {
 		t.Errorf("deleted %s", got)
 	}
 	n.apply(retentionHead + `  - {repositories: ["*"], keep: {mostRecentlyPushedCount: 1}}`)
-	if got := decided(n.retain(false), true); !slices.Equal(got, []string{"team/app:old"}) {
+	if got := retentionTags(n.retain(false), true); !slices.Equal(got, []string{"team/app:old"}) {
 		t.Errorf("retention deleted %v", got)
 	}
 }

@@ -67,7 +67,7 @@ func TestNodesThatDifferSuspendDeletionEverywhere(t *testing.T) {
 	}
 	all := startAll(t)
 	awaitAll := func(what string, differ bool) {
-		soon(t, what, func() bool {
+		eventuallySlow(t, what, func() bool {
 			reached := true
 			for _, n := range all {
 				n.a.Parts().Cluster.PollSoon()
@@ -79,7 +79,7 @@ func TestNodesThatDifferSuspendDeletionEverywhere(t *testing.T) {
 		})
 	}
 	awaitAll("all nodes suspend deletion", true)
-	soon(t, "a push repairs the manifest", func() bool {
+	eventuallySlow(t, "a push repairs the manifest", func() bool {
 		status, _ := all[1].do(http.MethodPut, "/v2/a/b/manifests/1", manifestType, manifestOf(content))
 		return status == http.StatusCreated
 	})
@@ -89,7 +89,7 @@ func TestNodesThatDifferSuspendDeletionEverywhere(t *testing.T) {
 // The checksums of all nodes agree, so the divergence is the only reason.
 func TestADivergedNodeSuspendsDeletionEverywhere(t *testing.T) {
 	t.Parallel()
-	all := startFragile(t, 3)
+	all := startCorruptible(t, 3)
 	awaitAll := func(what string, want error) {
 		for _, f := range all {
 			f.await(what, func() bool {

@@ -15,10 +15,10 @@ func TestALoadKeepsATagThatANewerBundleSetsMeanwhile(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.putImage("org/app", "1", []byte("{}"), layer(1, 10))
-	b := carried(t, n, "org/app:1")
+	b := bundleOf(t, n, "org/app:1")
 	n.putImage("org/app", "1", []byte("{}"), layer(2, 10))
 	overtaken := false
-	to := bundle.Target{HTTP: &http.Client{Transport: loggedIn{n}}, Base: n.url}
+	to := bundle.Target{HTTP: &http.Client{Transport: networkTransport{n}}, Base: n.url}
 	to.Changer = func(context.Context, string, string) (string, error) {
 		if overtaken {
 			return "admin: " + auth.WhyBundle(time.Now().Add(time.Hour)), nil

@@ -86,7 +86,7 @@ func TestCertificateFilesAreServedAndReloaded(t *testing.T) {
 	oneCert, oneKey := certify(t, "one")
 	twoCert, twoKey := certify(t, "two")
 	clientCert, clientKey := certify(t, "client")
-	refused := &said{words: "level=DEBUG msg=\"http: TLS handshake error", told: make(chan struct{})}
+	refused := &logWatcher{words: "level=DEBUG msg=\"http: TLS handshake error", seen: make(chan struct{})}
 	cfg := appliance.Config{
 		Data: t.TempDir(), Node: "test", Listen: "127.0.0.1:0", TLS: config.TLSFiles,
 		TLSCert: put("tls.crt", oneCert), TLSKey: put("tls.key", oneKey), ClientCA: put("clients.crt", twoCert),
@@ -161,7 +161,7 @@ func TestCertificateFilesAreServedAndReloaded(t *testing.T) {
 	if code, _, err := get("/readyz", twoCert, foreign); err == nil {
 		t.Errorf("a client of a foreign CA was served: status %d", code)
 	}
-	<-refused.told // in the log, after the client knows
+	<-refused.seen // in the log, after the client knows
 }
 
 // tlsStatus asks at the socket of a data directory.

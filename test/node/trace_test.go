@@ -109,7 +109,7 @@ func TestATraceFollowsARequestThroughTheCluster(t *testing.T) {
 	r, tracer, end := traced(t)
 	all := freeAddresses(t, 4)
 	public := all[2:]
-	c := startCouple(t, all[:2], func(node int, cfg *appliance.Config) {
+	c := startTwo(t, all[:2], func(node int, cfg *appliance.Config) {
 		cfg.PeerListen, cfg.Listen, cfg.TLS, cfg.Traces = cfg.Listen, public[node], config.TLSOff, tracer
 	})
 	ask := func(trace, node int, method, path string, body []byte) string {
@@ -160,7 +160,7 @@ func TestATraceFollowsARequestThroughTheCluster(t *testing.T) {
 
 func TestATraceGoesOnInTheUpstream(t *testing.T) {
 	r, tracer, end := traced(t)
-	far, near, l := cacheWith(t, appliance.Config{Data: t.TempDir(), Traces: tracer}, "freshFor: 0s")
+	far, near, l := startCacheWith(t, appliance.Config{Data: t.TempDir(), Traces: tracer}, "freshFor: 0s")
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	var parents sync.Map
 	to := l.to

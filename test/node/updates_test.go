@@ -52,7 +52,7 @@ func updateGraph(key string, data digest.Digest) string {
 func TestAClusterAsksForUpdatesWithoutALogin(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: t.TempDir()})
-	n.sees(http.StatusNotFound, "", http.MethodGet, updatesPath+"?channel=stable-4.20", nil)
+	n.wantAs(http.StatusNotFound, "", http.MethodGet, updatesPath+"?channel=stable-4.20", nil)
 	status, _, why := n.tryApply(updateGraph(releasetest.NewKey(t).Public[:200], digest.FromString("")), false)
 	if status/100 != 4 || !strings.Contains(why, "spec.keys[0]: the GPG key cannot be read") {
 		t.Errorf("half a key: status %d: %s", status, why)
@@ -72,7 +72,7 @@ func TestAClusterAsksForUpdatesWithoutALogin(t *testing.T) {
 		t.Errorf("status without graph data: %s", status)
 	}
 	n.pushGraphData("latest", "4.20.2")
-	ask := func() reply { return n.as("", http.MethodGet, updatesPath+"?channel=stable-4.20", nil) }
+	ask := func() reply { return n.doAs("", http.MethodGet, updatesPath+"?channel=stable-4.20", nil) }
 	eventually(t, "the service answers again", func() bool { return ask().status == http.StatusOK })
 
 	n.rates(config.Rates{Address: 1})
@@ -130,7 +130,7 @@ func TestTheGraphDataOfTheObjectAreKept(t *testing.T) {
 	data := n.offerUpdate()
 	other := n.pushGraphData("other", "4.20.3")
 	n.apply(retentionHead + `  - {repositories: [openshift/*], tags: ["*"], keep: {mostRecentlyPushedCount: 1}}`)
-	if gone := decided(n.retain(false), true); gone != nil {
+	if gone := retentionTags(n.retain(false), true); gone != nil {
 		t.Errorf("retention has deleted %v", gone)
 	}
 	n.pushGraphData("latest", "4.20.4")

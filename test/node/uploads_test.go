@@ -47,7 +47,7 @@ func (n *node) strangers(upload string, bearers ...string) {
 	n.t.Helper()
 	for _, bearer := range bearers {
 		for _, method := range []string{"GET", "HEAD", "PATCH", "PUT", "DELETE"} {
-			got := n.sees(404, bearer, method, upload+"?digest="+digestOf([]byte("half of")), nil)
+			got := n.wantAs(404, bearer, method, upload+"?digest="+digestOf([]byte("half of")), nil)
 			if method != "HEAD" && !strings.Contains(got.body, "BLOB_UPLOAD_UNKNOWN") {
 				n.t.Errorf("%s: %s", method, got.body)
 			}
@@ -71,21 +71,21 @@ func TestUploadsBelongToWhoBeganThem(t *testing.T) {
 	bob := n.robot("bob", "registry-admin on team")
 	access, refresh := n.refreshable("ann", password)
 
-	upload := n.sees(202, access, "POST", "/v2/team/app/blobs/uploads/", nil).head.Get("Location")
-	n.sees(202, access, "PATCH", upload, []byte("half"))
+	upload := n.wantAs(202, access, "POST", "/v2/team/app/blobs/uploads/", nil).head.Get("Location")
+	n.wantAs(202, access, "PATCH", upload, []byte("half"))
 	n.want(404, "GET", upload, "", nil) // an administrator
-	n.strangers(upload, robot, bob, n.ticket(bob, "repository:team/app:pull,push"))
+	n.strangers(upload, robot, bob, n.token(bob, "repository:team/app:pull,push"))
 
 	refreshed := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {refresh}}
 	access, _ = n.grantedBy(refreshed)
-	n.sees(202, access, "PATCH", upload, []byte(" of"))
+	n.wantAs(202, access, "PATCH", upload, []byte(" of"))
 
 	n.stop()
 	n = start(t, appliance.Config{Data: data})
 	n.strangers(upload, robot, bob)
 	access, _ = n.refreshable("ann", password)
-	n.sees(204, access, "GET", upload, nil)
-	n.sees(201, access, "PUT", upload+"?digest="+digestOf([]byte("half of it")), []byte(" it"))
+	n.wantAs(204, access, "GET", upload, nil)
+	n.wantAs(201, access, "PUT", upload+"?digest="+digestOf([]byte("half of it")), []byte(" it"))
 }
 
 // Where everybody may push, the uploads of nobody in particular are anybody's who
@@ -96,9 +96,9 @@ func TestAnonymousUploadsBelongToAnonymous(t *testing.T) {
 	n.grant(meta.SubjectGroup, "system:unauthenticated", "system:image-pusher on team")
 	n.grant(meta.SubjectGroup, "system:unauthenticated", "system:image-puller on team")
 	bob := n.robot("bob")
-	upload := n.sees(202, "", "POST", "/v2/team/app/blobs/uploads/", nil).head.Get("Location")
+	upload := n.wantAs(202, "", "POST", "/v2/team/app/blobs/uploads/", nil).head.Get("Location")
 	n.strangers(upload, bob)
-	n.sees(202, n.ticket("", "repository:team/app:pull,push"), "PATCH", upload, []byte("half"))
-	n.strangers(n.sees(202, bob, "POST", "/v2/team/app/blobs/uploads/", nil).head.Get("Location"), "")
-	n.sees(201, "", "PUT", upload+"?digest="+digestOf([]byte("half of it")), []byte(" of it"))
+	n.wantAs(202, n.token("", "repository:team/app:pull,push"), "PATCH", upload, []byte("half"))
+	n.strangers(n.wantAs(202, bob, "POST", "/v2/team/app/blobs/uploads/", nil).head.Get("Location"), "")
+	n.wantAs(201, "", "PUT", upload+"?digest="+digestOf([]byte("half of it")), []byte(" of it"))
 }

@@ -23,7 +23,7 @@ func TestAWebhookGetsEveryChangeOfATagInOrder(t *testing.T) {
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.push("team/app", "old", []byte("before"))
 	wait.For(t.Context(), time.Second) // the time of an object has no fractions
-	n.hook(r, ", repositories: ['team/*']")
+	n.applyWebhook(r, ", repositories: ['team/*']")
 	n.push("team/app", "v1", []byte("one"))
 	n.push("other/app", "v1", []byte("one"))
 	n.push("team/app", "v1", []byte("two"))
@@ -50,7 +50,7 @@ func TestNoEventIsLostWhileTheReceiverIsDownAndTheNodeRestarts(t *testing.T) {
 	r.status.Store(http.StatusServiceUnavailable)
 	data := t.TempDir()
 	n := start(t, appliance.Config{Data: data})
-	n.hook(r, "")
+	n.applyWebhook(r, "")
 	n.push("app", "v1", []byte("one"))
 	n.push("app", "v1", []byte("two"))
 	waitFor(t, func() error {
@@ -88,7 +88,7 @@ func TestNoEventIsLostWhenAnotherNodeLeads(t *testing.T) {
 		c.VoteAfter, c.Election = time.Millisecond, quickVoters // only a voter can take over
 	})
 	n := &node{t: t, url: "https://" + nodes[0].Addr().String(), password: password, over: client}
-	n.hook(r, ", events: [Push]")
+	n.applyWebhook(r, ", events: [Push]")
 	var want []string
 	for i := range 4 {
 		repo := fmt.Sprint("app", i)
@@ -112,7 +112,7 @@ func TestAWebhookGetsSignedNotificationsOfDistribution(t *testing.T) {
 	r := newReceiver(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.apply("apiVersion: v1\nkind: Secret\nmetadata: {name: ci}\nstringData: {secret: s3cret}")
-	n.hook(r, ", format: Distribution, secretName: ci, events: [Push]")
+	n.applyWebhook(r, ", format: Distribution, secretName: ci, events: [Push]")
 	n.push("team/app", "v1", []byte("one"))
 	waitFor(t, func() error {
 		if len(r.deliveries()) == 0 {
@@ -146,7 +146,7 @@ func TestAWebhookGetsPullsFromEachNodeOnlyIfItAsks(t *testing.T) {
 	for i, a := range nodes {
 		all[i] = &node{t: t, url: "https://" + a.Addr().String(), password: password, over: client}
 	}
-	all[0].hook(asks, ", events: [Pull], format: Distribution")
+	all[0].applyWebhook(asks, ", events: [Pull], format: Distribution")
 	all[0].apply("apiVersion: skerry.dev/v1\nkind: Webhook\nmetadata: {name: other}\n" +
 		"spec: {url: '" + other.URL + "', addresses: Loopback}")
 	all[0].push("team/app", "v1", []byte("one"))
@@ -179,7 +179,7 @@ func TestAWebhookLearnsOfProblemsAndTheirEnd(t *testing.T) {
 	t.Parallel()
 	r := newReceiver(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), HealthTime: 100 * time.Millisecond})
-	n.hook(r, ", events: [Degraded]")
+	n.applyWebhook(r, ", events: [Degraded]")
 	n.config("{routes: [{name: r, hostname: r.test, secretName: none}]}")
 	r.gets(t, "dev.skerry.degraded ")
 	if body := r.deliveries()[0].body; !strings.Contains(string(body), `"reason":"RouteDegraded"`) {
@@ -210,7 +210,7 @@ func TestDeadLettersAreShownAndSentAgain(t *testing.T) {
 	r := newReceiver(t)
 	r.status.Store(http.StatusUnprocessableEntity)
 	n := start(t, appliance.Config{Data: t.TempDir()})
-	n.hook(r, ", retryFor: 1s")
+	n.applyWebhook(r, ", retryFor: 1s")
 	n.push("app", "v1", []byte("one"))
 	waitFor(t, func() error {
 		s := n.want(http.StatusOK, http.MethodGet, "/apis/skerry.dev/v1/webhooks/ci", "", nil)
@@ -222,6 +222,6 @@ func TestDeadLettersAreShownAndSentAgain(t *testing.T) {
 	r.status.Store(0)
 	n.push("app", "v2", []byte("two"))
 	r.gets(t, "dev.skerry.push app:v2")
-	n.hook(r, ", sendAgain: once")
+	n.applyWebhook(r, ", sendAgain: once")
 	r.gets(t, "dev.skerry.push app:v2", "dev.skerry.push app:v1")
 }

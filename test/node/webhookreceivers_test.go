@@ -89,7 +89,7 @@ func TestAWebhookDoesNotShowTheHeadersOfItsSecret(t *testing.T) {
 	r.status.Store(http.StatusUnauthorized)
 	n := startForHooks(t, t.TempDir())
 	n.apply("apiVersion: v1\nkind: Secret\nmetadata: {name: ci}\nstringData: {header.Authorization: Bearer not now}")
-	n.hook(r, ", secretName: ci")
+	n.applyWebhook(r, ", secretName: ci")
 	n.push("app", "v1", []byte("one"))
 	n.shows(t, `"problem":"the endpoint responded with status 401: (hidden)"`) // the answer quotes the token
 }
@@ -106,19 +106,19 @@ func TestAProgramThatAsksForAPauseGetsNoRequests(t *testing.T) {
 			r.status.Store(status)
 			r.later.Store(true)
 			n := startForHooks(t, data)
-			n.hook(r, ", events: [Push]")
+			n.applyWebhook(r, ", events: [Push]")
 			n.push("app", "v1", []byte("one"))
 			n.shows(t, advice)
 			n.stop()
 			n = startForHooks(t, data)
-			n.hook(r, ", events: [Push], retryFor: 1ms") // the registry looks at the event again, and gives it up
+			n.applyWebhook(r, ", events: [Push], retryFor: 1ms") // the registry looks at the event again, and gives it up
 			n.shows(t, `"waiting":0,"problem":"the endpoint responded`)
 			n.shows(t, `"deadLetters":1`)
 			if got := r.asked.Load(); got != 1 {
 				t.Errorf("%d requests, want 1", got)
 			}
 			r.status.Store(0)
-			n.hook(r, ", events: [Push], sendAgain: now")
+			n.applyWebhook(r, ", events: [Push], sendAgain: now")
 			r.gets(t, "dev.skerry.push app:v1")
 			n.shows(t, `"status":{"waiting":0,"deadLetters":0}`)
 		})

@@ -29,7 +29,7 @@ func TestMaintenanceWaitsForItsWindow(t *testing.T) {
 	t.Parallel()
 	cfg := appliance.Config{
 		Data: filepath.Join(t.TempDir(), "data"), Grace: time.Millisecond, CollectEvery: 10 * time.Millisecond,
-		MaintenanceWindows: closed(),
+		MaintenanceWindows: closedWindow(),
 	}
 	n := start(t, cfg)
 	n.push("a/b", "1", []byte("good"))

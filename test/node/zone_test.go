@@ -25,13 +25,13 @@ func TestAZoneTakesInNoMoreThanItMay(t *testing.T) {
 	at := func(i int) *node {
 		return &node{t: t, url: "https://" + all[i].Addr().String(), password: password, over: client}
 	}
-	soon(t, "the ship knows where it is", func() bool {
+	eventuallySlow(t, "the ship knows where it is", func() bool {
 		members := at(2).want(http.StatusOK, http.MethodGet, "/apis/skerry.dev/v1/cluster/members", "", nil)
 		return strings.Count(members, `"shore"`) == 2 && strings.Count(members, `"Ship"`) == 1
 	})
 	known := func(zones int) {
 		t.Helper()
-		soon(t, fmt.Sprintf("the ship knows of %d lines", zones), func() bool {
+		eventuallySlow(t, fmt.Sprintf("the ship knows of %d lines", zones), func() bool {
 			s, err := at(2).client().Status(t.Context())
 			return err == nil && len(s.Zones) == zones
 		})
@@ -55,7 +55,7 @@ func TestAZoneTakesInNoMoreThanItMay(t *testing.T) {
 
 	// What lies in another registry. It comes once over the ship's own line, and not as a copy as well.
 	far := start(t, appliance.Config{Data: t.TempDir()})
-	l := newLine(t, far)
+	l := newProxy(t, far)
 	at(0).giveLogin(l.host, far.password)
 	for seed := range byte(2) {
 		content, repo := layer(10+seed, 400_000), meta.RepoName(fmt.Sprint("team/app", seed))
@@ -87,7 +87,7 @@ func TestAZoneTakesInNoMoreThanItMay(t *testing.T) {
 	}
 
 	at(0).zone("monthlyBytes: 1M")
-	soon(t, "the budget is a problem", func() bool { return strings.Contains(at(2).status(), "ZoneBudgetLow") })
+	eventuallySlow(t, "the budget is a problem", func() bool { return strings.Contains(at(2).status(), "ZoneBudgetLow") })
 
 	at(0).zone("bytesPerSecond: 10k") // with this rate the next layer would take five minutes
 	if err := at(0).client().DeleteObject(t.Context(), api.ObjectName{Kind: "Zone", Name: "ship"}); err != nil {
