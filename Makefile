@@ -255,8 +255,8 @@ conformance: build ## the OCI distribution specification, section by section, ag
 # them at once. So one thread runs the tests, except those of whole nodes: they have no bubbles, and real deadlines.
 race: ## unit tests with goroutines under the race detector (COUNT times)
 	@packaging/tools/packages $(RACE)
-	$(RACED) -cpu=1 $$(echo "$(RACY)" | grep -Fvx ./appliance)
-	$(RACED) ./appliance ./test/node
+	$(RACED) -cpu=1 $(RACY)
+	$(RACED) ./test/node
 
 all-rounds: build ## the long tests, and all seeds, faults and kills of those that run only a sample in make test
 	tests=$$(test/rounds/tests $(SAMPLED)) && \

@@ -320,7 +320,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	return nil
 }
 
-// Parts returns the parts that are open so far, for questions about their state.
+// Parts returns the parts that are open so far, for the status and for tests.
 func (a *Appliance) Parts() *status.Parts {
 	return &status.Parts{
 		Settings: &a.cfg, Started: a.started, Addr: a.addr, Dir: a.dir, Storage: a.storage, Cluster: a.cluster,

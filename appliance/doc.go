@@ -44,7 +44,8 @@
 //
 // A few small packages are below all of that, so kube and the foundations may import them, too: those of the last row,
 // fips, api/outcome, and the parsers manifest, naming and fileset. They import only each other.
-// test/ladder_test.go holds the order, and checks that this map is complete.
+// test/ladder_test.go holds the order, and checks that this map is complete. The tests of this package are in
+// test/node.
 //
 // # A push
 //

@@ -21,6 +21,9 @@
 //	bench/        the same work against Skerry and its peers
 //	tally/        runs the stages of make test and counts
 //
+// Tests of all packages share meta/metatest for metadata, appliance/oci/ocitest for
+// images, and tls/tlstest for certificates.
+//
 // A test without a build tag needs only Go and the shell's basic commands. Give a
 // unit test the tag system if it needs root, git or another program: make test-all
 // finds it by that tag.
