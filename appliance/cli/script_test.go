@@ -1,7 +1,6 @@
 package cli_test
 
 import (
-	"bytes"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -11,7 +10,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"regexp"
@@ -20,9 +18,10 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/test/await"
 )
 
@@ -135,27 +134,10 @@ func selfSigned(ts *testscript.TestScript, _ bool, args []string) {
 // of the manifest, and $BLOB to the digest of the blob.
 func push(ts *testscript.TestScript, _ bool, args []string) {
 	repo, tag, _ := strings.Cut(args[1], ":")
-	base := "http://" + ts.Getenv("ADDR") + "/v2/" + repo
 	password := strings.TrimSpace(ts.ReadFile(args[0] + "/admin-password"))
-	send := func(method, url, kind string, body []byte) {
-		req, err := http.NewRequest(method, url, bytes.NewReader(body))
-		ts.Check(err)
-		req.SetBasicAuth("admin", password)
-		req.Header.Set("Content-Type", kind)
-		resp, err := http.DefaultClient.Do(req)
-		ts.Check(err)
-		_ = resp.Body.Close()
-		if resp.StatusCode != http.StatusCreated {
-			ts.Fatalf("%s %s: %s", method, url, resp.Status)
-		}
-	}
-	blob := []byte(args[2])
-	d := digest.FromBytes(blob)
-	send("POST", base+"/blobs/uploads/?digest="+d.String(), "application/octet-stream", blob)
-	const mt = "application/vnd.oci.image.manifest.v1+json"
-	m := fmt.Appendf(nil, `{"schemaVersion":2,"mediaType":%q,"config":{"mediaType":"application/vnd.oci.empty.v1+json",`+
-		`"digest":%q,"size":%d},"layers":[]}`, mt, d, len(blob))
-	send("PUT", base+"/manifests/"+tag, mt, m)
-	ts.Setenv("DIGEST", digest.FromBytes(m).String())
-	ts.Setenv("BLOB", d.String())
+	to := ocitest.Registry{URL: "http://" + ts.Getenv("ADDR"), User: "admin", Password: password}
+	image := ocitest.New(ocitest.NewBlob(ocispec.MediaTypeEmptyJSON, args[2]))
+	ts.Check(image.TryPush(context.Background(), to, repo, tag))
+	ts.Setenv("DIGEST", image.Digest.String())
+	ts.Setenv("BLOB", image.Blobs[0].Digest.String())
 }

@@ -4,34 +4,21 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
-	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
 )
 
 // pushChart pushes a Helm chart with an archive, and returns its digest.
 func (w *world) pushChart(tag meta.Tag, archive []byte) digest.Digest {
-	put := meta.PutManifest{Repo: "charts/shop", MediaType: "application/vnd.oci.image.manifest.v1+json"}
-	blob := func(kind string, content []byte) map[string]any {
-		d := digest.FromBytes(content)
-		w.blobs[d] = content
-		w.must(w.store.LinkBlob(w.Context(), put.Repo, d, int64(len(content)), "ann"))
-		put.Blobs = append(put.Blobs, d)
-		return map[string]any{"mediaType": "application/vnd.cncf.helm." + kind, "digest": d, "size": len(content)}
-	}
-	payload, err := json.Marshal(map[string]any{
-		"schemaVersion": 2, "layers": []any{blob("chart.content.v1.tar+gzip", archive)},
-		"config": blob("config.v1+json", []byte(`{"description": "<b>A shop", "appVersion": "2.14"}`)),
-	})
-	w.must(err)
-	put.Payload, put.Digest, put.Tags = payload, digest.FromBytes(payload), []meta.Tag{tag}
-	w.must(w.store.PutManifest(w.Context(), put))
-	return put.Digest
+	const helm = "application/vnd.cncf.helm."
+	config := ocitest.NewBlob(helm+"config.v1+json", `{"description": "<b>A shop", "appVersion": "2.14"}`)
+	return w.putImage("charts/shop", tag, ocitest.New(config, ocitest.NewBlob(helm+"chart.content.v1.tar+gzip", archive)))
 }
 
 func TestAChartIsShownAsText(t *testing.T) {

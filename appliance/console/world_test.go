@@ -13,11 +13,13 @@ import (
 	"testing"
 
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/console"
 	"skerry.dev/skerry/appliance/images/catalog"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/metatest"
 )
@@ -160,22 +162,24 @@ func (w *world) push(repo, tag, text string) {
 		},
 	})
 	w.must(err)
-	d, l := digest.FromBytes(config), digest.FromString(repo+tag)
-	w.blobs[d] = config
-	for d, size := range map[digest.Digest]int64{d: int64(len(config)), l: 1000} {
-		w.must(w.store.LinkBlob(w.Context(), meta.RepoName(repo), d, size, "ann"))
+	layer := ocitest.NewBlob("application/x", repo+tag)
+	layer.Size = 1000
+	m := ocispec.Manifest{Annotations: map[string]string{"note": text}}
+	w.putImage(meta.RepoName(repo), meta.Tag(tag), ocitest.NewFrom(m, ocitest.Config(config), layer))
+}
+
+// putImage stores an image as ann, and returns its digest.
+func (w *world) putImage(repo meta.RepoName, tag meta.Tag, i ocitest.Image) digest.Digest {
+	put := meta.PutManifest{
+		Repo: repo, Digest: i.Digest, MediaType: i.MediaType, Payload: i.Payload, Actor: "ann", Tags: []meta.Tag{tag},
 	}
-	const kind = "application/vnd.oci.image.manifest.v1+json"
-	payload, err := json.Marshal(map[string]any{
-		"schemaVersion": 2, "mediaType": kind, "annotations": map[string]string{"note": text},
-		"config": map[string]any{"mediaType": "application/vnd.oci.image.config.v1+json", "digest": d, "size": len(config)},
-		"layers": []any{map[string]any{"mediaType": "application/x", "digest": l, "size": 1000}},
-	})
-	w.must(err)
-	w.must(w.store.PutManifest(w.Context(), meta.PutManifest{
-		Repo: meta.RepoName(repo), Digest: digest.FromBytes(payload), MediaType: kind, Payload: payload,
-		Blobs: []digest.Digest{d, l}, Actor: "ann", Tags: []meta.Tag{meta.Tag(tag)},
-	}))
+	for _, b := range i.Blobs {
+		w.blobs[b.Digest] = b.Content
+		w.must(w.store.LinkBlob(w.Context(), repo, b.Digest, b.Size, "ann"))
+		put.Blobs = append(put.Blobs, b.Digest)
+	}
+	w.must(w.store.PutManifest(w.Context(), put))
+	return i.Digest
 }
 
 // A browser keeps cookies.

@@ -2,7 +2,6 @@ package imageapi_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -20,6 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/kube/apiserver"
 	"skerry.dev/skerry/kube/imageapi"
 	"skerry.dev/skerry/meta"
@@ -126,27 +126,19 @@ func (w *world) push(repo meta.RepoName, name string, tags ...meta.Tag) digest.D
 // manifest returns an image whose blobs the repository has.
 func (w *world) manifest(ctx context.Context, repo meta.RepoName, name string) meta.PutManifest {
 	w.t.Helper()
-	config := fmt.Appendf(nil, `{"architecture":"arm64","os":"linux","config":{"Labels":{"name":%q}}}`, name)
-	layer := ocispec.Descriptor{MediaType: ocispec.MediaTypeImageLayer, Digest: digest.FromString(name), Size: 1000}
-	m := ocispec.Manifest{
-		MediaType: ocispec.MediaTypeImageManifest,
-		Config: ocispec.Descriptor{
-			MediaType: ocispec.MediaTypeImageConfig, Digest: digest.FromBytes(config), Size: int64(len(config)),
-		},
-		Layers: []ocispec.Descriptor{layer},
-	}
-	m.SchemaVersion = 2
+	config := ocitest.Config(fmt.Sprintf(`{"architecture":"arm64","os":"linux","config":{"Labels":{"name":%q}}}`, name))
+	layer := ocitest.NewBlob(ocispec.MediaTypeImageLayer, name)
+	layer.Size = 1000
+	image := ocitest.New(config, layer)
 	w.mu.Lock()
-	w.blobs[m.Config.Digest] = config
+	w.blobs[config.Digest] = config.Content
 	w.mu.Unlock()
-	for _, b := range []ocispec.Descriptor{m.Config, layer} {
+	for _, b := range image.Blobs {
 		w.must(w.LinkBlob(ctx, repo, b.Digest, b.Size, "alice"))
 	}
-	payload, err := json.Marshal(m)
-	w.must(err)
 	return meta.PutManifest{
-		Repo: repo, Digest: digest.FromBytes(payload), MediaType: m.MediaType, Payload: payload,
-		Blobs: []digest.Digest{m.Config.Digest, layer.Digest},
+		Repo: repo, Digest: image.Digest, MediaType: image.MediaType, Payload: image.Payload,
+		Blobs: []digest.Digest{config.Digest, layer.Digest},
 	}
 }
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // An image that the target refuses stays out, with the manifests and blobs that only it needs. All others are loaded.
@@ -19,15 +19,9 @@ func TestOnlyWhatIsAdmittedComesIn(t *testing.T) {
 	good := near.push("good", "1", 1, nil, 1000)
 	signature := near.push("good", "sha256-"+good.Digest.Encoded()+".sig", 2, nil, 100)
 	one, two := near.push("bad", "", 3, nil, 2000), near.push("bad", "two", 4, nil, 3000)
-	index := near.manifest("bad", "1", ocispec.MediaTypeImageIndex, ocispec.Index{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageIndex,
-		Manifests: []ocispec.Descriptor{one.Descriptor, two.Descriptor},
-	})
-	config := near.blob("bad", "application/spdx+json", []byte(strings.Repeat("x", 4000)))
-	list := near.manifest("bad", "", ocispec.MediaTypeImageManifest, ocispec.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
-		Config: config, Layers: []ocispec.Descriptor{config}, Subject: &index,
-	})
+	index := near.put("bad", "1", ocitest.Index(one.entry(), two.entry()))
+	config := ocitest.NewBlob("application/spdx+json", strings.Repeat("x", 4000))
+	list := near.put("bad", "", ocitest.NewFrom(ocispec.Manifest{Subject: &index}, config, config))
 	about := near.push("bad", "sha256-"+list.Digest.Encoded()+".att", 6, nil, 500)
 	dir, _ := create(t, near, request("good:1", "bad:1", "bad:two"))
 	b, err := bundle.Open(dir, nil)
@@ -74,12 +68,10 @@ func TestAttestationsDoNotCrowdOutTheSignature(t *testing.T) {
 	near, far := newSite(t), newSite(t)
 	image := near.push("a", "1", 1, nil, 10)
 	attach := func(tag string, size int) ocispec.Descriptor {
-		layer := near.blob("a", kind, []byte(strings.Repeat("x", size)))
-		near.manifest("a", tag, ocispec.MediaTypeImageManifest, ocispec.Manifest{
-			Versioned: specs.Versioned{SchemaVersion: 2}, ArtifactType: kind, Subject: &image.Descriptor,
-			Config: near.blob("a", ocispec.MediaTypeEmptyJSON, []byte("{}")), Layers: []ocispec.Descriptor{layer},
-		})
-		return layer
+		layer := ocitest.NewBlob(kind, strings.Repeat("x", size))
+		m := ocispec.Manifest{ArtifactType: kind, Subject: &image.Descriptor}
+		near.put("a", tag, ocitest.NewFrom(m, ocitest.NewBlob(ocispec.MediaTypeEmptyJSON, "{}"), layer))
+		return layer.Descriptor
 	}
 	attach("sha256-"+image.Digest.Encoded()+".att", 510<<10) // its tag puts it first in the bundle
 	signature := attach("", 4<<10)

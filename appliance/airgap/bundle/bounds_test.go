@@ -15,6 +15,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -78,12 +79,7 @@ func TestNamesInALayerAreLimited(t *testing.T) {
 		many = append(many, fmt.Sprint(".wh.", strings.Repeat("a", 4000), i), "")
 	}
 	for tag, files := range map[string][]string{"long": {"etc/" + strings.Repeat("a/", 4000) + "a", ""}, "many": many} {
-		m := ocispec.Manifest{
-			MediaType: ocispec.MediaTypeImageManifest, Config: s.blob("a", ocispec.MediaTypeImageConfig, []byte("{}")),
-			Layers: []ocispec.Descriptor{s.blob("a", ocispec.MediaTypeImageLayer, layer(t, files...))},
-		}
-		m.SchemaVersion = 2
-		s.manifest("a", tag, m.MediaType, m)
+		s.put("a", tag, ocitest.NewImage("a", layer(t, files...)))
 		err := s.creator().From.Files(t.Context(), "a:"+tag, nil, "/etc", func(string, io.Reader) error { return nil })
 		if !errors.Is(err, plain.ErrLimit) {
 			t.Errorf("%s: %v", tag, err)
@@ -96,14 +92,10 @@ func TestFilesOfAForgedLayerAreRefused(t *testing.T) {
 	s := newSite(t)
 	sound, forged := layer(t, "etc/x", "good"), layer(t, "etc/x", "good")
 	forged[4]++ // the time in the header of gzip
-	m := ocispec.Manifest{
-		MediaType: ocispec.MediaTypeImageManifest, Config: s.blob("a", ocispec.MediaTypeImageConfig, []byte("{}")),
-		Layers: []ocispec.Descriptor{s.blob("a", ocispec.MediaTypeImageLayer, sound)},
-	}
-	m.SchemaVersion = 2
-	s.manifest("a", "1", m.MediaType, m)
+	built := ocitest.NewImage("a", sound)
+	s.put("a", "1", built)
 	s.answer(func(w http.ResponseWriter, r *http.Request) bool {
-		if !strings.HasSuffix(r.URL.Path, m.Layers[0].Digest.String()) {
+		if !strings.HasSuffix(r.URL.Path, built.Blobs[1].Digest.String()) {
 			return false
 		}
 		_, _ = w.Write(forged)

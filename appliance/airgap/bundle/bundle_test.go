@@ -15,9 +15,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/opencontainers/image-spec/specs-go"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
-
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 )
@@ -54,10 +51,7 @@ func TestImagesCrossTheGap(t *testing.T) {
 	near, far := newSite(t), newSite(t)
 	one := near.push("team/app", "", 1, nil, 3*mib, 10)
 	two := near.push("team/app", "", 2, nil, 100_000)
-	index := near.manifest("team/app", "v1", ocispec.MediaTypeImageIndex, ocispec.Index{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageIndex,
-		Manifests: []ocispec.Descriptor{one.Descriptor, two.Descriptor},
-	})
+	index := near.put("team/app", "v1", ocitest.Index(one.entry(), two.entry()))
 	list := near.push("team/app", "", 3, &one.Descriptor, 500)
 	signature := near.push("team/app", "sha256-"+index.Digest.Encoded()+".sig", 4, nil, 200)
 	same := near.push("other", "x", 1, nil, 3*mib, 10)
@@ -314,17 +308,9 @@ func TestADeltaNeedsItsBase(t *testing.T) {
 // Files shows the view of a container: upper layers replace and delete the files of lower layers.
 func TestFilesOfAnImage(t *testing.T) {
 	s := newSite(t)
-	layers := []ocispec.Descriptor{
-		s.blob("a", ocispec.MediaTypeImageLayer, layer(t,
-			"etc/x", "low", "etc/y", "low", "etc/sub/z", "low", "usr/n", "low")),
-		s.blob("a", ocispec.MediaTypeImageLayer, layer(t,
-			"etc/x", "high", "etc/.wh.y", "", "etc/sub/.wh..wh..opq", "", "etc/sub/w", "high")),
-	}
-	m := ocispec.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
-		Config: s.blob("a", ocispec.MediaTypeImageConfig, []byte("{}")), Layers: layers,
-	}
-	s.manifest("a", "1", m.MediaType, m)
+	s.put("a", "1", ocitest.NewImage("a",
+		layer(t, "etc/x", "low", "etc/y", "low", "etc/sub/z", "low", "usr/n", "low"),
+		layer(t, "etc/x", "high", "etc/.wh.y", "", "etc/sub/.wh..wh..opq", "", "etc/sub/w", "high")))
 	got := map[string]string{}
 	err := s.creator().From.Files(t.Context(), "a:1", nil, "/etc", func(name string, r io.Reader) error {
 		text, err := io.ReadAll(r)

@@ -9,10 +9,9 @@ import (
 	"testing"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // A worn is a source that lacks the blobs in lost, and has wrong bytes for the blobs in bent.
@@ -44,13 +43,7 @@ func (w worn) Document(d digest.Digest) ([]byte, error) {
 // list pushes an index for two architectures.
 func (s *site) list(repository, tag string, one, two image) {
 	s.t.Helper()
-	amd, arm := one.Descriptor, two.Descriptor
-	amd.Platform = &ocispec.Platform{OS: "linux", Architecture: "amd64"}
-	arm.Platform = &ocispec.Platform{OS: "linux", Architecture: "arm64"}
-	s.manifest(repository, tag, ocispec.MediaTypeImageIndex, ocispec.Index{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageIndex,
-		Manifests: []ocispec.Descriptor{amd, arm},
-	})
+	s.put(repository, tag, ocitest.Index(one.entry().On("amd64"), two.entry().On("arm64")))
 }
 
 func namesIn(all []bundle.Refusal) (names []string) {

@@ -18,6 +18,7 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -206,9 +207,7 @@ func TestTheFallbackTagKeepsWhatItHas(t *testing.T) {
 		app = near.push("app", "1", 9, nil, 100)
 		fallback = "sha256-" + app.Digest.Encoded()
 		signature := near.push("app", "", seed, &app.Descriptor, 10)
-		near.manifest("app", fallback, ocispec.MediaTypeImageIndex, map[string]any{
-			"schemaVersion": 2, "mediaType": ocispec.MediaTypeImageIndex, "manifests": []any{signature.Descriptor},
-		})
+		near.put("app", fallback, ocitest.Index(signature.entry()))
 		b = near.bundle(request("app:1"))
 		_, err := far.load(t, bundle.Loader{}, b)
 		near.must(err)

@@ -14,10 +14,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // A load that is interrupted again and again still completes, and does not resend a blob that has arrived.
@@ -202,11 +202,8 @@ func TestSignaturesComeWithTheirImage(t *testing.T) {
 	near, far := newSite(t), newSite(t)
 	i := near.push("a", "1", 1, nil, 3000, 2000)
 	signature := near.push("a", "sha256-"+i.Digest.Encoded()+".sig", 2, nil, 100)
-	text := near.blob("a", "application/spdx+json", []byte("{ }"))
-	list := near.manifest("a", "", ocispec.MediaTypeImageManifest, ocispec.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
-		Config: text, Layers: []ocispec.Descriptor{text}, Subject: &i.Descriptor,
-	})
+	text := ocitest.NewBlob("application/spdx+json", "{ }")
+	list := near.put("a", "", ocitest.NewFrom(ocispec.Manifest{Subject: &i.Descriptor}, text, text))
 	dir, _ := create(t, near, request("a:1"))
 	b, err := bundle.Open(dir, nil)
 	if err != nil {

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/opencontainers/go-digest"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // lose makes the site answer 404 for the given digests.
@@ -39,14 +39,8 @@ func TestALostLayerKeepsOnlyItsImageOut(t *testing.T) {
 	near, far := newSite(t), newSite(t)
 	first, lost := near.push("a", "1", 1, nil, 2*mib, 10), near.push("a", "2", 2, nil, 100, 2*mib+5, 300)
 	last, arm := near.push("a", "3", 3, nil, mib+7), near.push("b", "", 4, nil, 500)
-	index := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex}
-	index.SchemaVersion = 2
-	for arch, one := range map[string]image{"arm64": arm, "amd64": lost} {
-		one.Platform = &ocispec.Platform{OS: "linux", Architecture: arch}
-		index.Manifests = append(index.Manifests, one.Descriptor)
-	}
 	near.push("b", "", 2, nil, 100, 2*mib+5, 300)
-	list := near.manifest("b", "multi", index.MediaType, index)
+	list := near.put("b", "multi", ocitest.Index(arm.entry().On("arm64"), lost.entry().On("amd64")))
 
 	near.lose(lost.blobs[1].Digest)
 	dir := t.TempDir()

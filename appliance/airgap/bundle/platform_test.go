@@ -6,21 +6,13 @@ import (
 	"slices"
 	"testing"
 
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
-
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // multi pushes an image for two platforms.
 func multi(s *site, repository, tag string) {
-	index := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex}
-	index.SchemaVersion = 2
-	for i, arch := range []string{"amd64", "arm64"} {
-		one := s.push(repository, arch, uint64(i+1), nil, 100)
-		one.Platform = &ocispec.Platform{OS: "linux", Architecture: arch}
-		index.Manifests = append(index.Manifests, one.Descriptor)
-	}
-	s.manifest(repository, tag, ocispec.MediaTypeImageIndex, index)
+	s.list(repository, tag, s.push(repository, "amd64", 1, nil, 100), s.push(repository, "arm64", 2, nil, 100))
 }
 
 func TestABundleNamesImagesForOtherPlatforms(t *testing.T) {
@@ -48,10 +40,8 @@ func TestABundleNamesImagesForOtherPlatforms(t *testing.T) {
 	if !errors.As(err, &lacking) || lacking.Error() != why || len(x.Parts) != 0 {
 		t.Errorf("nothing is left: %v, %d parts; want %s", err, len(x.Parts), why)
 	}
-	chart := ocispec.Manifest{MediaType: ocispec.MediaTypeImageManifest, Layers: []ocispec.Descriptor{}}
-	chart.SchemaVersion = 2
-	chart.Config = near.blob("team/chart", "application/vnd.cncf.helm.config.v1+json", []byte(`{"name":"chart"}`))
-	near.manifest("team/chart", "1", chart.MediaType, chart)
+	chart := ocitest.NewBlob("application/vnd.cncf.helm.config.v1+json", `{"name":"chart"}`)
+	near.put("team/chart", "1", ocitest.New(chart))
 	const single = "team/single:1: not for linux/s390x; it has linux/amd64"
 	q.Images = append(q.Images, "team/single:1", "team/chart:1")
 	x, err = near.creator().Create(t.Context(), t.TempDir(), q)

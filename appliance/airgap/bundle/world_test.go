@@ -2,7 +2,6 @@ package bundle_test
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -11,11 +10,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/blobstore"
@@ -110,9 +108,8 @@ type image struct {
 // gives the same image.
 func (s *site) push(repository, tag string, seed uint64, subject *ocispec.Descriptor, sizes ...int) image {
 	s.t.Helper()
-	m := ocispec.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest, Subject: subject,
-	}
+	var layers []ocitest.Blob
+	var blobs []ocispec.Descriptor
 	random := rand.NewChaCha8([32]byte{byte(seed)})
 	layerType := ocispec.MediaTypeImageLayer
 	if strings.HasPrefix(tag, "sha256-") { // an attachment has no filesystem
@@ -121,31 +118,21 @@ func (s *site) push(repository, tag string, seed uint64, subject *ocispec.Descri
 	for _, size := range sizes {
 		layer := make([]byte, size)
 		_, _ = random.Read(layer) // never fails
-		m.Layers = append(m.Layers, s.blob(repository, layerType, layer))
+		b := ocitest.NewBlob(layerType, layer)
+		layers, blobs = append(layers, b), append(blobs, b.Descriptor)
 	}
-	config := fmt.Appendf(nil, `{"architecture":"amd64","os":"linux","author":"%d"}`, seed)
-	m.Config = s.blob(repository, ocispec.MediaTypeImageConfig, config)
-	return image{s.manifest(repository, tag, m.MediaType, m), append(m.Layers, m.Config)}
+	config := ocitest.Config(fmt.Sprintf(`{"architecture":"amd64","os":"linux","author":"%d"}`, seed))
+	built := ocitest.NewFrom(ocispec.Manifest{Subject: subject}, config, layers...)
+	return image{s.put(repository, tag, built), append(blobs, config.Descriptor)}
 }
 
-func (s *site) blob(repository, mediaType string, b []byte) ocispec.Descriptor {
-	s.t.Helper()
-	d := digest.FromBytes(b)
-	s.do(http.MethodPost, "/v2/"+repository+"/blobs/uploads/?digest="+d.String(), "", string(b), http.StatusCreated)
-	return ocispec.Descriptor{MediaType: mediaType, Digest: d, Size: int64(len(b))}
-}
+// entry returns a pushed image as an entry of an index.
+func (i image) entry() ocitest.Image { return ocitest.Image{Descriptor: i.Descriptor} }
 
-func (s *site) manifest(repository, tag, mediaType string, m any) ocispec.Descriptor {
+// put pushes any image.
+func (s *site) put(repository, tag string, i ocitest.Image) ocispec.Descriptor {
 	s.t.Helper()
-	b, err := json.Marshal(m)
-	s.must(err)
-	d := ocispec.Descriptor{MediaType: mediaType, Digest: digest.FromBytes(b), Size: int64(len(b))}
-	name := tag
-	if name == "" {
-		name = d.Digest.String()
-	}
-	s.do(http.MethodPut, "/v2/"+repository+"/manifests/"+name, mediaType, string(b), http.StatusCreated)
-	return d
+	return i.Push(s.t, ocitest.Registry{URL: "http://" + s.host, Client: s.client}, repository, tag).Descriptor
 }
 
 func (s *site) do(method, path, mediaType, body string, want int) http.Header {
