@@ -119,7 +119,7 @@ func (s *Store) putAccount(ctx context.Context, c putAccount) error {
 	return nil
 }
 
-func (c *change) putAccount(cmd *putAccount) (any, error) {
+func (c *commandTx) putAccount(cmd *putAccount) (any, error) {
 	if !within(cmd.Name, 1, accountNameMax) || len(cmd.Secret) > accountHashMax || !validGroups(cmd.Groups) {
 		return nil, ErrName
 	}
@@ -161,7 +161,7 @@ func validGroups(groups []string) bool {
 }
 
 // otherAdmin returns [ErrConflict] if there is no administrator other than name.
-func (c *change) otherAdmin(name string) error {
+func (c *commandTx) otherAdmin(name string) error {
 	all, err := accounts(c.tx)
 	if err != nil {
 		return err
@@ -189,7 +189,7 @@ func (s *Store) DeleteAccount(ctx context.Context, name, actor string) error {
 	return nil
 }
 
-func (c *change) deleteAccount(cmd *deleteAccount) (any, error) {
+func (c *commandTx) deleteAccount(cmd *deleteAccount) (any, error) {
 	b := bucket(c.tx, bucketAccounts)
 	if !within(cmd.Name, 1, accountNameMax) || b.Get([]byte(cmd.Name)) == nil {
 		return nil, ErrNotFound

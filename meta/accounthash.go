@@ -22,7 +22,7 @@ func (s *Store) ReplaceHash(ctx context.Context, name, secret, was string) error
 	return nil
 }
 
-func (c *change) replaceHash(cmd *replaceHash) (any, error) {
+func (c *commandTx) replaceHash(cmd *replaceHash) (any, error) {
 	if err := c.wantSecret(cmd.Name, cmd.Was); err != nil {
 		return nil, err
 	}

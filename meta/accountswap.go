@@ -29,7 +29,7 @@ func (s *Store) ReplaceAccount(ctx context.Context, a Account, was, actor string
 	return nil
 }
 
-func (c *change) replaceAccount(cmd *replaceAccount) (any, error) {
+func (c *commandTx) replaceAccount(cmd *replaceAccount) (any, error) {
 	if err := c.wantSecret(cmd.Name, cmd.Was); err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func (c *change) replaceAccount(cmd *replaceAccount) (any, error) {
 }
 
 // wantSecret returns ErrConflict unless an account has this secret. An account that does not exist has the secret "".
-func (c *change) wantSecret(name, secret string) error {
+func (c *commandTx) wantSecret(name, secret string) error {
 	if !within(name, 1, accountNameMax) {
 		return ErrName
 	}

@@ -87,7 +87,7 @@ func (a adoption) find(tx *txn) (key manifestKey, ok bool, err error) {
 	return key, last.Digest == unpackDigest(a.Digest) && written < mark, err
 }
 
-func (c *change) adoptTags(cmd *adoptTags) (any, error) {
+func (c *commandTx) adoptTags(cmd *adoptTags) (any, error) {
 	invalid := func(a adoption) bool { return !validRepoName(a.Repo) || !validTag(a.Tag) || !validPacked(a.Digest) }
 	if len(cmd.Tags) > batchMax || slices.ContainsFunc(cmd.Tags, invalid) {
 		return nil, ErrName
@@ -105,7 +105,7 @@ func (c *change) adoptTags(cmd *adoptTags) (any, error) {
 }
 
 // setActor changes the actor of a tag and of its manifest.
-func (c *change) setActor(key manifestKey, t Tag, actor string) error {
+func (c *commandTx) setActor(key manifestKey, t Tag, actor string) error {
 	tag, err := unpackTag(getTag(c.tx, key.repo, t))
 	if err != nil {
 		return err
@@ -114,10 +114,10 @@ func (c *change) setActor(key manifestKey, t Tag, actor string) error {
 	if err != nil {
 		return err
 	}
-	was := pushMark{m.pushed, m.actor}
-	c.countRepo(key.repo, func(_ *sums, u *sum) {
+	was := pushStamp{m.pushed, m.actor}
+	c.countRepo(key.repo, func(_ *usageSums, u *usageSum) {
 		u.unpushed(was)
-		u.pushed(pushMark{was.time, actor})
+		u.pushed(pushStamp{was.time, actor})
 	})
 	tag.actor, m.actor = actor, actor
 	if err := c.putTag(key.repo, t, tag); err != nil {

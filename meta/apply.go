@@ -34,20 +34,20 @@ func getState(tx *txn) (s stateRecord, err error) {
 	return s, err
 }
 
-// A change is one command being applied. A DB has one change and reuses it, to save an allocation for each command. So
-// no function may keep a *change after it returns.
-type change struct {
+// A commandTx is one command being applied. A DB has one change and reuses it, to save an allocation for each command.
+// So no function may keep a *change after it returns.
+type commandTx struct {
 	tx    *txn
 	entry uint64 // its log index
 	now   int64  // the command's time, but never before that of an earlier command
 	state stateRecord
-	guard guards
+	guard safetyChecks
 	level uint16 // the level of the command
 
-	sums    *sumBook // nil: the database is not a DB
-	touched []id     // blobs whose facts the sums need again
+	sums    *sumChanges // nil: the database is not a DB
+	touched []id        // blobs whose facts the sums need again
 
-	members  members       // what was read of the nodes
+	members  holderFilter  // what was read of the nodes
 	box      *outboxRecord // of the outbox; nil: not read
 	followed bool          // it happened elsewhere: nobody is told
 	again    bool          // what was deleted may come back
@@ -56,18 +56,18 @@ type change struct {
 	revised  bool          // the command is a revision
 }
 
-// guards are the checks that stand between a race and a lost image. Production
+// safetyChecks are the checks that stand between a race and a lost image. Production
 // leaves all of them on; tests switch one off and watch their harness catch it.
-type guards struct{ noBarrier, noLease, noCeiling, noMissing, noRecheck bool }
+type safetyChecks struct{ noBarrier, noLease, noCeiling, noMissing, noRecheck bool }
 
 // apply applies one command. It depends only on the database and the command (I10), so the same log leads to the same
 // state however it is cut into batches. If apply returns an error, the node must stop. A refusal is a result.
-func (c *change) apply(tx *txn, index uint64, command []byte, sums *sumBook) ([]byte, error) {
+func (c *commandTx) apply(tx *txn, index uint64, command []byte, sums *sumChanges) ([]byte, error) {
 	t, body, err := splitCommand(command)
 	if err != nil {
 		return nil, err
 	}
-	*c = change{tx: tx, entry: index, guard: c.guard, sums: sums, level: t.level, revised: t.has(revision)}
+	*c = commandTx{tx: tx, entry: index, guard: c.guard, sums: sums, level: t.level, revised: t.has(revision)}
 	defer func() { c.tx, c.sums = nil, nil }() // an idle DB must not keep the memory of its last batch
 	if c.state, err = getState(c.tx); err != nil {
 		return nil, err
@@ -100,7 +100,7 @@ func (c *change) apply(tx *txn, index uint64, command []byte, sums *sumBook) ([]
 const timeMax = 1 << 50
 
 // run decodes the body of a command, advances the clock to the time of the command, and applies the command.
-func (c *change) run(t *commandType, body []byte) (reply any, err error) {
+func (c *commandTx) run(t *commandType, body []byte) (reply any, err error) {
 	cmd, err := t.decode(body)
 	if err != nil {
 		return nil, errors.Join(ErrCommand, err)
@@ -118,7 +118,7 @@ func (c *change) run(t *commandType, body []byte) (reply any, err error) {
 
 // protect keeps a running collection from condemning i: it marked before this
 // command referred to it.
-func (c *change) protect(i id) error {
+func (c *commandTx) protect(i id) error {
 	if c.state.Epoch == 0 || uint64(i) > c.state.Ceiling || c.guard.noBarrier {
 		return nil
 	}

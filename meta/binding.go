@@ -122,7 +122,7 @@ func (s *Store) Grant(ctx context.Context, b Binding, actor string) error {
 	return nil
 }
 
-func (c *change) grant(cmd *grant) (any, error) {
+func (c *commandTx) grant(cmd *grant) (any, error) {
 	b := cmd.of()
 	if !b.valid() {
 		return nil, ErrName
@@ -133,7 +133,7 @@ func (c *change) grant(cmd *grant) (any, error) {
 	return nil, c.putBinding(b, cmd.Actor)
 }
 
-func (c *change) putBinding(b Binding, actor string) error {
+func (c *commandTx) putBinding(b Binding, actor string) error {
 	all := bucket(c.tx, bucketBindings)
 	if all.Get(keyBinding(b)) != nil {
 		return nil
@@ -153,7 +153,7 @@ func (s *Store) Revoke(ctx context.Context, b Binding, actor string) error {
 	return nil
 }
 
-func (c *change) revoke(cmd *revoke) (any, error) {
+func (c *commandTx) revoke(cmd *revoke) (any, error) {
 	all := bucket(c.tx, bucketBindings)
 	if b := (*grant)(cmd).of(); b.valid() && all.Get(keyBinding(b)) != nil {
 		return nil, all.Delete(keyBinding(b))
@@ -162,7 +162,7 @@ func (c *change) revoke(cmd *revoke) (any, error) {
 }
 
 // dropBindings removes all bindings of a subject.
-func (c *change) dropBindings(kind SubjectKind, subject string) error {
+func (c *commandTx) dropBindings(kind SubjectKind, subject string) error {
 	all := bucket(c.tx, bucketBindings)
 	prefix := keyBindings(kind, subject)
 	var keys [][]byte

@@ -209,9 +209,9 @@ func (s *Store) LinkBlob(ctx context.Context, repo RepoName, d digest.Digest, si
 	return nil
 }
 
-func (c *change) storeBlob(cmd *storeBlob) (any, error) { return c.linkBlob((*linkBlob)(cmd)) }
+func (c *commandTx) storeBlob(cmd *storeBlob) (any, error) { return c.linkBlob((*linkBlob)(cmd)) }
 
-func (c *change) linkBlob(cmd *linkBlob) (any, error) {
+func (c *commandTx) linkBlob(cmd *linkBlob) (any, error) {
 	i, err := c.holdBlob(*cmd)
 	if err != nil {
 		return nil, err
@@ -224,7 +224,7 @@ func (c *change) linkBlob(cmd *linkBlob) (any, error) {
 }
 
 // holdBlob adds the node to the holders of the blob. If the blob is unknown, it is added.
-func (c *change) holdBlob(cmd linkBlob) (i id, err error) {
+func (c *commandTx) holdBlob(cmd linkBlob) (i id, err error) {
 	if !validRepoName(cmd.Repo) || !validPacked(cmd.Digest) || cmd.Size < 0 {
 		return 0, ErrName
 	}
@@ -259,22 +259,22 @@ func (c *change) holdBlob(cmd linkBlob) (i id, err error) {
 }
 
 // newID assigns the next id to a digest.
-func (c *change) newID(kind byte, packed []byte, i *id) error {
+func (c *commandTx) newID(kind byte, packed []byte, i *id) error {
 	c.state.LastID++
 	*i = id(c.state.LastID)
 	return bucket(c.tx, bucketDigests).Put(keyDigest(kind, packed), keyID(*i))
 }
 
-func (c *change) putBlob(i id, rec blobRecord) error {
+func (c *commandTx) putBlob(i id, rec blobRecord) error {
 	c.touch(i)
 	return appending(c.tx, bucketBlobs).Put(keyID(i), rec.pack())
 }
 
 // link allows r to read blob i. A running collection then keeps the blob.
-func (c *change) link(i id, r repoID) error { return c.linkFrom(i, r, source{}) }
+func (c *commandTx) link(i id, r repoID) error { return c.linkFrom(i, r, source{}) }
 
 // linkFrom is link with a source. A link can only improve: from claimed to fetched, and then to pushed.
-func (c *change) linkFrom(i id, r repoID, from source) error {
+func (c *commandTx) linkFrom(i id, r repoID, from source) error {
 	if err := c.protect(i); err != nil {
 		return err
 	}
@@ -297,7 +297,7 @@ func (c *change) linkFrom(i id, r repoID, from source) error {
 }
 
 // renewLease extends the lease of blob i to the given grace from now.
-func (c *change) renewLease(i id, grace int64) error {
+func (c *commandTx) renewLease(i id, grace int64) error {
 	rec, err := getBlob(c.tx, i)
 	if err != nil || rec.lease >= c.now+grace {
 		return err

@@ -57,20 +57,20 @@ func readMeta(metas []byte) (m boltMeta, err error) {
 
 // metasOf returns the two meta pages that make a file show exactly the state of tx.
 func metasOf(tx *bbolt.Tx) ([]byte, error) {
-	w := head{left: 2 * tx.DB().Info().PageSize}
+	w := prefixWriter{left: 2 * tx.DB().Info().PageSize}
 	if _, err := tx.WriteTo(&w); err != nil && w.left > 0 {
 		return nil, err
 	}
 	return w.bytes, nil
 }
 
-// A head keeps the first bytes written to it and refuses the others.
-type head struct {
+// A prefixWriter keeps the first bytes written to it and refuses the others.
+type prefixWriter struct {
 	bytes []byte
 	left  int
 }
 
-func (w *head) Write(p []byte) (int, error) {
+func (w *prefixWriter) Write(p []byte) (int, error) {
 	n := min(len(p), w.left)
 	w.bytes = append(w.bytes, p[:n]...)
 	w.left -= n

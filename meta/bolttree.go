@@ -29,14 +29,14 @@ func (p boltPage) flags() uint16    { return binary.NativeEndian.Uint16(p[8:]) }
 func (p boltPage) count() int       { return int(binary.NativeEndian.Uint16(p[10:])) }
 func (p boltPage) overflow() uint64 { return uint64(binary.NativeEndian.Uint32(p[12:])) }
 
-// An element has the offsets of a key and its value in their page.
-type element struct {
+// A pageElement has the offsets of a key and its value in their page.
+type pageElement struct {
 	key, value, end int64
 	flags           uint32 // in a leaf
 	child           uint64 // in a branch
 }
 
-func (p boltPage) element(i int) (e element) {
+func (p boltPage) element(i int) (e pageElement) {
 	at := int64(boltHeader + i*boltElement)
 	b, u := p[at:at+boltElement], binary.NativeEndian
 	if p.flags() == boltBranchFlag {

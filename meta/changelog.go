@@ -28,9 +28,9 @@ type keyChange struct {
 	key        any
 }
 
-// note begins a new generation for each command that has the trait changes. The commands must be committed already.
+// note begins a new generation for each command that has the flag changes. The commands must be committed already.
 // keyOf gets a pointer to the body. If it returns false, all keys count as changed.
-func (l *changeLog) note(commands [][]byte, changes trait, keyOf func(cmd stamped) (any, bool)) {
+func (l *changeLog) note(commands [][]byte, changes commandFlags, keyOf func(cmd commandBody) (any, bool)) {
 	for _, c := range commands {
 		t, body, err := splitCommand(c)
 		if err != nil || !t.has(changes) {
@@ -96,7 +96,7 @@ func (db *DB) AccessChangedSince(generation uint64) ([]Grantee, bool) {
 }
 
 // granteeOf returns the one [Grantee] that a command changes.
-func granteeOf(cmd stamped) (any, bool) {
+func granteeOf(cmd commandBody) (any, bool) {
 	switch c := cmd.(type) {
 	case *putAccount:
 		return Grantee{SubjectUser, c.Name}, true
@@ -132,7 +132,7 @@ func (db *DB) ResourcesChangedSince(generation uint64) ([]ResourceKey, bool) {
 }
 
 // resourceOf returns the [ResourceKey] of the one object that a command changes.
-func resourceOf(cmd stamped) (any, bool) {
+func resourceOf(cmd commandBody) (any, bool) {
 	switch c := cmd.(type) {
 	case *putResource:
 		return ResourceKey{c.Kind, c.Namespace, c.Name}, true

@@ -58,15 +58,15 @@ type checker struct {
 
 	state   stateRecord
 	cluster clusterRecord
-	members members
+	members holderFilter
 	servers map[string]NodeID // those met
-	counts  counts
+	counts  recordCounts
 	links   map[repoID]uint64
 	held    bitmap // contents that a manifest, a deleted one, or the orphans account for
 }
 
-// counts are what a walk met.
-type counts struct {
+// recordCounts are what a walk met.
+type recordCounts struct {
 	repositories, manifests, tags, blobs, blobBytes int64
 
 	blobDigests, contentDigests, contents int64
@@ -125,7 +125,7 @@ func (c *checker) parts() []bucketCheck {
 		{bucketDropped, c.checkDropped},
 		{bucketReferrers, c.checkReferrer},
 		{bucketChildren, c.checkChild},
-		{bucketGraves, c.checkGrave},
+		{bucketGraves, c.checkTombstone},
 		{bucketContents, c.checkContent}, // after all that may hold one
 		{bucketRules, func(k, v []byte) { c.decodes(bucketRules, k, v, &ruleRecord{}) }},
 		{bucketAccounts, func(k, v []byte) { c.decodes(bucketAccounts, k, v, &accountRecord{}) }},

@@ -174,8 +174,8 @@ func (c *checker) checkDropped(k, v []byte) {
 	}
 }
 
-// checkGrave checks that a deleted manifest can be restored completely.
-func (c *checker) checkGrave(k, v []byte) {
+// checkTombstone checks that a deleted manifest can be restored completely.
+func (c *checker) checkTombstone(k, v []byte) {
 	var g tombstone
 	if !c.decodes(bucketGraves, k, v, &g) {
 		return

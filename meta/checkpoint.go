@@ -40,7 +40,7 @@ func (db *DB) Checkpoint(index uint64, position []byte) (err error) {
 	if err != nil {
 		return err
 	}
-	db.seam.at("checkpoint.pinned")
+	db.hooks.at("checkpoint.pinned")
 	if err := db.save(h, m); err != nil {
 		db.dirty.Add(written)
 		return err
@@ -74,7 +74,7 @@ func (db *DB) Checkpointing() time.Time {
 // freeze commits a transaction with the freelist, so that the next start need not search the file for free pages. It
 // then pins that state, so that no page of it is overwritten by later commands. It returns the number of bytes to
 // sync, or 0 if there was nothing new.
-func (db *DB) freeze(h *handle, index uint64, position []byte) (m logPosition, written int64, err error) {
+func (db *DB) freeze(h *dbHandle, index uint64, position []byte) (m logPosition, written int64, err error) {
 	db.writing.Lock()
 	defer db.writing.Unlock()
 	db.marks.Lock()
@@ -99,7 +99,7 @@ func (db *DB) freeze(h *handle, index uint64, position []byte) (m logPosition, w
 
 // commitFreelist stores m in a transaction that writes the freelist. The caller must hold writing, so that no other
 // transaction uses the option.
-func (db *DB) commitFreelist(h *handle, m logPosition) error {
+func (db *DB) commitFreelist(h *dbHandle, m logPosition) error {
 	h.bolt.NoFreelistSync = false
 	defer func() { h.bolt.NoFreelistSync = true }()
 	return db.updateOn(h, db.freelistRoom(h), func(tx *txn) error { return putLogPosition(tx.Tx, m) })
@@ -112,7 +112,7 @@ func (db *DB) commitFreelist(h *handle, m logPosition) error {
 //
 // After an error of the sync or the rename, it stays unknown what is durable, because the system may drop pages that
 // it could not write. So save returns [ErrStale], and nothing more is written.
-func (db *DB) save(h *handle, m logPosition) error {
+func (db *DB) save(h *dbHandle, m logPosition) error {
 	metas, free, err := h.frozen()
 	if err != nil {
 		h.unpinNewest()
@@ -122,19 +122,19 @@ func (db *DB) save(h *handle, m logPosition) error {
 	if err := h.sync(); err != nil {
 		return db.stop(fmt.Errorf("sync database: %w", err))
 	}
-	db.seam.at("checkpoint.synced")
-	c := current{name: h.name, pageSize: len(metas) / 2, index: m.index, metas: metas}
+	db.hooks.at("checkpoint.synced")
+	c := currentState{name: h.name, pageSize: len(metas) / 2, index: m.index, metas: metas}
 	if err := c.writeTemp(db.cfg.Dir); err != nil {
 		h.unpinNewest()
 		return full(fmt.Errorf("write %s: %w", currentName, err))
 	}
-	db.seam.at("checkpoint.current-written")
+	db.hooks.at("checkpoint.current-written")
 	if err := c.publish(db.cfg.Dir); err != nil {
 		return db.stop(fmt.Errorf("publish %s: %w", currentName, err))
 	}
-	db.seam.at("checkpoint.renamed")
-	h.unpin(len(h.pins) - db.seam.kept())
-	c.reserveTemp(db.cfg.Dir, db.seam.extend)
+	db.hooks.at("checkpoint.renamed")
+	h.unpin(len(h.pins) - db.hooks.pinnedCheckpoints())
+	c.reserveTemp(db.cfg.Dir, db.hooks.extend)
 	db.writing.Lock()
 	h.free.Store(max(0, free-db.dirty.Load()))
 	db.writing.Unlock()
@@ -142,7 +142,7 @@ func (db *DB) save(h *handle, m logPosition) error {
 }
 
 // frozen returns the meta pages of the newest pin, and how many bytes are free in that state.
-func (h *handle) frozen() (metas []byte, free int64, err error) {
+func (h *dbHandle) frozen() (metas []byte, free int64, err error) {
 	if metas, err = metasOf(h.pins[len(h.pins)-1]); err != nil {
 		return nil, 0, err
 	}
@@ -155,7 +155,7 @@ func (h *handle) frozen() (metas []byte, free int64, err error) {
 }
 
 // pin opens a read transaction on the newest state and keeps it. The caller must exclude writers.
-func (h *handle) pin() error {
+func (h *dbHandle) pin() error {
 	tx, err := h.bolt.Begin(false)
 	if err != nil {
 		return err
@@ -165,7 +165,7 @@ func (h *handle) pin() error {
 }
 
 // unpinNewest releases the pin of a failed checkpoint.
-func (h *handle) unpinNewest() {
+func (h *dbHandle) unpinNewest() {
 	last := len(h.pins) - 1
 	_ = h.pins[last].Rollback()
 	h.pins = h.pins[:last]
@@ -182,7 +182,7 @@ func (db *DB) update(need int64, fn func(*txn) error) error {
 
 // updateOn runs fn in one write transaction, which may need as many bytes of new pages as need. It changes everything
 // or nothing. The caller must hold writing.
-func (db *DB) updateOn(h *handle, need int64, fn func(*txn) error) (err error) {
+func (db *DB) updateOn(h *dbHandle, need int64, fn func(*txn) error) (err error) {
 	if err := cmp.Or(db.corruption(), db.stale); err != nil {
 		return err
 	}
@@ -204,7 +204,7 @@ func (db *DB) updateOn(h *handle, need int64, fn func(*txn) error) (err error) {
 		_ = tx.Rollback()
 		return scanError(h.name, errMetaPage)
 	}
-	if err := h.reserve(tx.Size(), need, db.seam.extend); err != nil {
+	if err := h.reserve(tx.Size(), need, db.hooks.extend); err != nil {
 		_ = tx.Rollback()
 		return err
 	}
@@ -216,7 +216,7 @@ func (db *DB) updateOn(h *handle, need int64, fn func(*txn) error) (err error) {
 		_ = tx.Rollback()
 		return err
 	}
-	if err := h.reserve(tx.Size(), roomOf(tx, need), db.seam.extend); err != nil {
+	if err := h.reserve(tx.Size(), roomOf(tx, need), db.hooks.extend); err != nil {
 		_ = tx.Rollback()
 		return err
 	}

@@ -37,14 +37,14 @@ func (db *DB) checkSums(ctx context.Context, yield func(Problem, error) bool) er
 	s.order()
 	counted := s.list()
 	for i := range max(len(kept), len(counted)) {
-		var have, want sumFacts
+		var have, want sumSnapshot
 		if i < len(kept) {
 			have = kept[i]
 		}
 		if i < len(counted) {
 			want = counted[i]
 		}
-		if have.last == (pushMark{}) { // not known before it is asked for
+		if have.last == (pushStamp{}) { // not known before it is asked for
 			want.last = have.last
 		}
 		if have != want {
@@ -57,34 +57,34 @@ func (db *DB) checkSums(ctx context.Context, yield func(Problem, error) bool) er
 	return nil
 }
 
-// sumFacts are the facts of a sum.
-type sumFacts struct {
+// A sumSnapshot has the values of a usageSum.
+type sumSnapshot struct {
 	name                        string
 	repositories                int64
 	tags, manifests, bytes, own int64
-	last                        pushMark // zero: not known
+	last                        pushStamp // zero: not known
 	pulls                       pullRecord
 }
 
 // list returns what is kept; nil if nothing is.
-func (k *keptSums) list() (all []sumFacts, disk [useCount]int64) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.load(true)
-	if k.now == nil {
+func (c *sumsCache) list() (all []sumSnapshot, disk [useCount]int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.load(true)
+	if c.now == nil {
 		return nil, disk
 	}
-	k.now.order()
-	return k.now.list(), k.now.disk
+	c.now.order()
+	return c.now.list(), c.now.disk
 }
 
 // list returns the repositories by size, then the namespaces by name.
-func (s *sums) list() []sumFacts {
-	all := make([]sumFacts, 0, len(s.bySize)+len(s.byName)+1)
+func (s *usageSums) list() []sumSnapshot {
+	all := make([]sumSnapshot, 0, len(s.bySize)+len(s.byName)+1)
 	for _, u := range slices.Concat(s.bySize, s.byName) {
-		f := sumFacts{u.name, u.repositories, u.tags, u.manifests, u.bytes, u.own, u.last, u.pulls}
+		f := sumSnapshot{u.name, u.repositories, u.tags, u.manifests, u.bytes, u.own, u.last, u.pulls}
 		if u.stale {
-			f.last = pushMark{}
+			f.last = pushStamp{}
 		}
 		all = append(all, f)
 	}

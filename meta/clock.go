@@ -174,7 +174,7 @@ func readClock(tx *txn) (*ClockState, error) {
 }
 
 // after returns the state after the commands of a transaction.
-func (s *ClockState) after(tx *bbolt.Tx, did *sumBook) (*ClockState, error) {
+func (s *ClockState) after(tx *bbolt.Tx, did *sumChanges) (*ClockState, error) {
 	if did.stepped {
 		return readClock(&txn{Tx: tx})
 	}
@@ -193,7 +193,7 @@ type setClock struct {
 	Step  stepRecord `cbor:"5,keyasint"`
 }
 
-func (c *change) setClock(cmd *setClock) (any, error) {
+func (c *commandTx) setClock(cmd *setClock) (any, error) {
 	step := cmd.Step
 	rec, err := getClock(c.tx)
 	switch {

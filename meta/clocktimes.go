@@ -35,7 +35,7 @@ func (m timeMap) buckets() []timedBucket {
 		{bucketTags, m.tag},
 		{bucketHistory, inCBOR(func(r *eventRecord) { r.Time = m.past(r.Time) })},
 		{bucketDropped, m.dropped},
-		{bucketGraves, m.grave},
+		{bucketGraves, m.tombstone},
 		{bucketAccounts, inCBOR(func(r *accountRecord) { r.Created = m.past(r.Created) })},
 		{bucketSecrets, m.secret},
 		{bucketLocks, inCBOR(func(r *lockRecord) { r.Until = m.lock(r.Until) })},
@@ -88,7 +88,7 @@ func (m timeMap) dropped(_, v []byte) ([]byte, error) {
 	return p.b, nil
 }
 
-func (m timeMap) grave(k, v []byte) (_ []byte, err error) {
+func (m timeMap) tombstone(k, v []byte) (_ []byte, err error) {
 	var g tombstone
 	if err = decode(v, &g); err == nil {
 		g.Manifest, err = m.manifest(k, g.Manifest)
@@ -128,7 +128,7 @@ func (m timeMap) created(doc []byte) []byte {
 }
 
 // moveTimes corrects all stored times for a step. before has the earlier steps.
-func (c *change) moveTimes(step stepRecord, before clockRecord, grace int64) error {
+func (c *commandTx) moveTimes(step stepRecord, before clockRecord, grace int64) error {
 	var last stepRecord
 	if n := len(before.Steps); n > 0 {
 		last = before.Steps[n-1]

@@ -41,19 +41,19 @@ func (r clusterRecord) pack() []byte {
 }
 
 // cluster returns the record, including changes of this command.
-func (c *change) cluster() (clusterRecord, error) {
+func (c *commandTx) cluster() (clusterRecord, error) {
 	err := c.members.load(c.tx)
 	return c.members.clusterRecord, err
 }
 
-func (c *change) putCluster(r clusterRecord) error {
+func (c *commandTx) putCluster(r clusterRecord) error {
 	c.members.clusterRecord, c.members.read = r, true
 	return bucket(c.tx, bucketSystem).Put([]byte(clusterKey), r.pack())
 }
 
 // raiseLevel records that a command of that level was applied. Programs of a lower level cannot read everything that
 // it may have written.
-func (c *change) raiseLevel(level uint16) error {
+func (c *commandTx) raiseLevel(level uint16) error {
 	if level <= 1 {
 		return nil
 	}
@@ -65,8 +65,8 @@ func (c *change) raiseLevel(level uint16) error {
 	return c.putCluster(r)
 }
 
-// members decides which holders count. It belongs to one transaction. While no node was removed, it reads no node.
-type members struct {
+// holderFilter decides which holders count. It belongs to one transaction. While no node was removed, it reads no node.
+type holderFilter struct {
 	clusterRecord
 	place string // the storage that all nodes share; "" if each has its own disk
 	read  bool
@@ -74,53 +74,53 @@ type members struct {
 }
 
 // load reads the cluster record once.
-func (m *members) load(tx *txn) (err error) {
-	if !m.read {
-		m.clusterRecord, err = getCluster(tx)
-		if m.level >= placeLevel {
-			m.place = string(bucket(tx, bucketSystem).Get([]byte(placeKey)))
+func (f *holderFilter) load(tx *txn) (err error) {
+	if !f.read {
+		f.clusterRecord, err = getCluster(tx)
+		if f.level >= placeLevel {
+			f.place = string(bucket(tx, bucketSystem).Get([]byte(placeKey)))
 		}
-		m.read = err == nil
+		f.read = err == nil
 	}
 	return err
 }
 
 // node returns the record of a node, or a zero record if it never registered.
-func (m *members) node(tx *txn, n NodeID) (nodeRecord, error) {
-	if rec, seen := m.seen[n]; seen {
+func (f *holderFilter) node(tx *txn, n NodeID) (nodeRecord, error) {
+	if rec, seen := f.seen[n]; seen {
 		return rec, nil
 	}
 	rec, _, err := getNode(tx, n)
 	if err != nil {
 		return rec, err
 	}
-	if m.seen == nil {
-		m.seen = map[NodeID]nodeRecord{}
+	if f.seen == nil {
+		f.seen = map[NodeID]nodeRecord{}
 	}
-	m.seen[n] = rec
+	f.seen[n] = rec
 	return rec, nil
 }
 
 // alive reports whether the copies on node n count. The node must have registered and not be removed. Before any node
 // has registered, the first node counts.
-func (m *members) alive(tx *txn, n NodeID) (bool, error) {
-	if err := m.load(tx); err != nil {
+func (f *holderFilter) alive(tx *txn, n NodeID) (bool, error) {
+	if err := f.load(tx); err != nil {
 		return false, err
 	}
-	if m.gone == 0 {
-		return n == FirstNode || n > 0 && n <= m.last, nil
+	if f.gone == 0 {
+		return n == FirstNode || n > 0 && n <= f.last, nil
 	}
-	rec, err := m.node(tx, n)
+	rec, err := f.node(tx, n)
 	return rec.State != "" && rec.State != NodeGone, err
 }
 
 // living returns the holders that count. It may return its argument.
-func (m *members) living(tx *txn, holders []NodeID) (left []NodeID, err error) {
-	if err := m.load(tx); err != nil || m.gone == 0 {
+func (f *holderFilter) living(tx *txn, holders []NodeID) (left []NodeID, err error) {
+	if err := f.load(tx); err != nil || f.gone == 0 {
 		return holders, err
 	}
 	for _, n := range holders {
-		ok, err := m.alive(tx, n)
+		ok, err := f.alive(tx, n)
 		if err != nil {
 			return nil, err
 		}
@@ -133,17 +133,17 @@ func (m *members) living(tx *txn, holders []NodeID) (left []NodeID, err error) {
 
 // holds reports whether node n, which must be alive, has a blob with these holders. With shared storage, each node has
 // it. A blob without holders is only in another registry.
-func (m *members) holds(n NodeID, holders []NodeID) bool {
-	return m.place != "" && len(holders) > 0 || slices.Contains(holders, n)
+func (f *holderFilter) holds(n NodeID, holders []NodeID) bool {
+	return f.place != "" && len(holders) > 0 || slices.Contains(holders, n)
 }
 
 // holders returns the nodes that have a blob with the recorded holders.
-func (m *members) holders(tx *txn, recorded []NodeID) (all []NodeID, err error) {
-	if err := m.load(tx); err != nil || m.place == "" || len(recorded) == 0 {
-		return m.living(tx, recorded)
+func (f *holderFilter) holders(tx *txn, recorded []NodeID) (all []NodeID, err error) {
+	if err := f.load(tx); err != nil || f.place == "" || len(recorded) == 0 {
+		return f.living(tx, recorded)
 	}
-	for n := FirstNode; n <= max(m.last, FirstNode); n++ {
-		if ok, err := m.alive(tx, n); err != nil {
+	for n := FirstNode; n <= max(f.last, FirstNode); n++ {
+		if ok, err := f.alive(tx, n); err != nil {
 			return nil, err
 		} else if ok {
 			all = append(all, n)

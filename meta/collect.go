@@ -54,7 +54,7 @@ func (s *Store) Collect(ctx context.Context, c Collect) (CollectReport, error) {
 		return CollectReport{}, fmt.Errorf("collect: another collection runs: %w", ErrConflict)
 	}
 	defer s.collecting.Unlock()
-	run := collection{store: s, want: c, report: CollectReport{DryRun: c.DryRun, Now: c.Now}}
+	run := gcRun{store: s, want: c, report: CollectReport{DryRun: c.DryRun, Now: c.Now}}
 	if c.Unsure != nil {
 		run.report.Unsure = c.Unsure.Error()
 	}
@@ -78,79 +78,79 @@ func (s *Store) Collect(ctx context.Context, c Collect) (CollectReport, error) {
 	return run.report, nil
 }
 
-// A collection is one run of Collect. Only one goroutine may use it.
-type collection struct {
+// A gcRun is one run of Collect. Only one goroutine may use it.
+type gcRun struct {
 	store  *Store
 	want   Collect
 	report CollectReport
-	held   held
+	held   heldDeletions
 	begun  gcBeginReply
 
 	marked   bitmap
 	pushing  map[repoID]bool // the repositories in want.Pushing
 	only     map[id]bool     // with want.Early, the blobs that may be removed
-	garbage  []garbage
+	garbage  []garbageBlob
 	renew    []uint64 // touched blobs
 	orphans  []uint64 // manifest contents that no repository has
 	heldElse []uint64 // manifest contents that one repository dropped, but another one has
 }
 
-// garbage is an unreferenced blob whose lease has ended.
-type garbage struct {
+// garbageBlob is an unreferenced blob whose lease has ended.
+type garbageBlob struct {
 	id     uint64
 	packed []byte
 }
 
 // dryRun makes the same decisions as run, but on one state of the database and without a barrier.
-func (c *collection) dryRun(ctx context.Context) error {
-	now := c.store.now().UnixMilli()
-	if err := c.hold(ctx); err != nil {
+func (gr *gcRun) dryRun(ctx context.Context) error {
+	now := gr.store.now().UnixMilli()
+	if err := gr.hold(ctx); err != nil {
 		return err
 	}
-	graves, _, err := c.expired(ctx, now)
+	graves, _, err := gr.expired(ctx, now)
 	if err != nil {
 		return err
 	}
-	c.report.Manifests = int64(len(graves))
-	err = c.store.view(func(tx *txn) error {
+	gr.report.Manifests = int64(len(graves))
+	err = gr.store.view(func(tx *txn) error {
 		state, err := getState(tx)
 		if err != nil {
 			return err
 		}
-		c.begun.Ceiling = state.LastID
+		gr.begun.Ceiling = state.LastID
 		now = max(now, state.Clock)
-		return c.decide(ctx, tx, now)
+		return gr.decide(ctx, tx, now)
 	})
 	return err
 }
 
 // run performs the whole collection.
-func (c *collection) run(ctx context.Context) error {
-	if err := c.expire(ctx); err != nil {
+func (gr *gcRun) run(ctx context.Context) error {
+	if err := gr.expire(ctx); err != nil {
 		return err
 	}
-	if err := c.clearRemovedNodes(ctx); err != nil {
+	if err := gr.clearRemovedNodes(ctx); err != nil {
 		return err
 	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return c.runEpoch(ctx)
+	return gr.runEpoch(ctx)
 }
 
 // runEpoch removes the unreferenced blobs.
-func (c *collection) runEpoch(ctx context.Context) error {
-	s := c.store
-	if err := s.propose(ctx, gcBegin{s.stamp("")}, &c.begun); err != nil {
+func (gr *gcRun) runEpoch(ctx context.Context) error {
+	s := gr.store
+	if err := s.propose(ctx, gcBegin{s.stamp("")}, &gr.begun); err != nil {
 		return fmt.Errorf("begin: %w", err)
 	}
-	err := c.sweep(ctx)
+	err := gr.sweep(ctx)
 	if err != nil && s.corruption() != nil {
 		return err
 	}
 	// End the epoch even after an error, so that pushes need not record their references any more. If this fails too, the
 	// next collection ends the epoch.
-	end := s.propose(context.WithoutCancel(ctx), gcEnd{s.stamp(""), c.begun.Epoch}, nil)
+	end := s.propose(context.WithoutCancel(ctx), gcEnd{s.stamp(""), gr.begun.Epoch}, nil)
 	if end != nil {
 		end = fmt.Errorf("end: %w", end)
 	}
@@ -158,30 +158,30 @@ func (c *collection) runEpoch(ctx context.Context) error {
 }
 
 // sweep marks the references and removes what is unmarked.
-func (c *collection) sweep(ctx context.Context) error {
-	now := c.store.now().UnixMilli()
+func (gr *gcRun) sweep(ctx context.Context) error {
+	now := gr.store.now().UnixMilli()
 	// GCBegin has been applied here, so this read sees everything before it.
-	if err := c.store.view(func(tx *txn) error { return c.decide(ctx, tx, now) }); err != nil {
+	if err := gr.store.view(func(tx *txn) error { return gr.decide(ctx, tx, now) }); err != nil {
 		return fmt.Errorf("mark: %w", err)
 	}
-	if err := c.renewLeases(ctx); err != nil {
+	if err := gr.renewLeases(ctx); err != nil {
 		return err
 	}
-	if err := c.confirm(ctx, now); err != nil {
+	if err := gr.confirm(ctx, now); err != nil {
 		return err
 	}
-	for chunk := range slices.Chunk(c.garbage, batch) {
-		if err := c.condemn(ctx, condemn{Blobs: c.untouched(chunk)}); err != nil {
+	for chunk := range slices.Chunk(gr.garbage, batch) {
+		if err := gr.condemn(ctx, condemn{Blobs: gr.untouched(chunk)}); err != nil {
 			return err
 		}
 	}
-	for ids := range slices.Chunk(c.orphans, batch) {
-		if err := c.condemn(ctx, condemn{Contents: ids}); err != nil {
+	for ids := range slices.Chunk(gr.orphans, batch) {
+		if err := gr.condemn(ctx, condemn{Contents: ids}); err != nil {
 			return err
 		}
 	}
-	for ids := range slices.Chunk(c.heldElse, batch) {
-		if err := c.condemn(ctx, condemn{Held: ids}); err != nil {
+	for ids := range slices.Chunk(gr.heldElse, batch) {
+		if err := gr.condemn(ctx, condemn{Held: ids}); err != nil {
 			return err
 		}
 	}
@@ -189,54 +189,54 @@ func (c *collection) sweep(ctx context.Context) error {
 }
 
 // confirm keeps only the garbage that is found again after the deletion was approved.
-func (c *collection) confirm(ctx context.Context, now int64) error {
-	if len(c.garbage)+len(c.orphans) == 0 {
+func (gr *gcRun) confirm(ctx context.Context, now int64) error {
+	if len(gr.garbage)+len(gr.orphans) == 0 {
 		return nil
 	}
-	if err := c.store.ApproveDeletion(ctx); err != nil {
+	if err := gr.store.ApproveDeletion(ctx); err != nil {
 		return err
 	}
-	again := collection{store: c.store, want: c.want, begun: c.begun, only: c.only}
-	if err := c.store.view(func(tx *txn) error { return again.decide(ctx, tx, now) }); err != nil {
+	again := gcRun{store: gr.store, want: gr.want, begun: gr.begun, only: gr.only}
+	if err := gr.store.view(func(tx *txn) error { return again.decide(ctx, tx, now) }); err != nil {
 		return fmt.Errorf("mark again: %w", err)
 	}
-	c.garbage = confirmed(c.garbage, again.garbage, func(g garbage) uint64 { return g.id })
-	c.orphans = confirmed(c.orphans, again.orphans, func(i uint64) uint64 { return i })
+	gr.garbage = confirmed(gr.garbage, again.garbage, func(g garbageBlob) uint64 { return g.id })
+	gr.orphans = confirmed(gr.orphans, again.orphans, func(i uint64) uint64 { return i })
 	return nil
 }
 
 // renewLeases renews the leases of touched blobs.
-func (c *collection) renewLeases(ctx context.Context) error {
-	for ids := range slices.Chunk(c.renew, batch) {
+func (gr *gcRun) renewLeases(ctx context.Context) error {
+	for ids := range slices.Chunk(gr.renew, batch) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := c.store.propose(ctx, renewLeases{c.store.stamp(""), ids}, nil); err != nil {
+		if err := gr.store.propose(ctx, renewLeases{gr.store.stamp(""), ids}, nil); err != nil {
 			return fmt.Errorf("renew leases: %w", err)
 		}
 	}
 	return nil
 }
 
-func (c *collection) condemn(ctx context.Context, cmd condemn) error {
+func (gr *gcRun) condemn(ctx context.Context, cmd condemn) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	cmd.stamp = c.store.stamp("")
-	cmd.Epoch = c.begun.Epoch
+	cmd.stamp = gr.store.stamp("")
+	cmd.Epoch = gr.begun.Epoch
 	var reply condemnReply
-	if err := c.store.propose(ctx, c.either(cmd, condemnNow(cmd)), &reply); err != nil {
+	if err := gr.store.propose(ctx, gr.chooseCommand(cmd, condemnNow(cmd)), &reply); err != nil {
 		return fmt.Errorf("condemn: %w", err)
 	}
-	c.report.Blobs += reply.Blobs
-	c.report.Bytes += reply.Bytes
+	gr.report.Blobs += reply.Blobs
+	gr.report.Bytes += reply.Bytes
 	return nil
 }
 
 // untouched leaves out the blobs that a client may have learned of since the mark.
-func (c *collection) untouched(chunk []garbage) (ids []uint64) {
+func (gr *gcRun) untouched(chunk []garbageBlob) (ids []uint64) {
 	for _, g := range chunk {
-		if !c.clientMayKnow(unpackDigest(g.packed)) {
+		if !gr.clientMayKnow(unpackDigest(g.packed)) {
 			ids = append(ids, g.id)
 		}
 	}
@@ -244,27 +244,27 @@ func (c *collection) untouched(chunk []garbage) (ids []uint64) {
 }
 
 // expire removes deleted manifests and tags whose grace has ended, unless they are in use.
-func (c *collection) expire(ctx context.Context) error {
-	if err := c.hold(ctx); err != nil {
+func (gr *gcRun) expire(ctx context.Context) error {
+	if err := gr.hold(ctx); err != nil {
 		return err
 	}
-	if err := c.renewHeld(ctx); err != nil {
+	if err := gr.renewHeld(ctx); err != nil {
 		return err
 	}
-	graves, tags, err := c.expired(ctx, c.store.now().UnixMilli())
+	graves, tags, err := gr.expired(ctx, gr.store.now().UnixMilli())
 	if err != nil || len(graves)+len(tags) == 0 {
 		return err
 	}
-	if err := c.store.ApproveDeletion(ctx); err != nil { // the command checks each grace again
+	if err := gr.store.ApproveDeletion(ctx); err != nil { // the command checks each grace again
 		return err
 	}
 	propose := func(cmd expire) error {
-		cmd.stamp = c.store.stamp("")
+		cmd.stamp = gr.store.stamp("")
 		var reply expireReply
-		if err := c.store.propose(ctx, c.either(cmd, expireNow(cmd)), &reply); err != nil {
+		if err := gr.store.propose(ctx, gr.chooseCommand(cmd, expireNow(cmd)), &reply); err != nil {
 			return fmt.Errorf("end grace: %w", err)
 		}
-		c.report.Manifests += reply.Manifests
+		gr.report.Manifests += reply.Manifests
 		return nil
 	}
 	for keys := range slices.Chunk(graves, batch) {
@@ -280,15 +280,15 @@ func (c *collection) expire(ctx context.Context) error {
 	return nil
 }
 
-// ends reports whether the grace of a deleted item ends now. key is its key, until the end of its grace, and held the
-// keys of items that are in use.
-func (c *collection) ends(until, now int64, key []byte, held map[string]bool) bool {
-	return (until <= now || c.want.Now) && c.want.Unsure == nil && !held[string(key)]
+// graceEnds reports whether the grace of a deleted item ends now. key is its key, until the end of its grace, and held
+// the keys of items that are in use.
+func (gr *gcRun) graceEnds(until, now int64, key []byte, held map[string]bool) bool {
+	return (until <= now || gr.want.Now) && gr.want.Unsure == nil && !held[string(key)]
 }
 
 // expired returns the keys of the deleted manifests and tags whose grace ends now.
-func (c *collection) expired(ctx context.Context, now int64) (graves, tags [][]byte, err error) {
-	err = c.store.view(func(tx *txn) error {
+func (gr *gcRun) expired(ctx context.Context, now int64) (graves, tags [][]byte, err error) {
+	err = gr.store.view(func(tx *txn) error {
 		for k, v := range under(bucket(tx, bucketGraves), nil) {
 			if err := ctx.Err(); err != nil {
 				return err
@@ -297,17 +297,17 @@ func (c *collection) expired(ctx context.Context, now int64) (graves, tags [][]b
 			if err := decode(v, &g); err != nil {
 				return err
 			}
-			if c.ends(g.Until, now, k, c.held.graves) {
+			if gr.graceEnds(g.Until, now, k, gr.held.graves) {
 				graves = append(graves, bytes.Clone(k))
 			}
 		}
 		for k, v := range under(bucket(tx, bucketDropped), nil) {
 			u := unpacker{b: v}
 			until := u.time()
-			if !c.ends(until, now, k, c.held.tags) {
+			if !gr.graceEnds(until, now, k, gr.held.tags) {
 				continue
 			}
-			if stays, err := c.costsNothing(tx, k, until, now); err != nil {
+			if stays, err := gr.costsNothing(tx, k, until, now); err != nil {
 				return err
 			} else if !stays {
 				tags = append(tags, bytes.Clone(k))
@@ -320,34 +320,34 @@ func (c *collection) expired(ctx context.Context, now int64) (graves, tags [][]b
 
 // decide marks the references of every manifest, including deleted ones within their grace. It then sorts the unmarked
 // blobs. If a record cannot be read, it returns an error, because the references of that record would stay unmarked.
-func (c *collection) decide(ctx context.Context, tx *txn, now int64) error {
+func (gr *gcRun) decide(ctx context.Context, tx *txn, now int64) error {
 	start := time.Now()
-	c.marked = newBitmap(c.begun.Ceiling)
-	if err := c.markManifests(ctx, tx); err != nil {
+	gr.marked = newBitmap(gr.begun.Ceiling)
+	if err := gr.markManifests(ctx, tx); err != nil {
 		return err
 	}
-	if err := c.markGraves(tx, now); err != nil {
+	if err := gr.markTombstones(tx, now); err != nil {
 		return err
 	}
-	if err := c.findPushing(tx); err != nil {
+	if err := gr.findPushing(tx); err != nil {
 		return err
 	}
-	c.report.Mark = time.Since(start)
-	if err := c.sortBlobs(ctx, tx, now); err != nil {
+	gr.report.Mark = time.Since(start)
+	if err := gr.sortBlobs(ctx, tx, now); err != nil {
 		return err
 	}
 	for k := range under(bucket(tx, bucketOrphans), nil) {
 		i, _ := parseID(k)
-		if c.marked.has(i) {
-			c.heldElse = append(c.heldElse, uint64(i))
+		if gr.marked.has(i) {
+			gr.heldElse = append(gr.heldElse, uint64(i))
 		} else {
-			c.orphans = append(c.orphans, uint64(i))
+			gr.orphans = append(gr.orphans, uint64(i))
 		}
 	}
 	return nil
 }
 
-func (c *collection) markManifests(ctx context.Context, tx *txn) error {
+func (gr *gcRun) markManifests(ctx context.Context, tx *txn) error {
 	var refs []id
 	n := 0
 	for k, v := range under(bucket(tx, bucketManifests), nil) {
@@ -359,24 +359,24 @@ func (c *collection) markManifests(ctx context.Context, tx *txn) error {
 		if refs, err = skimManifest(v, refs[:0]); err != nil || !ok {
 			return fmt.Errorf("manifest %x: %w", k, errors.Join(ErrCorrupt, err))
 		}
-		c.marked.set(i)
+		gr.marked.set(i)
 		for _, ref := range refs {
-			c.marked.set(ref)
+			gr.marked.set(ref)
 		}
 	}
 	return nil
 }
 
-// markGraves marks the references of deleted manifests that can be undeleted. In a dry run, expired ones still exist
-// and must not mark anything.
-func (c *collection) markGraves(tx *txn, now int64) error {
+// markTombstones marks the references of deleted manifests that can be undeleted. In a dry run, expired ones still
+// exist and must not mark anything.
+func (gr *gcRun) markTombstones(tx *txn, now int64) error {
 	var refs []id
 	for k, v := range under(bucket(tx, bucketGraves), nil) {
 		var g tombstone
 		if err := decode(v, &g); err != nil {
 			return err
 		}
-		if c.report.DryRun && c.ends(g.Until, now, k, c.held.graves) {
+		if gr.report.DryRun && gr.graceEnds(g.Until, now, k, gr.held.graves) {
 			continue
 		}
 		_, i, ok := parseRepoID(k)
@@ -384,45 +384,45 @@ func (c *collection) markGraves(tx *txn, now int64) error {
 		if refs, err = skimManifest(g.Manifest, refs[:0]); err != nil || !ok {
 			return fmt.Errorf("deleted manifest %x: %w", k, ErrCorrupt)
 		}
-		c.marked.set(i)
+		gr.marked.set(i)
 		for _, ref := range refs {
-			c.marked.set(ref)
+			gr.marked.set(ref)
 		}
 	}
 	return nil
 }
 
 // sortBlobs decides for each blob whether it stays, waits, gets a new lease or is removed.
-func (c *collection) sortBlobs(ctx context.Context, tx *txn, now int64) error {
-	s := c.store
+func (gr *gcRun) sortBlobs(ctx context.Context, tx *txn, now int64) error {
+	s := gr.store
 	n := 0
 	for k, v := range under(bucket(tx, bucketBlobs), nil) {
 		if n++; n%4096 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
 		i, ok := parseID(k)
-		if ok && c.marked.has(i) {
-			c.report.Kept++
+		if ok && gr.marked.has(i) {
+			gr.report.Kept++
 			continue
 		}
 		rec, err := unpackBlob(v)
 		if err != nil || !ok {
 			return fmt.Errorf("blob %x: %w", k, ErrCorrupt)
 		}
-		touched := c.counted(tx, i, rec)
+		touched := gr.clientMayRelyOn(tx, i, rec)
 		if touched && rec.lease < now+s.graceNow().Milliseconds()/2 {
-			c.renew = append(c.renew, uint64(i))
+			gr.renew = append(gr.renew, uint64(i))
 		}
 		switch {
-		case touched || rec.lease > now && !c.want.Now || uint64(i) > c.begun.Ceiling || c.outside(i):
-			c.report.Waiting++
-			c.report.WaitingBytes += rec.size
-		case c.report.DryRun && c.want.On != 0 && !slices.Contains(rec.holders, c.want.On):
-		case c.report.DryRun:
-			c.report.Blobs++
-			c.report.Bytes += rec.size
+		case touched || rec.lease > now && !gr.want.Now || uint64(i) > gr.begun.Ceiling || gr.exemptFromEarly(i):
+			gr.report.Waiting++
+			gr.report.WaitingBytes += rec.size
+		case gr.report.DryRun && gr.want.On != 0 && !slices.Contains(rec.holders, gr.want.On):
+		case gr.report.DryRun:
+			gr.report.Blobs++
+			gr.report.Bytes += rec.size
 		default:
-			c.garbage = append(c.garbage, garbage{uint64(i), bytes.Clone(rec.packed)})
+			gr.garbage = append(gr.garbage, garbageBlob{uint64(i), bytes.Clone(rec.packed)})
 		}
 	}
 	return nil

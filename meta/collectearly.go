@@ -24,7 +24,7 @@ type expireEarly struct {
 	Graves [][]byte `cbor:"4,keyasint,omitempty"` // keys of bucketGraves
 }
 
-func (c *change) expireEarly(cmd *expireEarly) (any, error) {
+func (c *commandTx) expireEarly(cmd *expireEarly) (any, error) {
 	if len(cmd.Graves) > batchMax {
 		return nil, ErrName
 	}
@@ -42,8 +42,8 @@ func (c *change) expireEarly(cmd *expireEarly) (any, error) {
 	return c.expireNow(&expireNow{Graves: own})
 }
 
-// An earlyGrave is a deleted manifest whose grace may end early.
-type earlyGrave struct {
+// An earlyTombstone is a deleted manifest whose grace may end early.
+type earlyTombstone struct {
 	key      []byte
 	deleted  int64
 	children int
@@ -51,44 +51,44 @@ type earlyGrave struct {
 }
 
 // runEarly performs a collection with [Collect.Early].
-func (c *collection) runEarly(ctx context.Context) error {
-	if c.want.Unsure != nil {
+func (gr *gcRun) runEarly(ctx context.Context) error {
+	if gr.want.Unsure != nil {
 		return nil
 	}
-	graves, err := c.chooseEarly(ctx)
+	graves, err := gr.chooseEarly(ctx)
 	if err != nil || len(graves) == 0 {
 		return err
 	}
-	if err := c.store.ApproveDeletion(ctx); err != nil {
+	if err := gr.store.ApproveDeletion(ctx); err != nil {
 		return err
 	}
-	if graves, err = c.chooseEarly(ctx); err != nil || len(graves) == 0 { // the approval may have taken minutes
+	if graves, err = gr.chooseEarly(ctx); err != nil || len(graves) == 0 { // the approval may have taken minutes
 		return err
 	}
 	for keys := range slices.Chunk(graves, batch) {
 		var reply expireReply
-		if err := c.store.propose(ctx, expireEarly{c.store.stamp(c.want.Early.Actor), keys}, &reply); err != nil {
+		if err := gr.store.propose(ctx, expireEarly{gr.store.stamp(gr.want.Early.Actor), keys}, &reply); err != nil {
 			return fmt.Errorf("end grace: %w", err)
 		}
-		c.report.Manifests += reply.Manifests
+		gr.report.Manifests += reply.Manifests
 	}
 	// No later collection knows that the leases of these blobs do not count.
-	return c.runEpoch(context.WithoutCancel(ctx))
+	return gr.runEpoch(context.WithoutCancel(ctx))
 }
 
-// chooseEarly returns the keys of the deleted manifests whose grace must end, and sets c.only to the blobs that this
+// chooseEarly returns the keys of the deleted manifests whose grace must end, and sets gr.only to the blobs that this
 // frees.
-func (c *collection) chooseEarly(ctx context.Context) (keys [][]byte, err error) {
-	if err := c.hold(ctx); err != nil {
+func (gr *gcRun) chooseEarly(ctx context.Context) (keys [][]byte, err error) {
+	if err := gr.hold(ctx); err != nil {
 		return nil, err
 	}
-	err = c.store.view(func(tx *txn) error {
-		if err := c.markNeeded(ctx, tx); err != nil {
+	err = gr.store.view(func(tx *txn) error {
+		if err := gr.markNeeded(ctx, tx); err != nil {
 			return err
 		}
-		graves, err := c.earlyGraves(tx)
+		graves, err := gr.earlyTombstones(tx)
 		if err == nil {
-			keys, err = c.takeEnough(tx, graves)
+			keys, err = gr.takeEnough(tx, graves)
 		}
 		return err
 	})
@@ -96,30 +96,30 @@ func (c *collection) chooseEarly(ctx context.Context) (keys [][]byte, err error)
 }
 
 // markNeeded marks the spared blobs, and those of the manifests that are not deleted.
-func (c *collection) markNeeded(ctx context.Context, tx *txn) error {
+func (gr *gcRun) markNeeded(ctx context.Context, tx *txn) error {
 	state, err := getState(tx)
 	if err != nil {
 		return err
 	}
-	spared, err := packDigests(c.want.Early.Spare)
+	spared, err := packDigests(gr.want.Early.Spare)
 	if err != nil {
 		return err
 	}
-	c.marked = newBitmap(state.LastID)
+	gr.marked = newBitmap(state.LastID)
 	for _, packed := range spared {
 		if i, known := findID(tx, kindBlob, packed); known {
-			c.marked.set(i)
+			gr.marked.set(i)
 		}
 	}
-	if err := c.findPushing(tx); err != nil {
+	if err := gr.findPushing(tx); err != nil {
 		return err
 	}
-	return c.markManifests(ctx, tx)
+	return gr.markManifests(ctx, tx)
 }
 
-// earlyGraves returns the deleted manifests whose grace may end, the oldest first, and an index before its children. It
-// marks the blobs of the others.
-func (c *collection) earlyGraves(tx *txn) (all []earlyGrave, err error) {
+// earlyTombstones returns the deleted manifests whose grace may end, the oldest first, and an index before its
+// children. It marks the blobs of the others.
+func (gr *gcRun) earlyTombstones(tx *txn) (all []earlyTombstone, err error) {
 	for k, v := range under(bucket(tx, bucketGraves), nil) {
 		var g tombstone
 		if err := decode(v, &g); err != nil {
@@ -129,29 +129,29 @@ func (c *collection) earlyGraves(tx *txn) (all []earlyGrave, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if g.Actor == c.want.Early.Actor && !c.held.graves[string(k)] {
-			all = append(all, earlyGrave{bytes.Clone(k), g.Time, len(rec.children), rec.refs})
+		if g.Actor == gr.want.Early.Actor && !gr.held.graves[string(k)] {
+			all = append(all, earlyTombstone{bytes.Clone(k), g.Time, len(rec.children), rec.refs})
 			continue
 		}
 		for _, ref := range rec.refs {
-			c.marked.set(ref)
+			gr.marked.set(ref)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b earlyGrave) int {
+	slices.SortStableFunc(all, func(a, b earlyTombstone) int {
 		return cmp.Or(cmp.Compare(a.deleted, b.deleted), cmp.Compare(b.children, a.children))
 	})
 	return all, nil
 }
 
 // takeEnough returns the keys of the first graves that free enough together, or none.
-func (c *collection) takeEnough(tx *txn, graves []earlyGrave) (keys [][]byte, err error) {
+func (gr *gcRun) takeEnough(tx *txn, graves []earlyTombstone) (keys [][]byte, err error) {
 	lastUser := map[id]int{}
 	for n, g := range graves {
 		for _, ref := range g.refs {
 			lastUser[ref] = n
 		}
 	}
-	c.only = map[id]bool{}
+	gr.only = map[id]bool{}
 	var freed int64
 	for n, g := range graves {
 		for _, ref := range g.refs {
@@ -159,18 +159,18 @@ func (c *collection) takeEnough(tx *txn, graves []earlyGrave) (keys [][]byte, er
 			if err != nil {
 				return nil, err
 			}
-			if lastUser[ref] == n && !c.marked.has(ref) && len(rec.holders) > 0 && !c.counted(tx, ref, rec) {
-				c.only[ref] = true
+			if lastUser[ref] == n && !gr.marked.has(ref) && len(rec.holders) > 0 && !gr.clientMayRelyOn(tx, ref, rec) {
+				gr.only[ref] = true
 				freed += rec.size
 			}
 		}
 		keys = append(keys, g.key)
-		if freed >= c.want.Early.Bytes {
+		if freed >= gr.want.Early.Bytes {
 			return keys, nil
 		}
 	}
 	return nil, nil
 }
 
-// outside reports whether an early collection must leave an unreferenced blob alone.
-func (c *collection) outside(i id) bool { return c.want.Early != nil && !c.only[i] }
+// exemptFromEarly reports whether an early collection must leave an unreferenced blob alone.
+func (gr *gcRun) exemptFromEarly(i id) bool { return gr.want.Early != nil && !gr.only[i] }

@@ -13,28 +13,28 @@ type (
 	condemnNow condemn
 )
 
-func (c *change) expireNow(cmd *expireNow) (any, error) {
+func (c *commandTx) expireNow(cmd *expireNow) (any, error) {
 	c.hasty = true
 	return c.expire((*expire)(cmd))
 }
 
-func (c *change) condemnNow(cmd *condemnNow) (any, error) {
+func (c *commandTx) condemnNow(cmd *condemnNow) (any, error) {
 	c.hasty = true
 	return c.condemn((*condemn)(cmd))
 }
 
-// either returns the command now if [Collect.Now] is set, and otherwise the command later.
-func (c *collection) either(later, now stamped) stamped {
-	if c.want.Now {
+// chooseCommand returns the command now if [Collect.Now] is set, and otherwise the command later.
+func (gr *gcRun) chooseCommand(later, now commandBody) commandBody {
+	if gr.want.Now {
 		return now
 	}
 	return later
 }
 
 // findPushing looks up the repositories of [Collect.Pushing].
-func (c *collection) findPushing(tx *txn) error {
-	c.pushing = make(map[repoID]bool, len(c.want.Pushing))
-	for _, name := range c.want.Pushing {
+func (gr *gcRun) findPushing(tx *txn) error {
+	gr.pushing = make(map[repoID]bool, len(gr.want.Pushing))
+	for _, name := range gr.want.Pushing {
 		r, err := findRepo(tx, name)
 		if errors.Is(err, ErrRepositoryUnknown) {
 			continue // nothing was pushed to it yet
@@ -42,22 +42,22 @@ func (c *collection) findPushing(tx *txn) error {
 		if err != nil {
 			return fmt.Errorf("find repository %s: %w", name, err)
 		}
-		c.pushing[r] = true
+		gr.pushing[r] = true
 	}
 	return nil
 }
 
-// counted reports whether a client may rely on an unreferenced blob. In an ordinary collection, this is true if a
-// client has learned of the blob. With Now, it is true if clients are pushing to a repository that links the blob.
-func (c *collection) counted(tx *txn, i id, rec blobRecord) bool {
-	if !c.want.Now {
-		return c.store.touched.has(unpackDigest(rec.packed))
+// clientMayRelyOn reports whether a client may rely on an unreferenced blob. In an ordinary collection, this is true if
+// a client has learned of the blob. With Now, it is true if clients are pushing to a repository that links the blob.
+func (gr *gcRun) clientMayRelyOn(tx *txn, i id, rec blobRecord) bool {
+	if !gr.want.Now {
+		return gr.store.touched.has(unpackDigest(rec.packed))
 	}
-	if len(c.pushing) == 0 {
+	if len(gr.pushing) == 0 {
 		return false
 	}
 	for rest := range under(bucket(tx, bucketLinks), keyID(i)) {
-		if r, _ := parseRepo(rest); c.pushing[r] {
+		if r, _ := parseRepo(rest); gr.pushing[r] {
 			return true
 		}
 	}
@@ -66,17 +66,17 @@ func (c *collection) counted(tx *txn, i id, rec blobRecord) bool {
 
 // clientMayKnow reports whether a client may have learned of d since the mark. An ordinary collection also respects
 // what clients learned before the mark.
-func (c *collection) clientMayKnow(d digest.Digest) bool {
-	if c.want.Now {
-		return c.store.touched.since(d)
+func (gr *gcRun) clientMayKnow(d digest.Digest) bool {
+	if gr.want.Now {
+		return gr.store.touched.since(d)
 	}
-	return c.store.touched.has(d)
+	return gr.store.touched.has(d)
 }
 
 // costsNothing reports whether a deleted tag within its grace can stay undeletable
 // although the collection ends all graces: its manifest still exists, so the tag keeps
 // no space.
-func (c *collection) costsNothing(tx *txn, key []byte, until, now int64) (bool, error) {
+func (gr *gcRun) costsNothing(tx *txn, key []byte, until, now int64) (bool, error) {
 	if until <= now {
 		return false, nil
 	}

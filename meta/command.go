@@ -23,13 +23,13 @@ type stamp struct {
 
 func (s stamp) stamped() stamp { return s }
 
-// stamped is the body of any command.
-type stamped interface{ stamped() stamp }
+// commandBody is the body of any command.
+type commandBody interface{ stamped() stamp }
 
 // ErrCommand is returned if this version of the program does not know the command.
 var ErrCommand = errors.New("unknown command, run a newer Skerry")
 
-func encodeCommand(t *commandType, body stamped) []byte {
+func encodeCommand(t *commandType, body commandBody) []byte {
 	b := []byte{commandVersion, 0}
 	b = binary.BigEndian.AppendUint16(b, t.number)
 	return append(b, encode(body)...)

@@ -22,7 +22,7 @@ type BlobCopies struct {
 }
 
 // copiesOf returns the copies of a blob without the removed nodes.
-func copiesOf(tx *txn, m *members, i id, rec blobRecord) (BlobCopies, error) {
+func copiesOf(tx *txn, m *holderFilter, i id, rec blobRecord) (BlobCopies, error) {
 	holders, err := m.holders(tx, rec.holders)
 	return BlobCopies{
 		ID: uint64(i), Digest: unpackDigest(rec.packed), Size: rec.size, Holders: holders,
@@ -38,7 +38,7 @@ func (db *DB) Copies(ds ...digest.Digest) (copies []BlobCopies, err error) {
 		return nil, err
 	}
 	err = db.view(func(tx *txn) error {
-		var m members
+		var m holderFilter
 		for _, d := range packed {
 			i, known := findID(tx, kindBlob, d)
 			if !known {
@@ -63,7 +63,7 @@ func (db *DB) Copies(ds ...digest.Digest) (copies []BlobCopies, err error) {
 // page by page. An empty page is the end.
 func (db *DB) CopiesAfter(after uint64, n int) (copies []BlobCopies, err error) {
 	err = db.view(func(tx *txn) error {
-		var m members
+		var m holderFilter
 		for k, v := range following(bucket(tx, bucketBlobs), nil, keyID(id(after))) {
 			if len(copies) >= n {
 				return nil
@@ -100,7 +100,7 @@ func (db *DB) HeldBy(n NodeID, d digest.Digest) (held bool, err error) {
 		if err != nil {
 			return err
 		}
-		var m members
+		var m holderFilter
 		held, err = m.alive(tx, n)
 		held = held && m.holds(n, rec.holders)
 		return err

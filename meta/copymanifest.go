@@ -36,7 +36,7 @@ func (s *Store) MayCopyManifests(ctx context.Context) error {
 	return s.upgradeFinal(ctx, typeOf(copyManifest{}))
 }
 
-func (c *change) copyManifest(cmd *copyManifest) (any, error) {
+func (c *commandTx) copyManifest(cmd *copyManifest) (any, error) {
 	if !validRepoName(cmd.Repo) || !validRepoName(cmd.From) || !validPacked(cmd.Digest) {
 		return nil, ErrName
 	}

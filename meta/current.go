@@ -12,12 +12,13 @@ import (
 	"skerry.dev/skerry/blobstore/durable"
 )
 
-// A current is the content of the file CURRENT, which defines the durable state. The state is the database file called
-// name with metas as its first two pages. All other files in the directory are leftovers. The format, in big endian:
+// A currentState is the content of the file CURRENT, which defines the durable state. The state is the database file
+// called name with metas as its first two pages. All other files in the directory are leftovers. The format, in big
+// endian:
 //
 //	"SKERRYDB" · version u32 · page size u32 · applied index u64 · name length u16 · name ·
 //	two meta pages · CRC-32C u32 of everything before
-type current struct {
+type currentState struct {
 	name     string
 	pageSize int
 	index    uint64
@@ -31,7 +32,7 @@ const (
 	currentHead    = len(currentMagic) + 4 + 4 + 8 + 2
 )
 
-func (c current) encode() []byte {
+func (c currentState) encode() []byte {
 	b := make([]byte, 0, currentHead+len(c.name)+len(c.metas)+4)
 	b = append(b, currentMagic...)
 	b = binary.BigEndian.AppendUint32(b, currentVersion)
@@ -43,7 +44,7 @@ func (c current) encode() []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-func decodeCurrent(b []byte) (c current, err error) {
+func decodeCurrent(b []byte) (c currentState, err error) {
 	if len(b) < currentHead+4 || string(b[:len(currentMagic)]) != currentMagic {
 		return c, errors.New("the file has another format")
 	}
@@ -72,7 +73,7 @@ func decodeCurrent(b []byte) (c current, err error) {
 }
 
 // writeTemp writes c to a temporary file and syncs it. If it fails, CURRENT is unchanged.
-func (c current) writeTemp(dir string) (err error) {
+func (c currentState) writeTemp(dir string) (err error) {
 	f, err := os.OpenFile(filepath.Join(dir, currentName+tempSuffix), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -90,7 +91,7 @@ func (c current) writeTemp(dir string) (err error) {
 
 // reserveTemp allocates the blocks for the next writeTemp. So a disk that becomes full meanwhile still accepts the
 // next checkpoint, which makes deleted pages reusable. If there is no space, reserveTemp does nothing.
-func (c current) reserveTemp(dir string, extend extender) {
+func (c currentState) reserveTemp(dir string, extend extender) {
 	f, err := os.OpenFile(filepath.Join(dir, currentName+tempSuffix), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return
@@ -101,7 +102,7 @@ func (c current) reserveTemp(dir string, extend extender) {
 
 // publish renames the file from writeTemp to CURRENT. A crash before the rename leaves the old one, and a crash after
 // the sync of the directory the new one. In between, or after an error, it may be either.
-func (c current) publish(dir string) error {
+func (c currentState) publish(dir string) error {
 	path := filepath.Join(dir, currentName)
 	return durable.Rename(path+tempSuffix, path)
 }

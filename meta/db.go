@@ -70,7 +70,7 @@ func (c DBConfig) withDefaults() DBConfig {
 type DB struct {
 	cfg     DBConfig
 	log     *slog.Logger
-	seam    seam
+	hooks   engineHooks
 	metrics *metrics
 	lock    *os.File // one process per directory
 	due     chan struct{}
@@ -84,11 +84,11 @@ type DB struct {
 
 	verifier verifier     // of manifests
 	mapped   atomic.Int64 // see countMapped
-	findings *findings
+	findings *scanResults
 	start    *startGate // nil if OpenDB has scanned everything
 	recent   totalsLog
 
-	current atomic.Pointer[handle] // what reads and writes use; nil once closed
+	current atomic.Pointer[dbHandle] // what reads and writes use; nil once closed
 
 	saving sync.Mutex // one checkpoint or install at a time, across their syncs; taken before writing
 
@@ -102,18 +102,18 @@ type DB struct {
 	applied logPosition
 	durable logPosition
 
-	sums keptSums
+	sums sumsCache
 
 	streams streamChanges
 
 	besidePruning atomic.Uint64 // see [DB.GenerationBesidePruning]
 }
 
-// A seam is what the engine calls of the state machine proper and of the system, and what its tests
+// An engineHooks is what the engine calls of the state machine proper and of the system, and what its tests
 // put in its place.
-type seam struct {
+type engineHooks struct {
 	create func(*bbolt.Tx) error
-	apply  func(tx *txn, index uint64, command []byte, sums *sumBook) ([]byte, error)
+	apply  func(tx *txn, index uint64, command []byte, sums *sumChanges) ([]byte, error)
 	at     func(name string) // a crash point is passed
 	extend extender
 	read   func(file io.ReaderAt, b []byte, at int64) (int, error) // of a scan
@@ -127,17 +127,17 @@ type seam struct {
 	noRoll   bool  // tests only: a start does not return to it
 }
 
-func engineSeam() seam {
-	return seam{
-		create: createBuckets, apply: new(change).apply, at: point.At, extend: extend,
+func defaultHooks() engineHooks {
+	return engineHooks{
+		create: createBuckets, apply: new(commandTx).apply, at: point.At, extend: extend,
 		mapBytes: mapBytes, pageSize: pageSize, read: io.ReaderAt.ReadAt, scanMax: scanAtOpenMax,
 		beforeFirstScan: func() { <-time.After(firstScanDelay) },
 	}
 }
 
-// kept is how many checkpoints stay pinned: the last.
-func (s seam) kept() int {
-	if s.noPin {
+// pinnedCheckpoints is how many checkpoints stay pinned: the last.
+func (h engineHooks) pinnedCheckpoints() int {
+	if h.noPin {
 		return 0
 	}
 	return 1
@@ -149,11 +149,11 @@ func (s seam) kept() int {
 // It verifies a small database at once. Of a large one it verifies the small buckets, and the others in the background.
 // It returns [ErrDamaged] for corruption, [ErrUnreadable] for a read error, and [ErrInUse].
 func OpenDB(cfg DBConfig) (*DB, error) {
-	return openDB(cfg, engineSeam())
+	return openDB(cfg, defaultHooks())
 }
 
-func openDB(cfg DBConfig, s seam) (_ *DB, err error) {
-	db := &DB{cfg: cfg.withDefaults(), seam: s, metrics: newMetrics(), due: make(chan struct{}, 1)}
+func openDB(cfg DBConfig, s engineHooks) (_ *DB, err error) {
+	db := &DB{cfg: cfg.withDefaults(), hooks: s, metrics: newMetrics(), due: make(chan struct{}, 1)}
 	db.log = db.cfg.Log
 	db.findings = newFindings()
 	defer func() {
@@ -236,11 +236,11 @@ func (db *DB) Apply(indexes []uint64, commands [][]byte, position []byte) (resul
 	results = make([][]byte, len(commands))
 	nodes := db.nodes.Load()
 	clock := db.clock.Load()
-	sums := db.sumBook()
+	sums := db.newSumChanges()
 	after := make([]totalAt, len(commands))
 	err = db.update(room(commands), func(tx *txn) error {
 		for i, c := range commands {
-			if results[i], err = db.seam.apply(tx, indexes[i], c, sums); err != nil {
+			if results[i], err = db.hooks.apply(tx, indexes[i], c, sums); err != nil {
 				return fmt.Errorf("apply entry %d: %w", indexes[i], err)
 			}
 			after[i] = totalAt{indexes[i], tx.totals.combined()}
@@ -275,7 +275,7 @@ func (db *DB) Apply(indexes []uint64, commands [][]byte, position []byte) (resul
 	db.access.note(commands, changesAccess, granteeOf)
 	db.resources.note(commands, changesResources, resourceOf)
 	db.changed()
-	db.seam.at("meta.applied")
+	db.hooks.at("meta.applied")
 	if db.dirty.Load() >= db.cfg.CheckpointBytes {
 		select {
 		case db.due <- struct{}{}:

@@ -199,7 +199,7 @@ func (s *Store) DeleteTag(ctx context.Context, repo RepoName, tag Tag, actor str
 	return nil
 }
 
-func (c *change) deleteTag(cmd *deleteTag) (any, error) {
+func (c *commandTx) deleteTag(cmd *deleteTag) (any, error) {
 	r, err := findRepo(c.tx, RepoName(cmd.Repo))
 	if err != nil {
 		return nil, err
@@ -220,7 +220,7 @@ func (c *change) deleteTag(cmd *deleteTag) (any, error) {
 }
 
 // dropTag deletes a tag and records the end of its grace.
-func (c *change) dropTag(r repoID, t Tag, i id, packed []byte, s stamp) error {
+func (c *commandTx) dropTag(r repoID, t Tag, i id, packed []byte, s stamp) error {
 	generation := c.lastGeneration(r, t) + 1
 	if err := c.countTag(r, getTag(c.tx, r, t), nil); err != nil {
 		return err
@@ -275,7 +275,7 @@ func (s *Store) DeleteManifest(ctx context.Context, repo RepoName, d digest.Dige
 	return nil
 }
 
-func (c *change) deleteManifest(cmd *deleteManifest) (any, error) {
+func (c *commandTx) deleteManifest(cmd *deleteManifest) (any, error) {
 	r, err := findRepo(c.tx, RepoName(cmd.Repo))
 	if err != nil {
 		return nil, err
@@ -293,7 +293,7 @@ func (c *change) deleteManifest(cmd *deleteManifest) (any, error) {
 }
 
 // writeTombstone replaces a manifest and its tags by a tombstone. v is the record of the manifest.
-func (c *change) writeTombstone(r repoID, i id, v []byte, reason string, s stamp) error {
+func (c *commandTx) writeTombstone(r repoID, i id, v []byte, reason string, s stamp) error {
 	v = bytes.Clone(v) // the memory of the record is invalid after a write
 	rec, err := unpackManifest(v)
 	if err != nil {

@@ -32,7 +32,7 @@ func (s *Store) DisableName(ctx context.Context, name, actor string) error {
 	return nil
 }
 
-func (c *change) disableName(cmd *disableName) (any, error) {
+func (c *commandTx) disableName(cmd *disableName) (any, error) {
 	b := DisabledName(cmd.Name)
 	if !b.valid() {
 		return nil, ErrName

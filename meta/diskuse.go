@@ -17,7 +17,7 @@ type DiskUse struct {
 // DiskUse returns what the bytes of all blobs are kept for. It costs one read, whatever the totals, except
 // for the first call after a start, which reads every record.
 func (db *DB) DiskUse() (d DiskUse, err error) {
-	err = db.withSums(func(s *sums) error {
+	err = db.withSums(func(s *usageSums) error {
 		d = DiskUse{
 			Live: s.disk[useLive], Deleted: s.disk[useDeleted], Cached: s.disk[useCached], Remote: s.disk[useRemote],
 		}

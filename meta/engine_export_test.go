@@ -29,17 +29,17 @@ type Seam struct {
 
 // OpenSeam is OpenDB with parts of it replaced.
 func OpenSeam(cfg DBConfig, s Seam) (*DB, error) {
-	in := engineSeam()
+	in := defaultHooks()
 	in.noPin, in.noRoll = s.NoPin, s.NoRoll
 	if s.Create != nil {
 		in.create = s.Create
 	}
 	if s.Apply != nil {
-		in.apply = func(tx *txn, index uint64, command []byte, _ *sumBook) ([]byte, error) {
+		in.apply = func(tx *txn, index uint64, command []byte, _ *sumChanges) ([]byte, error) {
 			return s.Apply(tx.Tx, index, command)
 		}
 	} else {
-		in.apply = (&change{guard: allBut(s.Without)}).apply
+		in.apply = (&commandTx{guard: allBut(s.Without)}).apply
 	}
 	if s.Large {
 		in.scanMax = 0

@@ -8,7 +8,7 @@ import (
 
 // Eviction frees space on the disks by removing blobs that can be fetched again. Every repository that has such a
 // blob got it from another registry. The links become claims, as before the blob was fetched, and the next reader
-// fetches it again. A push turns the links of its blobs into pushed ones; see change.own. So no pushed content ever
+// fetches it again. A push turns the links of its blobs into pushed ones; see commandTx.own. So no pushed content ever
 // depends on another registry.
 
 // evictLevel is the level that introduced evictions. It also introduced rules for other commands that distinguish
@@ -35,7 +35,7 @@ func (s *Store) BeginEvictions(ctx context.Context) error {
 }
 
 // evicts reports whether evictions have begun.
-func (c *change) evicts() (bool, error) {
+func (c *commandTx) evicts() (bool, error) {
 	r, err := c.cluster()
 	return r.level >= evictLevel, err
 }
@@ -67,7 +67,7 @@ func (s *Store) Evict(ctx context.Context, ids []uint64) (blobs, bytes int64, er
 	return blobs, bytes, nil
 }
 
-func (c *change) evict(cmd *evict) (any, error) {
+func (c *commandTx) evict(cmd *evict) (any, error) {
 	if len(cmd.Blobs) > batchMax {
 		return nil, ErrName
 	}
@@ -91,7 +91,7 @@ func (c *change) evict(cmd *evict) (any, error) {
 	return reply, nil
 }
 
-func (c *change) evictBlob(i id) (size int64, evicted bool, err error) {
+func (c *commandTx) evictBlob(i id) (size int64, evicted bool, err error) {
 	v := bucket(c.tx, bucketBlobs).Get(keyID(i))
 	if v == nil {
 		return 0, false, nil
@@ -127,7 +127,7 @@ func (c *change) evictBlob(i id) (size int64, evicted bool, err error) {
 }
 
 // own turns the links of r to these blobs into pushed ones, because a push refers to them.
-func (c *change) own(r repoID, refs []id) error {
+func (c *commandTx) own(r repoID, refs []id) error {
 	if on, err := c.evicts(); err != nil || !on {
 		return err
 	}

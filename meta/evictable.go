@@ -38,7 +38,7 @@ type Evictables struct {
 // this node has learned of, because the client may push a manifest that refers to them. It reads every blob, and
 // every manifest of the repositories with content from other registries.
 func (s *Store) Evictable(ctx context.Context, e Evictables) (all []Evictable, err error) {
-	run := evictables{Evictables: e, now: s.now().UnixMilli(), asked: map[originKey]bool{}, repos: map[repoID]RepoName{}}
+	run := evictionScan{Evictables: e, now: s.now().UnixMilli(), asked: map[originKey]bool{}, repos: map[repoID]RepoName{}}
 	if err = s.view(func(tx *txn) error { return run.find(ctx, tx) }); err != nil {
 		return nil, fmt.Errorf("list blobs that can be fetched again: %w", err)
 	}
@@ -47,7 +47,7 @@ func (s *Store) Evictable(ctx context.Context, e Evictables) (all []Evictable, e
 		return nil, fmt.Errorf("list blobs that can be fetched again: %w", err)
 	}
 	err = s.view(func(tx *txn) error {
-		if err := run.date(ctx, tx); err != nil {
+		if err := run.setLastPulls(ctx, tx); err != nil {
 			return err
 		}
 		for _, i := range run.oldest() {
@@ -73,8 +73,8 @@ func (s *Store) Evictable(ctx context.Context, e Evictables) (all []Evictable, e
 	return all, nil
 }
 
-// evictables has the state of one call of Evictable. It keeps little for each blob, because there may be a million.
-type evictables struct {
+// evictionScan has the state of one call of Evictable. It keeps little for each blob, because there may be a million.
+type evictionScan struct {
 	Evictables
 	now   int64
 	asked map[originKey]bool // cached results of May
@@ -89,9 +89,9 @@ type originKey struct {
 }
 
 // find adds all blobs that may be evicted to used, with the time when they became known.
-func (e *evictables) find(ctx context.Context, tx *txn) error {
+func (e *evictionScan) find(ctx context.Context, tx *txn) error {
 	e.used = map[id]int64{}
-	var m members
+	var m holderFilter
 	if err := m.load(tx); err != nil || m.place != "" { // shared storage takes no room on the nodes
 		return err
 	}
@@ -126,7 +126,7 @@ func (e *evictables) find(ctx context.Context, tx *txn) error {
 }
 
 // mayEvict reports whether a blob with these origins may be evicted.
-func (e *evictables) mayEvict(tx *txn, all []originKey) (bool, error) {
+func (e *evictionScan) mayEvict(tx *txn, all []originKey) (bool, error) {
 	for _, key := range all {
 		may, asked := e.asked[key]
 		if !asked {
@@ -149,11 +149,11 @@ func (e *evictables) mayEvict(tx *txn, all []originKey) (bool, error) {
 	return true, nil
 }
 
-// date sets used to the last pull of each blob, or of an image that has it. The image counts too, because a machine
-// that has the layers asks only for the manifest. The next machine may need them all.
-func (e *evictables) date(ctx context.Context, tx *txn) error {
+// setLastPulls sets used to the last pull of each blob, or of an image that has it. The image counts too, because a
+// machine that has the layers asks only for the manifest. The next machine may need them all.
+func (e *evictionScan) setLastPulls(ctx context.Context, tx *txn) error {
 	for r := range e.repos {
-		if err := errors.Join(ctx.Err(), e.dateImages(tx, r)); err != nil {
+		if err := errors.Join(ctx.Err(), e.setImagePulls(tx, r)); err != nil {
 			return err
 		}
 	}
@@ -172,8 +172,8 @@ func (e *evictables) date(ctx context.Context, tx *txn) error {
 	return nil
 }
 
-// dateImages does this for the images of r. If an index was pulled, the images that it lists count as pulled.
-func (e *evictables) dateImages(tx *txn, r repoID) error {
+// setImagePulls does this for the images of r. If an index was pulled, the images that it lists count as pulled.
+func (e *evictionScan) setImagePulls(tx *txn, r repoID) error {
 	lists := map[string]int64{} // by child, when an index was pulled
 	for _, v := range under(bucket(tx, bucketManifests), keyRepo(r)) {
 		rec, err := unpackManifest(v)
@@ -199,7 +199,7 @@ func (e *evictables) dateImages(tx *txn, r repoID) error {
 	return nil
 }
 
-func (e *evictables) pulled(packed []byte) int64 {
+func (e *evictionScan) pulled(packed []byte) int64 {
 	if at := e.Pulled(unpackDigest(packed)); !at.IsZero() {
 		return at.UnixMilli()
 	}
@@ -207,7 +207,7 @@ func (e *evictables) pulled(packed []byte) int64 {
 }
 
 // oldest returns the blobs that may be evicted, least recently used ones first.
-func (e *evictables) oldest() []id {
+func (e *evictionScan) oldest() []id {
 	all := make([]id, 0, len(e.used))
 	for i := range e.used {
 		all = append(all, i)
@@ -217,7 +217,7 @@ func (e *evictables) oldest() []id {
 }
 
 // evictable describes a blob. still is false if the blob may not be evicted any more.
-func (e *evictables) evictable(tx *txn, i id) (b Evictable, still bool, err error) {
+func (e *evictionScan) evictable(tx *txn, i id) (b Evictable, still bool, err error) {
 	rec, err := getBlob(tx, i)
 	if err != nil {
 		return b, false, err
@@ -266,7 +266,7 @@ func (s *Store) usedBlobs(ctx context.Context, repos map[repoID]RepoName, u InUs
 		if len(sh.problems) > 0 {
 			return nil, fmt.Errorf("%s: %s: %w", sh.problems[0].Where, sh.problems[0].What, ErrCorrupt)
 		}
-		named := sh.use(u)
+		named := sh.markInUse(u)
 		for _, t := range sh.tags {
 			if len(t.events) > 0 && u.Tag(name, t.tag) {
 				named = append(named, t.events[0].Digest)

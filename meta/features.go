@@ -86,7 +86,7 @@ func (s *Store) Require(ctx context.Context, f Feature) error {
 	if level, err := s.level(); err != nil || level >= about.Level {
 		return err
 	}
-	for _, empty := range []stamped{moveTags{stamp: s.stamp("")}, fleets{s.stamp("")}, level14{s.stamp("")}} {
+	for _, empty := range []commandBody{moveTags{stamp: s.stamp("")}, fleets{s.stamp("")}, level14{s.stamp("")}} {
 		if t := typeOf(empty); t.level == about.Level {
 			return s.proposeFor(ctx, about.Name, t, empty, nil)
 		}

@@ -65,7 +65,7 @@ func (s *Store) FollowTag(ctx context.Context, f FollowTag) (err error) {
 	return nil
 }
 
-func (c *change) followTag(cmd *followTag) (any, error) {
+func (c *commandTx) followTag(cmd *followTag) (any, error) {
 	repo, t := RepoName(cmd.Repo), Tag(cmd.Tag)
 	if !validRepoName(cmd.Repo) || !validTag(cmd.Tag) {
 		return nil, ErrName
@@ -89,7 +89,7 @@ func (c *change) followTag(cmd *followTag) (any, error) {
 }
 
 // followTo moves a tag to a manifest that r or the repository cmd.From has. known reports whether r exists.
-func (c *change) followTo(r repoID, known bool, cmd followTag) (err error) {
+func (c *commandTx) followTo(r repoID, known bool, cmd followTag) (err error) {
 	t := Tag(cmd.Tag)
 	i, found := findID(c.tx, kindManifest, cmd.Digest)
 	if !found {
@@ -120,7 +120,7 @@ const nestedMax = 8
 
 // adopt copies a manifest from another repository to r, with its blobs. For an index, it also copies the manifests
 // that the index lists and the other repository has.
-func (c *change) adopt(from, r repoID, packed []byte, actor string, depth int) error {
+func (c *commandTx) adopt(from, r repoID, packed []byte, actor string, depth int) error {
 	i, v, _ := findManifest(c.tx, from, packed)
 	if getManifest(c.tx, r, i) != nil {
 		return nil
@@ -166,7 +166,7 @@ func (c *change) adopt(from, r repoID, packed []byte, actor string, depth int) e
 }
 
 // linkAs links a blob in r, with the same source as in from.
-func (c *change) linkAs(i id, from, r repoID) error {
+func (c *commandTx) linkAs(i id, from, r repoID) error {
 	s, err := unpackSource(bucket(c.tx, bucketLinks).Get(keyLink(i, from)))
 	if err == nil && s.state != sourcePushed {
 		s.origin, err = c.inherit(s.origin, from, r)
@@ -178,7 +178,7 @@ func (c *change) linkAs(i id, from, r repoID) error {
 }
 
 // inheritChild records the origin of a manifest that an index lists but r does not have.
-func (c *change) inheritChild(child []byte, parent id, from, r repoID) error {
+func (c *commandTx) inheritChild(child []byte, parent id, from, r repoID) error {
 	at, has, err := unpackChild(bucket(c.tx, bucketChildren).Get(keyChild(from, child, parent)))
 	if err != nil || !has {
 		return err
@@ -189,7 +189,7 @@ func (c *change) inheritChild(child []byte, parent id, from, r repoID) error {
 	return c.pointChild(r, child, parent, at)
 }
 
-func (c *change) followGone(r repoID, repo RepoName, t Tag, cmd followTag) error {
+func (c *commandTx) followGone(r repoID, repo RepoName, t Tag, cmd followTag) error {
 	v := getTag(c.tx, r, t)
 	if v == nil {
 		return ErrNotFound

@@ -35,7 +35,7 @@ type gcBeginReply struct {
 	Ceiling uint64 `cbor:"2,keyasint"` // the collection ignores higher ids
 }
 
-func (c *change) gcBegin(*gcBegin) (any, error) {
+func (c *commandTx) gcBegin(*gcBegin) (any, error) {
 	c.state.Epoch = c.entry
 	c.state.Ceiling = c.state.LastID
 	_, err := emptied(c.tx, bucketBarrier)
@@ -48,7 +48,7 @@ type gcEnd struct {
 	Epoch uint64 `cbor:"4,keyasint"`
 }
 
-func (c *change) gcEnd(cmd *gcEnd) (any, error) {
+func (c *commandTx) gcEnd(cmd *gcEnd) (any, error) {
 	if c.state.Epoch != cmd.Epoch {
 		return nil, ErrConflict
 	}
@@ -63,7 +63,7 @@ type renewLeases struct {
 	IDs []uint64 `cbor:"4,keyasint"`
 }
 
-func (c *change) renewLeases(cmd *renewLeases) (any, error) {
+func (c *commandTx) renewLeases(cmd *renewLeases) (any, error) {
 	if len(cmd.IDs) > batchMax {
 		return nil, ErrName
 	}
@@ -92,7 +92,7 @@ type condemnReply struct {
 	Bytes int64 `cbor:"2,keyasint"`
 }
 
-func (c *change) condemn(cmd *condemn) (any, error) {
+func (c *commandTx) condemn(cmd *condemn) (any, error) {
 	if cmd.Epoch == 0 || c.state.Epoch != cmd.Epoch {
 		return nil, ErrConflict
 	}
@@ -127,12 +127,12 @@ func (c *change) condemn(cmd *condemn) (any, error) {
 }
 
 // spared reports whether the mark of the epoch proves nothing about i.
-func (c *change) spared(i id) bool {
+func (c *commandTx) spared(i id) bool {
 	return uint64(i) > c.state.Ceiling && !c.guard.noCeiling || bucket(c.tx, bucketBarrier).Get(keyID(i)) != nil
 }
 
 // condemnBlob removes a blob and its links, and moves its bytes to the trash.
-func (c *change) condemnBlob(i id) (size int64, dropped bool, err error) {
+func (c *commandTx) condemnBlob(i id) (size int64, dropped bool, err error) {
 	v := bucket(c.tx, bucketBlobs).Get(keyID(i))
 	if v == nil || c.spared(i) {
 		return 0, false, nil
@@ -169,14 +169,14 @@ func (c *change) condemnBlob(i id) (size int64, dropped bool, err error) {
 }
 
 // condemnContent removes the content of a manifest that no repository has.
-func (c *change) condemnContent(i id) error {
+func (c *commandTx) condemnContent(i id) error {
 	orphans := bucket(c.tx, bucketOrphans)
 	packed := bytes.Clone(orphans.Get(keyID(i)))
 	if packed == nil || c.spared(i) {
 		return nil
 	}
 	for _, drop := range []struct {
-		b   table
+		b   checksummedBucket
 		key []byte
 	}{
 		{bucket(c.tx, bucketDigests), keyDigest(kindManifest, packed)},
@@ -201,13 +201,13 @@ type expireReply struct {
 	Manifests int64 `cbor:"1,keyasint"`
 }
 
-func (c *change) expire(cmd *expire) (any, error) {
+func (c *commandTx) expire(cmd *expire) (any, error) {
 	if len(cmd.Graves)+len(cmd.Tags) > batchMax {
 		return nil, ErrName
 	}
 	var reply expireReply
 	for _, key := range cmd.Graves {
-		expired, err := c.expireGrave(key)
+		expired, err := c.expireTombstone(key)
 		if err != nil {
 			return nil, err
 		}
@@ -223,9 +223,9 @@ func (c *change) expire(cmd *expire) (any, error) {
 	return reply, nil
 }
 
-// expireGrave removes a deleted manifest for good. Its content becomes an orphan, until the mark shows whether
+// expireTombstone removes a deleted manifest for good. Its content becomes an orphan, until the mark shows whether
 // another repository has it.
-func (c *change) expireGrave(key []byte) (bool, error) {
+func (c *commandTx) expireTombstone(key []byte) (bool, error) {
 	r, i, ok := parseRepoID(key)
 	if !ok {
 		return false, nil
@@ -251,7 +251,7 @@ func (c *change) expireGrave(key []byte) (bool, error) {
 }
 
 // expireTag removes a deleted tag and its history.
-func (c *change) expireTag(key []byte) error {
+func (c *commandTx) expireTag(key []byte) error {
 	if len(key) < 4 {
 		return nil
 	}

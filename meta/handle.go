@@ -23,9 +23,9 @@ const (
 	mapBytes = 64 << 30
 )
 
-// A handle is one open database file. Each read calls acquire and release. After retire, the last reader closes the
+// A dbHandle is one open database file. Each read calls acquire and release. After retire, the last reader closes the
 // handle. So an install never waits for a reader, nor a reader for an install.
-type handle struct {
+type dbHandle struct {
 	name     string
 	bolt     *bbolt.DB
 	file     *os.File     // a descriptor of this package for the same file, used for meta pages, allocation and sync
@@ -34,22 +34,22 @@ type handle struct {
 	reserved int64        // guarded by DB.writing: up to this offset the file has allocated blocks
 	synced   int64        // guarded by DB.saving: size of the file at the last sync
 	free     atomic.Int64 // changed with DB.writing: free bytes in the file, or fewer
-	readers  readers
+	readers  readerPool
 	users    atomic.Int64
 	once     sync.Once
 	closed   chan struct{} // closed when the file is closed
 
-	seal       seal      // guarded by DB.writing: the checksums of the last transaction
-	txID       int       // guarded by DB.writing: the id of the last transaction
-	createdID  int       // the id of the transaction that created the missing buckets
-	unverified *bbolt.Tx // the state as opened, until the first scan takes it; nil if it was scanned completely
+	seal       expectedTotals // guarded by DB.writing: the checksums of the last transaction
+	txID       int            // guarded by DB.writing: the id of the last transaction
+	createdID  int            // the id of the transaction that created the missing buckets
+	unverified *bbolt.Tx      // the state as opened, until the first scan takes it; nil if it was scanned completely
 }
 
 // retired is added to the users of a retired handle. It is far below any number of readers.
 const retired = -1 << 40
 
 // acquire adds a user to h. It returns false if h is retired.
-func (h *handle) acquire() bool {
+func (h *dbHandle) acquire() bool {
 	if h.users.Add(1) > 0 {
 		return true
 	}
@@ -58,14 +58,14 @@ func (h *handle) acquire() bool {
 }
 
 // release removes a user from h.
-func (h *handle) release() {
+func (h *dbHandle) release() {
 	if h.users.Add(-1) == retired {
 		h.close()
 	}
 }
 
 // retire closes h as soon as it has no users.
-func (h *handle) retire() {
+func (h *dbHandle) retire() {
 	h.readers.close()
 	if h.users.Add(retired) == retired {
 		h.close()
@@ -74,7 +74,7 @@ func (h *handle) retire() {
 
 // close closes the handle once. It may be called twice, because a late acquire and release can pass through zero
 // again.
-func (h *handle) close() {
+func (h *dbHandle) close() {
 	h.once.Do(func() {
 		_ = h.bolt.Close() // nothing is buffered, and unsynced data need not survive
 		_ = h.file.Close()
@@ -83,7 +83,7 @@ func (h *handle) close() {
 }
 
 // unpin releases the n oldest pins.
-func (h *handle) unpin(n int) {
+func (h *dbHandle) unpin(n int) {
 	for _, pin := range h.pins[:n] {
 		_ = pin.Rollback()
 	}
@@ -91,7 +91,7 @@ func (h *handle) unpin(n int) {
 }
 
 // sync makes all written pages durable, and the size of the file if it grew.
-func (h *handle) sync() error {
+func (h *dbHandle) sync() error {
 	info, err := h.file.Stat()
 	if err != nil {
 		return err
@@ -146,7 +146,7 @@ func openBolt(path string, size, mapped int64) (b *bbolt.DB, got int64, err erro
 const maxInt = int64(^uint(0) >> 1)
 
 // hold returns the current handle after calling acquire.
-func (db *DB) hold() (*handle, error) {
+func (db *DB) hold() (*dbHandle, error) {
 	if err := db.corruption(); err != nil {
 		return nil, err
 	}

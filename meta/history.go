@@ -105,7 +105,7 @@ func history(tx *txn, r repoID, t Tag) func(yield func(int64, []byte) bool) {
 }
 
 // lastGeneration returns the generation of the newest event, or 0 without events.
-func (c *change) lastGeneration(r repoID, t Tag) int64 {
+func (c *commandTx) lastGeneration(r repoID, t Tag) int64 {
 	for generation := range history(c.tx, r, t) {
 		return generation
 	}
@@ -122,7 +122,7 @@ func lastEvent(tx *txn, r repoID, t Tag) (rec eventRecord, err error) {
 }
 
 // addEvent writes an event to the history and, if necessary, to the outbox. It drops the oldest events.
-func (c *change) addEvent(r repoID, t Tag, generation int64, rec eventRecord) error {
+func (c *commandTx) addEvent(r repoID, t Tag, generation int64, rec eventRecord) error {
 	if err := c.addToOutbox(r, t, generation, rec); err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (c *change) addEvent(r repoID, t Tag, generation int64, rec eventRecord) er
 }
 
 // forgetEvents drops all events up to generation last.
-func (c *change) forgetEvents(r repoID, t Tag, last int64) error {
+func (c *commandTx) forgetEvents(r repoID, t Tag, last int64) error {
 	if last < 1 {
 		return nil
 	}

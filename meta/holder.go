@@ -9,7 +9,7 @@ import (
 )
 
 // hold adds n to the holders and drops removed nodes. So a list never has more entries than there are nodes.
-func (c *change) hold(rec *blobRecord, n NodeID) error {
+func (c *commandTx) hold(rec *blobRecord, n NodeID) error {
 	living, err := c.members.living(c.tx, rec.holders)
 	rec.holders = with(living, n)
 	return err
@@ -52,7 +52,7 @@ func (s *Store) AddHolder(ctx context.Context, n NodeID, ds []digest.Digest) err
 	return nil
 }
 
-func (c *change) addHolder(cmd *addHolder) (any, error) {
+func (c *commandTx) addHolder(cmd *addHolder) (any, error) {
 	if !validBatch(cmd.Digests) {
 		return nil, ErrName
 	}
@@ -154,7 +154,7 @@ func (s *Store) DropHolder(
 	return dropped, nil
 }
 
-func (c *change) dropHolder(cmd *dropHolder) (any, error) {
+func (c *commandTx) dropHolder(cmd *dropHolder) (any, error) {
 	if r := cmd.Surplus; !validBatch(cmd.Digests) || r != nil && (r.Copies < 1 || r.Zones < 0) {
 		return nil, ErrName
 	}
@@ -191,7 +191,7 @@ func (c *change) dropHolder(cmd *dropHolder) (any, error) {
 }
 
 // enough reports whether these holders satisfy the rule.
-func (c *change) enough(holders []NodeID, rule *Surplus) (bool, error) {
+func (c *commandTx) enough(holders []NodeID, rule *Surplus) (bool, error) {
 	if rule == nil {
 		return true, nil
 	}

@@ -35,7 +35,7 @@ func (db *DB) EachTag(repo RepoName, last string, want Wanted, f func(ImageUse) 
 		if err != nil {
 			return err
 		}
-		var pulls *follower
+		var pulls *forwardCursor
 		var parts partPulls
 		if want.Pulls {
 			pulls = newFollower(tx, bucketPulls, keyPulledTag(r, ""))
@@ -57,11 +57,11 @@ func (db *DB) EachTag(repo RepoName, last string, want Wanted, f func(ImageUse) 
 }
 
 // tagUse unpacks a tag and adds the facts of its image, if they were read. pulls is nil if pulls are not wanted.
-func tagUse(tag, v []byte, facts []imageFacts, pulls *follower, parts partPulls) (ImageUse, error) {
+func tagUse(tag, v []byte, facts []imageDetails, pulls *forwardCursor, parts partPulls) (ImageUse, error) {
 	i, pushed, err := unpackTagHead(v)
 	u := ImageUse{Tag: Tag(tag), Pushed: pushed}
 	var byDigest pullRecord
-	if at, found := slices.BinarySearchFunc(facts, i, imageFacts.compare); found {
+	if at, found := slices.BinarySearchFunc(facts, i, imageDetails.compare); found {
 		u.Bytes = facts[at].bytes
 		byDigest = facts[at].pulls
 	}
@@ -112,23 +112,23 @@ func (db *DB) EachUntagged(repo RepoName, f func(ImageUse)) error {
 	})
 }
 
-// imageFacts are facts of a manifest that other records have.
-type imageFacts struct {
+// imageDetails are facts of a manifest that other records have.
+type imageDetails struct {
 	id    id
 	bytes int64
 	pulls pullRecord
 }
 
-func (f imageFacts) compare(i id) int { return cmp.Compare(f.id, i) }
+func (d imageDetails) compare(i id) int { return cmp.Compare(d.id, i) }
 
 // imageFacts returns facts of the manifests of a repository, by id, with their pulls of one kind. If bytes are not
 // wanted, it reads and returns only the manifests that were pulled.
-func (db *DB) imageFacts(repo RepoName, want Wanted, kind byte) (all []imageFacts, err error) {
+func (db *DB) imageFacts(repo RepoName, want Wanted, kind byte) (all []imageDetails, err error) {
 	switch {
 	case want.Bytes:
-		err = db.withIDs(func(s *sums) error {
+		err = db.withIDs(func(s *usageSums) error {
 			return db.view(func(tx *txn) error {
-				all, err = s.imageFacts(tx, repo, want, kind)
+				all, err = s.imageDetails(tx, repo, want, kind)
 				return err
 			})
 		})
@@ -142,7 +142,7 @@ func (db *DB) imageFacts(repo RepoName, want Wanted, kind byte) (all []imageFact
 }
 
 // pulledImages returns the pulls of one kind of all manifests of a repository that have any.
-func pulledImages(tx *txn, repo RepoName, kind byte) (all []imageFacts, err error) {
+func pulledImages(tx *txn, repo RepoName, kind byte) (all []imageDetails, err error) {
 	r, err := findRepo(tx, repo)
 	if err != nil {
 		return nil, err
@@ -153,23 +153,23 @@ func pulledImages(tx *txn, repo RepoName, kind byte) (all []imageFacts, err erro
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, imageFacts{id: i, pulls: rec})
+		all = append(all, imageDetails{id: i, pulls: rec})
 	}
 	return all, nil
 }
 
-// imageFacts returns the bytes of all manifests of a repository, and their pulls of one kind if they are wanted.
-func (s *sums) imageFacts(tx *txn, repo RepoName, want Wanted, kind byte) (all []imageFacts, err error) {
+// imageDetails returns the bytes of all manifests of a repository, and their pulls of one kind if they are wanted.
+func (s *usageSums) imageDetails(tx *txn, repo RepoName, want Wanted, kind byte) (all []imageDetails, err error) {
 	r, err := findRepo(tx, repo)
 	if err != nil {
 		return nil, err
 	}
 	if u := s.repos[r]; u != nil {
-		all = make([]imageFacts, 0, u.manifests)
+		all = make([]imageDetails, 0, u.manifests)
 	}
 	pulls := newFollower(tx, bucketPulls, append(keyRepo(r), kind))
 	for k, v := range under(bucket(tx, bucketManifests), keyRepo(r)) {
-		var f imageFacts
+		var f imageDetails
 		f.id, _ = parseID(k)
 		if f.bytes, err = s.imageBytes(tx, r, v); err != nil {
 			return nil, err
@@ -185,7 +185,7 @@ func (s *sums) imageFacts(tx *txn, repo RepoName, want Wanted, kind byte) (all [
 }
 
 // imageBytes returns the size of the blobs of a manifest and of all manifests below it.
-func (s *sums) imageBytes(tx *txn, r repoID, v []byte) (sum int64, err error) {
+func (s *usageSums) imageBytes(tx *txn, r repoID, v []byte) (sum int64, err error) {
 	var buf [32]id
 	refs, err := unpackRefs(v, buf[:0])
 	if len(refs) == 0 && err == nil { // an index, or an artifact without content
@@ -198,7 +198,7 @@ func (s *sums) imageBytes(tx *txn, r repoID, v []byte) (sum int64, err error) {
 }
 
 // bytesBelow is imageBytes without what was seen before.
-func (s *sums) bytesBelow(tx *txn, r repoID, v []byte, seen map[id]bool) (sum int64, err error) {
+func (s *usageSums) bytesBelow(tx *txn, r repoID, v []byte, seen map[id]bool) (sum int64, err error) {
 	rec, err := unpackManifest(v)
 	if err != nil {
 		return 0, err
@@ -224,21 +224,21 @@ func (s *sums) bytesBelow(tx *txn, r repoID, v []byte, seen map[id]bool) (sum in
 	return sum, nil
 }
 
-// A follower finds keys that only grow, under one prefix. That costs less than to search for each of them.
-type follower struct {
+// A forwardCursor finds keys that only grow, under one prefix. That costs less than to search for each of them.
+type forwardCursor struct {
 	prefix []byte
 	c      *bbolt.Cursor
 	k, v   []byte
 }
 
-func newFollower(tx *txn, b bucketName, prefix []byte) *follower {
-	f := &follower{prefix: prefix, c: bucket(tx, b).Cursor()}
+func newFollower(tx *txn, b bucketName, prefix []byte) *forwardCursor {
+	f := &forwardCursor{prefix: prefix, c: bucket(tx, b).Cursor()}
 	f.k, f.v = f.c.Seek(prefix)
 	return f
 }
 
 // has reports whether a key begins with rest, after the prefix. Then f.k is the first such key.
-func (f *follower) has(rest []byte) bool {
+func (f *forwardCursor) has(rest []byte) bool {
 	for bytes.HasPrefix(f.k, f.prefix) {
 		switch k := f.k[len(f.prefix):]; {
 		case bytes.HasPrefix(k, rest):
@@ -252,7 +252,7 @@ func (f *follower) has(rest []byte) bool {
 }
 
 // pulls returns the record of pulls at rest, after the prefix.
-func (f *follower) pulls(rest []byte) (r pullRecord, err error) {
+func (f *forwardCursor) pulls(rest []byte) (r pullRecord, err error) {
 	if f.has(rest) && len(f.k) == len(f.prefix)+len(rest) {
 		return unpackPulls(f.v)
 	}

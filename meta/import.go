@@ -103,12 +103,12 @@ const sizeMax = 1 << 50
 // importAgain is importManifest for a manifest that is wanted again after it was deleted. Its tags stay deleted.
 type importAgain importManifest
 
-func (c *change) importAgain(cmd *importAgain) (any, error) {
+func (c *commandTx) importAgain(cmd *importAgain) (any, error) {
 	c.again = true
 	return c.importManifest((*importManifest)(cmd))
 }
 
-func (c *change) importManifest(cmd *importManifest) (any, error) {
+func (c *commandTx) importManifest(cmd *importManifest) (any, error) {
 	if !cmd.valid() {
 		return nil, ErrName
 	}
@@ -145,7 +145,7 @@ func (c *change) importManifest(cmd *importManifest) (any, error) {
 	return nil, nil
 }
 
-func (c *change) mayImport(cmd importManifest) error {
+func (c *commandTx) mayImport(cmd importManifest) error {
 	repo := RepoName(cmd.Repo)
 	for _, t := range cmd.Tags {
 		if untold, err := c.tagEventPending(repo, Tag(t)); err != nil {
@@ -174,7 +174,7 @@ func (c *change) mayImport(cmd importManifest) error {
 }
 
 // claim links a blob in r with only its origin. If the blob is unknown, it is added.
-func (c *change) claim(r repoID, packed []byte, size int64, origin uint64, grace int64) (i id, err error) {
+func (c *commandTx) claim(r repoID, packed []byte, size int64, origin uint64, grace int64) (i id, err error) {
 	i, known := findID(c.tx, kindBlob, packed)
 	rec := blobRecord{size: size, created: c.now, lease: c.now + grace, packed: packed}
 	if known {
@@ -196,7 +196,7 @@ func (c *change) claim(r repoID, packed []byte, size int64, origin uint64, grace
 }
 
 // resize corrects the size of a blob that no node has had yet. Until then, the size comes from a manifest.
-func (c *change) resize(rec *blobRecord, size int64) bool {
+func (c *commandTx) resize(rec *blobRecord, size int64) bool {
 	if len(rec.holders) > 0 || rec.size == size {
 		return false
 	}
@@ -223,7 +223,7 @@ func (s *Store) FetchedBlob(ctx context.Context, repo RepoName, d digest.Digest,
 	return nil
 }
 
-func (c *change) fetchBlob(cmd *fetchBlob) (any, error) {
+func (c *commandTx) fetchBlob(cmd *fetchBlob) (any, error) {
 	r, err := findRepo(c.tx, RepoName(cmd.Repo))
 	if err != nil {
 		return nil, ErrNotFound

@@ -45,7 +45,7 @@ func (db *DB) Install(path string) error {
 		return fmt.Errorf("install database: %w", err)
 	}
 	// A crash before the rename of CURRENT leaves an unused file, which the next start removes.
-	db.seam.at("install.received")
+	db.hooks.at("install.received")
 	h, m, err := db.openHandle(c, scanned)
 	if err != nil {
 		return errors.Join(err, os.Remove(file))
@@ -57,7 +57,7 @@ func (db *DB) Install(path string) error {
 	if err := db.replace(h, c, m, nodes, clock); err != nil {
 		return err
 	}
-	db.seam.at("install.opened")
+	db.hooks.at("install.opened")
 	old.unpin(len(old.pins))
 	old.retire() // its last reader closes it
 	if err := os.Remove(filepath.Join(db.cfg.Dir, old.name)); err != nil {
@@ -70,7 +70,7 @@ func (db *DB) Install(path string) error {
 // replace makes h the current database, first on the disk by the rename of CURRENT, and then in memory. h was opened
 // with c and is at m. After an error before the rename, h is removed and nothing has changed. After an error of the
 // rename, nothing more is written, and the next start uses the state in CURRENT.
-func (db *DB) replace(h *handle, c current, m logPosition, nodes []Node, clock *ClockState) error {
+func (db *DB) replace(h *dbHandle, c currentState, m logPosition, nodes []Node, clock *ClockState) error {
 	db.writing.Lock()
 	defer db.writing.Unlock()
 	if err := cmp.Or(db.corruption(), db.stale); err != nil {
@@ -88,8 +88,8 @@ func (db *DB) replace(h *handle, c current, m logPosition, nodes []Node, clock *
 		db.stale = fmt.Errorf("%w: publish %s: %w", ErrStale, currentName, err)
 		return db.stale
 	}
-	c.reserveTemp(db.cfg.Dir, db.seam.extend)
-	db.seam.at("install.renamed")
+	c.reserveTemp(db.cfg.Dir, db.hooks.extend)
+	db.hooks.at("install.renamed")
 	db.recent.reset(m.index, &h.seal)
 	db.setApplied(m)
 	db.setDurable(m)
@@ -108,7 +108,7 @@ func (db *DB) replace(h *handle, c current, m logPosition, nodes []Node, clock *
 }
 
 // discard closes and removes the file of a handle that never became current.
-func (db *DB) discard(h *handle) error {
+func (db *DB) discard(h *dbHandle) error {
 	h.abandon()
 	return os.Remove(filepath.Join(db.cfg.Dir, h.name))
 }
@@ -137,7 +137,7 @@ func CheckOpenFile(f *os.File) error {
 
 // inspect is [CheckOpenFile], and returns the content of CURRENT, except the name. It takes a second per GB.
 // That is acceptable, because the file came over a network or from an archive.
-func inspect(f *os.File) (c current, s *scan, err error) {
+func inspect(f *os.File) (c currentState, s *fileScan, err error) {
 	defer f.Close()
 	faults := debug.SetPanicOnFault(true)
 	defer func() {

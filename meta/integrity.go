@@ -34,8 +34,8 @@ type Integrity struct {
 	Verified time.Time
 }
 
-// findings are the results of scans.
-type findings struct {
+// scanResults are the results of scans.
+type scanResults struct {
 	turn      chan struct{} // has a value while a scan runs
 	requested chan struct{} // has a value if a scan is wanted soon
 	corrupted chan struct{} // closed when corrupt is set
@@ -52,8 +52,8 @@ type findings struct {
 	inconsistent error // see checkAdopted
 }
 
-func newFindings() *findings {
-	return &findings{turn: make(chan struct{}, 1), requested: make(chan struct{}, 1), corrupted: make(chan struct{})}
+func newFindings() *scanResults {
+	return &scanResults{turn: make(chan struct{}, 1), requested: make(chan struct{}, 1), corrupted: make(chan struct{})}
 }
 
 // Integrity returns the present findings. It reads only memory, and works after Close.
@@ -150,7 +150,7 @@ func (db *DB) scanLoop(ctx context.Context) {
 		}
 		begun := time.Now()
 		rest := pause
-		if db.verify(ctx, fromDisk) == nil { // the findings have the error
+		if db.verify(ctx, fromDisk) == nil { // the scan results have the error
 			rest += 10 * time.Since(begun) // an adopted corrupt record requests a scan at each read
 		}
 		select {

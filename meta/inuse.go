@@ -49,10 +49,10 @@ func (sh *repoView) readDeleted(tx *txn, r repoID) {
 	}
 }
 
-// use marks the manifests that are in use and returns their digests. These are the manifests that u reports, the
+// markInUse marks the manifests that are in use and returns their digests. These are the manifests that u reports, the
 // manifests of deleted tags that u reports, and every index that lists one of them. The index is included, because a
 // running container often uses its child for one architecture.
-func (sh *repoView) use(u InUse) [][]byte {
+func (sh *repoView) markInUse(u InUse) [][]byte {
 	if u == nil {
 		return nil
 	}
@@ -101,21 +101,22 @@ func (sh *repoView) namedBy(u InUse, listed map[string][]*manifestView) (named [
 	return named
 }
 
-// held has the deleted items that are in use, by their keys in bucketGraves and bucketDropped. They are not removed.
-type held struct{ graves, tags map[string]bool }
+// heldDeletions has the deleted items that are in use, by their keys in bucketGraves and bucketDropped. They are not
+// removed.
+type heldDeletions struct{ graves, tags map[string]bool }
 
 // hold finds the deleted items that are in use, and the items that they refer to.
-func (c *collection) hold(ctx context.Context) error {
-	c.held = held{map[string]bool{}, map[string]bool{}}
-	if c.want.InUse == nil || c.want.Unsure != nil {
+func (gr *gcRun) hold(ctx context.Context) error {
+	gr.held = heldDeletions{map[string]bool{}, map[string]bool{}}
+	if gr.want.InUse == nil || gr.want.Unsure != nil {
 		return nil
 	}
-	names, err := c.store.RepositoriesWithDeleted()
+	names, err := gr.store.RepositoriesWithDeleted()
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		sh, err := c.store.readRepoView(name, true)
+		sh, err := gr.store.readRepoView(name, true)
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
@@ -125,14 +126,14 @@ func (c *collection) hold(ctx context.Context) error {
 		if len(sh.problems) > 0 {
 			return fmt.Errorf("%s: %s: %w", sh.problems[0].Where, sh.problems[0].What, ErrCorrupt)
 		}
-		c.held.add(sh, c.want.InUse)
+		gr.held.add(sh, gr.want.InUse)
 	}
-	c.report.InUse = int64(len(c.held.graves))
+	gr.report.InUse = int64(len(gr.held.graves))
 	return nil
 }
 
-func (h held) add(sh *repoView, u InUse) {
-	sh.keep(sh.use(u))
+func (h heldDeletions) add(sh *repoView, u InUse) {
+	sh.keep(sh.markInUse(u))
 	for _, m := range sh.order {
 		if m.grave != nil && m.kept {
 			h.graves[string(m.grave)] = true
@@ -178,21 +179,21 @@ type renewTombstones struct {
 }
 
 // renewHeld gives deleted items in use another grace, so that they can still be undeleted.
-func (c *collection) renewHeld(ctx context.Context) error {
+func (gr *gcRun) renewHeld(ctx context.Context) error {
 	propose := func(cmd renewTombstones) error {
-		cmd.stamp = c.store.stamp("")
-		err := c.store.propose(ctx, cmd, nil)
+		cmd.stamp = gr.store.stamp("")
+		err := gr.store.propose(ctx, cmd, nil)
 		if err != nil && !errors.Is(err, ErrLevel) { // nothing is renewed until all nodes know the command
 			return fmt.Errorf("renew grace: %w", err)
 		}
 		return nil
 	}
-	for keys := range slices.Chunk(sortedKeys(c.held.graves), batch) {
+	for keys := range slices.Chunk(sortedKeys(gr.held.graves), batch) {
 		if err := propose(renewTombstones{Graves: keys}); err != nil {
 			return err
 		}
 	}
-	for keys := range slices.Chunk(sortedKeys(c.held.tags), batch) {
+	for keys := range slices.Chunk(sortedKeys(gr.held.tags), batch) {
 		if err := propose(renewTombstones{Tags: keys}); err != nil {
 			return err
 		}
@@ -207,7 +208,7 @@ func sortedKeys(set map[string]bool) (keys [][]byte) {
 	return keys
 }
 
-func (c *change) renewTombstones(cmd *renewTombstones) (any, error) {
+func (c *commandTx) renewTombstones(cmd *renewTombstones) (any, error) {
 	if len(cmd.Graves)+len(cmd.Tags) > batchMax {
 		return nil, ErrName
 	}

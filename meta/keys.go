@@ -135,7 +135,7 @@ type txn struct {
 }
 
 // bucket returns a bucket and opens it if needed.
-func bucket(tx *txn, name bucketName) table {
+func bucket(tx *txn, name bucketName) checksummedBucket {
 	if tx.gate != nil && !tx.confirm && !name.small() {
 		tx.gate.wait()
 		tx.gate = nil
@@ -143,23 +143,23 @@ func bucket(tx *txn, name bucketName) table {
 	if tx.opened[name] == nil {
 		tx.opened[name] = tx.Bucket([]byte(name.String()))
 	}
-	return table{tx.opened[name], tx, name}
+	return checksummedBucket{tx.opened[name], tx, name}
 }
 
 // appending returns a bucket whose new keys are the largest. It must not be used if keys grow only within a
 // repository, as in bucketManifests. Otherwise full pages would be split again and again.
-func appending(tx *txn, name bucketName) table {
+func appending(tx *txn, name bucketName) checksummedBucket {
 	b := bucket(tx, name)
 	b.FillPercent = appendFill // the setting is not stored in the file, so each transaction sets it
 	return b
 }
 
 // emptied deletes everything in a bucket and returns it.
-func emptied(tx *txn, name bucketName) (table, error) {
+func emptied(tx *txn, name bucketName) (checksummedBucket, error) {
 	tx.totals[name] -= bucket(tx, name).total()
 	key := []byte(name.String())
 	if err := tx.DeleteBucket(key); err != nil {
-		return table{}, err
+		return checksummedBucket{}, err
 	}
 	var err error
 	tx.opened[name], err = tx.CreateBucket(key)

@@ -97,7 +97,7 @@ func (db *DB) repeats(cmd putManifest) (is bool) {
 
 // pushAgain records a push of the image that a tag has already. v is the record of the tag. The history has only
 // changes, so it gets no event.
-func (c *change) pushAgain(r repoID, t Tag, v []byte, actor string) error {
+func (c *commandTx) pushAgain(r repoID, t Tag, v []byte, actor string) error {
 	rec, err := unpackTag(v)
 	if err != nil {
 		return err

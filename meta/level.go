@@ -8,7 +8,7 @@ import (
 // allowed returns ErrLevel if a node of the cluster could not apply the command, because that node would stop there.
 // An older node may still join between this check and the entry. It then stops with an error until its program is
 // upgraded.
-func (s *Store) allowed(t *commandType, body stamped) error {
+func (s *Store) allowed(t *commandType, body commandBody) error {
 	if t.level <= 1 { // every version can apply it
 		return nil
 	}
@@ -38,4 +38,4 @@ func (db *DB) level() (uint16, error) {
 // level14 is a command behind [Store.Require]. It only raises the cluster to the level of release 1.4.
 type level14 struct{ stamp }
 
-func (*change) level14(*level14) (any, error) { return nil, nil }
+func (*commandTx) level14(*level14) (any, error) { return nil, nil }

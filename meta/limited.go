@@ -8,7 +8,7 @@ import (
 // withinQuotas calls propose unless a quota of repo refuses what read returns. The commands for imports and copies are
 // released without quotas, so the check is here. It lets one of them through at a time, and so each sees the one
 // before. Only changes through other nodes, and pushes, can come in between.
-func (s *Store) withinQuotas(repo RepoName, read func(*txn) (addition, error), propose func() error) error {
+func (s *Store) withinQuotas(repo RepoName, read func(*txn) (manifestAddition, error), propose func() error) error {
 	var quotas []quotaRecord
 	err := s.view(func(tx *txn) (err error) {
 		quotas, err = quotasOf(tx, repo)
@@ -17,13 +17,13 @@ func (s *Store) withinQuotas(repo RepoName, read func(*txn) (addition, error), p
 	if err == nil && len(quotas) > 0 {
 		s.limiting.Lock()
 		defer s.limiting.Unlock()
-		err = s.withIDs(func(all *sums) error {
+		err = s.withIDs(func(all *usageSums) error {
 			return s.view(func(tx *txn) error {
 				more, err := read(tx)
 				if err != nil {
 					return err
 				}
-				return all.fit(tx, quotas, repo, more)
+				return all.checkQuotas(tx, quotas, repo, more)
 			})
 		})
 	}
@@ -34,8 +34,8 @@ func (s *Store) withinQuotas(repo RepoName, read func(*txn) (addition, error), p
 }
 
 // addition returns what an import adds. A blob that no node has counts with its size in the manifest.
-func (c importManifest) addition(tx *txn) (addition, error) {
-	more := addition{packed: c.Digest, size: int64(len(c.Payload)), tags: c.Tags}
+func (c importManifest) addition(tx *txn) (manifestAddition, error) {
+	more := manifestAddition{packed: c.Digest, size: int64(len(c.Payload)), tags: c.Tags}
 	if !c.valid() {
 		return more, ErrName
 	}
@@ -63,8 +63,8 @@ func (c importManifest) addition(tx *txn) (addition, error) {
 }
 
 // addition returns what a tag adds, with everything that is copied for it from another repository.
-func (c followTag) addition(tx *txn) (more addition, err error) {
-	more = addition{packed: c.Digest, tags: []string{c.Tag}}
+func (c followTag) addition(tx *txn) (more manifestAddition, err error) {
+	more = manifestAddition{packed: c.Digest, tags: []string{c.Tag}}
 	r, _ := findRepo(tx, RepoName(c.Repo))    // 0 if it is new
 	from, _ := findRepo(tx, RepoName(c.From)) // 0 if there is none
 	if _, _, here := findManifest(tx, r, c.Digest); here {

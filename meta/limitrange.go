@@ -20,7 +20,7 @@ func (e *QuotaError) tooLarge(amount func(int64) string) string {
 
 // newImage returns the size of an image: of manifest i with the blobs refs. It is 0 if the repository own has the image
 // already.
-func (s *sums) newImage(own *sum, i id, refs []id) (bytes int64) {
+func (s *usageSums) newImage(own *usageSum, i id, refs []id) (bytes int64) {
 	if s.refers(own, i) {
 		return 0
 	}

@@ -52,7 +52,7 @@ func (s *Store) ShareBlob(ctx context.Context, repo, from RepoName, d digest.Dig
 	return nil
 }
 
-func (c *change) mountBlob(cmd *mountBlob) (any, error) {
+func (c *commandTx) mountBlob(cmd *mountBlob) (any, error) {
 	if !validRepoName(cmd.Repo) || !validRepoName(cmd.From) || !validPacked(cmd.Digest) {
 		return nil, ErrName
 	}
@@ -84,7 +84,7 @@ func (c *change) mountBlob(cmd *mountBlob) (any, error) {
 
 // mounted returns the source of blob i in r after a mount. If r has a claim, the blob can be fetched again from its
 // origin. Otherwise it counts as pushed.
-func (c *change) mounted(i id, r repoID) (s source, err error) {
+func (c *commandTx) mounted(i id, r repoID) (s source, err error) {
 	if on, err := c.evicts(); err != nil || !on {
 		return s, err
 	}
@@ -120,7 +120,7 @@ func (s *Store) UnlinkBlob(ctx context.Context, repo RepoName, d digest.Digest, 
 	return nil
 }
 
-func (c *change) unlinkBlob(cmd *unlinkBlob) (any, error) {
+func (c *commandTx) unlinkBlob(cmd *unlinkBlob) (any, error) {
 	r, err := findRepo(c.tx, RepoName(cmd.Repo))
 	if err != nil {
 		return nil, err
@@ -141,7 +141,7 @@ func (c *change) unlinkBlob(cmd *unlinkBlob) (any, error) {
 }
 
 // unlink removes a link. If the repository is then empty, it is removed too.
-func (c *change) unlink(i id, r repoID) error {
+func (c *commandTx) unlink(i id, r repoID) error {
 	c.touch(i)
 	if err := bucket(c.tx, bucketLinks).Delete(keyLink(i, r)); err != nil {
 		return err

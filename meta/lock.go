@@ -68,7 +68,7 @@ func (s *Store) Locked(ctx context.Context, name string, f func(context.Context)
 	return f(ctx)
 }
 
-func (c *change) takeLock(cmd *takeLock) (any, error) {
+func (c *commandTx) takeLock(cmd *takeLock) (any, error) {
 	if !within(cmd.Name, 1, lockNameMax) || !within(cmd.Holder, 1, lockHolderMax) || cmd.For < 0 || cmd.For > timeMax {
 		return nil, ErrName
 	}
@@ -100,7 +100,7 @@ func (s *Store) DropLock(ctx context.Context, name, holder string) error {
 	return nil
 }
 
-func (c *change) dropLock(cmd *dropLock) (any, error) {
+func (c *commandTx) dropLock(cmd *dropLock) (any, error) {
 	b := bucket(c.tx, bucketLocks)
 	v := b.Get([]byte(cmd.Name))
 	if v == nil {

@@ -245,7 +245,7 @@ func (db *DB) manifest(repo RepoName, d digest.Digest, withPayload bool) (m Mani
 
 // insertManifest adds manifest i to repository r, with everything except its tags. referrer is its entry in the
 // referrers of its subject.
-func (c *change) insertManifest(r repoID, i id, rec manifestRecord, referrer []byte) error {
+func (c *commandTx) insertManifest(r repoID, i id, rec manifestRecord, referrer []byte) error {
 	manifests := bucket(c.tx, bucketManifests)
 	if !hasPrefix(manifests, keyRepo(r)) {
 		if err := c.list(r); err != nil {
@@ -264,7 +264,7 @@ func (c *change) insertManifest(r repoID, i id, rec manifestRecord, referrer []b
 }
 
 // removeManifest is the inverse of insertManifest. The tags must be removed before.
-func (c *change) removeManifest(r repoID, i id, rec manifestRecord) error {
+func (c *commandTx) removeManifest(r repoID, i id, rec manifestRecord) error {
 	if err := c.unindex(r, i, rec); err != nil {
 		return err
 	}
@@ -287,7 +287,7 @@ func (c *change) removeManifest(r repoID, i id, rec manifestRecord) error {
 }
 
 // index adds a manifest to the referrers of its subject and to the parents of its children.
-func (c *change) index(r repoID, i id, rec manifestRecord, referrer []byte) error {
+func (c *commandTx) index(r repoID, i id, rec manifestRecord, referrer []byte) error {
 	children := bucket(c.tx, bucketChildren)
 	for _, child := range rec.children {
 		state := childSparse
@@ -307,7 +307,7 @@ func (c *change) index(r repoID, i id, rec manifestRecord, referrer []byte) erro
 }
 
 // unindex is the inverse of index.
-func (c *change) unindex(r repoID, i id, rec manifestRecord) error {
+func (c *commandTx) unindex(r repoID, i id, rec manifestRecord) error {
 	children := bucket(c.tx, bucketChildren)
 	for _, child := range rec.children {
 		if err := children.Delete(keyChild(r, child, i)); err != nil {
@@ -342,7 +342,7 @@ func unpackChild(v []byte) (origin uint64, has bool, err error) {
 }
 
 // pointChild records the origin of an index's child, unless the repository has the child.
-func (c *change) pointChild(r repoID, packed []byte, parent id, origin uint64) error {
+func (c *commandTx) pointChild(r repoID, packed []byte, parent id, origin uint64) error {
 	children := bucket(c.tx, bucketChildren)
 	key := keyChild(r, packed, parent)
 	if v := children.Get(key); len(v) == 0 || v[0] == childPresent {
@@ -362,7 +362,7 @@ func keyReferrer(r repoID, subject, packed []byte) []byte {
 }
 
 // setChildState sets the state of a child in every index of the repository that lists it.
-func (c *change) setChildState(r repoID, packed []byte, state byte) error {
+func (c *commandTx) setChildState(r repoID, packed []byte, state byte) error {
 	children := bucket(c.tx, bucketChildren)
 	prefix := keySubject(r, packed)
 	var keys [][]byte // collected first, because a bucket must not change while a cursor reads it
@@ -378,7 +378,7 @@ func (c *change) setChildState(r repoID, packed []byte, state byte) error {
 }
 
 // putNew writes a value only if it has changed, because every write copies a page.
-func putNew(b table, key, value []byte) error {
+func putNew(b checksummedBucket, key, value []byte) error {
 	if old := b.Get(key); old != nil && bytes.Equal(old, value) {
 		return nil
 	}

@@ -92,26 +92,26 @@ func (db *DB) integrityGauges() []prometheus.Collector {
 func (db *DB) Collectors() []prometheus.Collector {
 	m := db.metrics
 	return append(db.integrityGauges(),
-		m.applies, m.checkpoints, m.checkpointFailures, m.scans, contents{db, contentsOf()}, quotas{db})
+		m.applies, m.checkpoints, m.checkpointFailures, m.scans, statsCollector{db, contentsOf()}, quotaCollector{db})
 }
 
-// A contents collects the counters of the database.
-type contents struct {
+// A statsCollector collects the counters of the database.
+type statsCollector struct {
 	db     *DB
-	values []content
+	values []statsMetric
 }
 
-// A content is one field of Stats as a metric.
-type content struct {
+// A statsMetric is one field of Stats as a metric.
+type statsMetric struct {
 	desc *prometheus.Desc
 	of   func(Stats) float64
 }
 
-func contentsOf() []content {
-	c := func(name, help string, of func(Stats) float64) content {
-		return content{prometheus.NewDesc("skerry_meta_"+name, help, nil, nil), of}
+func contentsOf() []statsMetric {
+	c := func(name, help string, of func(Stats) float64) statsMetric {
+		return statsMetric{prometheus.NewDesc("skerry_meta_"+name, help, nil, nil), of}
 	}
-	return []content{
+	return []statsMetric{
 		c("repositories", "Repositories with a manifest.", func(s Stats) float64 { return float64(s.Repositories) }),
 		c("manifests", "Manifests. A manifest in two repositories counts twice.",
 			func(s Stats) float64 { return float64(s.Manifests) }),
@@ -130,14 +130,14 @@ func contentsOf() []content {
 }
 
 // Describe implements prometheus.Collector.
-func (c contents) Describe(to chan<- *prometheus.Desc) {
+func (c statsCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, v := range c.values {
 		to <- v.desc
 	}
 }
 
 // Collect implements prometheus.Collector.
-func (c contents) Collect(to chan<- prometheus.Metric) {
+func (c statsCollector) Collect(to chan<- prometheus.Metric) {
 	stats, err := c.db.Stats()
 	for _, v := range c.values {
 		if err != nil {

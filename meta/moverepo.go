@@ -41,7 +41,7 @@ func (s *Store) MoveRepository(ctx context.Context, m Move) (err error) {
 	return nil
 }
 
-func (c *change) moveRepository(cmd *moveRepository) (any, error) {
+func (c *commandTx) moveRepository(cmd *moveRepository) (any, error) {
 	from, to, r := RepoName(cmd.From), RepoName(cmd.To), repoID(cmd.Number)
 	if err := c.mayRename(r, from, to); err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func (c *change) moveRepository(cmd *moveRepository) (any, error) {
 }
 
 // mayRename returns the refusal of a move, or nil.
-func (c *change) mayRename(r repoID, from, to RepoName) error {
+func (c *commandTx) mayRename(r repoID, from, to RepoName) error {
 	names := bucket(c.tx, bucketNames)
 	switch {
 	case !validRepoName(string(from)) || !validRepoName(string(to)):
@@ -94,7 +94,7 @@ func (c *change) mayRename(r repoID, from, to RepoName) error {
 }
 
 // countRename moves the sum of a repository to its new name and namespace.
-func (c *change) countRename(r repoID, to RepoName) error {
+func (c *commandTx) countRename(r repoID, to RepoName) error {
 	if !c.counts() {
 		return nil
 	}
@@ -110,10 +110,10 @@ func (c *change) countRename(r repoID, to RepoName) error {
 	if len(held) == 0 {
 		return nil
 	}
-	c.countRepo(r, func(s *sums, old *sum) {
+	c.countRepo(r, func(s *usageSums, old *usageSum) {
 		was := *old
 		for i, rec := range held {
-			s.take(old, i, rec.refs)
+			s.remove(old, i, rec.refs)
 		}
 		old.tag(-was.tags)
 		old.unpushed(was.last)
@@ -134,7 +134,7 @@ func (c *change) countRename(r repoID, to RepoName) error {
 }
 
 // dropMessages removes all messages of a repository from the outbox.
-func (c *change) dropMessages(repo RepoName) error {
+func (c *commandTx) dropMessages(repo RepoName) error {
 	box, prefix := bucket(c.tx, bucketOutbox), string(repo)+"\x00"
 	var keys []string
 	for rest := range under(box, []byte(prefix)) {

@@ -57,7 +57,7 @@ func (s *Store) MoveTags(ctx context.Context, moves []TagMove, actor string) (er
 	return nil
 }
 
-func (c *change) moveTags(cmd *moveTags) (any, error) {
+func (c *commandTx) moveTags(cmd *moveTags) (any, error) {
 	if len(cmd.Moves) > movesMax {
 		return nil, ErrName
 	}
@@ -83,7 +83,7 @@ func (c *change) moveTags(cmd *moveTags) (any, error) {
 }
 
 // checkMove returns why a move must be refused.
-func (c *change) checkMove(m tagMove) error {
+func (c *commandTx) checkMove(m tagMove) error {
 	if len(m.Was) > 0 && !validPacked(m.Was) || len(m.To) > 0 && !validPacked(m.To) {
 		return ErrName
 	}
@@ -103,7 +103,7 @@ func (c *change) checkMove(m tagMove) error {
 }
 
 // makeMove carries out a move that checkMove has accepted, and that changes the tag.
-func (c *change) makeMove(m tagMove, s stamp) error {
+func (c *commandTx) makeMove(m tagMove, s stamp) error {
 	r, err := findRepo(c.tx, RepoName(m.Repo))
 	if err != nil {
 		return err

@@ -30,7 +30,7 @@ func (db *DB) RepositoriesIn(ranges []NameRange, last string, n int) (names []Re
 }
 
 // inRanges iterates over the keys in ranges that follow last. The ranges must be sorted by their first names.
-func inRanges(b table, ranges []NameRange, last string) func(yield func(k, v []byte) bool) {
+func inRanges(b checksummedBucket, ranges []NameRange, last string) func(yield func(k, v []byte) bool) {
 	return func(yield func(k, v []byte) bool) {
 		c := b.Cursor()
 		for _, r := range ranges {

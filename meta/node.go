@@ -140,7 +140,7 @@ func readNodes(tx *txn) (all []Node, err error) {
 }
 
 // load reads what is kept in memory from a database that is about to become current.
-func (h *handle) load() (all []Node, clock *ClockState, err error) {
+func (h *dbHandle) load() (all []Node, clock *ClockState, err error) {
 	clock = new(ClockState)
 	err = h.bolt.View(func(tx *bbolt.Tx) error {
 		if tx.Bucket([]byte(bucketNodes.String())) == nil { // tests of the engine use another state machine

@@ -11,20 +11,20 @@ import (
 )
 
 // allBut returns the guards but one; "" is all of them.
-func allBut(guard string) guards {
+func allBut(guard string) safetyChecks {
 	switch guard {
 	case "":
-		return guards{}
+		return safetyChecks{}
 	case "barrier":
-		return guards{noBarrier: true}
+		return safetyChecks{noBarrier: true}
 	case "lease":
-		return guards{noLease: true}
+		return safetyChecks{noLease: true}
 	case "ceiling":
-		return guards{noCeiling: true}
+		return safetyChecks{noCeiling: true}
 	case "missing":
-		return guards{noMissing: true}
+		return safetyChecks{noMissing: true}
 	case "recheck":
-		return guards{noRecheck: true}
+		return safetyChecks{noRecheck: true}
 	}
 	panic("no guard " + guard)
 }
@@ -56,7 +56,7 @@ func Kind(command []byte) string {
 	}[t.name]
 }
 
-func encodeBody(body stamped) []byte { return encodeCommand(typeOf(body), body) }
+func encodeBody(body commandBody) []byte { return encodeCommand(typeOf(body), body) }
 
 // TimeOf is the time that a command carries.
 func TimeOf(command []byte) time.Time {
@@ -146,7 +146,7 @@ func (db *DB) AsOlderRelease(never bool) error {
 	return db.offLog(func(tx *txn) error { return tx.Bucket(engineBucket).Delete([]byte(sealKey)) })
 }
 
-func bucketCalled(tx *txn, key string) table {
+func bucketCalled(tx *txn, key string) checksummedBucket {
 	name, _ := parseBucketName(key)
 	return bucket(tx, name)
 }
@@ -154,7 +154,7 @@ func bucketCalled(tx *txn, key string) table {
 // Fits asks the quotas whether repo may have a manifest of 1 KB with these blobs and a tag.
 func (db *DB) Fits(repo RepoName, blobs [][]byte) error {
 	return db.view(func(tx *txn) error {
-		c := &change{tx: tx, sums: db.sumBook()}
+		c := &commandTx{tx: tx, sums: db.newSumChanges()}
 		refs, err := c.resolve(repo, blobs)
 		if err != nil {
 			return err

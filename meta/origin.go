@@ -64,7 +64,7 @@ func (r repoRecord) origin(at uint64) (Origin, error) {
 }
 
 // addOrigin adds o to the origins of r, unless it is there, and returns its position.
-func (c *change) addOrigin(r repoID, o originRecord) (uint64, error) {
+func (c *commandTx) addOrigin(r repoID, o originRecord) (uint64, error) {
 	rec, err := getRepo(c.tx, r)
 	if err != nil {
 		return 0, err
@@ -80,7 +80,7 @@ func (c *change) addOrigin(r repoID, o originRecord) (uint64, error) {
 }
 
 // inherit adds an origin of the repository from to the origins of r, and returns its new position.
-func (c *change) inherit(at uint64, from, r repoID) (uint64, error) {
+func (c *commandTx) inherit(at uint64, from, r repoID) (uint64, error) {
 	rec, err := getRepo(c.tx, from)
 	if err != nil {
 		return 0, err

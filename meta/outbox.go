@@ -207,7 +207,7 @@ func (db *DB) Untold(repo RepoName, t Tag) (waits bool, err error) {
 }
 
 // outbox returns the record, including changes of this command.
-func (c *change) outbox() (outboxRecord, error) {
+func (c *commandTx) outbox() (outboxRecord, error) {
 	if c.box == nil {
 		rec, err := getOutbox(c.tx)
 		if err != nil {
@@ -218,13 +218,13 @@ func (c *change) outbox() (outboxRecord, error) {
 	return *c.box, nil
 }
 
-func (c *change) setOutbox(rec outboxRecord) error {
+func (c *commandTx) setOutbox(rec outboxRecord) error {
 	c.box = &rec
 	return bucket(c.tx, bucketSystem).Put([]byte(outboxKey), encode(rec))
 }
 
 // addToOutbox adds an event to the outbox if the outbox is open. For a manifest, t is empty.
-func (c *change) addToOutbox(r repoID, t Tag, generation int64, rec eventRecord) error {
+func (c *commandTx) addToOutbox(r repoID, t Tag, generation int64, rec eventRecord) error {
 	box, err := c.outbox()
 	if err != nil || box.To == "" || c.followed {
 		return err
@@ -241,7 +241,7 @@ func (c *change) addToOutbox(r repoID, t Tag, generation int64, rec eventRecord)
 	return c.post(keyMessage(RepoName(repo.Name), t, generation, rec.Digest), messageRecord{eventRecord: rec})
 }
 
-func (c *change) post(key []byte, m messageRecord) error {
+func (c *commandTx) post(key []byte, m messageRecord) error {
 	box := bucket(c.tx, bucketOutbox)
 	if box.Get(key) == nil {
 		c.state.Messages++
@@ -249,7 +249,7 @@ func (c *change) post(key []byte, m messageRecord) error {
 	return box.Put(key, encode(m))
 }
 
-func (c *change) emptyOutbox(to string) error {
+func (c *commandTx) emptyOutbox(to string) error {
 	if _, err := emptied(c.tx, bucketOutbox); err != nil {
 		return err
 	}
@@ -272,7 +272,7 @@ func (s *Store) OpenOutbox(ctx context.Context, to string) error {
 	return nil
 }
 
-func (c *change) openOutbox(cmd *openOutbox) (any, error) {
+func (c *commandTx) openOutbox(cmd *openOutbox) (any, error) {
 	box, err := c.outbox()
 	switch {
 	case err != nil:
@@ -299,7 +299,7 @@ func (s *Store) FillOutbox(ctx context.Context) error {
 	return nil
 }
 
-func (c *change) fillOutbox(*fillOutbox) (any, error) {
+func (c *commandTx) fillOutbox(*fillOutbox) (any, error) {
 	box, err := c.outbox()
 	if err != nil {
 		return nil, err
@@ -307,7 +307,7 @@ func (c *change) fillOutbox(*fillOutbox) (any, error) {
 	if box.To == "" || box.Filled {
 		return nil, ErrNotFound
 	}
-	last := place{}
+	last := tagPosition{}
 	last.repo, last.tag, _ = strings.Cut(box.After, "\x00")
 	looked := 0
 	for at := range everyTag(c.tx, last) {
@@ -327,19 +327,19 @@ func (c *change) fillOutbox(*fillOutbox) (any, error) {
 	return nil, c.setOutbox(box)
 }
 
-// A place is a position in the order of all tags. Without a tag, it is before the tags of the repository.
-type place struct {
+// A tagPosition is a position in the order of all tags. Without a tag, it is before the tags of the repository.
+type tagPosition struct {
 	repo, tag string
 	id        repoID
 }
 
 // everyTag iterates over the repositories, each followed by its tags, beginning after the place after. It skips the
 // tags of repositories that cannot be image streams.
-func everyTag(tx *txn, after place) func(yield func(place) bool) {
-	return func(yield func(place) bool) {
+func everyTag(tx *txn, after tagPosition) func(yield func(tagPosition) bool) {
+	return func(yield func(tagPosition) bool) {
 		listed := bucket(tx, bucketListed).Cursor()
 		for k, v := listed.Seek([]byte(after.repo)); k != nil; k, v = listed.Next() {
-			at := place{repo: string(k)}
+			at := tagPosition{repo: string(k)}
 			at.id, _ = parseRepo(v)
 			if at.repo != after.repo {
 				after.tag = ""
@@ -361,7 +361,7 @@ func everyTag(tx *txn, after place) func(yield func(place) bool) {
 }
 
 // repost adds the newest event of a tag to the outbox, unless it is there.
-func (c *change) repost(repo RepoName, r repoID, t Tag) error {
+func (c *commandTx) repost(repo RepoName, r repoID, t Tag) error {
 	for generation, v := range history(c.tx, r, t) {
 		var rec eventRecord
 		if err := decode(v, &rec); err != nil {
@@ -423,7 +423,7 @@ func (s *Store) proposeSent(ctx context.Context, m []Message, c sent) error {
 	return nil
 }
 
-func (c *change) sent(cmd *sent) (any, error) {
+func (c *commandTx) sent(cmd *sent) (any, error) {
 	if len(cmd.Messages) > batchMax || len(cmd.Problem) > problemMax {
 		return nil, ErrName
 	}
@@ -453,7 +453,7 @@ func (c *change) sent(cmd *sent) (any, error) {
 }
 
 // tagEventPending reports whether a change of a tag still waits in the outbox.
-func (c *change) tagEventPending(repo RepoName, t Tag) (bool, error) {
+func (c *commandTx) tagEventPending(repo RepoName, t Tag) (bool, error) {
 	return tagEventPending(c.tx, repo, t)
 }
 

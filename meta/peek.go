@@ -45,7 +45,7 @@ func (db *DB) countMapped(n int) {
 	db.returnPages()
 }
 
-// returnPages is [handle.returnPages] for a caller without a transaction.
+// returnPages is [dbHandle.returnPages] for a caller without a transaction.
 func (db *DB) returnPages() {
 	db.mapped.Store(0)
 	h, err := db.hold()

@@ -24,7 +24,7 @@ const (
 // stores blobs on its own disk.
 func (db *DB) Place() (place string, err error) {
 	err = db.view(func(tx *txn) error {
-		var m members
+		var m holderFilter
 		err := m.load(tx)
 		place = m.place
 		return err
@@ -48,7 +48,7 @@ func (s *Store) SetPlace(ctx context.Context, place string) error {
 	return nil
 }
 
-func (c *change) setPlace(cmd *setPlace) (any, error) {
+func (c *commandTx) setPlace(cmd *setPlace) (any, error) {
 	if len(cmd.Place) > placeMax {
 		return nil, ErrName
 	}

@@ -79,7 +79,7 @@ func (s *Store) Prune(ctx context.Context, p Prune) (PruneReport, error) {
 		return report, fmt.Errorf("prune: %w", err)
 	}
 	for _, c := range candidates {
-		if err := s.pruneRepository(ctx, p, c.repo, c.decision, &report); err != nil {
+		if err := s.pruneRepository(ctx, p, c.repo, c.prunePlan, &report); err != nil {
 			return report, fmt.Errorf("prune %s: %w", c.repo, err)
 		}
 	}
@@ -92,7 +92,7 @@ const pruneRepositories = 1000
 // A pruneCandidate is a repository from which something is to be removed.
 type pruneCandidate struct {
 	repo RepoName
-	decision
+	prunePlan
 }
 
 // pruneCandidates decides for all repositories.
@@ -119,7 +119,7 @@ func (s *Store) pruneCandidates(ctx context.Context, p Prune, report *PruneRepor
 }
 
 // decidePrune decides for one repository. It adds unreadable records to the report.
-func (s *Store) decidePrune(ctx context.Context, p Prune, name RepoName, report *PruneReport) (d decision, err error) {
+func (s *Store) decidePrune(ctx context.Context, p Prune, name RepoName, report *PruneReport) (d prunePlan, err error) {
 	if err := ctx.Err(); err != nil {
 		return d, err
 	}
@@ -150,25 +150,25 @@ func (s *Store) decidePrune(ctx context.Context, p Prune, name RepoName, report 
 	return view.decide(p, inUse, clock.Before(now, p.KeepYoungerThan)), nil
 }
 
-func (d decision) addTo(report *PruneReport) {
-	for _, r := range d.revisions {
+func (p prunePlan) addTo(report *PruneReport) {
+	for _, r := range p.revisions {
 		report.Revisions = append(report.Revisions, r.items...)
 	}
-	for _, m := range d.manifests {
+	for _, m := range p.manifests {
 		report.Manifests = append(report.Manifests, m.item)
 	}
 }
 
-// within returns the part of d that first has, too.
-func (d decision) within(first decision) decision {
-	both := decision{manifests: confirmed(d.manifests, first.manifests, func(m prunedManifest) string {
+// within returns the part of p that first has, too.
+func (p prunePlan) within(first prunePlan) prunePlan {
+	both := prunePlan{manifests: confirmed(p.manifests, first.manifests, func(m prunedManifest) string {
 		return string(m.packed)
 	})}
 	chosen := map[Tag][]int64{}
 	for _, r := range first.revisions {
 		chosen[r.tag] = r.generations
 	}
-	for _, r := range d.revisions {
+	for _, r := range p.revisions {
 		common := prunedRevisions{tag: r.tag}
 		for i, generation := range r.generations {
 			if slices.Contains(chosen[r.tag], generation) {
@@ -185,7 +185,7 @@ func (d decision) within(first decision) decision {
 
 // pruneRepository decides again for one repository, and removes what both decisions have.
 func (s *Store) pruneRepository(
-	ctx context.Context, p Prune, name RepoName, first decision, report *PruneReport,
+	ctx context.Context, p Prune, name RepoName, first prunePlan, report *PruneReport,
 ) error {
 	second, err := s.decidePrune(ctx, p, name, report)
 	if err != nil {
@@ -231,7 +231,7 @@ func (s *Store) pruneManifests(
 func (db *DB) GenerationBesidePruning() uint64 { return db.besidePruning.Load() }
 
 // countPrune notes that the command only prunes.
-func (c *change) countPrune() {
+func (c *commandTx) countPrune() {
 	if c.sums != nil {
 		c.sums.prunes++
 	}
@@ -245,7 +245,7 @@ type pruneTag struct {
 	Generations []int64 `cbor:"6,keyasint"`
 }
 
-func (c *change) pruneTag(cmd *pruneTag) (any, error) {
+func (c *commandTx) pruneTag(cmd *pruneTag) (any, error) {
 	r, err := findRepo(c.tx, RepoName(cmd.Repo))
 	if err != nil {
 		return nil, nil // the repository and its history were removed
@@ -280,7 +280,7 @@ type pruneManifestsReply struct {
 	Deleted []uint64 `cbor:"1,keyasint"` // positions in the command
 }
 
-func (c *change) pruneManifests(cmd *pruneManifests) (any, error) {
+func (c *commandTx) pruneManifests(cmd *pruneManifests) (any, error) {
 	var reply pruneManifestsReply
 	if len(cmd.Manifests) > batchMax {
 		return nil, ErrName
@@ -312,7 +312,7 @@ func (c *change) pruneManifests(cmd *pruneManifests) (any, error) {
 
 // mayPrune checks the reasons for the deletion again. The manifest was not pushed since, has no tag, is in no index,
 // and its subject does not exist.
-func (c *change) mayPrune(r repoID, i id, v []byte, put int64) (bool, error) {
+func (c *commandTx) mayPrune(r repoID, i id, v []byte, put int64) (bool, error) {
 	rec, _, err := unpackManifestHead(v)
 	if err != nil {
 		return false, err

@@ -184,7 +184,7 @@ type pulled struct {
 	Count  int64  `cbor:"5,keyasint"`
 }
 
-func (c *change) countPulls(cmd *countPulls) (any, error) {
+func (c *commandTx) countPulls(cmd *countPulls) (any, error) {
 	if len(cmd.Pulls) > batchMax {
 		return nil, ErrName
 	}
@@ -207,7 +207,7 @@ func (c *change) countPulls(cmd *countPulls) (any, error) {
 }
 
 // countPulled counts pulls for everything to which they belong and that still exists.
-func (c *change) countPulled(p pulled) error {
+func (c *commandTx) countPulled(p pulled) error {
 	r, err := findRepo(c.tx, RepoName(p.Repo))
 	if errors.Is(err, ErrRepositoryUnknown) {
 		return nil
@@ -237,11 +237,11 @@ func (c *change) countPulled(p pulled) error {
 	if p.Tag == "" && hasPrefix(bucket(c.tx, bucketChildren), keySubject(r, p.Digest)) {
 		all.count = 0 // the pull of the index counts
 	}
-	c.countRepo(r, func(_ *sums, u *sum) { u.pulls = u.pulls.with(all) })
+	c.countRepo(r, func(_ *usageSums, u *usageSum) { u.pulls = u.pulls.with(all) })
 	return c.addPulls(keyRepo(r), all)
 }
 
-func (c *change) addPulls(key []byte, more pullRecord) error {
+func (c *commandTx) addPulls(key []byte, more pullRecord) error {
 	rec, err := getPulls(c.tx, key)
 	if err != nil {
 		return err
@@ -250,7 +250,7 @@ func (c *change) addPulls(key []byte, more pullRecord) error {
 }
 
 // forgetPulls removes records of pulls together with what was pulled.
-func (c *change) forgetPulls(keys ...[]byte) error {
+func (c *commandTx) forgetPulls(keys ...[]byte) error {
 	for _, key := range keys {
 		if err := bucket(c.tx, bucketPulls).Delete(key); err != nil { // only reads if there is no record
 			return err

@@ -117,7 +117,7 @@ func (p putManifest) valid() bool {
 		!slices.ContainsFunc(p.Tags, func(t string) bool { return !validTag(t) })
 }
 
-func (c *change) putManifest(cmd *putManifest) (any, error) {
+func (c *commandTx) putManifest(cmd *putManifest) (any, error) {
 	if !cmd.valid() {
 		return nil, ErrName
 	}
@@ -146,13 +146,13 @@ func (c *change) putManifest(cmd *putManifest) (any, error) {
 // putUnlimited is the revision of putManifest without quotas.
 type putUnlimited putManifest
 
-func (c *change) putUnlimited(cmd *putUnlimited) (any, error) {
+func (c *commandTx) putUnlimited(cmd *putUnlimited) (any, error) {
 	c.revised, c.noQuota = true, true
 	return c.putManifest((*putManifest)(cmd))
 }
 
 // admit makes r hold a manifest whose blobs are refs, and its tags name it.
-func (c *change) admit(r repoID, cmd putManifest, refs []id) (id, error) {
+func (c *commandTx) admit(r repoID, cmd putManifest, refs []id) (id, error) {
 	i, err := c.storeContent(cmd.Digest, cmd.Payload)
 	if err != nil {
 		return 0, err
@@ -179,7 +179,7 @@ func (c *change) admit(r repoID, cmd putManifest, refs []id) (id, error) {
 }
 
 // resolve returns the ids of a manifest's blobs, or a [*MissingError] (I2).
-func (c *change) resolve(repo RepoName, blobs [][]byte) (refs []id, err error) {
+func (c *commandTx) resolve(repo RepoName, blobs [][]byte) (refs []id, err error) {
 	r, err := findRepo(c.tx, repo)
 	known := err == nil
 	missing := &MissingError{}
@@ -204,7 +204,7 @@ func (c *change) resolve(repo RepoName, blobs [][]byte) (refs []id, err error) {
 }
 
 // storeContent keeps a manifest's bytes once, whatever the repositories.
-func (c *change) storeContent(packed, payload []byte) (i id, err error) {
+func (c *commandTx) storeContent(packed, payload []byte) (i id, err error) {
 	if i, found := findID(c.tx, kindManifest, packed); found {
 		return i, c.repairContent(i, payload)
 	}
@@ -216,7 +216,7 @@ func (c *change) storeContent(packed, payload []byte) (i id, err error) {
 
 // storeManifest inserts the manifest, or says of the one that is there that it
 // was pushed again.
-func (c *change) storeManifest(r repoID, i id, cmd putManifest, refs []id) error {
+func (c *commandTx) storeManifest(r repoID, i id, cmd putManifest, refs []id) error {
 	rec := manifestRecord{
 		refs: refs, packed: cmd.Digest, size: int64(len(cmd.Payload)),
 		mediaType: cmd.MediaType, artifactType: cmd.ArtifactType, subject: cmd.Subject,
@@ -250,7 +250,7 @@ func (c *change) storeManifest(r repoID, i id, cmd putManifest, refs []id) error
 }
 
 // unindexChanged takes out the entries of old when those of rec are others.
-func (c *change) unindexChanged(r repoID, i id, old, rec manifestRecord) error {
+func (c *commandTx) unindexChanged(r repoID, i id, old, rec manifestRecord) error {
 	if slices.EqualFunc(old.children, rec.children, slices.Equal) && slices.Equal(old.subject, rec.subject) {
 		return nil
 	}

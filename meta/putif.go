@@ -49,11 +49,11 @@ func (s *Store) putThenMove(ctx context.Context, cmd putIf) error {
 	if cmd.Unlimited {
 		return move()
 	}
-	added := func(*txn) (addition, error) { return addition{packed: cmd.Digest, tags: cmd.Tags}, nil }
+	added := func(*txn) (manifestAddition, error) { return manifestAddition{packed: cmd.Digest, tags: cmd.Tags}, nil }
 	return s.withinQuotas(RepoName(cmd.Repo), added, move)
 }
 
-func (c *change) putIf(cmd *putIf) (any, error) {
+func (c *commandTx) putIf(cmd *putIf) (any, error) {
 	for _, t := range cmd.Tags {
 		if err := c.expectTag(RepoName(cmd.Repo), Tag(t), cmd.Was); err != nil {
 			return nil, err
@@ -64,7 +64,7 @@ func (c *change) putIf(cmd *putIf) (any, error) {
 }
 
 // expectTag returns [ErrConflict] unless a tag has the manifest was. If was is empty, the tag must not exist.
-func (c *change) expectTag(repo RepoName, t Tag, was []byte) error {
+func (c *commandTx) expectTag(repo RepoName, t Tag, was []byte) error {
 	var has []byte
 	r, unknown := findRepo(c.tx, repo)
 	if v := getTag(c.tx, r, t); unknown == nil && v != nil {

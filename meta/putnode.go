@@ -67,7 +67,7 @@ func (cmd putNode) valid() bool {
 		(cmd.Role == RoleFull || cmd.Role == RoleWitness)
 }
 
-func (c *change) putNode(cmd *putNode) (any, error) {
+func (c *commandTx) putNode(cmd *putNode) (any, error) {
 	if !cmd.valid() {
 		return nil, ErrName
 	}
@@ -106,7 +106,7 @@ func (c *change) putNode(cmd *putNode) (any, error) {
 	return putNodeReply{cl.last}, c.writeNode(cl.last, rec)
 }
 
-func (c *change) writeNode(n NodeID, rec nodeRecord) error {
+func (c *commandTx) writeNode(n NodeID, rec nodeRecord) error {
 	return bucket(c.tx, bucketNodes).Put(keyNode(n), encode(rec))
 }
 
@@ -130,7 +130,7 @@ func (s *Store) SetNodeState(ctx context.Context, n NodeID, state NodeState, act
 	return nil
 }
 
-func (c *change) setNodeState(cmd *setNodeState) (any, error) {
+func (c *commandTx) setNodeState(cmd *setNodeState) (any, error) {
 	if !cmd.State.valid() {
 		return nil, ErrName
 	}

@@ -132,7 +132,7 @@ func (s *Store) SetQuotas(ctx context.Context, quotas []Quota, actor string) err
 // MaySetQuotas returns [ErrLevel] with the names of the older nodes because of which [Store.SetQuotas] is refused.
 func (s *Store) MaySetQuotas() error { return s.allowed(typeOf(setQuotas{}), nil) }
 
-func (c *change) setQuotas(cmd *setQuotas) (any, error) {
+func (c *commandTx) setQuotas(cmd *setQuotas) (any, error) {
 	if len(cmd.Quotas) > quotasMax || slices.ContainsFunc(cmd.Quotas, func(q quotaRecord) bool { return !q.valid() }) {
 		return nil, ErrName
 	}
@@ -241,7 +241,7 @@ func (db *DB) QuotaUsage(q Quota) (u Usage, err error) {
 }
 
 // of returns the sum that the quota limits, for a push to repository r. It is nil if there is nothing yet.
-func (q quotaRecord) of(s *sums, r repoID) *sum {
+func (q quotaRecord) of(s *usageSums, r repoID) *usageSum {
 	if q.Namespace != "" {
 		return s.spaces[q.Namespace]
 	}
@@ -275,10 +275,10 @@ func (db *DB) RoomFor(repo RepoName, d digest.Digest) error {
 	if err != nil || len(quotas) == 0 {
 		return err
 	}
-	return db.withIDs(func(s *sums) error {
+	return db.withIDs(func(s *usageSums) error {
 		for _, q := range quotas {
 			u, own := q.of(s, r), s.repos[r]
-			if err := q.allows(u, own, growth{repositories: fresh(own)}); err != nil {
+			if err := q.allows(u, own, usageDelta{repositories: fresh(own)}); err != nil {
 				return err
 			}
 			if q.Bytes == 0 || u == nil || u.bytes < q.Bytes {
@@ -298,7 +298,7 @@ func (db *DB) RoomFor(repo RepoName, d digest.Digest) error {
 
 // fits returns a [*QuotaError] if a quota does not allow repo to have a manifest of size bytes that refers to refs,
 // and these tags. What repo has already adds nothing, so an image can always be pushed again.
-func (c *change) fits(repo RepoName, packed []byte, size int64, refs []id, tags []string) error {
+func (c *commandTx) fits(repo RepoName, packed []byte, size int64, refs []id, tags []string) error {
 	quotas, err := quotasOf(c.tx, repo)
 	if err != nil {
 		return err
@@ -306,13 +306,13 @@ func (c *change) fits(repo RepoName, packed []byte, size int64, refs []id, tags 
 	if len(quotas) == 0 || c.noQuota {
 		return nil
 	}
-	return c.withSums(func(s *sums) error {
-		return s.fit(c.tx, quotas, repo, addition{packed: packed, size: size, refs: refs, tags: tags})
+	return c.withSums(func(s *usageSums) error {
+		return s.checkQuotas(c.tx, quotas, repo, manifestAddition{packed: packed, size: size, refs: refs, tags: tags})
 	})
 }
 
-// An addition is a manifest with tags that a repository is to get.
-type addition struct {
+// A manifestAddition is a manifest with tags that a repository is to get.
+type manifestAddition struct {
 	packed []byte
 	size   int64 // of the manifest
 	refs   []id  // its blobs
@@ -321,8 +321,8 @@ type addition struct {
 	tags   []string
 }
 
-// fit returns a [*QuotaError] if one of the quotas does not allow repo to have a.
-func (s *sums) fit(tx *txn, quotas []quotaRecord, repo RepoName, a addition) error {
+// checkQuotas returns a [*QuotaError] if one of the quotas does not allow repo to have a.
+func (s *usageSums) checkQuotas(tx *txn, quotas []quotaRecord, repo RepoName, a manifestAddition) error {
 	r, _ := findRepo(tx, repo) // 0 if it is new
 	added := map[string]bool{}
 	for _, t := range a.tags {
@@ -332,7 +332,7 @@ func (s *sums) fit(tx *txn, quotas []quotaRecord, repo RepoName, a addition) err
 	}
 	i, _ := findID(tx, kindManifest, a.packed) // 0 if it is new
 	own := s.repos[r]
-	more := growth{tags: int64(len(added)), repositories: fresh(own), image: s.newImage(own, i, a.refs) + a.claims}
+	more := usageDelta{tags: int64(len(added)), repositories: fresh(own), image: s.newImage(own, i, a.refs) + a.claims}
 	for _, q := range quotas {
 		u := q.of(s, r)
 		more.bytes = s.missing(u, i, a.size, append(a.parts, a.refs...)) + a.claims
@@ -350,7 +350,7 @@ func (s *sums) fit(tx *txn, quotas []quotaRecord, repo RepoName, a addition) err
 }
 
 // fitsAgain is fits for a deleted manifest and tags that come back with it.
-func (c *change) fitsAgain(repo RepoName, g tombstone, tags []string) error {
+func (c *commandTx) fitsAgain(repo RepoName, g tombstone, tags []string) error {
 	rec, err := unpackManifest(g.Manifest)
 	if err != nil {
 		return err
@@ -358,11 +358,11 @@ func (c *change) fitsAgain(repo RepoName, g tombstone, tags []string) error {
 	return c.fits(repo, rec.packed, rec.size, rec.refs, tags)
 }
 
-// A growth is what a push adds to a repository or namespace. image is the size of an image that is new there.
-type growth struct{ bytes, tags, repositories, image int64 }
+// A usageDelta is what a push adds to a repository or namespace. image is the size of an image that is new there.
+type usageDelta struct{ bytes, tags, repositories, image int64 }
 
 // fresh returns how many repositories a push adds, if u is the sum of its repository.
-func fresh(u *sum) int64 {
+func fresh(u *usageSum) int64 {
 	if u == nil {
 		return 1
 	}
@@ -371,8 +371,8 @@ func fresh(u *sum) int64 {
 
 // allows returns a [*QuotaError] if u and the repository own may not have so much more. Both are nil if they have
 // nothing.
-func (q quotaRecord) allows(u, own *sum, more growth) error {
-	u, own = cmp.Or(u, &sum{}), cmp.Or(own, &sum{})
+func (q quotaRecord) allows(u, own *usageSum, more usageDelta) error {
+	u, own = cmp.Or(u, &usageSum{}), cmp.Or(own, &usageSum{})
 	for _, l := range [...]struct {
 		limits               string
 		used, asked, allowed int64
@@ -391,7 +391,7 @@ func (q quotaRecord) allows(u, own *sum, more growth) error {
 }
 
 // missing returns how many bytes u would get with manifest i and its blobs.
-func (s *sums) missing(u *sum, i id, size int64, refs []id) (bytes int64) {
+func (s *usageSums) missing(u *usageSum, i id, size int64, refs []id) (bytes int64) {
 	if !s.refers(u, i) {
 		bytes = size
 	}
@@ -404,7 +404,7 @@ func (s *sums) missing(u *sum, i id, size int64, refs []id) (bytes int64) {
 }
 
 // refers reports whether a repository or namespace refers to i.
-func (s *sums) refers(u *sum, i id) bool {
+func (s *usageSums) refers(u *usageSum, i id) bool {
 	p, n := s.pages.at(i, false)
 	if u == nil || p.count[n] == 0 {
 		return false

@@ -2,8 +2,8 @@ package meta
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// A quotas collects how much of each quota is used. There are at most quotasMax quotas.
-type quotas struct{ db *DB }
+// A quotaCollector collects how much of each quota is used. There are at most quotasMax quotas.
+type quotaCollector struct{ db *DB }
 
 // quotaMetric returns the description of a metric with a value for each quota.
 func quotaMetric(name, help string) *prometheus.Desc {
@@ -33,7 +33,7 @@ func hardRepositories() *prometheus.Desc {
 }
 
 // Describe implements prometheus.Collector.
-func (quotas) Describe(to chan<- *prometheus.Desc) {
+func (quotaCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		usedBytes(), hardBytes(), usedTags(), hardTags(), usedRepositories(), hardRepositories(),
 	} {
@@ -42,7 +42,7 @@ func (quotas) Describe(to chan<- *prometheus.Desc) {
 }
 
 // Collect implements prometheus.Collector.
-func (c quotas) Collect(to chan<- prometheus.Metric) {
+func (c quotaCollector) Collect(to chan<- prometheus.Metric) {
 	all, err := c.db.Quotas()
 	if err != nil {
 		to <- prometheus.NewInvalidMetric(hardBytes(), err)

@@ -41,28 +41,28 @@ func lockDir(dir string) (*os.File, error) {
 }
 
 // findCurrent reads CURRENT. If the directory never had a database, it creates one.
-func (db *DB) findCurrent() (current, error) {
+func (db *DB) findCurrent() (currentState, error) {
 	path := filepath.Join(db.cfg.Dir, currentName)
 	b, err := os.ReadFile(path)
 	if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) {
-		return current{}, fmt.Errorf("%w: %w", ErrUnreadable, err)
+		return currentState{}, fmt.Errorf("%w: %w", ErrUnreadable, err)
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return current{}, fmt.Errorf("read database state: %w", err)
+		return currentState{}, fmt.Errorf("read database state: %w", err)
 	}
 	if err != nil {
 		files, err := filesIn(db.cfg.Dir)
 		if err != nil {
-			return current{}, err
+			return currentState{}, err
 		}
 		if i := slices.IndexFunc(files, isDatabase); i >= 0 {
-			return current{}, damage("%s is missing although %s exists", path, files[i])
+			return currentState{}, damage("%s is missing although %s exists", path, files[i])
 		}
 		if err := db.create(); err != nil {
-			return current{}, full(fmt.Errorf("create database: %w", err))
+			return currentState{}, full(fmt.Errorf("create database: %w", err))
 		}
 		if b, err = os.ReadFile(path); err != nil {
-			return current{}, fmt.Errorf("read database state: %w", err)
+			return currentState{}, fmt.Errorf("read database state: %w", err)
 		}
 	}
 	c, err := decodeCurrent(b)
@@ -80,11 +80,11 @@ func (db *DB) create() error {
 	if err := os.Remove(temp); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	b, err := bbolt.Open(temp, 0o600, &bbolt.Options{NoSync: true, PageSize: db.seam.pageSize})
+	b, err := bbolt.Open(temp, 0o600, &bbolt.Options{NoSync: true, PageSize: db.hooks.pageSize})
 	if err != nil {
 		return err
 	}
-	c := current{name: fileName(1), pageSize: b.Info().PageSize}
+	c := currentState{name: fileName(1), pageSize: b.Info().PageSize}
 	err = b.Update(db.initialize)
 	if err == nil {
 		err = b.View(func(tx *bbolt.Tx) (err error) {
@@ -118,10 +118,10 @@ func (db *DB) initialize(tx *bbolt.Tx) error {
 	if err := putLogPosition(tx, logPosition{}); err != nil {
 		return err
 	}
-	if err := db.seam.create(tx); err != nil {
+	if err := db.hooks.create(tx); err != nil {
 		return err
 	}
-	s := seal{known: true}
+	s := expectedTotals{known: true}
 	if system := bucket(&txn{Tx: tx}, bucketSystem); system.Bucket != nil { // only this bucket begins with a record
 		s.totals[bucketSystem] = system.total()
 	}
@@ -129,7 +129,7 @@ func (db *DB) initialize(tx *bbolt.Tx) error {
 }
 
 // finishCreate renames a newly created database file to its name in CURRENT.
-func (db *DB) finishCreate(c current) error {
+func (db *DB) finishCreate(c currentState) error {
 	path := filepath.Join(db.cfg.Dir, c.name)
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		return nil // the file exists, or opening it reports the problem
@@ -146,12 +146,12 @@ func (db *DB) finishCreate(c current) error {
 
 // openHandle opens the database file in the state that c describes, and pins that state. scanned is the result of a
 // complete scan of that state, or nil.
-func (db *DB) openHandle(c current, scanned *scan) (_ *handle, m logPosition, err error) {
+func (db *DB) openHandle(c currentState, scanned *fileScan) (_ *dbHandle, m logPosition, err error) {
 	if err := db.finishCreate(c); err != nil {
 		return nil, m, err
 	}
 	path := filepath.Join(db.cfg.Dir, c.name)
-	h := &handle{name: c.name, closed: make(chan struct{})}
+	h := &dbHandle{name: c.name, closed: make(chan struct{})}
 	var replaced []byte // the meta pages that the file had
 	faults := debug.SetPanicOnFault(true)
 	defer func() {
@@ -173,17 +173,17 @@ func (db *DB) openHandle(c current, scanned *scan) (_ *handle, m logPosition, er
 	if replaced, err = db.rollBack(h, c); err != nil {
 		return nil, m, err
 	}
-	if h.bolt, h.mapped, err = openBolt(path, h.reserved, db.seam.mapBytes); err != nil {
+	if h.bolt, h.mapped, err = openBolt(path, h.reserved, db.hooks.mapBytes); err != nil {
 		return nil, m, err
 	}
 	if err := h.pin(); err != nil {
 		return nil, m, fmt.Errorf("pin checkpoint: %w", err)
 	}
-	h.unpin(1 - db.seam.kept())
+	h.unpin(1 - db.hooks.pinnedCheckpoints())
 	if err := h.bolt.View(func(tx *bbolt.Tx) (err error) { m, err = getLogPosition(tx); return err }); err != nil {
 		return nil, m, damage("%s: %v", path, err)
 	}
-	if m.index != c.index && !db.seam.noRoll {
+	if m.index != c.index && !db.hooks.noRoll {
 		return nil, m, damage("%s is at entry %d, but %s at %d", path, m.index, currentName, c.index)
 	}
 	if !complete {
@@ -196,10 +196,10 @@ func (db *DB) openHandle(c current, scanned *scan) (_ *handle, m logPosition, er
 
 // addBuckets creates buckets that this version of the program has added. If there are none, the transaction writes only
 // one meta page, which has its block. So this works on a full disk.
-func (db *DB) addBuckets(h *handle) error {
+func (db *DB) addBuckets(h *dbHandle) error {
 	err := h.bolt.Update(func(tx *bbolt.Tx) error {
 		h.txID, h.createdID = tx.ID(), tx.ID()
-		return db.seam.create(tx)
+		return db.hooks.create(tx)
 	})
 	if errors.Is(err, ErrCorrupt) {
 		return scanError(h.name, err)
@@ -212,7 +212,7 @@ func (db *DB) addBuckets(h *handle) error {
 
 // openFile opens the file of h, and verifies the checkpoint before bbolt reads it. It reports whether all buckets are
 // verified.
-func (db *DB) openFile(h *handle, path string, c current, scanned *scan) (complete bool, err error) {
+func (db *DB) openFile(h *dbHandle, path string, c currentState, scanned *fileScan) (complete bool, err error) {
 	m, err := readMeta(c.metas)
 	if err != nil {
 		return false, damage("%s: %v", currentName, err)
@@ -228,9 +228,9 @@ func (db *DB) openFile(h *handle, path string, c current, scanned *scan) (comple
 		return false, damage("%s has only %d bytes of %d", path, info.Size(), m.size)
 	}
 	// Without a freelist, bbolt walks all pages in a goroutine whose panic cannot be recovered.
-	complete = scanned != nil || m.size < db.seam.scanMax || m.freelist == noFreelist
+	complete = scanned != nil || m.size < db.hooks.scanMax || m.freelist == noFreelist
 	if scanned == nil {
-		file := readerFunc(func(b []byte, at int64) (int, error) { return db.seam.read(h.file, b, at) })
+		file := readerFunc(func(b []byte, at int64) (int, error) { return db.hooks.read(h.file, b, at) })
 		scanned, err = scanFile(file, m, func(name bucketName) bool { return complete || name.small() })
 		if err != nil {
 			return false, scanError(path, err)
@@ -248,8 +248,8 @@ func (db *DB) openFile(h *handle, path string, c current, scanned *scan) (comple
 
 // rollBack writes the meta pages of the checkpoint into the file. Every start does this, even after a clean stop.
 // Later pages may be incomplete, and the log has their changes. It returns the pages that it has replaced.
-func (db *DB) rollBack(h *handle, c current) (replaced []byte, err error) {
-	if db.seam.noRoll {
+func (db *DB) rollBack(h *dbHandle, c currentState) (replaced []byte, err error) {
+	if db.hooks.noRoll {
 		return nil, nil
 	}
 	replaced = make([]byte, len(c.metas))
@@ -260,7 +260,7 @@ func (db *DB) rollBack(h *handle, c current) (replaced []byte, err error) {
 }
 
 // writeMetas durably replaces the two meta pages of the file.
-func (h *handle) writeMetas(metas []byte) error {
+func (h *dbHandle) writeMetas(metas []byte) error {
 	if _, err := h.file.WriteAt(metas, 0); err != nil {
 		return fmt.Errorf("restore checkpoint: %w", err)
 	}
@@ -271,7 +271,7 @@ func (h *handle) writeMetas(metas []byte) error {
 }
 
 // abandon closes a handle that openHandle could not open completely.
-func (h *handle) abandon() {
+func (h *dbHandle) abandon() {
 	h.unpin(len(h.pins))
 	if h.unverified != nil {
 		_ = h.unverified.Rollback()

@@ -24,12 +24,12 @@ func (db *DB) Relatives(repo RepoName, d digest.Digest) (all []HeldManifest, err
 		if err != nil {
 			return err
 		}
-		f := family{tx: tx, r: r, all: []HeldManifest{first}, seen: map[id]bool{i: true}}
+		f := manifestSet{tx: tx, r: r, all: []HeldManifest{first}, seen: map[id]bool{i: true}}
 		for at := 0; at < len(f.all) && f.err == nil; at++ { // f.all grows in the loop
-			f.addParts(f.all[at])
+			f.addChildren(f.all[at])
 		}
 		for _, m := range f.all { // the loop does not reach what it adds
-			f.addWholes(m)
+			f.addParents(m)
 		}
 		all = f.all
 		return f.err
@@ -45,8 +45,8 @@ func heldOrDeleted(tx *txn, r repoID, i id) (HeldManifest, error) {
 	return deletedManifest(tx, r, i)
 }
 
-// A family collects manifests of a repository, each once.
-type family struct {
+// A manifestSet collects manifests of a repository, each once.
+type manifestSet struct {
 	tx   *txn
 	r    repoID
 	all  []HeldManifest
@@ -54,50 +54,50 @@ type family struct {
 	err  error // the first one
 }
 
-// addParts adds the manifests that belong to m.
-func (f *family) addParts(m HeldManifest) {
+// addChildren adds the manifests that belong to m.
+func (s *manifestSet) addChildren(m HeldManifest) {
 	for _, child := range m.Children {
-		f.addDigest(child)
+		s.addDigest(child)
 	}
-	for packed := range under(bucket(f.tx, bucketReferrers), f.key(m.Digest)) {
-		f.addDigest(unpackDigest(packed))
+	for packed := range under(bucket(s.tx, bucketReferrers), s.key(m.Digest)) {
+		s.addDigest(unpackDigest(packed))
 	}
 	for _, t := range AttachedTags(m.Digest) {
-		f.add(unpackTagID(getTag(f.tx, f.r, t)))
+		s.add(unpackTagID(getTag(s.tx, s.r, t)))
 	}
 }
 
-// addWholes adds the manifests to which m belongs.
-func (f *family) addWholes(m HeldManifest) {
-	for k := range under(bucket(f.tx, bucketChildren), f.key(m.Digest)) {
+// addParents adds the manifests to which m belongs.
+func (s *manifestSet) addParents(m HeldManifest) {
+	for k := range under(bucket(s.tx, bucketChildren), s.key(m.Digest)) {
 		parent, _ := parseID(k)
-		f.add(parent)
+		s.add(parent)
 	}
 	if m.Subject != "" {
-		f.addDigest(m.Subject)
+		s.addDigest(m.Subject)
 	}
 }
 
 // key returns the prefix of the referrers and of the parents of d, which comes from a record and so is valid.
-func (f *family) key(d digest.Digest) []byte {
+func (s *manifestSet) key(d digest.Digest) []byte {
 	packed, _ := appendDigest(nil, d)
-	return keySubject(f.r, packed)
+	return keySubject(s.r, packed)
 }
 
 // addDigest is add for a digest from a record.
-func (f *family) addDigest(d digest.Digest) {
+func (s *manifestSet) addDigest(d digest.Digest) {
 	packed, _ := appendDigest(nil, d)
-	i, _ := findID(f.tx, kindManifest, packed)
-	f.add(i)
+	i, _ := findID(s.tx, kindManifest, packed)
+	s.add(i)
 }
 
 // add adds manifest i if the repository has it. No manifest has the id 0.
-func (f *family) add(i id) {
-	v := getManifest(f.tx, f.r, i)
-	if v == nil || f.seen[i] || f.err != nil {
+func (s *manifestSet) add(i id) {
+	v := getManifest(s.tx, s.r, i)
+	if v == nil || s.seen[i] || s.err != nil {
 		return
 	}
 	var m HeldManifest
-	m, f.err = heldWithTags(f.tx, f.r, i, v)
-	f.all, f.seen[i] = append(f.all, m), true
+	m, s.err = heldWithTags(s.tx, s.r, i, v)
+	s.all, s.seen[i] = append(s.all, m), true
 }

@@ -8,8 +8,8 @@ import (
 
 // clearRemovedNodes empties the trash of removed nodes, because they will never report it as deleted. The trash of a
 // node that is only offline stays.
-func (c *collection) clearRemovedNodes(ctx context.Context) error {
-	gone, ids, err := c.trashOfRemoved(ctx)
+func (gr *gcRun) clearRemovedNodes(ctx context.Context) error {
+	gone, ids, err := gr.trashOfRemoved(ctx)
 	if err != nil {
 		return err
 	}
@@ -17,7 +17,7 @@ func (c *collection) clearRemovedNodes(ctx context.Context) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := c.store.propose(ctx, sweptBy{c.store.stamp(""), chunk, gone}, nil); err != nil {
+		if err := gr.store.propose(ctx, sweptBy{gr.store.stamp(""), chunk, gone}, nil); err != nil {
 			return fmt.Errorf("empty trash of removed nodes: %w", err)
 		}
 	}
@@ -26,9 +26,9 @@ func (c *collection) clearRemovedNodes(ctx context.Context) error {
 
 // trashOfRemoved returns the trash that only removed nodes have not deleted, and one of these nodes. It reads nothing
 // if no node was removed, or with shared storage.
-func (c *collection) trashOfRemoved(ctx context.Context) (gone NodeID, ids []uint64, err error) {
-	err = c.store.view(func(tx *txn) error {
-		var m members
+func (gr *gcRun) trashOfRemoved(ctx context.Context) (gone NodeID, ids []uint64, err error) {
+	err = gr.store.view(func(tx *txn) error {
+		var m holderFilter
 		if err := m.load(tx); err != nil || m.gone == 0 || m.place != "" {
 			return err
 		}

@@ -17,7 +17,7 @@ func (s *Store) RenewTouched(ctx context.Context) error {
 		return nil
 	}
 	s.touched.beginRun()
-	run := collection{store: s, report: CollectReport{DryRun: true}}
+	run := gcRun{store: s, report: CollectReport{DryRun: true}}
 	err := run.dryRun(ctx)
 	if err == nil {
 		err = run.renewLeases(ctx)

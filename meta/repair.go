@@ -31,7 +31,7 @@ const (
 // The result must pass [DB.Verify]. Otherwise the database in dir does not change. The old file is kept until the
 // next repair. After a crash, the caller must repeat the repair unless the database opens and passes Verify.
 func Rebuild(ctx context.Context, dir string, snapshot io.Reader, fit func(*DB) error) error {
-	return replaceDB(ctx, dir, func(r repair, db *DB) error {
+	return replaceDB(ctx, dir, func(r dbRepair, db *DB) error {
 		if snapshot != nil {
 			if err := r.install(db, snapshot); err != nil {
 				return err
@@ -44,7 +44,7 @@ func Rebuild(ctx context.Context, dir string, snapshot io.Reader, fit func(*DB) 
 // RebuildFromFile is [Rebuild] from the database file as the file describes itself, without CURRENT. That state was
 // never synced as a whole, so the result must also pass [DB.Check].
 func RebuildFromFile(ctx context.Context, dir string, fit func(*DB) error) error {
-	return replaceDB(ctx, dir, func(r repair, db *DB) error {
+	return replaceDB(ctx, dir, func(r dbRepair, db *DB) error {
 		if err := r.installOld(db); err != nil {
 			return err
 		}
@@ -64,20 +64,20 @@ func RebuildFromFile(ctx context.Context, dir string, fit func(*DB) error) error
 // VerifyDisk is [DB.Verify], and then scans again without the page cache, which may hide a fault of the disk.
 func (db *DB) VerifyDisk(ctx context.Context) error { return db.verify(ctx, true) }
 
-// A repair is one call of replaceDB.
-type repair struct {
+// A dbRepair is one call of replaceDB.
+type dbRepair struct {
 	dir     string
 	scratch string
 	old     []string // the database files in dir, oldest first
 }
 
 // replaceDB lets fill build a database in a scratch directory, and makes it the database of dir.
-func replaceDB(ctx context.Context, dir string, fill func(repair, *DB) error) (err error) {
+func replaceDB(ctx context.Context, dir string, fill func(dbRepair, *DB) error) (err error) {
 	lock, err := lockDir(dir)
 	if err != nil {
 		return err
 	}
-	r := repair{dir: dir, scratch: filepath.Join(dir, repairDir)}
+	r := dbRepair{dir: dir, scratch: filepath.Join(dir, repairDir)}
 	defer func() { err = errors.Join(err, os.RemoveAll(r.scratch), durable.Unlock(lock)) }()
 	files, err := filesIn(dir)
 	if err != nil {
@@ -104,7 +104,7 @@ func replaceDB(ctx context.Context, dir string, fill func(repair, *DB) error) (e
 }
 
 // build creates a database in the scratch directory, calls fill, and verifies the result.
-func (r repair) build(ctx context.Context, fill func(repair, *DB) error) (err error) {
+func (r dbRepair) build(ctx context.Context, fill func(dbRepair, *DB) error) (err error) {
 	db, err := OpenDB(DBConfig{Dir: r.scratch})
 	if err != nil {
 		return err
@@ -123,7 +123,7 @@ func (r repair) build(ctx context.Context, fill func(repair, *DB) error) (err er
 }
 
 // install fills db with a snapshot.
-func (r repair) install(db *DB, snapshot io.Reader) error {
+func (r dbRepair) install(db *DB, snapshot io.Reader) error {
 	path := filepath.Join(r.scratch, "snapshot"+tempSuffix)
 	if err := durable.WriteInPlace(path, snapshot, os.O_EXCL, 0o600); err != nil {
 		return err
@@ -132,7 +132,7 @@ func (r repair) install(db *DB, snapshot io.Reader) error {
 }
 
 // installOld fills db with the records of the newest old file.
-func (r repair) installOld(db *DB) error {
+func (r dbRepair) installOld(db *DB) error {
 	if len(r.old) == 0 {
 		return errors.New("it is missing")
 	}
@@ -152,7 +152,7 @@ func (r repair) installOld(db *DB) error {
 
 // overwritten reports whether a database file starts with the meta pages in CURRENT. A failed start of an older release
 // can leave them there. They may lead to a mixture of outdated pages that looks valid.
-func (r repair) overwritten(path string) bool {
+func (r dbRepair) overwritten(path string) bool {
 	c, err := readCurrent(r.dir)
 	if err != nil {
 		return false
@@ -185,7 +185,7 @@ func copyRecords(to, from string) (err error) {
 
 // publish makes the database in the scratch directory the current one. After a crash before CURRENT is replaced, the
 // new file is the newest old file of the next repair.
-func (r repair) publish() error {
+func (r dbRepair) publish() error {
 	c, err := readCurrent(r.scratch)
 	if err != nil {
 		return err
@@ -211,10 +211,10 @@ func (r repair) publish() error {
 	return c.publish(r.dir)
 }
 
-func readCurrent(dir string) (current, error) {
+func readCurrent(dir string) (currentState, error) {
 	b, err := os.ReadFile(filepath.Join(dir, currentName))
 	if err != nil {
-		return current{}, err
+		return currentState{}, err
 	}
 	return decodeCurrent(b)
 }

@@ -30,7 +30,7 @@ func (s *Store) RepeatTag(ctx context.Context, repo RepoName, t Tag, d digest.Di
 	return nil
 }
 
-func (c *change) repeatTag(cmd *repeatTag) (any, error) {
+func (c *commandTx) repeatTag(cmd *repeatTag) (any, error) {
 	if !validRepoName(cmd.Repo) || !validTag(cmd.Tag) || !validPacked(cmd.Digest) {
 		return nil, ErrName
 	}

@@ -44,7 +44,7 @@ func getRepo(tx *txn, r repoID) (rec repoRecord, err error) {
 }
 
 // ensureRepo returns the id of a repository, and creates it if needed.
-func (c *change) ensureRepo(name RepoName) (repoID, error) {
+func (c *commandTx) ensureRepo(name RepoName) (repoID, error) {
 	if v := bucket(c.tx, bucketNames).Get([]byte(name)); v != nil {
 		return findRepo(c.tx, name)
 	}
@@ -56,12 +56,12 @@ func (c *change) ensureRepo(name RepoName) (repoID, error) {
 	return r, c.putRepo(r, repoRecord{Name: string(name), Created: c.now})
 }
 
-func (c *change) putRepo(r repoID, rec repoRecord) error {
+func (c *commandTx) putRepo(r repoID, rec repoRecord) error {
 	return appending(c.tx, bucketRepos).Put(keyRepo(r), encode(rec))
 }
 
 // countLinks adds n to the number of the repository's links.
-func (c *change) countLinks(r repoID, n int) error {
+func (c *commandTx) countLinks(r repoID, n int) error {
 	rec, err := getRepo(c.tx, r)
 	if err != nil {
 		return err
@@ -71,13 +71,13 @@ func (c *change) countLinks(r repoID, n int) error {
 }
 
 // list adds a repository to the catalog, and unlist removes it.
-func (c *change) list(r repoID) error {
+func (c *commandTx) list(r repoID) error {
 	rec, err := getRepo(c.tx, r)
 	if err != nil {
 		return err
 	}
 	c.state.Repositories++
-	c.count(func(s *sums) { s.addRepo(r, rec.Name) })
+	c.count(func(s *usageSums) { s.addRepo(r, rec.Name) })
 	object, err := streamObject(c.tx, RepoName(rec.Name))
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func (c *change) list(r repoID) error {
 	return bucket(c.tx, bucketListed).Put([]byte(rec.Name), keyRepo(r))
 }
 
-func (c *change) unlist(r repoID) error {
+func (c *commandTx) unlist(r repoID) error {
 	rec, err := getRepo(c.tx, r)
 	if err != nil {
 		return err
@@ -95,13 +95,13 @@ func (c *change) unlist(r repoID) error {
 		return err
 	}
 	c.state.Repositories--
-	c.countRepo(r, (*sums).dropRepo)
+	c.countRepo(r, (*usageSums).dropRepo)
 	c.changeStream(StreamChange{Repo: RepoName(rec.Name)})
 	return bucket(c.tx, bucketListed).Delete([]byte(rec.Name))
 }
 
 // forgetIfEmpty removes a repository without manifests and links if nothing can be undeleted.
-func (c *change) forgetIfEmpty(r repoID) error {
+func (c *commandTx) forgetIfEmpty(r repoID) error {
 	for _, name := range []bucketName{bucketManifests, bucketGraves, bucketDropped} {
 		if hasPrefix(bucket(c.tx, name), keyRepo(r)) {
 			return nil
@@ -142,7 +142,7 @@ func (db *DB) Repositories(last string, n int) (names []RepoName, more bool, err
 }
 
 // page returns up to n keys under prefix that follow last, both without the prefix. It reports whether others follow.
-func page[T ~string](b table, prefix, last []byte, n int) (names []T, more bool) {
+func page[T ~string](b checksummedBucket, prefix, last []byte, n int) (names []T, more bool) {
 	return firstKeys[T](following(b, prefix, last), n)
 }
 
@@ -168,7 +168,7 @@ func firstKeys[T ~string](records func(yield func(k, v []byte) bool), n int) (na
 
 // following iterates in order over the keys under prefix that follow last. Both last and the keys are without the
 // prefix. An empty last is before all keys. Keys and values are valid only within the transaction.
-func following(b table, prefix, last []byte) func(yield func(rest, v []byte) bool) {
+func following(b checksummedBucket, prefix, last []byte) func(yield func(rest, v []byte) bool) {
 	return func(yield func(rest, v []byte) bool) {
 		c := b.Cursor()
 		start := append(bytes.Clone(prefix), last...)
@@ -185,12 +185,12 @@ func following(b table, prefix, last []byte) func(yield func(rest, v []byte) boo
 }
 
 // hasPrefix reports whether any key begins with prefix.
-func hasPrefix(b table, prefix []byte) bool {
+func hasPrefix(b checksummedBucket, prefix []byte) bool {
 	k, _ := b.Cursor().Seek(prefix)
 	return k != nil && bytes.HasPrefix(k, prefix)
 }
 
 // under iterates over all keys under prefix. The bucket must not change meanwhile.
-func under(b table, prefix []byte) func(yield func(rest, v []byte) bool) {
+func under(b checksummedBucket, prefix []byte) func(yield func(rest, v []byte) bool) {
 	return following(b, prefix, nil)
 }

@@ -90,7 +90,7 @@ func (s *Store) PutResource(ctx context.Context, r Resource) (Resource, error) {
 	return r, nil
 }
 
-func (c *change) putResource(cmd *putResource) (any, error) {
+func (c *commandTx) putResource(cmd *putResource) (any, error) {
 	if !within(cmd.Kind, 1, resourceNameMax) || !within(cmd.Namespace, 0, resourceNameMax) ||
 		!within(cmd.Name, 1, resourceNameMax) || len(cmd.Doc) > resourceMax {
 		return nil, ErrName
@@ -131,7 +131,7 @@ func (s *Store) DeleteResource(ctx context.Context, kind, ns, name string) error
 	return nil
 }
 
-func (c *change) deleteResource(cmd *deleteResource) (any, error) {
+func (c *commandTx) deleteResource(cmd *deleteResource) (any, error) {
 	b := bucket(c.tx, bucketResources)
 	key := keyResource(cmd.Kind, cmd.Namespace, cmd.Name)
 	if b.Get(key) == nil {

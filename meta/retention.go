@@ -30,11 +30,11 @@ type manifestView struct {
 	kept     bool
 }
 
-// there reports whether m exists and is not deleted.
-func (m *manifestView) there() bool { return m != nil && m.grave == nil }
+// exists reports whether m exists and is not deleted.
+func (m *manifestView) exists() bool { return m != nil && m.grave == nil }
 
-// loose reports whether m may be deleted.
-func (m *manifestView) loose() bool { return m.there() && !m.kept }
+// deletable reports whether m may be deleted.
+func (m *manifestView) deletable() bool { return m.exists() && !m.kept }
 
 type tagView struct {
 	tag    Tag
@@ -113,8 +113,8 @@ func (sh *repoView) readTags(tx *txn, r repoID) {
 	}
 }
 
-// A decision has everything that retention removes from a repository.
-type decision struct {
+// A prunePlan has everything that retention removes from a repository.
+type prunePlan struct {
 	revisions []prunedRevisions
 	manifests []prunedManifest
 }
@@ -132,10 +132,10 @@ type prunedManifest struct {
 }
 
 // decide applies the rules of p. u reports what is in use. Changes after young are kept.
-func (sh *repoView) decide(p Prune, u InUse, young time.Time) decision {
+func (sh *repoView) decide(p Prune, u InUse, young time.Time) prunePlan {
 	cutoff := young.UnixMilli()
-	var c decision
-	kept := append(sh.use(u), sh.heldBy(p.Held)...)
+	var c prunePlan
+	kept := append(sh.markInUse(u), sh.heldBy(p.Held)...)
 	for _, t := range sh.tags {
 		dropped, named := sh.decideTag(t, p.KeepTagRevisions, cutoff)
 		kept = append(kept, named...)
@@ -144,12 +144,12 @@ func (sh *repoView) decide(p Prune, u InUse, young time.Time) decision {
 		}
 	}
 	for _, m := range sh.order {
-		if m.there() && m.put > cutoff {
+		if m.exists() && m.put > cutoff {
 			kept = append(kept, m.packed)
 		}
 	}
 	sh.keep(kept)
-	c.manifests = sh.rest()
+	c.manifests = sh.unkeptManifests()
 	return c
 }
 
@@ -174,7 +174,7 @@ func (sh *repoView) heldBy(held func(Loose) bool) (all [][]byte) {
 	}
 	for _, m := range sh.order {
 		alone := !named[string(m.packed)] && sh.manifests[string(m.subject)] == nil
-		if m.there() && held(Loose{sh.name, unpackDigest(m.packed), m.actor, alone}) {
+		if m.exists() && held(Loose{sh.name, unpackDigest(m.packed), m.actor, alone}) {
 			all = append(all, m.packed)
 		}
 	}
@@ -195,7 +195,7 @@ func (sh *repoView) decideTag(t tagView, revisions int, cutoff int64) (dropped p
 		case e.Time > cutoff || i == 0 && e.Change != changeDelete:
 		case e.Change == changeDelete:
 			why = "deletion is old"
-		case !m.there():
+		case !m.exists():
 			why = "manifest is gone"
 		case i < revisions || m.used:
 		default:
@@ -208,7 +208,7 @@ func (sh *repoView) decideTag(t tagView, revisions int, cutoff int64) (dropped p
 			continue
 		}
 		item := PrunedItem{Repo: sh.name, Tag: t.tag, Digest: unpackDigest(e.Digest), Why: why}
-		if m.there() {
+		if m.exists() {
 			item.Size = m.size
 		}
 		dropped.generations = append(dropped.generations, e.generation)
@@ -238,15 +238,15 @@ func (sh *repoView) keep(named [][]byte) {
 	}
 }
 
-// rest returns the manifests that are not kept. Each comes after all manifests that list it and after its subject,
-// because these must be deleted first.
-func (sh *repoView) rest() (all []prunedManifest) {
+// unkeptManifests returns the manifests that are not kept. Each comes after all manifests that list it and after its
+// subject, because these must be deleted first.
+func (sh *repoView) unkeptManifests() (all []prunedManifest) {
 	waits := map[string]int{} // how many manifests must be deleted before this one
 	followers := map[string][]*manifestView{}
 	follow := func(first, then []byte) {
 		a := sh.manifests[string(first)]
 		b := sh.manifests[string(then)]
-		if a.loose() && b.loose() {
+		if a.deletable() && b.deletable() {
 			waits[string(then)]++
 			followers[string(first)] = append(followers[string(first)], b)
 		}
@@ -259,7 +259,7 @@ func (sh *repoView) rest() (all []prunedManifest) {
 	}
 	var ready []*manifestView
 	for _, m := range sh.order {
-		if m.loose() && waits[string(m.packed)] == 0 {
+		if m.deletable() && waits[string(m.packed)] == 0 {
 			ready = append(ready, m)
 		}
 	}

@@ -28,7 +28,7 @@ func (s *Store) preferRevised(ctx context.Context, t *commandType) *commandType 
 // proposeTagChange proposes a command that may move or delete tags. If the command is refused for a tag that only the
 // released rules protect, it proposes the revision. The refusal stands while a node has an older version. Only
 // the push of a client may end the time for going back, because jobs make the other changes, too.
-func (s *Store) proposeTagChange(ctx context.Context, t *commandType, body stamped) error {
+func (s *Store) proposeTagChange(ctx context.Context, t *commandType, body commandBody) error {
 	err := s.proposeAs(ctx, t, body, nil)
 	refusal, is := errors.AsType[*ImmutableError](err)
 	if !is || t == t.revised() || refusal.Tag.AttachedTo() == "" || refusal.Rule.namesAttached() {

@@ -118,7 +118,7 @@ func (s *Store) rollbackEndedBy(level uint16) string {
 
 // proposeFor proposes a command, and warns if that has ended the rollback. Every command passes here, so no feature can
 // omit the warning. If feature is "", the type of the command determines it.
-func (s *Store) proposeFor(ctx context.Context, feature string, t *commandType, body stamped, reply any) error {
+func (s *Store) proposeFor(ctx context.Context, feature string, t *commandType, body commandBody, reply any) error {
 	release := s.rollbackEndedBy(t.level)
 	err := s.replicate(ctx, t, body, reply)
 	if err == nil && release != "" {

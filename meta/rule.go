@@ -94,7 +94,7 @@ func tagRules(tx *txn) (rules []TagRule, err error) {
 }
 
 // mayMove returns an [*ImmutableError] if a rule forbids to move a tag, which must exist.
-func (c *change) mayMove(repo RepoName, t Tag) error {
+func (c *commandTx) mayMove(repo RepoName, t Tag) error {
 	if !c.revised {
 		return c.mutable(repo, t, "")
 	}
@@ -106,7 +106,7 @@ func (c *change) mayMove(repo RepoName, t Tag) error {
 }
 
 // mayDrop returns an [*ImmutableError] if a rule forbids to delete tag t together with its manifest d.
-func (c *change) mayDrop(r repoID, repo RepoName, t Tag, d digest.Digest) error {
+func (c *commandTx) mayDrop(r repoID, repo RepoName, t Tag, d digest.Digest) error {
 	if packed, err := appendDigest(nil, t.About(d)); err == nil && c.revised {
 		if i, _ := findID(c.tx, kindManifest, packed); bucket(c.tx, bucketGraves).Get(keyRepoID(r, i)) != nil {
 			return c.mutable(repo, t, d)
@@ -117,7 +117,7 @@ func (c *change) mayDrop(r repoID, repo RepoName, t Tag, d digest.Digest) error 
 
 // mutable returns an [*ImmutableError] if a rule protects the tag. If d is the manifest of the tag, a rule may exempt
 // it. If d is empty, none does.
-func (c *change) mutable(repo RepoName, t Tag, d digest.Digest) error {
+func (c *commandTx) mutable(repo RepoName, t Tag, d digest.Digest) error {
 	rules, err := tagRules(c.tx)
 	if err != nil {
 		return err
@@ -151,7 +151,7 @@ func (s *Store) SetTagRules(ctx context.Context, rules []TagRule, actor string) 
 	return nil
 }
 
-func (c *change) setTagRules(cmd *setTagRules) (any, error) {
+func (c *commandTx) setTagRules(cmd *setTagRules) (any, error) {
 	if len(cmd.Rules) > rulesMax {
 		return nil, ErrName
 	}

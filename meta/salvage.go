@@ -105,13 +105,13 @@ func salvageRecords(ctx context.Context, cfg SalvageConfig, to string) (result S
 		return result, err
 	}
 	defer func() { err = errors.Join(err, target.Close()) }()
-	copier := &recordCopier{target: target, seal: seal{known: true}}
+	copier := &recordCopier{target: target, seal: expectedTotals{known: true}}
 	source.records(copier.add)
 	if err := errors.Join(copier.flush(), ctx.Err()); err != nil {
 		return result, err
 	}
 	err = target.Update(func(tx *bbolt.Tx) error {
-		m := &mender{tx: &txn{Tx: tx, totals: &copier.seal.totals}, suspect: source.suspect, cfg: cfg}
+		m := &recordRepairer{tx: &txn{Tx: tx, totals: &copier.seal.totals}, suspect: source.suspect, cfg: cfg}
 		if err := m.run(ctx); err != nil {
 			return err
 		}
@@ -130,7 +130,7 @@ func salvageRecords(ctx context.Context, cfg SalvageConfig, to string) (result S
 // A recordCopier writes records into a new file, in transactions of copyBatch bytes.
 type recordCopier struct {
 	target  *bbolt.DB
-	seal    seal
+	seal    expectedTotals
 	pending [bucketCount][]keyValue
 	bytes   int
 	err     error // the first one
@@ -169,7 +169,7 @@ func (c *recordCopier) flush() error {
 	})
 }
 
-// applyRest applies the log up to its first gap, and returns that index. In a mended database it begins no garbage
+// applyRest applies the log up to its first gap, and returns that index. In a repaired database it begins no garbage
 // collection, because the ids in the commands of a collection may now belong to other blobs.
 func (db *DB) applyRest(log iter.Seq2[uint64, []byte], mended bool) (last uint64, err error) {
 	last, _ = db.Position()

@@ -20,7 +20,7 @@ type damagedFile struct {
 	pages   pageReader
 	headers map[string][]byte // by the name of the bucket
 	index   uint64            // of the last applied log entry
-	seal    seal
+	seal    expectedTotals
 	suspect [bucketCount]bool // the records do not have the checksum in seal, or there is no checksum
 
 	subtotals map[uint64]uint64 // the checksums of subtrees, by page
@@ -36,7 +36,7 @@ func readDamagedFile(f *os.File) (*damagedFile, error) {
 	d.pages = pageReader{file: f, meta: boltMeta{pageSize: pageSize, size: info.Size()}}
 	c, err := readCurrent(filepath.Dir(f.Name()))
 	if err != nil || c.name != filepath.Base(f.Name()) {
-		c = current{}
+		c = currentState{}
 	}
 	d.readRoot(c.metas)
 	d.index = c.index
@@ -94,7 +94,7 @@ func (d *damagedFile) allHeaders() map[string][][]byte {
 // readEngine sets the index and the checksums. If they are corrupt, it takes the newest intact ones among older. It
 // reports whether the index is known.
 func (d *damagedFile) readEngine(older [][]byte) bool {
-	var s scan
+	var s fileScan
 	if s.readEngine(&d.pages, d.headers[string(engineBucket)]) == nil {
 		d.index, d.seal = s.mark.index, s.stored
 		return true
@@ -102,7 +102,7 @@ func (d *damagedFile) readEngine(older [][]byte) bool {
 	if d.index > 0 && len(d.headers) >= int(bucketCount) { // older checksums would lead to older records
 		return true
 	}
-	var newest scan
+	var newest fileScan
 	for _, header := range older {
 		if s.readEngine(&d.pages, header) == nil && s.stored.known && s.mark.index > newest.mark.index {
 			newest = s

@@ -12,10 +12,10 @@ import (
 // errFreelist is returned by a scan that found the records intact, but not the list of free pages.
 var errFreelist = errors.New("invalid freelist")
 
-// A scan is the result of reading one state of a database file page by page.
-type scan struct {
+// A fileScan is the result of reading one state of a database file page by page.
+type fileScan struct {
 	mark    logPosition
-	stored  seal
+	stored  expectedTotals
 	found   totals
 	buckets int // how many of this release's buckets were read
 }
@@ -23,7 +23,7 @@ type scan struct {
 func allBuckets(bucketName) bool { return true }
 
 // scanTx is scanFile for all buckets in the state of tx. It also returns the meta pages of that state.
-func scanTx(file io.ReaderAt, tx *bbolt.Tx) (metas []byte, s *scan, err error) {
+func scanTx(file io.ReaderAt, tx *bbolt.Tx) (metas []byte, s *fileScan, err error) {
 	if metas, err = metasOf(tx); err != nil {
 		return nil, nil, err
 	}
@@ -37,7 +37,7 @@ func scanTx(file io.ReaderAt, tx *bbolt.Tx) (metas []byte, s *scan, err error) {
 
 // scanFile verifies the wanted buckets, in the state that m describes. Each error but [ErrUnreadable] means corruption.
 // It reads twice before it says so, because the first read itself may have gone wrong.
-func scanFile(file io.ReaderAt, m boltMeta, wanted func(bucketName) bool) (*scan, error) {
+func scanFile(file io.ReaderAt, m boltMeta, wanted func(bucketName) bool) (*fileScan, error) {
 	s, err := scanOnce(file, m, wanted)
 	if err != nil && !errors.Is(err, ErrUnreadable) {
 		return scanOnce(file, m, wanted)
@@ -45,8 +45,8 @@ func scanFile(file io.ReaderAt, m boltMeta, wanted func(bucketName) bool) (*scan
 	return s, err
 }
 
-func scanOnce(file io.ReaderAt, m boltMeta, wanted func(bucketName) bool) (*scan, error) {
-	s := new(scan)
+func scanOnce(file io.ReaderAt, m boltMeta, wanted func(bucketName) bool) (*fileScan, error) {
+	s := new(fileScan)
 	pages := &pageReader{file: file, meta: m, reached: newBitmap(uint64(m.size / m.pageSize))}
 	var engine []byte
 	root := treeWalk{pages: pages, flags: boltBucketFlag, visit: func(key, value []byte) error {
@@ -75,7 +75,7 @@ func scanOnce(file io.ReaderAt, m boltMeta, wanted func(bucketName) bool) (*scan
 }
 
 // readBucket adds up the records of a bucket. Of a bucket that this release does not know, it checks only the pages.
-func (s *scan) readBucket(pages *pageReader, key string, value []byte, wanted func(bucketName) bool) error {
+func (s *fileScan) readBucket(pages *pageReader, key string, value []byte, wanted func(bucketName) bool) error {
 	name, known := parseBucketName(key)
 	if known && !wanted(name) {
 		return nil
@@ -96,7 +96,7 @@ func (s *scan) readBucket(pages *pageReader, key string, value []byte, wanted fu
 }
 
 // readEngine reads the log position and the stored checksums.
-func (s *scan) readEngine(pages *pageReader, value []byte) (err error) {
+func (s *fileScan) readEngine(pages *pageReader, value []byte) (err error) {
 	var mark, sealed []byte
 	w := treeWalk{pages: pages, visit: func(k, v []byte) error {
 		switch string(k) {
@@ -120,7 +120,7 @@ func (s *scan) readEngine(pages *pageReader, value []byte) (err error) {
 }
 
 // compare returns an error if a wanted bucket does not have its checksum.
-func (s *scan) compare(want *seal, wanted func(bucketName) bool) error {
+func (s *fileScan) compare(want *expectedTotals, wanted func(bucketName) bool) error {
 	for name := range bucketCount {
 		if want.known && wanted(name) && s.found[name] != want.totals[name] {
 			return fmt.Errorf("bucket %q does not match its checksum", name)

@@ -48,47 +48,47 @@ func (db *DB) verify(ctx context.Context, fromDisk bool) error {
 	}
 }
 
-// A sealedTx is a read transaction, together with what memory says about its state.
-type sealedTx struct {
-	h    *handle
+// A checksummedTx is a read transaction, together with what memory says about its state.
+type checksummedTx struct {
+	h    *dbHandle
 	tx   *bbolt.Tx
 	txID int
-	seal seal
+	seal expectedTotals
 }
 
 // beginSealed opens the newest state. The caller must hold writing, and must end the result.
-func (db *DB) beginSealed() (*sealedTx, error) {
+func (db *DB) beginSealed() (*checksummedTx, error) {
 	h, tx, err := db.beginRead()
 	if err != nil {
 		return nil, err
 	}
-	return &sealedTx{h: h, tx: tx, txID: h.txID, seal: h.seal}, nil
+	return &checksummedTx{h: h, tx: tx, txID: h.txID, seal: h.seal}, nil
 }
 
-func (s *sealedTx) end() error {
-	defer s.h.release()
-	return s.tx.Rollback()
+func (t *checksummedTx) end() error {
+	defer t.h.release()
+	return t.tx.Rollback()
 }
 
-// scan verifies the state of s. It returns [ErrDamaged] or [ErrUnreadable].
-func (s *sealedTx) scan(file io.ReaderAt) (_ *scan, err error) {
-	defer func() { err = scanError(s.h.name, err) }()
-	if s.tx.ID() != s.txID {
+// scan verifies the state of t. It returns [ErrDamaged] or [ErrUnreadable].
+func (t *checksummedTx) scan(file io.ReaderAt) (_ *fileScan, err error) {
+	defer func() { err = scanError(t.h.name, err) }()
+	if t.tx.ID() != t.txID {
 		return nil, errMetaPage
 	}
-	_, result, err := scanTx(file, s.tx)
+	_, result, err := scanTx(file, t.tx)
 	if err != nil {
 		return nil, err
 	}
-	if s.txID >= s.h.createdID && result.buckets > 0 && result.buckets < int(bucketCount) {
+	if t.txID >= t.h.createdID && result.buckets > 0 && result.buckets < int(bucketCount) {
 		return nil, errors.New("a bucket is missing") // an empty one has no checksum
 	}
-	return result, result.compare(&s.seal, allBuckets)
+	return result, result.compare(&t.seal, allBuckets)
 }
 
 // scanCurrent scans s, records the result, and ends s. It stops if ended returns an error. The caller must have the
 // turn.
-func (db *DB) scanCurrent(ended func() error, s *sealedTx, fromDisk bool) error {
+func (db *DB) scanCurrent(ended func() error, s *checksummedTx, fromDisk bool) error {
 	defer func() { _ = s.end() }() // cannot fail for an open read transaction
 	stopped := func() error {
 		if db.current.Load() != s.h {
@@ -117,12 +117,12 @@ func (db *DB) stoppable(file io.ReaderAt, stopped func() error) io.ReaderAt {
 		if err := stopped(); err != nil {
 			return 0, err
 		}
-		return db.seam.read(file, b, at)
+		return db.hooks.read(file, b, at)
 	})
 }
 
 // adopt gives checksums to the records of an older release. A scan of s has found them.
-func (db *DB) adopt(s *sealedTx, found totals) {
+func (db *DB) adopt(s *checksummedTx, found totals) {
 	db.writing.Lock()
 	defer db.writing.Unlock()
 	if db.current.Load() != s.h {

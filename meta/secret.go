@@ -44,7 +44,7 @@ func (s *Store) InitSecret(ctx context.Context, name string, value []byte) ([]by
 	return reply.Value, nil
 }
 
-func (c *change) initSecret(cmd *initSecret) (any, error) {
+func (c *commandTx) initSecret(cmd *initSecret) (any, error) {
 	if !within(cmd.Name, 1, secretNameMax) || len(cmd.Value) > secretMax {
 		return nil, ErrName
 	}
@@ -82,7 +82,7 @@ func (s *Store) PutSecret(ctx context.Context, name string, value []byte) error 
 	return nil
 }
 
-func (c *change) putSecret(cmd *putSecret) (any, error) {
+func (c *commandTx) putSecret(cmd *putSecret) (any, error) {
 	if !within(cmd.Name, 1, secretNameMax) || len(cmd.Value) > secretMax {
 		return nil, ErrName
 	}
@@ -103,7 +103,7 @@ func (s *Store) DeleteSecret(ctx context.Context, name string) error {
 	return nil
 }
 
-func (c *change) deleteSecret(cmd *deleteSecret) (any, error) {
+func (c *commandTx) deleteSecret(cmd *deleteSecret) (any, error) {
 	b := bucket(c.tx, bucketSecrets)
 	if !within(cmd.Name, 1, secretNameMax) || b.Get([]byte(cmd.Name)) == nil {
 		return nil, ErrNotFound

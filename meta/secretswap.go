@@ -63,7 +63,7 @@ func hashOfSecret(value []byte) []byte {
 	return sum[:]
 }
 
-func (c *change) swapSecrets(cmd *swapSecrets) (any, error) {
+func (c *commandTx) swapSecrets(cmd *swapSecrets) (any, error) {
 	if !cmd.valid() {
 		return nil, ErrName
 	}

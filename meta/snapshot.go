@@ -19,7 +19,7 @@ type Snapshot struct {
 	Size     int64 // bytes that WriteTo writes
 
 	tx     *bbolt.Tx
-	h      *handle
+	h      *dbHandle
 	verify func() error
 	once   sync.Once
 }
@@ -46,7 +46,7 @@ func (db *DB) Snapshot() (*Snapshot, error) {
 		h.release()
 		return nil, fmt.Errorf("open snapshot: %w", err)
 	}
-	sealed := &sealedTx{h: h, tx: tx, txID: h.txID, seal: h.seal}
+	sealed := &checksummedTx{h: h, tx: tx, txID: h.txID, seal: h.seal}
 	verify := sync.OnceValue(func() error {
 		if _, err := sealed.scan(db.stoppable(h.file, db.corruption)); err != nil {
 			db.requestScan() // the bad page may not be a part of the current state
@@ -59,7 +59,7 @@ func (db *DB) Snapshot() (*Snapshot, error) {
 }
 
 // verifyManifestsOf returns the error of the first corrupt manifest. A scan must have verified the order of the keys.
-func (db *DB) verifyManifestsOf(h *handle, tx *bbolt.Tx) (first error) {
+func (db *DB) verifyManifestsOf(h *dbHandle, tx *bbolt.Tx) (first error) {
 	const mappedAtOnce = 20 * verifyPage
 	for after := []byte{}; after != nil; {
 		var corrupt error
@@ -126,7 +126,7 @@ func (s *Snapshot) blobs(n NodeID) iter.Seq2[Blob, error] {
 // returns the last id that it read, and whether there may be more blobs.
 func heldBlobs(tx *txn, node NodeID, after id, n int) (held []Blob, last id, more bool, err error) {
 	last = after
-	var m members
+	var m holderFilter
 	alive, err := m.alive(tx, node)
 	if err != nil {
 		return nil, last, false, err

@@ -43,13 +43,13 @@ func roomOf(tx *bbolt.Tx, commands int64) int64 {
 
 // freelistRoom estimates how many bytes of new pages a transaction needs to write the freelist. Each page that is
 // free, or has become free since the last checkpoint, needs eight bytes.
-func (db *DB) freelistRoom(h *handle) int64 {
+func (db *DB) freelistRoom(h *dbHandle) int64 {
 	return roomAlways + (h.free.Load()+db.dirty.Load())/pageSize*8
 }
 
 // reserve ensures that need bytes can be written to a database of size bytes. It extends the file in steps. On a full
 // disk, it accepts a quarter of need within the existing file, so that deletes work as long as possible.
-func (h *handle) reserve(size, need int64, extend extender) error {
+func (h *dbHandle) reserve(size, need int64, extend extender) error {
 	if size+need > h.mapped-growthMax {
 		return fmt.Errorf("%w: %s has reached its map size of %d bytes; restart the node to enlarge it",
 			ErrFull, h.name, h.mapped)

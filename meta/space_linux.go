@@ -26,7 +26,7 @@ func extend(f *os.File, from, to int64) (bool, error) {
 // returnPages unmaps the pages of the file that were read. The system keeps them in its cache, and maps them again when
 // they are used. Otherwise, a read of the whole database would count as memory of this process. The caller must have a
 // transaction, so that nothing else gets the addresses meanwhile.
-func (h *handle) returnPages() {
+func (h *dbHandle) returnPages() {
 	info, err := h.file.Stat()
 	if err != nil {
 		return

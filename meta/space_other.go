@@ -8,4 +8,4 @@ import "os"
 func extend(*os.File, int64, int64) (bool, error) { return false, nil }
 
 // returnPages does nothing. The system takes the pages back when it needs memory.
-func (*handle) returnPages() {}
+func (*dbHandle) returnPages() {}

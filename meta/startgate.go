@@ -63,15 +63,15 @@ func (g *startGate) wait() {
 }
 
 // beginFirstScan scans the checkpoint as it was opened, because that state has the freelist on which all writes rely.
-func (db *DB) beginFirstScan(h *handle) {
+func (db *DB) beginFirstScan(h *dbHandle) {
 	h.acquire()
-	s := &sealedTx{h: h, tx: h.unverified, txID: h.unverified.ID(), seal: h.seal}
+	s := &checksummedTx{h: h, tx: h.unverified, txID: h.unverified.ID(), seal: h.seal}
 	h.unverified = nil
 	db.start = &startGate{scanned: make(chan struct{}), until: time.Now().Add(startWait)}
 	db.findings.turn <- struct{}{}
 	go func() { // cannot wait for Run, because errors before Run wait for it; Close ends it
-		db.seam.beforeFirstScan()
-		_ = db.scanCurrent(func() error { return nil }, s, false) // the findings have the error
+		db.hooks.beforeFirstScan()
+		_ = db.scanCurrent(func() error { return nil }, s, false) // the scan results have the error
 		close(db.start.scanned)
 		<-db.findings.turn
 	}()
@@ -109,7 +109,7 @@ func (db *DB) viewPull(fn func(tx *txn) error) error {
 
 // explainPanic is mustDamage, but blames any panic on corruption that the first scan confirms. Otherwise a corrupt
 // record could crash each start before the scan finds it.
-func (db *DB) explainPanic(h *handle, p any) error {
+func (db *DB) explainPanic(h *dbHandle, p any) error {
 	if err := db.AwaitFirstScan(); err != nil {
 		return err
 	}

@@ -48,8 +48,8 @@ type Store struct {
 
 	collecting sync.Mutex // one collection at a time; held during the collection
 	limiting   sync.Mutex // held from the check of an import or a copy against the quotas until it is applied
-	touched    touches
-	pulls      pullNotes
+	touched    touchedBlobs
+	pulls      pendingPulls
 }
 
 // NewStore returns a store that reads from db and writes through p.
@@ -94,17 +94,17 @@ func (s *Store) stamp(actor string) stamp {
 //
 // It returns [ErrName] if the command cannot be decoded, for example because a text is not valid UTF-8 or a list is
 // too long. Such a command must not reach the log, because it would stop every node, even after a restart.
-func (s *Store) propose(ctx context.Context, body stamped, reply any) error {
+func (s *Store) propose(ctx context.Context, body commandBody, reply any) error {
 	return s.proposeAs(ctx, typeOf(body), body, reply)
 }
 
 // proposeAs is like propose, but can also propose a revision. t must be the type of body, or its revision.
-func (s *Store) proposeAs(ctx context.Context, t *commandType, body stamped, reply any) error {
+func (s *Store) proposeAs(ctx context.Context, t *commandType, body commandBody, reply any) error {
 	return s.proposeFor(ctx, "", t, body, reply)
 }
 
 // replicate does the work of propose. Only proposeFor may call it.
-func (s *Store) replicate(ctx context.Context, t *commandType, body stamped, reply any) error {
+func (s *Store) replicate(ctx context.Context, t *commandType, body commandBody, reply any) error {
 	if err := s.allowed(t, body); err != nil {
 		return err
 	}

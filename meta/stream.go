@@ -165,7 +165,7 @@ func (db *DB) StreamNames(prefix, last string, n int) (names []RepoName, more bo
 }
 
 // streamNames returns the first n names from the keys of a bucket. Before the names, the keys have the text key.
-func streamNames(b table, key, prefix, last string, n int) (names []RepoName) {
+func streamNames(b checksummedBucket, key, prefix, last string, n int) (names []RepoName) {
 	for rest := range following(b, []byte(key+prefix), []byte(strings.TrimPrefix(last, prefix))) {
 		if len(names) == n {
 			break

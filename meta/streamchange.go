@@ -120,7 +120,7 @@ func (db *DB) ChangedTags(repo RepoName, after uint64) (tags []Tag, known bool) 
 }
 
 // changeStream notes a change of the image stream that belongs to a repository. It sets the index.
-func (c *change) changeStream(s StreamChange) {
+func (c *commandTx) changeStream(s StreamChange) {
 	if c.sums != nil && inStreams(s.Repo) {
 		s.Index = c.entry
 		c.sums.streams = append(c.sums.streams, s)
@@ -128,7 +128,7 @@ func (c *change) changeStream(s StreamChange) {
 }
 
 // changeStreamTag is changeStream for a tag of a repository that exists.
-func (c *change) changeStreamTag(r repoID, t Tag) error {
+func (c *commandTx) changeStreamTag(r repoID, t Tag) error {
 	if c.sums == nil {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (c *change) changeStreamTag(r repoID, t Tag) error {
 }
 
 // changeStreamObject is changeStream for an object that is written or deleted. isNew reports whether there was none.
-func (c *change) changeStreamObject(kind, name string, isNew bool) {
+func (c *commandTx) changeStreamObject(kind, name string, isNew bool) {
 	if kind == StreamKind {
 		listed := bucket(c.tx, bucketListed).Get([]byte(name)) != nil
 		c.changeStream(StreamChange{Repo: RepoName(name), New: isNew && !listed})

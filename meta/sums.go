@@ -5,69 +5,69 @@ import (
 	"slices"
 )
 
-// sums are what each repository and each namespace has, and what the bytes of blobs are kept for. They
-// follow from the database alone, and stay in memory: see keptSums.
+// usageSums are what each repository and each namespace has, and what the bytes of blobs are kept for. They
+// follow from the database alone, and stay in memory: see sumsCache.
 //
 // A blob counts once for a repository, however many manifests there refer to it. So sums keep, for each
 // blob and each manifest's content, which repositories refer to it and how many of their manifests do.
 // Nearly always that is one repository: then an idPage has both.
-type sums struct {
-	repos  map[repoID]*sum // those that hold a manifest
-	spaces map[string]*sum // their namespaces
-	bySize []*sum          // repositories, the largest first
-	byName []*sum          // namespaces
-	moved  []*sum          // repositories whose place in bySize may be another
+type usageSums struct {
+	repos  map[repoID]*usageSum // those that hold a manifest
+	spaces map[string]*usageSum // their namespaces
+	bySize []*usageSum          // repositories, the largest first
+	byName []*usageSum          // namespaces
+	moved  []*usageSum          // repositories whose place in bySize may be another
 
 	pages  idPages
-	shared map[id]*sharing
+	shared map[id]*sharedRefs
 	disk   [useCount]int64 // bytes of blobs
 
 	broken bool // a change did not fit: the sums must be read anew
 }
 
-// A sum is what one repository or one namespace has.
-type sum struct {
+// A usageSum is what one repository or one namespace has.
+type usageSum struct {
 	name            string
 	repositories    int64 // of a namespace
 	tags, manifests int64
 	bytes, own      int64
-	last            pushMark
+	last            pushStamp
 	pulls           pullRecord // only of repositories
 
-	repo   repoID // 0: this is a namespace
-	stale  bool   // last is gone, and the last push is that or an earlier one
-	space  *sum   // the namespace of a repository
-	placed int64  // bytes by which a repository has its place in bySize
+	repo   repoID    // 0: this is a namespace
+	stale  bool      // last is gone, and the last push is that or an earlier one
+	space  *usageSum // the namespace of a repository
+	placed int64     // bytes by which a repository has its place in bySize
 }
 
-// A pushMark says when something was pushed, and by whom.
-type pushMark struct {
+// A pushStamp says when something was pushed, and by whom.
+type pushStamp struct {
 	time  int64
 	actor string
 }
 
 // compare orders marks by time. Marks of the same millisecond go by actor, so that the last of a set does
 // not depend on the order in which the set is read.
-func (p pushMark) compare(o pushMark) int {
+func (p pushStamp) compare(o pushStamp) int {
 	return cmp.Or(cmp.Compare(p.time, o.time), cmp.Compare(p.actor, o.actor))
 }
 
-// A sharing lists who refers to what several repositories refer to.
-type sharing struct {
-	repos  []sharer // with how many of their manifests do
-	spaces []sharer // with how many of their repositories do
+// sharedRefs lists who refers to what several repositories refer to.
+type sharedRefs struct {
+	repos  []sharedRef // with how many of their manifests do
+	spaces []sharedRef // with how many of their repositories do
 }
 
-// A sharer is one item of a sharing. Repositories are sorted by id, because a count finds them in this order, and
+// A sharedRef is one item of sharedRefs. Repositories are sorted by id, because a count finds them in this order, and
 // namespaces by name.
-type sharer struct {
-	*sum
+type sharedRef struct {
+	*usageSum
 	count uint32
 }
 
 // findSharer returns the place of u among all, or where it would be.
-func findSharer(all []sharer, u *sum) (at int, found bool) {
-	return slices.BinarySearchFunc(all, u, func(s sharer, u *sum) int {
+func findSharer(all []sharedRef, u *usageSum) (at int, found bool) {
+	return slices.BinarySearchFunc(all, u, func(s sharedRef, u *usageSum) int {
 		return cmp.Or(cmp.Compare(s.repo, u.repo), cmp.Compare(s.name, u.name))
 	})
 }
@@ -109,21 +109,21 @@ func useOf(kind blobKind, referred bool) blobUse {
 	return useLive
 }
 
-func newSums() *sums {
-	return &sums{
-		repos: map[repoID]*sum{}, spaces: map[string]*sum{}, pages: idPages{packed: map[uint64][]byte{}},
-		shared: map[id]*sharing{},
+func newSums() *usageSums {
+	return &usageSums{
+		repos: map[repoID]*usageSum{}, spaces: map[string]*usageSum{}, pages: idPages{packed: map[uint64][]byte{}},
+		shared: map[id]*sharedRefs{},
 	}
 }
 
 // size returns the size of i, or 0 if it is not known.
-func (s *sums) size(i id) int64 {
+func (s *usageSums) size(i id) int64 {
 	p, n := s.pages.at(i, false)
 	return p.size[n]
 }
 
-// know notes the size and the kind of i. Until a node holds a blob, its size is what a manifest says.
-func (s *sums) know(i id, size int64, kind blobKind) {
+// setBlobInfo notes the size and the kind of i. Until a node holds a blob, its size is what a manifest says.
+func (s *usageSums) setBlobInfo(i id, size int64, kind blobKind) {
 	p, n := s.pages.at(i, true)
 	more := size - p.size[n]
 	s.disk[useOf(p.kind[n], p.count[n] > 0)] -= p.size[n]
@@ -138,10 +138,10 @@ func (s *sums) know(i id, size int64, kind blobKind) {
 		}
 	default:
 		for _, u := range s.shared[i].repos {
-			s.grow(u.sum, more, 0)
+			s.grow(u.usageSum, more, 0)
 		}
 		for _, u := range s.shared[i].spaces {
-			s.grow(u.sum, more, 0)
+			s.grow(u.usageSum, more, 0)
 			if len(s.shared[i].spaces) == 1 {
 				u.own += more
 			}
@@ -150,7 +150,7 @@ func (s *sums) know(i id, size int64, kind blobKind) {
 }
 
 // grow adds to the bytes of u.
-func (s *sums) grow(u *sum, bytes, own int64) {
+func (s *usageSums) grow(u *usageSum, bytes, own int64) {
 	u.bytes += bytes
 	u.own += own
 	if u.repo != 0 {
@@ -158,14 +158,14 @@ func (s *sums) grow(u *sum, bytes, own int64) {
 	}
 }
 
-func (s *sums) move(u *sum) {
+func (s *usageSums) move(u *usageSum) {
 	if n := len(s.moved); n == 0 || s.moved[n-1] != u {
 		s.moved = append(s.moved, u)
 	}
 }
 
 // refer counts one more manifest of u that refers to i.
-func (s *sums) refer(u *sum, i id) {
+func (s *usageSums) refer(u *usageSum, i id) {
 	p, n := s.pages.at(i, true)
 	size := p.size[n]
 	switch {
@@ -182,7 +182,7 @@ func (s *sums) refer(u *sum, i id) {
 		return
 	default:
 		first := s.repos[p.repo[n]]
-		s.shared[i] = &sharing{[]sharer{{first, p.count[n]}}, []sharer{{first.space, 1}}}
+		s.shared[i] = &sharedRefs{[]sharedRef{{first, p.count[n]}}, []sharedRef{{first.space, 1}}}
 		p.repo[n], p.count[n] = 0, isShared
 	}
 	all := s.shared[i]
@@ -192,13 +192,13 @@ func (s *sums) refer(u *sum, i id) {
 }
 
 // join counts u once more among those that refer to size bytes, and reports whether it is new there.
-func (s *sums) join(all *[]sharer, u *sum, size int64) bool {
+func (s *usageSums) join(all *[]sharedRef, u *usageSum, size int64) bool {
 	at, found := findSharer(*all, u)
 	if found {
 		(*all)[at].count++
 		return false
 	}
-	*all = slices.Insert(*all, at, sharer{u, 1})
+	*all = slices.Insert(*all, at, sharedRef{u, 1})
 	s.grow(u, size, 0)
 	if len(*all) == 2 {
 		(*all)[1-at].own -= size
@@ -207,7 +207,7 @@ func (s *sums) join(all *[]sharer, u *sum, size int64) bool {
 }
 
 // release counts one manifest of u less that refers to i.
-func (s *sums) release(u *sum, i id) {
+func (s *usageSums) release(u *usageSum, i id) {
 	p, n := s.pages.at(i, true)
 	size := p.size[n]
 	if p.count[n] != isShared {
@@ -237,7 +237,7 @@ func (s *sums) release(u *sum, i id) {
 }
 
 // leave undoes join, and reports whether u is no longer among those that refer to it.
-func (s *sums) leave(all *[]sharer, u *sum, size int64) bool {
+func (s *usageSums) leave(all *[]sharedRef, u *usageSum, size int64) bool {
 	at, found := findSharer(*all, u)
 	if !found {
 		s.broken = true

@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// A sumBook notes what one transaction of the log changes of the sums. The changes run when it is committed,
+// sumChanges notes what one transaction of the log changes of the sums. The changes run when it is committed,
 // or when one of its commands needs the sums.
-type sumBook struct {
-	kept    *keptSums
+type sumChanges struct {
+	kept    *sumsCache
 	on      bool // somebody keeps the sums
-	changes []func(*sums)
+	changes []func(*usageSums)
 	ahead   bool // kept.now has changes of this transaction
 
 	streams []StreamChange // what the transaction changes of image streams
@@ -20,18 +20,18 @@ type sumBook struct {
 }
 
 // count has f change the sums, if somebody keeps them. f must not use memory of the transaction.
-func (c *change) count(f func(*sums)) {
+func (c *commandTx) count(f func(*usageSums)) {
 	if c.counts() {
 		c.sums.changes = append(c.sums.changes, f)
 	}
 }
 
 // counts reports whether somebody keeps the sums.
-func (c *change) counts() bool { return c.sums != nil && c.sums.on }
+func (c *commandTx) counts() bool { return c.sums != nil && c.sums.on }
 
 // withSums calls f with the sums as they were before this command, which must not have written anything yet.
 // f gets the same sums on every node: where none are kept, they are read from the transaction.
-func (c *change) withSums(f func(*sums) error) error {
+func (c *commandTx) withSums(f func(*usageSums) error) error {
 	if c.sums == nil {
 		s, err := walkSums(c.tx, nil)
 		if err != nil {
@@ -60,8 +60,8 @@ func (c *change) withSums(f func(*sums) error) error {
 }
 
 // countRepo has f change the sum of a repository that holds a manifest.
-func (c *change) countRepo(r repoID, f func(*sums, *sum)) {
-	c.count(func(s *sums) {
+func (c *commandTx) countRepo(r repoID, f func(*usageSums, *usageSum)) {
+	c.count(func(s *usageSums) {
 		if u := s.repos[r]; u != nil {
 			f(s, u)
 		} else {
@@ -71,26 +71,26 @@ func (c *change) countRepo(r repoID, f func(*sums, *sum)) {
 }
 
 // countPut counts a manifest that repository r now holds, and countTake one that it no longer holds.
-func (c *change) countPut(r repoID, i id, rec manifestRecord) {
-	c.countRepo(r, func(s *sums, u *sum) {
+func (c *commandTx) countPut(r repoID, i id, rec manifestRecord) {
+	c.countRepo(r, func(s *usageSums, u *usageSum) {
 		s.put(u, i, rec.size, rec.refs)
-		u.pushed(pushMark{rec.pushed, rec.actor})
+		u.pushed(pushStamp{rec.pushed, rec.actor})
 	})
 }
 
-func (c *change) countTake(r repoID, i id, rec manifestRecord) {
-	c.countRepo(r, func(s *sums, u *sum) {
-		s.take(u, i, rec.refs)
-		u.unpushed(pushMark{rec.pushed, rec.actor})
+func (c *commandTx) countTake(r repoID, i id, rec manifestRecord) {
+	c.countRepo(r, func(s *usageSums, u *usageSum) {
+		s.remove(u, i, rec.refs)
+		u.unpushed(pushStamp{rec.pushed, rec.actor})
 	})
 }
 
 // countRefs counts what a manifest refers to by its new record and not by its old one.
-func (c *change) countRefs(r repoID, old, rec manifestRecord) {
+func (c *commandTx) countRefs(r repoID, old, rec manifestRecord) {
 	if slices.Equal(old.refs, rec.refs) {
 		return
 	}
-	c.countRepo(r, func(s *sums, u *sum) {
+	c.countRepo(r, func(s *usageSums, u *usageSum) {
 		for _, ref := range rec.refs {
 			s.refer(u, ref)
 		}
@@ -101,7 +101,7 @@ func (c *change) countRefs(r repoID, old, rec manifestRecord) {
 }
 
 // countTag counts a tag that changes from its old record, nil if it is new, to rec, nil if it goes.
-func (c *change) countTag(r repoID, old []byte, rec *tagRecord) error {
+func (c *commandTx) countTag(r repoID, old []byte, rec *tagRecord) error {
 	if !c.counts() {
 		return nil
 	}
@@ -113,14 +113,14 @@ func (c *change) countTag(r repoID, old []byte, rec *tagRecord) error {
 		}
 	}
 	fresh, gone := old == nil, rec == nil
-	var is pushMark
+	var is pushStamp
 	if !gone {
-		is = pushMark{rec.time, rec.actor}
+		is = pushStamp{rec.time, rec.actor}
 	}
-	c.countRepo(r, func(_ *sums, u *sum) {
+	c.countRepo(r, func(_ *usageSums, u *usageSum) {
 		if !fresh {
 			u.tag(-1)
-			u.unpushed(pushMark{was.time, was.actor})
+			u.unpushed(pushStamp{was.time, was.actor})
 		}
 		if !gone {
 			u.tag(1)
@@ -131,25 +131,25 @@ func (c *change) countTag(r repoID, old []byte, rec *tagRecord) error {
 }
 
 // touch has the facts of blob i read again when the command is over.
-func (c *change) touch(i id) {
+func (c *commandTx) touch(i id) {
 	if c.counts() && !slices.Contains(c.touched, i) {
 		c.touched = append(c.touched, i)
 	}
 }
 
 // countTouched reads the facts of all blobs that the command touched.
-func (c *change) countTouched() error {
+func (c *commandTx) countTouched() error {
 	for _, i := range c.touched {
 		v := bucket(c.tx, bucketBlobs).Get(keyID(i))
 		if v == nil {
-			c.count(func(s *sums) { s.know(i, 0, kindContent) })
+			c.count(func(s *usageSums) { s.setBlobInfo(i, 0, kindContent) })
 			continue
 		}
 		size, kind, err := blobFacts(v, linkValues(c.tx, i))
 		if err != nil {
 			return err
 		}
-		c.count(func(s *sums) { s.know(i, size, kind) })
+		c.count(func(s *usageSums) { s.setBlobInfo(i, size, kind) })
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ const idsPerPage = 64
 type idPage struct {
 	size  [idsPerPage]int64
 	repo  [idsPerPage]repoID // the one that refers to it
-	count [idsPerPage]uint32 // of its manifests that do; isShared: see sums.shared
+	count [idsPerPage]uint32 // of its manifests that do; isShared: see usageSums.shared
 	kind  [idsPerPage]blobKind
 }
 

@@ -6,15 +6,15 @@ import (
 )
 
 // addRepo makes room for a repository that gets its first manifest.
-func (s *sums) addRepo(r repoID, name string) *sum {
+func (s *usageSums) addRepo(r repoID, name string) *usageSum {
 	space := RepoName(name).Namespace()
 	if s.spaces[space] == nil {
-		u := &sum{name: space}
+		u := &usageSum{name: space}
 		s.spaces[space] = u
-		at, _ := slices.BinarySearchFunc(s.byName, space, (*sum).besideName)
+		at, _ := slices.BinarySearchFunc(s.byName, space, (*usageSum).besideName)
 		s.byName = slices.Insert(s.byName, at, u)
 	}
-	u := &sum{name: name, repo: r, space: s.spaces[space]}
+	u := &usageSum{name: name, repo: r, space: s.spaces[space]}
 	s.repos[r] = u
 	u.space.repositories++
 	s.move(u)
@@ -22,7 +22,7 @@ func (s *sums) addRepo(r repoID, name string) *sum {
 }
 
 // dropRepo forgets a repository that has no manifest left.
-func (s *sums) dropRepo(u *sum) {
+func (s *usageSums) dropRepo(u *usageSum) {
 	delete(s.repos, u.repo)
 	u.space.repositories--
 	s.move(u)
@@ -30,24 +30,24 @@ func (s *sums) dropRepo(u *sum) {
 		return
 	}
 	delete(s.spaces, u.space.name)
-	if at, found := slices.BinarySearchFunc(s.byName, u.space.name, (*sum).besideName); found {
+	if at, found := slices.BinarySearchFunc(s.byName, u.space.name, (*usageSum).besideName); found {
 		s.byName = slices.Delete(s.byName, at, at+1)
 	}
 }
 
 // put adds a manifest with id i, of so many bytes, that refers to refs.
-func (s *sums) put(u *sum, i id, size int64, refs []id) {
+func (s *usageSums) put(u *usageSum, i id, size int64, refs []id) {
 	u.manifests++
 	u.space.manifests++
-	s.know(i, size, kindContent)
+	s.setBlobInfo(i, size, kindContent)
 	s.refer(u, i)
 	for _, ref := range refs {
 		s.refer(u, ref)
 	}
 }
 
-// take undoes put.
-func (s *sums) take(u *sum, i id, refs []id) {
+// remove undoes put.
+func (s *usageSums) remove(u *usageSum, i id, refs []id) {
 	u.manifests--
 	u.space.manifests--
 	for _, ref := range refs {
@@ -55,19 +55,19 @@ func (s *sums) take(u *sum, i id, refs []id) {
 	}
 	s.release(u, i)
 	if p, n := s.pages.at(i, false); p.count[n] == 0 {
-		s.know(i, 0, kindContent)
+		s.setBlobInfo(i, 0, kindContent)
 	}
 }
 
 // tag counts n more tags.
-func (u *sum) tag(n int64) {
+func (u *usageSum) tag(n int64) {
 	u.tags += n
 	u.space.tags += n
 }
 
 // pushed notes a push to a repository.
-func (u *sum) pushed(p pushMark) {
-	for _, u := range []*sum{u, u.space} {
+func (u *usageSum) pushed(p pushStamp) {
+	for _, u := range []*usageSum{u, u.space} {
 		if p.compare(u.last) >= 0 {
 			u.last, u.stale = p, false
 		}
@@ -75,31 +75,31 @@ func (u *sum) pushed(p pushMark) {
 }
 
 // unpushed notes that what was pushed is no longer there.
-func (u *sum) unpushed(p pushMark) {
-	for _, u := range []*sum{u, u.space} {
+func (u *usageSum) unpushed(p pushStamp) {
+	for _, u := range []*usageSum{u, u.space} {
 		u.stale = u.stale || p == u.last
 	}
 }
 
 // order puts the repositories into their places that changed since it was called last.
-func (s *sums) order() {
+func (s *usageSums) order() {
 	if len(s.moved) > max(64, len(s.repos)/8) { // sorting is cheaper
 		s.bySize = s.bySize[:0]
 		for _, u := range s.repos {
 			u.placed = u.bytes
 			s.bySize = append(s.bySize, u)
 		}
-		slices.SortFunc(s.bySize, (*sum).besideSum)
+		slices.SortFunc(s.bySize, (*usageSum).besideSum)
 		s.moved = s.moved[:0]
 		return
 	}
 	for _, u := range s.moved {
-		if at, found := slices.BinarySearchFunc(s.bySize, u, (*sum).besideSum); found {
+		if at, found := slices.BinarySearchFunc(s.bySize, u, (*usageSum).besideSum); found {
 			s.bySize = slices.Delete(s.bySize, at, at+1)
 		}
 		u.placed = u.bytes
 		if s.repos[u.repo] == u {
-			at, _ := slices.BinarySearchFunc(s.bySize, u, (*sum).besideSum)
+			at, _ := slices.BinarySearchFunc(s.bySize, u, (*usageSum).besideSum)
 			s.bySize = slices.Insert(s.bySize, at, u)
 		}
 	}
@@ -107,6 +107,6 @@ func (s *sums) order() {
 }
 
 // besideSum compares places in bySize.
-func (u *sum) besideSum(o *sum) int {
+func (u *usageSum) besideSum(o *usageSum) int {
 	return cmp.Or(cmp.Compare(o.placed, u.placed), cmp.Compare(u.name, o.name))
 }

@@ -49,36 +49,36 @@ func findSums(dir string, current []byte) *os.File {
 
 // load reads the saved sums, if there are any: the facts of ids only if all is set. If that fails, the next read counts
 // the sums. The caller holds mu.
-func (k *keptSums) load(all bool) {
-	if k.saved == nil {
+func (c *sumsCache) load(all bool) {
+	if c.saved == nil {
 		return
 	}
-	if k.now == nil {
-		b, err := readPart(k.saved, 0, k.seed)
+	if c.now == nil {
+		b, err := readPart(c.saved, 0, c.seed)
 		if err != nil {
-			k.discard()
+			c.discard()
 			return
 		}
-		k.now = unpackSums(b)
-		k.rest = int64(partHead + len(b))
+		c.now = unpackSums(b)
+		c.rest = int64(partHead + len(b))
 	}
 	if !all {
 		return
 	}
-	b, err := readPart(k.saved, k.rest, k.seed)
+	b, err := readPart(c.saved, c.rest, c.seed)
 	if err != nil {
-		k.now = nil
-		k.discard()
+		c.now = nil
+		c.discard()
 		return
 	}
-	k.now.unpackIDs(b)
-	k.forget()
+	c.now.unpackIDs(b)
+	c.forget()
 }
 
 // discard removes a damaged file. The caller holds mu.
-func (k *keptSums) discard() {
-	_ = os.Remove(k.saved.Name()) // if this fails, the next start also finds the damage
-	k.forget()
+func (c *sumsCache) discard() {
+	_ = os.Remove(c.saved.Name()) // if this fails, the next start also finds the damage
+	c.forget()
 }
 
 // readPart returns the part that begins at an offset.
@@ -113,10 +113,10 @@ func appendPart(b []byte, seed uint32, pack func(*packer)) []byte {
 func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
 // forget closes the file of the saved sums. The caller holds mu.
-func (k *keptSums) forget() {
-	if k.saved != nil {
-		_ = k.saved.Close()
-		k.saved = nil
+func (c *sumsCache) forget() {
+	if c.saved != nil {
+		_ = c.saved.Close()
+		c.saved = nil
 	}
 }
 
@@ -191,12 +191,12 @@ func (i *idleSaver) checkpointed(db *DB) {
 }
 
 // pack encodes the sums of repositories and namespaces.
-func (s *sums) pack(p *packer) {
+func (s *usageSums) pack(p *packer) {
 	s.order()
 	for _, bytes := range s.disk {
 		p.uint(uint64(bytes))
 	}
-	for _, all := range [][]*sum{s.byName, s.bySize} { // a repository needs its namespace
+	for _, all := range [][]*usageSum{s.byName, s.bySize} { // a repository needs its namespace
 		p.uint(uint64(len(all)))
 		for _, u := range all {
 			u.pack(p)
@@ -205,7 +205,7 @@ func (s *sums) pack(p *packer) {
 }
 
 // unpackSums is the inverse of pack. The checksum was right, so b has what pack wrote.
-func unpackSums(b []byte) *sums {
+func unpackSums(b []byte) *usageSums {
 	s, u := newSums(), unpacker{b: b}
 	for n := range s.disk {
 		s.disk[n] = int64(u.uint())
@@ -215,7 +215,7 @@ func unpackSums(b []byte) *sums {
 		s.spaces[space.name] = space
 	}
 	s.bySize = unpackEach(&u)
-	s.repos = make(map[repoID]*sum, len(s.bySize))
+	s.repos = make(map[repoID]*usageSum, len(s.bySize))
 	for _, r := range s.bySize {
 		r.space = s.spaces[RepoName(r.name).Namespace()]
 		r.placed = r.bytes
@@ -225,7 +225,7 @@ func unpackSums(b []byte) *sums {
 }
 
 // packIDs encodes the facts of ids.
-func (s *sums) packIDs(p *packer) {
+func (s *usageSums) packIDs(p *packer) {
 	p.uint(uint64(len(s.shared)))
 	for i, by := range s.shared {
 		p.uint(uint64(i))
@@ -250,17 +250,17 @@ func (s *sums) packIDs(p *packer) {
 }
 
 // unpackIDs is the inverse of packIDs. The pages stay in b.
-func (s *sums) unpackIDs(b []byte) {
+func (s *usageSums) unpackIDs(b []byte) {
 	u := unpacker{b: b}
 	for range u.uint() {
-		i, by := id(u.uint()), &sharing{}
-		by.repos = make([]sharer, u.uint())
+		i, by := id(u.uint()), &sharedRefs{}
+		by.repos = make([]sharedRef, u.uint())
 		for n := range by.repos {
-			by.repos[n] = sharer{s.repos[repoID(u.uint())], uint32(u.uint())}
+			by.repos[n] = sharedRef{s.repos[repoID(u.uint())], uint32(u.uint())}
 		}
-		by.spaces = make([]sharer, u.uint())
+		by.spaces = make([]sharedRef, u.uint())
 		for n := range by.spaces {
-			by.spaces[n] = sharer{s.spaces[u.string()], uint32(u.uint())}
+			by.spaces[n] = sharedRef{s.spaces[u.string()], uint32(u.uint())}
 		}
 		s.shared[i] = by
 	}
@@ -272,7 +272,7 @@ func (s *sums) unpackIDs(b []byte) {
 	}
 }
 
-func (u *sum) pack(p *packer) {
+func (u *usageSum) pack(p *packer) {
 	p.string(u.name)
 	p.string(u.last.actor)
 	stale := uint64(0)
@@ -287,9 +287,9 @@ func (u *sum) pack(p *packer) {
 }
 
 // unpackEach returns a list of packed sums.
-func unpackEach(u *unpacker) []*sum {
-	all := make([]sum, u.uint())
-	list := make([]*sum, len(all))
+func unpackEach(u *unpacker) []*usageSum {
+	all := make([]usageSum, u.uint())
+	list := make([]*usageSum, len(all))
 	actor := "" // mostly the same
 	for n := range all {
 		s := &all[n]
@@ -309,7 +309,7 @@ func unpackEach(u *unpacker) []*sum {
 }
 
 // numbers returns the facts that are packed as numbers.
-func (u *sum) numbers() [8]*int64 {
+func (u *usageSum) numbers() [8]*int64 {
 	return [...]*int64{
 		&u.repositories, &u.tags, &u.manifests, &u.bytes, &u.own, &u.last.time, &u.pulls.last, &u.pulls.count,
 	}

@@ -12,21 +12,21 @@ const pieceRecords = 1000
 // A sumWalk counts the sums in one transaction. After each piece, it calls rest, and ends with its error. rest may be
 // nil.
 type sumWalk struct {
-	*sums
+	*usageSums
 	tx   *txn
 	rest func() error
 	read int // records
 }
 
 // walkSums reads all that the sums follow from: every blob with its links, every manifest and every tag.
-func walkSums(tx *txn, rest func() error) (*sums, error) {
-	w := &sumWalk{sums: newSums(), tx: tx, rest: rest}
+func walkSums(tx *txn, rest func() error) (*usageSums, error) {
+	w := &sumWalk{usageSums: newSums(), tx: tx, rest: rest}
 	for _, walk := range [...]func() error{w.walkBlobs, w.walkManifests, w.walkTags} {
 		if err := walk(); err != nil {
 			return nil, err
 		}
 	}
-	return w.sums, nil
+	return w.usageSums, nil
 }
 
 // next must be called before each record.
@@ -48,13 +48,13 @@ func (w *sumWalk) walkBlobs() error {
 		if err != nil {
 			return err
 		}
-		w.know(i, size, kind)
+		w.setBlobInfo(i, size, kind)
 	}
 	return nil
 }
 
 func (w *sumWalk) walkManifests() error {
-	var u *sum // the repository of the manifest before
+	var u *usageSum // the repository of the manifest before
 	var refs []id
 	for k, v := range under(bucket(w.tx, bucketManifests), nil) {
 		if err := w.next(); err != nil {
@@ -75,7 +75,7 @@ func (w *sumWalk) walkManifests() error {
 			return err
 		}
 		w.put(u, i, rec.size, refs)
-		u.pushed(pushMark{rec.pushed, rec.actor})
+		u.pushed(pushStamp{rec.pushed, rec.actor})
 	}
 	return nil
 }
@@ -92,13 +92,13 @@ func (w *sumWalk) walkTags() error {
 			return fmt.Errorf("tag %q of repository %d: %w", k[4:], r, ErrCorrupt)
 		}
 		u.tag(1)
-		u.pushed(pushMark{rec.time, rec.actor})
+		u.pushed(pushStamp{rec.time, rec.actor})
 	}
 	return nil
 }
 
 // readRepo is addRepo for a repository with its pulls so far.
-func (s *sums) readRepo(tx *txn, r repoID) (*sum, error) {
+func (s *usageSums) readRepo(tx *txn, r repoID) (*usageSum, error) {
 	rec, err := getRepo(tx, r)
 	if err != nil {
 		return nil, err
@@ -132,13 +132,13 @@ func (w *linkWalk) of(i id) func(yield func(link []byte) bool) {
 	}
 }
 
-// redate finds the last push to u when the one that was the last is gone.
-func (s *sums) redate(tx *txn, u *sum) error {
+// findLastPush finds the last push to u when the one that was the last is gone.
+func (s *usageSums) findLastPush(tx *txn, u *usageSum) error {
 	if !u.stale {
 		return nil
 	}
-	last := pushMark{}
-	note := func(p pushMark) {
+	last := pushStamp{}
+	note := func(p pushStamp) {
 		if p.compare(last) > 0 {
 			last = p
 		}
@@ -148,7 +148,7 @@ func (s *sums) redate(tx *txn, u *sum) error {
 			if r.space != u {
 				continue
 			}
-			if err := s.redate(tx, r); err != nil {
+			if err := s.findLastPush(tx, r); err != nil {
 				return err
 			}
 			note(r.last)
@@ -159,14 +159,14 @@ func (s *sums) redate(tx *txn, u *sum) error {
 		if err != nil {
 			return err
 		}
-		note(pushMark{rec.pushed, rec.actor})
+		note(pushStamp{rec.pushed, rec.actor})
 	}
 	for _, v := range under(bucket(tx, bucketTags), keyRepo(u.repo)) {
 		rec, err := unpackTag(v)
 		if err != nil {
 			return err
 		}
-		note(pushMark{rec.time, rec.actor})
+		note(pushStamp{rec.time, rec.actor})
 	}
 	u.last, u.stale = last, false
 	return nil

@@ -158,7 +158,7 @@ func (db *DB) Tags(repo RepoName, last string, n int) (tags []Tag, more bool, er
 }
 
 // mayTag returns an error if a push would move an immutable tag.
-func (c *change) mayTag(cmd putManifest) error {
+func (c *commandTx) mayTag(cmd putManifest) error {
 	r, err := findRepo(c.tx, RepoName(cmd.Repo))
 	if err != nil || len(cmd.Tags) == 0 {
 		return nil // without a repository or tags, nothing can move
@@ -177,7 +177,7 @@ func (c *change) mayTag(cmd putManifest) error {
 }
 
 // setTag moves a tag to manifest i, unless it has that manifest already.
-func (c *change) setTag(r repoID, t Tag, i id, packed []byte, how changeCode, actor string) error {
+func (c *commandTx) setTag(r repoID, t Tag, i id, packed []byte, how changeCode, actor string) error {
 	generation := c.lastGeneration(r, t) + 1
 	if v := getTag(c.tx, r, t); v != nil {
 		old := unpackTagID(v)
@@ -213,7 +213,7 @@ func (c *change) setTag(r repoID, t Tag, i id, packed []byte, how changeCode, ac
 }
 
 // putTag writes the record of a tag, and counts it.
-func (c *change) putTag(r repoID, t Tag, rec tagRecord) error {
+func (c *commandTx) putTag(r repoID, t Tag, rec tagRecord) error {
 	if err := c.countTag(r, getTag(c.tx, r, t), &rec); err != nil {
 		return err
 	}

@@ -84,7 +84,7 @@ func (s *Store) CreateToken(ctx context.Context, t Token, grants []Binding) erro
 	return nil
 }
 
-func (c *change) createToken(cmd *createToken) (any, error) {
+func (c *commandTx) createToken(cmd *createToken) (any, error) {
 	if !within(cmd.Name, 1, subjectMax) || len(cmd.Secret) > accountHashMax || len(cmd.Grants) > grantsMax ||
 		cmd.Expires < 0 || cmd.Expires > timeMax {
 		return nil, ErrName
@@ -122,7 +122,7 @@ func (s *Store) DeleteToken(ctx context.Context, name, actor string) error {
 	return nil
 }
 
-func (c *change) deleteToken(cmd *deleteToken) (any, error) {
+func (c *commandTx) deleteToken(cmd *deleteToken) (any, error) {
 	b := bucket(c.tx, bucketTokens)
 	if !within(cmd.Name, 1, subjectMax) || b.Get([]byte(cmd.Name)) == nil {
 		return nil, ErrNotFound

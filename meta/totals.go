@@ -31,48 +31,48 @@ func (t *totals) combined() (sum uint64) {
 	return sum
 }
 
-// A table is a bucket whose writes update its checksum. They subtract the old record as they read it. So a corrupt
-// record leaves a mismatch even after it is overwritten. Records must not be deleted through a cursor.
-type table struct {
+// A checksummedBucket is a bucket whose writes update its checksum. They subtract the old record as they read it. So a
+// corrupt record leaves a mismatch even after it is overwritten. Records must not be deleted through a cursor.
+type checksummedBucket struct {
 	*bbolt.Bucket
 	tx   *txn
 	name bucketName
 }
 
 // Put sets the value of a key.
-func (t table) Put(key, value []byte) error {
+func (b checksummedBucket) Put(key, value []byte) error {
 	change := hashRecord(key, value)
-	if k, old := t.Cursor().Seek(key); bytes.Equal(k, key) { // Get takes a nil value for a missing key
+	if k, old := b.Cursor().Seek(key); bytes.Equal(k, key) { // Get takes a nil value for a missing key
 		change -= hashRecord(key, old)
 	}
-	if err := t.Bucket.Put(key, value); err != nil {
+	if err := b.Bucket.Put(key, value); err != nil {
 		return err
 	}
-	t.tx.totals[t.name] += change
+	b.tx.totals[b.name] += change
 	return nil
 }
 
 // Delete removes a key, if it exists.
-func (t table) Delete(key []byte) error {
-	c := t.Cursor()
+func (b checksummedBucket) Delete(key []byte) error {
+	c := b.Cursor()
 	k, old := c.Seek(key)
 	if k == nil || !bytes.Equal(k, key) {
 		return nil
 	}
-	t.tx.totals[t.name] -= hashRecord(key, old)
+	b.tx.totals[b.name] -= hashRecord(key, old)
 	return c.Delete()
 }
 
 // total computes the checksum from the records.
-func (t table) total() (sum uint64) {
-	for k, v := range under(t, nil) {
+func (b checksummedBucket) total() (sum uint64) {
+	for k, v := range under(b, nil) {
 		sum += hashRecord(k, v)
 	}
 	return sum
 }
 
-// A seal has the checksums that a state of the database must have. FORMAT.md describes how it is stored.
-type seal struct {
+// expectedTotals has the checksums that a state of the database must have. FORMAT.md describes how it is stored.
+type expectedTotals struct {
 	totals totals
 	// known is false if an older release wrote last. Until a scan adopts the records, totals has only the changes since
 	// the start.
@@ -88,9 +88,9 @@ const (
 	sealEntry   = 1 + 8
 )
 
-// store writes s for the log position that tx has.
-func (s *seal) store(tx *bbolt.Tx) error {
-	if !s.known {
+// store writes t for the log position that tx has.
+func (t *expectedTotals) store(tx *bbolt.Tx) error {
+	if !t.known {
 		return nil
 	}
 	engine := tx.Bucket(engineBucket)
@@ -98,13 +98,13 @@ func (s *seal) store(tx *bbolt.Tx) error {
 	if err != nil {
 		return errors.Join(ErrCorrupt, err)
 	}
-	b := append(make([]byte, 0, sealHead+len(s.totals)*sealEntry+4), sealVersion, 0)
-	if s.adopted {
+	b := append(make([]byte, 0, sealHead+len(t.totals)*sealEntry+4), sealVersion, 0)
+	if t.adopted {
 		b[1] = 1
 	}
 	b = binary.BigEndian.AppendUint64(b, m.index)
 	b = binary.BigEndian.AppendUint64(b, xxhash.Sum64(m.position))
-	for name, total := range &s.totals {
+	for name, total := range &t.totals {
 		if total != 0 {
 			b = binary.BigEndian.AppendUint64(append(b, byte(name)), total)
 		}
@@ -112,8 +112,8 @@ func (s *seal) store(tx *bbolt.Tx) error {
 	return engine.Put([]byte(sealKey), binary.BigEndian.AppendUint32(b, checksum(b)))
 }
 
-// decodeSeal decodes the seal of a database at m. b is nil if the database has none.
-func decodeSeal(b []byte, m logPosition) (s seal, err error) {
+// decodeSeal decodes the expected totals of a database at m. b is nil if the database has none.
+func decodeSeal(b []byte, m logPosition) (s expectedTotals, err error) {
 	if b == nil {
 		return s, nil
 	}
@@ -129,7 +129,7 @@ func decodeSeal(b []byte, m logPosition) (s seal, err error) {
 	if index != m.index || !samePosition {
 		return s, errors.New("the log position does not match its checksum")
 	}
-	s = seal{known: true, adopted: b[1] == 1}
+	s = expectedTotals{known: true, adopted: b[1] == 1}
 	for rest := b[sealHead:end]; len(rest) >= sealEntry; rest = rest[sealEntry:] {
 		if name := bucketName(rest[0]); name < bucketCount {
 			s.totals[name] = binary.BigEndian.Uint64(rest[1:])
@@ -138,10 +138,10 @@ func decodeSeal(b []byte, m logPosition) (s seal, err error) {
 	return s, nil
 }
 
-// adopt accepts the totals that a scan found. before is what s had when the scan began.
-func (s *seal) adopt(found, before totals) {
-	for name := range s.totals {
-		s.totals[name] += found[name] - before[name]
+// adopt accepts the totals that a scan found. before is what t had when the scan began.
+func (t *expectedTotals) adopt(found, before totals) {
+	for name := range t.totals {
+		t.totals[name] += found[name] - before[name]
 	}
-	s.known, s.adopted = true, true
+	t.known, t.adopted = true, true
 }

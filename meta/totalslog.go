@@ -18,7 +18,7 @@ type totalsLog struct {
 type totalAt struct{ index, total uint64 }
 
 // reset starts again with the state at index.
-func (l *totalsLog) reset(index uint64, s *seal) {
+func (l *totalsLog) reset(index uint64, s *expectedTotals) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.entries = nil

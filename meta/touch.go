@@ -8,16 +8,16 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// touches records in constant memory which blobs clients have learned of. It uses three Bloom filters: one that is
+// touchedBlobs records in constant memory which blobs clients have learned of. It uses three Bloom filters: one that is
 // being filled, and two for the running collection. A filter never misses a recorded blob. A false positive only
 // keeps garbage a while longer. With a million digests, one in forty answers is a false positive.
-type touches struct {
+type touchedBlobs struct {
 	seed maphash.Seed
-	now  atomic.Pointer[filter] // receives new digests; nil if there are none
+	now  atomic.Pointer[bloomFilter] // receives new digests; nil if there are none
 
-	mu   sync.Mutex // guards the next two fields
-	then *filter    // digests from before the current run; nil if there were none
-	old  *filter    // digests from before earlier failed runs
+	mu   sync.Mutex   // guards the next two fields
+	then *bloomFilter // digests from before the current run; nil if there were none
+	old  *bloomFilter // digests from before earlier failed runs
 }
 
 const (
@@ -25,7 +25,7 @@ const (
 	filterProbes = 4
 )
 
-type filter [filterBits / 64]atomic.Uint64
+type bloomFilter [filterBits / 64]atomic.Uint64
 
 // probes calls f with the word and the bit of each probe until f returns false.
 func probes(hash uint64, f func(word int, bit uint64) bool) bool {
@@ -41,10 +41,10 @@ func probes(hash uint64, f func(word int, bit uint64) bool) bool {
 }
 
 // add records d. It takes no lock, and allocates memory only for the first digest.
-func (t *touches) add(d digest.Digest) {
+func (t *touchedBlobs) add(d digest.Digest) {
 	f := t.now.Load()
 	if f == nil {
-		t.now.CompareAndSwap(nil, new(filter))
+		t.now.CompareAndSwap(nil, new(bloomFilter))
 		f = t.now.Load()
 	}
 	if f == nil { // a collection has just taken the filter
@@ -61,7 +61,7 @@ func (t *touches) add(d digest.Digest) {
 
 // beginRun begins a run. After that, has also includes the digests recorded before. The filters of failed runs are
 // merged, except for the last one, because a late add may still write to it.
-func (t *touches) beginRun() {
+func (t *touchedBlobs) beginRun() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.now.Swap(nil)
@@ -77,32 +77,32 @@ func (t *touches) beginRun() {
 }
 
 // join adds the content of g to f.
-func (f *filter) join(g *filter) {
+func (f *bloomFilter) join(g *bloomFilter) {
 	for i := range g {
 		f[i].Or(g[i].Load())
 	}
 }
 
 // done ends a successful run, which has respected all digests recorded before its turn.
-func (t *touches) done() {
+func (t *touchedBlobs) done() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.then, t.old = nil, nil
 }
 
 // none reports whether there are no digests to respect.
-func (t *touches) none() bool {
+func (t *touchedBlobs) none() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.now.Load() == nil && t.then == nil && t.old == nil
 }
 
 // has reports whether d may have been recorded, before the turn or after it.
-func (t *touches) has(d digest.Digest) bool {
+func (t *touchedBlobs) has(d digest.Digest) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	hash := maphash.String(t.seed, string(d))
-	for _, f := range []*filter{t.old, t.then, t.now.Load()} {
+	for _, f := range []*bloomFilter{t.old, t.then, t.now.Load()} {
 		if f != nil && f.has(hash) {
 			return true
 		}
@@ -111,13 +111,13 @@ func (t *touches) has(d digest.Digest) bool {
 }
 
 // since reports whether d may have been recorded after the turn.
-func (t *touches) since(d digest.Digest) bool {
+func (t *touchedBlobs) since(d digest.Digest) bool {
 	f := t.now.Load()
 	return f != nil && f.has(maphash.String(t.seed, string(d)))
 }
 
 // has reports whether the filter has all bits of a hash.
-func (f *filter) has(hash uint64) bool {
+func (f *bloomFilter) has(hash uint64) bool {
 	return probes(hash, func(word int, bit uint64) bool { return f[word].Load()&bit != 0 })
 }
 

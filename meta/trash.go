@@ -47,7 +47,7 @@ func decodeTrash(k, v []byte) (i id, rec trashRecord, err error) {
 // as trash that it linked just before it stopped.
 func (db *DB) Trash(n NodeID, after uint64, limit int) (items []TrashItem, err error) {
 	err = db.view(func(tx *txn) error {
-		var m members
+		var m holderFilter
 		if ok, err := m.alive(tx, n); err != nil || !ok {
 			return err
 		}
@@ -70,7 +70,7 @@ func (db *DB) Trash(n NodeID, after uint64, limit int) (items []TrashItem, err e
 
 // discard adds a blob to the trash of its holders. Only this committed entry allows a node to delete the bytes;
 // without it they stay (I3). If the first node is the only holder, the entry has no holders, as in older versions.
-func (c *change) discard(i id, packed []byte, size int64, holders []NodeID) error {
+func (c *commandTx) discard(i id, packed []byte, size int64, holders []NodeID) error {
 	switch {
 	case c.members.place != "": // any node may delete it
 		holders = nil
@@ -112,12 +112,12 @@ func (s *Store) Swept(ctx context.Context, n NodeID, ids []uint64) error {
 	return nil
 }
 
-func (c *change) swept(cmd *swept) (any, error) { return nil, c.sweep(FirstNode, cmd.IDs) }
+func (c *commandTx) swept(cmd *swept) (any, error) { return nil, c.sweep(FirstNode, cmd.IDs) }
 
-func (c *change) sweptBy(cmd *sweptBy) (any, error) { return nil, c.sweep(cmd.Node, cmd.IDs) }
+func (c *commandTx) sweptBy(cmd *sweptBy) (any, error) { return nil, c.sweep(cmd.Node, cmd.IDs) }
 
 // sweep removes n, and all removed nodes, from trash items.
-func (c *change) sweep(n NodeID, ids []uint64) error {
+func (c *commandTx) sweep(n NodeID, ids []uint64) error {
 	if len(ids) > batchMax {
 		return ErrName
 	}

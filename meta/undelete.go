@@ -33,12 +33,12 @@ func (s *Store) UndeleteManifest(
 	return g.deleted(repo)
 }
 
-func (c *change) undeleteManifest(cmd *undeleteManifest) (any, error) {
+func (c *commandTx) undeleteManifest(cmd *undeleteManifest) (any, error) {
 	r, err := findRepo(c.tx, RepoName(cmd.Repo))
 	if err != nil {
 		return nil, err
 	}
-	i, g, err := c.findGrave(r, cmd.Digest)
+	i, g, err := c.findTombstone(r, cmd.Digest)
 	if err != nil {
 		return nil, err
 	}
@@ -60,8 +60,8 @@ func (c *change) undeleteManifest(cmd *undeleteManifest) (any, error) {
 	return g, nil
 }
 
-// findGrave returns a deleted manifest within its grace.
-func (c *change) findGrave(r repoID, packed []byte) (id, tombstone, error) {
+// findTombstone returns a deleted manifest within its grace.
+func (c *commandTx) findTombstone(r repoID, packed []byte) (id, tombstone, error) {
 	i, found := findID(c.tx, kindManifest, packed)
 	if !found {
 		return 0, tombstone{}, ErrNotFound
@@ -78,7 +78,7 @@ func (c *change) findGrave(r repoID, packed []byte) (id, tombstone, error) {
 
 // restoreManifest restores a deleted manifest without its tags. Its blobs exist, because the collector marks the
 // references of deleted manifests. Links that were removed meanwhile are created again.
-func (c *change) restoreManifest(r repoID, i id, g tombstone) error {
+func (c *commandTx) restoreManifest(r repoID, i id, g tombstone) error {
 	rec, err := unpackManifest(g.Manifest)
 	if err != nil {
 		return err
@@ -133,7 +133,7 @@ func (s *Store) UndeleteTag(ctx context.Context, repo RepoName, tag Tag, actor s
 	}, nil
 }
 
-func (c *change) undeleteTag(cmd *undeleteTag) (any, error) {
+func (c *commandTx) undeleteTag(cmd *undeleteTag) (any, error) {
 	r, err := findRepo(c.tx, RepoName(cmd.Repo))
 	if err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ func (c *change) undeleteTag(cmd *undeleteTag) (any, error) {
 	i, v, found := findManifest(c.tx, r, last.Digest)
 	if !found {
 		var g tombstone
-		if i, g, err = c.findGrave(r, last.Digest); err != nil {
+		if i, g, err = c.findTombstone(r, last.Digest); err != nil {
 			return nil, err
 		}
 		if err := c.fitsAgain(RepoName(cmd.Repo), g, []string{cmd.Tag}); err != nil {

@@ -65,7 +65,7 @@ func (db *DB) knownBeforeUpgrade(level uint16) (bool, error) {
 }
 
 // proposeIfFinal proposes a command that no administrator has asked for, unless upgradeFinal returns an error.
-func (s *Store) proposeIfFinal(ctx context.Context, body stamped) error {
+func (s *Store) proposeIfFinal(ctx context.Context, body commandBody) error {
 	if err := s.upgradeFinal(ctx, typeOf(body)); err != nil {
 		return err
 	}

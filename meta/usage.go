@@ -30,7 +30,7 @@ func (repo RepoName) Namespace() string {
 // RepositoryUsage returns what a repository has. It returns [ErrRepositoryUnknown] if there is no such
 // repository. A repository that holds only deleted manifests has nothing.
 func (db *DB) RepositoryUsage(repo RepoName) (u Usage, err error) {
-	err = db.withSums(func(s *sums) error {
+	err = db.withSums(func(s *usageSums) error {
 		var r repoID
 		err := db.view(func(tx *txn) (err error) {
 			r, err = findRepo(tx, repo)
@@ -49,7 +49,7 @@ func (db *DB) RepositoryUsage(repo RepoName) (u Usage, err error) {
 // NamespaceUsage returns what all repositories of a namespace have. It returns [ErrNotFound] if none of
 // them holds a manifest.
 func (db *DB) NamespaceUsage(name string) (u Usage, err error) {
-	err = db.withSums(func(s *sums) error {
+	err = db.withSums(func(s *usageSums) error {
 		have := s.spaces[name]
 		if have == nil {
 			return ErrNotFound
@@ -64,7 +64,7 @@ func (db *DB) NamespaceUsage(name string) (u Usage, err error) {
 // are sorted bytewise.
 func (db *DB) RepositoriesByName(last string, n int) (page []Usage, more bool, err error) {
 	page = make([]Usage, 0, n)
-	err = db.withSums(func(s *sums) error {
+	err = db.withSums(func(s *usageSums) error {
 		return db.view(func(tx *txn) error {
 			for _, v := range following(bucket(tx, bucketListed), nil, []byte(last)) {
 				if more = len(page) >= n; more {
@@ -89,11 +89,11 @@ func (db *DB) RepositoriesByName(last string, n int) (page []Usage, more bool, e
 // follow. A page costs its length, whatever the total. after is the last repository of the page before;
 // its zero value asks for the first page.
 func (db *DB) RepositoriesBySize(after Usage, n int) (page []Usage, more bool, err error) {
-	err = db.withSums(func(s *sums) error {
+	err = db.withSums(func(s *usageSums) error {
 		at := 0
 		if after.Name != "" {
 			var found bool
-			if at, found = slices.BinarySearchFunc(s.bySize, after, (*sum).besideUsage); found {
+			if at, found = slices.BinarySearchFunc(s.bySize, after, (*usageSum).besideUsage); found {
 				at++
 			}
 		}
@@ -106,8 +106,8 @@ func (db *DB) RepositoriesBySize(after Usage, n int) (page []Usage, more bool, e
 // Namespaces returns n namespaces that hold a manifest, by name, and whether more follow. after is the
 // last name of the page before; "" asks for the first page.
 func (db *DB) Namespaces(after string, n int) (page []Usage, more bool, err error) {
-	err = db.withSums(func(s *sums) error {
-		at, found := slices.BinarySearchFunc(s.byName, after, (*sum).besideName)
+	err = db.withSums(func(s *usageSums) error {
+		at, found := slices.BinarySearchFunc(s.byName, after, (*usageSum).besideName)
 		if found {
 			at++
 		}
@@ -117,7 +117,7 @@ func (db *DB) Namespaces(after string, n int) (page []Usage, more bool, err erro
 	return page, more, err
 }
 
-func (db *DB) usages(s *sums, all []*sum, n int) (page []Usage, more bool, err error) {
+func (db *DB) usages(s *usageSums, all []*usageSum, n int) (page []Usage, more bool, err error) {
 	n = max(n, 0)
 	if more = len(all) > n; more {
 		all = all[:n]
@@ -131,9 +131,9 @@ func (db *DB) usages(s *sums, all []*sum, n int) (page []Usage, more bool, err e
 	return page, more, nil
 }
 
-func (db *DB) usage(s *sums, u *sum) (Usage, error) {
+func (db *DB) usage(s *usageSums, u *usageSum) (Usage, error) {
 	if u.stale {
-		if err := db.view(func(tx *txn) error { return s.redate(tx, u) }); err != nil {
+		if err := db.view(func(tx *txn) error { return s.findLastPush(tx, u) }); err != nil {
 			return Usage{}, err
 		}
 	}
@@ -148,8 +148,8 @@ func (db *DB) usage(s *sums, u *sum) (Usage, error) {
 }
 
 // besideUsage compares places in the order of [DB.RepositoriesBySize].
-func (u *sum) besideUsage(o Usage) int {
+func (u *usageSum) besideUsage(o Usage) int {
 	return cmp.Or(cmp.Compare(o.Bytes, u.placed), cmp.Compare(u.name, o.Name))
 }
 
-func (u *sum) besideName(name string) int { return cmp.Compare(u.name, name) }
+func (u *usageSum) besideName(name string) int { return cmp.Compare(u.name, name) }

@@ -149,7 +149,7 @@ func (db *DB) CorruptManifests() (all []string) {
 
 // repairContent replaces the stored payload i if it is corrupt. payload must be verified. On an intact database it
 // changes nothing, so the result of the command is the same on all nodes.
-func (c *change) repairContent(i id, payload []byte) error {
+func (c *commandTx) repairContent(i id, payload []byte) error {
 	contents := bucket(c.tx, bucketContents)
 	stored := contents.Get(keyID(i))
 	if stored == nil || bytes.Equal(stored, payload) {

@@ -27,7 +27,7 @@ import (
 )
 
 // pointCall finds the named points in the sources.
-var pointCall = regexp.MustCompile(`(?:point\.At|seam\.at)\("([a-z.-]+)"\)`)
+var pointCall = regexp.MustCompile(`(?:point\.At|hooks\.at)\("([a-z.-]+)"\)`)
 
 // short logs: they are cut while a test runs.
 var short = []string{

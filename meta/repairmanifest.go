@@ -10,61 +10,61 @@ import (
 	"skerry.dev/skerry/appliance/oci/manifest"
 )
 
-// The steps of the mender for manifests.
+// The steps of the recordRepairer for manifests.
 
 // manifests keeps the manifests that have their payload and all blobs.
-func (m *mender) manifests() {
+func (rr *recordRepairer) manifests() {
 	lost := map[manifestKey][]byte{}
-	m.rewrite(bucketManifests, func(k, v []byte) []byte {
+	rr.rewrite(bucketManifests, func(k, v []byte) []byte {
 		r, i, ok := parseRepoID(k)
 		rec, err := unpackManifest(v)
 		if !ok || err != nil {
 			return nil
 		}
-		mended := m.manifest(r, i, rec)
+		mended := rr.manifest(r, i, rec)
 		if mended == nil {
 			lost[manifestKey{r, i}] = rec.packed
 		}
 		return mended
 	})
-	if m.suspect[bucketManifests] {
-		m.restoreManifests()
+	if rr.suspect[bucketManifests] {
+		rr.restoreManifests()
 	}
 	for key, packed := range lost {
-		if _, _, restored := findManifest(m.tx, key.repo, packed); !restored && getManifest(m.tx, key.repo, key.id) == nil {
-			m.note("image %s@%s", m.repoName(key.repo), unpackDigest(packed))
+		if _, _, restored := findManifest(rr.tx, key.repo, packed); !restored && getManifest(rr.tx, key.repo, key.id) == nil {
+			rr.note("image %s@%s", rr.repoName(key.repo), unpackDigest(packed))
 		}
 	}
 }
 
-// manifest returns the mended record of a manifest, or nil if the manifest is lost.
-func (m *mender) manifest(r repoID, i id, rec manifestRecord) []byte {
-	repo, err := getRepo(m.tx, r)
-	if err != nil || m.digests[i] == nil || !bytes.Equal(m.digests[i], rec.packed) {
+// manifest returns the repaired record of a manifest, or nil if the manifest is lost.
+func (rr *recordRepairer) manifest(r repoID, i id, rec manifestRecord) []byte {
+	repo, err := getRepo(rr.tx, r)
+	if err != nil || rr.digests[i] == nil || !bytes.Equal(rr.digests[i], rec.packed) {
 		return nil
 	}
-	if m.suspect[bucketManifests] && !m.readPayload(r, i, &rec) {
+	if rr.suspect[bucketManifests] && !rr.readPayload(r, i, &rec) {
 		return nil
 	}
 	for _, ref := range rec.refs {
-		if linked(m.tx, ref, r) {
+		if linked(rr.tx, ref, r) {
 			continue
 		}
-		if !m.suspect[bucketLinks] || m.get(bucketBlobs, keyID(ref)) == nil {
+		if !rr.suspect[bucketLinks] || rr.get(bucketBlobs, keyID(ref)) == nil {
 			return nil
 		}
 		var from source
 		if len(repo.Origins) > 0 { // the manifest of an upstream is no permission (I7)
 			from.state = sourceClaimed
 		}
-		m.put(bucketLinks, keyLink(ref, r), from.pack())
+		rr.put(bucketLinks, keyLink(ref, r), from.pack())
 	}
 	return rec.pack()
 }
 
 // readPayload replaces the fields of rec that follow from its payload. It reports whether all blobs are known.
-func (m *mender) readPayload(r repoID, i id, rec *manifestRecord) bool {
-	payload := m.get(bucketContents, keyID(i))
+func (rr *recordRepairer) readPayload(r repoID, i id, rec *manifestRecord) bool {
+	payload := rr.get(bucketContents, keyID(i))
 	parsed := manifest.Stored(payload).References()
 	rec.mediaType = cmp.Or(parsed.MediaType, rec.mediaType)
 	if _, err := manifest.Parse(rec.mediaType, payload); err != nil || rec.mediaType == "" {
@@ -74,8 +74,8 @@ func (m *mender) readPayload(r repoID, i id, rec *manifestRecord) bool {
 	rec.size, rec.artifactType, rec.subject = int64(len(payload)), parsed.ArtifactType, mustPack(parsed.Subject)
 	rec.refs, rec.children = nil, nil
 	addBlob := func(d digest.Digest, required bool) bool {
-		ref, found := findID(m.tx, kindBlob, mustPack(d))
-		found = found && (required || linked(m.tx, ref, r))
+		ref, found := findID(rr.tx, kindBlob, mustPack(d))
+		found = found && (required || linked(rr.tx, ref, r))
 		if found {
 			rec.refs = append(rec.refs, ref)
 		}
@@ -103,31 +103,31 @@ func (m *mender) readPayload(r repoID, i id, rec *manifestRecord) bool {
 }
 
 // restoreManifests recreates the manifests that a tag, an index or a list of referrers names.
-func (m *mender) restoreManifests() {
+func (rr *recordRepairer) restoreManifests() {
 	restore := func(r repoID, i id) {
-		if getManifest(m.tx, r, i) != nil {
+		if getManifest(rr.tx, r, i) != nil {
 			return
 		}
-		rec := manifestRecord{packed: m.digests[i], pushed: m.state.Clock, put: m.state.Clock}
-		if mended := m.manifest(r, i, rec); mended != nil {
-			m.put(bucketManifests, keyRepoID(r, i), mended)
+		rec := manifestRecord{packed: rr.digests[i], pushed: rr.state.Clock, put: rr.state.Clock}
+		if mended := rr.manifest(r, i, rec); mended != nil {
+			rr.put(bucketManifests, keyRepoID(r, i), mended)
 		}
 	}
-	for k := range m.all(bucketTagged) {
+	for k := range rr.all(bucketTagged) {
 		r, i, _ := parseRepoID(k[:min(len(k), maxIDKey)])
 		restore(r, i)
 	}
-	for k, v := range m.all(bucketChildren) {
+	for k, v := range rr.all(bucketChildren) {
 		r, child, rest := splitSubject(k)
 		index, _ := parseID(rest)
 		restore(r, index)
-		if i, found := findID(m.tx, kindManifest, child); found && bytes.Equal(v, []byte{childPresent}) {
+		if i, found := findID(rr.tx, kindManifest, child); found && bytes.Equal(v, []byte{childPresent}) {
 			restore(r, i)
 		}
 	}
-	for k := range m.all(bucketReferrers) {
+	for k := range rr.all(bucketReferrers) {
 		r, _, referrer := splitSubject(k)
-		i, _ := findID(m.tx, kindManifest, referrer)
+		i, _ := findID(rr.tx, kindManifest, referrer)
 		restore(r, i)
 	}
 }
@@ -147,58 +147,58 @@ func splitRepo(key []byte) (r repoID, rest []byte) {
 }
 
 // indexes derives the lists of children and of referrers from the manifests.
-func (m *mender) indexes() {
-	m.filter(bucketChildren, func(k, v []byte) bool {
+func (rr *recordRepairer) indexes() {
+	rr.filter(bucketChildren, func(k, v []byte) bool {
 		r, child, rest := splitSubject(k)
 		index, _ := parseID(rest)
-		_, _, here := findManifest(m.tx, r, child)
-		if !here && !m.suspect[bucketChildren] && v[0] == childPresent && getManifest(m.tx, r, index) != nil {
-			m.note("part %s of the index %s@%s", unpackDigest(child), m.repoName(r), unpackDigest(m.digests[index]))
+		_, _, here := findManifest(rr.tx, r, child)
+		if !here && !rr.suspect[bucketChildren] && v[0] == childPresent && getManifest(rr.tx, r, index) != nil {
+			rr.note("part %s of the index %s@%s", unpackDigest(child), rr.repoName(r), unpackDigest(rr.digests[index]))
 		}
-		return m.valid(m.check.checkChild, k, v)
+		return rr.valid(rr.check.checkChild, k, v)
 	})
-	m.dropInvalid(bucketReferrers, m.check.checkReferrer)
-	c := &change{tx: m.tx}
-	for k, v := range m.all(bucketManifests) {
+	rr.dropInvalid(bucketReferrers, rr.check.checkReferrer)
+	c := &commandTx{tx: rr.tx}
+	for k, v := range rr.all(bucketManifests) {
 		r, i, _ := parseRepoID(k)
 		rec, err := unpackManifest(v)
-		m.fail(err)
-		referrer := m.get(bucketReferrers, keyReferrer(r, rec.subject, rec.packed))
-		if referrer == nil || m.suspect[bucketReferrers] {
-			referrer = m.referrer(i, rec)
+		rr.fail(err)
+		referrer := rr.get(bucketReferrers, keyReferrer(r, rec.subject, rec.packed))
+		if referrer == nil || rr.suspect[bucketReferrers] {
+			referrer = rr.referrer(i, rec)
 		}
-		m.fail(c.index(r, i, rec, referrer))
+		rr.fail(c.index(r, i, rec, referrer))
 	}
 }
 
 // referrer returns the entry of a manifest among the referrers of its subject, or nil if it has no subject.
-func (m *mender) referrer(i id, rec manifestRecord) []byte {
+func (rr *recordRepairer) referrer(i id, rec manifestRecord) []byte {
 	if len(rec.subject) == 0 {
 		return nil
 	}
 	return encode(referrerRecord{
 		MediaType: rec.mediaType, Size: rec.size, ArtifactType: rec.artifactType,
-		Annotations: manifest.Stored(m.get(bucketContents, keyID(i))).Annotations,
+		Annotations: manifest.Stored(rr.get(bucketContents, keyID(i))).Annotations,
 	})
 }
 
-// tombstone returns the mended record of a deleted manifest, or nil if it cannot be undeleted any more.
-func (m *mender) tombstone(k, v []byte) []byte {
+// tombstone returns the repaired record of a deleted manifest, or nil if it cannot be undeleted any more.
+func (rr *recordRepairer) tombstone(k, v []byte) []byte {
 	var g tombstone
 	r, i, _ := parseRepoID(k)
-	if decode(v, &g) != nil || m.get(bucketManifests, k) != nil {
+	if decode(v, &g) != nil || rr.get(bucketManifests, k) != nil {
 		return nil
 	}
 	rec, err := unpackManifest(g.Manifest)
 	if err != nil {
 		return nil
 	}
-	if !m.valid(m.check.checkGrave, k, v) || m.suspect[bucketGraves] && !m.readPayload(r, i, &rec) {
-		m.note("deleted image %s@%s", m.repoName(r), unpackDigest(rec.packed))
+	if !rr.valid(rr.check.checkTombstone, k, v) || rr.suspect[bucketGraves] && !rr.readPayload(r, i, &rec) {
+		rr.note("deleted image %s@%s", rr.repoName(r), unpackDigest(rec.packed))
 		return nil
 	}
-	if m.suspect[bucketGraves] {
-		g.Manifest, g.Referrer = rec.pack(), m.referrer(i, rec)
+	if rr.suspect[bucketGraves] {
+		g.Manifest, g.Referrer = rec.pack(), rr.referrer(i, rec)
 		g.Tags = slices.DeleteFunc(g.Tags, func(t string) bool { return !validTag(t) })
 	}
 	return encode(g)

@@ -9,29 +9,29 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// keptSums are the sums of the current state. They come from the last clean stop, or from a walk through the database.
+// sumsCache has the sums of the current state. They come from the last clean stop, or from a walk through the database.
 // From then on, each transaction of the log brings them up to date. So a start waits for nothing, a push writes not one
 // page more, and nodes of different versions need not agree on anything.
-type keptSums struct {
+type sumsCache struct {
 	walking sync.Mutex // held by the one read that walks
 
 	mu    sync.Mutex // guards now and all that it leads to; taken after DB.writing
-	now   *sums      // nil before they are read or counted, and after another state was installed
+	now   *usageSums // nil before they are read or counted, and after another state was installed
 	saved *os.File   // guarded by mu: has the sums of the last clean stop, which are current until something changes them
 	rest  int64      // guarded by mu: if now is not nil, where the rest of saved begins
 	seed  uint32     // the checksum of the stamp of saved
 
-	since *[]func(*sums) // guarded by DB.writing: what changed since the walk began; nil while nobody walks
+	since *[]func(*usageSums) // guarded by DB.writing: what changed since the walk began; nil while nobody walks
 }
 
 // withSums calls fn with the current sums of repositories, namespaces and the disk. fn must not keep them, must not
 // write, and must not ask for facts of ids.
-func (db *DB) withSums(fn func(s *sums) error) error { return db.readSums(false, fn) }
+func (db *DB) withSums(fn func(s *usageSums) error) error { return db.readSums(false, fn) }
 
 // withIDs is withSums for an fn that asks for facts of ids.
-func (db *DB) withIDs(fn func(s *sums) error) error { return db.readSums(true, fn) }
+func (db *DB) withIDs(fn func(s *usageSums) error) error { return db.readSums(true, fn) }
 
-func (db *DB) readSums(all bool, fn func(s *sums) error) error {
+func (db *DB) readSums(all bool, fn func(s *usageSums) error) error {
 	k := &db.sums
 	for {
 		k.mu.Lock()
@@ -67,7 +67,7 @@ func (db *DB) startSums(ended func() error) error {
 	if done {
 		return nil
 	}
-	since := &[]func(*sums){}
+	since := &[]func(*usageSums){}
 	db.writing.Lock()
 	h, tx, err := db.beginRead()
 	if err == nil {
@@ -96,7 +96,7 @@ func (db *DB) startSums(ended func() error) error {
 
 // beginRead opens a transaction that walkFrom ends. The caller holds writing, so that the transaction sees
 // exactly what was applied.
-func (db *DB) beginRead() (*handle, *bbolt.Tx, error) {
+func (db *DB) beginRead() (*dbHandle, *bbolt.Tx, error) {
 	h, err := db.hold()
 	if err != nil {
 		return nil, nil, err
@@ -110,7 +110,7 @@ func (db *DB) beginRead() (*handle, *bbolt.Tx, error) {
 }
 
 // walkFrom reads the sums of a transaction, and ends it. It stops if ended returns an error or h is no longer current.
-func (db *DB) walkFrom(ended func() error, h *handle, tx *bbolt.Tx) (s *sums, err error) {
+func (db *DB) walkFrom(ended func() error, h *dbHandle, tx *bbolt.Tx) (s *usageSums, err error) {
 	defer h.release()
 	defer func() { _ = tx.Rollback() }() // never fails: it is open, and reads
 	defer h.returnPages()                // while the transaction keeps the file where it is mapped
@@ -133,17 +133,17 @@ func (db *DB) walkFrom(ended func() error, h *handle, tx *bbolt.Tx) (s *sums, er
 	return s, err
 }
 
-// sumBook returns where the next transaction notes what it changes of the sums. The caller holds writing.
-func (db *DB) sumBook() *sumBook {
+// newSumChanges returns where the next transaction notes what it changes of the sums. The caller holds writing.
+func (db *DB) newSumChanges() *sumChanges {
 	k := &db.sums
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return &sumBook{kept: k, on: k.now != nil || k.saved != nil || k.since != nil}
+	return &sumChanges{kept: k, on: k.now != nil || k.saved != nil || k.since != nil}
 }
 
 // followSums brings the sums up to date after a transaction, which failed if err is not nil. The caller holds
 // writing.
-func (db *DB) followSums(b *sumBook, err error) {
+func (db *DB) followSums(b *sumChanges, err error) {
 	k := &db.sums
 	switch {
 	case err != nil && b.ahead, b.stepped:
@@ -178,7 +178,7 @@ func (db *DB) dropSums() {
 }
 
 // apply makes changes in their order.
-func (s *sums) apply(changes []func(*sums)) {
+func (s *usageSums) apply(changes []func(*usageSums)) {
 	for _, change := range changes {
 		change(s)
 	}

@@ -25,8 +25,8 @@ const (
 	pullsTimeoutLast = 2 * time.Second
 )
 
-// pullNotes are the pulls of this node's clients that are not in the database yet.
-type pullNotes struct {
+// pendingPulls are the pulls of this node's clients that are not in the database yet.
+type pendingPulls struct {
 	mu    sync.Mutex // guards notes; never held across I/O
 	notes map[pullKey]*pullRecord
 
@@ -45,7 +45,7 @@ func (s *Store) Pulled(repo RepoName, tag Tag, d digest.Digest) {
 	s.pulls.add(pullKey{repo, tag, d}, pullRecord{s.now().UnixMilli(), 1})
 }
 
-func (p *pullNotes) add(k pullKey, r pullRecord) {
+func (p *pendingPulls) add(k pullKey, r pullRecord) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if n := p.notes[k]; n != nil {
@@ -72,7 +72,7 @@ func (p *pullNotes) add(k pullKey, r pullRecord) {
 }
 
 // take returns the notes, and begins new ones.
-func (p *pullNotes) take() map[pullKey]*pullRecord {
+func (p *pendingPulls) take() map[pullKey]*pullRecord {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	taken := p.notes
@@ -80,7 +80,7 @@ func (p *pullNotes) take() map[pullKey]*pullRecord {
 	return taken
 }
 
-func (p *pullNotes) empty() bool {
+func (p *pendingPulls) empty() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.notes) == 0
