@@ -75,11 +75,11 @@ func (n *Node) stepDown(ctx context.Context) (handed bool, err error) {
 }
 
 // candidates returns the members with the facts that plan needs.
-func (n *Node) candidates(members []Member) []candidate {
-	all := make([]candidate, 0, len(members))
+func (n *Node) candidates(members []Member) []voterCandidate {
+	all := make([]voterCandidate, 0, len(members))
 	last := n.raft.LastIndex()
 	for _, m := range members {
-		c := candidate{Member: m, stable: m.ID == n.cfg.NodeID}
+		c := voterCandidate{Member: m, stable: m.ID == n.cfg.NodeID}
 		if n.cfg.Roster != nil {
 			c.ServerInfo, c.known = n.cfg.Roster.ServerInfo(m.ID)
 		}

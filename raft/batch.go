@@ -51,7 +51,7 @@ func (b *batcher) start(command []byte, timeout time.Duration) hraft.ApplyFuture
 	if b.running+len(b.waiting) == 0 || b.running+len(b.waiting) >= gatherFew {
 		b.runLocked(1)
 		b.mu.Unlock()
-		return batched{b.apply(command, timeout), b}
+		return batchFuture{b.apply(command, timeout), b}
 	}
 	c := &waitingCommand{command: command, until: time.Now().Add(timeout), passed: make(chan struct{})}
 	b.waiting = append(b.waiting, c)
@@ -60,7 +60,7 @@ func (b *batcher) start(command []byte, timeout time.Duration) hraft.ApplyFuture
 	}
 	b.mu.Unlock()
 	<-c.passed
-	return batched{c.future, b}
+	return batchFuture{c.future, b}
 }
 
 // release passes on all waiting commands. One goroutine does so for all, because hashicorp/raft takes only those that
@@ -118,14 +118,14 @@ func (b *batcher) pass(now []*waitingCommand) {
 	}
 }
 
-// A batched future tells its batcher when the command is finished.
-type batched struct {
+// A batchFuture tells its batcher when the command is finished.
+type batchFuture struct {
 	hraft.ApplyFuture
 	b *batcher
 }
 
 // Error implements hraft.Future.
-func (f batched) Error() error {
+func (f batchFuture) Error() error {
 	defer f.b.finished()
 	return f.ApplyFuture.Error()
 }

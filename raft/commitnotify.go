@@ -36,27 +36,29 @@ func limitCommit(req *hraft.AppendEntriesRequest) {
 	req.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry+uint64(len(req.Entries)))
 }
 
-// A notice is a commit index that was sent to a follower, and when.
-type notice struct {
+// A commitNotice is a commit index that was sent to a follower, and when.
+type commitNotice struct {
 	commit uint64
 	sent   time.Time
 }
 
 // waitForNews holds back a message without entries to a follower that received the notice last. It writes the commit
 // index into the message if the follower should learn it now. It returns the last notice after this message.
-func (c *heartbeatTransport) waitForNews(id hraft.ServerID, req *hraft.AppendEntriesRequest, last notice) notice {
+func (c *heartbeatTransport) waitForNews(
+	id hraft.ServerID, req *hraft.AppendEntriesRequest, last commitNotice,
+) commitNotice {
 	raft := c.raft.Load()
 	if raft == nil || isHeartbeat(req) {
 		return last
 	}
 	req.LeaderCommitIndex = min(req.LeaderCommitIndex, last.commit)
-	lost := c.lost.rising()
+	lost := c.lost.advanced()
 	enough := time.NewTimer(pushEvery)
 	defer enough.Stop()
 	for {
-		applied := c.applied.rising()
-		appended := c.tail.rising()
-		wanted := c.wanted.rising()
+		applied := c.applied.advanced()
+		appended := c.tail.advanced()
+		wanted := c.wanted.advanced()
 		c.addNewest(req)
 		commit := (*raft).CommitIndex()
 		if (*raft).CurrentTerm() != req.Term {
@@ -66,7 +68,7 @@ func (c *heartbeatTransport) waitForNews(id hraft.ServerID, req *hraft.AppendEnt
 		pause := noticeEvery - time.Since(last.sent)
 		if commit > last.commit && (pause <= 0 || c.awaits(id, last.commit)) {
 			req.LeaderCommitIndex = commit
-			return notice{commit, time.Now()}
+			return commitNotice{commit, time.Now()}
 		}
 		if len(req.Entries) > 0 || c.tail.index.Load() > req.PrevLogEntry {
 			return last

@@ -38,10 +38,10 @@ func holding(s *standing) *heartbeatTransport {
 	c := &heartbeatTransport{
 		applied: newWatermark(0), tail: newWatermark(10), newest: new(atomic.Pointer[[]*hraft.Log]),
 		wanted: newWatermark(0), lost: newWatermark(0), asked: newWatermark(0), closing: make(chan struct{}),
-		silence: 2 * time.Second, last: map[hraft.ServerID]heartbeat{}, told: map[hraft.ServerID]notice{},
+		silence: 2 * time.Second, last: map[hraft.ServerID]heartbeat{}, told: map[hraft.ServerID]commitNotice{},
 		awaited: map[hraft.ServerID]uint64{},
 	}
-	raft := running(s)
+	raft := raftState(s)
 	c.raft.Store(&raft)
 	return c
 }
@@ -56,31 +56,31 @@ func TestIdleMessageWaitsForNews(t *testing.T) {
 		{"nothing happens", func(*heartbeatTransport, *standing) {}, pushEvery, 7},
 		{"something is committed", func(c *heartbeatTransport, s *standing) {
 			s.commit.Store(9)
-			c.applied.reach(9)
+			c.applied.advance(9)
 		}, noticeEvery, 9},
 		{"something is committed, and another follower waits for it", func(c *heartbeatTransport, s *standing) {
 			s.commit.Store(9)
-			c.applied.reach(9)
+			c.applied.advance(9)
 			c.notify("n3", 9)
 		}, noticeEvery, 9},
 		{"something is committed, and the follower waits for it", func(c *heartbeatTransport, s *standing) {
 			s.commit.Store(9)
-			c.applied.reach(9)
+			c.applied.advance(9)
 			c.notify("n2", 9)
 		}, time.Millisecond, 9},
 		{"more is committed than the follower has", func(c *heartbeatTransport, s *standing) {
 			s.commit.Store(20)
-			c.applied.reach(20)
+			c.applied.advance(20)
 			c.notify("n2", 20)
 		}, time.Millisecond, 10},
 		{"another node leads, and something else was committed", func(c *heartbeatTransport, s *standing) {
 			s.term.Store(4)
 			s.commit.Store(9)
-			c.applied.reach(9)
+			c.applied.advance(9)
 			c.notify("n2", 9)
 		}, time.Millisecond, 7},
-		{"an entry is to be sent", func(c *heartbeatTransport, _ *standing) { c.tail.reach(11) }, time.Millisecond, 7},
-		{"a heartbeat fails", func(c *heartbeatTransport, _ *standing) { c.lost.reach(0) }, time.Millisecond, 7},
+		{"an entry is to be sent", func(c *heartbeatTransport, _ *standing) { c.tail.advance(11) }, time.Millisecond, 7},
+		{"a heartbeat fails", func(c *heartbeatTransport, _ *standing) { c.lost.advance(0) }, time.Millisecond, 7},
 		{"the end", func(c *heartbeatTransport, _ *standing) { close(c.closing) }, time.Millisecond, 7},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -89,7 +89,7 @@ func TestIdleMessageWaitsForNews(t *testing.T) {
 			begin := time.Now()
 			time.AfterFunc(time.Millisecond, func() { test.news(c, s) })
 			req := &hraft.AppendEntriesRequest{Term: 3, PrevLogEntry: 10, LeaderCommitIndex: 7}
-			told := c.waitForNews("n2", req, notice{7, begin})
+			told := c.waitForNews("n2", req, commitNotice{7, begin})
 			took := time.Since(begin)
 			if told.commit != test.told || req.LeaderCommitIndex != told.commit || took != test.after {
 				t.Errorf("%s: told %d, message says %d, after %v; want %d after %v",
@@ -103,10 +103,11 @@ func TestWhatSaysSomethingIsNotHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
 		c := holding(newStanding(7))
-		c.waitForNews("n2", &hraft.AppendEntriesRequest{}, notice{7, begin}) // a heartbeat
+		c.waitForNews("n2", &hraft.AppendEntriesRequest{}, commitNotice{7, begin}) // a heartbeat
 		c.waitForNews("n2", &hraft.AppendEntriesRequest{Term: 3, PrevLogEntry: 10, Entries: []*hraft.Log{{Index: 11}}},
-			notice{7, begin})
-		if told := c.waitForNews("n2", &hraft.AppendEntriesRequest{Term: 3, PrevLogEntry: 10}, notice{}); told.commit != 7 {
+			commitNotice{7, begin})
+		if told := c.waitForNews("n2", &hraft.AppendEntriesRequest{Term: 3, PrevLogEntry: 10},
+			commitNotice{}); told.commit != 7 {
 			t.Errorf("told %d", told.commit)
 		}
 		if took := time.Since(begin); took != 0 {
@@ -136,9 +137,9 @@ func TestHeldMessageTakesNewCommandsAlong(t *testing.T) {
 			time.AfterFunc(time.Millisecond, func() {
 				c.newest.Store(&test.entries)
 				c.notify("n2", 12)
-				c.tail.reach(12)
+				c.tail.advance(12)
 			})
-			told := c.waitForNews("n2", req, notice{10, time.Now()})
+			told := c.waitForNews("n2", req, commitNotice{10, time.Now()})
 			if len(req.Entries) != test.want || told.commit != 10+uint64(test.want) || req.LeaderCommitIndex != told.commit {
 				t.Errorf("%s: %d entries, want %d; told %d, message says %d",
 					test.name, len(req.Entries), test.want, told.commit, req.LeaderCommitIndex)
@@ -155,7 +156,7 @@ func TestHeartbeatWaitsWhileTheLastAnswerIsRecent(t *testing.T) {
 		want time.Duration
 	}{
 		{"nothing happens", 3, func(*heartbeatTransport) {}, 250 * time.Millisecond},
-		{"a read needs an answer", 3, func(c *heartbeatTransport) { c.asked.reach(0) }, time.Millisecond},
+		{"a read needs an answer", 3, func(c *heartbeatTransport) { c.asked.advance(0) }, time.Millisecond},
 		{"the end", 3, func(c *heartbeatTransport) { close(c.closing) }, time.Millisecond},
 		{"another term", 4, func(*heartbeatTransport) {}, 0},
 	} {

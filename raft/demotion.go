@@ -47,7 +47,7 @@ func (c *heartbeatTransport) waitForDemotion(id hraft.ServerID, req *hraft.Appen
 // A new leader does not know what is committed until a majority has its log. So it must not hold anything back from a
 // follower that votes again. An entry of the leader's own term always counts, because hashicorp/raft begins to send it
 // before it updates the configuration.
-func demotes(leader running, id hraft.ServerID, e *hraft.Log, term uint64) bool {
+func demotes(leader raftState, id hraft.ServerID, e *hraft.Log, term uint64) bool {
 	if e.Type != hraft.LogConfiguration || hasVote(hraft.DecodeConfiguration(e.Data), id) {
 		return false
 	}

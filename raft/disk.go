@@ -15,18 +15,18 @@ import (
 // ordinary entries.
 const roomMin = 1 << 20
 
-// segments is the file system of raft-wal, except that it treats the allocation of space as optional. If the disk has
+// segmentFS is the file system of raft-wal, except that it treats the allocation of space as optional. If the disk has
 // no room for a whole segment, the log still begins one and continues up to the last byte. It has to, because a delete
 // is an entry too.
-type segments struct {
+type segmentFS struct {
 	*fs.FS
 	size int64 // of a segment
 }
 
-var _ types.VFS = segments{}
+var _ types.VFS = segmentFS{}
 
 // Create implements types.VFS.
-func (s segments) Create(dir, name string, size uint64) (types.WritableFile, error) {
+func (s segmentFS) Create(dir, name string, size uint64) (types.WritableFile, error) {
 	f, err := s.FS.Create(dir, name, size)
 	if !isNoSpace(err) {
 		return f, err
@@ -38,7 +38,7 @@ func (s segments) Create(dir, name string, size uint64) (types.WritableFile, err
 }
 
 // OpenWriter implements types.VFS. It tries again to allocate the whole segment.
-func (s segments) OpenWriter(dir, name string) (types.WritableFile, error) {
+func (s segmentFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 	f, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR, 0)
 	if err != nil {
 		return nil, err

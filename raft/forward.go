@@ -119,9 +119,9 @@ func (n *Node) proposeOnce(ctx context.Context, command []byte) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	// Reads of this node must see the command. The log does not advance while the gate reports trouble.
+	// Reads of this node must see the command. The log does not advance while the gate rejects commands.
 	switch err := n.fsm.applied.wait(ctx, index, trouble); {
-	case errors.Is(err, errTrouble):
+	case errors.Is(err, errRejecting):
 		return nil, n.troubleOr(ErrOutcomeUnknown)
 	case err != nil:
 		return nil, fmt.Errorf("%w: committed, but not applied on this node yet: %w", ErrOutcomeUnknown, err)
@@ -201,7 +201,7 @@ func (n *Node) commitAsLeader(ctx context.Context, command []byte) (uint64, []by
 		}
 		return n.batches.start(command, timeout)
 	})
-	if errors.Is(err, errTrouble) {
+	if errors.Is(err, errRejecting) {
 		err = n.troubleOr(ErrOutcomeUnknown)
 	}
 	if err != nil {
@@ -222,9 +222,9 @@ func (n *Node) commitAsLeader(ctx context.Context, command []byte) (uint64, []by
 }
 
 // await starts an operation of hashicorp/raft and waits for it. It returns early if the context ends, or with
-// errTrouble if trouble is closed. The goroutine is needed because a future can only be waited for by blocking. It
+// errRejecting if trouble is closed. The goroutine is needed because a future can only be waited for by blocking. It
 // ends with the future or the node.
-func (n *Node) await(ctx context.Context, trouble <-chan struct{}, begin start) (hraft.Future, error) {
+func (n *Node) await(ctx context.Context, trouble <-chan struct{}, begin memberChangeFunc) (hraft.Future, error) {
 	timeout := enqueueMax
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline))
@@ -239,7 +239,7 @@ func (n *Node) await(ctx context.Context, trouble <-chan struct{}, begin start) 
 	case err := <-done:
 		return f, translate(err)
 	case <-trouble:
-		return nil, errTrouble
+		return nil, errRejecting
 	case <-ctx.Done():
 		return nil, fmt.Errorf("%w: %w", ErrOutcomeUnknown, ctx.Err())
 	}

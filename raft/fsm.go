@@ -28,9 +28,9 @@ type fsm struct {
 	sm      StateMachine
 	isFull  error // Config.Full
 	log     *slog.Logger
-	gate    *gate
+	gate    *commandGate
 	closing <-chan struct{}
-	applied *watermark
+	applied *indexWaiter
 	last    atomic.Pointer[entryID] // the entry at applied; never nil
 	applies prometheus.Histogram
 	agreed  *commitFile // guarded by mu
@@ -60,7 +60,7 @@ func (m *fsm) ApplyBatch(entries []*hraft.Log) []any {
 	answers := make([]any, len(entries))
 	last := entries[len(entries)-1]
 	m.agreed.note(last.Index, last.Term) // before the effect becomes visible
-	results, err := m.applyLocked(entries, m.applyPatiently)
+	results, err := m.applyLocked(entries, m.applyWithRetry)
 	if err != nil {
 		m.stopLocked(err)
 		for i := range answers {
@@ -99,16 +99,16 @@ func (m *fsm) replay(entries []*hraft.Log) bool {
 // publishLocked shows the position to other goroutines.
 func (m *fsm) publishLocked() {
 	m.last.Store(&entryID{m.pos.index, m.pos.term})
-	m.applied.reach(m.pos.index)
+	m.applied.advance(m.pos.index)
 }
 
-// An apply is StateMachine.Apply or a function with the same contract.
-type apply func(indexes []uint64, commands [][]byte, position []byte) ([][]byte, error)
+// An applyFunc is StateMachine.Apply or a function with the same contract.
+type applyFunc func(indexes []uint64, commands [][]byte, position []byte) ([][]byte, error)
 
 // applyLocked passes the commands in entries to the state machine, with the position after the last entry. If there
 // are no commands, only the position in memory changes. The log still has the configuration until a checkpoint stores
 // it.
-func (m *fsm) applyLocked(entries []*hraft.Log, apply apply) ([][]byte, error) {
+func (m *fsm) applyLocked(entries []*hraft.Log, apply applyFunc) ([][]byte, error) {
 	if m.err != nil {
 		return nil, m.err
 	}
@@ -140,8 +140,8 @@ func (m *fsm) applyLocked(entries []*hraft.Log, apply apply) ([][]byte, error) {
 	return results, nil
 }
 
-// applyPatiently repeats Apply while the state machine returns Config.Full.
-func (m *fsm) applyPatiently(indexes []uint64, commands [][]byte, pos []byte) ([][]byte, error) {
+// applyWithRetry repeats Apply while the state machine returns Config.Full.
+func (m *fsm) applyWithRetry(indexes []uint64, commands [][]byte, pos []byte) ([][]byte, error) {
 	for wait := fullWaitFirst; ; wait = min(2*wait, fullWaitLongest) {
 		results, err := m.applyWatched(indexes, commands, pos)
 		if err == nil || m.isFull == nil || !errors.Is(err, m.isFull) {
@@ -179,14 +179,14 @@ func (m *fsm) stopLocked(err error) {
 // ApplyBatch only if this method exists.
 func (m *fsm) StoreConfiguration(uint64, hraft.Configuration) {}
 
-// Snapshot implements hraft.FSM. It copies nothing; see checkpointed.
+// Snapshot implements hraft.FSM. It copies nothing; see checkpointSnapshot.
 func (m *fsm) Snapshot() (hraft.FSMSnapshot, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.err != nil {
 		return nil, m.err
 	}
-	return checkpointed{m}, nil
+	return checkpointSnapshot{m}, nil
 }
 
 // Restore implements hraft.FSM. It replaces the state with a snapshot of another node, which has been received
@@ -195,7 +195,7 @@ func (m *fsm) Restore(r io.ReadCloser) error {
 	if w, ok := r.(hraft.ReadCloserWrapper); ok {
 		r = w.WrappedReadCloser()
 	}
-	in, ok := r.(*received)
+	in, ok := r.(*snapshotFile)
 	if !ok {
 		return fmt.Errorf("restore from a %T", r)
 	}
@@ -246,14 +246,14 @@ func (m *fsm) checkpoint(index, term uint64) error {
 	return nil
 }
 
-// A checkpointed represents the state machine as a snapshot for hashicorp/raft.
-type checkpointed struct{ m *fsm }
+// A checkpointSnapshot represents the state machine as a snapshot for hashicorp/raft.
+type checkpointSnapshot struct{ m *fsm }
 
 // Persist implements hraft.FSMSnapshot. After it returns, raft truncates its log. A crash before that leaves a log
 // that begins earlier than needed. A crash after it leaves a log that begins at the entry after the checkpoint, or
 // before.
-func (c checkpointed) Persist(to hraft.SnapshotSink) error {
-	s, ok := to.(*sink)
+func (c checkpointSnapshot) Persist(to hraft.SnapshotSink) error {
+	s, ok := to.(*snapshotSink)
 	if !ok {
 		return fmt.Errorf("persist to a %T", to)
 	}
@@ -265,4 +265,4 @@ func (c checkpointed) Persist(to hraft.SnapshotSink) error {
 }
 
 // Release implements hraft.FSMSnapshot.
-func (checkpointed) Release() {}
+func (checkpointSnapshot) Release() {}

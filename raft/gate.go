@@ -7,34 +7,34 @@ import (
 	"sync"
 )
 
-// A trouble is a reason to refuse commands.
-type trouble int
+// A rejectReason is a reason to refuse commands.
+type rejectReason int
 
 const (
-	logFull      trouble = iota // the log cannot be appended to
-	machineFull                 // the state machine has no room to apply entries
-	voteLost                    // the vote cannot be written
-	logStalled                  // an append or the main loop hangs
-	applyStalled                // the state machine hangs
-	stopped                     // the state machine rejected an entry; permanent
-	diverged                    // the leader lacks an applied entry; permanent
-	damaged                     // the vote or an entry is lost; permanent
-	closed                      // the node is closed; permanent
-	troubles
+	logFull      rejectReason = iota // the log cannot be appended to
+	machineFull                      // the state machine has no room to apply entries
+	voteLost                         // the vote cannot be written
+	logStalled                       // an append or the main loop hangs
+	applyStalled                     // the state machine hangs
+	stopped                          // the state machine rejected an entry; permanent
+	diverged                         // the leader lacks an applied entry; permanent
+	damaged                          // the vote or an entry is lost; permanent
+	closed                           // the node is closed; permanent
+	rejectReasonCount
 )
 
-// A gate refuses commands while there is a trouble, and wakes callers that wait for an answer. So no caller hangs on a
-// full disk.
-type gate struct {
+// A commandGate refuses commands while there is a rejectReason, and wakes callers that wait for an answer. So no caller
+// hangs on a full disk.
+type commandGate struct {
 	mu     sync.Mutex // guards the fields below; never held during slow operations
-	causes [troubles]error
+	causes [rejectReasonCount]error
 	shut   chan struct{} // closed while any cause is set; replaced when the last one ends
 }
 
-func newGate() *gate { return &gate{shut: make(chan struct{})} }
+func newGate() *commandGate { return &commandGate{shut: make(chan struct{})} }
 
-// set records a trouble, or its end if cause is nil. It reports whether this is a change.
-func (g *gate) set(t trouble, cause error) bool {
+// set records a reason, or its end if cause is nil. It reports whether this is a change.
+func (g *commandGate) set(t rejectReason, cause error) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if (g.causes[t] == nil) == (cause == nil) {
@@ -51,21 +51,22 @@ func (g *gate) set(t trouble, cause error) bool {
 	return true
 }
 
-// enter returns a channel that is closed when a trouble begins. If there is one already, it also returns its error.
-func (g *gate) enter() (<-chan struct{}, error) {
+// enter returns a channel that is closed when a reason to reject arises. If there is one already, it also returns its
+// error.
+func (g *commandGate) enter() (<-chan struct{}, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.shut, g.errLocked()
 }
 
 // err returns nil while commands are accepted, otherwise the reason.
-func (g *gate) err() error {
+func (g *commandGate) err() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.errLocked()
 }
 
-func (g *gate) errLocked() error {
+func (g *commandGate) errLocked() error {
 	switch {
 	case g.causes[closed] != nil:
 		return ErrClosed
@@ -83,11 +84,11 @@ func (g *gate) errLocked() error {
 	return cmp.Or(g.causes[applyStalled], g.causes[logStalled])
 }
 
-// has reports whether there is the trouble t.
-func (g *gate) has(t trouble) bool { return g.cause(t) != nil }
+// has reports whether the reason t applies.
+func (g *commandGate) has(t rejectReason) bool { return g.cause(t) != nil }
 
-// cause returns the cause of the trouble t, or nil.
-func (g *gate) cause(t trouble) error {
+// cause returns the cause of the reason t, or nil.
+func (g *commandGate) cause(t rejectReason) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.causes[t]

@@ -15,17 +15,17 @@ import (
 // process, such an answer may be older than the election of a new leader.
 type heartbeatTransport struct {
 	idTransport
-	applied *watermark
-	tail    *watermark                    // last index of the log
+	applied *indexWaiter
+	tail    *indexWaiter                  // last index of the log
 	newest  *atomic.Pointer[[]*hraft.Log] // see logStore
-	wanted  *watermark                    // reached whenever awaited changes
-	lost    *watermark                    // reached whenever a heartbeat fails
+	wanted  *indexWaiter                  // reached whenever awaited changes
+	lost    *indexWaiter                  // reached whenever a heartbeat fails
 	asking  atomic.Int64                  // calls of VerifyLeader in progress
-	asked   *watermark                    // reached with each of them
+	asked   *indexWaiter                  // reached with each of them
 	stall   *stall.Watch                  // of the main loop
 	heard   atomic.Pointer[leaderContact] // nil before the first heartbeat
 	closing chan struct{}                 // closed by Close
-	raft    atomic.Pointer[running]       // nil before raft runs
+	raft    atomic.Pointer[raftState]     // nil before raft runs
 
 	screened chan hraft.RPC // see Node.screen
 
@@ -37,13 +37,13 @@ type heartbeatTransport struct {
 
 	mu      sync.Mutex // guards the fields below
 	last    map[hraft.ServerID]heartbeat
-	told    map[hraft.ServerID]notice    // the last notice that each follower received
-	awaited map[hraft.ServerID]uint64    // the commit index that each follower waits for
-	failing map[hraft.ServerID]time.Time // since when all requests to a follower have failed
+	told    map[hraft.ServerID]commitNotice // the last notice that each follower received
+	awaited map[hraft.ServerID]uint64       // the commit index that each follower waits for
+	failing map[hraft.ServerID]time.Time    // since when all requests to a follower have failed
 }
 
-// running is the part of *hraft.Raft that a heartbeatTransport needs.
-type running interface {
+// raftState is the part of *hraft.Raft that a heartbeatTransport needs.
+type raftState interface {
 	State() hraft.RaftState
 	CurrentTerm() uint64
 	CommitIndex() uint64
@@ -66,7 +66,7 @@ const steadySilences = 5
 func (c *heartbeatTransport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 	req *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse,
 ) error {
-	var told notice
+	var told commitNotice
 	if isHeartbeat(req) {
 		c.waitForHeartbeat(id, req.Term)
 		c.pingMainLoop()
@@ -91,12 +91,12 @@ func (c *heartbeatTransport) AppendEntries(id hraft.ServerID, target hraft.Serve
 	defer c.mu.Unlock()
 	if !isHeartbeat(req) {
 		if err != nil || !resp.Success {
-			told = notice{} // the node may have been restarted
+			told = commitNotice{} // the node may have been restarted
 		}
 		c.told[id] = told
 	} else if err != nil {
-		c.told[id] = notice{}
-		c.lost.reach(0)
+		c.told[id] = commitNotice{}
+		c.lost.advance(0)
 	}
 	if err != nil {
 		return err
@@ -128,7 +128,7 @@ func (c *heartbeatTransport) answered(
 //
 // A steady follower gets five messages a second instead of nine. One of them is that of pushEvery.
 func (c *heartbeatTransport) waitForHeartbeat(id hraft.ServerID, term uint64) {
-	asked := c.asked.rising()
+	asked := c.asked.advanced()
 	for range 2 { // another message may replace one heartbeat, but LiveLeader and pingMainLoop need the next
 		last, _ := c.contact(string(id))
 		steady := !last.steady.IsZero() && last.sent.Sub(last.steady) >= steadySilences*c.silence
@@ -191,7 +191,7 @@ func (c *heartbeatTransport) notify(id string, index uint64) {
 	c.mu.Lock()
 	c.awaited[hraft.ServerID(id)] = max(c.awaited[hraft.ServerID(id)], index)
 	c.mu.Unlock()
-	c.wanted.reach(index)
+	c.wanted.advance(index)
 }
 
 // awaits reports whether a follower waits for a higher commit index than this.
@@ -202,7 +202,7 @@ func (c *heartbeatTransport) awaits(id hraft.ServerID, commit uint64) bool {
 }
 
 // lastNotice returns the last notice that a follower received, or the zero value if it is unknown.
-func (c *heartbeatTransport) lastNotice(id hraft.ServerID) notice {
+func (c *heartbeatTransport) lastNotice(id hraft.ServerID) commitNotice {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.told[id]

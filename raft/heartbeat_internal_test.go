@@ -35,7 +35,7 @@ func newTestTransport(t *testing.T, id string, s *standing) *heartbeatTransport 
 	t.Cleanup(func() { close(n.closing) })
 	n.newTransport()
 	n.heartbeats.stallMax = time.Hour // no main loop takes the pings
-	raft := running(s)
+	raft := raftState(s)
 	n.heartbeats.raft.Store(&raft)
 	t.Cleanup(func() { _ = n.heartbeats.Close() })
 	return n.heartbeats
@@ -75,16 +75,16 @@ func TestCommitIndexStaysWithinTheMessage(t *testing.T) {
 // TestLostFollowerIsToldAgain: it may have been restarted, and then it does not know the commit index any more.
 func TestLostFollowerIsToldAgain(t *testing.T) {
 	leader, follower := newTestTransport(t, "n1", newStanding(20)), newTestTransport(t, "n2", newStanding(0))
-	leader.told["n2"] = notice{commit: 5, sent: time.Now()}
+	leader.told["n2"] = commitNotice{commit: 5, sent: time.Now()}
 	if err := follower.Close(); err != nil {
 		t.Fatal(err)
 	}
-	lost := leader.lost.rising()
+	lost := leader.lost.advanced()
 	req := &hraft.AppendEntriesRequest{RPCHeader: hraft.RPCHeader{Addr: []byte("n1")}, Term: 3}
 	if err := leader.AppendEntries("n2", follower.LocalAddr(), req, &hraft.AppendEntriesResponse{}); err == nil {
 		t.Fatal("a closed node answered")
 	}
-	if told := leader.lastNotice("n2"); told != (notice{}) {
+	if told := leader.lastNotice("n2"); told != (commitNotice{}) {
 		t.Errorf("the follower still counts as informed: %+v", told)
 	}
 	select {

@@ -13,7 +13,7 @@ import (
 type idTransport struct{ *hraft.NetworkTransport }
 
 // joinIDAddress returns the address that hashicorp/raft uses: it identifies pooled connections by it, and passes it to
-// [streams.Dial].
+// [streamLayer.Dial].
 func joinIDAddress(id hraft.ServerID, address hraft.ServerAddress) hraft.ServerAddress {
 	return hraft.ServerAddress(id) + "@" + address
 }

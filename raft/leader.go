@@ -14,21 +14,21 @@ type Leadership struct {
 	Since   time.Time // time of the last change
 }
 
-// A leader has the current Leadership and reports its changes.
-type leader struct {
+// A leaderTracker has the current Leadership and reports its changes.
+type leaderTracker struct {
 	mu      sync.Mutex // guards the fields below
 	now     Leadership
 	term    uint64 // term in which this node became ready to lead; 0 if it does not lead
 	changed chan struct{}
 }
 
-func newLeader() *leader {
-	return &leader{now: Leadership{Since: time.Now()}, changed: make(chan struct{})}
+func newLeader() *leaderTracker {
+	return &leaderTracker{now: Leadership{Since: time.Now()}, changed: make(chan struct{})}
 }
 
 // set records the leader. If this node leads and is ready, term is its term; otherwise term is 0. It reports whether
 // this is a change.
-func (l *leader) set(id Server, term uint64) (news bool) {
+func (l *leaderTracker) set(id Server, term uint64) (news bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.term = term
@@ -41,14 +41,14 @@ func (l *leader) set(id Server, term uint64) (news bool) {
 	return true
 }
 
-func (l *leader) state() (now Leadership, changed <-chan struct{}) {
+func (l *leaderTracker) state() (now Leadership, changed <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.now, l.changed
 }
 
 // readyIn reports whether this node leads in this term and has applied everything that former leaders committed.
-func (l *leader) readyIn(term uint64) bool {
+func (l *leaderTracker) readyIn(term uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.term == term

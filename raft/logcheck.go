@@ -173,7 +173,7 @@ func (c logCheck) read(s types.SegmentInfo, use func(*io.SectionReader) error) e
 	}
 	if c.closing != nil {
 		dropCache(f)
-		content = untilClosing{content, c.closing}
+		content = cancelableReader{content, c.closing}
 	}
 	return use(io.NewSectionReader(content, 0, st.Size()))
 }

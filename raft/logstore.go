@@ -46,7 +46,7 @@ type logStore struct {
 
 	command atomic.Uint64                // index of the last entry that reaches the state machine
 	shared  atomic.Bool                  // a configuration with other voters was appended since the log was opened
-	tail    *watermark                   // index of the last entry; nil without a Listener
+	tail    *indexWaiter                 // index of the last entry; nil without a Listener
 	newest  atomic.Pointer[[]*hraft.Log] // the entries of the last append; never changed
 
 	reading sync.RWMutex   // guards wal; locked for writing only while wal is replaced
@@ -151,7 +151,7 @@ func (s *logStore) open(log checkedLog) (*wal.WAL, error) {
 func (s *logStore) openOver(meta types.MetaStore) (*wal.WAL, error) {
 	return wal.Open(s.dir,
 		wal.WithMetaStore(meta),
-		wal.WithSegmentFiler(segment.NewFiler(s.dir, segments{fs.New(), int64(s.segmentSize)})),
+		wal.WithSegmentFiler(segment.NewFiler(s.dir, segmentFS{fs.New(), int64(s.segmentSize)})),
 		wal.WithSegmentSize(s.segmentSize),
 		wal.WithLogger(s.log))
 }
@@ -253,7 +253,7 @@ func (s *logStore) appendedLocked(entries []*hraft.Log) {
 	}
 	if s.tail != nil {
 		s.newest.Store(&entries)
-		s.tail.reach(s.last)
+		s.tail.advance(s.last)
 	}
 	if s.bytes < s.grownBytes {
 		return

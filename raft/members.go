@@ -56,7 +56,7 @@ func (n *Node) Members() []Member {
 // return nil, the change is committed. If they return ErrOutcomeUnknown, it may still happen. AddNonvoter returns
 // ErrAddressInUse if another member has the address.
 func (n *Node) AddNonvoter(ctx context.Context, s Server) error {
-	return n.change(ctx, "add "+s.ID, func(now []Member) (start, error) {
+	return n.change(ctx, "add "+s.ID, func(now []Member) (memberChangeFunc, error) {
 		if i := indexOf(now, s.ID); i >= 0 && now[i].Address == s.Address {
 			return nil, nil
 		}
@@ -67,7 +67,7 @@ func (n *Node) AddNonvoter(ctx context.Context, s Server) error {
 // UpdateAddress changes the address at which a member is dialed. It returns ErrNotMember if the server is not a
 // member, and ErrAddressInUse if another member has the address.
 func (n *Node) UpdateAddress(ctx context.Context, s Server) error {
-	return n.change(ctx, "update address of "+s.ID, func(now []Member) (start, error) {
+	return n.change(ctx, "update address of "+s.ID, func(now []Member) (memberChangeFunc, error) {
 		i := indexOf(now, s.ID)
 		if i < 0 {
 			return nil, ErrNotMember
@@ -80,7 +80,7 @@ func (n *Node) UpdateAddress(ctx context.Context, s Server) error {
 }
 
 // setAddress adds a server or changes its address. hashicorp/raft does not change an existing vote.
-func (n *Node) setAddress(now []Member, s Server) (start, error) {
+func (n *Node) setAddress(now []Member, s Server) (memberChangeFunc, error) {
 	for _, m := range now {
 		if m.Address == s.Address && m.ID != s.ID {
 			return nil, fmt.Errorf("%w: %s belongs to %s", ErrAddressInUse, s.Address, m.ID)
@@ -97,7 +97,7 @@ func (n *Node) Promote(ctx context.Context, id string) error {
 	if err := n.waitCaughtUp(ctx); err != nil {
 		return fmt.Errorf("promote %s: %w", id, err)
 	}
-	return n.change(ctx, "promote "+id, func(now []Member) (start, error) {
+	return n.change(ctx, "promote "+id, func(now []Member) (memberChangeFunc, error) {
 		i := indexOf(now, id)
 		if i < 0 {
 			return nil, ErrNotMember
@@ -128,7 +128,7 @@ func (n *Node) waitCaughtUp(ctx context.Context) error {
 	}
 	_, err = n.await(ctx, trouble, n.raft.Barrier)
 	switch {
-	case errors.Is(err, errTrouble):
+	case errors.Is(err, errRejecting):
 		return n.troubleOr(ErrNoLeader)
 	case errors.Is(err, ErrOutcomeUnknown): // a barrier has no outcome
 		return fmt.Errorf("%w: no quorum of voters responds", ErrNoLeader)
@@ -140,7 +140,7 @@ func (n *Node) waitCaughtUp(ctx context.Context) error {
 // change is committed. Demote returns ErrNotMember if the server is not a member. It returns ErrQuorum if the cluster
 // would then have no majority that the leader can reach.
 func (n *Node) Demote(ctx context.Context, id string) error {
-	return n.change(ctx, "demote "+id, func(now []Member) (start, error) {
+	return n.change(ctx, "demote "+id, func(now []Member) (memberChangeFunc, error) {
 		i := indexOf(now, id)
 		if i < 0 {
 			return nil, ErrNotMember
@@ -162,7 +162,7 @@ func (n *Node) Demote(ctx context.Context, id string) error {
 // come back with its old disk. Remove returns ErrQuorum if the cluster would then have no majority that the leader can
 // reach.
 func (n *Node) Remove(ctx context.Context, id string) error {
-	return n.change(ctx, "remove "+id, func(now []Member) (start, error) {
+	return n.change(ctx, "remove "+id, func(now []Member) (memberChangeFunc, error) {
 		i := indexOf(now, id)
 		if i < 0 {
 			return nil, nil
@@ -176,13 +176,13 @@ func (n *Node) Remove(ctx context.Context, id string) error {
 	})
 }
 
-// A start begins a change of the members. The timeout limits how long the change may wait until hashicorp/raft begins
-// it.
-type start func(timeout time.Duration) hraft.Future
+// A memberChangeFunc begins a change of the members. The timeout limits how long the change may wait until
+// hashicorp/raft begins it.
+type memberChangeFunc func(timeout time.Duration) hraft.Future
 
 // change commits one change of the members. The function plan checks the current members; it returns nil if nothing
 // has to be changed.
-func (n *Node) change(ctx context.Context, what string, plan func([]Member) (start, error)) error {
+func (n *Node) change(ctx context.Context, what string, plan func([]Member) (memberChangeFunc, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, enqueueMax)
 	defer cancel()
 	n.changing <- struct{}{}
@@ -202,7 +202,7 @@ func (n *Node) change(ctx context.Context, what string, plan func([]Member) (sta
 	return nil
 }
 
-func (n *Node) changeLocked(ctx context.Context, plan func([]Member) (start, error)) (news bool, err error) {
+func (n *Node) changeLocked(ctx context.Context, plan func([]Member) (memberChangeFunc, error)) (news bool, err error) {
 	trouble, err := n.gate.enter()
 	if err != nil {
 		return false, err
@@ -215,7 +215,7 @@ func (n *Node) changeLocked(ctx context.Context, plan func([]Member) (start, err
 		return false, err
 	}
 	_, err = n.await(ctx, trouble, begin)
-	if errors.Is(err, errTrouble) {
+	if errors.Is(err, errRejecting) {
 		err = n.troubleOr(ErrOutcomeUnknown)
 	}
 	return err == nil, err

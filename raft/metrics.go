@@ -49,22 +49,22 @@ func (n *Node) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{n.proposals, n.logs.appends, n.logs.repairs, n.fsm.applies, newGauges(n)}
 }
 
-// gauges collect the state of a node.
-type gauges struct {
+// statusCollector collects the state of a node.
+type statusCollector struct {
 	node   *Node
 	state  *prometheus.Desc
 	log    *prometheus.Desc
-	values []value
+	values []statusMetric
 }
 
-// A value is one number of Status.
-type value struct {
+// A statusMetric is one number of Status.
+type statusMetric struct {
 	desc *prometheus.Desc
 	of   func(Status) float64
 }
 
-func newGauges(n *Node) gauges {
-	return gauges{
+func newGauges(n *Node) statusCollector {
+	return statusCollector{
 		node:   n,
 		state:  desc("state", "1 for the current raft state of this node, 0 for the others.", "state"),
 		log:    desc("log_size_bytes", "Size of the log files, including allocated space."),
@@ -76,9 +76,11 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("skerry_raft_"+name, help, labels, nil)
 }
 
-func valuesOf() []value {
-	v := func(name, help string, of func(Status) float64) value { return value{desc(name, help), of} }
-	return []value{
+func valuesOf() []statusMetric {
+	v := func(name, help string, of func(Status) float64) statusMetric {
+		return statusMetric{desc(name, help), of}
+	}
+	return []statusMetric{
 		v("leading", "1 while this node leads and accepts commands.",
 			func(s Status) float64 { return boolToFloat(s.Leading) }),
 		v("accepting", "1 while commands are accepted, 0 while a full disk or a stopped state machine prevents it.",
@@ -99,7 +101,7 @@ func valuesOf() []value {
 }
 
 // Describe implements prometheus.Collector.
-func (c gauges) Describe(to chan<- *prometheus.Desc) {
+func (c statusCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- c.state
 	to <- c.log
 	for _, v := range c.values {
@@ -108,7 +110,7 @@ func (c gauges) Describe(to chan<- *prometheus.Desc) {
 }
 
 // Collect implements prometheus.Collector.
-func (c gauges) Collect(to chan<- prometheus.Metric) {
+func (c statusCollector) Collect(to chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}

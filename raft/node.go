@@ -36,8 +36,8 @@ type Node struct {
 	logs           *logStore
 	commits        *commitFile
 	fsm            *fsm
-	gate           *gate
-	leader         *leader
+	gate           *commandGate
+	leader         *leaderTracker
 	transport      hraft.Transport
 	heartbeats     *heartbeatTransport // transport, or nil without a Listener
 	raft           *hraft.Raft

@@ -9,8 +9,8 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// errTrouble is returned to a waiting caller when a trouble begins; see gate.
-var errTrouble = errors.New("commands are rejected")
+// errRejecting is returned to a waiting caller when commands begin to be rejected; see commandGate.
+var errRejecting = errors.New("commands are rejected")
 
 // reachedEvery is how often a waiting reader checks the commit index. Entries that are not commands advance it without
 // a notification.
@@ -122,7 +122,7 @@ func (n *Node) verifyLeader(ctx context.Context) error {
 	if h := n.heartbeats; h != nil {
 		h.asking.Add(1)
 		defer h.asking.Add(-1)
-		h.asked.reach(0)
+		h.asked.advance(0)
 	}
 	_, err := n.await(ctx, nil, func(time.Duration) hraft.Future { return n.raft.VerifyLeader() })
 	return err
@@ -140,7 +140,7 @@ func (n *Node) committed() uint64 {
 
 // waitReached waits until every entry up to index has taken effect on this node.
 func (n *Node) waitReached(ctx context.Context, index uint64) error {
-	for risen := n.fsm.applied.rising(); !n.reached(index); risen = n.fsm.applied.rising() {
+	for risen := n.fsm.applied.advanced(); !n.reached(index); risen = n.fsm.applied.advanced() {
 		select {
 		case <-risen:
 		case <-time.After(reachedEvery):
@@ -162,7 +162,7 @@ func (n *Node) reached(index uint64) bool {
 
 func (n *Node) waitApplied(ctx context.Context, index uint64) error {
 	err := n.fsm.applied.wait(ctx, index, n.closing)
-	if errors.Is(err, errTrouble) {
+	if errors.Is(err, errRejecting) {
 		err = ErrClosed
 	}
 	if err != nil {

@@ -10,13 +10,13 @@ import (
 type readBatcher struct {
 	ask func() (index uint64, err error)
 
-	mu   sync.Mutex // guards the fields below
-	next *round     // not started yet; nil if no reader waits
-	busy bool       // the goroutine of run is active
+	mu   sync.Mutex     // guards the fields below
+	next *readIndexCall // not started yet; nil if no reader waits
+	busy bool           // the goroutine of run is active
 }
 
-// A round is one request. index and err are valid when done is closed.
-type round struct {
+// A readIndexCall is one request. index and err are valid when done is closed.
+type readIndexCall struct {
 	done  chan struct{}
 	index uint64
 	err   error
@@ -33,11 +33,11 @@ func (r *readBatcher) wait(ctx context.Context) (uint64, error) {
 	}
 }
 
-func (r *readBatcher) join() *round {
+func (r *readBatcher) join() *readIndexCall {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.next == nil {
-		r.next = &round{done: make(chan struct{})}
+		r.next = &readIndexCall{done: make(chan struct{})}
 	}
 	if !r.busy {
 		r.busy = true
@@ -54,7 +54,7 @@ func (r *readBatcher) run() {
 }
 
 // begin returns the next round. Readers that arrive later wait for another one.
-func (r *readBatcher) begin() *round {
+func (r *readBatcher) begin() *readIndexCall {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.next

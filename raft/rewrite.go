@@ -12,9 +12,9 @@ import (
 	"skerry.dev/skerry/blobstore/durable"
 )
 
-// A rewrite repairs a log. It keeps the entries after the last lost one; earlier entries could never be replayed to
+// A logRewrite repairs a log. It keeps the entries after the last lost one; earlier entries could never be replayed to
 // the present anyway. It copies only from corrupt segments.
-type rewrite struct {
+type logRewrite struct {
 	logCheck
 	first    uint64              // the repaired log has all entries from here on
 	segments []types.SegmentInfo // of the repaired log
@@ -24,12 +24,12 @@ type rewrite struct {
 
 // planRewrite prepares the repair of a log, and changes nothing. It returns ErrDamaged if an entry after the checkpoint
 // is lost, and ErrBehind if the log was truncated after the checkpoint.
-func (c logCheck) planRewrite() (*rewrite, error) {
+func (c logCheck) planRewrite() (*logRewrite, error) {
 	chain, err := c.chain()
 	if err != nil {
 		return nil, err
 	}
-	r := &rewrite{logCheck: c, first: c.reach + 1, files: map[uint64][]byte{}}
+	r := &logRewrite{logCheck: c, first: c.reach + 1, files: map[uint64][]byte{}}
 	for _, s := range chain {
 		if err := r.prepend(s); err != nil {
 			return nil, err
@@ -65,7 +65,7 @@ func (c logCheck) isEmpty() bool {
 }
 
 // prepend adds a segment, or its intact end, before the later ones.
-func (r *rewrite) prepend(s types.SegmentInfo) (err error) {
+func (r *logRewrite) prepend(s types.SegmentInfo) (err error) {
 	if isSealed(s) {
 		s.IndexStart, err = r.findIndex(s)
 	} else {
@@ -88,7 +88,7 @@ func (r *rewrite) prepend(s types.SegmentInfo) (err error) {
 }
 
 // copySuffix prepares a segment with the intact end of s.
-func (r *rewrite) copySuffix(s types.SegmentInfo) (types.SegmentInfo, error) {
+func (r *logRewrite) copySuffix(s types.SegmentInfo) (types.SegmentInfo, error) {
 	left, err := r.salvage(s)
 	if err != nil {
 		return s, err
@@ -117,7 +117,7 @@ func (r *rewrite) copySuffix(s types.SegmentInfo) (types.SegmentInfo, error) {
 
 // apply writes the new segments, then the list, and then deletes the other segments. After a crash in between, the
 // next check fails and the rewrite is repeated.
-func (r *rewrite) apply(segmentSize int) error {
+func (r *logRewrite) apply(segmentSize int) error {
 	var list types.PersistentState
 	for _, s := range r.segments {
 		if content, changed := r.files[s.ID]; changed {

@@ -16,18 +16,18 @@ import (
 // diskBlock is how many bytes one read error hides.
 const diskBlock = 4096
 
-// A salvaged is an intact entry of a corrupt segment.
-type salvaged struct {
+// A salvagedEntry is an intact entry of a corrupt segment.
+type salvagedEntry struct {
 	index   uint64
 	payload []byte
 }
 
-// A salvage is what is left of a segment.
-type salvage struct {
-	entries  []salvaged // with rising indexes
-	complete uint64     // last index of the last valid append
-	readErr  error      // the last read error
-	hidden   bool       // a read error may hide entries after the last one
+// A salvagedSegment is what is left of a segment.
+type salvagedSegment struct {
+	entries  []salvagedEntry // with rising indexes
+	complete uint64          // last index of the last valid append
+	readErr  error           // the last read error
+	hidden   bool            // a read error may hide entries after the last one
 }
 
 // chain derives the list of segments, without IndexStart, from the names of the files. The newest comes first. It
@@ -62,7 +62,7 @@ func (c logCheck) chain() (chain []types.SegmentInfo, err error) {
 }
 
 // salvage finds the intact entries of a segment.
-func (c logCheck) salvage(s types.SegmentInfo) (left salvage, err error) {
+func (c logCheck) salvage(s types.SegmentInfo) (left salvagedSegment, err error) {
 	upTo := c.upTo
 	if isSealed(s) {
 		upTo = s.MaxIndex
@@ -87,7 +87,7 @@ func (c logCheck) salvage(s types.SegmentInfo) (left salvage, err error) {
 
 // search collects the entries from next to upTo that their own checksum or that of their append confirms. It returns
 // the offset after the last one.
-func (s *salvage) search(b []byte, next, upTo uint64) (end int) {
+func (s *salvagedSegment) search(b []byte, next, upTo uint64) (end int) {
 	validTo := appendEnd(b, segmentHeader)
 	var e hraft.Log
 	for at := segmentHeader; at < len(b); at = max(at+frameHead, end) {
@@ -104,7 +104,7 @@ func (s *salvage) search(b []byte, next, upTo uint64) (end int) {
 			s.complete = max(s.complete, e.Index)
 		}
 		if err == nil && (at < validTo || hasSum(&e)) && e.Index >= next && e.Index <= upTo {
-			s.entries = append(s.entries, salvaged{e.Index, payload})
+			s.entries = append(s.entries, salvagedEntry{e.Index, payload})
 			next, end = e.Index+1, at+frameHead+int(pad(size))
 		}
 	}
@@ -113,8 +113,8 @@ func (s *salvage) search(b []byte, next, upTo uint64) (end int) {
 
 // suffix returns the entries without a gap that reach at least the index last, and the index of the first one. If the
 // entry last is lost, they begin after it.
-func (s *salvage) suffix(last uint64) (first uint64, entries []salvaged) {
-	from, _ := slices.BinarySearchFunc(s.entries, last+1, func(e salvaged, index uint64) int {
+func (s *salvagedSegment) suffix(last uint64) (first uint64, entries []salvagedEntry) {
+	from, _ := slices.BinarySearchFunc(s.entries, last+1, func(e salvagedEntry, index uint64) int {
 		return cmp.Compare(e.index, index)
 	})
 	first = last + 1

@@ -26,8 +26,8 @@ const (
 	frameHead     = 8
 )
 
-// A commit is an append that reached the disk.
-type commit struct {
+// A syncedAppend is an append that reached the disk.
+type syncedAppend struct {
 	end    int64  // offset after its commit frame
 	last   uint64 // index of the last entry up to here; the first index minus one if there is none
 	sealed uint64 // offset of the index, if this append sealed the segment
@@ -35,9 +35,9 @@ type commit struct {
 
 // lastCommit reads a segment up to the first append that is invalid or has entries after upTo. It returns the append
 // before. It returns ErrDamaged if a valid append has an invalid entry.
-func lastCommit(f io.Reader, info types.SegmentInfo, upTo uint64) (commit, error) {
-	r := frames{r: bufio.NewReaderSize(f, 1<<18)}
-	good := commit{last: info.BaseIndex - 1}
+func lastCommit(f io.Reader, info types.SegmentInfo, upTo uint64) (syncedAppend, error) {
+	r := frameReader{r: bufio.NewReaderSize(f, 1<<18)}
+	good := syncedAppend{last: info.BaseIndex - 1}
 	if !bytes.Equal(r.read(segmentHeader), encodeHeader(info)) {
 		return good, r.err
 	}
@@ -66,8 +66,8 @@ func corruptAfter(info types.SegmentInfo, index uint64) error {
 	return fmt.Errorf("%w: %s is corrupt after entry %d", ErrDamaged, segment.FileName(info), index)
 }
 
-// frames reads one frame after the other and verifies the checksum of each append.
-type frames struct {
+// frameReader reads one frame after the other and verifies the checksum of each append.
+type frameReader struct {
 	r   io.Reader
 	buf []byte
 	sum uint32 // since the last commit
@@ -76,7 +76,7 @@ type frames struct {
 }
 
 // next returns the next frame, or segment.FrameInvalid. The payload is valid until the next call.
-func (f *frames) next() (kind uint8, payload []byte) {
+func (f *frameReader) next() (kind uint8, payload []byte) {
 	sum := f.sum
 	kind, value, ok := parseHead(f.read(frameHead))
 	if !ok || kind == segment.FrameCommit && value != sum {
@@ -93,7 +93,7 @@ func (f *frames) next() (kind uint8, payload []byte) {
 }
 
 // read returns the next n bytes and adds them to the checksum. It returns nil at the end and after an error.
-func (f *frames) read(n int) []byte {
+func (f *frameReader) read(n int) []byte {
 	f.buf = slices.Grow(f.buf[:0], n)[:n]
 	if _, err := io.ReadFull(f.r, f.buf); err != nil {
 		if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -142,7 +142,7 @@ func encodeHeader(info types.SegmentInfo) (b []byte) {
 
 // encodeSegment returns a segment with one append for each entry. If info is sealed, it adds an index and returns its
 // offset.
-func encodeSegment(info types.SegmentInfo, entries []salvaged) (b []byte, indexStart uint64) {
+func encodeSegment(info types.SegmentInfo, entries []salvagedEntry) (b []byte, indexStart uint64) {
 	if len(entries) == 0 {
 		return nil, 0
 	}

@@ -54,7 +54,7 @@ func (s *snapshotStore) Create(v hraft.SnapshotVersion, index, term uint64, c hr
 	pos := position{index: index, term: term, conf: c, confIndex: confIndex}
 	meta := pos.snapshotMeta(fmt.Sprintf("in-%d-%d.db", term, index), 0)
 	meta.Version = v
-	return &sink{meta: meta, path: filepath.Join(s.dir, meta.ID)}, nil
+	return &snapshotSink{meta: meta, path: filepath.Join(s.dir, meta.ID)}, nil
 }
 
 // Open implements hraft.SnapshotStore. It is called to send a copy to a follower, and by Restore to find the received
@@ -71,7 +71,7 @@ func (s *snapshotStore) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, err
 	if err != nil {
 		return nil, nil, errors.Join(err, f.Close())
 	}
-	return &hraft.SnapshotMeta{Version: hraft.SnapshotVersionMax, ID: id, Size: st.Size()}, &received{f}, nil
+	return &hraft.SnapshotMeta{Version: hraft.SnapshotVersionMax, ID: id, Size: st.Size()}, &snapshotFile{f}, nil
 }
 
 // copy streams the state machine. Position and content come from the same transaction, so that they always match.
@@ -98,51 +98,51 @@ func (s *snapshotStore) copy() (*hraft.SnapshotMeta, io.ReadCloser, error) {
 	return pos.snapshotMeta(checkpointID, snap.Size), r, nil
 }
 
-// A received is the file of a snapshot from another node.
-type received struct{ *os.File }
+// A snapshotFile is the file of a snapshot from another node.
+type snapshotFile struct{ *os.File }
 
-// A sink receives a snapshot from another node. For a snapshot of this node, nothing is written to it.
-type sink struct {
+// A snapshotSink receives a snapshot from another node. For a snapshot of this node, nothing is written to it.
+type snapshotSink struct {
 	meta *hraft.SnapshotMeta
 	path string
 	f    *os.File
 }
 
 // ID implements hraft.SnapshotSink.
-func (k *sink) ID() string { return k.meta.ID }
+func (s *snapshotSink) ID() string { return s.meta.ID }
 
 // Write implements hraft.SnapshotSink.
-func (k *sink) Write(p []byte) (int, error) {
-	if k.f == nil {
-		if err := os.MkdirAll(filepath.Dir(k.path), 0o700); err != nil {
+func (s *snapshotSink) Write(p []byte) (int, error) {
+	if s.f == nil {
+		if err := os.MkdirAll(filepath.Dir(s.path), 0o700); err != nil {
 			return 0, err
 		}
-		f, err := os.OpenFile(k.path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+		f, err := os.OpenFile(s.path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 		if err != nil {
 			return 0, err
 		}
-		k.f = f
+		s.f = f
 	}
-	return k.f.Write(p)
+	return s.f.Write(p)
 }
 
 // Close implements hraft.SnapshotSink. It makes the file durable before the state machine gets it.
-func (k *sink) Close() error {
-	if k.f == nil {
+func (s *snapshotSink) Close() error {
+	if s.f == nil {
 		return nil
 	}
-	f := k.f
-	k.f = nil
+	f := s.f
+	s.f = nil
 	err := f.Sync()
-	return errors.Join(err, f.Close(), durable.SyncDir(filepath.Dir(k.path)))
+	return errors.Join(err, f.Close(), durable.SyncDir(filepath.Dir(s.path)))
 }
 
 // Cancel implements hraft.SnapshotSink.
-func (k *sink) Cancel() error {
-	if k.f == nil {
+func (s *snapshotSink) Cancel() error {
+	if s.f == nil {
 		return nil
 	}
-	f := k.f
-	k.f = nil
-	return errors.Join(f.Close(), os.Remove(k.path))
+	f := s.f
+	s.f = nil
+	return errors.Join(f.Close(), os.Remove(s.path))
 }

@@ -32,7 +32,7 @@ func (n *Node) Stalled() error {
 }
 
 // refuseWhileStalled returns the function for [stall.Watch.Changed] that shuts the gate during a stall.
-func (n *Node) refuseWhileStalled(t trouble, cause error) func(stalled bool) {
+func (n *Node) refuseWhileStalled(t rejectReason, cause error) func(stalled bool) {
 	return func(stalled bool) {
 		if stalled {
 			n.gate.set(t, cause)

@@ -63,16 +63,16 @@ func Start(cfg Config, sm StateMachine) (_ *Node, err error) {
 	return n, nil
 }
 
-// An extent is how much of the log is verified when it is opened.
-type extent int
+// A verifyScope is how much of the log is verified when it is opened.
+type verifyScope int
 
 const (
-	readNeeded extent = iota // the segments from the checkpoint on
+	readNeeded verifyScope = iota // the segments from the checkpoint on
 	readAll
 )
 
 // open opens vote and log, and returns the position of the state machine, also with ErrDamaged.
-func (n *Node) open(verify extent) (at position, err error) {
+func (n *Node) open(verify verifyScope) (at position, err error) {
 	if at, err = n.durablePosition(); err != nil {
 		return at, err
 	}
@@ -249,7 +249,7 @@ func (n *Node) run() error {
 		n.shutdown()
 	}
 	if n.heartbeats != nil {
-		raft := running(n.raft)
+		raft := raftState(n.raft)
 		n.heartbeats.raft.Store(&raft)
 		n.watching.Go(n.screen)
 	}

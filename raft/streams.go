@@ -41,13 +41,13 @@ func (n *Node) newTransport() hraft.Transport {
 		wanted: newWatermark(0), lost: newWatermark(0), asked: newWatermark(0),
 		silence: 2 * n.cfg.Election, stallMax: stallElections * n.cfg.Election, screened: make(chan hraft.RPC),
 		last: map[hraft.ServerID]heartbeat{}, failing: map[hraft.ServerID]time.Time{},
-		told: map[hraft.ServerID]notice{}, awaited: map[hraft.ServerID]uint64{},
+		told: map[hraft.ServerID]commitNotice{}, awaited: map[hraft.ServerID]uint64{},
 	}
 	return n.heartbeats
 }
 
-// streams provides the connections to other nodes. A connection to this node itself uses no network.
-type streams struct {
+// streamLayer provides the connections to other nodes. A connection to this node itself uses no network.
+type streamLayer struct {
 	net.Listener
 	dial func(context.Context, Server) (net.Conn, error)
 	self Server
@@ -60,10 +60,10 @@ type streams struct {
 	close    sync.Once
 }
 
-var _ hraft.StreamLayer = (*streams)(nil)
+var _ hraft.StreamLayer = (*streamLayer)(nil)
 
-func newStreams(cfg Config) *streams {
-	s := &streams{
+func newStreams(cfg Config) *streamLayer {
+	s := &streamLayer{
 		Listener: cfg.Listener, dial: cfg.Dial, self: Server{ID: cfg.NodeID, Address: cfg.Address}, log: cfg.Log,
 		accepted: make(chan net.Conn), failed: make(chan error), done: make(chan struct{}),
 	}
@@ -71,7 +71,7 @@ func newStreams(cfg Config) *streams {
 	return s
 }
 
-func (s *streams) listen() {
+func (s *streamLayer) listen() {
 	for {
 		c, err := s.Listener.Accept()
 		if err != nil {
@@ -84,12 +84,12 @@ func (s *streams) listen() {
 			}
 			return
 		}
-		s.hand(&incomingConn{Conn: c, log: s.log, told: &s.told, ending: s.done})
+		s.deliver(&incomingConn{Conn: c, log: s.log, told: &s.told, ending: s.done})
 	}
 }
 
-// hand passes a connection to Accept.
-func (s *streams) hand(c net.Conn) {
+// deliver passes a connection to Accept.
+func (s *streamLayer) deliver(c net.Conn) {
 	select {
 	case s.accepted <- c:
 	case <-s.done:
@@ -98,7 +98,7 @@ func (s *streams) hand(c net.Conn) {
 }
 
 // Accept implements net.Listener.
-func (s *streams) Accept() (net.Conn, error) {
+func (s *streamLayer) Accept() (net.Conn, error) {
 	select {
 	case c := <-s.accepted:
 		return c, nil
@@ -110,20 +110,20 @@ func (s *streams) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener.
-func (s *streams) Close() error {
+func (s *streamLayer) Close() error {
 	s.close.Do(func() { close(s.done) })
 	return s.Listener.Close()
 }
 
 // Addr implements net.Listener. It returns the address that other nodes dial, not the one of the listener.
-func (s *streams) Addr() net.Addr { return name(s.self.Address) }
+func (s *streamLayer) Addr() net.Addr { return nodeAddr(s.self.Address) }
 
 // Dial implements hraft.StreamLayer. The address comes from joinIDAddress.
-func (s *streams) Dial(named hraft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+func (s *streamLayer) Dial(named hraft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	to := splitIDAddress(named)
 	if to.ID == s.self.ID {
 		ours, theirs := net.Pipe()
-		go s.hand(theirs) // ends when the connection is accepted, or with Close
+		go s.deliver(theirs) // ends when the connection is accepted, or with Close
 		return ours, nil
 	}
 	// hashicorp/raft passes a timeout instead of a context.
@@ -132,11 +132,11 @@ func (s *streams) Dial(named hraft.ServerAddress, timeout time.Duration) (net.Co
 	return s.dial(ctx, to)
 }
 
-// A name is the address of a node, which other nodes resolve.
-type name string
+// A nodeAddr is the address of a node, which other nodes resolve.
+type nodeAddr string
 
 // Network implements net.Addr.
-func (name) Network() string { return "skerry" }
+func (nodeAddr) Network() string { return "skerry" }
 
 // String implements net.Addr.
-func (n name) String() string { return string(n) }
+func (n nodeAddr) String() string { return string(n) }

@@ -19,7 +19,7 @@ const zeroLook = 1 << 20
 
 // A tailEnd is the last valid append of the last segment.
 type tailEnd struct {
-	commit
+	syncedAppend
 	remains bool // an interrupted or failed append follows
 }
 
@@ -27,7 +27,7 @@ type tailEnd struct {
 // cannot be an interrupted append.
 func (c logCheck) tail(s types.SegmentInfo) (end tailEnd, err error) {
 	err = c.read(s, func(f *io.SectionReader) (err error) {
-		if end.commit, err = lastCommit(f, s, c.upTo); err != nil {
+		if end.syncedAppend, err = lastCommit(f, s, c.upTo); err != nil {
 			return err
 		}
 		rest, err := readUpTo(f, end.end, zeroLook)
@@ -98,7 +98,7 @@ func cutTail(path string, end int64) (err error) {
 	if err := f.Truncate(end); err != nil {
 		return err
 	}
-	_ = allocate(f, size) // best effort; see segments
+	_ = allocate(f, size) // best effort; see segmentFS
 	return nil
 }
 

@@ -195,19 +195,19 @@ func dropCache(f *os.File) {
 	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_RANDOM)
 }
 
-// untilClosing keeps a verification from delaying Close.
-type untilClosing struct {
+// cancelableReader keeps a verification from delaying Close.
+type cancelableReader struct {
 	r       io.ReaderAt
 	closing <-chan struct{}
 }
 
 // ReadAt implements io.ReaderAt.
-func (u untilClosing) ReadAt(b []byte, offset int64) (int, error) {
+func (r cancelableReader) ReadAt(b []byte, offset int64) (int, error) {
 	select {
-	case <-u.closing:
+	case <-r.closing:
 		return 0, ErrClosed
 	default:
-		return u.r.ReadAt(b, offset)
+		return r.r.ReadAt(b, offset)
 	}
 }
 

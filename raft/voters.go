@@ -37,8 +37,8 @@ type VoterRules struct {
 // lagMax is how many entries the log of a server may lag behind the leader's if it is to get a vote.
 const lagMax = 4096
 
-// A candidate is a member with the facts that decide about its vote.
-type candidate struct {
+// A voterCandidate is a member with the facts that decide about its vote.
+type voterCandidate struct {
 	Member
 	ServerInfo
 	known  bool
@@ -47,7 +47,7 @@ type candidate struct {
 }
 
 // ready reports whether a candidate may get a vote or keep it.
-func (c candidate) ready() bool {
+func (c voterCandidate) ready() bool {
 	if c.Ineligible {
 		return false
 	}
@@ -55,7 +55,7 @@ func (c candidate) ready() bool {
 }
 
 // rank orders the candidates of a zone so that few votes change. The lowest rank is the best.
-func (c candidate) rank() int {
+func (c voterCandidate) rank() int {
 	switch {
 	case c.Leader:
 		return 0
@@ -67,14 +67,14 @@ func (c candidate) rank() int {
 	return 3
 }
 
-// A step is the next change of the votes. At most one of its ids is set.
-type step struct{ promote, demote string }
+// A voterChange is the next change of the votes. At most one of its ids is set.
+type voterChange struct{ promote, demote string }
 
 // plan compares the wanted voters with the current ones and returns the next step. The leader keeps its vote. If it
 // should not vote, it transfers leadership first.
-func plan(all []candidate, most int) step {
+func plan(all []voterCandidate, most int) voterChange {
 	wanted := wantedVoters(all, most)
-	var s step
+	var s voterChange
 	// loss is 1 if the demotion removes a reachable voter
 	voters := 0
 	there := 0
@@ -100,17 +100,17 @@ func plan(all []candidate, most int) step {
 	// Promote before demoting, so that there are never fewer voters than before and after. But never exceed the allowed
 	// number.
 	if s.promote != "" && voters < most {
-		return step{promote: s.promote}
+		return voterChange{promote: s.promote}
 	}
 	if there-loss <= (voters-1)/2 {
-		return step{} // the demotion has to wait until voters are back
+		return voterChange{} // the demotion has to wait until voters are back
 	}
-	return step{demote: s.demote}
+	return voterChange{demote: s.demote}
 }
 
 // wantedVoters returns the ids of the members that should vote.
-func wantedVoters(all []candidate, most int) map[string]bool {
-	var ready, failed []candidate
+func wantedVoters(all []voterCandidate, most int) map[string]bool {
+	var ready, failed []voterCandidate
 	for _, c := range all {
 		if c.ready() {
 			ready = append(ready, c)
@@ -151,20 +151,20 @@ func voterCount(ready, failed, most int) int {
 }
 
 // roundRobin chooses the best candidate of each zone, then the second of each, and so on.
-func roundRobin(from []candidate, size int) []candidate {
-	zones := map[string][]candidate{}
+func roundRobin(from []voterCandidate, size int) []voterCandidate {
+	zones := map[string][]voterCandidate{}
 	for _, c := range from {
 		zones[c.Zone] = append(zones[c.Zone], c)
 	}
-	order := func(a, b candidate) int {
+	order := func(a, b voterCandidate) int {
 		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.ID, b.ID))
 	}
 	for _, members := range zones {
 		slices.SortFunc(members, order)
 	}
-	var chosen []candidate
+	var chosen []voterCandidate
 	for nth := 0; len(chosen) < min(size, len(from)); nth++ {
-		var round []candidate
+		var round []voterCandidate
 		for _, members := range zones {
 			if nth < len(members) {
 				round = append(round, members[nth])

@@ -11,11 +11,11 @@ import (
 // parse reads candidates as "a1:VL b1:- …": zone and number, then V(oter),
 // L(eader), F(ailed), U(nfit), W(itness), N(ew: not stable), - for a stable
 // server without a vote.
-func parse(text string) (all []candidate) {
+func parse(text string) (all []voterCandidate) {
 	for _, word := range strings.Fields(text) {
 		id, marks, _ := strings.Cut(word, ":")
 		has := func(m string) bool { return strings.Contains(marks, m) }
-		all = append(all, candidate{
+		all = append(all, voterCandidate{
 			Member:     Member{Server: Server{ID: id}, Voter: has("V"), Leader: has("L")},
 			ServerInfo: ServerInfo{Zone: id[:1], Ineligible: has("U"), Witness: has("W")},
 			known:      true, stable: !has("F") && !has("N"), failed: has("F"),
@@ -25,11 +25,11 @@ func parse(text string) (all []candidate) {
 }
 
 // settle takes steps until there is none, and returns them with who votes then.
-func settle(tb testing.TB, all []candidate, most int) (steps []string, voters string) {
+func settle(tb testing.TB, all []voterCandidate, most int) (steps []string, voters string) {
 	tb.Helper()
 	for range 20 {
 		s := plan(all, most)
-		if s == (step{}) {
+		if s == (voterChange{}) {
 			var ids []string
 			for _, c := range all {
 				if c.Voter {
@@ -116,7 +116,7 @@ func TestStepsEndAndKeepAMajority(t *testing.T) {
 }
 
 // count tells how many vote, and how many of them are there.
-func count(all []candidate) (voters, there int) {
+func count(all []voterCandidate) (voters, there int) {
 	for _, c := range all {
 		if c.Voter {
 			voters++
