@@ -160,7 +160,7 @@ func openACME(cfg ACME, log *slog.Logger, now func() time.Time, d *statusLog) (*
 
 // loadAll loads the saved certificates of this node. A damaged one is logged and later issued again.
 func (a *acmeSource) loadAll() error {
-	g, err := newACMEClient(a, "", credentials{})
+	g, err := newACMEClient(a, "", acmeCredentials{})
 	if err != nil {
 		return err
 	}

@@ -42,8 +42,10 @@ func newAuthority(now time.Time) (*authority, error) {
 	return selfSigned(key, plausible(now).Add(authorityLife))
 }
 
-// ending reports whether less than authorityLast is left at the time now.
-func (a *authority) ending(now time.Time) bool { return now.After(a.cert.NotAfter.Add(-authorityLast)) }
+// expiresSoon reports whether less than authorityLast is left at the time now.
+func (a *authority) expiresSoon(now time.Time) bool {
+	return now.After(a.cert.NotAfter.Add(-authorityLast))
+}
 
 // successor returns the authority with a certificate that lasts about ten years from now. Its end is a New Year that
 // follows from the old end. So the nodes of a cluster get the same certificate, also if they renew it months apart.

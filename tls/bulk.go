@@ -36,7 +36,7 @@ func borrow() *bulkBuffer {
 	return bulkBuffers.Get().(*bulkBuffer)
 }
 
-func (b *bulkBuffer) giveBack() {
+func (b *bulkBuffer) release() {
 	bulkBuffers.Put(b)
 	bulkLent.Add(-1)
 }
@@ -45,11 +45,11 @@ func (b *bulkBuffer) giveBack() {
 // them during large transfers, which saves a third of the CPU on both sides. It needs buffers only during a transfer.
 type bulkConn struct {
 	net.Conn
-	intake
+	receiveState
 
 	gathering sync.Mutex  // held during gather
 	flushing  atomic.Bool // whether gather or room waits for Conn
-	pace      pace        // of the answer that is sent
+	pace      sendPacer   // of the answer that is sent
 
 	mu  sync.Mutex // guards out, and the order of writes
 	out []byte     // records that wait for the end of gather; nil if they are written at once
@@ -84,7 +84,7 @@ func (c *bulkConn) gather(write func() (int, error)) (int, error) {
 	if b == nil {
 		return write()
 	}
-	defer b.giveBack()
+	defer b.release()
 	c.mu.Lock()
 	c.out = b[:0]
 	c.mu.Unlock()

@@ -170,16 +170,16 @@ func parseAuthority(key *ecdsa.PrivateKey, certPEM []byte) (*authority, error) {
 
 // renew renews the certificate if that is needed, and undoes a renewal that a wrong clock has caused. It returns an
 // error if the certificate seems expired but stays. The caller must have called authority, and must call save.
-func (k *caStore) renew(r reading) error {
+func (k *caStore) renew(r clockTime) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	old, previous := k.last, k.last
 	expired := r.now.After(old.cert.NotAfter)
 	switch {
-	case old.ending(build.Date()): // whatever the clock shows
+	case old.expiresSoon(build.Date()): // whatever the clock shows
 	case !r.sure:
 		return nil
-	case k.previous != nil && !k.previous.ending(r.now.Add(undoMargin)):
+	case k.previous != nil && !k.previous.expiresSoon(r.now.Add(undoMargin)):
 		k.last = k.previous
 		k.previous = nil
 		k.certUnsaved = true
@@ -187,7 +187,7 @@ func (k *caStore) renew(r reading) error {
 		return nil
 	case r.now.Before(old.cert.NotBefore):
 		previous = nil
-	case !old.ending(r.now):
+	case !old.expiresSoon(r.now):
 		return nil
 	case expired && r.now.Sub(build.Date()) > farAhead && time.Since(k.opened) < farAheadWait:
 		return fmt.Errorf("the CA certificate expired on %s by the clock of this machine; correct the clock, or if it is "+

@@ -36,14 +36,14 @@ const (
 
 const accountBits = 2048 // of an RSA key
 
-// credentials are the content of the files for an ACME server. The caller must not show them.
-type credentials struct {
+// acmeCredentials are the content of the files for an ACME server. The caller must not show them.
+type acmeCredentials struct {
 	roots  string // PEM
 	eabKey string // base64url without padding
 }
 
 // credentials reads the files.
-func (c ACME) credentials() (read credentials, err error) {
+func (c ACME) credentials() (read acmeCredentials, err error) {
 	if c.CAFile != "" {
 		roots, err := certfile.ReadAuthorities(c.CAFile)
 		if err != nil {
@@ -77,14 +77,14 @@ type acmeClient struct {
 	cache  *certmagic.Cache
 	config *certmagic.Config
 	issuer *certmagic.ACMEIssuer
-	with   credentials
+	with   acmeCredentials
 	log    *slog.Logger
 	now    func() time.Time
 }
 
 // issuer returns the settings for certmagic. Challenges are answered at the address listener, on which another
 // listener is already active.
-func (c ACME) issuer(listener string, with credentials) (certmagic.ACMEIssuer, error) {
+func (c ACME) issuer(listener string, with acmeCredentials) (certmagic.ACMEIssuer, error) {
 	template := certmagic.ACMEIssuer{
 		CA: c.Directory, Email: c.Email, Agreed: true, Profile: c.Profile,
 		DisableHTTPChallenge: c.HTTP == "", DisableTLSALPNChallenge: c.HTTP != "",
@@ -125,7 +125,7 @@ func withRSAKey(_ context.Context, _ *certmagic.ACMEIssuer, a acme.Account) (_ a
 }
 
 // newACMEClient returns a client that answers challenges at the address listener.
-func newACMEClient(a *acmeSource, listener string, with credentials) (*acmeClient, error) {
+func newACMEClient(a *acmeSource, listener string, with acmeCredentials) (*acmeClient, error) {
 	template, err := a.cfg.issuer(listener, with)
 	if err != nil {
 		return nil, err
@@ -144,18 +144,18 @@ func newACMEClient(a *acmeSource, listener string, with credentials) (*acmeClien
 		DisableStorageCheck: true, // the check would write 10 KiB of random data into the replicated log
 	})
 	g.issuer = certmagic.NewACMEIssuer(g.config, template)
-	g.config.Issuers = []certmagic.Issuer{silent{g.issuer}}
+	g.config.Issuers = []certmagic.Issuer{noPromptIssuer{g.issuer}}
 	return g, nil
 }
 
 func (g *acmeClient) stop() { g.cache.Stop() }
 
-// silent is an issuer that never asks for an email address on the terminal.
-type silent struct{ *certmagic.ACMEIssuer }
+// noPromptIssuer is an issuer that never asks for an email address on the terminal.
+type noPromptIssuer struct{ *certmagic.ACMEIssuer }
 
 // PreCheck implements certmagic.PreChecker.
-func (s silent) PreCheck(ctx context.Context, names []string, _ bool) error {
-	return s.ACMEIssuer.PreCheck(ctx, names, false)
+func (i noPromptIssuer) PreCheck(ctx context.Context, names []string, _ bool) error {
+	return i.ACMEIssuer.PreCheck(ctx, names, false)
 }
 
 // obtain returns a fresh certificate, either from the storage or newly issued.

@@ -53,18 +53,18 @@ func (c *chain) replaces(other *chain, name string, now time.Time) bool {
 	return err == nil
 }
 
-// A slot has the chain that is in use for some names. Only one goroutine at a time may call offer.
-type slot struct{ atomic.Pointer[chain] }
+// An activeChain has the chain that is in use for some names. Only one goroutine at a time may call offer.
+type activeChain struct{ atomic.Pointer[chain] }
 
 // offer puts next into use, unless clients would fare better with the present chain. It returns why clients refuse
 // next, or nil.
-func (s *slot) offer(next *chain, now time.Time, names []string) error {
+func (c *activeChain) offer(next *chain, now time.Time, names []string) error {
 	weight, err := next.refusal(now, names)
-	if old := s.Load(); old != nil && err != nil {
+	if old := c.Load(); old != nil && err != nil {
 		if oldWeight, _ := old.refusal(now, names); oldWeight < weight {
 			return fmt.Errorf("%w; the previous certificate stays in use", err)
 		}
 	}
-	s.Store(next)
+	c.Store(next)
 	return err
 }

@@ -13,15 +13,15 @@ type clock struct {
 	doubt func() error // may be nil
 }
 
-// A reading is what a clock shows.
-type reading struct {
+// A clockTime is what a clock shows.
+type clockTime struct {
 	now    time.Time
 	behind bool // the time is before the date of the build, so the true time is any later one
 	sure   bool // nothing speaks against the time, although it may still be ahead
 }
 
-func (c clock) read() reading {
-	r := reading{now: c.now()}
+func (c clock) read() clockTime {
+	r := clockTime{now: c.now()}
 	r.behind = r.now.Before(build.Date())
 	r.sure = !r.behind && (c.doubt == nil || c.doubt() == nil)
 	return r

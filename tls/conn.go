@@ -27,13 +27,13 @@ const (
 // request. It could then not tell whether the request had any effect.
 type peerConn struct {
 	net.Conn
-	identity                 // empty with ProtocolJoin
-	secure   *cryptotls.Conn // the TLS connection itself, without the byte counter and the frames
-	protocol string
-	pending  *pendingConn
-	peers    *Peers
-	once     sync.Once
-	admitted atomic.Bool
+	nodeIdentity                 // empty with ProtocolJoin
+	secure       *cryptotls.Conn // the TLS connection itself, without the byte counter and the frames
+	protocol     string
+	pending      *pendingConn
+	peers        *Peers
+	once         sync.Once
+	admitted     atomic.Bool
 }
 
 // CloseWrite ends the sending direction. HTTP servers use it so that the last answer arrives before they close a
@@ -150,7 +150,7 @@ func (p *Peers) arrive(c *peerConn) {
 func (p *Peers) admit(c *peerConn) error {
 	if p.cfg.Admit != nil {
 		if refused := p.cfg.Admit(c.protocol, c.server); refused != nil {
-			return notAdmitted{refused}
+			return notAdmittedError{refused}
 		}
 	}
 	if err := p.verifyConn(c.secure); err != nil {

@@ -54,7 +54,7 @@ func (p *Peers) Dial(ctx context.Context, protocol, address, server string) (net
 	c, err := dial(ctx, address, p.clientConfig(protocol, server))
 	var tracked dialedConn
 	if err == nil {
-		tracked, err = p.track(&counted{c, p.metrics.traffic(protocol)})
+		tracked, err = p.track(&countingConn{c, p.metrics.traffic(protocol)})
 	}
 	p.metrics.dialed(protocol, err)
 	if err != nil && server != "" {

@@ -46,14 +46,14 @@ type Duplicate struct {
 	Seen   time.Time // time of the last attempt
 }
 
-// A proof records which process of a server answered at an address.
-type proof struct {
+// A probeResult records which process of a server answered at an address.
+type probeResult struct {
 	process string // "" if nobody answered
 	address string
 	at      time.Time
 }
 
-func (p proof) holds(address string, now time.Time) bool {
+func (p probeResult) validFor(address string, now time.Time) bool {
 	since := now.Sub(p.at)
 	return p.address == address && (p.process != "" || since >= 0 && since < guessFor)
 }
@@ -86,12 +86,12 @@ func (p *Peers) addressOf(server string) string {
 
 // identify finds out which process of a server answers at an address, and closes the connections of all others.
 // Concurrent callers share one check.
-func (p *Peers) identify(server, address string) proof {
+func (p *Peers) identify(server, address string) probeResult {
 	got, _, _ := p.asking.Do(server+" "+address, func() (any, error) {
 		p.mu.Lock()
 		known := p.proofs[server]
 		p.mu.Unlock()
-		if known.process == "" && known.holds(address, p.cfg.Now()) {
+		if known.process == "" && known.validFor(address, p.cfg.Now()) {
 			return known, nil
 		}
 		// All callers share the result, so this is not the context of one of them.
@@ -101,7 +101,7 @@ func (p *Peers) identify(server, address string) proof {
 		if err != nil || who.server != server {
 			who.process = ""
 		}
-		found := proof{who.process, address, p.cfg.Now()}
+		found := probeResult{who.process, address, p.cfg.Now()}
 		p.mu.Lock()
 		p.proofs[server] = found
 		p.mu.Unlock()
@@ -112,14 +112,14 @@ func (p *Peers) identify(server, address string) proof {
 		}
 		return found, nil
 	})
-	return got.(proof)
+	return got.(probeResult)
 }
 
 // askIdentity returns the identity of the process that answers at an address.
-func (p *Peers) askIdentity(ctx context.Context, address string) (identity, error) {
+func (p *Peers) askIdentity(ctx context.Context, address string) (nodeIdentity, error) {
 	c, err := dial(ctx, address, p.clientConfig(protocolWho, ""))
 	if err != nil {
-		return identity{}, err
+		return nodeIdentity{}, err
 	}
 	defer func() { _ = c.Close() }() // the other side may have closed first
 	return identityOf(c.ConnectionState().PeerCertificates[0])
@@ -153,10 +153,10 @@ func (p *Peers) asked(c *peerConn) {
 // node that was cut off may be back. The caller should call it from time to time.
 func (p *Peers) CheckPeers() {
 	p.mu.Lock()
-	processes := map[identity]bool{}
+	processes := map[nodeIdentity]bool{}
 	for c := range p.live {
 		if c.process != "" {
-			processes[c.identity] = true
+			processes[c.nodeIdentity] = true
 		}
 	}
 	p.mu.Unlock()

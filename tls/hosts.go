@@ -20,20 +20,20 @@ type Host struct {
 	Cert, Key []byte
 }
 
-// hosts are certificates by name. The maps and slices are immutable. A nil *hosts is empty.
-type hosts struct {
-	byName map[string]*host
-	all    []*host // in the order given
+// hostCerts are certificates by name. The maps and slices are immutable. A nil *hosts is empty.
+type hostCerts struct {
+	byName map[string]*hostCert
+	all    []*hostCert // in the order given
 }
 
-// A host is a Host in use.
-type host struct {
-	slot
+// A hostCert is a Host in use.
+type hostCert struct {
+	activeChain
 	names  []string
 	wanted *chain // may wait for its begin
 }
 
-func (h *host) part() string { return partHost + strings.Join(h.names, ", ") }
+func (h *hostCert) certSource() string { return partHost + strings.Join(h.names, ", ") }
 
 // lookUp returns the value for a name, or the zero value. An exact match takes precedence over a wildcard.
 func lookUp[T any](byName map[string]T, name string) T {
@@ -45,7 +45,7 @@ func lookUp[T any](byName map[string]T, name string) T {
 }
 
 // pick returns the chain for a name, or nil.
-func (h *hosts) pick(name string) *chain {
+func (h *hostCerts) pick(name string) *chain {
 	if h == nil || name == "" {
 		return nil
 	}
@@ -59,7 +59,7 @@ func (h *hosts) pick(name string) *chain {
 // the old hosts stay. If clients would refuse a certificate, the log and [Public.Status] name the reason. Such a
 // certificate waits while the former one of its host is better.
 func (p *Public) SetHosts(ctx context.Context, all []Host) error {
-	h := &hosts{byName: map[string]*host{}}
+	h := &hostCerts{byName: map[string]*hostCert{}}
 	now := p.clock.now()
 	for i, given := range all {
 		next, err := given.parse(now)
@@ -80,7 +80,7 @@ func (p *Public) SetHosts(ctx context.Context, all []Host) error {
 		if next := h.byName[old.names[0]]; next != nil && slices.Equal(next.names, old.names) {
 			next.Store(old.Load())
 		} else {
-			p.statusLog.set(old.part(), nil)
+			p.statusLog.set(old.certSource(), nil)
 		}
 	}
 	p.offerHostsLocked(ctx, h)
@@ -91,7 +91,7 @@ func (p *Public) SetHosts(ctx context.Context, all []Host) error {
 	return nil
 }
 
-func (h *hosts) list() []*host {
+func (h *hostCerts) list() []*hostCert {
 	if h == nil {
 		return nil
 	}
@@ -99,9 +99,9 @@ func (h *hosts) list() []*host {
 }
 
 // offerHostsLocked puts the wanted certificates into use as far as that is good now. The caller must hold p.offering.
-func (p *Public) offerHostsLocked(ctx context.Context, h *hosts) {
+func (p *Public) offerHostsLocked(ctx context.Context, h *hostCerts) {
 	for _, of := range h.list() {
-		p.statusLog.note(ctx, of.part(), of.offer(of.wanted, p.clock.now(), of.names))
+		p.statusLog.note(ctx, of.certSource(), of.offer(of.wanted, p.clock.now(), of.names))
 	}
 }
 
@@ -109,12 +109,12 @@ func (p *Public) offerHostsLocked(ctx context.Context, h *hosts) {
 func (p *Public) HostError(name string) string {
 	name = strings.ToLower(name)
 	if h := p.hosts.Load(); h != nil && h.byName[name] != nil {
-		return p.statusLog.of(h.byName[name].part())
+		return p.statusLog.of(h.byName[name].certSource())
 	}
 	return ""
 }
 
-func (h Host) parse(now time.Time) (*host, error) {
+func (h Host) parse(now time.Time) (*hostCert, error) {
 	pair, err := certfile.ParsePair(
 		certfile.File{Name: "tls.crt", Content: h.Cert}, certfile.File{Name: "tls.key", Content: h.Key}, now)
 	if err != nil {
@@ -130,5 +130,5 @@ func (h Host) parse(now time.Time) (*host, error) {
 	if len(names) == 0 {
 		return nil, errors.New("neither the host nor its certificate has a name; add a name")
 	}
-	return &host{names: names, wanted: newChain(pair)}, nil
+	return &hostCert{names: names, wanted: newChain(pair)}, nil
 }

@@ -25,8 +25,8 @@ const (
 	appleMax = 825 * day
 )
 
-// A term is the validity of a leaf that is issued now.
-type term struct {
+// A leafValidity is the validity of a leaf that is issued now.
+type leafValidity struct {
 	now, begin, end time.Time
 }
 
@@ -34,9 +34,9 @@ type term struct {
 //
 // A clock that is ahead cannot be told from a machine that was off for long. So a leaf begins before the date of the
 // build, which has surely passed. If the clock is behind, the true time is unknown, and the leaf lasts as long as ca.
-func leafTerm(r reading, ca *authority, stored *cryptotls.Certificate) term {
+func leafTerm(r clockTime, ca *authority, stored *cryptotls.Certificate) leafValidity {
 	epoch := time.Unix(0, 0) // some clients cannot read earlier dates
-	t := term{
+	t := leafValidity{
 		now:   later(r.now, epoch),
 		begin: later(earlier(r.now, build.Date()).Add(-backdate), epoch),
 		end:   plausible(r.now).Add(leafLife),
@@ -56,16 +56,16 @@ func leafTerm(r reading, ca *authority, stored *cryptotls.Certificate) term {
 
 // renewalReason returns the reason why a leaf must be replaced, or "" if it is good for the term, the authority and the
 // names. The leaf may be nil.
-func (t term) renewalReason(leaf *cryptotls.Certificate, ca *authority, names []string) string {
+func (v leafValidity) renewalReason(leaf *cryptotls.Certificate, ca *authority, names []string) string {
 	if leaf == nil {
 		return "none for these names"
 	}
 	switch c := leaf.Leaf; {
-	case t.now.Before(c.NotBefore):
+	case v.now.Before(c.NotBefore):
 		return "not valid yet"
-	case c.NotAfter.Before(t.end.Add(-leafRenew)):
+	case c.NotAfter.Before(v.end.Add(-leafRenew)):
 		return "older than 60 days"
-	case c.NotAfter.After(t.end.Add(backdate)):
+	case c.NotAfter.After(v.end.Add(backdate)):
 		return "issued by a wrong clock"
 	case !bytes.Equal(c.AuthorityKeyId, ca.cert.SubjectKeyId) || !bytes.Equal(c.RawIssuer, ca.cert.RawSubject):
 		return "signed by another authority"
@@ -76,7 +76,7 @@ func (t term) renewalReason(leaf *cryptotls.Certificate, ca *authority, names []
 }
 
 // newLeaf returns a certificate for names with its new key, and both in PEM.
-func newLeaf(ca *authority, names []string, valid term) (*cryptotls.Certificate, []byte, error) {
+func newLeaf(ca *authority, names []string, valid leafValidity) (*cryptotls.Certificate, []byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, nil, err

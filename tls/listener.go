@@ -24,9 +24,9 @@ const (
 // with a failed handshake are returned too, because net/http logs the error. Only plain HTTP requests are answered
 // here.
 type muxListener struct {
-	net.Listener // closed by shut
+	net.Listener // closed by shutdown
 	peers        *Peers
-	handshake    atomic.Pointer[handshake]
+	handshake    atomic.Pointer[handshakeConfig]
 	clients      chan net.Conn
 	closed       chan struct{} // closed by Close; no more clients
 	close        sync.Once
@@ -37,15 +37,15 @@ type muxListener struct {
 	running  sync.WaitGroup // accept, and one receive for each connection in arriving
 }
 
-// A handshake configures how connections are accepted. It is immutable.
-type handshake struct {
+// A handshakeConfig configures how connections are accepted. It is immutable.
+type handshakeConfig struct {
 	config *cryptotls.Config
 	public *cryptotls.Config // nil if clients are not accepted
 }
 
 // setPublicConfig sets the configuration for clients. If public is nil, clients are refused.
 func (d *muxListener) setPublicConfig(public *cryptotls.Config) {
-	w := &handshake{config: &cryptotls.Config{}, public: public}
+	w := &handshakeConfig{config: &cryptotls.Config{}, public: public}
 	if public != nil {
 		// All connections share one config, because sessions could not be resumed otherwise.
 		w.config = public.Clone()
@@ -71,14 +71,14 @@ func (p *Peers) open(l net.Listener, public *cryptotls.Config) *muxListener {
 	}
 	p.mu.Unlock()
 	if closed {
-		_ = d.shut()
+		_ = d.shutdown()
 		return d
 	}
 	go d.accept() // ends with shut
 	return d
 }
 
-// accept accepts connections until shut is called.
+// accept accepts connections until shutdown is called.
 func (d *muxListener) accept() {
 	defer d.running.Done()
 	for {
@@ -108,7 +108,7 @@ type pendingConn struct {
 	taken    atomic.Bool // a listener has taken it, but receive may not have returned yet
 }
 
-// begin registers a new connection. It closes the connection and returns false after shut.
+// begin registers a new connection. It closes the connection and returns false after shutdown.
 func (d *muxListener) begin(a *pendingConn) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -134,14 +134,14 @@ func (d *muxListener) receive(a *pendingConn) {
 	w := d.handshake.Load()
 	c := cryptotls.Server(a, w.config)
 	_ = a.SetDeadline(time.Now().Add(handshakeMax)) // on a dead connection the handshake fails as well
-	err := c.Handshake()                            // limited by the deadline and by shut
+	err := c.Handshake()                            // limited by the deadline and by shutdown
 	_ = a.SetDeadline(time.Time{})
 	switch {
 	case a.protocol == "" && w.public != nil && isPlainHTTP(err):
 		d.peers.cfg.Log.Debug("plain HTTP request rejected", "remote", a.RemoteAddr().String())
 		refusePlainHTTP(a.Conn)
 	case a.protocol == "" && w.public != nil:
-		d.hand(c)
+		d.deliver(c)
 	case err != nil && a.protocol == "", a.protocol == protocolWho && errors.Is(err, io.EOF):
 		// This is debug, because port scanners cause it many times an hour. So does a node that stops asking who is here.
 		d.peers.cfg.Log.Debug("no node", "remote", a.RemoteAddr().String(), "err", err)
@@ -154,19 +154,19 @@ func (d *muxListener) receive(a *pendingConn) {
 		_ = c.Close()
 	default:
 		p := &peerConn{
-			Conn: &counted{c, d.peers.metrics.traffic(a.protocol)}, secure: c, protocol: a.protocol, peers: d.peers,
+			Conn: &countingConn{c, d.peers.metrics.traffic(a.protocol)}, secure: c, protocol: a.protocol, peers: d.peers,
 			pending: a,
 		}
 		if chain := c.ConnectionState().PeerCertificates; len(chain) > 0 {
-			p.identity, _ = identityOf(chain[0]) // the handshake or arrive verifies it
+			p.nodeIdentity, _ = identityOf(chain[0]) // the handshake or arrive verifies it
 			p.Conn = withDedup(p.Conn, a.protocol, chain)
 		}
 		d.peers.arrive(p)
 	}
 }
 
-// hand passes a client's connection to Accept. It closes the connection if the listener is closed first.
-func (d *muxListener) hand(c net.Conn) {
+// deliver passes a client's connection to Accept. It closes the connection if the listener is closed first.
+func (d *muxListener) deliver(c net.Conn) {
 	select {
 	case d.clients <- c:
 	case <-d.closed:
@@ -214,8 +214,8 @@ func (d *muxListener) Close() error {
 	return nil
 }
 
-// shut closes the address for nodes and clients, and waits for pending connections.
-func (d *muxListener) shut() error {
+// shutdown closes the address for nodes and clients, and waits for pending connections.
+func (d *muxListener) shutdown() error {
 	err := d.Close()
 	d.mu.Lock()
 	d.gone = true

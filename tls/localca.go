@@ -18,13 +18,13 @@ import (
 
 // A localCA is the leaf that the authority of this registry signed for this server.
 type localCA struct {
-	keeper  *caStore
+	caStore *caStore
 	names   func() []string
 	publish func([]byte) error // see Config.Publish
 	log     *slog.Logger
 	clock   clock
 
-	issued atomic.Pointer[issued]
+	issued atomic.Pointer[issuedCerts]
 	looked atomic.Pointer[time.Time] // when newAddress has last returned true
 
 	mu sync.Mutex // guards the fields below; held during a renewal and during disk writes
@@ -33,15 +33,15 @@ type localCA struct {
 	unsaved []byte // stored in PEM, until it is written
 }
 
-// An issued is the authority and the leaf that clients get. It is immutable; renew replaces it.
-type issued struct {
+// An issuedCerts is the authority and the leaf that clients get. It is immutable; renew replaces it.
+type issuedCerts struct {
 	ca     *authority
 	leaf   *cryptotls.Certificate
 	bundle []byte // see Public.CA
 }
 
 func openLocalCA(cfg Config, keeper *caStore, c clock) (*localCA, error) {
-	s := &localCA{keeper: keeper, publish: cfg.Publish, log: cfg.Log, clock: c}
+	s := &localCA{caStore: keeper, publish: cfg.Publish, log: cfg.Log, clock: c}
 	s.names = func() []string { return cfg.Names }
 	if cfg.Local != nil {
 		s.names = func() []string { return slices.Concat(cfg.Local(), cfg.Names) }
@@ -66,7 +66,7 @@ func openLocalCA(cfg Config, keeper *caStore, c clock) (*localCA, error) {
 	return s, s.renew()
 }
 
-func (s *localCA) leafPath() string { return filepath.Join(s.keeper.dir, "leaf.pem") }
+func (s *localCA) leafPath() string { return filepath.Join(s.caStore.dir, "leaf.pem") }
 
 // renew takes over the present certificate of the authority, and replaces the leaf if that is needed. It writes
 // nothing.
@@ -74,7 +74,7 @@ func (s *localCA) renew() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.clock.read()
-	ca, err := s.keeper.authority(r.now)
+	ca, err := s.caStore.authority(r.now)
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (s *localCA) renew() error {
 		}
 		s.log.Info("certificate issued", "reason", trouble, "names", names, "not_after", valid.end.UTC())
 	}
-	s.issued.Store(&issued{ca, leaf, s.keeper.bundle(ca)})
+	s.issued.Store(&issuedCerts{ca, leaf, s.caStore.bundle(ca)})
 	return nil
 }
 

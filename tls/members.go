@@ -49,10 +49,10 @@ func (p *Peers) SetNodeKeys(keys map[string]string, only bool) {
 }
 
 // verifyMember returns the identity in the chain of another node, or an error if that node is not accepted.
-func (p *Peers) verifyMember(chain []*x509.Certificate, use x509.ExtKeyUsage) (identity, error) {
+func (p *Peers) verifyMember(chain []*x509.Certificate, use x509.ExtKeyUsage) (nodeIdentity, error) {
 	m := p.members.Load()
 	if len(chain) == 0 {
-		return identity{}, errNoCertificate
+		return nodeIdentity{}, errNoCertificate
 	}
 	who, err := identityOf(chain[0])
 	key, recorded := m.keys[who.server]
@@ -63,11 +63,11 @@ func (p *Peers) verifyMember(chain []*x509.Certificate, use x509.ExtKeyUsage) (i
 	case !m.keysOnly:
 		return verifyNode(chain, p.shown.Load().ca.cert, use)
 	case recorded:
-		return identity{}, ErrNodeKey
+		return nodeIdentity{}, ErrNodeKey
 	case err != nil:
-		return identity{}, fmt.Errorf("%w, and may be of %w", err, ErrOtherCluster)
+		return nodeIdentity{}, fmt.Errorf("%w, and may be of %w", err, ErrOtherCluster)
 	}
-	return identity{}, fmt.Errorf("%w, so it may be of %w", errNoNodeKey, ErrOtherCluster)
+	return nodeIdentity{}, fmt.Errorf("%w, so it may be of %w", errNoNodeKey, ErrOtherCluster)
 }
 
 // verifyConn returns an error if node keys are required, and the other end of c lacks its key. For a new connection,
@@ -82,12 +82,12 @@ func (p *Peers) verifyConn(c *cryptotls.Conn) error {
 
 // A dialedConn is a connection that this node has opened to a member.
 type dialedConn struct {
-	*counted
+	*countingConn
 	peers *Peers
 }
 
 // track lets SetNodeKeys close a new connection to a member. It closes c if it returns an error.
-func (p *Peers) track(c *counted) (dialedConn, error) {
+func (p *Peers) track(c *countingConn) (dialedConn, error) {
 	d := dialedConn{c, p}
 	p.mu.Lock()
 	p.dialed[c.Conn] = struct{}{}
@@ -104,5 +104,5 @@ func (d dialedConn) Close() error {
 	d.peers.mu.Lock()
 	delete(d.peers.dialed, d.Conn)
 	d.peers.mu.Unlock()
-	return d.counted.Close()
+	return d.countingConn.Close()
 }

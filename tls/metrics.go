@@ -11,7 +11,7 @@ func (p *Public) Collectors() []prometheus.Collector {
 	desc := func(name, help string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, []string{"certificate"}, nil)
 	}
-	return []prometheus.Collector{expiry{
+	return []prometheus.Collector{expiryCollector{
 		p, desc("skerry_tls_certificate_not_after_timestamp_seconds",
 			"Expiry time of the certificates for clients, and of the authority that clients trust. "+
 				"certificate is server, authority, acme or hosts. Of several certificates, and in a chain, the first to "+
@@ -23,20 +23,20 @@ func (p *Public) Collectors() []prometheus.Collector {
 	}}
 }
 
-// An expiry collects when the certificates in use expire and when they must be renewed.
-type expiry struct {
+// An expiryCollector collects when the certificates in use expire and when they must be renewed.
+type expiryCollector struct {
 	public            *Public
 	notAfter, renewBy *prometheus.Desc
 }
 
 // Describe implements prometheus.Collector.
-func (e expiry) Describe(to chan<- *prometheus.Desc) {
+func (e expiryCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- e.notAfter
 	to <- e.renewBy
 }
 
 // Collect implements prometheus.Collector.
-func (e expiry) Collect(to chan<- prometheus.Metric) {
+func (e expiryCollector) Collect(to chan<- prometheus.Metric) {
 	ends := map[string]time.Time{}
 	due := map[string]time.Time{}
 	first := func(of map[string]time.Time, kind string, at time.Time) {

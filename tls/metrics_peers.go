@@ -68,29 +68,29 @@ func protocolName(protocol string) string {
 	return name
 }
 
-// A traffic counts the bytes of the connections of one protocol.
-type traffic struct{ received, sent prometheus.Counter }
+// A trafficCounters counts the bytes of the connections of one protocol.
+type trafficCounters struct{ received, sent prometheus.Counter }
 
-func (m *peerMetrics) traffic(protocol string) traffic {
+func (m *peerMetrics) traffic(protocol string) trafficCounters {
 	name := protocolName(protocol)
-	return traffic{m.bytes.WithLabelValues(name, "received"), m.bytes.WithLabelValues(name, "sent")}
+	return trafficCounters{m.bytes.WithLabelValues(name, "received"), m.bytes.WithLabelValues(name, "sent")}
 }
 
-// A counted connection counts its bytes.
-type counted struct {
+// A countingConn counts its bytes.
+type countingConn struct {
 	*cryptotls.Conn
-	traffic traffic
+	traffic trafficCounters
 }
 
 // Read implements net.Conn.
-func (c *counted) Read(b []byte) (int, error) {
+func (c *countingConn) Read(b []byte) (int, error) {
 	n, err := read(c.Conn, b)
 	c.traffic.received.Add(float64(n))
 	return n, err
 }
 
 // Write implements net.Conn.
-func (c *counted) Write(b []byte) (int, error) {
+func (c *countingConn) Write(b []byte) (int, error) {
 	n, err := write(c.Conn, b)
 	c.traffic.sent.Add(float64(n))
 	return n, err

@@ -45,7 +45,7 @@ func (p *Peers) issueLocked(ring keyRing) error {
 	if p.members.Load().keysOnly {
 		features = append(features, featureKeysOnly)
 	}
-	leaf, err := issueNodeCert(ca, identity{p.cfg.Server, p.process}, features)
+	leaf, err := issueNodeCert(ca, nodeIdentity{p.cfg.Server, p.process}, features)
 	if err != nil {
 		return fmt.Errorf("issue certificate of %s: %w", p.cfg.Server, err)
 	}
@@ -82,7 +82,7 @@ func (p *Peers) renewed() *nodeCert {
 
 // issueNodeCert signs a certificate that names the server and its process. It is valid at any time, because older
 // versions compare the dates with their clocks.
-func issueNodeCert(ca *authority, who identity, features []string) (*cryptotls.Certificate, error) {
+func issueNodeCert(ca *authority, who nodeIdentity, features []string) (*cryptotls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
@@ -112,14 +112,14 @@ func issueNodeCert(ca *authority, who identity, features []string) (*cryptotls.C
 
 // verifyNode checks that ca signed the first certificate of a chain for the given use, and returns the identity in it.
 // It ignores all dates.
-func verifyNode(chain []*x509.Certificate, ca *x509.Certificate, use x509.ExtKeyUsage) (identity, error) {
+func verifyNode(chain []*x509.Certificate, ca *x509.Certificate, use x509.ExtKeyUsage) (nodeIdentity, error) {
 	switch {
 	case len(chain) == 0:
-		return identity{}, errNoCertificate
+		return nodeIdentity{}, errNoCertificate
 	case chain[0].CheckSignatureFrom(ca) != nil:
-		return identity{}, fmt.Errorf("the certificate is from the CA of %w", ErrOtherCluster)
+		return nodeIdentity{}, fmt.Errorf("the certificate is from the CA of %w", ErrOtherCluster)
 	case !slices.Contains(chain[0].ExtKeyUsage, use):
-		return identity{}, errNoServer
+		return nodeIdentity{}, errNoServer
 	}
 	return identityOf(chain[0])
 }
@@ -131,11 +131,11 @@ var errNoServer = errors.New("its certificate is not for a node")
 // uriHost is the host in the URI that identifies a node.
 const uriHost = "node"
 
-// An identity is the content of a node's certificate. The process is a random name that each process chooses at its
+// A nodeIdentity is the content of a node's certificate. The process is a random name that each process chooses at its
 // start. It is empty in certificates of old versions.
-type identity struct{ server, process string }
+type nodeIdentity struct{ server, process string }
 
-func (i identity) uri() *url.URL {
+func (i nodeIdentity) uri() *url.URL {
 	u := &url.URL{Scheme: "skerry", Host: uriHost, Path: "/" + i.server}
 	if i.process != "" {
 		u.RawQuery = url.Values{"process": {i.process}}.Encode()
@@ -144,15 +144,15 @@ func (i identity) uri() *url.URL {
 }
 
 // identityOf returns the identity in a certificate, or errNoServer if it is not the certificate of a node.
-func identityOf(c *x509.Certificate) (identity, error) {
+func identityOf(c *x509.Certificate) (nodeIdentity, error) {
 	if len(c.URIs) != 1 || c.URIs[0].Scheme != "skerry" || c.URIs[0].Host != uriHost {
-		return identity{}, errNoServer
+		return nodeIdentity{}, errNoServer
 	}
 	server, _ := strings.CutPrefix(c.URIs[0].Path, "/")
 	if checkServer(server) != nil {
-		return identity{}, errNoServer
+		return nodeIdentity{}, errNoServer
 	}
-	return identity{server, c.URIs[0].Query().Get("process")}, nil
+	return nodeIdentity{server, c.URIs[0].Query().Get("process")}, nil
 }
 
 // checkServer returns an error if s cannot be the identity of a server. The identity appears in logs and headers.

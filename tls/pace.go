@@ -17,15 +17,15 @@ import (
 //nolint:gochecknoglobals // the memory limit is that of the process
 var unsentSum = sync.OnceValue(func() int { return int(min(512<<20, debug.SetMemoryLimit(-1)/6)) })
 
-// A pace is what a connection knows about its socket. Only the goroutine that sends an answer uses it.
-type pace struct {
+// A sendPacer is what a connection knows about its socket. Only the goroutine that sends an answer uses it.
+type sendPacer struct {
 	socket syscall.RawConn // nil until the first crowd
 	share  int             // of unsentSum, as the socket was told it; 0 without a limit
 }
 
-// room returns how many bytes of an answer should be written next, while crowd answers are sent. In a crowd, it waits
-// until the socket can take them without blocking. It ignores errors, because the next write meets them, too.
-func (c *bulkConn) room(crowd int) (n int) {
+// nextWriteSize returns how many bytes of an answer should be written next, while crowd answers are sent. In a crowd,
+// it waits until the socket can take them without blocking. It ignores errors, because the next write meets them, too.
+func (c *bulkConn) nextWriteSize(crowd int) (n int) {
 	share := 0
 	if crowd >= crowdLeast {
 		share = max(recordBytes, unsentSum()>>bits.Len(uint(crowd)))
@@ -41,15 +41,15 @@ func (c *bulkConn) room(crowd int) (n int) {
 	c.flushing.Store(true)
 	defer c.flushing.Store(false)
 	_ = c.pace.socket.Write(func(fd uintptr) (ready bool) {
-		n, ready = c.pace.room(int(fd), share)
+		n, ready = c.pace.nextWriteSize(int(fd), share)
 		return ready
 	})
 	return min(max(n-n%recordBytes, recordBytes), bulkBytes)
 }
 
-// room returns what the network takes at once, plus the share that may wait in the socket. If the share is used up,
-// ready is false, and the kernel reports when the socket is writable again.
-func (p *pace) room(fd, share int) (n int, ready bool) {
+// nextWriteSize returns what the network takes at once, plus the share that may wait in the socket. If the share is
+// used up, ready is false, and the kernel reports when the socket is writable again.
+func (p *sendPacer) nextWriteSize(fd, share int) (n int, ready bool) {
 	if p.share != share { // the socket is writable below half of this mark; 0 is the default of the system
 		p.share = share
 		_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, 2*share)

@@ -14,9 +14,9 @@ import (
 // old ones.
 type Files struct{ Cert, Key string }
 
-// A pair is the certificate and the key from Files.
-type pair struct {
-	slot
+// A fileKeyPair is the certificate and the key from Files.
+type fileKeyPair struct {
+	activeChain
 	files Files
 	names func() []string // that the certificate must cover
 	now   func() time.Time
@@ -26,7 +26,7 @@ type pair struct {
 
 // refresh reads the files again, and offers their certificate. If another program replaces them between the two reads,
 // they do not match, and the next refresh finds the new pair.
-func (p *pair) refresh() error {
+func (p *fileKeyPair) refresh() error {
 	p.looking.Lock()
 	defer p.looking.Unlock()
 	now := p.now()

@@ -67,7 +67,7 @@ type Peers struct {
 	keeper   *caStore
 	raft     *protocolListener
 	http     *protocolListener
-	refusals *refusals
+	refusals *refusalLog
 	metrics  *peerMetrics
 
 	shown   atomic.Pointer[nodeCert] // never nil; replaced with issuing held
@@ -83,7 +83,7 @@ type Peers struct {
 	live       map[*peerConn]struct{}
 	dialed     map[*cryptotls.Conn]struct{}
 	joins      int // connections in live with ProtocolJoin
-	proofs     map[string]proof
+	proofs     map[string]probeResult
 	duplicates []Duplicate
 
 	asking singleflight.Group // merges concurrent calls of identify
@@ -110,7 +110,7 @@ func OpenPeers(cfg PeersConfig) (*Peers, error) {
 	p := &Peers{
 		cfg: cfg, process: strings.ToLower(rand.Text()), keeper: k, metrics: m,
 		raft: newProtocolListener(ProtocolRaft), http: newProtocolListener(ProtocolPeer),
-		refusals: newRefusals(cfg.Log, cfg.Now, m), live: map[*peerConn]struct{}{}, proofs: map[string]proof{},
+		refusals: newRefusals(cfg.Log, cfg.Now, m), live: map[*peerConn]struct{}{}, proofs: map[string]probeResult{},
 		dialed: map[*cryptotls.Conn]struct{}{},
 	}
 	p.members.Store(new(members))
@@ -210,7 +210,7 @@ func (p *Peers) Close() error {
 	p.mu.Unlock()
 	errs := []error{p.raft.Close(), p.http.Close()}
 	for _, d := range listeners {
-		errs = append(errs, d.shut())
+		errs = append(errs, d.shutdown())
 	}
 	return errors.Join(errs...)
 }

@@ -16,8 +16,8 @@ type Profile struct {
 	CipherSuites []string
 }
 
-// limits are the fields of a configuration that a Profile sets. They are immutable.
-type limits struct {
+// profileSettings are the fields of a configuration that a Profile sets. They are immutable.
+type profileSettings struct {
 	minVersion uint16
 	suites     []uint16 // nil means the default
 }
@@ -25,7 +25,7 @@ type limits struct {
 // SetProfile applies a profile to new connections of clients. Open connections and connections between nodes do not
 // change. The log shows the result.
 func (p *Public) SetProfile(ctx context.Context, profile Profile) {
-	l := limits{minVersion: cryptotls.VersionTLS12}
+	l := profileSettings{minVersion: cryptotls.VersionTLS12}
 	unused := slices.Clone(profile.CipherSuites)
 	for _, s := range cryptotls.CipherSuites() {
 		if slices.Contains(profile.CipherSuites, s.Name) && slices.Contains(s.SupportedVersions, cryptotls.VersionTLS12) {

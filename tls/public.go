@@ -78,18 +78,18 @@ type Public struct {
 	clock     clock
 	opened    time.Time // by the monotonic clock
 	statusLog *statusLog
-	keeper    *caStore     // nil if there is no own authority, not even for other nodes
+	caStore   *caStore     // nil if there is no own authority, not even for other nodes
 	localCA   *localCA     // nil if files is set
-	files     *pair        // nil if not configured
+	files     *fileKeyPair // nil if not configured
 	acme      *acmeSource  // nil if not configured
 	clients   *clientCAs   // nil if client certificates are not requested
 	service   *serviceCert // nil if not configured
 	peers     *Peers       // nil if other nodes are not accepted
 	config    *cryptotls.Config
-	limits    atomic.Pointer[limits] // nil until SetProfile is called
+	limits    atomic.Pointer[profileSettings] // nil until SetProfile is called
 
-	offering sync.Mutex            // one change of hosts at a time
-	hosts    atomic.Pointer[hosts] // nil if there are none
+	offering sync.Mutex                // one change of hosts at a time
+	hosts    atomic.Pointer[hostCerts] // nil if there are none
 }
 
 // OpenPublic opens the certificates that cfg names. If certificates of the own authority are missing or due, it issues
@@ -147,22 +147,22 @@ func OpenPublic(cfg Config) (_ *Public, err error) {
 func (p *Public) openOwn(cfg Config) (err error) {
 	switch {
 	case cfg.Peers != nil:
-		p.keeper = cfg.Peers.keeper
+		p.caStore = cfg.Peers.keeper
 	case cfg.Files != nil:
 		return nil
 	default:
-		if p.keeper, err = openCAStore(cfg.Dir, cfg.Log); err != nil {
+		if p.caStore, err = openCAStore(cfg.Dir, cfg.Log); err != nil {
 			return err
 		}
 	}
-	if _, err := p.keeper.authority(cfg.Now()); err != nil {
+	if _, err := p.caStore.authority(cfg.Now()); err != nil {
 		return err
 	}
 	p.statusLog.start(partAuthority, p.refreshAuthority())
 	if cfg.Files != nil {
 		return nil
 	}
-	if p.localCA, err = openLocalCA(cfg, p.keeper, p.clock); err != nil {
+	if p.localCA, err = openLocalCA(cfg, p.caStore, p.clock); err != nil {
 		return err
 	}
 	p.statusLog.start(partSelf, p.localCA.refresh())
@@ -170,7 +170,7 @@ func (p *Public) openOwn(cfg Config) (err error) {
 }
 
 func (p *Public) refreshAuthority() error {
-	return cmp.Or(p.keeper.renew(p.clock.read()), p.keeper.save())
+	return cmp.Or(p.caStore.renew(p.clock.read()), p.caStore.save())
 }
 
 // openFiles reads Files, if they are set.
@@ -183,7 +183,7 @@ func (p *Public) openFiles(cfg Config) error {
 		valid, _ := normalize([]string{name}) // no certificate can have the other ones
 		names = append(names, valid...)
 	}
-	p.files = &pair{files: *cfg.Files, now: cfg.Now, names: func() []string {
+	p.files = &fileKeyPair{files: *cfg.Files, now: cfg.Now, names: func() []string {
 		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return p.hosts.Load().pick(name) != nil })
 	}}
 	err := p.files.refresh()
@@ -219,24 +219,24 @@ func (p *Public) refreshParts(ctx context.Context) {
 	p.offerHostsLocked(ctx, p.hosts.Load())
 }
 
-// A part is a source of certificates that has to be refreshed.
-type part struct {
+// A certSource is a source of certificates that has to be refreshed.
+type certSource struct {
 	name    string
 	refresh func() error
 }
 
-func (p *Public) parts() (all []part) {
-	if p.keeper != nil {
-		all = append(all, part{partAuthority, p.refreshAuthority})
+func (p *Public) parts() (all []certSource) {
+	if p.caStore != nil {
+		all = append(all, certSource{partAuthority, p.refreshAuthority})
 	}
 	if p.localCA != nil {
-		all = append(all, part{partSelf, p.localCA.refresh})
+		all = append(all, certSource{partSelf, p.localCA.refresh})
 	}
 	if p.files != nil {
-		all = append(all, part{partFiles, p.files.refresh})
+		all = append(all, certSource{partFiles, p.files.refresh})
 	}
 	if p.clients != nil {
-		all = append(all, part{partClients, p.clients.refresh})
+		all = append(all, certSource{partClients, p.clients.refresh})
 	}
 	return all
 }

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// An intake is the receiving half of a bulkConn. Only the reading goroutine uses it, apart from lent.
-type intake struct {
+// A receiveState is the receiving half of a bulkConn. Only the reading goroutine uses it, apart from lent.
+type receiveState struct {
 	full bool        // the last read was large, so there is probably more
 	in   *bulkBuffer // nil if rest is empty
 	rest []byte      // the unread part of in
@@ -60,7 +60,7 @@ func (c *bulkConn) hasArrived() bool {
 
 func (c *bulkConn) release() {
 	if c.lent.Swap(false) {
-		c.in.giveBack()
+		c.in.release()
 	}
 	c.in, c.rest = nil, nil
 }

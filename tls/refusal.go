@@ -26,22 +26,22 @@ func explain(err error) error {
 	return err
 }
 
-// notAdmitted is the error of PeersConfig.Admit.
-type notAdmitted struct{ error }
+// notAdmittedError is the error of PeersConfig.Admit.
+type notAdmittedError struct{ error }
 
 // Is reports true for errRemoved.
-func (notAdmitted) Is(target error) bool { return target == errRemoved }
+func (notAdmittedError) Is(target error) bool { return target == errRemoved }
 
 // Unwrap returns the error of PeersConfig.Admit.
-func (n notAdmitted) Unwrap() error { return n.error }
+func (n notAdmittedError) Unwrap() error { return n.error }
 
 const (
 	tellEvery   = time.Minute
 	tellOfAtAll = 64 // different keys at a time
 )
 
-// refusals logs refused nodes and limits the number of log lines, because strangers can cause them.
-type refusals struct {
+// refusalLog logs refused nodes and limits the number of log lines, because strangers can cause them.
+type refusalLog struct {
 	log     *slog.Logger
 	now     func() time.Time
 	metrics *peerMetrics
@@ -51,12 +51,12 @@ type refusals struct {
 	more int // warnings suppressed since the last one
 }
 
-func newRefusals(log *slog.Logger, now func() time.Time, m *peerMetrics) *refusals {
-	return &refusals{log: log, now: now, metrics: m, told: map[string]time.Time{}}
+func newRefusals(log *slog.Logger, now func() time.Time, m *peerMetrics) *refusalLog {
+	return &refusalLog{log: log, now: now, metrics: m, told: map[string]time.Time{}}
 }
 
 // refuse counts a refused node and logs it, at most once a minute for each node.
-func (r *refusals) refuse(protocol, server string, from net.Addr, err error) {
+func (r *refusalLog) refuse(protocol, server string, from net.Addr, err error) {
 	r.metrics.refused.WithLabelValues(reasonOf(err)).Inc()
 	host, _, splitErr := net.SplitHostPort(from.String())
 	if splitErr != nil {
@@ -70,7 +70,7 @@ func (r *refusals) refuse(protocol, server string, from net.Addr, err error) {
 
 // shouldLog reports whether the caller should log a warning for key. It returns false if the last one was less than a
 // minute ago. more is the number of warnings suppressed since the last one.
-func (r *refusals) shouldLog(key string) (more int, ok bool) {
+func (r *refusalLog) shouldLog(key string) (more int, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.now()

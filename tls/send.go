@@ -98,7 +98,7 @@ func copyPiece(w io.Writer, conn *bulkConn, src io.Reader) (int, error) {
 	size, crowd := bulkBytes, int(sending.Load())
 	switch {
 	case conn != nil:
-		size = conn.room(crowd)
+		size = conn.nextWriteSize(crowd)
 	case crowd >= crowdLeast:
 		size = recordBytes
 	}
@@ -108,7 +108,7 @@ func copyPiece(w io.Writer, conn *bulkConn, src io.Reader) (int, error) {
 			defer takeTurn()()
 		}
 		if b := borrow(); b != nil {
-			defer b.giveBack()
+			defer b.release()
 			piece = b[:size]
 		}
 	}

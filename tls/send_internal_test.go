@@ -147,7 +147,7 @@ func TestCloseDoesNotWaitForACrowd(t *testing.T) {
 
 func TestTransfersGoOnWithoutBuffers(t *testing.T) {
 	for b := borrow(); b != nil; b = borrow() {
-		defer b.giveBack()
+		defer b.release()
 	}
 	from, to, _, _ := bulkPair(t)
 	sent := bytes.Repeat([]byte("0123456789"), 100_000)

@@ -38,7 +38,7 @@ type ServedCertificate struct {
 func (p *Public) Status() Status {
 	var s Status
 	for _, h := range p.hosts.Load().list() {
-		s.Certificates = append(s.Certificates, p.served(FromHosts, h.Load(), h.names, h.part()))
+		s.Certificates = append(s.Certificates, p.served(FromHosts, h.Load(), h.names, h.certSource()))
 	}
 	if p.acme != nil {
 		for _, name := range slices.Sorted(maps.Keys(p.acme.names)) {

@@ -27,8 +27,8 @@ var (
 	armor   = lazy.Regexp(`(?s)^([A-Z0-9 #]+)-----(.*?)-----END `)
 )
 
-// A content is everything that a file has.
-type content struct {
+// A fileContent is everything that a file has.
+type fileContent struct {
 	name  string
 	certs []*x509.Certificate
 	keys  []crypto.Signer
@@ -40,8 +40,8 @@ type content struct {
 }
 
 // scan returns the content of f. Binary parts and text may follow each other, as they do after cat.
-func (f File) scan() *content {
-	c := &content{name: f.Name}
+func (f File) scan() *fileContent {
+	c := &fileContent{name: f.Name}
 	if c.binary(f.Content) {
 		return c
 	}
@@ -70,7 +70,7 @@ func (f File) scan() *content {
 }
 
 // text reads PEM, or base64 without the lines around it.
-func (c *content) text(b []byte) {
+func (c *fileContent) text(b []byte) {
 	text := ascii(b)
 	if !strings.Contains(text, "-----BEGIN ") {
 		decoded, err := decode(text)
@@ -111,7 +111,7 @@ func decode(text string) ([]byte, error) {
 
 // block reads the text that follows "-----BEGIN ". The content counts and not the label, because Windows labels PKCS#7
 // as a certificate.
-func (c *content) block(text string) {
+func (c *fileContent) block(text string) {
 	label, _, _ := strings.Cut(text, "-----")
 	var der []byte
 	parts := armor().FindStringSubmatch(text)
@@ -138,7 +138,7 @@ func (c *content) block(text string) {
 }
 
 // certificate reads a certificate that binary did not recognize.
-func (c *content) certificate(der []byte, label string) {
+func (c *fileContent) certificate(der []byte, label string) {
 	var first asn1.RawValue
 	if _, err := asn1.Unmarshal(der, &first); err == nil && label == "TRUSTED CERTIFICATE" {
 		der = first.FullBytes // OpenSSL appends its trust settings
@@ -152,7 +152,7 @@ func (c *content) certificate(der []byte, label string) {
 }
 
 // binary reads one object in DER, and reports whether it has a known format.
-func (c *content) binary(der []byte) bool {
+func (c *fileContent) binary(der []byte) bool {
 	if len(der) < 2 || der[0] != 0x30 {
 		return false
 	}
@@ -177,7 +177,7 @@ func (c *content) binary(der []byte) bool {
 }
 
 // key reads a private key in DER, and reports whether it is one.
-func (c *content) key(der []byte) bool {
+func (c *fileContent) key(der []byte) bool {
 	if rest, err := asn1.Unmarshal(der, new(asn1.RawValue)); err != nil || len(rest) > 0 {
 		return false // the parsers below would ignore what follows the key
 	}
@@ -197,7 +197,7 @@ func (c *content) key(der []byte) bool {
 }
 
 // pkcs7 reads the certificates of a SignedData (RFC 2315, section 9.1).
-func (c *content) pkcs7(der []byte) {
+func (c *fileContent) pkcs7(der []byte) {
 	var file struct {
 		Type   asn1.ObjectIdentifier
 		Signed struct {
@@ -219,25 +219,25 @@ func (c *content) pkcs7(der []byte) {
 	c.certs = append(c.certs, certs...)
 }
 
-func (c *content) encrypted() {
+func (c *fileContent) encrypted() {
 	c.keyError("the key is encrypted; remove the passphrase with: openssl pkey -in " + plain.Command(c.name) +
 		" -out plain.key")
 }
 
-func (c *content) keyError(text string) {
+func (c *fileContent) keyError(text string) {
 	if c.noKey == nil {
 		c.noKey = fmt.Errorf("%s: %s", c.name, text)
 	}
 }
 
-func (c *content) damage(text string) {
+func (c *fileContent) damage(text string) {
 	if c.damaged == nil {
 		c.damaged = fmt.Errorf("%s: %s; copy the file again", c.name, text)
 	}
 }
 
 // lacksCertificates returns the reason why the content has no certificate, or nil if it has one.
-func (c *content) lacksCertificates() error {
+func (c *fileContent) lacksCertificates() error {
 	switch {
 	case len(c.certs) > 0:
 		return nil
@@ -254,7 +254,7 @@ func (c *content) lacksCertificates() error {
 }
 
 // lacksKeys returns the reason why the content has no private key, or nil if it has one.
-func (c *content) lacksKeys() error {
+func (c *fileContent) lacksKeys() error {
 	switch {
 	case len(c.keys) > 0:
 		return nil
