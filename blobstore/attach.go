@@ -31,8 +31,8 @@ func (e diskError) Unwrap() error {
 	return e.cause
 }
 
-// An attachment is the directory that a store uses, or the reason why it uses none. It is immutable.
-type attachment struct {
+// An attachedDir is the directory that a store uses, or the reason why it uses none. It is immutable.
+type attachedDir struct {
 	dir fs.FileInfo
 	err error // an ErrDisk; nil if dir is set
 }
@@ -59,8 +59,8 @@ func (s *Store) Attach(dir fs.FileInfo) error {
 // attach is Attach for a directory that is prepared. It ignores a failure of the reserve, because reads do not need it.
 func (s *Store) attach(dir fs.FileInfo) {
 	s.suspect.Store(nil)
-	s.attached.Store(&attachment{dir: dir})
-	if err := s.openBallast(); err != nil {
+	s.attached.Store(&attachedDir{dir: dir})
+	if err := s.openReserve(); err != nil {
 		s.log.Warn("cannot prepare the reserve", "err", err)
 	}
 }
@@ -92,7 +92,7 @@ func (s *Store) Detach(why error, size int64) {
 	if !errors.Is(why, ErrDisk) {
 		why = diskError{why}
 	}
-	s.attached.Store(&attachment{err: why})
+	s.attached.Store(&attachedDir{err: why})
 	if size > 0 {
 		s.size.Store(size)
 	}
@@ -124,7 +124,7 @@ func (s *Store) Check(write bool) error {
 	suspect := s.suspect.Load()
 	var err error
 	switch {
-	case s.watches.suspect():
+	case s.watches.probeDue():
 		err = s.probe()
 	case s.doubted.Swap(false) || suspect != nil || write && !s.prepared():
 		if err = s.prepare(); err == nil {
@@ -204,7 +204,7 @@ func (s *Store) present() error {
 	}
 	if err := s.leadsTo(a.dir); err != nil {
 		err = diskError{err}
-		s.attached.CompareAndSwap(a, &attachment{err: err})
+		s.attached.CompareAndSwap(a, &attachedDir{err: err})
 		return err
 	}
 	return nil

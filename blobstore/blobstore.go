@@ -80,23 +80,23 @@ type Store struct {
 	disk disk   // writes, with metrics; tests replace it
 
 	metrics *metrics
-	watches *watches
+	watches *stallWatches
 	scrapes stall.Calls
 
-	attached atomic.Pointer[attachment]
+	attached atomic.Pointer[attachedDir]
 	suspect  atomic.Pointer[error] // of the last write that the disk has failed; nil after a successful Check
 	doubted  atomic.Bool           // another operation has failed, so the next Check writes
 	size     atomic.Int64          // of the disk, as last known
 	probing  sync.Mutex            // held while probeFile exists
 
-	ages     ages
-	sessions sessions
-	pins     pins
-	shards   shards
-	ballast  ballast
-	quota    quota
-	buffers  sync.Pool // of *buffer
-	known    known
+	ages         ageTracker
+	sessions     sessionTable
+	pins         pins
+	shards       shardDirs
+	spaceReserve spaceReserve
+	quota        quota
+	buffers      sync.Pool // of *buffer
+	known        checksumCache
 
 	unreadable readErrors
 	readAt     func(f *os.File, p []byte, offset int64) (int, error) // tests replace it
@@ -134,15 +134,15 @@ func open(cfg Config, from osDisk, to disk) (*Store, error) {
 		cfg:      cfg,
 		log:      cfg.Log,
 		os:       from,
-		disk:     watched{w, timed{to, m}},
+		disk:     watchedDisk{w, timedDisk{to, m}},
 		watches:  w,
 		metrics:  m,
 		readAt:   (*os.File).ReadAt,
-		sessions: sessions{byKey: make(map[uploadKey]*session)},
-		shards:   shards{ready: make(map[string]bool)},
+		sessions: sessionTable{byKey: make(map[uploadKey]*uploadSession)},
+		shards:   shardDirs{ready: make(map[string]bool)},
 		buffers:  sync.Pool{New: func() any { return new(buffer) }},
 	}
-	s.attached.Store(&attachment{err: diskError{errors.New("it is not attached")}})
+	s.attached.Store(&attachedDir{err: diskError{errors.New("it is not attached")}})
 	if cfg.Detached {
 		return s, nil
 	}

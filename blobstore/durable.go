@@ -90,15 +90,15 @@ func (s *Store) quarantineLocked(b blobName, at time.Time) error {
 	return errors.Join(s.disk.syncDir(quarantineDir), s.disk.syncDir(b.shard()))
 }
 
-// shards has the blob directories that are known to be durable. They are created when they are needed.
-type shards struct {
+// shardDirs has the blob directories that are known to be durable. They are created when they are needed.
+type shardDirs struct {
 	mu    sync.Mutex      // held while a directory is created, so that it is not used before it is synced
 	ready map[string]bool // guarded by mu
 }
 
 // make ensures that the directory of b exists durably. The first call of a process syncs the parent even if the
 // directory exists, because an earlier process may have been killed before its sync.
-func (s *shards) make(d disk, b blobName) error {
+func (s *shardDirs) make(d disk, b blobName) error {
 	shard := b.shard()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -120,7 +120,7 @@ func (s *shards) make(d disk, b blobName) error {
 }
 
 // forget makes the next calls of make check their directories again.
-func (s *shards) forget() {
+func (s *shardDirs) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	clear(s.ready)

@@ -64,19 +64,19 @@ func (s *Store) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{m.received, m.verified, m.quarantined, m.ended, m.syncs, newGauges(s)}
 }
 
-// gauges collect the state of a store.
-type gauges struct {
+// stateCollector collects the state of a store.
+type stateCollector struct {
 	store *Store
 
 	size, free, reserve, watermark, pressure, uploads, asideBlobs, asideBytes *prometheus.Desc
 	usable, inodes, inodesFree                                                *prometheus.Desc
 }
 
-func newGauges(s *Store) gauges {
+func newGauges(s *Store) stateCollector {
 	desc := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc("skerry_blobstore_"+name, help, labels, nil)
 	}
-	return gauges{
+	return stateCollector{
 		store:      s,
 		size:       desc("disk_size_bytes", "Size of the file system with the blobs, without the space for the superuser."),
 		free:       desc("disk_free_bytes", "Free bytes in the file system with the blobs."),
@@ -93,7 +93,7 @@ func newGauges(s *Store) gauges {
 }
 
 // Describe implements prometheus.Collector.
-func (c gauges) Describe(to chan<- *prometheus.Desc) {
+func (c stateCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		c.size, c.free, c.reserve, c.watermark, c.pressure, c.uploads, c.asideBlobs, c.asideBytes,
 		c.usable, c.inodes, c.inodesFree,
@@ -104,7 +104,7 @@ func (c gauges) Describe(to chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector. A value that cannot be read is reported as invalid; the others are still
 // collected.
-func (c gauges) Collect(to chan<- prometheus.Metric) {
+func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
@@ -159,7 +159,7 @@ func boolToFloat(b bool) float64 {
 }
 
 // held returns how many uploads are in use by a request.
-func (t *sessions) held() (n int) {
+func (t *sessionTable) held() (n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, s := range t.byKey {
@@ -170,20 +170,20 @@ func (t *sessions) held() (n int) {
 	return n
 }
 
-// A timed disk measures the syncs, because clients wait for them most.
-type timed struct {
+// A timedDisk measures the syncs, because clients wait for them most.
+type timedDisk struct {
 	disk
 	metrics *metrics
 }
 
-func (d timed) sync(f *os.File) error {
+func (d timedDisk) sync(f *os.File) error {
 	begun := time.Now()
 	err := d.disk.sync(f)
 	d.metrics.syncFile.Observe(time.Since(begun).Seconds())
 	return err
 }
 
-func (d timed) syncDir(name string) error {
+func (d timedDisk) syncDir(name string) error {
 	begun := time.Now()
 	err := d.disk.syncDir(name)
 	d.metrics.syncDir.Observe(time.Since(begun).Seconds())

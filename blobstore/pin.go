@@ -91,16 +91,16 @@ func (s *Store) Remove(
 
 // pins counts the pins of each blob. It also has the lock for each blob's name, which must be held to create or
 // remove the name.
-type pins [256]stripe
+type pins [256]pinShard
 
-// A stripe has the lock for all blobs whose digests begin with the same byte.
-type stripe struct {
+// A pinShard has the lock for all blobs whose digests begin with the same byte.
+type pinShard struct {
 	mu    sync.Mutex       // held during a rename, or during the check and the deletion in Remove
 	count map[blobName]int // guarded by mu; has only pinned blobs
 }
 
-// lock locks the stripe of b. The caller must unlock it.
-func (p *pins) lock(b blobName) *stripe {
+// lock locks the shard of b. The caller must unlock it.
+func (p *pins) lock(b blobName) *pinShard {
 	i, err := strconv.ParseUint(b.hex[:2], 16, 8)
 	if err != nil {
 		panic("blobstore: a blobName is not hexadecimal: " + b.hex)

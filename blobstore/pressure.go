@@ -74,32 +74,32 @@ func (s *Store) Usage() (Usage, error) {
 	return m.Usage, nil
 }
 
-// A measurement is a Usage with the wanted size of the reserve.
-type measurement struct {
+// A usageSample is a Usage with the wanted size of the reserve.
+type usageSample struct {
 	Usage
 	want int64 // wanted size of the reserve in bytes
 }
 
-func (s *Store) measure() (measurement, error) {
+func (s *Store) measure() (usageSample, error) {
 	var st unix.Statfs_t
 	if err := retryOnEINTR(func() error { return unix.Statfs(s.os.dir, &st) }); err != nil {
-		return measurement{}, &os.PathError{Op: "statfs", Path: s.os.dir, Err: err}
+		return usageSample{}, &os.PathError{Op: "statfs", Path: s.os.dir, Err: err}
 	}
 	free := int64(st.Bavail) * st.Frsize
-	m := measurement{
+	m := usageSample{
 		Usage: Usage{
 			Total:   int64(st.Blocks-st.Bfree)*st.Frsize + free,
 			Free:    free,
-			Reserve: s.ballast.held.Load(),
+			Reserve: s.spaceReserve.held.Load(),
 		},
-		want: s.ballast.want.Load(),
+		want: s.spaceReserve.want.Load(),
 	}
 	if st.Files > 0 {
 		m.Files, m.Inodes = int64(st.Files-st.Ffree), int64(st.Files)
 	}
 	m.Used = m.Total - m.Free + m.want - m.Reserve // includes the whole reserve, whether it exists or not
 	m.State = m.with(0, s.cfg)
-	inodes := measurement{Usage: Usage{Files: m.Files, Inodes: m.Inodes}}
+	inodes := usageSample{Usage: Usage{Files: m.Files, Inodes: m.Inodes}}
 	m.ByInodes = m.State > Normal && inodes.with(0, s.cfg) == m.State
 	if m.ByQuota = s.quota.usedUp.Load(); m.ByQuota {
 		m.State = max(m.State, High)
@@ -108,10 +108,10 @@ func (s *Store) measure() (measurement, error) {
 }
 
 // with returns the state after n more bytes are written.
-func (m measurement) with(n int64, c Config) Pressure {
+func (s usageSample) with(n int64, c Config) Pressure {
 	above := func(mark int) bool {
-		return m.Total > 0 && percent(m.Used, m.Total)+percent(n, m.Total) >= float64(mark) ||
-			m.Inodes > 0 && percent(m.Files, m.Inodes) >= float64(mark)
+		return s.Total > 0 && percent(s.Used, s.Total)+percent(n, s.Total) >= float64(mark) ||
+			s.Inodes > 0 && percent(s.Files, s.Inodes) >= float64(mark)
 	}
 	switch {
 	case above(c.Critical):
@@ -158,8 +158,8 @@ func (s *Store) admit(size int64) error {
 // creates the reserve again if the disk stays below [High] with it. The caller should call it periodically, and at once
 // after a write has returned [ErrFull].
 func (s *Store) Relieve() error {
-	s.ballast.mu.Lock()
-	defer s.ballast.mu.Unlock()
+	s.spaceReserve.mu.Lock()
+	defer s.spaceReserve.mu.Unlock()
 	if s.changeable() != nil {
 		return nil
 	}
@@ -174,12 +174,12 @@ func (s *Store) relieveLocked() error {
 	}
 	switch {
 	case (m.State == Critical || m.ByQuota) && m.Reserve > 0:
-		if err := s.dropBallastLocked(); err != nil {
+		if err := s.deleteReserveLocked(); err != nil {
 			return fmt.Errorf("relieve disk: delete the reserve: %w", err)
 		}
 		s.log.Warn("disk critical, deleted the reserve", "reserve_bytes", m.Reserve, "free_bytes", m.Free)
 	case m.State < High && m.Reserve < m.want:
-		err := s.takeBallastLocked(m.want)
+		err := s.createReserveLocked(m.want)
 		if errors.Is(err, ErrFull) {
 			// Another process has filled the disk meanwhile, or a quota is smaller than the reserve. The next call tries again.
 			s.quota.suspected.Store(false)

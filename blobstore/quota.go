@@ -15,9 +15,9 @@ const quotaFiles, quotaBytes = 16, 16 << 20
 // only by EDQUOT. The error alone proves little, because one large blob may exceed a quota that has room for others.
 type quota struct {
 	suspected atomic.Bool // a write has returned EDQUOT since the last check
-	usedUp    atomic.Bool // written with ballast.mu held
+	usedUp    atomic.Bool // written with spaceReserve.mu held
 	// released is the size of the reserve that was deleted for the quota. Uploads must not use this room. It is not the
-	// wanted size, which a small quota would never allow. ballast.mu guards it.
+	// wanted size, which a small quota would never allow. spaceReserve.mu guards it.
 	released int64
 }
 
@@ -29,7 +29,7 @@ func (s *Store) checkQuotaLocked() {
 	}
 	q.usedUp.Store(s.exceedsQuota(quotaFiles, quotaBytes+q.released))
 	if q.usedUp.Load() {
-		q.released = max(q.released, s.ballast.held.Load()) // the caller deletes the reserve
+		q.released = max(q.released, s.spaceReserve.held.Load()) // the caller deletes the reserve
 	} else {
 		q.released = 0
 	}

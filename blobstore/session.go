@@ -23,9 +23,9 @@ const (
 	idleSessionsMax = 1024
 )
 
-// A session is the state of an upload in this process. With it, a request can continue without reading the bytes
+// An uploadSession is the state of an upload in this process. With it, a request can continue without reading the bytes
 // again. Only one request holds a session at a time.
-type session struct {
+type uploadSession struct {
 	key     uploadKey
 	named   digest.Algorithm // algorithm in the file's name; "" until fill is called
 	started time.Time
@@ -39,21 +39,21 @@ type session struct {
 	end    int64     // the file may extend to here, because of allocated space or a failed write
 	sender Sender    // nil if the bytes are not forwarded before Commit
 
-	held bool          // guarded by sessions.mu
-	idle *list.Element // guarded by sessions.mu; nil if held
+	held bool          // guarded by sessionTable.mu
+	idle *list.Element // guarded by sessionTable.mu; nil if held
 }
 
-func (s *session) path() string { return s.key.path(s.named) }
+func (s *uploadSession) path() string { return s.key.path(s.named) }
 
 // use restarts the hash with another algorithm.
-func (s *session) use(alg digest.Algorithm) {
+func (s *uploadSession) use(alg digest.Algorithm) {
 	s.alg, s.hash, s.hashed = alg, alg.Hash(), 0
 }
 
-// sessions are the uploads that this process knows. There may be other uploads on the disk.
-type sessions struct {
+// sessionTable has the uploads that this process knows. There may be other uploads on the disk.
+type sessionTable struct {
 	mu     sync.Mutex // never held during disk I/O
-	byKey  map[uploadKey]*session
+	byKey  map[uploadKey]*uploadSession
 	idle   list.List // of *session, most recently used first
 	files  int       // number of idle sessions with an open file
 	closed bool
@@ -62,7 +62,7 @@ type sessions struct {
 // hold reserves a session for the caller. It returns ErrBusy if another request holds the session. If the session is
 // unknown, hold adds a blank one, which is reserved, and returns found as false. The caller must then call fill or
 // forget.
-func (t *sessions) hold(key uploadKey) (s *session, found bool, err error) {
+func (t *sessionTable) hold(key uploadKey) (s *uploadSession, found bool, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closed {
@@ -71,7 +71,7 @@ func (t *sessions) hold(key uploadKey) (s *session, found bool, err error) {
 	s, found = t.byKey[key]
 	switch {
 	case !found:
-		s = &session{key: key, held: true}
+		s = &uploadSession{key: key, held: true}
 		t.byKey[key] = s
 	case s.held:
 		return nil, true, ErrBusy
@@ -83,14 +83,14 @@ func (t *sessions) hold(key uploadKey) (s *session, found bool, err error) {
 }
 
 // fill completes a blank session, so that peek returns it.
-func (t *sessions) fill(s *session, named digest.Algorithm, started time.Time) {
+func (t *sessionTable) fill(s *uploadSession, named digest.Algorithm, started time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s.named, s.started = named, started
 }
 
-// letGo makes a held session idle. It returns a file to close if there are too many.
-func (t *sessions) letGo(s *session) (spare *os.File) {
+// release makes a held session idle. It returns a file to close if there are too many.
+func (t *sessionTable) release(s *uploadSession) (spare *os.File) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s.held = false
@@ -102,7 +102,7 @@ func (t *sessions) letGo(s *session) (spare *os.File) {
 		spare = t.closeOldestLocked()
 	}
 	if t.idle.Len() > idleSessionsMax {
-		old := t.idle.Back().Value.(*session)
+		old := t.idle.Back().Value.(*uploadSession)
 		t.wakeLocked(old)
 		delete(t.byKey, old.key)
 		if old.file != nil {
@@ -113,9 +113,9 @@ func (t *sessions) letGo(s *session) (spare *os.File) {
 }
 
 // closeOldestLocked returns the open file of the session that was idle longest.
-func (t *sessions) closeOldestLocked() *os.File {
+func (t *sessionTable) closeOldestLocked() *os.File {
 	for e := t.idle.Back(); e != nil; e = e.Prev() {
-		if s := e.Value.(*session); s.file != nil {
+		if s := e.Value.(*uploadSession); s.file != nil {
 			f := s.file
 			s.file = nil
 			t.files--
@@ -126,7 +126,7 @@ func (t *sessions) closeOldestLocked() *os.File {
 }
 
 // wakeLocked removes a session from the idle list.
-func (t *sessions) wakeLocked(s *session) {
+func (t *sessionTable) wakeLocked(s *uploadSession) {
 	t.idle.Remove(s.idle)
 	s.idle = nil
 	if s.file != nil {
@@ -135,7 +135,7 @@ func (t *sessions) wakeLocked(s *session) {
 }
 
 // forget removes a held session.
-func (t *sessions) forget(s *session) {
+func (t *sessionTable) forget(s *uploadSession) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.byKey, s.key)
@@ -143,7 +143,7 @@ func (t *sessions) forget(s *session) {
 
 // peek returns a session without reserving it, or nil if it is unknown or blank. The caller may read only its
 // immutable fields and its size.
-func (t *sessions) peek(key uploadKey) *session {
+func (t *sessionTable) peek(key uploadKey) *uploadSession {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if s := t.byKey[key]; s != nil && s.named != "" {
@@ -153,7 +153,7 @@ func (t *sessions) peek(key uploadKey) *session {
 }
 
 // busy reports whether a request holds the upload.
-func (t *sessions) busy(key uploadKey) bool {
+func (t *sessionTable) busy(key uploadKey) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := t.byKey[key]
@@ -161,11 +161,11 @@ func (t *sessions) busy(key uploadKey) bool {
 }
 
 // dropIdle closes the files of idle sessions, and forgets the sessions. Their uploads stay on the disk.
-func (t *sessions) dropIdle() {
+func (t *sessionTable) dropIdle() {
 	t.mu.Lock()
 	var files []*os.File
 	for t.idle.Len() > 0 {
-		s := t.idle.Back().Value.(*session)
+		s := t.idle.Back().Value.(*uploadSession)
 		t.wakeLocked(s)
 		delete(t.byKey, s.key)
 		if s.file != nil {
@@ -178,7 +178,7 @@ func (t *sessions) dropIdle() {
 	}
 }
 
-func (t *sessions) close() error {
+func (t *sessionTable) close() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.closed = true
@@ -285,7 +285,7 @@ func (s *Store) Resume(scope, id string) (*Upload, error) {
 }
 
 // loadSession fills a blank session from the file of the upload.
-func (s *Store) loadSession(state *session) error {
+func (s *Store) loadSession(state *uploadSession) error {
 	for _, alg := range algorithms() {
 		f, err := s.os.open(state.key.path(alg), unix.O_RDWR)
 		if errors.Is(err, fs.ErrNotExist) {

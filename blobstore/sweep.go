@@ -93,7 +93,7 @@ func (s *Store) purge(key uploadKey, file string, before time.Time) (size int64,
 			_ = state.file.Close() // the bytes are deleted, so an error does not matter
 		}
 	default:
-		if spare := s.sessions.letGo(state); spare != nil {
+		if spare := s.sessions.release(state); spare != nil {
 			_ = spare.Close() // only committed bytes must be durable, so an error does not matter
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // the same time.
 type Upload struct {
 	store *Store
-	state *session
+	state *uploadSession
 	held  bool // false after Close, Commit and Cancel
 }
 
@@ -268,7 +268,7 @@ func (u *Upload) Close() error {
 		u.state.sender.Rest()
 	}
 	err := u.trim()
-	if spare := u.store.sessions.letGo(u.state); spare != nil {
+	if spare := u.store.sessions.release(u.state); spare != nil {
 		err = errors.Join(err, spare.Close())
 	}
 	if err != nil {

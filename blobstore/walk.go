@@ -17,17 +17,17 @@ import (
 // requests must not use it, because its duration depends on the number of blobs. It may miss a blob that is added or
 // removed meanwhile. An error does not end the iteration.
 func (s *Store) All(context.Context) iter.Seq2[Info, error] {
-	return func(yield func(Info, error) bool) { walk{s, yield}.blobs() }
+	return func(yield func(Info, error) bool) { blobWalker{s, yield}.blobs() }
 }
 
-// A walk yields the files under blobs/, with one directory in memory at a time. Its methods return false if the
+// A blobWalker yields the files under blobs/, with one directory in memory at a time. Its methods return false if the
 // caller has ended the iteration.
-type walk struct {
+type blobWalker struct {
 	store *Store
 	yield func(Info, error) bool
 }
 
-func (w walk) blobs() bool {
+func (w blobWalker) blobs() bool {
 	return w.each(blobsDir, func(alg string) bool {
 		return w.each(blobsDir+"/"+alg, func(shard string) bool {
 			dir := blobsDir + "/" + alg + "/" + shard
@@ -36,7 +36,7 @@ func (w walk) blobs() bool {
 	})
 }
 
-func (w walk) each(dir string, visit func(name string) bool) bool {
+func (w blobWalker) each(dir string, visit func(name string) bool) bool {
 	names, err := w.store.names(dir)
 	if err != nil {
 		return w.fail(Info{}, err)
@@ -49,7 +49,7 @@ func (w walk) each(dir string, visit func(name string) bool) bool {
 	return true
 }
 
-func (w walk) blob(d digest.Digest, file string) bool {
+func (w blobWalker) blob(d digest.Digest, file string) bool {
 	b, err := parseDigest(d)
 	if err == nil && b.path() != file {
 		err = errors.New("in the wrong directory")
@@ -67,7 +67,9 @@ func (w walk) blob(d digest.Digest, file string) bool {
 	return w.yield(Info{Digest: d, Size: st.Size, Time: publishTime(st)}, nil)
 }
 
-func (w walk) fail(i Info, err error) bool { return w.yield(i, fmt.Errorf("list blobs: %w", err)) }
+func (w blobWalker) fail(i Info, err error) bool {
+	return w.yield(i, fmt.Errorf("list blobs: %w", err))
+}
 
 // names returns the names in a directory, sorted. A missing directory is empty.
 func (s *Store) names(dir string) ([]string, error) {

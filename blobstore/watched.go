@@ -16,16 +16,16 @@ const threadsMax = 128
 var errStalled error = diskError{fmt.Errorf("it %w; see its errors with dmesg, and check its connection and whether "+
 	"its file system is frozen", stall.ErrStalled)}
 
-// watches time the system calls of a store. Each kind has its own, because the page cache completes reads and writes
-// while syncs hang, and a frozen file system completes syncs while writes hang.
-type watches struct {
+// stallWatches time the system calls of a store. Each kind has its own, because the page cache completes reads and
+// writes while syncs hang, and a frozen file system completes syncs while writes hang.
+type stallWatches struct {
 	reads, writes, syncs stall.Watch
 
 	threads chan struct{} // has a value for each running change
 }
 
-func newWatches(log *slog.Logger) *watches {
-	w := &watches{threads: make(chan struct{}, threadsMax)}
+func newWatches(log *slog.Logger) *stallWatches {
+	w := &stallWatches{threads: make(chan struct{}, threadsMax)}
 	for kind, watch := range map[string]*stall.Watch{"read": &w.reads, "write": &w.writes, "sync": &w.syncs} {
 		watch.Changed = func(stalled bool) {
 			if stalled {
@@ -39,19 +39,21 @@ func newWatches(log *slog.Logger) *watches {
 }
 
 // err returns an [ErrDisk] while the disk is stalled.
-func (w *watches) err() error {
+func (w *stallWatches) err() error {
 	if w.reads.Stalled() || w.writes.Stalled() || w.syncs.Stalled() {
 		return errStalled
 	}
 	return nil
 }
 
-// suspect reports whether changes have waited for so long that a test write is due. If that finishes, the disk is only
+// probeDue reports whether changes have waited for so long that a test write is due. If that finishes, the disk is only
 // slow.
-func (w *watches) suspect() bool { return max(w.writes.Waited(), w.syncs.Waited()) >= stall.Suspect }
+func (w *stallWatches) probeDue() bool {
+	return max(w.writes.Waited(), w.syncs.Waited()) >= stall.Suspect
+}
 
 // change runs a system call that changes files, unless the disk is stalled.
-func (w *watches) change(watch *stall.Watch, call func() error) error {
+func (w *stallWatches) change(watch *stall.Watch, call func() error) error {
 	if err := w.takeThread(); err != nil {
 		return err
 	}
@@ -59,7 +61,7 @@ func (w *watches) change(watch *stall.Watch, call func() error) error {
 	return watch.Time(call)
 }
 
-func (w *watches) takeThread() error {
+func (w *stallWatches) takeThread() error {
 	for w.err() == nil {
 		select {
 		case w.threads <- struct{}{}: // without the cost of a timer
@@ -76,20 +78,20 @@ func (w *watches) takeThread() error {
 }
 
 // read runs a system call that reads. A stalled disk may still serve reads, so it is refused only if many hang.
-func (w *watches) read(call func() error) error {
+func (w *stallWatches) read(call func() error) error {
 	if w.err() != nil && w.reads.Waiting() >= threadsMax {
 		return errStalled
 	}
 	return w.reads.Time(call)
 }
 
-// A watched disk applies the stall rule to all changes.
-type watched struct {
-	*watches
+// A watchedDisk applies the stall rule to all changes.
+type watchedDisk struct {
+	*stallWatches
 	disk disk
 }
 
-func (d watched) create(name string) (f *os.File, err error) {
+func (d watchedDisk) create(name string) (f *os.File, err error) {
 	err = d.change(&d.writes, func() error {
 		f, err = d.disk.create(name)
 		return err
@@ -97,7 +99,7 @@ func (d watched) create(name string) (f *os.File, err error) {
 	return f, err
 }
 
-func (d watched) adopt(path, name string) (f *os.File, err error) {
+func (d watchedDisk) adopt(path, name string) (f *os.File, err error) {
 	err = d.change(&d.writes, func() error {
 		f, err = d.disk.adopt(path, name)
 		return err
@@ -105,7 +107,7 @@ func (d watched) adopt(path, name string) (f *os.File, err error) {
 	return f, err
 }
 
-func (d watched) write(f *os.File, p []byte, off int64) (n int, err error) {
+func (d watchedDisk) write(f *os.File, p []byte, off int64) (n int, err error) {
 	err = d.change(&d.writes, func() error {
 		n, err = d.disk.write(f, p, off)
 		return err
@@ -113,37 +115,37 @@ func (d watched) write(f *os.File, p []byte, off int64) (n int, err error) {
 	return n, err
 }
 
-func (d watched) allocate(f *os.File, off, n int64) error {
+func (d watchedDisk) allocate(f *os.File, off, n int64) error {
 	return d.change(&d.writes, func() error { return d.disk.allocate(f, off, n) })
 }
 
-func (d watched) truncate(f *os.File, size int64) error {
+func (d watchedDisk) truncate(f *os.File, size int64) error {
 	return d.change(&d.writes, func() error { return d.disk.truncate(f, size) })
 }
 
-func (d watched) flush(f *os.File) {
+func (d watchedDisk) flush(f *os.File) {
 	_ = d.change(&d.writes, func() error { // the next write reports a stall
 		d.disk.flush(f)
 		return nil
 	})
 }
 
-func (d watched) mkdir(name string) error {
+func (d watchedDisk) mkdir(name string) error {
 	return d.change(&d.writes, func() error { return d.disk.mkdir(name) })
 }
 
-func (d watched) rename(from, to string) error {
+func (d watchedDisk) rename(from, to string) error {
 	return d.change(&d.writes, func() error { return d.disk.rename(from, to) })
 }
 
-func (d watched) remove(name string) error {
+func (d watchedDisk) remove(name string) error {
 	return d.change(&d.writes, func() error { return d.disk.remove(name) })
 }
 
-func (d watched) sync(f *os.File) error {
+func (d watchedDisk) sync(f *os.File) error {
 	return d.change(&d.syncs, func() error { return d.disk.sync(f) })
 }
 
-func (d watched) syncDir(name string) error {
+func (d watchedDisk) syncDir(name string) error {
 	return d.change(&d.syncs, func() error { return d.disk.syncDir(name) })
 }

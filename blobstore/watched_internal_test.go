@@ -31,7 +31,7 @@ func uploadFrozen(t *testing.T, n int) (*Store, *frozen, chan error) {
 	t.Helper()
 	s, under := openFaulty(t)
 	d := &frozen{osDisk: under.osDisk, thaw: make(chan struct{})}
-	s.disk = watched{s.watches, d}
+	s.disk = watchedDisk{s.watches, d}
 	results := make(chan error, n)
 	for range n {
 		go func() {

@@ -28,9 +28,9 @@ const (
 	briskMax = time.Second
 )
 
-// A sender implements [blobstore.Sender]. It sends one piece at a time. The whole upload stays on the local disk, so
-// an error here costs only time.
-type sender struct {
+// A pieceSender implements [blobstore.Sender]. It sends one piece at a time. The whole upload stays on the local disk,
+// so an error here costs only time.
+type pieceSender struct {
 	store *Store
 	ctx   context.Context //nolint:containedctx // context of the request that began the upload, without its end
 	path  string          // path of the finished blob; "" if it is unknown
@@ -39,157 +39,159 @@ type sender struct {
 	due  int64       // the next piece is sent when so many bytes have arrived
 	idle *time.Timer // deletes the pieces if no request adds bytes
 
-	mu     sync.Mutex // held while a piece is sent; guards the fields below
-	parcel *parcel    // nil if nothing was sent
-	sent   int64      // bytes sent in parcel
-	slow   bool       // the last piece took longer than briskMax
-	tries  int        // number of failures
+	mu        sync.Mutex       // held while a piece is sent; guards the fields below
+	multipart *multipartUpload // nil if nothing was sent
+	sent      int64            // bytes sent in multipart
+	slow      bool             // the last piece took longer than briskMax
+	tries     int              // number of failures
 }
 
 // send implements [blobstore.Config.Send].
 func (s *Store) send(ctx context.Context, d digest.Digest) blobstore.Sender {
 	path, _ := blobPath(d) // "" if there is no digest
-	return &sender{store: s, ctx: context.WithoutCancel(ctx), path: path, due: wholeBytes + 1}
+	return &pieceSender{store: s, ctx: context.WithoutCancel(ctx), path: path, due: wholeBytes + 1}
 }
 
 // Reached implements [blobstore.Sender].
-func (a *sender) Reached(from io.ReaderAt, size int64) {
-	a.wake()
-	if size < a.due {
+func (s *pieceSender) Reached(from io.ReaderAt, size int64) {
+	s.wake()
+	if size < s.due {
 		return
 	}
-	a.mu.Lock() // waits until the previous piece is sent
-	piece := a.store.cfg.aheadBytes()
-	most := a.store.pieces.ChunksMax
-	if a.tries == aheadTries || most > 0 && a.sent+piece > (most-1)*piece {
-		a.giveUpLocked(nil)
-		a.due = math.MaxInt64
-		a.mu.Unlock()
+	s.mu.Lock() // waits until the previous piece is sent
+	piece := s.store.cfg.aheadBytes()
+	most := s.store.pieces.ChunksMax
+	if s.tries == aheadTries || most > 0 && s.sent+piece > (most-1)*piece {
+		s.abortLocked(nil)
+		s.due = math.MaxInt64
+		s.mu.Unlock()
 		return
 	}
-	if size-a.sent < piece || !a.beginLocked() {
-		a.due = size + piece
-		a.mu.Unlock()
+	if size-s.sent < piece || !s.beginLocked() {
+		s.due = size + piece
+		s.mu.Unlock()
 		return
 	}
-	a.due = a.sent + 2*piece
-	if a.slow {
-		defer a.mu.Unlock()
-		a.pieceLocked(from, piece)
+	s.due = s.sent + 2*piece
+	if s.slow {
+		defer s.mu.Unlock()
+		s.pieceLocked(from, piece)
 		return
 	}
 	go func() { // one at a time, and Rest waits for it
-		defer a.mu.Unlock()
-		a.pieceLocked(from, piece)
+		defer s.mu.Unlock()
+		s.pieceLocked(from, piece)
 	}()
 }
 
-// beginLocked begins a parcel if there is none. It returns false if pieces cannot be sent now.
-func (a *sender) beginLocked() bool {
-	if a.parcel != nil {
+// beginLocked begins a multipart upload if there is none. It returns false if pieces cannot be sent now.
+func (s *pieceSender) beginLocked() bool {
+	if s.multipart != nil {
 		return true
 	}
 	select {
-	case a.store.ahead <- struct{}{}:
+	case s.store.ahead <- struct{}{}:
 	default:
 		return false
 	}
-	err := a.store.checkOwnership(a.ctx)
+	err := s.store.checkOwnership(s.ctx)
 	if err == nil {
-		a.parcel, err = a.store.begin(a.ctx, a.store.pieces, a.path)
+		s.multipart, err = s.store.begin(s.ctx, s.store.pieces, s.path)
 	}
 	if err != nil {
-		<-a.store.ahead
-		a.tries++
-		a.store.log.DebugContext(a.ctx, "cannot send upload while it arrives", "err", err)
+		<-s.store.ahead
+		s.tries++
+		s.store.log.DebugContext(s.ctx, "cannot send upload while it arrives", "err", err)
 	}
 	return err == nil
 }
 
-func (a *sender) pieceLocked(from io.ReaderAt, size int64) {
+func (s *pieceSender) pieceLocked(from io.ReaderAt, size int64) {
 	begun := time.Now()
-	if err := a.parcel.send(io.NewSectionReader(from, a.sent, size)); err != nil {
-		a.giveUpLocked(err)
+	if err := s.multipart.send(io.NewSectionReader(from, s.sent, size)); err != nil {
+		s.abortLocked(err)
 		return
 	}
-	a.sent += size
-	a.slow = time.Since(begun) > briskMax
+	s.sent += size
+	s.slow = time.Since(begun) > briskMax
 }
 
 // finish sends the rest of an upload and gives it its name. If it returns false, the caller must send the whole
 // upload.
-func (a *sender) finish(path string, from io.ReaderAt, size int64) bool {
-	a.wake()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.parcel == nil {
+func (s *pieceSender) finish(path string, from io.ReaderAt, size int64) bool {
+	s.wake()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.multipart == nil {
 		return false
 	}
-	if a.path != "" && a.path != path {
-		a.giveUpLocked(nil)
+	if s.path != "" && s.path != path {
+		s.abortLocked(nil)
 		return false
 	}
-	err := a.parcel.send(io.NewSectionReader(from, a.sent, size-a.sent))
+	err := s.multipart.send(io.NewSectionReader(from, s.sent, size-s.sent))
 	if err == nil {
-		err = a.parcel.finish(path)
+		err = s.multipart.finish(path)
 	}
 	if err != nil {
-		a.giveUpLocked(err)
+		s.abortLocked(err)
 		return false
 	}
-	a.endLocked()
+	s.endLocked()
 	return true
 }
 
-// giveUpLocked deletes what was sent. why is the error that caused it, or nil.
-func (a *sender) giveUpLocked(why error) {
-	if a.parcel == nil {
+// abortLocked deletes what was sent. why is the error that caused it, or nil.
+func (s *pieceSender) abortLocked(why error) {
+	if s.multipart == nil {
 		return
 	}
-	_ = a.parcel.giveUp(why) // remaining pieces are recorded in pending
-	a.endLocked()
+	_ = s.multipart.abort(why) // remaining pieces are recorded in pending
+	s.endLocked()
 	if why != nil {
-		a.tries++
-		a.store.log.DebugContext(a.ctx, "sending the upload again", "err", why)
+		s.tries++
+		s.store.log.DebugContext(s.ctx, "sending the upload again", "err", why)
 	}
 }
 
-func (a *sender) endLocked() {
-	a.parcel, a.sent = nil, 0
-	<-a.store.ahead
+func (s *pieceSender) endLocked() {
+	s.multipart, s.sent = nil, 0
+	<-s.store.ahead
 }
 
 // Publish implements [blobstore.Sender].
-func (a *sender) Publish(ctx context.Context, d digest.Digest, from io.ReaderAt, size int64) (*blobstore.Pin, error) {
-	return a.store.publishRest(ctx, d, from, size, a)
+func (s *pieceSender) Publish(
+	ctx context.Context, d digest.Digest, from io.ReaderAt, size int64,
+) (*blobstore.Pin, error) {
+	return s.store.publishRest(ctx, d, from, size, s)
 }
 
 // Rest implements [blobstore.Sender].
-func (a *sender) Rest() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.parcel != nil {
-		a.idle = time.AfterFunc(aheadRest, a.abandon)
+func (s *pieceSender) Rest() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.multipart != nil {
+		s.idle = time.AfterFunc(aheadRest, s.abandon)
 	}
 }
 
-func (a *sender) wake() {
-	if a.idle != nil {
-		a.idle.Stop()
-		a.idle = nil
+func (s *pieceSender) wake() {
+	if s.idle != nil {
+		s.idle.Stop()
+		s.idle = nil
 	}
 }
 
 // Drop implements [blobstore.Sender].
-func (a *sender) Drop() {
-	a.wake()
-	a.abandon()
+func (s *pieceSender) Drop() {
+	s.wake()
+	s.abandon()
 }
 
-func (a *sender) abandon() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.giveUpLocked(nil)
+func (s *pieceSender) abandon() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.abortLocked(nil)
 }
 
 // aheadBytes returns the size of the pieces that are sent while an upload arrives.

@@ -58,41 +58,41 @@ func (s *Store) hold(asked context.Context, d digest.Digest, wait bool, within t
 	}, nil
 }
 
-// An otherLock is a lock of another process. The timer ends it.
-type otherLock struct{ timer *time.Timer }
+// A remoteLock is a lock of another process. The timer ends it.
+type remoteLock struct{ timer *time.Timer }
 
 // lock is take for another process. It never waits, so that two processes that want the same blob do not wait for
 // each other.
-func (n *names) lock(d digest.Digest, longest time.Duration) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.taken[d] || n.pinned[d] > 0 {
+func (l *blobLocks) lock(d digest.Digest, longest time.Duration) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.taken[d] || l.pinned[d] > 0 {
 		return false
 	}
-	y := new(otherLock)
-	y.timer = time.AfterFunc(longest, func() { n.endLock(d, y) })
-	n.taken[d], n.otherLocks[d] = true, y
+	y := new(remoteLock)
+	y.timer = time.AfterFunc(longest, func() { l.endLock(d, y) })
+	l.taken[d], l.otherLocks[d] = true, y
 	return true
 }
 
-func (n *names) unlock(d digest.Digest) {
-	n.mu.Lock()
-	y := n.otherLocks[d]
-	n.mu.Unlock()
+func (l *blobLocks) unlock(d digest.Digest) {
+	l.mu.Lock()
+	y := l.otherLocks[d]
+	l.mu.Unlock()
 	if y != nil {
-		n.endLock(d, y)
+		l.endLock(d, y)
 	}
 }
 
 // endLock ends y, unless it has ended already.
-func (n *names) endLock(d digest.Digest, y *otherLock) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.otherLocks[d] != y {
+func (l *blobLocks) endLock(d digest.Digest, y *remoteLock) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.otherLocks[d] != y {
 		return
 	}
 	y.timer.Stop()
-	delete(n.otherLocks, d)
-	delete(n.taken, d)
-	n.changed.Broadcast()
+	delete(l.otherLocks, d)
+	delete(l.taken, d)
+	l.changed.Broadcast()
 }

@@ -54,23 +54,23 @@ type Store struct {
 	backend backend.Client
 	pieces  backend.Client // for uploads that are sent while they arrive
 	staging *blobstore.Store
-	pending pending
+	pending pendingUploads
 	metrics *metrics
 	puts    chan struct{} // limits the blobs that are being sent
 	ahead   chan struct{} // limits the uploads that are sent while they arrive
 	buffers sync.Pool     // of *buffer
 
-	names   names
-	claim   atomic.Pointer[claim] // name of this registry; set by Claim
-	owned   atomic.Bool           // the bucket is known to belong to this registry
-	owning  sync.Mutex            // held during the check for owned
-	trouble atomic.Pointer[error] // last result of Reach; nil if it was good, or before the first call
+	names    blobLocks
+	claim    atomic.Pointer[bucketClaim] // name of this registry; set by Claim
+	owned    atomic.Bool                 // the bucket is known to belong to this registry
+	owning   sync.Mutex                  // held during the check for owned
+	reachErr atomic.Pointer[error]       // last result of Reach; nil if it was good, or before the first call
 
-	unsigned atomic.Pointer[unsigned] // the last failure to sign a URL; nil after a success, or before the first attempt
-	probed   atomic.Bool              // ProbeRedirect has run
-	rejected atomic.Pointer[error]    // why signed URLs do not work, as of the last probe; nil if they work
+	unsigned atomic.Pointer[signingFailure] // the last failure to sign a URL; nil after a success, or at first
+	probed   atomic.Bool                    // ProbeRedirect has run
+	rejected atomic.Pointer[error]          // why signed URLs do not work, as of the last probe; nil if they work
 
-	unwritten atomic.Pointer[unwritten] // the failure of the last write; nil if it succeeded, or before the first one
+	unwritten atomic.Pointer[failedWrite] // the failure of the last write; nil if it succeeded, or before the first one
 }
 
 // A buffer carries bytes from the object store to a hash.

@@ -18,8 +18,8 @@ type ownership struct {
 	Owner  string `json:"owner"`
 }
 
-// A claim is the registry that wants to use the bucket.
-type claim struct {
+// A bucketClaim is the registry that wants to use the bucket.
+type bucketClaim struct {
 	owner string
 	take  bool
 }
@@ -27,7 +27,7 @@ type claim struct {
 // Claim sets the name of this registry, which must be permanent and unique. If take is set, the first write makes a
 // bucket without an owner belong to this registry. Otherwise a bucket without an owner is an error, because another
 // node of the registry has taken the right one.
-func (s *Store) Claim(owner string, take bool) { s.claim.Store(&claim{owner, take}) }
+func (s *Store) Claim(owner string, take bool) { s.claim.Store(&bucketClaim{owner, take}) }
 
 // checkOwnership returns nil if the bucket belongs to this registry. Unknown blobs in it are then garbage of this
 // registry. After the first success, own sends no more requests.
@@ -121,9 +121,9 @@ func (s *Store) Reach(ctx context.Context) error {
 		err = s.checkOwnership(ctx)
 	}
 	if ctx.Err() == nil {
-		s.trouble.Store(nil)
+		s.reachErr.Store(nil)
 		if err != nil {
-			s.trouble.Store(&err)
+			s.reachErr.Store(&err)
 			s.unwritten.Store(nil) // the write had the same cause, which Err reports until it is gone
 		}
 	}
@@ -133,7 +133,7 @@ func (s *Store) Reach(ctx context.Context) error {
 
 // Err returns the last result of Reach. It sends no request.
 func (s *Store) Err() error {
-	if err := s.trouble.Load(); err != nil {
+	if err := s.reachErr.Load(); err != nil {
 		return *err
 	}
 	return nil

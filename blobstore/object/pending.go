@@ -17,9 +17,9 @@ import (
 // pendingDir is the directory in the staging directory that records which blobs are being sent in pieces.
 const pendingDir = "pending"
 
-// pending records which blobs are being sent. The pieces of a killed process are invisible, but cost money. With the
-// record, they are found and deleted.
-type pending struct {
+// pendingUploads records which blobs are being sent. The pieces of a killed process are invisible, but cost money. With
+// the record, they are found and deleted.
+type pendingUploads struct {
 	staging *blobstore.Store
 	mu      *sync.Mutex
 	now     map[string]int  // by path; how often it is being sent; guarded by mu
@@ -27,18 +27,18 @@ type pending struct {
 }
 
 // newPending creates no directory, because the disk may be missing or full.
-func newPending(staging *blobstore.Store) pending {
-	return pending{staging: staging, mu: new(sync.Mutex), now: make(map[string]int), old: make(map[string]bool)}
+func newPending(staging *blobstore.Store) pendingUploads {
+	return pendingUploads{staging: staging, mu: new(sync.Mutex), now: make(map[string]int), old: make(map[string]bool)}
 }
 
-func (p pending) file(path string) string {
+func (p pendingUploads) file(path string) string {
 	return filepath.Join(pendingDir, base64.RawURLEncoding.EncodeToString([]byte(path)))
 }
 
 // begin records that path is being sent. The caller must call done at the end, with clean set if only the complete
 // blob can be left. The record is not synced. After a power loss, only the bucket's own rule for incomplete uploads
 // deletes the pieces.
-func (p pending) begin(path string) (done func(clean bool), err error) {
+func (p pendingUploads) begin(path string) (done func(clean bool), err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	err = p.staging.Within(func(dir *os.Root) error {
@@ -57,7 +57,7 @@ func (p pending) begin(path string) (done func(clean bool), err error) {
 	return func(clean bool) { p.end(path, clean) }, nil
 }
 
-func (p pending) end(path string, clean bool) {
+func (p pendingUploads) end(path string, clean bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.now[path]--; p.now[path] > 0 {
@@ -69,8 +69,8 @@ func (p pending) end(path string, clean bool) {
 	}
 }
 
-// left returns the paths that were recorded and are not being sent now.
-func (p pending) left() (paths []string, err error) {
+// abandoned returns the paths that were recorded and are not being sent now.
+func (p pendingUploads) abandoned() (paths []string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var entries []fs.DirEntry
@@ -90,7 +90,7 @@ func (p pending) left() (paths []string, err error) {
 	return paths, err
 }
 
-func (p pending) forget(path string) error {
+func (p pendingUploads) forget(path string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.now[path] > 0 { // it is being sent again
@@ -100,7 +100,7 @@ func (p pending) forget(path string) error {
 	return p.remove(path)
 }
 
-func (p pending) remove(path string) error {
+func (p pendingUploads) remove(path string) error {
 	return p.staging.Within(func(dir *os.Root) error { return dir.Remove(p.file(path)) })
 }
 
@@ -127,7 +127,7 @@ func (s *Store) PurgeStaged(ctx context.Context, before time.Time) (n int, bytes
 }
 
 func (s *Store) purgePieces(ctx context.Context) error {
-	paths, err := s.pending.left()
+	paths, err := s.pending.abandoned()
 	for _, path := range paths {
 		if err == nil {
 			err = s.purgePiecesOf(ctx, path)

@@ -5,26 +5,26 @@ import (
 	"time"
 )
 
-// A progress aborts a request if the time between two steps is too long.
-type progress struct {
+// A progressTimer aborts a request if the time between two steps is too long.
+type progressTimer struct {
 	timer  *time.Timer
 	cancel context.CancelCauseFunc
 }
 
 // watch returns a context that ends if no step follows within the given time. The caller must call end.
-func watch(ctx context.Context, within time.Duration) (context.Context, *progress) {
+func watch(ctx context.Context, within time.Duration) (context.Context, *progressTimer) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	return ctx, &progress{time.AfterFunc(within, func() { cancel(errStalled) }), cancel}
+	return ctx, &progressTimer{time.AfterFunc(within, func() { cancel(errStalled) }), cancel}
 }
 
 // step starts the timeout again.
-func (p *progress) step(within time.Duration) { p.timer.Reset(within) }
+func (p *progressTimer) step(within time.Duration) { p.timer.Reset(within) }
 
 // suspend stops the timeout while the object store is not the one that the request waits for.
-func (p *progress) suspend() { p.timer.Stop() }
+func (p *progressTimer) suspend() { p.timer.Stop() }
 
 // end ends the context.
-func (p *progress) end() {
+func (p *progressTimer) end() {
 	p.timer.Stop()
 	p.cancel(context.Canceled)
 }

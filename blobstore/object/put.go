@@ -19,7 +19,7 @@ func (s *Store) publish(ctx context.Context, d digest.Digest, from io.ReaderAt, 
 
 // publishRest is publish for an upload that a may have sent partly.
 func (s *Store) publishRest(
-	ctx context.Context, d digest.Digest, from io.ReaderAt, size int64, a *sender,
+	ctx context.Context, d digest.Digest, from io.ReaderAt, size int64, a *pieceSender,
 ) (_ *blobstore.Pin, err error) {
 	path, err := blobPath(d)
 	if err != nil {
@@ -46,8 +46,8 @@ func (s *Store) publishRest(
 // unavailableFor is how long a write counts for [Store.Unwritten] if it failed with [blobstore.ErrUnavailable].
 const unavailableFor = 5 * time.Minute
 
-// unwritten is a write that has failed because of the object store.
-type unwritten struct {
+// failedWrite is a write that has failed because of the object store.
+type failedWrite struct {
 	err error
 	at  time.Time
 }
@@ -55,7 +55,7 @@ type unwritten struct {
 // noteUnwritten remembers the error of a write if the object store has caused it. It returns err.
 func (s *Store) noteUnwritten(err error) error {
 	if errors.As(err, new(*blobstore.ReasonError)) {
-		s.unwritten.Store(&unwritten{err, time.Now()})
+		s.unwritten.Store(&failedWrite{err, time.Now()})
 	}
 	return err
 }
@@ -86,7 +86,7 @@ func (s *Store) vanished(err error) error {
 var retries = [...]time.Duration{50 * time.Millisecond, 500 * time.Millisecond}
 
 // put sends a blob and then checks that the object store has all of it under its name.
-func (s *Store) put(ctx context.Context, path string, from io.ReaderAt, size int64, a *sender) error {
+func (s *Store) put(ctx context.Context, path string, from io.ReaderAt, size int64, a *pieceSender) error {
 	if a == nil || !a.finish(path, from, size) { //nolint:contextcheck // uses the context of the first request
 		if err := s.putAll(ctx, path, io.NewSectionReader(from, 0, size), size); err != nil {
 			return err
@@ -122,7 +122,7 @@ func (s *Store) putAll(ctx context.Context, path string, r io.Reader, size int64
 		err = p.finish(path)
 	}
 	if err != nil {
-		return p.giveUp(err) //nolint:contextcheck // it has ctx
+		return p.abort(err) //nolint:contextcheck // it has ctx
 	}
 	return nil
 }

@@ -122,11 +122,11 @@ type reader struct {
 	path  string
 	size  int64
 
-	off   int64         // position of the next Read
-	body  io.ReadCloser // nil without a connection
-	at    int64         // position of body
-	watch *progress     // of body
-	tries int           // attempts since the last successful read
+	off   int64          // position of the next Read
+	body  io.ReadCloser  // nil without a connection
+	at    int64          // position of body
+	watch *progressTimer // of body
+	tries int            // attempts since the last successful read
 }
 
 func (r *reader) connect(asked context.Context) (err error) {

@@ -12,8 +12,8 @@ import (
 // signAgain is how long no address is requested after the object store has refused to sign one.
 const signAgain = 10 * time.Minute
 
-// An unsigned has the reason why addresses are not signed, and the time of the refusal.
-type unsigned struct {
+// A signingFailure has the reason why addresses are not signed, and the time of the refusal.
+type signingFailure struct {
 	why error
 	at  time.Time
 }
@@ -43,7 +43,7 @@ func (s *Store) trySign(r *http.Request, path string) string {
 	case r.Context().Err() != nil:
 		return ""
 	case err != nil:
-		s.unsigned.Store(&unsigned{err, time.Now()})
+		s.unsigned.Store(&signingFailure{err, time.Now()})
 	default:
 		s.unsigned.Store(nil)
 	}
@@ -57,14 +57,14 @@ func (s *Store) trySign(r *http.Request, path string) string {
 func (s *Store) sign(r *http.Request, path string) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(r.Context(), s.cfg.RequestTimeout, errStalled)
 	defer cancel()
-	type answer struct {
+	type signResult struct {
 		to  string
 		err error
 	}
-	signed := make(chan answer, 1)
+	signed := make(chan signResult, 1)
 	go func() { // ends after the limited attempts of the library
 		to, err := s.signedURL(r.WithContext(ctx), path)
-		signed <- answer{to, err}
+		signed <- signResult{to, err}
 	}()
 	select {
 	case a := <-signed:

@@ -14,20 +14,20 @@ import (
 	"skerry.dev/skerry/blobstore/object/backend"
 )
 
-// A services has the addresses of a cloud of Azure: for logins, and for the Resource Manager.
-type services struct{ login, manager string }
+// cloudEndpoints has the addresses of a cloud of Azure: for logins, and for the Resource Manager.
+type cloudEndpoints struct{ login, manager string }
 
 // servicesOf returns the services of the cloud that has the storage accounts of a realm.
-func servicesOf(realm string) services {
+func servicesOf(realm string) cloudEndpoints {
 	switch realm {
 	case "core.usgovcloudapi.net":
-		return services{"https://login.microsoftonline.us/", "https://management.usgovcloudapi.net"}
+		return cloudEndpoints{"https://login.microsoftonline.us/", "https://management.usgovcloudapi.net"}
 	case "core.chinacloudapi.cn":
-		return services{"https://login.chinacloudapi.cn/", "https://management.chinacloudapi.cn"}
+		return cloudEndpoints{"https://login.chinacloudapi.cn/", "https://management.chinacloudapi.cn"}
 	case "core.cloudapi.de":
-		return services{"https://login.microsoftonline.de/", "https://management.microsoftazure.de"}
+		return cloudEndpoints{"https://login.microsoftonline.de/", "https://management.microsoftazure.de"}
 	}
-	return services{"https://login.microsoftonline.com/", "https://management.azure.com"}
+	return cloudEndpoints{"https://login.microsoftonline.com/", "https://management.azure.com"}
 }
 
 // loginAt returns the options for a login with a secret in the cloud of a realm.

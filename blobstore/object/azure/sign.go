@@ -24,12 +24,12 @@ const (
 // begin 10 seconds ago, so Azure refuses them if the clock of this machine is a little fast.
 type signer struct {
 	client    *service.Client
-	key       *service.SharedKeyCredential // nil with an identity
-	delegated atomic.Pointer[delegation]   // nil until an identity has signed
+	key       *service.SharedKeyCredential  // nil with an identity
+	delegated atomic.Pointer[delegationKey] // nil until an identity has signed
 }
 
-// A delegation is a key with which an identity signs addresses until a time.
-type delegation struct {
+// A delegationKey is a key with which an identity signs addresses until a time.
+type delegationKey struct {
 	key *service.UserDelegationCredential
 	end time.Time
 }
@@ -76,7 +76,7 @@ func (s *signer) signature(ctx context.Context, values sas.BlobSignatureValues) 
 	d := s.delegated.Load()
 	if d == nil || d.end.Before(values.ExpiryTime) { // callers may ask at the same time, and each key is valid
 		now := time.Now().UTC()
-		d = &delegation{end: now.Add(delegatedFor)}
+		d = &delegationKey{end: now.Add(delegatedFor)}
 		// a key needs a start
 		start := now.Add(-clockOff).Format(sas.TimeFormat)
 		end := d.end.Format(sas.TimeFormat)

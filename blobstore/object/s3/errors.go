@@ -44,7 +44,7 @@ func notFound(path string, err error) error {
 // status implements [backend.Client.Status].
 func status(err error) (code int, text string) {
 	var (
-		login  loginError
+		login  credentialsError
 		answer smithy.APIError
 		send   *url.Error
 	)

@@ -14,7 +14,7 @@ import (
 func TestAShortKeyIsRejectedWithOnlyApprovedAlgorithms(t *testing.T) {
 	t.Parallel()
 	fipstest.Run(t, "only", func(t *testing.T) {
-		_, err := login{credentials.NewStaticCredentialsProvider("id", "123456789", "")}.Retrieve(t.Context())
+		_, err := credentialsProvider{credentials.NewStaticCredentialsProvider("id", "123456789", "")}.Retrieve(t.Context())
 		if err == nil || !strings.Contains(err.Error(), "fips140=only") {
 			t.Errorf("got %v", err)
 		}

@@ -34,7 +34,7 @@ const (
 // Otherwise the SDK looks in the environment, in its files, and at the services of containers and machines.
 func credentialsOf(ctx context.Context, cfg backend.Settings) (aws.CredentialsProvider, error) {
 	if cfg.KeyID != "" {
-		return login{credentials.NewStaticCredentialsProvider(cfg.KeyID, cfg.Key, "")}, nil
+		return credentialsProvider{credentials.NewStaticCredentialsProvider(cfg.KeyID, cfg.Key, "")}, nil
 	}
 	role := cfg.Identity
 	// The region becomes part of the host that gets the token.
@@ -68,41 +68,42 @@ func credentialsOf(ctx context.Context, cfg backend.Settings) (aws.CredentialsPr
 	case err != nil:
 		return nil, fmt.Errorf("find credentials: %w", err)
 	case role.Name == "":
-		return login{found.Credentials}, nil
+		return credentialsProvider{found.Credentials}, nil
 	}
 	assume := stscreds.NewWebIdentityRoleProvider(
 		sts.NewFromConfig(found), role.Name, stscreds.IdentityTokenFile(role.TokenFile),
 		func(o *stscreds.WebIdentityRoleOptions) { o.RoleSessionName = "skerry" })
-	return login{aws.NewCredentialsCache(assume, renew(renewRole))}, nil
+	return credentialsProvider{aws.NewCredentialsCache(assume, renew(renewRole))}, nil
 }
 
 func renew(before time.Duration) func(*aws.CredentialsCacheOptions) {
 	return func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = before }
 }
 
-// A login marks the errors of a source of credentials, so that they are not taken for answers of S3.
-type login struct{ source aws.CredentialsProvider }
+// A credentialsProvider marks the errors of a source of credentials, so that they are not taken for answers of S3.
+type credentialsProvider struct{ source aws.CredentialsProvider }
 
 // Retrieve implements [aws.CredentialsProvider].
-func (l login) Retrieve(ctx context.Context) (aws.Credentials, error) {
-	c, err := l.source.Retrieve(ctx)
+func (p credentialsProvider) Retrieve(ctx context.Context) (aws.Credentials, error) {
+	c, err := p.source.Retrieve(ctx)
 	if err == nil {
 		err = fips.CheckHMACKey("an S3 secret key", len("AWS4"+c.SecretAccessKey)) // the first key of a signature
 	}
 	if err != nil && ctx.Err() == nil {
-		err = loginError{err}
+		err = credentialsError{err}
 	}
 	return c, err
 }
 
-// A loginError is a failure to get credentials. It does not wrap its cause, which may be an answer of another service.
-type loginError struct{ cause error }
+// A credentialsError is a failure to get credentials. It does not wrap its cause, which may be an answer of another
+// service.
+type credentialsError struct{ cause error }
 
 // Error implements error.
-func (e loginError) Error() string {
+func (e credentialsError) Error() string {
 	_, text := loginStatus(e.cause)
 	return text
 }
 
 // RetryableError tells the SDK not to try again, because the source has done that.
-func (e loginError) RetryableError() bool { return false }
+func (e credentialsError) RetryableError() bool { return false }

@@ -15,20 +15,20 @@ import (
 // reserveFile is the reserve: a file whose blocks can be freed when the disk is full.
 const reserveFile = "reserve"
 
-type ballast struct {
+type spaceReserve struct {
 	mu   sync.Mutex   // held while the file is created or removed
 	want atomic.Int64 // bytes; set in Open
 	held atomic.Int64 // bytes the file occupies; written with mu held
 }
 
-// openBallast determines the size of the reserve and creates it. A disk without room for it is no error, because
+// openReserve determines the size of the reserve and creates it. A disk without room for it is no error, because
 // deletes must remain possible.
-func (s *Store) openBallast() error {
+func (s *Store) openReserve() error {
 	if s.cfg.ReadOnly != nil {
 		return nil
 	}
-	s.ballast.mu.Lock()
-	defer s.ballast.mu.Unlock()
+	s.spaceReserve.mu.Lock()
+	defer s.spaceReserve.mu.Unlock()
 	m, err := s.measure()
 	if err != nil {
 		return err
@@ -45,8 +45,8 @@ func (s *Store) openBallast() error {
 		}
 		st.Size = 0
 	}
-	s.ballast.held.Store(st.Size)
-	s.ballast.want.Store(want)
+	s.spaceReserve.held.Store(st.Size)
+	s.spaceReserve.want.Store(want)
 	s.quota.suspected.Store(s.exceedsQuota(1, quotaBytes/quotaFiles)) // the rest of the start may need the reserve
 	return s.relieveLocked()
 }
@@ -62,24 +62,24 @@ func reserveSize(configured, total int64) int64 {
 	return min(min(max(total/50, 16<<20), 256<<20), total/20)
 }
 
-// takeBallastLocked creates the file. It gets its size in the last step, so [Open] can recognise and remove an
+// createReserveLocked creates the file. It gets its size in the last step, so [Open] can recognise and remove an
 // incomplete file by its size.
-func (s *Store) takeBallastLocked(size int64) (err error) {
+func (s *Store) createReserveLocked(size int64) (err error) {
 	f, err := s.disk.create(reserveFile)
 	if err != nil {
 		return s.writeError(err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	if err := s.fillBallast(f, size); err != nil {
+	if err := s.fillReserve(f, size); err != nil {
 		return errors.Join(fmt.Errorf("reserve %d bytes: %w", size, s.writeError(err)), s.disk.remove(reserveFile))
 	}
-	s.ballast.held.Store(size)
+	s.spaceReserve.held.Store(size)
 	return nil
 }
 
-// fillBallast makes f occupy size bytes. If the file system cannot allocate them, fillBallast writes random data,
+// fillReserve makes f occupy size bytes. If the file system cannot allocate them, fillReserve writes random data,
 // because zeros might be compressed to nothing.
-func (s *Store) fillBallast(f *os.File, size int64) error {
+func (s *Store) fillReserve(f *os.File, size int64) error {
 	if err := s.disk.allocate(f, 0, size); err != nil {
 		return err
 	}
@@ -101,11 +101,11 @@ func (s *Store) fillBallast(f *os.File, size int64) error {
 	return s.disk.sync(f)
 }
 
-// dropBallastLocked deletes the file, so that its blocks become free.
-func (s *Store) dropBallastLocked() error {
+// deleteReserveLocked deletes the file, so that its blocks become free.
+func (s *Store) deleteReserveLocked() error {
 	if err := s.disk.remove(reserveFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	s.ballast.held.Store(0)
+	s.spaceReserve.held.Store(0)
 	return s.disk.syncDir(".")
 }

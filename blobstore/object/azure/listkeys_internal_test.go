@@ -24,11 +24,11 @@ func TestListedKeyIsRenewedAndOutlivesAnOutage(t *testing.T) {
 		fmt.Fprint(w, `{"keys": [{"value": "a2V5"}]}`)
 	}))
 	defer manager.Close()
-	l := &listedKey{
+	l := &listKeysDriver{
 		cfg:     backend.Settings{Account: "a", Bucket: "c", Endpoint: manager.URL},
 		manager: runtime.NewPipeline("test", "v1", runtime.PipelineOptions{}, nil), address: manager.URL,
 	}
-	age := func() { l.last.Store(&keyed{l.last.Load().StorageDriver, time.Now().Add(-keyLife)}) }
+	age := func() { l.last.Store(&keyedDriver{l.last.Load().StorageDriver, time.Now().Add(-keyLife)}) }
 
 	first := l.current(t.Context())
 	if l.current(t.Context()) != first || asked.Load() != 1 {

@@ -11,12 +11,12 @@ import (
 	"skerry.dev/skerry/blobstore/object/backend"
 )
 
-// A parcel is a blob that is sent in pieces and appears as a whole.
-type parcel struct {
+// A multipartUpload is a blob that is sent in pieces and appears as a whole.
+type multipartUpload struct {
 	store    *Store
 	asked    context.Context //nolint:containedctx // context of the caller
 	ctx      context.Context //nolint:containedctx // context of the requests; it ends if the object store stalls
-	progress *progress
+	progress *progressTimer
 	writer   driver.FileWriter
 	to       string           // name under which the blob is sent
 	whole    bool             // the complete blob is visible under the name to
@@ -25,8 +25,8 @@ type parcel struct {
 
 // begin begins to send a blob that will have the name path. It uses another name first in two cases: the object store
 // shows incomplete blobs, or path is "" because it is not known yet.
-func (s *Store) begin(asked context.Context, through backend.Client, path string) (_ *parcel, err error) {
-	p := &parcel{store: s, asked: asked, to: path}
+func (s *Store) begin(asked context.Context, through backend.Client, path string) (_ *multipartUpload, err error) {
+	p := &multipartUpload{store: s, asked: asked, to: path}
 	if path == "" || !through.Atomic {
 		p.to = uploadsDir + "/" + uuid.NewString()
 	}
@@ -47,16 +47,16 @@ func (s *Store) begin(asked context.Context, through backend.Client, path string
 }
 
 // send adds all bytes of r. After each piece that the object store accepts, the timeout begins again.
-func (p *parcel) send(r io.Reader) error {
-	defer p.progress.suspend()
-	buf := p.store.buffers.Get().(*buffer)
-	defer p.store.buffers.Put(buf)
+func (u *multipartUpload) send(r io.Reader) error {
+	defer u.progress.suspend()
+	buf := u.store.buffers.Get().(*buffer)
+	defer u.store.buffers.Put(buf)
 	for {
 		n, rerr := r.Read(buf[:])
 		if n > 0 {
-			p.progress.step(p.store.cfg.StallTimeout)
-			if _, err := p.writer.Write(buf[:n]); err != nil {
-				return p.store.explain(p.asked, err)
+			u.progress.step(u.store.cfg.StallTimeout)
+			if _, err := u.writer.Write(buf[:n]); err != nil {
+				return u.store.explain(u.asked, err)
 			}
 		}
 		if errors.Is(rerr, io.EOF) {
@@ -68,43 +68,43 @@ func (p *parcel) send(r io.Reader) error {
 	}
 }
 
-// finish makes the blob visible as path. After an error, the caller must call giveUp.
-func (p *parcel) finish(path string) error {
-	p.progress.step(p.store.cfg.FinishTimeout)
-	if err := p.writer.Commit(p.ctx); err != nil {
-		return p.store.explain(p.asked, err)
+// finish makes the blob visible as path. After an error, the caller must call abort.
+func (u *multipartUpload) finish(path string) error {
+	u.progress.step(u.store.cfg.FinishTimeout)
+	if err := u.writer.Commit(u.ctx); err != nil {
+		return u.store.explain(u.asked, err)
 	}
-	p.whole = true
-	if p.to != path {
-		p.progress.step(p.store.cfg.FinishTimeout)
-		if err := p.store.backend.Move(p.ctx, p.to, path); err != nil {
-			return p.store.explain(p.asked, err)
+	u.whole = true
+	if u.to != path {
+		u.progress.step(u.store.cfg.FinishTimeout)
+		if err := u.store.backend.Move(u.ctx, u.to, path); err != nil {
+			return u.store.explain(u.asked, err)
 		}
 	}
-	p.end(true)
+	u.end(true)
 	return nil
 }
 
-// giveUp deletes what was sent, even if the caller's context has ended, and returns why. Pieces that cannot be
+// abort deletes what was sent, even if the caller's context has ended, and returns why. Pieces that cannot be
 // deleted stay recorded in pending.
-func (p *parcel) giveUp(why error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.asked), p.store.cfg.RequestTimeout)
+func (u *multipartUpload) abort(why error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(u.asked), u.store.cfg.RequestTimeout)
 	defer cancel()
-	drop := p.writer.Cancel
-	if p.whole {
-		drop = func(ctx context.Context) error { return p.store.delete(ctx, p.to) }
+	drop := u.writer.Cancel
+	if u.whole {
+		drop = func(ctx context.Context) error { return u.store.delete(ctx, u.to) }
 	}
 	err := drop(ctx)
 	if err != nil && !backend.Missing(err) {
-		p.store.log.DebugContext(ctx, "cannot delete the pieces of an unfinished blob", "path", p.to, "err", err)
+		u.store.log.DebugContext(ctx, "cannot delete the pieces of an unfinished blob", "path", u.to, "err", err)
 	}
-	p.end(err == nil || backend.Missing(err))
+	u.end(err == nil || backend.Missing(err))
 	return why
 }
 
-func (p *parcel) end(clean bool) {
-	p.progress.end()
-	if p.done != nil {
-		p.done(clean)
+func (u *multipartUpload) end(clean bool) {
+	u.progress.end()
+	if u.done != nil {
+		u.done(clean)
 	}
 }

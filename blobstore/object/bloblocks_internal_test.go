@@ -40,7 +40,7 @@ func TestPathsAreReadBack(t *testing.T) {
 
 // TestWhatIsTakenIsNotPinned has pins and removals of one blob take turns.
 func TestWhatIsTakenIsNotPinned(t *testing.T) {
-	var n names
+	var n blobLocks
 	n.init()
 	d := digest.FromString("x")
 	pin := n.pin(d)

@@ -25,20 +25,20 @@ const (
 
 var errListKeys = errors.New("list the keys of the storage account")
 
-// A listedKey is a storage driver that asks the Resource Manager for the key of the account, as OpenShift's operator
-// does for a client with a secret. Such a client usually has the role Contributor, which may list the keys but may not
-// read blobs. If the key cannot be read again, the last key stays in use.
-type listedKey struct {
+// A listKeysDriver is a storage driver that asks the Resource Manager for the key of the account, as OpenShift's
+// operator does for a client with a secret. Such a client usually has the role Contributor, which may list the keys but
+// may not read blobs. If the key cannot be read again, the last key stays in use.
+type listKeysDriver struct {
 	backend.Failing // for the methods that are never called
 
 	cfg     backend.Settings // without Identity
 	manager runtime.Pipeline
 	address string // lists the keys
-	last    atomic.Pointer[keyed]
+	last    atomic.Pointer[keyedDriver]
 }
 
-// A keyed is a driver with the key that was read, or tried, at a time.
-type keyed struct {
+// A keyedDriver is a driver with the key that was read, or tried, at a time.
+type keyedDriver struct {
 	driver.StorageDriver
 	at time.Time
 }
@@ -50,7 +50,7 @@ func openWithListedKey(cfg backend.Settings) (backend.Client, error) {
 		return backend.Client{}, fmt.Errorf("tenant %q: %w", id.Tenant, err)
 	}
 	cfg.Identity = backend.Identity{}
-	return backend.Client{Status: status, StorageDriver: &listedKey{
+	return backend.Client{Status: status, StorageDriver: &listKeysDriver{
 		Failing: backend.Failing{Err: errors.ErrUnsupported}, cfg: cfg,
 		manager: runtime.NewPipeline("skerry", "v1", runtime.PipelineOptions{
 			PerRetry: []policy.Policy{runtime.NewBearerTokenPolicy(login, []string{manager + "/.default"}, nil)},
@@ -64,11 +64,11 @@ func openWithListedKey(cfg backend.Settings) (backend.Client, error) {
 
 // current returns the driver with the newest key. If there never was a key, all methods of the driver return the
 // reason.
-func (l *listedKey) current(ctx context.Context) driver.StorageDriver {
+func (l *listKeysDriver) current(ctx context.Context) driver.StorageDriver {
 	last := l.last.Load()
 	if last != nil {
 		// One request renews the key. The others use the last key meanwhile.
-		if time.Since(last.at) < keyLife || !l.last.CompareAndSwap(last, &keyed{last.StorageDriver, time.Now()}) {
+		if time.Since(last.at) < keyLife || !l.last.CompareAndSwap(last, &keyedDriver{last.StorageDriver, time.Now()}) {
 			return last.StorageDriver
 		}
 		var cancel context.CancelFunc
@@ -78,7 +78,7 @@ func (l *listedKey) current(ctx context.Context) driver.StorageDriver {
 	d, err := l.connect(ctx)
 	switch {
 	case err == nil:
-		l.last.Store(&keyed{d, time.Now()})
+		l.last.Store(&keyedDriver{d, time.Now()})
 		return d
 	case last != nil:
 		return last.StorageDriver
@@ -87,7 +87,7 @@ func (l *listedKey) current(ctx context.Context) driver.StorageDriver {
 }
 
 // connect reads the first key of the account, and returns a driver that uses it.
-func (l *listedKey) connect(ctx context.Context) (driver.StorageDriver, error) {
+func (l *listKeysDriver) connect(ctx context.Context) (driver.StorageDriver, error) {
 	r, err := runtime.NewRequest(ctx, http.MethodPost, l.address)
 	if err != nil {
 		return nil, err
@@ -114,46 +114,46 @@ func (l *listedKey) connect(ctx context.Context) (driver.StorageDriver, error) {
 }
 
 // GetContent implements [driver.StorageDriver].
-func (l *listedKey) GetContent(ctx context.Context, path string) ([]byte, error) {
+func (l *listKeysDriver) GetContent(ctx context.Context, path string) ([]byte, error) {
 	return l.current(ctx).GetContent(ctx, path)
 }
 
 // PutContent implements [driver.StorageDriver].
-func (l *listedKey) PutContent(ctx context.Context, path string, content []byte) error {
+func (l *listKeysDriver) PutContent(ctx context.Context, path string, content []byte) error {
 	return l.current(ctx).PutContent(ctx, path, content)
 }
 
 // Reader implements [driver.StorageDriver].
-func (l *listedKey) Reader(ctx context.Context, path string, offset int64) (io.ReadCloser, error) {
+func (l *listKeysDriver) Reader(ctx context.Context, path string, offset int64) (io.ReadCloser, error) {
 	return l.current(ctx).Reader(ctx, path, offset)
 }
 
 // Writer implements [driver.StorageDriver].
-func (l *listedKey) Writer(ctx context.Context, path string, more bool) (driver.FileWriter, error) {
+func (l *listKeysDriver) Writer(ctx context.Context, path string, more bool) (driver.FileWriter, error) {
 	return l.current(ctx).Writer(ctx, path, more)
 }
 
 // Stat implements [driver.StorageDriver].
-func (l *listedKey) Stat(ctx context.Context, path string) (driver.FileInfo, error) {
+func (l *listKeysDriver) Stat(ctx context.Context, path string) (driver.FileInfo, error) {
 	return l.current(ctx).Stat(ctx, path)
 }
 
 // Move implements [driver.StorageDriver].
-func (l *listedKey) Move(ctx context.Context, from, to string) error {
+func (l *listKeysDriver) Move(ctx context.Context, from, to string) error {
 	return l.current(ctx).Move(ctx, from, to)
 }
 
 // Delete implements [driver.StorageDriver].
-func (l *listedKey) Delete(ctx context.Context, path string) error {
+func (l *listKeysDriver) Delete(ctx context.Context, path string) error {
 	return l.current(ctx).Delete(ctx, path)
 }
 
 // RedirectURL implements [driver.StorageDriver].
-func (l *listedKey) RedirectURL(r *http.Request, path string) (string, error) {
+func (l *listKeysDriver) RedirectURL(r *http.Request, path string) (string, error) {
 	return l.current(r.Context()).RedirectURL(r, path)
 }
 
 // Walk implements [driver.StorageDriver].
-func (l *listedKey) Walk(ctx context.Context, path string, f driver.WalkFn, o ...func(*driver.WalkOptions)) error {
+func (l *listKeysDriver) Walk(ctx context.Context, path string, f driver.WalkFn, o ...func(*driver.WalkOptions)) error {
 	return l.current(ctx).Walk(ctx, path, f, o...)
 }

@@ -56,62 +56,62 @@ func parseQuarantined(path string) (digest.Digest, time.Time, bool) {
 	return d, at, err == nil && d.Validate() == nil
 }
 
-// names records which blobs are pinned or being removed, so that no blob is removed while it is needed. Its lock is
+// blobLocks records which blobs are pinned or being removed, so that no blob is removed while it is needed. Its lock is
 // not held during requests to the object store.
-type names struct {
+type blobLocks struct {
 	mu      sync.Mutex
 	changed sync.Cond // a pin or a blob was released; its lock is mu
 
-	pinned     map[digest.Digest]int        // guarded by mu
-	taken      map[digest.Digest]bool       // guarded by mu; being removed or quarantined
-	otherLocks map[digest.Digest]*otherLock // guarded by mu; the blobs in taken that another process has locked
+	pinned     map[digest.Digest]int         // guarded by mu
+	taken      map[digest.Digest]bool        // guarded by mu; being removed or quarantined
+	otherLocks map[digest.Digest]*remoteLock // guarded by mu; the blobs in taken that another process has locked
 }
 
-func (n *names) init() {
-	n.changed.L = &n.mu
-	n.pinned = make(map[digest.Digest]int)
-	n.taken = make(map[digest.Digest]bool)
-	n.otherLocks = make(map[digest.Digest]*otherLock)
+func (l *blobLocks) init() {
+	l.changed.L = &l.mu
+	l.pinned = make(map[digest.Digest]int)
+	l.taken = make(map[digest.Digest]bool)
+	l.otherLocks = make(map[digest.Digest]*remoteLock)
 }
 
 // pin pins d. If d is taken, it waits first.
-func (n *names) pin(d digest.Digest) *blobstore.Pin {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for n.taken[d] {
-		n.changed.Wait()
+func (l *blobLocks) pin(d digest.Digest) *blobstore.Pin {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.taken[d] {
+		l.changed.Wait()
 	}
-	n.pinned[d]++
-	return blobstore.NewPin(func() { n.unpin(d) })
+	l.pinned[d]++
+	return blobstore.NewPin(func() { l.unpin(d) })
 }
 
-func (n *names) unpin(d digest.Digest) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.pinned[d]--; n.pinned[d] == 0 {
-		delete(n.pinned, d)
+func (l *blobLocks) unpin(d digest.Digest) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.pinned[d]--; l.pinned[d] == 0 {
+		delete(l.pinned, d)
 	}
-	n.changed.Broadcast()
+	l.changed.Broadcast()
 }
 
 // take reserves d, so that it cannot be pinned until a call of release. If d is pinned, take waits if wait is set, and
 // returns false otherwise.
-func (n *names) take(d digest.Digest, wait bool) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for n.taken[d] || wait && n.pinned[d] > 0 {
-		n.changed.Wait()
+func (l *blobLocks) take(d digest.Digest, wait bool) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.taken[d] || wait && l.pinned[d] > 0 {
+		l.changed.Wait()
 	}
-	if n.pinned[d] > 0 {
+	if l.pinned[d] > 0 {
 		return false
 	}
-	n.taken[d] = true
+	l.taken[d] = true
 	return true
 }
 
-func (n *names) release(d digest.Digest) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	delete(n.taken, d)
-	n.changed.Broadcast()
+func (l *blobLocks) release(d digest.Digest) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.taken, d)
+	l.changed.Broadcast()
 }
