@@ -30,17 +30,17 @@ const (
 // StreamsGroup is the API group for image streams. Only OpenShift has it.
 const StreamsGroup = "image.openshift.io"
 
-// A right is a permission that the roles of the cluster grant. It is a verb on a resource in the API group for image
-// streams, or on a path.
-type right struct{ verb, resource, subresource, namespace, name, path string }
+// A permission is a permission that the roles of the cluster grant. It is a verb on a resource in the API group for
+// image streams, or on a path.
+type permission struct{ verb, resource, subresource, namespace, name, path string }
 
 // rights returns the rights that allow an act; one of them is enough. OpenShift's registry asks for the same rights, so
 // the same roles work. The first element of a repository's name is the namespace. In OpenShift, deleting and listing
 // are rights for the whole cluster. Here, deleting can also be granted for one repository, and reading metrics in the
 // way of Kubernetes' own servers.
-func rights(act Act, repo string) []right {
+func rights(act Act, repo string) []permission {
 	namespace, name, _ := strings.Cut(repo, "/")
-	layers := right{resource: "imagestreams", subresource: "layers", namespace: namespace, name: name}
+	layers := permission{resource: "imagestreams", subresource: "layers", namespace: namespace, name: name}
 	switch act {
 	case Pull:
 		layers.verb = "get"
@@ -48,33 +48,33 @@ func rights(act Act, repo string) []right {
 		layers.verb = "update"
 	case Delete:
 		layers.verb = "delete"
-		return []right{{verb: "delete", resource: "images"}, layers}
+		return []permission{{verb: "delete", resource: "images"}, layers}
 	case List:
-		return []right{{verb: "list", resource: "imagestreams"}}
+		return []permission{{verb: "list", resource: "imagestreams"}}
 	case Scrape:
-		return []right{{verb: "get", path: "/metrics"}, {verb: "get", resource: "registry", subresource: "metrics"}}
+		return []permission{{verb: "get", path: "/metrics"}, {verb: "get", resource: "registry", subresource: "metrics"}}
 	case create:
-		return []right{{verb: "create", resource: "imagestreams", namespace: namespace}}
+		return []permission{{verb: "create", resource: "imagestreams", namespace: namespace}}
 	}
-	return []right{layers}
+	return []permission{layers}
 }
 
 // of returns the question whether u has the right.
-func (r right) of(u User) authorizationv1.SubjectAccessReviewSpec {
+func (p permission) of(u User) authorizationv1.SubjectAccessReviewSpec {
 	q := authorizationv1.SubjectAccessReviewSpec{User: u.Name, UID: u.UID, Groups: u.Groups, Extra: extraOf(u)}
-	if r.path != "" {
-		q.NonResourceAttributes = &authorizationv1.NonResourceAttributes{Verb: r.verb, Path: r.path}
+	if p.path != "" {
+		q.NonResourceAttributes = &authorizationv1.NonResourceAttributes{Verb: p.verb, Path: p.path}
 		return q
 	}
 	q.ResourceAttributes = &authorizationv1.ResourceAttributes{
-		Group: StreamsGroup, Resource: r.resource, Subresource: r.subresource, Verb: r.verb,
-		Namespace: r.namespace, Name: r.name,
+		Group: StreamsGroup, Resource: p.resource, Subresource: p.subresource, Verb: p.verb,
+		Namespace: p.namespace, Name: p.name,
 	}
 	return q
 }
 
-// A verdict is the answer to the question whether a user has a right.
-type verdict struct {
+// An accessDecision is the answer to the question whether a user has a right.
+type accessDecision struct {
 	allowed bool
 	Grant
 	owner string // the argument of [Cluster.Grant] when the cluster was asked
@@ -122,7 +122,7 @@ func (c *Cluster) Grant(ctx context.Context, u User, act Act, repo, owner string
 }
 
 // has returns no error if u has the right.
-func (c *Cluster) has(ctx context.Context, u User, r right, owner string) (Grant, error) {
+func (c *Cluster) has(ctx context.Context, u User, r permission, owner string) (Grant, error) {
 	known := c.rights
 	by := c.client.rights
 	patience := waitMax
@@ -132,9 +132,9 @@ func (c *Cluster) has(ctx context.Context, u User, r right, owner string) (Grant
 		by = c.client.passersby
 		patience = passerbyMax
 	}
-	ask := func(ctx context.Context) (verdict, error) {
+	ask := func(ctx context.Context) (accessDecision, error) {
 		status, err := access(ctx, by, r.of(u))
-		v := verdict{allowed: status.Allowed && !status.Denied, owner: owner}
+		v := accessDecision{allowed: status.Allowed && !status.Denied, owner: owner}
 		if isInvalidRequest(err) {
 			return v, nil
 		}
@@ -153,8 +153,8 @@ func (c *Cluster) has(ctx context.Context, u User, r right, owner string) (Grant
 }
 
 // key identifies a right among the cached answers. No field has a zero byte.
-func (r right) key() string {
-	return strings.Join([]string{"", r.verb, r.resource, r.subresource, r.namespace, r.name, r.path}, "\x00")
+func (p permission) key() string {
+	return strings.Join([]string{"", p.verb, p.resource, p.subresource, p.namespace, p.name, p.path}, "\x00")
 }
 
 // grantIn returns the origin of a permission that was just confirmed in a namespace.
@@ -171,7 +171,7 @@ func (c *Cluster) grantIn(ctx context.Context, namespace string) (Grant, error) 
 
 // decide turns an answer into a decision. If there is an error, the answer is an earlier one, which is used for a
 // limited time.
-func (c *Cluster) decide(said answer[verdict], err error) error {
+func (c *Cluster) decide(said cachedResponse[accessDecision], err error) error {
 	switch {
 	case said.value.allowed && (err == nil || c.stillHonoured(said.until)):
 		return nil
@@ -192,13 +192,13 @@ func (c *Cluster) MayBegin(ctx context.Context, u User, repo string) error {
 	if !errors.Is(err, ErrDenied) {
 		return err
 	}
-	return c.decide(c.rights.get(ctx, "made "+repo, waitMax, func(ctx context.Context) (verdict, error) {
+	return c.decide(c.rights.get(ctx, "made "+repo, waitMax, func(ctx context.Context) (accessDecision, error) {
 		_, err := c.Objects(Resource{Group: StreamsGroup, Version: "v1", Resource: "imagestreams"}).
 			Namespace(namespace).Get(ctx, name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) {
-			return verdict{}, nil
+			return accessDecision{}, nil
 		}
-		return verdict{allowed: err == nil}, err
+		return accessDecision{allowed: err == nil}, err
 	}))
 }
 

@@ -19,9 +19,9 @@ import (
 // imageService is the APIService that makes another server answer for image streams.
 const imageService = "v1." + StreamsGroup
 
-// An aggregation is the trust between this registry and the API server, if the API server forwards requests for image
-// streams to the registry. Kubernetes calls this the aggregation layer. It is immutable.
-type aggregation struct {
+// An aggregationTrust is the trust between this registry and the API server, if the API server forwards requests for
+// image streams to the registry. Kubernetes calls this the aggregation layer. It is immutable.
+type aggregationTrust struct {
 	name    string // by which the API server connects to the registry
 	ca      string // in the APIService, to verify the certificate of the registry
 	owned   bool   // whether the APIService has an owner, with which Kubernetes deletes it
@@ -36,8 +36,8 @@ type aggregation struct {
 var errNoProxy = errors.New("the client is not the API server of the cluster")
 
 // fetchAggregation returns nil if another server answers for image streams. That is so on OpenShift. After an
-// error, the aggregation that it returns may trust no client.
-func (c *Cluster) fetchAggregation(ctx context.Context) (*aggregation, error) {
+// error, the aggregationTrust that it returns may trust no client.
+func (c *Cluster) fetchAggregation(ctx context.Context) (*aggregationTrust, error) {
 	ctx, cancel := context.WithTimeout(ctx, callMax)
 	defer cancel()
 	var registered struct {
@@ -57,7 +57,7 @@ func (c *Cluster) fetchAggregation(ctx context.Context) (*aggregation, error) {
 	case service == nil || service.Namespace != c.Home():
 		return nil, nil //nolint:nilnil // see above
 	}
-	a := &aggregation{
+	a := &aggregationTrust{
 		name: service.Name + "." + service.Namespace + ".svc", ca: registered.Spec.CA, roots: x509.NewCertPool(),
 		owned: len(registered.Metadata.OwnerReferences) > 0,
 	}
@@ -65,7 +65,7 @@ func (c *Cluster) fetchAggregation(ctx context.Context) (*aggregation, error) {
 }
 
 // fetchTrust reads how the API server proves who it is.
-func (c *Cluster) fetchTrust(ctx context.Context, a *aggregation) error {
+func (c *Cluster) fetchTrust(ctx context.Context, a *aggregationTrust) error {
 	var trust struct {
 		Data map[string]string `json:"data"`
 	}
@@ -97,7 +97,7 @@ func (c *Cluster) ServiceName() string {
 	if c == nil {
 		return ""
 	}
-	if a := c.standing.Load().aggregation; a != nil {
+	if a := c.lastCheck.Load().aggregation; a != nil {
 		return a.name
 	}
 	return ""
@@ -106,7 +106,7 @@ func (c *Cluster) ServiceName() string {
 // ForwardedUser returns the user on whose behalf the API server has forwarded a request. The client's certificate need
 // not be verified.
 func (c *Cluster) ForwardedUser(r *http.Request) (User, error) {
-	a := c.standing.Load().aggregation
+	a := c.lastCheck.Load().aggregation
 	if a == nil || r.TLS == nil || len(r.TLS.PeerCertificates) == 0 {
 		return User{}, errNoProxy
 	}
@@ -223,7 +223,7 @@ func RequestOf(r *http.Request) (q Request) {
 
 // MaySend returns nil if the user may send the request. Its errors are those of [Cluster.May].
 func (c *Cluster) MaySend(ctx context.Context, u User, q Request) error {
-	_, err := c.has(ctx, u, right{
+	_, err := c.has(ctx, u, permission{
 		verb: q.Verb, resource: q.Resource, subresource: q.Subresource, namespace: q.Namespace, name: q.Name,
 	}, "")
 	return err

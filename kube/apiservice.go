@@ -14,13 +14,13 @@ import (
 // the registry's certificate for [Cluster.ServiceName], and gives the APIService an owner. ca returns the certificate
 // of the authority.
 func (c *Cluster) TrustService(ctx context.Context, ca func() ([]byte, error)) {
-	c.while(ctx, func(s *standing) bool { return s.aggregation != nil }, func(ctx context.Context) {
+	c.while(ctx, func(s *checkResult) bool { return s.aggregation != nil }, func(ctx context.Context) {
 		isNew := func(err error, last *string) bool {
 			before := *last
 			*last = text(err)
 			return err != nil && *last != before && ctx.Err() == nil
 		}
-		for unowned, untrusted := "", ""; ctx.Err() == nil; c.standing.Load().wait(ctx) {
+		for unowned, untrusted := "", ""; ctx.Err() == nil; c.lastCheck.Load().wait(ctx) {
 			// The owner comes first, so that an APIService that works has one.
 			if err := c.ownService(ctx); isNew(err, &unowned) {
 				c.cfg.Log.WarnContext(ctx,
@@ -36,7 +36,7 @@ func (c *Cluster) TrustService(ctx context.Context, ca func() ([]byte, error)) {
 // trustService puts the certificate of the authority into the APIService.
 func (c *Cluster) trustService(ctx context.Context, ca func() ([]byte, error)) error {
 	cert, err := ca()
-	a := c.standing.Load().aggregation
+	a := c.lastCheck.Load().aggregation
 	encoded := base64.StdEncoding.EncodeToString(cert)
 	if err != nil || a == nil || a.ca == encoded {
 		return err
@@ -48,7 +48,7 @@ func (c *Cluster) trustService(ctx context.Context, ca func() ([]byte, error)) e
 // APIService when the registry is uninstalled. An APIService without a server blocks the deletion of every namespace.
 // For that reason the registry's namespace cannot be the owner.
 func (c *Cluster) ownService(ctx context.Context) (err error) {
-	if a := c.standing.Load().aggregation; a == nil || a.owned {
+	if a := c.lastCheck.Load().aggregation; a == nil || a.owned {
 		return nil
 	}
 	// The chart names the binding after the namespace, and kustomize does not.

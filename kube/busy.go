@@ -12,17 +12,17 @@ import (
 // errBusy is the cause if the API server asks clients to wait, for longer than the caller can.
 var errBusy = errors.New("the API server is overloaded, and asks its clients to wait")
 
-// A busy records how long the API server asks its clients to wait. An overloaded server answers 429 with Retry-After
-// (API Priority and Fairness), and client-go repeats the call after that time. The server is still available then, so
-// [Cluster.Within] waits for the second answer.
-type busy struct {
+// A retryAfterState records how long the API server asks its clients to wait. An overloaded server answers 429 with
+// Retry-After (API Priority and Fairness), and client-go repeats the call after that time. The server is still
+// available then, so [Cluster.Within] waits for the second answer.
+type retryAfterState struct {
 	until atomic.Pointer[time.Time] // nil if the server was never overloaded
 }
 
 // A busyTransport records the answers of an overloaded server.
 type busyTransport struct {
 	http.RoundTripper
-	*busy
+	*retryAfterState
 }
 
 // RoundTrip implements [http.RoundTripper].

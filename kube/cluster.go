@@ -38,26 +38,26 @@ var errSlow = errors.New("the API server did not respond in time")
 // A Cluster is one Kubernetes cluster. It is safe for concurrent use.
 type Cluster struct {
 	cfg     Config
-	at      location
+	at      clusterLocation
 	client  client
 	objects dynamic.Interface
-	busy    *busy
-	users   *answers[User]
-	rights  *answers[verdict]
+	busy    *retryAfterState
+	users   *responseCache[User]
+	rights  *responseCache[accessDecision]
 	// everybodys has the rights of anonymous users. It is separate, because an anonymous client that tries many names
 	// would displace the answers for others.
-	everybodys *answers[verdict]
+	everybodys *responseCache[accessDecision]
 
-	standing atomic.Pointer[standing] // the result of the last check; only Run writes it
-	keys     atomic.Pointer[keys]     // of service accounts; nil if they are unknown
-	accepted audiences                // for which the API server has accepted tokens
-	doubt    chan struct{}            // signals that a call has failed
+	lastCheck atomic.Pointer[checkResult] // the result of the last check; only Run writes it
+	keys      atomic.Pointer[tokenKeys]   // of service accounts; nil if they are unknown
+	accepted  audiences                   // for which the API server has accepted tokens
+	doubt     chan struct{}               // signals that a call has failed
 }
 
-// standing is the result of a check of the cluster. It is immutable.
-type standing struct {
+// checkResult is the result of a check of the cluster. It is immutable.
+type checkResult struct {
 	version   string
-	trouble   error     // why the cluster is unavailable, or nil
+	err       error     // why the cluster is unavailable, or nil
 	since     time.Time // when it became unavailable
 	keys      error     // why tokens could not be verified without the cluster
 	projects  error     // why the owners of projects cannot be checked
@@ -67,7 +67,7 @@ type standing struct {
 	groups    []string // the API groups; nil if they are unknown
 	unclear   string   // why the last attempt to read them has failed
 	// aggregation is not nil if this registry itself serves the API group for image streams. Then groups lacks it.
-	aggregation *aggregation
+	aggregation *aggregationTrust
 	over        chan struct{} // closed when there is a newer result
 }
 
@@ -87,12 +87,12 @@ type Status struct {
 }
 
 // newCluster returns a Cluster that has not been checked yet.
-func newCluster(cfg Config, at location, c client, objects dynamic.Interface, b *busy) *Cluster {
+func newCluster(cfg Config, at clusterLocation, c client, objects dynamic.Interface, b *retryAfterState) *Cluster {
 	k := &Cluster{cfg: cfg, at: at, client: c, objects: objects, busy: b, doubt: make(chan struct{}, 1)}
 	k.users = newAnswers(k, func(u User) time.Duration { return lifeOf(u.Name != "") })
-	life := func(v verdict) time.Duration { return lifeOf(v.allowed) }
+	life := func(v accessDecision) time.Duration { return lifeOf(v.allowed) }
 	k.rights, k.everybodys = newAnswers(k, life), newAnswers(k, life)
-	k.standing.Store(&standing{over: make(chan struct{})})
+	k.lastCheck.Store(&checkResult{over: make(chan struct{})})
 	return k
 }
 
@@ -106,10 +106,10 @@ func lifeOf(yes bool) time.Duration {
 
 // Status returns the result of the last check.
 func (c *Cluster) Status() Status {
-	now := c.standing.Load()
+	now := c.lastCheck.Load()
 	return Status{
 		Server: c.at.server.Host, Source: c.at.source, Version: now.version,
-		Error: text(now.trouble), Keys: text(now.keys), Zone: text(now.zoneError), Projects: text(now.projects),
+		Error: text(now.err), Keys: text(now.keys), Zone: text(now.zoneError), Projects: text(now.projects),
 	}
 }
 
@@ -123,8 +123,8 @@ func text(err error) string {
 
 // unavailable returns why the cluster is unavailable, or nil.
 func (c *Cluster) unavailable() error {
-	if now := c.standing.Load(); now.trouble != nil {
-		return fmt.Errorf("%w: %w", ErrUnavailable, now.trouble)
+	if now := c.lastCheck.Load(); now.err != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, now.err)
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func (c *Cluster) unavailable() error {
 // asked. A single failed call extends it only by minutes, because a user who has lost the right could cause the
 // failure. While the cluster is unavailable, a permission is honored if it was valid at most a day before.
 func (c *Cluster) stillHonoured(until time.Time) bool {
-	if now := c.standing.Load(); now.trouble != nil {
+	if now := c.lastCheck.Load(); now.err != nil {
 		return now.since.Before(until.Add(heldAway))
 	}
 	return c.cfg.Now().Before(until.Add(heldInDoubt))
@@ -144,7 +144,7 @@ func (c *Cluster) Unavailable() bool { return c.unavailable() != nil }
 
 // Await returns when the API server is available, or when ctx ends.
 func (c *Cluster) Await(ctx context.Context) {
-	for now := c.standing.Load(); now.trouble != nil && ctx.Err() == nil; now = c.standing.Load() {
+	for now := c.lastCheck.Load(); now.err != nil && ctx.Err() == nil; now = c.lastCheck.Load() {
 		now.wait(ctx)
 	}
 }
@@ -167,17 +167,17 @@ func (c *Cluster) reportFailure(err error) error {
 func (c *Cluster) Run(ctx context.Context) error {
 	due := time.Time{}
 	for {
-		last := c.standing.Load()
-		now, before := *last, last.trouble
+		last := c.lastCheck.Load()
+		now, before := *last, last.err
 		now.over = make(chan struct{})
-		if now.trouble = c.probeAPIServer(ctx, &now.version); now.trouble == nil {
+		if now.err = c.probeAPIServer(ctx, &now.version); now.err == nil {
 			c.updateGroups(ctx, &now)
 			c.probeProjects(ctx, &now)
 		}
-		if now.trouble != nil && before == nil {
+		if now.err != nil && before == nil {
 			now.since = c.cfg.Now()
 		}
-		if left := due.Sub(c.cfg.Now()); now.trouble == nil && (left <= 0 || left > learnEvery) { // or a clock went back
+		if left := due.Sub(c.cfg.Now()); now.err == nil && (left <= 0 || left > learnEvery) { // or a clock went back
 			c.learn(ctx, &now)
 			due = c.cfg.Now().Add(learnEvery)
 			if now.keys != nil || now.zoneError != nil {
@@ -187,17 +187,17 @@ func (c *Cluster) Run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		c.standing.Store(&now)
+		c.lastCheck.Store(&now)
 		close(last.over)
-		c.logAvailability(ctx, before, now.trouble)
-		if !c.waitForNextCheck(ctx, now.trouble != nil) {
+		c.logAvailability(ctx, before, now.err)
+		if !c.waitForNextCheck(ctx, now.err != nil) {
 			return nil
 		}
 	}
 }
 
 // learn reads what will be needed if the cluster becomes unavailable.
-func (c *Cluster) learn(ctx context.Context, now *standing) {
+func (c *Cluster) learn(ctx context.Context, now *checkResult) {
 	now.keys = c.fetchKeys(ctx)
 	if c.cfg.Host == "" {
 		return

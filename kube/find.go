@@ -57,7 +57,7 @@ func Find(cfg Config) (*Cluster, error) {
 		cfg.Now = time.Now
 	}
 	at.server.UserAgent = cfg.UserAgent
-	b := &busy{}
+	b := &retryAfterState{}
 	at.server.Wrap(func(t http.RoundTripper) http.RoundTripper { return busyTransport{t, b} })
 	c, err := newClient(at.server)
 	if err != nil {
@@ -70,8 +70,8 @@ func Find(cfg Config) (*Cluster, error) {
 	return newCluster(cfg, at, c, objects, b), nil
 }
 
-// A location is the address of a cluster, and where it was found.
-type location struct {
+// A clusterLocation is the address of a cluster, and where it was found.
+type clusterLocation struct {
 	source    string // the kubeconfig, or FromPod
 	namespace string // of the pod that this process runs in; empty if it runs in none
 	home      string // the namespace of the registry's own objects
@@ -79,33 +79,33 @@ type location struct {
 }
 
 // locate returns the location of the cluster, from a kubeconfig or from the pod.
-func locate(kubeconfig string) (location, error) {
+func locate(kubeconfig string) (clusterLocation, error) {
 	if kubeconfig != "" {
 		file := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(
 			&clientcmd.ClientConfigLoadingRules{ExplicitPath: kubeconfig}, &clientcmd.ConfigOverrides{})
 		server, err := file.ClientConfig()
 		if err != nil {
-			return location{}, fmt.Errorf("read kubeconfig %s: %w", kubeconfig, err)
+			return clusterLocation{}, fmt.Errorf("read kubeconfig %s: %w", kubeconfig, err)
 		}
 		home, _, err := file.Namespace()
 		if err != nil {
-			return location{}, fmt.Errorf("read kubeconfig %s: %w", kubeconfig, err)
+			return clusterLocation{}, fmt.Errorf("read kubeconfig %s: %w", kubeconfig, err)
 		}
-		return location{source: kubeconfig, home: home, server: server}, nil
+		return clusterLocation{source: kubeconfig, home: home, server: server}, nil
 	}
 	server, err := rest.InClusterConfig()
 	// If the token of a pod is not mounted, the pod is not meant to use the API.
 	if errors.Is(err, rest.ErrNotInCluster) || errors.Is(err, fs.ErrNotExist) {
-		return location{}, ErrNone
+		return clusterLocation{}, ErrNone
 	}
 	if err != nil {
-		return location{}, fmt.Errorf("read %s: %w", FromPod, err)
+		return clusterLocation{}, fmt.Errorf("read %s: %w", FromPod, err)
 	}
 	namespace, err := os.ReadFile(namespaceFile)
 	if err != nil {
-		return location{}, fmt.Errorf("read %s: %w", FromPod, err)
+		return clusterLocation{}, fmt.Errorf("read %s: %w", FromPod, err)
 	}
-	return location{FromPod, string(namespace), string(namespace), server}, nil
+	return clusterLocation{FromPod, string(namespace), string(namespace), server}, nil
 }
 
 // Pod returns the name of the pod that this process runs in. It is empty if there is none.

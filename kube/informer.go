@@ -88,7 +88,7 @@ func (i *Informer[T]) Run(ctx context.Context) error {
 func (i *Informer[T]) follow(ctx context.Context) {
 	named := cache.ReflectorOptions{TypeDescription: i.resource.GroupResource().String()}
 	for pause := retryBackoff(); ctx.Err() == nil; {
-		err := cache.NewReflectorWithOptions(i.source(), nil, (*store[T])(i), named).ListAndWatchWithContext(ctx)
+		err := cache.NewReflectorWithOptions(i.source(), nil, (*reflectorStore[T])(i), named).ListAndWatchWithContext(ctx)
 		i.note(err)
 		if err == nil { // the server has ended the watch, which is normal
 			pause = retryBackoff()
@@ -182,13 +182,13 @@ func (i *Informer[T]) All() map[Name]T {
 	return all
 }
 
-// A store is the Informer as its reflector uses it. Only one goroutine does.
-type store[T any] Informer[T]
+// A reflectorStore is the Informer as its reflector uses it. Only one goroutine does.
+type reflectorStore[T any] Informer[T]
 
-var _ cache.ReflectorStore = (*store[int])(nil)
+var _ cache.ReflectorStore = (*reflectorStore[int])(nil)
 
 // put records that an object has changed or was deleted, and reports the change.
-func (s *store[T]) put(o any, there bool) error {
+func (s *reflectorStore[T]) put(o any, there bool) error {
 	k, err := meta.Accessor(o)
 	if err != nil {
 		return err
@@ -197,7 +197,7 @@ func (s *store[T]) put(o any, there bool) error {
 	change := Change[T]{Name: name}
 	var now entry[T]
 	if there {
-		now = o.(*kept[T]).entry()
+		now = o.(*trimmedObject[T]).entry()
 		there = s.only == nil || s.only(now.value)
 	}
 	s.mu.Lock()
@@ -210,34 +210,34 @@ func (s *store[T]) put(o any, there bool) error {
 		delete(s.known, name)
 	}
 	s.mu.Unlock()
-	s.tell(change)
+	s.notify(change)
 	return nil
 }
 
-// tell reports a change.
-func (s *store[T]) tell(c Change[T]) {
+// notify reports a change.
+func (s *reflectorStore[T]) notify(c Change[T]) {
 	if s.changed != nil && (c.Before != nil || c.Now != nil) {
 		s.changed(c)
 	}
 }
 
 // Add implements [cache.ReflectorStore].
-func (s *store[T]) Add(o any) error { return s.put(o, true) }
+func (s *reflectorStore[T]) Add(o any) error { return s.put(o, true) }
 
 // Update implements [cache.ReflectorStore].
-func (s *store[T]) Update(o any) error { return s.put(o, true) }
+func (s *reflectorStore[T]) Update(o any) error { return s.put(o, true) }
 
 // Delete implements [cache.ReflectorStore].
-func (s *store[T]) Delete(o any) error { return s.put(o, false) }
+func (s *reflectorStore[T]) Delete(o any) error { return s.put(o, false) }
 
 // Resync implements [cache.ReflectorStore].
-func (s *store[T]) Resync() error { return nil }
+func (s *reflectorStore[T]) Resync() error { return nil }
 
 // Replace implements [cache.ReflectorStore]. all has all objects.
-func (s *store[T]) Replace(all []any, _ string) error {
+func (s *reflectorStore[T]) Replace(all []any, _ string) error {
 	now := make(map[Name]entry[T], len(all))
 	for _, o := range all {
-		k := o.(*kept[T])
+		k := o.(*trimmedObject[T])
 		if s.only != nil && !s.only(k.value) {
 			continue
 		}
@@ -251,16 +251,16 @@ func (s *store[T]) Replace(all []any, _ string) error {
 	s.mu.Unlock()
 	for name, old := range before {
 		if _, is := now[name]; !is {
-			s.tell(Change[T]{Name: name, Before: &old.value, Unseen: true})
+			s.notify(Change[T]{Name: name, Before: &old.value, Unseen: true})
 		}
 	}
 	for name, k := range now {
 		old, was := before[name]
 		switch {
 		case !was:
-			s.tell(Change[T]{Name: name, Now: &k.value, Unseen: true})
+			s.notify(Change[T]{Name: name, Now: &k.value, Unseen: true})
 		case old.version != k.version:
-			s.tell(Change[T]{Name: name, Before: &old.value, Now: &k.value, Unseen: true})
+			s.notify(Change[T]{Name: name, Before: &old.value, Now: &k.value, Unseen: true})
 		}
 	}
 	if s.listed != nil {

@@ -30,8 +30,8 @@ const accountPrefix = "system:serviceaccount:"
 // errNoKeys is returned if no keys were read before the cluster became unavailable.
 var errNoKeys = errors.New("the keys of its service accounts are unknown")
 
-// keys verify the tokens of service accounts without the cluster. They are immutable.
-type keys struct {
+// tokenKeys verify the tokens of service accounts without the cluster. They are immutable.
+type tokenKeys struct {
 	issuer string
 	set    jose.JSONWebKeySet
 }
@@ -69,7 +69,7 @@ func (c *Cluster) fetchKeys(ctx context.Context) error {
 	if len(set.Keys) == 0 {
 		return errors.New("the API server publishes no key for signatures")
 	}
-	c.keys.Store(&keys{found.Issuer, set})
+	c.keys.Store(&tokenKeys{found.Issuer, set})
 	return nil
 }
 
@@ -101,7 +101,7 @@ type serviceAccount struct {
 
 // verify returns the service account that a token belongs to. It cannot tell whether the account or its pod was
 // deleted, because only the cluster knows that.
-func (k *keys) verify(raw string, accepted []string, now time.Time) (User, error) {
+func (k *tokenKeys) verify(raw string, accepted []string, now time.Time) (User, error) {
 	if k == nil {
 		return User{}, errNoKeys
 	}
@@ -137,7 +137,7 @@ func (k *keys) verify(raw string, accepted []string, now time.Time) (User, error
 
 // signed reports whether the cluster has issued a token, so that it was valid once. Claims of a token without a valid
 // signature prove nothing.
-func (k *keys) signed(raw string) bool {
+func (k *tokenKeys) signed(raw string) bool {
 	if k == nil {
 		return false
 	}

@@ -58,7 +58,7 @@ func (c *Cluster) NamespaceUID(ctx context.Context, name string) (string, error)
 
 // probeProjects records whether the permission to read namespaces is missing on OpenShift. After another error, the
 // last result stays.
-func (c *Cluster) probeProjects(ctx context.Context, now *standing) {
+func (c *Cluster) probeProjects(ctx context.Context, now *checkResult) {
 	if !now.serves(StreamsGroup) {
 		now.projects = nil
 	} else if _, err := c.NamespaceUID(ctx, metav1.NamespaceDefault); err == nil || errors.Is(err, ErrNamespaces) {
@@ -82,16 +82,18 @@ func newObjects(server *rest.Config) (dynamic.Interface, error) {
 
 // Serves reports whether the cluster has an API group, apart from this registry. Before the cluster has answered, only
 // "" is known, which every cluster has.
-func (c *Cluster) Serves(group string) bool { return c.standing.Load().serves(group) }
+func (c *Cluster) Serves(group string) bool { return c.lastCheck.Load().serves(group) }
 
 // Lacks reports whether the cluster is known to have no such API group.
 func (c *Cluster) Lacks(group string) bool {
-	now := c.standing.Load()
+	now := c.lastCheck.Load()
 	return now.groups != nil && !now.serves(group)
 }
 
 // serves reports whether the cluster has an API group.
-func (s *standing) serves(group string) bool { return group == "" || slices.Contains(s.groups, group) }
+func (r *checkResult) serves(group string) bool {
+	return group == "" || slices.Contains(r.groups, group)
+}
 
 // always is an API group that every cluster has. An API server that has just started lists only a few groups, without
 // saying that the list is incomplete.
@@ -119,7 +121,7 @@ func (c *Cluster) fetchGroups(ctx context.Context) (names []string, err error) {
 }
 
 // updateGroups reads the API groups. After an error, it logs why, and the known groups stay.
-func (c *Cluster) updateGroups(ctx context.Context, now *standing) {
+func (c *Cluster) updateGroups(ctx context.Context, now *checkResult) {
 	err := c.findGroups(ctx, now)
 	if why := text(err); why != now.unclear {
 		now.unclear = why
@@ -130,12 +132,12 @@ func (c *Cluster) updateGroups(ctx context.Context, now *standing) {
 }
 
 // findGroups finds out which API groups the cluster has, without those that this registry serves.
-func (c *Cluster) findGroups(ctx context.Context, now *standing) error {
+func (c *Cluster) findGroups(ctx context.Context, now *checkResult) error {
 	groups, err := c.fetchGroups(ctx)
 	if err != nil {
 		return err
 	}
-	var own *aggregation
+	var own *aggregationTrust
 	if slices.Contains(groups, StreamsGroup) {
 		if own, err = c.fetchAggregation(ctx); err != nil && own == nil {
 			return err
@@ -157,20 +159,20 @@ var errRegrouped = errors.New("the API groups of the cluster have changed")
 // WhileServed runs f whenever the cluster has an API group, until ctx ends. The context of f ends when the group is
 // removed.
 func (c *Cluster) WhileServed(ctx context.Context, group string, f func(context.Context)) {
-	c.while(ctx, func(s *standing) bool { return s.serves(group) }, f)
+	c.while(ctx, func(s *checkResult) bool { return s.serves(group) }, f)
 }
 
 // WhileMissing runs f whenever the cluster is known to lack an API group, until ctx ends. The context of f ends when
 // the group is added.
 func (c *Cluster) WhileMissing(ctx context.Context, group string, f func(context.Context)) {
-	c.while(ctx, func(s *standing) bool { return s.groups != nil && !s.serves(group) }, f)
+	c.while(ctx, func(s *checkResult) bool { return s.groups != nil && !s.serves(group) }, f)
 }
 
 // while runs f whenever is returns true for the current state, until ctx ends. The context of f ends when is returns
 // false.
-func (c *Cluster) while(ctx context.Context, is func(*standing) bool, f func(context.Context)) {
+func (c *Cluster) while(ctx context.Context, is func(*checkResult) bool, f func(context.Context)) {
 	for ctx.Err() == nil {
-		now := c.standing.Load()
+		now := c.lastCheck.Load()
 		if !is(now) {
 			now.wait(ctx)
 			continue
@@ -179,7 +181,7 @@ func (c *Cluster) while(ctx context.Context, is func(*standing) bool, f func(con
 		watched := make(chan struct{})
 		go func() { // ends with f
 			defer close(watched)
-			for now := now; so.Err() == nil; now = c.standing.Load() {
+			for now := now; so.Err() == nil; now = c.lastCheck.Load() {
 				if !is(now) {
 					over(errRegrouped)
 					return
@@ -193,10 +195,10 @@ func (c *Cluster) while(ctx context.Context, is func(*standing) bool, f func(con
 	}
 }
 
-// wait returns when there is a newer result than s, or when ctx ends.
-func (s *standing) wait(ctx context.Context) {
+// wait returns when there is a newer result than r, or when ctx ends.
+func (r *checkResult) wait(ctx context.Context) {
 	select {
 	case <-ctx.Done():
-	case <-s.over:
+	case <-r.over:
 	}
 }

@@ -29,7 +29,9 @@ func (i *Informer[T]) source() pagedSource {
 			if err != nil {
 				return nil, err
 			}
-			page := &page{ListMeta: metav1.ListMeta{ResourceVersion: list.GetResourceVersion(), Continue: list.GetContinue()}}
+			page := &listPage{ListMeta: metav1.ListMeta{
+				ResourceVersion: list.GetResourceVersion(), Continue: list.GetContinue(),
+			}}
 			for n := range list.Items {
 				page.Items = append(page.Items, i.reduce(&list.Items[n]))
 			}
@@ -58,39 +60,39 @@ type pagedSource struct{ *cache.ListWatch }
 func (pagedSource) IsWatchListSemanticsUnSupported() bool { return true }
 
 // reduce returns the kept part of an object.
-func (i *Informer[T]) reduce(o *unstructured.Unstructured) *kept[T] {
-	k := &kept[T]{value: i.keep(o)}
+func (i *Informer[T]) reduce(o *unstructured.Unstructured) *trimmedObject[T] {
+	k := &trimmedObject[T]{value: i.keep(o)}
 	k.Name = o.GetName()
 	k.Namespace = o.GetNamespace()
 	k.ResourceVersion = o.GetResourceVersion()
 	return k
 }
 
-// kept is the kept part of an object. It is an object itself, because reflectors accept nothing else.
-type kept[T any] struct {
+// trimmedObject is the kept part of an object. It is an object itself, because reflectors accept nothing else.
+type trimmedObject[T any] struct {
 	metav1.TypeMeta
 	metav1.ObjectMeta
 	value T
 }
 
 // entry returns the kept part as the Informer stores it.
-func (k *kept[T]) entry() entry[T] { return entry[T]{k.ResourceVersion, k.value} }
+func (o *trimmedObject[T]) entry() entry[T] { return entry[T]{o.ResourceVersion, o.value} }
 
 // DeepCopyObject implements [runtime.Object]. It does not copy the value, which never changes.
-func (k *kept[T]) DeepCopyObject() runtime.Object {
-	c := *k
+func (o *trimmedObject[T]) DeepCopyObject() runtime.Object {
+	c := *o
 	return &c
 }
 
-// page is a part of a list of objects.
-type page struct {
+// listPage is a part of a list of objects.
+type listPage struct {
 	metav1.TypeMeta
 	metav1.ListMeta
 	Items []runtime.Object
 }
 
 // DeepCopyObject implements [runtime.Object].
-func (p *page) DeepCopyObject() runtime.Object {
+func (p *listPage) DeepCopyObject() runtime.Object {
 	c := *p
 	return &c
 }

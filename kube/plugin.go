@@ -17,36 +17,36 @@ func httpClient(server *rest.Config) (*http.Client, error) {
 		return c, err
 	}
 	own := *c // a copy, because client-go may share the client
-	own.Transport = prompt{c.Transport, make(chan struct{}, pluginCalls)}
+	own.Transport = cancelableTransport{c.Transport, make(chan struct{}, pluginCalls)}
 	return &own, nil
 }
 
-// prompt is a transport whose calls end with their contexts.
-type prompt struct {
+// cancelableTransport is a transport whose calls end with their contexts.
+type cancelableTransport struct {
 	http.RoundTripper
 	room chan struct{} // has one element for each running call
 }
 
-// An outcome is the result of a call.
-type outcome struct {
+// A roundTripResult is the result of a call.
+type roundTripResult struct {
 	resp *http.Response
 	err  error
 }
 
 // RoundTrip implements [http.RoundTripper].
-func (p prompt) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t cancelableTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	ctx := r.Context()
 	select {
-	case p.room <- struct{}{}:
+	case t.room <- struct{}{}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	ended := make(chan outcome)
+	ended := make(chan roundTripResult)
 	go func() { // ends when the plugin has answered
-		defer func() { <-p.room }()
-		resp, err := p.RoundTripper.RoundTrip(r)
+		defer func() { <-t.room }()
+		resp, err := t.RoundTripper.RoundTrip(r)
 		select {
-		case ended <- outcome{resp, err}:
+		case ended <- roundTripResult{resp, err}:
 		case <-ctx.Done():
 			if resp != nil {
 				_ = resp.Body.Close()

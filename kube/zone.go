@@ -13,7 +13,7 @@ const zoneLabel = "topology.kubernetes.io/zone"
 // Zone returns the zone of the cluster's node that this process runs on. It is empty if the node has none, or if this
 // process runs beside the cluster. known is false until the cluster has answered.
 func (c *Cluster) Zone() (zone string, known bool) {
-	now := c.standing.Load()
+	now := c.lastCheck.Load()
 	return now.zone, now.zoneKnown
 }
 

@@ -7,22 +7,22 @@ import (
 	"github.com/munnerz/goautoneg"
 )
 
-// An offer is a form that an answer can have: a media type, with the parameters by which Kubernetes asks for another
-// kind than that of the object.
-type offer struct {
+// A mediaOffer is a form that an answer can have: a media type, with the parameters by which Kubernetes asks for
+// another kind than that of the object.
+type mediaOffer struct {
 	mediaType          string
 	as, group, version string // "" for the object itself
 }
 
-// A rank is how much a client wants an offer. The zero value means not at all.
-type rank struct {
+// An acceptRank is how much a client wants an offer. The zero value means not at all.
+type acceptRank struct {
 	quality   float64
 	precision int // of the media range that has the quality
 	place     int // of that range in the header
 }
 
 // before reports whether the client wants r more than other.
-func (r rank) before(other rank) bool {
+func (r acceptRank) before(other acceptRank) bool {
 	switch {
 	case r.quality != other.quality:
 		return r.quality > other.quality
@@ -34,14 +34,14 @@ func (r rank) before(other rank) bool {
 
 // choose returns the offer that the Accept headers of r prefer (RFC 9110, 12.5.1). If the client has no preference, it
 // returns the first offer. If the client accepts none, it returns the first offer and false.
-func choose(r *http.Request, offers ...offer) (chosen offer, ok bool) {
+func choose(r *http.Request, offers ...mediaOffer) (chosen mediaOffer, ok bool) {
 	var ranges []goautoneg.Accept
 	clauses := clausesOf(r, "Accept")
 	for _, clause := range clauses { // one by one, because the library does not keep their order
 		ranges = append(ranges, goautoneg.ParseAccept(clause)...)
 	}
 	chosen, ok = offers[0], len(clauses) == 0
-	var best rank
+	var best acceptRank
 	for _, o := range offers {
 		if is := o.rankIn(ranges); is.quality > 0 && is.before(best) {
 			chosen = o
@@ -53,7 +53,7 @@ func choose(r *http.Request, offers ...offer) (chosen offer, ok bool) {
 }
 
 // rankIn returns the rank from the most precise of the media ranges that include the offer.
-func (o offer) rankIn(ranges []goautoneg.Accept) (r rank) {
+func (o mediaOffer) rankIn(ranges []goautoneg.Accept) (r acceptRank) {
 	main, sub, _ := strings.Cut(o.mediaType, "/")
 	for place, a := range ranges {
 		precision := 0
@@ -68,7 +68,7 @@ func (o offer) rankIn(ranges []goautoneg.Accept) (r rank) {
 			precision = 1
 		}
 		if precision > r.precision {
-			r = rank{a.Q, precision, place}
+			r = acceptRank{a.Q, precision, place}
 		}
 	}
 	return r

@@ -30,10 +30,10 @@ func newMerger(schemas []byte) (managedfields.TypeConverter, error) {
 	return managedfields.NewTypeConverter(all, false)
 }
 
-// fields returns the manager that knows which client owns which fields of an object.
-func (a answer) fields() (*managedfields.FieldManager, error) {
-	s, kind := a.codec.scheme, a.kind()
-	merger, err := a.mergers[kind.GroupVersion()]()
+// fieldManager returns the manager that knows which client owns which fields of an object.
+func (r responder) fieldManager() (*managedfields.FieldManager, error) {
+	s, kind := r.codec.scheme, r.kind()
+	merger, err := r.mergers[kind.GroupVersion()]()
 	if err != nil {
 		return nil, err
 	}
@@ -42,8 +42,8 @@ func (a answer) fields() (*managedfields.FieldManager, error) {
 
 // apply merges the fields in the body into an object, and creates the object if there is none. Fields that the client
 // has applied before and that are missing now are removed (server-side apply).
-func (a answer) apply(k Key, body []byte) error {
-	q := a.r.URL.Query()
+func (r responder) apply(k Key, body []byte) error {
+	q := r.r.URL.Query()
 	manager, force := q.Get("fieldManager"), false
 	if manager == "" {
 		return apierrors.NewBadRequest("fieldManager is missing; name the program that applies the object")
@@ -64,21 +64,21 @@ func (a answer) apply(k Key, body []byte) error {
 	if err != nil {
 		return refused(err, "YAML")
 	}
-	if _, _, err := a.parse(text, contentJSON, k); err != nil { // checks the names and the fields
+	if _, _, err := r.parse(text, contentJSON, k); err != nil { // checks the names and the fields
 		return err
 	}
 	applied := new(unstructured.Unstructured)
 	if err := json.Unmarshal(text, applied); err != nil {
 		return apierrors.NewBadRequest(fmt.Sprintf("the body is not an object: %v", err))
 	}
-	fields, err := a.fields()
+	fields, err := r.fieldManager()
 	if err != nil {
 		return err
 	}
-	return a.store(k, func(old runtime.Object) (runtime.Object, error) {
+	return r.store(k, func(old runtime.Object) (runtime.Object, error) {
 		live := old
 		if live == nil {
-			live = a.res.New()
+			live = r.res.New()
 			m, err := meta.Accessor(live)
 			if err != nil {
 				return nil, err
@@ -86,7 +86,7 @@ func (a answer) apply(k Key, body []byte) error {
 			m.SetNamespace(k.Namespace)
 			m.SetName(k.Name)
 		}
-		obj, err := fields.Apply(typed(a.res, live), applied, manager, force)
+		obj, err := fields.Apply(typed(r.res, live), applied, manager, force)
 		if err != nil && !errors.As(err, new(apierrors.APIStatus)) { // for example a field that the schema does not have
 			err = apierrors.NewBadRequest(err.Error())
 		}
@@ -94,20 +94,20 @@ func (a answer) apply(k Key, body []byte) error {
 	})
 }
 
-// managed records in a changed object which fields the client owns now. That is needed only if a client has used a
-// server-side apply before.
-func (a answer) managed(old, obj runtime.Object) (runtime.Object, error) {
+// updateManagedFields records in a changed object which fields the client owns now. That is needed only if a client has
+// used a server-side apply before.
+func (r responder) updateManagedFields(old, obj runtime.Object) (runtime.Object, error) {
 	before, err := meta.Accessor(old)
 	if err != nil || len(before.GetManagedFields()) == 0 {
 		return obj, err
 	}
-	fields, err := a.fields()
+	fields, err := r.fieldManager()
 	if err != nil {
 		return nil, err
 	}
-	o, err := writeOptions(a.r)
+	o, err := writeOptions(r.r)
 	if err != nil {
 		return nil, err
 	}
-	return fields.UpdateNoErrors(typed(a.res, old), typed(a.res, obj), o.FieldManager), nil
+	return fields.UpdateNoErrors(typed(r.res, old), typed(r.res, obj), o.FieldManager), nil
 }

@@ -30,8 +30,8 @@ func (h *handler) version(w http.ResponseWriter) error {
 func (h *handler) groups(w http.ResponseWriter, r *http.Request, core bool) error {
 	versions := h.versions(func(gv schema.GroupVersion) bool { return (gv.Group == "") == core })
 	const as, group = "APIGroupDiscoveryList", apidiscovery.GroupName
-	o, _ := choose(r, offer{mediaType: contentJSON}, offer{contentJSON, as, group, "v2"},
-		offer{contentJSON, as, group, "v2beta1"})
+	o, _ := choose(r, mediaOffer{mediaType: contentJSON}, mediaOffer{contentJSON, as, group, "v2"},
+		mediaOffer{contentJSON, as, group, "v2beta1"})
 	if o.as != "" {
 		list := h.aggregated(versions)
 		list.APIVersion = group + "/" + o.version

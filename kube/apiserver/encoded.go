@@ -12,30 +12,30 @@ import (
 // A Shared object is one that many watches send. It must not change. It is encoded once for each format.
 type Shared struct {
 	runtime.Object
-	encoded sync.Map // from an encoding to a function that returns its bytes
+	encoded sync.Map // from an encodingKey to a function that returns its bytes
 }
 
-// An encoding is what the bytes of an event with a certain object depend on.
-type encoding struct {
+// An encodingKey is what the bytes of an event with a certain object depend on.
+type encodingKey struct {
 	kind    watch.EventType
-	format  format
+	format  responseFormat
 	columns bool // of a table
 }
 
 // encode returns an event as the client gets it. columns is true for the first table of a watch.
-func (a answer) encode(e watch.Event, columns bool) ([]byte, error) {
+func (r responder) encode(e watch.Event, columns bool) ([]byte, error) {
 	s, is := e.Object.(*Shared)
 	if !is {
-		return a.encodeNow(e, columns)
+		return r.encodeNow(e, columns)
 	}
 	e.Object = s.Object
-	once := sync.OnceValues(func() ([]byte, error) { return a.encodeNow(e, columns) })
-	known, _ := s.encoded.LoadOrStore(encoding{e.Type, a.format, columns}, once)
+	once := sync.OnceValues(func() ([]byte, error) { return r.encodeNow(e, columns) })
+	known, _ := s.encoded.LoadOrStore(encodingKey{e.Type, r.format, columns}, once)
 	return known.(func() ([]byte, error))() //nolint:forcetypeassert // the map has nothing else
 }
 
-func (a answer) encodeNow(e watch.Event, columns bool) ([]byte, error) {
-	obj, err := a.format.convert(a.res, e.Object)
+func (r responder) encodeNow(e watch.Event, columns bool) ([]byte, error) {
+	obj, err := r.format.convert(r.res, e.Object)
 	if err != nil {
 		return nil, err
 	}
@@ -48,6 +48,6 @@ func (a answer) encodeNow(e watch.Event, columns bool) ([]byte, error) {
 		}
 	}
 	var b bytes.Buffer
-	err = a.codec.json.Encode(&metav1.WatchEvent{Type: string(e.Type), Object: runtime.RawExtension{Object: obj}}, &b)
+	err = r.codec.json.Encode(&metav1.WatchEvent{Type: string(e.Type), Object: runtime.RawExtension{Object: obj}}, &b)
 	return b.Bytes(), err
 }

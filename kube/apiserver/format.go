@@ -17,8 +17,8 @@ const (
 	asPartialList = "PartialObjectMetadataList"
 )
 
-// A format is the form in which a client wants objects.
-type format struct {
+// A responseFormat is the form in which a client wants objects.
+type responseFormat struct {
 	as       string // one of the kinds above; "" is the object itself
 	version  string // of that kind
 	protobuf bool
@@ -26,23 +26,23 @@ type format struct {
 }
 
 // negotiate returns the format that the client prefers, of those that the resource can have.
-func (h *handler) negotiate(r *http.Request, res *Resource) (format, error) {
-	offers := []offer{{mediaType: contentJSON}}
+func (h *handler) negotiate(r *http.Request, res *Resource) (responseFormat, error) {
+	offers := []mediaOffer{{mediaType: contentJSON}}
 	if hasProtobuf(res) && !watches(r) { // protobuf has another framing for watches, and all clients accept JSON
-		offers = append(offers, offer{mediaType: contentProtobuf})
+		offers = append(offers, mediaOffer{mediaType: contentProtobuf})
 	}
 	for _, as := range []string{asTable, asPartial, asPartialList} {
 		if as != asTable || res.Row != nil {
-			offers = append(offers, offer{contentJSON, as, metav1.GroupName, "v1"},
-				offer{contentJSON, as, metav1.GroupName, "v1beta1"})
+			offers = append(offers, mediaOffer{contentJSON, as, metav1.GroupName, "v1"},
+				mediaOffer{contentJSON, as, metav1.GroupName, "v1beta1"})
 		}
 	}
 	o, ok := choose(r, offers...)
 	if !ok {
-		return format{}, Refuse(http.StatusNotAcceptable, fmt.Sprintf(
+		return responseFormat{}, Refuse(http.StatusNotAcceptable, fmt.Sprintf(
 			"no response has a media type of %q; accept application/json", strings.Join(r.Header.Values("Accept"), ", ")), 0)
 	}
-	return format{
+	return responseFormat{
 		as: o.as, version: o.version, protobuf: o.mediaType == contentProtobuf,
 		include: metav1.IncludeObjectPolicy(r.URL.Query().Get("includeObject")),
 	}, nil
@@ -58,7 +58,7 @@ func hasProtobuf(res *Resource) bool {
 }
 
 // convert returns an object or a list in the format that the client wants.
-func (f format) convert(res *Resource, obj runtime.Object) (runtime.Object, error) {
+func (f responseFormat) convert(res *Resource, obj runtime.Object) (runtime.Object, error) {
 	if _, is := obj.(*metav1.Status); is {
 		return typed(res, obj), nil
 	}
@@ -71,12 +71,12 @@ func (f format) convert(res *Resource, obj runtime.Object) (runtime.Object, erro
 	return typed(res, obj), nil
 }
 
-func (f format) typeMeta(kind string) metav1.TypeMeta {
+func (f responseFormat) typeMeta(kind string) metav1.TypeMeta {
 	return metav1.TypeMeta{Kind: kind, APIVersion: metav1.GroupName + "/" + f.version}
 }
 
 // partial returns the metadata of an object, or of each object in a list.
-func (f format) partial(obj runtime.Object) (runtime.Object, error) {
+func (f responseFormat) partial(obj runtime.Object) (runtime.Object, error) {
 	if !meta.IsListType(obj) {
 		return f.partialObject(obj)
 	}
@@ -92,7 +92,7 @@ func (f format) partial(obj runtime.Object) (runtime.Object, error) {
 	return list, err
 }
 
-func (f format) partialObject(obj runtime.Object) (*metav1.PartialObjectMetadata, error) {
+func (f responseFormat) partialObject(obj runtime.Object) (*metav1.PartialObjectMetadata, error) {
 	m, err := meta.Accessor(obj)
 	if err != nil {
 		return nil, err
@@ -117,7 +117,7 @@ func listMeta(obj runtime.Object) metav1.ListMeta {
 }
 
 // onlyRows reports whether a [Row] has all that the client wants.
-func (f format) onlyRows() bool { return f.as == asTable && f.include != metav1.IncludeObject }
+func (f responseFormat) onlyRows() bool { return f.as == asTable && f.include != metav1.IncludeObject }
 
 // cells returns the cells of an object or of a [Row].
 func cells(res *Resource, obj runtime.Object) []any {
@@ -128,7 +128,7 @@ func cells(res *Resource, obj runtime.Object) []any {
 }
 
 // table returns a table with a row for each object.
-func (f format) table(res *Resource, obj runtime.Object) (runtime.Object, error) {
+func (f responseFormat) table(res *Resource, obj runtime.Object) (runtime.Object, error) {
 	t := &metav1.Table{
 		TypeMeta: f.typeMeta(asTable), ListMeta: listMeta(obj),
 		ColumnDefinitions: res.Columns, Rows: []metav1.TableRow{},

@@ -161,13 +161,13 @@ func (h *handler) find(gv schema.GroupVersion, parts []string) (*Resource, Key) 
 // namespace or, to read them, of all namespaces.
 func (h *handler) resource(w http.ResponseWriter, r *http.Request, res *Resource, k Key) error {
 	if res.Review != nil && r.Method == http.MethodPost && k == (Key{}) {
-		return answer{handler: h, w: w, r: r, res: res}.review()
+		return responder{handler: h, w: w, r: r, res: res}.review()
 	}
 	f, err := h.negotiate(r, res)
 	if err != nil {
 		return err
 	}
-	a := answer{h, w, r, res, f}
+	a := responder{h, w, r, res, f}
 	placed := k.Namespace != "" || !res.Namespaced
 	if all := a.forAll(placed); k.Name == "" && all != nil {
 		return all(k.Namespace)
@@ -180,31 +180,31 @@ func (h *handler) resource(w http.ResponseWriter, r *http.Request, res *Resource
 
 // forAll returns the function for a request without a name, or nil. placed is false if the resource has namespaces and
 // the request names none.
-func (a answer) forAll(placed bool) func(namespace string) error {
+func (r responder) forAll(placed bool) func(namespace string) error {
 	switch {
-	case isRead(a.r) && watches(a.r) && a.res.Watch != nil:
-		return a.watch
-	case isRead(a.r) && !watches(a.r) && a.res.List != nil:
-		return a.list
-	case a.r.Method == http.MethodPost && placed && a.res.Create != nil:
-		return a.create
-	case a.r.Method == http.MethodDelete && placed && a.res.Delete != nil && a.res.List != nil:
-		return a.deleteAll
+	case isRead(r.r) && watches(r.r) && r.res.Watch != nil:
+		return r.watch
+	case isRead(r.r) && !watches(r.r) && r.res.List != nil:
+		return r.list
+	case r.r.Method == http.MethodPost && placed && r.res.Create != nil:
+		return r.create
+	case r.r.Method == http.MethodDelete && placed && r.res.Delete != nil && r.res.List != nil:
+		return r.deleteAll
 	}
 	return nil
 }
 
 // forOne returns the function for a request about one object, or nil.
-func (a answer) forOne() func(Key) error {
+func (r responder) forOne() func(Key) error {
 	switch {
-	case isRead(a.r) && a.res.Get != nil:
-		return a.get
-	case a.r.Method == http.MethodPut && a.res.Update != nil:
-		return a.update
-	case a.r.Method == http.MethodPatch && a.res.Update != nil:
-		return a.patch
-	case a.r.Method == http.MethodDelete && a.res.Delete != nil:
-		return a.delete
+	case isRead(r.r) && r.res.Get != nil:
+		return r.get
+	case r.r.Method == http.MethodPut && r.res.Update != nil:
+		return r.update
+	case r.r.Method == http.MethodPatch && r.res.Update != nil:
+		return r.patch
+	case r.r.Method == http.MethodDelete && r.res.Delete != nil:
+		return r.delete
 	}
 	return nil
 }

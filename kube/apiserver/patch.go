@@ -15,11 +15,11 @@ import (
 )
 
 // patch changes an object as the body says.
-func (a answer) patch(k Key) error {
-	if err := a.permit(VerbUpdate, k); err != nil {
+func (r responder) patch(k Key) error {
+	if err := r.permit(VerbUpdate, k); err != nil {
 		return err
 	}
-	body, mediaType, err := readBody(a.r, bodyMax)
+	body, mediaType, err := readBody(r.r, bodyMax)
 	if err != nil {
 		return err
 	}
@@ -31,10 +31,10 @@ func (a answer) patch(k Key) error {
 		change, err = patch.Merge(body)
 	case types.StrategicMergePatchType:
 		change, err = patch.With(body, func(old, text []byte) ([]byte, error) {
-			return strategicMerge(old, text, a.res.New())
+			return strategicMerge(old, text, r.res.New())
 		})
 	case types.ApplyPatchType:
-		return a.apply(k, body)
+		return r.apply(k, body)
 	default:
 		return unsupported(mediaType, string(types.JSONPatchType), string(types.MergePatchType),
 			string(types.StrategicMergePatchType), string(types.ApplyPatchType))
@@ -42,12 +42,12 @@ func (a answer) patch(k Key) error {
 	if err != nil {
 		return refused(err, "a JSON patch")
 	}
-	return a.store(k, func(old runtime.Object) (runtime.Object, error) {
+	return r.store(k, func(old runtime.Object) (runtime.Object, error) {
 		if old == nil {
-			return nil, apierrors.NewNotFound(a.res.GroupResource(), k.Name)
+			return nil, apierrors.NewNotFound(r.res.GroupResource(), k.Name)
 		}
 		var before bytes.Buffer
-		if err := a.codec.json.Encode(typed(a.res, old), &before); err != nil {
+		if err := r.codec.json.Encode(typed(r.res, old), &before); err != nil {
 			return nil, err
 		}
 		after, err := change(before.Bytes())
@@ -60,10 +60,10 @@ func (a answer) patch(k Key) error {
 		if err != nil {
 			return nil, Refuse(http.StatusUnprocessableEntity, fmt.Sprintf("the patch does not fit %s: %v", k.Name, err), 0)
 		}
-		obj, m, err := a.parse(after, contentJSON, k)
+		obj, m, err := r.parse(after, contentJSON, k)
 		if err != nil {
 			return nil, err
 		}
-		return a.succeed(old, obj, WriteOptions{ResourceVersion: m.GetResourceVersion(), UID: m.GetUID()})
+		return r.prepareReplacement(old, obj, WriteOptions{ResourceVersion: m.GetResourceVersion(), UID: m.GetUID()})
 	})
 }

@@ -14,16 +14,16 @@ import (
 const nameBytesMax = 1 << 10
 
 // permit returns an error if the user may not send a body for an object.
-func (a answer) permit(verb Verb, k Key) error {
-	if a.res.Permit == nil {
+func (r responder) permit(verb Verb, k Key) error {
+	if r.res.Permit == nil {
 		return nil
 	}
-	return a.res.Permit(a.r.Context(), verb, k)
+	return r.res.Permit(r.r.Context(), verb, k)
 }
 
 // permitReview returns a Forbidden error if the user may not read the namespace of an AdmissionReview. If that cannot
 // be checked now, the webhook answers with a warning.
-func (a answer) permitReview(body []byte) error {
+func (r responder) permitReview(body []byte) error {
 	var review struct {
 		Request struct {
 			Namespace string `json:"namespace"`
@@ -32,7 +32,7 @@ func (a answer) permitReview(body []byte) error {
 	if json.Unmarshal(body, &review) != nil || len(review.Request.Namespace) > nameBytesMax {
 		review.Request.Namespace = ""
 	}
-	if err := a.permit(VerbGet, Key{Namespace: review.Request.Namespace}); apierrors.IsForbidden(err) {
+	if err := r.permit(VerbGet, Key{Namespace: review.Request.Namespace}); apierrors.IsForbidden(err) {
 		return err
 	}
 	return nil

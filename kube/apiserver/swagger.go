@@ -38,7 +38,7 @@ func (h *handler) swagger(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return fmt.Errorf("encode the schemas: %w", err)
 	}
-	o, _ := choose(r, offer{mediaType: contentJSON}, offer{mediaType: swaggerProtobuf})
+	o, _ := choose(r, mediaOffer{mediaType: contentJSON}, mediaOffer{mediaType: swaggerProtobuf})
 	if o.mediaType == swaggerProtobuf {
 		parsed, err := openapiv2.ParseDocument(document)
 		if err == nil {

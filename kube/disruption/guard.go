@@ -158,17 +158,17 @@ func (g *Guard) policyProblem(ctx context.Context) string {
 }
 
 // observe returns the present state.
-func (g *Guard) observe(ctx context.Context) (state, error) {
+func (g *Guard) observe(ctx context.Context) (clusterState, error) {
 	registry, now := g.cfg.Observe(ctx), time.Now()
 	if now.Sub(g.readAt) >= readEvery {
 		set, err := g.cfg.API.OwnSet(ctx)
 		if err != nil {
 			g.ledAt, g.upAt = now, nil // time without facts does not count
-			return state{}, err
+			return clusterState{}, err
 		}
 		g.set, g.readAt = set, now
 	}
-	s := state{Registry: registry, set: g.set}
+	s := clusterState{Registry: registry, set: g.set}
 	if !s.Leaderless || !s.allServe() {
 		g.ledAt = now
 	}
@@ -189,7 +189,7 @@ func (g *Guard) observe(ctx context.Context) (state, error) {
 }
 
 // act sets the label of this pod, and lets an update repair a broken pod.
-func (g *Guard) act(ctx context.Context, s state) error {
+func (g *Guard) act(ctx context.Context, s clusterState) error {
 	ctx, cancel := context.WithTimeout(ctx, callMax)
 	defer cancel()
 	own := s.set.Pod(s.set.Own)

@@ -17,7 +17,7 @@ type Report struct {
 	OneZone    string // the zone that has a quorum of the voters
 }
 
-func (s state) report() Report {
+func (s clusterState) report() Report {
 	r := Report{Held: s.explain(s.set.Own), Missing: s.missing()}
 	for _, name := range s.set.Wanted() {
 		r.Held = cmp.Or(r.Held, s.explain(name))
@@ -38,7 +38,7 @@ func (s state) report() Report {
 
 // missing describes the replicas that are not members. It advises to delete a claim only if the claim's node was
 // removed, and no machine can run its pod.
-func (s state) missing() string {
+func (s clusterState) missing() string {
 	if max(len(s.Members), 1) >= s.set.Replicas {
 		return ""
 	}
@@ -59,7 +59,7 @@ func (s state) missing() string {
 }
 
 // concentrated describes the machine or zone that has a quorum of the voters. It returns "" if there is none.
-func (s state) concentrated(kind string, domainOf func(Member) string) string {
+func (s clusterState) concentrated(kind string, domainOf func(Member) string) string {
 	voters := s.voters()
 	domains := map[string][]string{}
 	for _, m := range voters {

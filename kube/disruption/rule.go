@@ -45,8 +45,8 @@ type Blobs struct {
 	Count   int
 }
 
-// A state is everything that a decision depends on. Its methods are pure functions.
-type state struct {
+// A clusterState is everything that a decision depends on. Its methods are pure functions.
+type clusterState struct {
 	Registry
 	set *kube.Set
 
@@ -56,31 +56,31 @@ type state struct {
 
 func serves(p kube.SetPod) bool { return p.Ready && !p.Terminating }
 
-func (s state) allServe() bool {
+func (s clusterState) allServe() bool {
 	return !slices.ContainsFunc(s.set.Wanted(), func(name string) bool { return !serves(s.set.Pod(name)) })
 }
 
 // up reports whether the registry can count on a node.
-func (s state) up(name string) bool {
+func (s clusterState) up(name string) bool {
 	if _, isPod := s.set.Number(name); isPod && (!s.wanted(name) || !serves(s.set.Pod(name))) {
 		return false
 	}
 	return slices.ContainsFunc(s.Members, func(m Member) bool { return m.Name == name && m.Working })
 }
 
-func (s state) wanted(pod string) bool { return slices.Contains(s.set.Wanted(), pod) }
+func (s clusterState) wanted(pod string) bool { return slices.Contains(s.set.Wanted(), pod) }
 
-func (s state) switchedOff() bool { return s.set.Annotations[switchNote] == "off" }
+func (s clusterState) switchedOff() bool { return s.set.Annotations[switchNote] == "off" }
 
 // guarded reports whether a pod can be held at all. A single node has nothing to wait for. A pod that is scaled away
 // hands over its blobs while it terminates.
-func (s state) guarded(pod string) bool {
+func (s clusterState) guarded(pod string) bool {
 	single := s.set.Replicas == 1 && len(s.Members) <= 1
 	return s.wanted(pod) && !single && !s.set.Deleted && !s.switchedOff()
 }
 
 // obstacle is the rule. It returns why a pod may not go now, or "" if it may.
-func (s state) obstacle(pod string) string {
+func (s clusterState) obstacle(pod string) string {
 	switch sole := s.soleCopies(pod); {
 	case s.Leaderless:
 		return "the registry has no leader"
@@ -97,7 +97,7 @@ func (s state) obstacle(pod string) string {
 }
 
 // soleCopies returns the number of blobs that could not be pulled without a pod.
-func (s state) soleCopies(pod string) (count int) {
+func (s clusterState) soleCopies(pod string) (count int) {
 	other := func(holder string) bool { return holder != pod && s.up(holder) }
 	for _, b := range s.Blobs {
 		if slices.Contains(b.Holders, pod) && !slices.ContainsFunc(b.Holders, other) {
@@ -107,11 +107,11 @@ func (s state) soleCopies(pod string) (count int) {
 	return count
 }
 
-func (s state) voters() []Member {
+func (s clusterState) voters() []Member {
 	return slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool { return !m.Voter })
 }
 
-func (s state) quorumWithout(pod string) bool {
+func (s clusterState) quorumWithout(pod string) bool {
 	voters, left := s.voters(), 0
 	for _, m := range voters {
 		if m.Name != pod && s.up(m.Name) {
@@ -123,13 +123,13 @@ func (s state) quorumWithout(pod string) bool {
 
 // smallAndComplete reports whether the registry has all the votes that it will get, and still tolerates no failure.
 // Then a wait for a quorum would never end.
-func (s state) smallAndComplete() bool {
+func (s clusterState) smallAndComplete() bool {
 	awaitsVote := slices.ContainsFunc(s.Members, func(m Member) bool { return !m.Voter && !m.Draining })
 	return len(s.voters()) < tolerantVoters && !awaitsVote && len(s.absent()) == 0
 }
 
 // absent returns the replicas and members that are not up.
-func (s state) absent() []string {
+func (s clusterState) absent() []string {
 	names := s.set.Wanted()
 	for _, m := range s.Members {
 		if !slices.Contains(names, m.Name) {
@@ -140,7 +140,7 @@ func (s state) absent() []string {
 }
 
 // explain returns the obstacle of a pod with its remedy, or "" if the pod is not held for an obstacle.
-func (s state) explain(pod string) string {
+func (s clusterState) explain(pod string) string {
 	why := s.obstacle(pod)
 	if why == "" || !s.guarded(pod) || !serves(s.set.Pod(pod)) {
 		return ""
@@ -153,7 +153,7 @@ func (s state) explain(pod string) string {
 }
 
 // next returns the pod that a rolling update replaces next, or "" if there is no update.
-func (s state) next() string {
+func (s clusterState) next() string {
 	for _, name := range slices.Backward(s.set.Wanted()) {
 		if s.set.Pod(name).Outdated {
 			return name
@@ -163,7 +163,7 @@ func (s state) next() string {
 }
 
 // hold returns the label for this pod. An isolated pod gives way to an update, which may correct a wrong setting.
-func (s state) hold() string {
+func (s clusterState) hold() string {
 	own, next := s.set.Own, s.next()
 	free := s.obstacle(own) == ""
 	switch {
@@ -178,7 +178,7 @@ func (s state) hold() string {
 }
 
 // otherEvictable reports whether another pod has not noticed the update yet, so that a drain could take it as well.
-func (s state) otherEvictable() bool {
+func (s clusterState) otherEvictable() bool {
 	return slices.ContainsFunc(s.set.Pods, func(p kube.SetPod) bool {
 		return p.Name != s.set.Own && serves(p) && p.Hold == holdUpdates
 	})
@@ -186,7 +186,7 @@ func (s state) otherEvictable() bool {
 
 // repair returns a broken pod that the update should replace out of turn, or "". Otherwise the pods before it would
 // wait for it for ever. While a pod of the new revision is not ready, no other pod gets that revision.
-func (s state) repair() (pod string) {
+func (s clusterState) repair() (pod string) {
 	if !s.guarded(s.set.Own) || !serves(s.set.Pod(s.set.Own)) {
 		return ""
 	}

@@ -53,11 +53,11 @@ type Images interface {
 // An API has the resources of the group image.openshift.io/v1.
 type API struct {
 	Config
-	hub  *hub
-	name atomic.Pointer[hostName]
+	broadcaster *broadcaster
+	name        atomic.Pointer[hostName]
 
-	objects  lru.Cache[meta.RepoName, *decoded]
-	rankings lru.Cache[meta.RepoName, *ranking]
+	objects  lru.Cache[meta.RepoName, *cachedObject]
+	rankings lru.Cache[meta.RepoName, *newestTagList]
 }
 
 // A hostName is the result of Host, which reads configuration objects.
@@ -80,8 +80,9 @@ func (a *API) host() string {
 // New returns an API.
 func New(cfg Config) *API {
 	return &API{
-		Config: cfg, hub: newHub(),
-		objects: lru.New[meta.RepoName, *decoded](objectsMax), rankings: lru.New[meta.RepoName, *ranking](rankingsMax),
+		Config: cfg, broadcaster: newBroadcaster(),
+		objects:  lru.New[meta.RepoName, *cachedObject](objectsMax),
+		rankings: lru.New[meta.RepoName, *newestTagList](rankingsMax),
 	}
 }
 
@@ -90,7 +91,7 @@ func (a *API) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return a.keepEpoch(ctx) })
 	g.Go(func() error { return a.follow(ctx) })
-	g.Go(func() error { return a.Lead(ctx, a.keep) })
+	g.Go(func() error { return a.Lead(ctx, a.reconcileSpecs) })
 	return g.Wait()
 }
 

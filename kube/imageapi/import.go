@@ -50,8 +50,8 @@ func (a *API) imports() apiserver.Resource {
 	}
 }
 
-// An imported is a tag that gets, or was to get, an image of another registry.
-type imported struct {
+// A tagImport is a tag that gets, or was to get, an image of another registry.
+type tagImport struct {
 	tag       string // of the stream; "" if the client only wants to see the image
 	from      string
 	policy    imagev1.TagImportPolicy
@@ -136,10 +136,10 @@ func sourcesOf(i *imagev1.ImageStreamImport) (all []string) {
 }
 
 // wanted returns what a client wants to import. The results go into the status of i.
-func (a *API) wanted(ctx context.Context, i *imagev1.ImageStreamImport) (all []*imported) {
+func (a *API) wanted(ctx context.Context, i *imagev1.ImageStreamImport) (all []*tagImport) {
 	i.Status.Images = make([]imagev1.ImageImportStatus, len(i.Spec.Images))
 	for n, image := range i.Spec.Images {
-		w := &imported{
+		w := &tagImport{
 			from: image.From.Name, policy: image.ImportPolicy, reference: image.ReferencePolicy, status: &i.Status.Images[n],
 		}
 		w.tag = tagOf(image.From.Name)
@@ -162,7 +162,7 @@ func (a *API) wanted(ctx context.Context, i *imagev1.ImageStreamImport) (all []*
 	tags, status.AdditionalTags = mostImportant(tags)
 	status.Images = make([]imagev1.ImageImportStatus, len(tags))
 	for n, tag := range tags {
-		all = append(all, &imported{
+		all = append(all, &tagImport{
 			tag: tag, from: spec.From.Name + ":" + tag, policy: spec.ImportPolicy, reference: spec.ReferencePolicy,
 			status: &status.Images[n],
 		})
@@ -192,7 +192,7 @@ func sumUp(r *imagev1.RepositoryImportStatus) {
 
 // fetch reads an image from its registry. With store, it imports the image and sets the tag.
 func (a *API) fetch(
-	ctx context.Context, repo meta.RepoName, w *imported, store bool, actor string,
+	ctx context.Context, repo meta.RepoName, w *tagImport, store bool, actor string,
 ) (status imagev1.ImageImportStatus) {
 	status.Tag = tagOf(w.from)
 	var image *imagev1.Image

@@ -18,8 +18,8 @@ const (
 	objectsMax = 4
 )
 
-// A decoded object is valid as long as its document is stored.
-type decoded struct {
+// A cachedObject is valid as long as its document is stored.
+type cachedObject struct {
 	doc    []byte
 	object *imagev1.ImageStream
 }
@@ -39,7 +39,7 @@ func (a *API) object(s meta.Stream) (*imagev1.ImageStream, error) {
 		return nil, fmt.Errorf("read image stream %s: %w", s.Repo, err)
 	}
 	if len(s.Object.Doc) >= largeObject {
-		a.objects.Add(s.Repo, &decoded{s.Object.Doc, object})
+		a.objects.Add(s.Repo, &cachedObject{s.Object.Doc, object})
 	}
 	return object, nil
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // record stores how imports into a stream ended, and returns the stream.
-func (a *API) record(ctx context.Context, repo meta.RepoName, all []*imported) (*imagev1.ImageStream, error) {
+func (a *API) record(ctx context.Context, repo meta.RepoName, all []*tagImport) (*imagev1.ImageStream, error) {
 	mode := imagev1.ImportModeType(a.Upstreams.ImportMode())
 	for range triesMax {
 		old, version, err := a.current(repo)
@@ -53,19 +53,19 @@ func (a *API) record(ctx context.Context, repo meta.RepoName, all []*imported) (
 
 // record writes the result of an import into a stream whose generation is new. mode is that of the import if the client
 // has given none.
-func (w *imported) record(s *imagev1.ImageStream, now metav1.Time, mode imagev1.ImportModeType) {
-	t := imagev1.TagReference{Name: w.tag, ReferencePolicy: w.reference}
-	old := specTag(s, w.tag)
-	if w.generation != nil && (old == nil || old.Generation == nil || *old.Generation != *w.generation) {
+func (i *tagImport) record(s *imagev1.ImageStream, now metav1.Time, mode imagev1.ImportModeType) {
+	t := imagev1.TagReference{Name: i.tag, ReferencePolicy: i.reference}
+	old := specTag(s, i.tag)
+	if i.generation != nil && (old == nil || old.Generation == nil || *old.Generation != *i.generation) {
 		return
 	}
 	if old != nil {
 		t = *old.DeepCopy()
 	}
 	before := t.DeepCopy()
-	t.From = &corev1.ObjectReference{Kind: kindDockerImage, Name: w.from}
+	t.From = &corev1.ObjectReference{Kind: kindDockerImage, Name: i.from}
 	t.Reference = false
-	if t.ImportPolicy = w.policy; t.ImportPolicy.ImportMode == "" {
+	if t.ImportPolicy = i.policy; t.ImportPolicy.ImportMode == "" {
 		t.ImportPolicy.ImportMode = mode
 	}
 	if t.ReferencePolicy.Type == "" {
@@ -75,16 +75,16 @@ func (w *imported) record(s *imagev1.ImageStream, now metav1.Time, mode imagev1.
 		t.Generation = new(s.Generation)
 	}
 	setSpecTag(s, t)
-	h := imagev1.NamedTagEventList{Tag: w.tag}
-	if old := statusTag(s, w.tag); old != nil {
+	h := imagev1.NamedTagEventList{Tag: i.tag}
+	if old := statusTag(s, i.tag); old != nil {
 		h = *old.DeepCopy()
 	}
-	if w.status.Image == nil {
-		h.Conditions = failed(h.Conditions, w.status.Status, *t.Generation, now)
+	if i.status.Image == nil {
+		h.Conditions = failed(h.Conditions, i.status.Status, *t.Generation, now)
 	} else {
 		h.Conditions = nil
-		if len(h.Items) > 0 && h.Items[0].Image == w.status.Image.Name {
-			h.Items[0].DockerImageReference = w.status.Image.DockerImageReference
+		if len(h.Items) > 0 && h.Items[0].Image == i.status.Image.Name {
+			h.Items[0].DockerImageReference = i.status.Image.DockerImageReference
 			h.Items[0].Generation = *t.Generation
 		}
 	}

@@ -19,9 +19,9 @@ const (
 	rankingsMax = 2048
 )
 
-// A ranking has the newest tags of a large stream, because the metadata has no index by time. It is immutable.
-type ranking struct {
-	index uint64 // of the log; the ranking includes all changes until then
+// A newestTagList has the newest tags of a large stream, because the metadata has no index by time. It is immutable.
+type newestTagList struct {
+	index uint64 // of the log; the list includes all changes until then
 	tags  []meta.Tag
 	last  imagev1.NamedTagEventList // all other tags come after it in the order of [newestFirst]
 }
@@ -62,7 +62,7 @@ func (a *API) row(repo meta.RepoName) (*apiserver.Row, error) {
 	slices.SortFunc(s.Status.Tags, newestFirst)
 	newest := s.Status.Tags[:min(len(s.Status.Tags), newestMax)]
 	if count > len(newest) {
-		r := &ranking{index: index, last: newest[len(newest)-1]}
+		r := &newestTagList{index: index, last: newest[len(newest)-1]}
 		for _, h := range newest {
 			r.tags = append(r.tags, meta.Tag(h.Tag))
 		}

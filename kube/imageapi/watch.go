@@ -41,10 +41,10 @@ func (a *API) watchStreams(
 	}
 	_, last := a.Meta.StreamVersions()
 	w := &watcher{api: a, namespace: namespace, options: o, after: last, rounds: make(chan []event, roundsMax)}
-	a.hub.add(w, last)
+	a.broadcaster.add(w, last)
 	missed, err := w.begin(ctx, after)
 	if err != nil {
-		a.hub.remove(w)
+		a.broadcaster.remove(w)
 		return nil, err
 	}
 	out := make(chan watch.Event, outMax)
@@ -113,7 +113,7 @@ func (w *watcher) begin(ctx context.Context, version uint64) (missed []event, er
 // run sends the missed events and then all new ones, until ctx ends, the client stops or the watcher is too slow.
 func (w *watcher) run(ctx context.Context, missed []event, out chan<- watch.Event, stop <-chan struct{}) {
 	defer close(out)
-	defer w.api.hub.remove(w)
+	defer w.api.broadcaster.remove(w)
 	send := func(kind watch.EventType, obj runtime.Object) bool {
 		select {
 		case out <- watch.Event{Type: kind, Object: obj}:
@@ -141,7 +141,7 @@ func (w *watcher) run(ctx context.Context, missed []event, out chan<- watch.Even
 		case <-stop:
 			return
 		case <-tick.C:
-			version, _ := w.api.hub.position()
+			version, _ := w.api.broadcaster.position()
 			goOn = !w.options.Bookmarks || len(w.rounds) > 0 || send(watch.Bookmark, bookmark(max(version, w.after)))
 		case round, more := <-w.rounds:
 			known := func(e event) bool { return e.index <= w.after }

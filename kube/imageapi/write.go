@@ -22,14 +22,14 @@ import (
 // triesMax is how often a change is tried again because another one came first.
 const triesMax = 10
 
-// An edit changes a stream. It gets nil if there is none, and must return a new object or an error.
-type edit func(old *imagev1.ImageStream) (*imagev1.ImageStream, error)
+// An editFunc changes a stream. It gets nil if there is none, and must return a new object or an error.
+type editFunc func(old *imagev1.ImageStream) (*imagev1.ImageStream, error)
 
 // write stores what f makes of a stream, if the user may push to its repository. First, it sets the tags whose source
 // has changed. r and k describe the object that the client changes. created reports whether there was no stream
 // before.
 func (a *API) write(
-	ctx context.Context, r schema.GroupResource, k apiserver.Key, name string, dryRun bool, f edit,
+	ctx context.Context, r schema.GroupResource, k apiserver.Key, name string, dryRun bool, f editFunc,
 ) (s *imagev1.ImageStream, created bool, err error) {
 	repo := repository(k.Namespace, name)
 	if err := apiserver.Authorize(ctx, apiserver.VerbUpdate, string(repo), r, k); err != nil {

@@ -16,10 +16,10 @@ const showFor = 250 * time.Millisecond
 
 // sendTag sends the messages of a tag in their order, and removes them from the outbox afterwards. After a crash in
 // between, the next sender finds that they have arrived. Without probe, it leaves a tag alone that was set aside.
-func (t *sender) sendTag(ctx context.Context, of target, probe bool) error {
+func (t *sender) sendTag(ctx context.Context, of tagKey, probe bool) error {
 	defer t.lock(of.repo)()
 	messages, err := t.Meta.MessagesOf(of.repo, of.tag)
-	if err != nil || len(messages) == 0 || t.restOf(of) > 0 || !probe && messages[len(messages)-1].Problem != "" {
+	if err != nil || len(messages) == 0 || t.retryDelay(of) > 0 || !probe && messages[len(messages)-1].Problem != "" {
 		return err
 	}
 	exists, obstacle := t.Owners.Verify(ctx, of.repo)
@@ -35,7 +35,7 @@ func (t *sender) sendTag(ctx context.Context, of target, probe bool) error {
 				return err
 			}
 		}
-		return t.message(ctx, m)
+		return t.sendMessage(ctx, m)
 	})
 	return t.record(ctx, messages, done, problem)
 }
@@ -82,7 +82,7 @@ func (t *sender) record(ctx context.Context, messages []meta.Message, done int, 
 	}
 	for _, m := range messages {
 		if m.Tag != "" {
-			t.mark(target{m.Repo, m.Tag}, min(showFor, t.again))
+			t.mark(tagKey{m.Repo, m.Tag}, min(showFor, t.again))
 		}
 	}
 	return err
@@ -91,11 +91,11 @@ func (t *sender) record(ctx context.Context, messages []meta.Message, done int, 
 // sendGroup sends the messages of one tag, or a single message without a tag. done is how many messages can be removed
 // from the outbox. If problem is not empty, the message after these must be set aside for that reason.
 func (t *sender) sendGroup(
-	ctx context.Context, of target, messages []meta.Message, send func(context.Context, meta.Message) error,
+	ctx context.Context, of tagKey, messages []meta.Message, send func(context.Context, meta.Message) error,
 ) (done int, problem string) {
 	last := messages[len(messages)-1]
-	done = t.arrived(ctx, of, messages)
-	if last.Problem != "" && t.overtaken(last) {
+	done = t.countDelivered(ctx, of, messages)
+	if last.Problem != "" && t.superseded(last) {
 		done = len(messages)
 	}
 	for ; done < len(messages); done++ {
@@ -119,8 +119,9 @@ func (t *sender) sendGroup(
 	return done, ""
 }
 
-// overtaken reports whether a tag has changed since a message about it was refused, because it has followed its stream.
-func (t *sender) overtaken(m meta.Message) bool {
+// superseded reports whether a tag has changed since a message about it was refused, because it has followed its
+// stream.
+func (t *sender) superseded(m meta.Message) bool {
 	if m.Tag == "" {
 		return false
 	}
@@ -143,7 +144,7 @@ func (t *sender) recordAccepted(m meta.Message) {
 }
 
 // failed schedules the next attempt for a message, or returns the problem for which the message must be set aside.
-func (t *sender) failed(ctx context.Context, of target, m meta.Message, err error) (problem string) {
+func (t *sender) failed(ctx context.Context, of tagKey, m meta.Message, err error) (problem string) {
 	if t.postpone(of, err) {
 		return t.setAside(ctx, m, problemOf(err))
 	}
@@ -172,7 +173,7 @@ func (t *sender) setAside(ctx context.Context, m meta.Message, problem string) s
 }
 
 // postpone schedules the next attempt for a tag. It returns true if the attempts are used up.
-func (t *sender) postpone(of target, err error) bool {
+func (t *sender) postpone(of tagKey, err error) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := t.later[of]
@@ -187,16 +188,16 @@ func (t *sender) postpone(of target, err error) bool {
 	return false
 }
 
-// restOf returns the time until the next attempt for a tag is due. It is not positive if the tag can be sent now.
-func (t *sender) restOf(of target) time.Duration {
+// retryDelay returns the time until the next attempt for a tag is due. It is not positive if the tag can be sent now.
+func (t *sender) retryDelay(of tagKey) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return time.Until(t.later[of].at)
 }
 
-// arrived returns how many of the messages need not be sent. Messages before a delete are obsolete. The last message
-// that the previous sender sent is what the stream has now.
-func (t *sender) arrived(ctx context.Context, of target, messages []meta.Message) (n int) {
+// countDelivered returns how many of the messages need not be sent. Messages before a delete are obsolete. The last
+// message that the previous sender sent is what the stream has now.
+func (t *sender) countDelivered(ctx context.Context, of tagKey, messages []meta.Message) (n int) {
 	for i, m := range messages {
 		if m.Change == meta.ChangeDelete {
 			n = i

@@ -16,8 +16,8 @@
 // too, so that operators see the error. But it still counts as newer than the stream (ADR 32).
 //
 // A tag converges to the present state of its stream, whichever events were missed. If its image is missing, or the
-// stream has no right to it (giver.go), the tag keeps its image and is tried again. Nothing passes between a stream and
-// the repository of an earlier project (package owner).
+// stream has no right to it (promotion.go), the tag keeps its image and is tried again. Nothing passes between a stream
+// and the repository of an earlier project (package owner).
 //
 // Only one node runs the [Syncer] at a time. A message leaves the outbox when the cluster has accepted it, and the next
 // node first checks which messages have arrived already. Every node has [Streams] and [Pushes].

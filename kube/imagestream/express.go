@@ -25,7 +25,7 @@ func (t *sender) followChanges(ctx context.Context, after uint64) error {
 			if c.Tag == "" { // the repository is new, gone or renamed
 				t.markStream(c.Repo)
 			} else if CanBe(c.Repo) && !t.Cluster.Unavailable() {
-				t.hurry(target{c.Repo, c.Tag}, time.Now().Add(expressFor), 0)
+				t.queueAfterPause(tagKey{c.Repo, c.Tag}, time.Now().Add(expressFor), 0)
 			}
 		}
 		select {
@@ -36,8 +36,8 @@ func (t *sender) followChanges(ctx context.Context, after uint64) error {
 	return nil
 }
 
-// hurry queues a tag after a pause. It is left to the passes after the time until.
-func (t *sender) hurry(of target, until time.Time, after time.Duration) {
+// queueAfterPause queues a tag after a pause. It is left to the passes after the time until.
+func (t *sender) queueAfterPause(of tagKey, until time.Time, after time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.fresh[of.repo] == nil {
@@ -56,15 +56,15 @@ func (t *sender) sendFresh(ctx context.Context, repo meta.RepoName) error {
 	delete(t.fresh, repo)
 	t.mu.Unlock()
 	for tag, until := range tags {
-		of := target{repo, tag}
+		of := tagKey{repo, tag}
 		if now, _ := t.tagHere(of); now.Digest == "" || time.Now().After(until) {
 			continue
 		}
 		if err := errors.Join(t.announceImport(ctx, of), t.sendTag(ctx, of, false)); err != nil && ctx.Err() == nil {
 			t.Log.WarnContext(ctx, "image stream not updated", "repo", repo, "tag", tag, "err", err)
 		}
-		if rest := t.restOf(of); rest > 0 {
-			t.hurry(of, until, rest)
+		if rest := t.retryDelay(of); rest > 0 {
+			t.queueAfterPause(of, until, rest)
 		}
 	}
 	return nil
@@ -72,7 +72,7 @@ func (t *sender) sendFresh(ctx context.Context, repo meta.RepoName) error {
 
 // announceImport adds a message for a tag that a user has just imported into the repository of a stream. An import
 // leaves none, so the tag would go back to the image of the stream.
-func (t *sender) announceImport(ctx context.Context, of target) error {
+func (t *sender) announceImport(ctx context.Context, of tagKey) error {
 	known, exists := t.streams.Get(nameOf(of.repo))
 	events, _ := t.Meta.RecentHistory(of.repo, of.tag, 2) // none if the tag is gone
 	if !exists || len(events) == 0 || !strings.HasSuffix(events[0].Actor, ": "+importActor) {

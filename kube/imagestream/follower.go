@@ -14,10 +14,10 @@ import (
 // actor is the actor of tags that follow a stream, in their history.
 const actor = meta.ActorStream
 
-// A difference is a marked tag that may not match its stream, and that has no newer change on its way there.
-type difference struct {
-	target
-	note
+// A tagDifference is a marked tag that may not match its stream, and that has no newer change on its way there.
+type tagDifference struct {
+	tagKey
+	dirtyTag
 	here    meta.TagInfo // zero if the tag does not exist here
 	refused bool         // the cluster has refused its last change
 }
@@ -46,7 +46,7 @@ func (s *Syncer) compare(ctx context.Context, repo meta.RepoName) error {
 	for _, d := range all {
 		var failed error
 		if lock != nil {
-			s.conclude(ctx, attempt{target: d.target, digest: newest(live, string(d.tag)), loud: d.moved}, lock)
+			s.conclude(ctx, resolveAttempt{tagKey: d.tagKey, digest: newest(live, string(d.tag)), loud: d.moved}, lock)
 		} else {
 			failed = s.follow(ctx, live, d, sameOwner)
 		}
@@ -56,28 +56,28 @@ func (s *Syncer) compare(ctx context.Context, repo meta.RepoName) error {
 		case failed != nil:
 			err = failed
 		default:
-			s.unmark(d.target, d.note)
+			s.unmark(d.tagKey, d.dirtyTag)
 		}
 	}
 	return err
 }
 
 // differences returns the marked tags of a repository that need a read of the stream. It unmarks those that match.
-func (s *Syncer) differences(repo meta.RepoName) (all []difference, err error) {
+func (s *Syncer) differences(repo meta.RepoName) (all []tagDifference, err error) {
 	notes := s.notesOf(repo)
 	known, _ := s.streams.Get(nameOf(repo))
 	for tag, n := range notes {
-		d := difference{target: target{repo, tag}, note: n}
-		if d.here, err = s.tagHere(d.target); err != nil {
+		d := tagDifference{tagKey: tagKey{repo, tag}, dirtyTag: n}
+		if d.here, err = s.tagHere(d.tagKey); err != nil {
 			return nil, err
 		}
-		if there := known.tags[tag]; len(n.gifts) == 0 && (there == d.here.Digest || there == "" && n.gone == "") {
-			s.resolved(d.target)
-			s.unmark(d.target, n)
+		if there := known.tags[tag]; len(n.promoted) == 0 && (there == d.here.Digest || there == "" && n.gone == "") {
+			s.resolved(d.tagKey)
+			s.unmark(d.tagKey, n)
 			continue
 		}
 		var pending bool
-		if pending, d.refused, err = s.delivery(d.target); err != nil {
+		if pending, d.refused, err = s.delivery(d.tagKey); err != nil {
 			return nil, err
 		}
 		if pending {
@@ -91,7 +91,7 @@ func (s *Syncer) differences(repo meta.RepoName) (all []difference, err error) {
 
 // delivery reports whether a change of a tag is on its way to the stream, or was refused. A change that is aside only
 // because its attempts fail is still on its way: the stream may show an older change of ours, whose answer was lost.
-func (s Streams) delivery(of target) (pending, refused bool, err error) {
+func (s Streams) delivery(of tagKey) (pending, refused bool, err error) {
 	if waits, err := s.Meta.Untold(of.repo, of.tag); waits || err != nil {
 		return waits, false, err
 	}
@@ -100,23 +100,23 @@ func (s Streams) delivery(of target) (pending, refused bool, err error) {
 }
 
 // follow makes one tag match the stream, or records why it cannot.
-func (s *Syncer) follow(ctx context.Context, live *imagev1.ImageStream, d difference, sameOwner func() bool) error {
+func (s *Syncer) follow(ctx context.Context, live *imagev1.ImageStream, d tagDifference, sameOwner func() bool) error {
 	there := newest(live, string(d.tag))
 	giver, err := s.accept(ctx, live, d, sameOwner)
 	if err != nil {
 		return err
 	}
 	if there == d.here.Digest || d.outranks(there) {
-		s.resolved(d.target)
+		s.resolved(d.tagKey)
 		return nil
 	}
-	a := attempt{target: d.target, digest: there, loud: d.moved || d.here.Digest != ""}
+	a := resolveAttempt{tagKey: d.tagKey, digest: there, loud: d.moved || d.here.Digest != ""}
 	if there != "" && giver == "" {
 		if giver, err = s.locate(ctx, live, a); giver == "" || err != nil {
 			return err
 		}
 	}
-	if now, err := s.tagHere(d.target); err != nil {
+	if now, err := s.tagHere(d.tagKey); err != nil {
 		return err
 	} else if now.Generation != d.here.Generation || !sameOwner() { // live may be older than that change
 		return meta.ErrConflict
@@ -132,7 +132,7 @@ func (s *Syncer) follow(ctx context.Context, live *imagev1.ImageStream, d differ
 }
 
 // outranks reports whether the tag stays as it is, although its stream has the image there, or none.
-func (d difference) outranks(there digest.Digest) bool {
+func (d tagDifference) outranks(there digest.Digest) bool {
 	if there != "" {
 		return d.refused && !d.moved // a refused change yields only to a stream that was seen to move
 	}
@@ -142,10 +142,10 @@ func (d difference) outranks(there digest.Digest) bool {
 // accept copies promoted images that are only in the history by now. If the present image was promoted, it returns the
 // repository that has it.
 func (s *Syncer) accept(
-	ctx context.Context, live *imagev1.ImageStream, d difference, sameOwner func() bool,
+	ctx context.Context, live *imagev1.ImageStream, d tagDifference, sameOwner func() bool,
 ) (giver meta.RepoName, err error) {
-	for _, g := range d.gifts {
-		from, err := s.through(ctx, g, map[meta.RepoName]bool{})
+	for _, g := range d.promoted {
+		from, err := s.tracePromotion(ctx, g, map[meta.RepoName]bool{})
 		switch {
 		case from == "" || !lists(live, g.digest) || !sameOwner():
 		case g.digest == newest(live, string(d.tag)):
@@ -162,7 +162,7 @@ func (s *Syncer) accept(
 
 // locate returns the repository from which a tag gets its image. If there is none, it starts an import or records the
 // tag as unresolved.
-func (s *Syncer) locate(ctx context.Context, live *imagev1.ImageStream, a attempt) (meta.RepoName, error) {
+func (s *Syncer) locate(ctx context.Context, live *imagev1.ImageStream, a resolveAttempt) (meta.RepoName, error) {
 	found, err := s.find(ctx, live, a.tag, a.digest)
 	switch {
 	case err != nil, found.Giver != "":

@@ -17,14 +17,14 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// message sends a message to the cluster.
-func (t *sender) message(ctx context.Context, m meta.Message) error {
+// sendMessage sends a message to the cluster.
+func (t *sender) sendMessage(ctx context.Context, m meta.Message) error {
 	// Once, because the caller sends other messages before it repeats this one.
 	ctx, cancel := context.WithTimeout(kube.Once(ctx), callMax)
 	defer cancel()
 	name := nameOf(m.Repo)
 	if m.Change == meta.ChangeDelete {
-		return t.remove(ctx, name, target{m.Repo, m.Tag})
+		return t.remove(ctx, name, tagKey{m.Repo, m.Tag})
 	}
 	if m.Again {
 		if wanted, err := t.wanted(ctx, m); !wanted || err != nil {
@@ -43,18 +43,18 @@ func (t *sender) message(ctx context.Context, m meta.Message) error {
 		return err
 	}
 	for _, child := range content.Manifests { // otherwise the index in the stream would name unknown images
-		if err := t.child(ctx, m.Repo, child.Digest); err != nil {
+		if err := t.createChildImage(ctx, m.Repo, child.Digest); err != nil {
 			return err
 		}
 	}
 	if m.Tag == "" {
-		return t.make(ctx, image)
+		return t.createImage(ctx, image)
 	}
 	return t.mapping(ctx, name, m, image)
 }
 
 // remove deletes a tag of a stream.
-func (t *sender) remove(ctx context.Context, name kube.Name, of target) error {
+func (t *sender) remove(ctx context.Context, name kube.Name, of tagKey) error {
 	expected := t.expect(of, "")
 	err := t.Cluster.Objects(resource("imagestreamtags")).Namespace(name.Namespace).
 		Delete(ctx, name.Name+":"+string(of.tag), metav1.DeleteOptions{})
@@ -67,8 +67,8 @@ func (t *sender) remove(ctx context.Context, name kube.Name, of target) error {
 	return err
 }
 
-// child creates the Image for a manifest in an index, unless the repository lacks the manifest.
-func (t *sender) child(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
+// createChildImage creates the Image for a manifest in an index, unless the repository lacks the manifest.
+func (t *sender) createChildImage(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
 	if at, known := t.made.Get(d); known && time.Since(at) < madeFor {
 		return nil
 	}
@@ -83,11 +83,11 @@ func (t *sender) child(ctx context.Context, repo meta.RepoName, d digest.Digest)
 	if err != nil {
 		return err
 	}
-	return t.make(ctx, image)
+	return t.createImage(ctx, image)
 }
 
-// make creates an Image that no stream names yet.
-func (t *sender) make(ctx context.Context, image imagev1.Image) error {
+// createImage creates an Image that no stream names yet.
+func (t *sender) createImage(ctx context.Context, image imagev1.Image) error {
 	o, err := objectOf("Image", &image)
 	if err != nil {
 		return err
@@ -110,7 +110,7 @@ func (t *sender) mapping(ctx context.Context, name kube.Name, m meta.Message, im
 		}
 		known = summaryOf(live)
 	}
-	if of := (target{m.Repo, m.Tag}); t.expect(of, m.Digest) {
+	if of := (tagKey{m.Repo, m.Tag}); t.expect(of, m.Digest) {
 		defer func() {
 			if refused(err) {
 				t.unexpect(of)

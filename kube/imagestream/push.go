@@ -56,7 +56,7 @@ func (s *Pushes) Synced(repo meta.RepoName) bool {
 // cluster does not respond, the push is admitted, and the API server decides at the delivery.
 func (s *Pushes) Admit(ctx context.Context, p Push, limit meta.Quota) error {
 	unchanged := slices.DeleteFunc(slices.Clone(p.Tags), func(t meta.Tag) bool {
-		now, _ := s.tagHere(target{p.Repo, t}) // the push reports an error
+		now, _ := s.tagHere(tagKey{p.Repo, t}) // the push reports an error
 		return now.Digest != p.Digest
 	})
 	if tags, _, _ := s.Meta.Tags(p.Repo, "", 1); len(tags) > 0 && len(unchanged) == 0 && limit.RepositoryImages == 0 {
@@ -160,7 +160,7 @@ func (s *Pushes) Await(ctx context.Context, p Push) (delivered bool) {
 	}
 	generations := map[meta.Tag]int64{} // later pushes of the same tags do not count
 	for _, t := range p.Tags {
-		now, _ := s.tagHere(target{p.Repo, t})
+		now, _ := s.tagHere(tagKey{p.Repo, t})
 		generations[t] = now.Generation
 	}
 	for responds := !s.Cluster.Unavailable(); ; {

@@ -85,7 +85,7 @@ func (l Listed) Behind() (all []Reference, err error) {
 		return nil, lock
 	}
 	for _, r := range slices.DeleteFunc(l.References(), func(r Reference) bool { return r.History }) {
-		now, err := l.streams.tagHere(target{l.Repo, r.Tag})
+		now, err := l.streams.tagHere(tagKey{l.Repo, r.Tag})
 		if err != nil {
 			return nil, err
 		}
@@ -139,7 +139,7 @@ func (l Listed) Locate(ctx context.Context, r Reference) (Found, *Obstacle) {
 	case lost:
 		return found, &Obstacle{Missing, errMissing.Error()}
 	case !r.History:
-		return found, s.outdated(target{l.Repo, r.Tag}, found)
+		return found, s.outdated(tagKey{l.Repo, r.Tag}, found)
 	case found.Tag == "" && found.Giver != "" && found.Giver != l.Repo &&
 		errors.Is(s.Meta.MayCopyManifests(ctx), meta.ErrLevel):
 		return found, &Obstacle{Missing, fmt.Sprintf(
@@ -149,7 +149,7 @@ func (l Listed) Locate(ctx context.Context, r Reference) (Found, *Obstacle) {
 }
 
 // outdated returns an obstacle if a tag does not serve an image that is available. A pull creates a missing tag.
-func (s Streams) outdated(of target, found Found) *Obstacle {
+func (s Streams) outdated(of tagKey, found Found) *Obstacle {
 	now, err := s.tagHere(of)
 	if err == nil && now.Digest == found.Digest {
 		return nil

@@ -123,7 +123,7 @@ func (t *sender) needless(m meta.Message) bool {
 		return known.tags[m.Tag] == m.Digest
 	}
 	_, has := known.tags[m.Tag]
-	return has || t.deletedThere(target{m.Repo, m.Tag})
+	return has || t.deletedThere(tagKey{m.Repo, m.Tag})
 }
 
 // wanted reports whether a repeated message must be sent. It reads the stream, because the watch may be late.

@@ -41,7 +41,7 @@ type sender struct {
 	express *kube.Queue[meta.RepoName] // repositories with fresh tags
 
 	mu      sync.Mutex // guards the rest
-	later   map[target]retry
+	later   map[tagKey]retryState
 	fresh   map[meta.RepoName]map[meta.Tag]time.Time // until when each is sent at once
 	sending map[meta.RepoName]chan struct{}          // closed by the last caller of lock
 	passes  int                                      // the number of passes through the outbox
@@ -58,15 +58,15 @@ type sender struct {
 	read      time.Duration // how long the last pass took to read the outbox
 }
 
-// retry is when to try a tag again, and how often that was done.
-type retry struct {
+// retryState is when to try a tag again, and how often that was done.
+type retryState struct {
 	at       time.Time
 	attempts int
 }
 
 func newSender(s *Syncer) *sender {
 	t := &sender{
-		Syncer: s, made: lru.New[digest.Digest, time.Time](imagesMax), later: map[target]retry{},
+		Syncer: s, made: lru.New[digest.Digest, time.Time](imagesMax), later: map[tagKey]retryState{},
 		fresh: map[meta.RepoName]map[meta.Tag]time.Time{}, sending: map[meta.RepoName]chan struct{}{},
 		probes: map[string]int{}, probed: time.Now(),
 	}
@@ -178,7 +178,7 @@ func (t *sender) sendPage(ctx context.Context, page []meta.Message, revive bool)
 	var calls errgroup.Group
 	calls.SetLimit(callsMax)
 	for _, messages := range inTurn(needed) {
-		of := target{messages[0].Repo, messages[0].Tag}
+		of := tagKey{messages[0].Repo, messages[0].Tag}
 		if t.Cluster.Unavailable() {
 			t.sendable.Notify() // the next pass begins as soon as the cluster is back
 			break
@@ -187,11 +187,11 @@ func (t *sender) sendPage(ctx context.Context, page []meta.Message, revive bool)
 			continue
 		}
 		calls.Go(func() error {
-			t.giveWay(ctx, messages[0])
+			t.yieldToClients(ctx, messages[0])
 			if of.tag != "" {
 				return t.sendTag(ctx, of, messages[len(messages)-1].Problem != "")
 			}
-			done, problem := t.sendGroup(ctx, of, messages, t.message)
+			done, problem := t.sendGroup(ctx, of, messages, t.sendMessage)
 			return t.record(ctx, messages, done, problem)
 		})
 	}
@@ -219,7 +219,7 @@ func inTurn(page []meta.Message) [][]meta.Message {
 
 // due reports whether the messages of a tag must be sent now. If the last message was refused, it is only a probe: one
 // such message per scope is tried every probeEvery. If the cluster accepts it, the next pass sends the others.
-func (t *sender) due(of target, messages []meta.Message, revive bool) bool {
+func (t *sender) due(of tagKey, messages []meta.Message, revive bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if r, waits := t.later[of]; waits && time.Now().Before(r.at) {
@@ -240,9 +240,9 @@ func (t *sender) due(of target, messages []meta.Message, revive bool) bool {
 	return !tried || taken > 0 && taken >= t.passes-1
 }
 
-// giveWay lets clients go first. While they keep the machine busy, a pass sends one tag after the other, with a
+// yieldToClients lets clients go first. While they keep the machine busy, a pass sends one tag after the other, with a
 // pause before each. The pause is shorter for old messages.
-func (t *sender) giveWay(ctx context.Context, m meta.Message) {
+func (t *sender) yieldToClients(ctx context.Context, m meta.Message) {
 	if t.Busy == nil || !t.Busy() {
 		return
 	}

@@ -66,7 +66,7 @@ func (s Streams) Find(
 
 // find returns where an image that a stream lists can be fetched. The caller must have verified the owner.
 func (s Streams) find(ctx context.Context, live *imagev1.ImageStream, tag meta.Tag, d digest.Digest) (Found, error) {
-	giver, err := s.giver(ctx, live, d, map[meta.RepoName]bool{})
+	giver, err := s.sourceRepo(ctx, live, d, map[meta.RepoName]bool{})
 	return Found{Digest: d, Tag: tag, Giver: giver, Sources: sourcesOf(live, d)}, err
 }
 
@@ -89,7 +89,7 @@ func (s Streams) holds(repo meta.RepoName, d digest.Digest) (bool, error) {
 }
 
 // tagHere returns a tag of this registry, or a zero value if there is none.
-func (s Streams) tagHere(of target) (meta.TagInfo, error) {
+func (s Streams) tagHere(of tagKey) (meta.TagInfo, error) {
 	info, err := s.Meta.ResolveTag(of.repo, of.tag)
 	if meta.Absent(err) {
 		return meta.TagInfo{}, nil

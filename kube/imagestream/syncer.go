@@ -49,24 +49,24 @@ type Syncer struct {
 	streams *kube.Informer[stream]
 
 	moved   *kube.Queue[meta.RepoName] // repositories with notes
-	imports *kube.Queue[attempt]
+	imports *kube.Queue[resolveAttempt]
 
 	missed     atomic.Bool // whether tags may have disappeared from streams while nothing watched
 	overflowed atomic.Bool // see resyncState
 	sendable   wait.Signal // wakes the sender
 	postponed  wait.Signal // a tag was recorded as unresolved
 
-	mu         sync.Mutex                          // guards the three maps
-	notes      map[meta.RepoName]map[meta.Tag]note // tags to compare
-	posted     map[target]posted
-	unresolved map[target]unresolved
+	mu         sync.Mutex                              // guards the three maps
+	notes      map[meta.RepoName]map[meta.Tag]dirtyTag // tags to compare
+	posted     map[tagKey]unconfirmedChanges
+	unresolved map[tagKey]unresolvedTag
 
 	probe time.Duration // probeEvery, except in tests
 	again time.Duration // retryFirst, except in tests
 }
 
-// A target is a tag of a repository and of its stream.
-type target struct {
+// A tagKey is a tag of a repository and of its stream.
+type tagKey struct {
 	repo meta.RepoName
 	tag  meta.Tag
 }
@@ -77,8 +77,8 @@ func New(cfg Config) *Syncer {
 		cfg.Import = func(context.Context, meta.RepoName, meta.Tag) error { return meta.ErrNotFound }
 	}
 	s := &Syncer{
-		Config: cfg, notes: map[meta.RepoName]map[meta.Tag]note{}, posted: map[target]posted{},
-		unresolved: map[target]unresolved{}, probe: probeEvery, again: retryFirst,
+		Config: cfg, notes: map[meta.RepoName]map[meta.Tag]dirtyTag{}, posted: map[tagKey]unconfirmedChanges{},
+		unresolved: map[tagKey]unresolvedTag{}, probe: probeEvery, again: retryFirst,
 	}
 	s.moved = kube.NewQueue(cfg.Cluster, s.compare)
 	s.imports = kube.NewQueue(cfg.Cluster, s.importOne)

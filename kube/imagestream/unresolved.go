@@ -28,28 +28,28 @@ var (
 	errImport = errors.New("the import has failed")
 )
 
-// An attempt tries to give a tag the image that its stream names.
-type attempt struct {
-	target
+// A resolveAttempt tries to give a tag the image that its stream names.
+type resolveAttempt struct {
+	tagKey
 	digest digest.Digest
 	// loud is set if a failure deserves an Event: a user has just moved the tag, or it serves another image.
 	loud bool
 }
 
-// An unresolved tag cannot have the image that its stream names. It keeps its previous image, if it has one.
-type unresolved struct {
+// An unresolvedTag cannot have the image that its stream names. It keeps its previous image, if it has one.
+type unresolvedTag struct {
 	digest digest.Digest
-	seen   presence // of the image at the last look; a change causes another attempt
-	retry
+	seen   imagePresence // of the image at the last look; a change causes another attempt
+	retryState
 }
 
 // importOne imports the image of a tag from another registry.
-func (s *Syncer) importOne(ctx context.Context, a attempt) error {
-	now, err := s.tagHere(a.target)
+func (s *Syncer) importOne(ctx context.Context, a resolveAttempt) error {
+	now, err := s.tagHere(a.tagKey)
 	if err != nil {
 		return err
 	}
-	pending, _, err := s.delivery(a.target)
+	pending, _, err := s.delivery(a.tagKey)
 	if err != nil {
 		return err
 	}
@@ -60,15 +60,15 @@ func (s *Syncer) importOne(ctx context.Context, a attempt) error {
 		s.conclude(ctx, a, err)
 	}
 	if known, _ := s.streams.Get(nameOf(a.repo)); err == nil || known.tags[a.tag] != a.digest {
-		s.mark(a.target, 0) // the stream may have moved during the import
+		s.mark(a.tagKey, 0) // the stream may have moved during the import
 	}
 	return nil
 }
 
 // conclude records the result of an attempt. After a failure, it schedules the next one.
-func (s *Syncer) conclude(ctx context.Context, a attempt, failure error) {
+func (s *Syncer) conclude(ctx context.Context, a resolveAttempt, failure error) {
 	if failure == nil || a.digest == "" {
-		s.resolved(a.target)
+		s.resolved(a.tagKey)
 	}
 	if failure == nil {
 		s.Metrics.followed.Inc()
@@ -96,12 +96,12 @@ func (s *Syncer) conclude(ctx context.Context, a attempt, failure error) {
 }
 
 // postponeTag records a tag as unresolved, and reports whether that is new.
-func (s *Syncer) postponeTag(a attempt, failure error) (first bool) {
+func (s *Syncer) postponeTag(a resolveAttempt, failure error) (first bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	u := s.unresolved[a.target]
+	u := s.unresolved[a.tagKey]
 	if first = u.digest != a.digest; first {
-		u = unresolved{digest: a.digest}
+		u = unresolvedTag{digest: a.digest}
 	}
 	rest := min(s.again<<min(u.attempts, 10), s.probe) // a role or a rule may change, which nothing watches
 	switch {
@@ -110,15 +110,15 @@ func (s *Syncer) postponeTag(a attempt, failure error) (first bool) {
 	case u.seen == nowhere && errors.Is(failure, errMissing):
 		rest = restMax
 	}
-	u.retry = retry{time.Now().Add(rest), u.attempts + 1}
-	s.unresolved[a.target] = u
+	u.retryState = retryState{time.Now().Add(rest), u.attempts + 1}
+	s.unresolved[a.tagKey] = u
 	s.Metrics.unresolvedAre(len(s.unresolved))
 	s.postponed.Notify()
 	return first
 }
 
 // resolved records that a tag needs no further attempt.
-func (s *Syncer) resolved(of target) {
+func (s *Syncer) resolved(of tagKey) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.unresolved, of)
@@ -151,7 +151,7 @@ func (s *Syncer) retryUnresolved(ctx context.Context) error {
 }
 
 // retryIfDue marks an unresolved tag if another attempt is due. It returns the time until the next look.
-func (s *Syncer) retryIfDue(of target, u unresolved) time.Duration {
+func (s *Syncer) retryIfDue(of tagKey, u unresolvedTag) time.Duration {
 	now, err := s.presenceOf(of.repo, u.digest)
 	if rest := time.Until(u.at); rest > 0 && (now == u.seen || err != nil) {
 		return rest

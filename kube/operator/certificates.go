@@ -22,7 +22,7 @@ const (
 
 // certificates returns ConfigMaps with the certificates to trust for each registry. A key is a host, with .. instead of
 // the colon before the port.
-func (s observed) certificates() []object {
+func (s observedState) certificates() []object {
 	own := map[string]string{}
 	all := map[string]string{}
 	ca := s.ca
@@ -74,7 +74,7 @@ func (o *Operator) publishCA(ctx context.Context) error {
 }
 
 // names returns the names at which the registry has a certificate of its own CA.
-func (s observed) names() []string {
+func (s observedState) names() []string {
 	switch {
 	case s.set == nil:
 		return s.hosts

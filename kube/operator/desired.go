@@ -20,8 +20,8 @@ const (
 	registryNote = "skerry.dev/registry"
 )
 
-// observed has everything that a decision depends on, as of one round.
-type observed struct {
+// observedState has everything that a decision depends on, as of one round.
+type observedState struct {
 	spec      registryv1.ImageRegistrySpec // in force
 	ended     bool                         // whether the status in the cluster says that the registry is removed
 	claimed   bool                         // whether the Config has registryNote
@@ -73,32 +73,32 @@ func serviceOf(s corev1.Service) *service {
 	return &service{s.Name, s.Spec.Ports[0].Port, s.Spec.Ports[0].Name}
 }
 
-// desired has everything that must be changed.
-type desired struct {
+// desiredState has everything that must be changed.
+type desiredState struct {
 	apply, remove []object
-	trust         []object       // to apply; these have certificates
-	exactly       []change       // of the StatefulSet
-	follow        map[string]any // a patch for the Config, with registryNote and what was changed elsewhere
-	last          *object        // to apply after everything else, including the status
-	wrong         []string       // settings that cannot be applied
+	trust         []object         // to apply; these have certificates
+	exactly       []patchOperation // of the StatefulSet
+	follow        map[string]any   // a patch for the Config, with registryNote and what was changed elsewhere
+	last          *object          // to apply after everything else, including the status
+	wrong         []string         // settings that cannot be applied
 	came          resource.Kubernetes
 }
 
 // followSpec adds a field of the spec to the patch for the Config.
-func (w *desired) followSpec(field string, value any) {
-	spec, is := w.follow["spec"].(map[string]any)
+func (s *desiredState) followSpec(field string, value any) {
+	spec, is := s.follow["spec"].(map[string]any)
 	if !is {
 		spec = map[string]any{}
-		w.follow["spec"] = spec
+		s.follow["spec"] = spec
 	}
 	spec[field] = value
 }
 
 // state returns the state that the Config demands.
-func (s observed) state() resource.State { return resource.State(s.spec.ManagementState) }
+func (s observedState) state() resource.State { return resource.State(s.spec.ManagementState) }
 
 // desired decides what must be changed. It uses no client and no clock.
-func (s observed) desired() (w desired) {
+func (s observedState) desired() (w desiredState) {
 	w.trust = s.certificates()
 	w.came.Mode = s.mode
 	w.came.NodeCA = s.nodeCA
@@ -124,26 +124,26 @@ func (s observed) desired() (w desired) {
 	}
 	switch s.state() {
 	case resource.Unmanaged:
-		s.published(&w)
+		s.addExistingRoutes(&w)
 	case resource.Removed:
-		w.remove = s.obsolete(nil, nil)
+		w.remove = s.obsoleteRoutes(nil, nil)
 		// If an administrator has started the pods again after the removal, they stay. Otherwise the process that was to stop
 		// them may have been stopped first, so stop them now.
-		if !s.ended || s.set.replicas() > 0 && s.set.agreed() {
-			end := s.end()
+		if !s.ended || s.set.replicas() > 0 && s.set.replicasAsApplied() {
+			end := s.lastRemovalStep()
 			w.last = &end
 		}
 	default:
 		s.managed(&w)
-		s.published(&w)
+		s.addExistingRoutes(&w)
 	}
 	return w
 }
 
 // managed adds what the operator must do in the state Managed.
-func (s observed) managed(w *desired) {
+func (s observedState) managed(w *desiredState) {
 	replicas := s.spec.Replicas
-	if s.set.scaled() {
+	if s.set.scaledByOthers() {
 		replicas = s.set.replicas()
 	}
 	if s.set.replicas() > 0 { // otherwise the registry was switched off, and this process is about to end
@@ -160,7 +160,7 @@ func (s observed) managed(w *desired) {
 	}
 	made, kept := s.wantedRoutes(w)
 	w.apply = append(w.apply, made...)
-	w.remove = s.obsolete(made, kept)
+	w.remove = s.obsoleteRoutes(made, kept)
 }
 
 // address returns the address of the service for pods and, in OpenShift, for nodes.

@@ -37,9 +37,9 @@ func setOf(t *testing.T, replicas int32, change func(*statefulSet)) *statefulSet
 }
 
 // inPods is a registry of three pods, as its Config says.
-func inPods(t *testing.T, spec string) observed {
+func inPods(t *testing.T, spec string) observedState {
 	t.Helper()
-	s := observed{
+	s := observedState{
 		set: setOf(t, 3, nil), data: "/var/lib/skerry", home: "skerry", front: routes(), ca: "CA",
 		service: &service{"skerry", 5000, "5000-tcp"},
 	}
@@ -83,12 +83,12 @@ const podSpec = "spec/template/spec/"
 
 // Each row of the reference that is about pods, with the check that stands there.
 func TestTheConfigIsAppliedToPods(t *testing.T) {
-	ours := func(s *observed) {
+	ours := func(s *observedState) {
 		s.set = setOf(t, 3, file(t, kube.Manager, "Apply", `{"f:spec": {"f:replicas": {}}}`))
 	}
 	for _, c := range []struct {
 		row, spec  string
-		change     func(*observed)
+		change     func(*observedState)
 		kind, path string
 		want       string
 	}{
@@ -106,7 +106,7 @@ func TestTheConfigIsAppliedToPods(t *testing.T) {
 		},
 		{"httpSecret replaces no pod", `{"httpSecret": "new"}`, nil, "StatefulSet", "spec/template/metadata/annotations", ""},
 		{
-			"the checksum of an earlier version stays", `{"httpSecret": "new"}`, func(s *observed) {
+			"the checksum of an earlier version stays", `{"httpSecret": "new"}`, func(s *observedState) {
 				s.set.Spec.Template.Metadata.Annotations = map[string]string{dependenciesNote: "old", "other": "b"}
 			},
 			"StatefulSet", "spec/template/metadata/annotations", `{"` + dependenciesNote + `":"old"}`,
@@ -116,7 +116,7 @@ func TestTheConfigIsAppliedToPods(t *testing.T) {
 			"StatefulSet", "spec/template/metadata/annotations", `{"a":"b"}`,
 		},
 		{
-			"A3.8: each falls back by itself", `{"proxy": {"http": "http://ours"}}`, func(s *observed) {
+			"A3.8: each falls back by itself", `{"proxy": {"http": "http://ours"}}`, func(s *observedState) {
 				s.proxy = registryv1.ImageRegistryConfigProxy{HTTP: "http://theirs", HTTPS: "http://theirs", NoProxy: ".local"}
 			}, "StatefulSet", podSpec + "containers/env", `[{"name":"HTTP_PROXY","value":"http://ours"},` +
 				`{"name":"HTTPS_PROXY","value":"http://theirs"},` +
@@ -160,10 +160,10 @@ func TestFieldsAsAWhole(t *testing.T) {
 			`"k:{\"name\":\"registry\"}": {"f:resources": {}}}}}}}`
 		resources, constraints = "containers/0/resources", "topologySpreadConstraints"
 	)
-	filed := func(s *observed) { s.set = setOf(t, 3, file(t, "kubectl", "Update", given)) }
+	filed := func(s *observedState) { s.set = setOf(t, 3, file(t, "kubectl", "Update", given)) }
 	for _, c := range []struct {
 		row, spec string
-		change    func(*observed)
+		change    func(*observedState)
 		path      string
 		want      string // "" is as it is
 	}{
@@ -175,7 +175,7 @@ func TestFieldsAsAWhole(t *testing.T) {
 		{"A3.17: a file says something", `{}`, filed, resources, ""},
 		{"A3.22: defaults", `{}`, nil, constraints, "[" + fmt.Sprintf(spread, corev1.LabelHostname) + "]"},
 		{
-			"A3.22: with zones", `{}`, func(s *observed) { s.labels = []string{corev1.LabelTopologyZone} }, constraints,
+			"A3.22: with zones", `{}`, func(s *observedState) { s.labels = []string{corev1.LabelTopologyZone} }, constraints,
 			"[" + fmt.Sprintf(spread, corev1.LabelHostname) + "," + fmt.Sprintf(spread, corev1.LabelTopologyZone) + "]",
 		},
 		{
@@ -268,7 +268,7 @@ func TestRoutes(t *testing.T) {
 	}}
 	for _, c := range []struct {
 		row, spec        string
-		change           func(*observed)
+		change           func(*observedState)
 		kind, path, want string
 		wrong            string
 	}{
@@ -282,46 +282,46 @@ func TestRoutes(t *testing.T) {
 		{"A6.2", own, nil, "Route r", "spec/tls", `{"caCertificate":"A","certificate":"C","destinationCACertificate":"CA",` +
 			`"key":"K","termination":"reencrypt"}`, ""},
 		{
-			"A6.2: OpenShift's routers know its own CA", own, func(s *observed) { s.serviceCA = true },
+			"A6.2: OpenShift's routers know its own CA", own, func(s *observedState) { s.serviceCA = true },
 			"Route", "spec/tls/destinationCACertificate", "", "",
 		},
-		{"A6.2: no Secret", own, func(s *observed) { s.secrets = nil }, "Route", "spec", "", "there is no Secret"},
-		{"an Ingress needs its Secret in the cluster", own, func(s *observed) {
+		{"A6.2: no Secret", own, func(s *observedState) { s.secrets = nil }, "Route", "spec", "", "there is no Secret"},
+		{"an Ingress needs its Secret in the cluster", own, func(s *observedState) {
 			s.front, s.secrets = ingresses(), map[string]secret{"cert": {own: true}}
 		}, "Ingress", "spec", "", "create it with kubectl --namespace"},
-		{"not over somebody else's", own, func(s *observed) {
+		{"not over somebody else's", own, func(s *observedState) {
 			s.routes = []route{{object: object{kind: routes(), name: "r"}}}
 		}, "Route", "spec", "", "somebody else"},
 		{
-			"an Ingress", own, func(s *observed) { s.front = ingresses() }, "Ingress", "spec/tls",
+			"an Ingress", own, func(s *observedState) { s.front = ingresses() }, "Ingress", "spec/tls",
 			`[{"hosts":["r.example"],"secretName":"cert"}]`, "",
 		},
 		{
-			"an Ingress whose Secret is elsewhere", own, func(s *observed) {
+			"an Ingress whose Secret is elsewhere", own, func(s *observedState) {
 				s.front, s.secrets = ingresses(), map[string]secret{"cert": {at: "openshift-image-registry"}}
 			}, "Ingress", "spec", "", "have cert in skerry",
 		},
 		{
-			"an Ingress without a name", `{"defaultRoute": true}`, func(s *observed) { s.front = ingresses() },
+			"an Ingress without a name", `{"defaultRoute": true}`, func(s *observedState) { s.front = ingresses() },
 			"Ingress", "spec", "", "needs a hostname",
 		},
 		{
-			"for a Gateway", own, func(s *observed) { s.front, s.gateway = tlsRoutes("v1"), "infra/public" },
+			"for a Gateway", own, func(s *observedState) { s.front, s.gateway = tlsRoutes("v1"), "infra/public" },
 			"TLSRoute", "spec/parentRefs", `[{"name":"public","namespace":"infra"}]`, "",
 		},
 		{
-			"for a Gateway that ends TLS", own, func(s *observed) {
+			"for a Gateway that ends TLS", own, func(s *observedState) {
 				s.front, s.gateway, s.policies = httpRoutes(), "public", tlsPolicies("v1")
 			},
 			"BackendTLSPolicy", "spec/validation/caCertificateRefs",
 			`[{"group":"","kind":"ConfigMap","name":"image-registry-ca"}]`, "",
 		},
 		{
-			"for a Gateway that cannot speak TLS", own, func(s *observed) { s.front, s.gateway = httpRoutes(), "public" },
+			"for a Gateway that cannot speak TLS", own, func(s *observedState) { s.front, s.gateway = httpRoutes(), "public" },
 			"BackendTLSPolicy", "spec", "", "the cluster has no BackendTLSPolicy",
 		},
 		{
-			"an Ingress of a controller that has its own word for TLS", own, func(s *observed) { s.front = ingresses() },
+			"an Ingress of a controller that has its own word for TLS", own, func(s *observedState) { s.front = ingresses() },
 			"Ingress", "metadata/annotations", `{"haproxy-ingress.github.io/backend-protocol":"h1-ssl",` +
 				`"haproxy.org/server-ssl":"true","imageregistry.openshift.io":"true",` +
 				`"ingress.cilium.io/tls-passthrough":"enabled","nginx.ingress.kubernetes.io/backend-protocol":"HTTPS",` +
@@ -390,9 +390,9 @@ func TestRoutesAreRead(t *testing.T) {
 
 // Clients come in by what there is, while a Secret or the Service is made anew.
 func TestRoutesStayWhatTheyWere(t *testing.T) {
-	for name, lose := range map[string]func(*observed){
-		"Service": func(s *observed) { s.service = nil },
-		"Secret":  func(s *observed) { s.secrets = nil },
+	for name, lose := range map[string]func(*observedState){
+		"Service": func(s *observedState) { s.service = nil },
+		"Secret":  func(s *observedState) { s.secrets = nil },
 	} {
 		s := inPods(t, `{"routes": [{"name": "r", "hostname": "r.example", "secretName": "cert"}]}`)
 		s.front = httpRoutes()

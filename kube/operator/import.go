@@ -13,8 +13,8 @@ import (
 	"skerry.dev/skerry/kube/resource"
 )
 
-// imported has the cluster's objects, and the result of their import.
-type imported struct {
+// importResult has the cluster's objects, and the result of their import.
+type importResult struct {
 	objects    map[string]*unstructured.Unstructured // by kind; these kinds have a single object
 	invalid    map[string]string                     // by kind, why the newest object is not in force
 	unknown    map[string][]string                   // by kind, fields that this version does not know
@@ -24,9 +24,9 @@ type imported struct {
 
 // kinds returns the kinds of objects that come from the cluster. It includes Secrets and ConfigMaps, because nodes of
 // version 1.2 cannot tell which of them do.
-func (b imported) kinds() (names []string) {
+func (r importResult) kinds() (names []string) {
 	for _, k := range resource.Kinds() {
-		if k.Namespace != "" || b.objects[k.Name] != nil {
+		if k.Namespace != "" || r.objects[k.Name] != nil {
 			names = append(names, k.Name)
 		}
 	}
@@ -35,8 +35,8 @@ func (b imported) kinds() (names []string) {
 
 // importObjects imports the objects of the cluster. It imports referenced objects first, so that no object is in force
 // without them.
-func (o *Operator) importObjects(ctx context.Context, set *statefulSet) (b imported, err error) {
-	b = imported{
+func (o *Operator) importObjects(ctx context.Context, set *statefulSet) (b importResult, err error) {
+	b = importResult{
 		objects: map[string]*unstructured.Unstructured{},
 		invalid: map[string]string{}, unknown: map[string][]string{},
 	}
@@ -80,7 +80,7 @@ func (o *Operator) importObjects(ctx context.Context, set *statefulSet) (b impor
 }
 
 // importReferences lets the registry copy its Secrets and ConfigMaps. named are those of the cluster's objects.
-func (o *Operator) importReferences(ctx context.Context, b *imported, named []resource.Reference) (err error) {
+func (o *Operator) importReferences(ctx context.Context, b *importResult, named []resource.Reference) (err error) {
 	o.followed = true
 	b.references, err = o.cfg.Registry.Follow(ctx, named)
 	for _, r := range named {

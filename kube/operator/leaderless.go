@@ -29,8 +29,9 @@ const (
 	warnRounds      = 120             // the number of rounds after which the event is repeated, because events expire
 )
 
-// A deputy writes the status while its node has no leader, unless another node does. Only one goroutine uses it.
-type deputy struct {
+// A leaderlessReporter writes the status while its node has no leader, unless another node does. Only one goroutine
+// uses it.
+type leaderlessReporter struct {
 	*Operator
 	question string // the value of questionNote in the last round
 	waited   int    // the number of rounds since that value appeared
@@ -44,14 +45,14 @@ type deputy struct {
 func ReportLeaderless(ctx context.Context, cfg Config, leaderless func() bool) error {
 	ticks := time.NewTicker(leaderlessEvery)
 	defer ticks.Stop()
-	for d, logged := (deputy{Operator: New(cfg)}), ""; ; {
+	for d, logged := (leaderlessReporter{Operator: New(cfg)}), ""; ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-ticks.C:
 		}
 		if !leaderless() {
-			d, logged = deputy{Operator: d.Operator}, ""
+			d, logged = leaderlessReporter{Operator: d.Operator}, ""
 			continue
 		}
 		err, back := d.round(ctx), notManagedError("")
@@ -64,61 +65,61 @@ func ReportLeaderless(ctx context.Context, cfg Config, leaderless func() bool) e
 }
 
 // round asks, waits or writes.
-func (d *deputy) round(ctx context.Context) error {
+func (r *leaderlessReporter) round(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lookMax)
 	defer cancel()
-	config, err := d.checkManaged(ctx)
+	config, err := r.checkManaged(ctx)
 	if err != nil || config == nil {
 		return err
 	}
-	if d.status != nil && !reflect.DeepEqual(d.status, config.Object["status"]) { // another node writes now
-		*d = deputy{Operator: d.Operator, quiet: quietRounds}
+	if r.status != nil && !reflect.DeepEqual(r.status, config.Object["status"]) { // another node writes now
+		*r = leaderlessReporter{Operator: r.Operator, quiet: quietRounds}
 	}
-	if d.status == nil {
-		if unanswered, err := d.ask(ctx, config); err != nil || !unanswered {
+	if r.status == nil {
+		if unanswered, err := r.ask(ctx, config); err != nil || !unanswered {
 			return err
 		}
 	}
-	if config, err = d.answer(ctx, config); err != nil { // if several nodes have waited, only one succeeds
+	if config, err = r.answer(ctx, config); err != nil { // if several nodes have waited, only one succeeds
 		return err
 	}
-	now, err := d.tellHealth(ctx, config)
+	now, err := r.tellHealth(ctx, config)
 	if now == nil {
 		return err
 	}
-	changed := !reflect.DeepEqual(d.status, now.Object["status"])
-	d.status = now.Object["status"]
-	if d.warnIn--; changed || d.warnIn <= 0 {
-		if err := d.warn(ctx, config); err != nil {
-			d.warnIn = 0
+	changed := !reflect.DeepEqual(r.status, now.Object["status"])
+	r.status = now.Object["status"]
+	if r.warnIn--; changed || r.warnIn <= 0 {
+		if err := r.warn(ctx, config); err != nil {
+			r.warnIn = 0
 			return err
 		}
-		d.warnIn = warnRounds
+		r.warnIn = warnRounds
 	}
 	return err
 }
 
 // ask sets questionNote if that is due. It reports whether a question, of any node, has had no answer for long enough.
-func (d *deputy) ask(ctx context.Context, config *unstructured.Unstructured) (unanswered bool, err error) {
+func (r *leaderlessReporter) ask(ctx context.Context, config *unstructured.Unstructured) (unanswered bool, err error) {
 	switch question := config.GetAnnotations()[questionNote]; {
-	case question != "" && question == d.question:
-		d.waited++
+	case question != "" && question == r.question:
+		r.waited++
 	case question != "":
-		d.question, d.waited = question, 0
-	case d.question != "":
-		d.question = ""
-		d.waited = 0
-		d.quiet = quietRounds
-	case d.quiet > 0:
-		d.quiet--
+		r.question, r.waited = question, 0
+	case r.question != "":
+		r.question = ""
+		r.waited = 0
+		r.quiet = quietRounds
+	case r.quiet > 0:
+		r.quiet--
 	default:
 		question = "after " + config.GetResourceVersion() // differs from all earlier questions
-		if _, err := d.setQuestion(ctx, config, fmt.Sprintf("%q", question)); err != nil {
+		if _, err := r.setQuestion(ctx, config, fmt.Sprintf("%q", question)); err != nil {
 			return false, err
 		}
-		d.question = question
+		r.question = question
 	}
-	return d.waited >= answerRounds, nil
+	return r.waited >= answerRounds, nil
 }
 
 // answer removes questionNote, and returns the Config without it. It fails with a conflict if the Config has changed.
@@ -155,15 +156,15 @@ func configs() kind {
 }
 
 // warn creates the event for a registry without a leader. It is about the StatefulSet, or else about the Config.
-func (d *deputy) warn(ctx context.Context, about *unstructured.Unstructured) error {
-	if d.set != "" {
-		set, err := d.get(ctx, statefulSets(), d.cfg.Cluster.Pod().Namespace, d.set)
+func (r *leaderlessReporter) warn(ctx context.Context, about *unstructured.Unstructured) error {
+	if r.set != "" {
+		set, err := r.get(ctx, statefulSets(), r.cfg.Cluster.Pod().Namespace, r.set)
 		if err != nil || set == nil {
 			return err
 		}
 		about = set
 	}
-	return d.cfg.Cluster.Warn(ctx, kube.Event{
+	return r.cfg.Cluster.Warn(ctx, kube.Event{
 		APIVersion: about.GetAPIVersion(), Kind: about.GetKind(), UID: string(about.GetUID()),
 		Object: kube.Name{Namespace: about.GetNamespace(), Name: about.GetName()}, Reason: "NoQuorum",
 		Message: "The registry has no leader: pushes are rejected, and changes of the Config are not applied. " +
@@ -195,7 +196,7 @@ func (o *Operator) tellHealth(
 			return nil, fmt.Errorf("write status of %s: %w", config.GetKind(), err)
 		}
 	}
-	s := observed{openshift: o.cfg.Cluster.Serves(configGroup)}
+	s := observedState{openshift: o.cfg.Cluster.Serves(configGroup)}
 	if !s.openshift {
 		return now, nil
 	}

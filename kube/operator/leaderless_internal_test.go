@@ -150,7 +150,7 @@ func (s *configServer) node(ready int, reason string) *Operator {
 }
 
 // rounds lets nodes without a leader run some rounds. If leader is not nil, it runs a round after each of them.
-func (s *configServer) rounds(n int, leader *Operator, nodes ...*deputy) {
+func (s *configServer) rounds(n int, leader *Operator, nodes ...*leaderlessReporter) {
 	s.t.Helper()
 	for range n {
 		for _, d := range nodes {
@@ -167,7 +167,7 @@ func (s *configServer) rounds(n int, leader *Operator, nodes ...*deputy) {
 
 func TestANodeWithoutALeaderWritesItsHealthAndAnEvent(t *testing.T) {
 	s := newConfigServer(t)
-	last := &deputy{Operator: s.node(1, "NoQuorum")}
+	last := &leaderlessReporter{Operator: s.node(1, "NoQuorum")}
 	s.rounds(answerRounds, nil, last)
 	s.want(3, "", 0)
 	s.rounds(20, nil, last)
@@ -185,7 +185,7 @@ func TestALeaderThatCannotStoreObjectsWritesItsHealth(t *testing.T) {
 
 func TestANodeThatIsCutOffLeavesTheStatusToTheLeader(t *testing.T) {
 	s := newConfigServer(t)
-	leader, cut := s.node(2, "NodesAway"), &deputy{Operator: s.node(1, "NoQuorum")}
+	leader, cut := s.node(2, "NodesAway"), &leaderlessReporter{Operator: s.node(1, "NoQuorum")}
 	s.rounds(30, leader, cut)
 	s.want(2, "NodesAway", 1)
 	if len(s.events) > 0 {
@@ -199,7 +199,8 @@ func TestANodeThatIsCutOffLeavesTheStatusToTheLeader(t *testing.T) {
 
 func TestOnlyOneOfSeveralNodesWithoutALeaderWrites(t *testing.T) {
 	s := newConfigServer(t)
-	first, second := &deputy{Operator: s.node(1, "NoQuorum")}, &deputy{Operator: s.node(2, "NoQuorum")}
+	first := &leaderlessReporter{Operator: s.node(1, "NoQuorum")}
+	second := &leaderlessReporter{Operator: s.node(2, "NoQuorum")}
 	s.rounds(30, nil, first, second)
 	s.want(1, "NoQuorum", 1)
 	s.rounds(quietRounds+answerRounds+2, nil, second)

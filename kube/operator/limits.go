@@ -22,7 +22,7 @@ const limitsEvery = 5 * time.Second
 // before it knows all objects.
 func FollowLimits(ctx context.Context, c *kube.Cluster, report func(context.Context, map[kube.Name]string)) error {
 	ranges := kube.NewInformer(c, kube.Resource{Version: "v1", Resource: "limitranges"}, limitsOf, nil).
-		Only(func(l limits) bool { return l.ofRepositories != "" })
+		Only(func(l storedLimits) bool { return l.ofRepositories != "" })
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return ranges.Run(ctx) })
 	g.Go(func() error {
@@ -42,15 +42,16 @@ func FollowLimits(ctx context.Context, c *kube.Cluster, report func(context.Cont
 	return g.Wait()
 }
 
-// limits are the two stored forms of a LimitRange. The form tells every node what the limits count, even in an outage.
-type limits struct{ ofRepositories, ofStreams string }
+// storedLimits are the two stored forms of a LimitRange. The form tells every node what the limits count, even in an
+// outage.
+type storedLimits struct{ ofRepositories, ofStreams string }
 
-func limitsOf(o *unstructured.Unstructured) limits {
-	return limits{imageLimits(o, nil), imageLimits(o, map[string]string{resource.StreamsNote: "true"})}
+func limitsOf(o *unstructured.Unstructured) storedLimits {
+	return storedLimits{imageLimits(o, nil), imageLimits(o, map[string]string{resource.StreamsNote: "true"})}
 }
 
 // documents returns the forms for a cluster with or without image streams.
-func documents(all map[kube.Name]limits, streams bool) map[kube.Name]string {
+func documents(all map[kube.Name]storedLimits, streams bool) map[kube.Name]string {
 	docs := make(map[kube.Name]string, len(all))
 	for name, l := range all {
 		docs[name] = l.ofRepositories

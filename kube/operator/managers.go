@@ -16,19 +16,19 @@ import (
 // agreedNote is an annotation of the StatefulSet. It has the number of replicas that the operator last set or accepted.
 const agreedNote = "skerry.dev/agreed-replicas"
 
-// agreed reports whether the number of replicas is the one that this operator last set or accepted. Earlier versions
-// wrote no agreedNote, and stayed a manager of the field instead.
-func (s *statefulSet) agreed() bool {
+// replicasAsApplied reports whether the number of replicas is the one that this operator last set or accepted. Earlier
+// versions wrote no agreedNote, and stayed a manager of the field instead.
+func (s *statefulSet) replicasAsApplied() bool {
 	return s.Metadata.Annotations[agreedNote] == strconv.Itoa(int(s.replicas())) || s.applied("f:replicas")
 }
 
-// scaled reports whether something else than this operator has set the number of replicas. A new StatefulSet with
-// several replicas counts, too, because the default is one.
-func (s *statefulSet) scaled() bool {
+// scaledByOthers reports whether something else than this operator has set the number of replicas. A new StatefulSet
+// with several replicas counts, too, because the default is one.
+func (s *statefulSet) scaledByOthers() bool {
 	if !s.applied() {
 		return s.replicas() > 1
 	}
-	return !s.agreed() || s.scalePending()
+	return !s.replicasAsApplied() || s.scalePending()
 }
 
 // scalePending reports whether kubectl scale has set a number that no round has taken over completely. That number can
@@ -53,8 +53,8 @@ func (s *statefulSet) applied(field ...string) bool {
 	return false
 }
 
-// given reports whether something else, for example a manifest, has set a field.
-func (s *statefulSet) given(path ...string) bool {
+// setByOthers reports whether something else, for example a manifest, has set a field.
+func (s *statefulSet) setByOthers(path ...string) bool {
 	for _, m := range s.Metadata.ManagedFields {
 		if m.Manager != kube.Manager && has(m.FieldsV1, append([]string{"f:spec", "f:template", "f:spec"}, path...)...) {
 			return true

@@ -170,7 +170,7 @@ func (o *Operator) apply(ctx context.Context, all, gone []object) (trouble []str
 
 // amend changes whole fields of the StatefulSet, and the Config. It must be called before apply, which may add pods,
 // because these must get the new fields from the beginning.
-func (o *Operator) amend(ctx context.Context, s observed, w desired) (trouble []string) {
+func (o *Operator) amend(ctx context.Context, s observedState, w desiredState) (trouble []string) {
 	patch := func(k kind, namespace, name string, form types.PatchType, what any) (version string) {
 		b, err := json.Marshal(what)
 		now := new(unstructured.Unstructured)
@@ -188,9 +188,9 @@ func (o *Operator) amend(ctx context.Context, s observed, w desired) (trouble []
 		return now.GetResourceVersion()
 	}
 	if len(w.exactly) > 0 {
-		same := change{"replace", "/metadata/resourceVersion", s.set.Metadata.ResourceVersion}
+		same := patchOperation{"replace", "/metadata/resourceVersion", s.set.Metadata.ResourceVersion}
 		version := patch(statefulSets(), s.set.Metadata.Namespace, s.set.Metadata.Name, types.JSONPatchType,
-			append([]change{same}, w.exactly...))
+			append([]patchOperation{same}, w.exactly...))
 		if version != "" {
 			s.set.Metadata.ResourceVersion = version
 		}

@@ -49,8 +49,8 @@ func (o *Operator) ownSet(ctx context.Context) (*statefulSet, error) {
 }
 
 // observe reads everything that a decision depends on.
-func (o *Operator) observe(ctx context.Context, set *statefulSet, in imported) (s observed, err error) {
-	s = observed{
+func (o *Operator) observe(ctx context.Context, set *statefulSet, in importResult) (s observedState, err error) {
+	s = observedState{
 		set: set, data: o.cfg.Data, home: o.cfg.Cluster.Home(),
 		openshift: o.cfg.Cluster.Serves(configGroup), ca: string(o.cfg.Registry.CA()),
 	}
@@ -70,7 +70,7 @@ func (o *Operator) observe(ctx context.Context, set *statefulSet, in imported) (
 	s.ended = slices.ContainsFunc(status.Status.Conditions, func(c resource.Condition) bool {
 		return c.Type == "Removed" && c.Status == "True"
 	})
-	for _, part := range []func(context.Context, *observed) error{
+	for _, part := range []func(context.Context, *observedState) error{
 		o.observeCertificates, o.observeCluster, o.observePods, o.observeRoutes,
 	} {
 		if err := part(ctx, &s); err != nil {
@@ -101,7 +101,7 @@ func (o *Operator) inForce() (registryv1.ImageRegistrySpec, error) {
 }
 
 // observeCertificates reads the certificates that the cluster must trust.
-func (o *Operator) observeCertificates(ctx context.Context, s *observed) error {
+func (o *Operator) observeCertificates(ctx context.Context, s *observedState) error {
 	k, _ := resource.KindOf(resource.ImageKind)
 	image, err := o.cfg.Registry.Object(k, resource.SingleName)
 	if err != nil {
@@ -176,7 +176,7 @@ func (o *Operator) configMap(name string) (map[string][]byte, error) {
 }
 
 // observeCluster reads the version, the proxy and the architecture of an OpenShift cluster.
-func (o *Operator) observeCluster(ctx context.Context, s *observed) error {
+func (o *Operator) observeCluster(ctx context.Context, s *observedState) error {
 	if !s.openshift {
 		return nil
 	}
@@ -216,7 +216,7 @@ func (o *Operator) observeCluster(ctx context.Context, s *observed) error {
 }
 
 // observeNodeCA reads the state of the DaemonSet that OpenShift's operator has left behind.
-func (o *Operator) observeNodeCA(ctx context.Context, s *observed) error {
+func (o *Operator) observeNodeCA(ctx context.Context, s *observedState) error {
 	found, err := o.get(ctx, daemonSets(), resource.SecretNamespace, "node-ca")
 	if apierrors.IsForbidden(err) {
 		return nil
@@ -245,7 +245,7 @@ func (o *Operator) observeNodeCA(ctx context.Context, s *observed) error {
 }
 
 // observePods reads what the registry's pods depend on.
-func (o *Operator) observePods(ctx context.Context, s *observed) error {
+func (o *Operator) observePods(ctx context.Context, s *observedState) error {
 	if s.set == nil {
 		return nil
 	}
@@ -263,7 +263,7 @@ func (o *Operator) observePods(ctx context.Context, s *observed) error {
 
 // observeService finds the Service through which clients reach the pods. The Service that gives the pods their names
 // does not count, even if there is no other.
-func (o *Operator) observeService(ctx context.Context, s *observed) error {
+func (o *Operator) observeService(ctx context.Context, s *observedState) error {
 	found, err := o.list(ctx, services(), s.set.Metadata.Namespace, metav1.ListOptions{})
 	if err != nil {
 		return err
@@ -302,7 +302,7 @@ func within(some, all map[string]string) bool {
 
 // observeRoutes reads the existing routes, and chooses the kind of new ones. It prefers OpenShift's Routes, then the
 // kinds for a Gateway if one is named.
-func (o *Operator) observeRoutes(ctx context.Context, s *observed) error {
+func (o *Operator) observeRoutes(ctx context.Context, s *observedState) error {
 	if s.set == nil {
 		return nil
 	}
@@ -342,7 +342,7 @@ func (o *Operator) observeRoutes(ctx context.Context, s *observed) error {
 }
 
 // observeSecrets records in which namespaces the cluster has the Secrets of routes.
-func (s *observed) observeSecrets(in imported) {
+func (s *observedState) observeSecrets(in importResult) {
 	s.secrets = map[string]secret{}
 	for _, r := range s.spec.Routes {
 		if r.SecretName != "" {
@@ -353,7 +353,7 @@ func (s *observed) observeSecrets(in imported) {
 }
 
 // readSecrets reads the registry's copies of these Secrets.
-func (o *Operator) readSecrets(s *observed) error {
+func (o *Operator) readSecrets(s *observedState) error {
 	k, _ := resource.KindOf(resource.SecretKind)
 	for name, of := range s.secrets {
 		doc, err := o.cfg.Registry.Object(k, name)

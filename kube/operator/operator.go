@@ -60,10 +60,10 @@ type Operator struct {
 	cfg Config
 
 	// Only Run uses these fields.
-	told    string             // the result of the last round
-	set     string             // the StatefulSet of this pod; empty until it is known
-	last    *object            // the last step of a removal, until it is done
-	written map[string]written // by kind
+	told    string                   // the result of the last round
+	set     string                   // the StatefulSet of this pod; empty until it is known
+	last    *object                  // the last step of a removal, until it is done
+	written map[string]writtenStatus // by kind
 
 	outdated      bool   // whether something changed during the round
 	followed      bool   // whether the round has called Follow of the Registry
@@ -72,7 +72,7 @@ type Operator struct {
 
 // New returns an Operator. It does nothing until [Operator.Run] is called.
 func New(cfg Config) *Operator {
-	return &Operator{cfg: cfg, told: "nothing", written: map[string]written{}}
+	return &Operator{cfg: cfg, told: "nothing", written: map[string]writtenStatus{}}
 }
 
 // Run applies the objects in rounds, until ctx ends.
@@ -203,7 +203,7 @@ func (o *Operator) leaveAlone(ctx context.Context, why error) error {
 }
 
 // finishRemoval does the last step of a removal, which stops all pods, including this one.
-func (o *Operator) finishRemoval(ctx context.Context, s observed, last *object) error {
+func (o *Operator) finishRemoval(ctx context.Context, s observedState, last *object) error {
 	if last != nil {
 		o.last = last
 	}

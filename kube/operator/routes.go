@@ -72,8 +72,8 @@ func routeOf(k kind, o *unstructured.Unstructured) (route, error) {
 	return r, nil
 }
 
-// published adds the existing routes, and their problems, to the result.
-func (s observed) published(w *desired) {
+// addExistingRoutes adds the existing routes, and their problems, to the result.
+func (s observedState) addExistingRoutes(w *desiredState) {
 	for _, r := range s.routes {
 		gone := slices.ContainsFunc(w.remove, func(o object) bool { return o.kind == r.kind && o.name == r.name })
 		if !r.ours || gone {
@@ -90,9 +90,9 @@ func (s observed) published(w *desired) {
 	}
 }
 
-// obsolete returns the routes that were created here and are no longer wanted. It keeps routes with the names in kept,
-// and what a Gateway needs for them.
-func (s observed) obsolete(wanted []object, kept []string) (gone []object) {
+// obsoleteRoutes returns the routes that were created here and are no longer wanted. It keeps routes with the names in
+// kept, and what a Gateway needs for them.
+func (s observedState) obsoleteRoutes(wanted []object, kept []string) (gone []object) {
 	for _, r := range s.routes {
 		stays := slices.ContainsFunc(wanted, func(o object) bool { return o.kind == r.kind && o.name == r.name }) ||
 			slices.Contains(kept, r.name) || len(kept) > 0 && r.kind.name == tlsPolicy
@@ -105,7 +105,7 @@ func (s observed) obsolete(wanted []object, kept []string) (gone []object) {
 
 // wantedRoutes returns the routes that the Config demands. If a route cannot be created, the result has the reason, and
 // kept has its name. The existing route stays then, because clients use it while its Secret or the Service is replaced.
-func (s observed) wantedRoutes(w *desired) (all []object, kept []string) {
+func (s observedState) wantedRoutes(w *desiredState) (all []object, kept []string) {
 	asked := slices.Clone(s.spec.Routes)
 	if s.spec.DefaultRoute {
 		asked = append(asked, registryv1.ImageRegistryConfigRoute{Name: defaultRoute})
@@ -131,7 +131,7 @@ func (s observed) wantedRoutes(w *desired) (all []object, kept []string) {
 }
 
 // route returns the object for a route, of the kind that the cluster supports.
-func (s observed) route(r registryv1.ImageRegistryConfigRoute) (object, error) {
+func (s observedState) route(r registryv1.ImageRegistryConfigRoute) (object, error) {
 	made := object{kind: s.front, namespace: s.set.Metadata.Namespace, name: r.Name}
 	if s.service == nil {
 		return made, fmt.Errorf("no Service leads to the registry's pods")
@@ -172,7 +172,7 @@ func (s observed) route(r registryv1.ImageRegistryConfigRoute) (object, error) {
 
 // reencrypt returns the spec of a Route. Its router uses TLS with clients, with the certificate in the Secret or its
 // own, and also with the registry.
-func (s observed) reencrypt(host string, cert map[string][]byte) map[string]any {
+func (s observedState) reencrypt(host string, cert map[string][]byte) map[string]any {
 	tls := map[string]any{"termination": "reencrypt"}
 	for field, key := range map[string]string{
 		"certificate": corev1.TLSCertKey, "key": corev1.TLSPrivateKeyKey, "caCertificate": "tls.cacrt",
@@ -208,7 +208,7 @@ func encrypted() map[string]string {
 }
 
 // ingress returns the spec of an Ingress.
-func (s observed) ingress(r registryv1.ImageRegistryConfigRoute) map[string]any {
+func (s observedState) ingress(r registryv1.ImageRegistryConfigRoute) map[string]any {
 	tls := map[string]any{"hosts": []string{r.Hostname}}
 	if r.SecretName != "" {
 		tls["secretName"] = r.SecretName
@@ -225,7 +225,7 @@ func (s observed) ingress(r registryv1.ImageRegistryConfigRoute) map[string]any 
 
 // behindGateway returns the policy by which a Gateway that ends its clients' TLS connections uses TLS with the
 // registry, too.
-func (s observed) behindGateway() object {
+func (s observedState) behindGateway() object {
 	namespace := s.set.Metadata.Namespace
 	trust := map[string]any{"hostname": s.service.name + "." + namespace + ".svc", "wellKnownCACertificates": "System"}
 	if s.ca != "" {
@@ -243,7 +243,7 @@ func (s observed) behindGateway() object {
 
 // throughGateway returns the spec of a TLSRoute or an HTTPRoute. Behind a TLSRoute, the registry itself uses the
 // certificate of the route. For an HTTPRoute, the Gateway must have it.
-func (s observed) throughGateway(r registryv1.ImageRegistryConfigRoute) map[string]any {
+func (s observedState) throughGateway(r registryv1.ImageRegistryConfigRoute) map[string]any {
 	parent := map[string]any{"name": s.gateway}
 	if namespace, name, both := strings.Cut(s.gateway, "/"); both {
 		parent = map[string]any{"namespace": namespace, "name": name}

@@ -21,7 +21,7 @@ import (
 const tellTries = 4
 
 // writeStatuses writes the status of the objects where it has changed. On OpenShift it also writes a summary.
-func (o *Operator) writeStatuses(ctx context.Context, in imported, release string) error {
+func (o *Operator) writeStatuses(ctx context.Context, in importResult, release string) error {
 	conditions := map[string][]resource.Condition{}
 	version := ""
 	for _, k := range resource.Kinds() {
@@ -67,9 +67,9 @@ func (o *Operator) ownStatus(kind string) (map[string]any, []resource.Condition,
 	return status, conditions, err
 }
 
-// written is a status that was written, and the resource version of the object afterwards. A cluster may store less
-// than it is given, and then the status would always seem to differ.
-type written struct {
+// writtenStatus is a status that was written, and the resource version of the object afterwards. A cluster may store
+// less than it is given, and then the status would always seem to differ.
+type writtenStatus struct {
 	version string
 	status  map[string]any
 }
@@ -90,7 +90,7 @@ func (o *Operator) write(
 		changed.Object["status"] = status
 		now, err := all.UpdateStatus(ctx, changed, metav1.UpdateOptions{})
 		if err == nil {
-			o.written[k.name] = written{now.GetResourceVersion(), status}
+			o.written[k.name] = writtenStatus{now.GetResourceVersion(), status}
 			return nil
 		}
 		if !apierrors.IsConflict(err) || tries == tellTries {

@@ -14,7 +14,7 @@ import (
 
 // observeProfile compares the TLS profile of an OpenShift cluster with the profile in its Config. Without an APIServer
 // object, or without the right to read it, the Config keeps its profile.
-func (o *Operator) observeProfile(ctx context.Context, s *observed, config *unstructured.Unstructured) error {
+func (o *Operator) observeProfile(ctx context.Context, s *observedState, config *unstructured.Unstructured) error {
 	const problem = "the TLS profile of apiservers.config.openshift.io/cluster is not applied: %v"
 	if !s.openshift {
 		return nil

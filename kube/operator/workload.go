@@ -80,7 +80,7 @@ func (s *statefulSet) isEphemeral(dir string) bool {
 
 // workload returns the settings of the Config for the pods. Fields that it leaves out stay as the manifest of the
 // StatefulSet has them.
-func (s observed) workload(replicas int32) (object, error) {
+func (s observedState) workload(replicas int32) (object, error) {
 	notes, runtimeClass, err := s.overrides()
 	if err != nil {
 		return object{}, err
@@ -128,13 +128,13 @@ func annotated(notes map[string]string) map[string]any {
 }
 
 // ofSet returns the StatefulSet with some fields.
-func (s observed) ofSet(fields map[string]any) object {
+func (s observedState) ofSet(fields map[string]any) object {
 	return object{kind: statefulSets(), namespace: s.set.Metadata.Namespace, name: s.set.Metadata.Name, fields: fields}
 }
 
-// end returns the last step of a removal. The volume claims are deleted if spec.storage.managementState says that they
-// belong to the registry. The next apply leaves that policy out, which resets it.
-func (s observed) end() object {
+// lastRemovalStep returns the last step of a removal. The volume claims are deleted if spec.storage.managementState
+// says that they belong to the registry. The next apply leaves that policy out, which resets it.
+func (s observedState) lastRemovalStep() object {
 	claims := "Retain"
 	if s.spec.Storage.ManagementState == "Managed" {
 		claims = "Delete"
@@ -144,8 +144,8 @@ func (s observed) end() object {
 	}})
 }
 
-// A change is an operation of a JSON patch.
-type change struct {
+// A patchOperation is an operation of a JSON patch.
+type patchOperation struct {
 	Op    string `json:"op"`
 	Path  string `json:"path"`
 	Value any    `json:"value"`
@@ -153,29 +153,29 @@ type change struct {
 
 // replacePatches returns changes of fields that must be replaced as a whole, because apply would merge them with those
 // of the manifest. Defaults apply only to fields that nothing else has set.
-func (s observed) replacePatches() (all []change) {
+func (s observedState) replacePatches() (all []patchOperation) {
 	c := s.set.container()
 	pod := s.set.Spec.Template.Spec
 	add := func(path string, now, want any) {
 		if !equality.Semantic.DeepEqual(now, want) {
-			all = append(all, change{"add", "/spec/template/spec/" + path, want})
+			all = append(all, patchOperation{"add", "/spec/template/spec/" + path, want})
 		}
 	}
 	if s.spec.Resources != nil {
 		add("containers/0/resources", c.Resources, *s.spec.Resources)
-	} else if !s.set.given("f:containers", fmt.Sprintf(`k:{"name":%q}`, c.Name), "f:resources") {
+	} else if !s.set.setByOthers("f:containers", fmt.Sprintf(`k:{"name":%q}`, c.Name), "f:resources") {
 		add("containers/0/resources", c.Resources, corev1.ResourceRequirements{Requests: corev1.ResourceList{
 			corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("256Mi"),
 		}})
 	}
-	if s.spec.TopologySpreadConstraints != nil || !s.set.given("f:topologySpreadConstraints") {
+	if s.spec.TopologySpreadConstraints != nil || !s.set.setByOthers("f:topologySpreadConstraints") {
 		add("topologySpreadConstraints", pod.TopologySpreadConstraints, s.spread())
 	}
 	return all
 }
 
 // overrides returns the settings in spec.unsupportedConfigOverrides: annotations, and the runtime class of the pods.
-func (s observed) overrides() (map[string]string, string, error) {
+func (s observedState) overrides() (map[string]string, string, error) {
 	var o struct {
 		Deployment struct {
 			Annotations      map[string]string
@@ -192,7 +192,7 @@ func (s observed) overrides() (map[string]string, string, error) {
 
 // podNotes returns the annotations of pods. Earlier versions set dependenciesNote for spec.httpSecret. It keeps its
 // value, because its removal would replace all pods.
-func (s observed) podNotes(notes map[string]string) map[string]string {
+func (s observedState) podNotes(notes map[string]string) map[string]string {
 	checksum := s.set.Spec.Template.Metadata.Annotations[dependenciesNote]
 	if checksum == "" {
 		return notes
@@ -204,7 +204,7 @@ func (s observed) podNotes(notes map[string]string) map[string]string {
 
 // spread returns spec.topologySpreadConstraints. Constraints without a selector apply to the registry's own pods. The
 // default is that of OpenShift.
-func (s observed) spread() []corev1.TopologySpreadConstraint {
+func (s observedState) spread() []corev1.TopologySpreadConstraint {
 	own := &metav1.LabelSelector{MatchLabels: s.set.Spec.Selector.MatchLabels}
 	all := slices.Clone(s.spec.TopologySpreadConstraints)
 	if all != nil || s.spec.NodeSelector != nil {
@@ -227,7 +227,7 @@ func (s observed) spread() []corev1.TopologySpreadConstraint {
 
 // environment returns the variables for the proxy. Settings that the Config leaves out are those of the cluster. The
 // API server is never reached through a proxy, because otherwise a wrong setting could not be undone.
-func (s observed) environment() (env []corev1.EnvVar) {
+func (s observedState) environment() (env []corev1.EnvVar) {
 	set := func(name, value string) {
 		if value != "" {
 			env = append(env, corev1.EnvVar{Name: name, Value: value})

@@ -51,7 +51,7 @@ func (o *Owners) Estates() (all []Estate, err error) {
 			e.Retired = append(e.Retired, r)
 			continue
 		}
-		d, err := o.deed(r.Name.Namespace())
+		d, err := o.record(r.Name.Namespace())
 		if err != nil {
 			return nil, err
 		}
@@ -69,12 +69,12 @@ func (o *Owners) Estates() (all []Estate, err error) {
 // Blocked returns the names of the projects that cannot use a repository because it is locked. Unlike
 // [Owners.Estates], it reads only the repositories of namespaces with locks.
 func (o *Owners) Blocked() (names []string, err error) {
-	stored, err := deedKind.List(o.Meta.DB)
+	stored, err := recordKind.List(o.Meta.DB)
 	for _, r := range stored {
 		if !bytes.Contains(r.Doc, []byte(`"locks"`)) { // each scrape calls this, and a cluster has thousands of projects
 			continue
 		}
-		d, err := deedKind.Decode(r)
+		d, err := recordKind.Decode(r)
 		if err != nil {
 			return nil, err
 		}
@@ -98,7 +98,7 @@ func (o *Owners) Refresh(ctx context.Context, namespace string) error {
 	if err != nil || p.UID == "" {
 		return cmp.Or(err, ErrNoProject)
 	}
-	_, err = o.update(ctx, namespace, automatic)
+	_, err = o.update(ctx, namespace, noOverride)
 	return err
 }
 

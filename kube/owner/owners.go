@@ -11,8 +11,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// deedsMax is how many deeds are cached for pulls.
-const deedsMax = 4096
+// recordsMax is how many records are cached for pulls.
+const recordsMax = 4096
 
 // A LockedError is returned for a repository of a former owner.
 type LockedError struct{ Repo meta.RepoName }
@@ -40,16 +40,16 @@ type Config struct {
 // Owners decides which project a repository belongs to. Every node has one. It is safe for concurrent use.
 type Owners struct {
 	Config
-	deeds lru.Cache[string, cachedDeed]
+	records lru.Cache[string, cachedRecord]
 }
 
-type cachedDeed struct {
-	deed
+type cachedRecord struct {
+	ownerRecord
 	generation uint64 // see [meta.DB.ResourceGeneration]
 }
 
 // New returns the Owners of a cluster.
-func New(cfg Config) *Owners { return &Owners{cfg, lru.New[string, cachedDeed](deedsMax)} }
+func New(cfg Config) *Owners { return &Owners{cfg, lru.New[string, cachedRecord](recordsMax)} }
 
 // May is like [kube.Cluster.May], but the roles of a project count only for its own repositories. For those of a former
 // owner, May returns a [*LockedError], unless the user has the permission in the entire cluster.
@@ -57,7 +57,7 @@ func (o *Owners) May(ctx context.Context, u kube.User, act kube.Act, repo meta.R
 	if o.Cluster.Lacks(kube.StreamsGroup) {
 		return o.Cluster.May(ctx, u, act, string(repo))
 	}
-	d, err := o.deed(repo.Namespace())
+	d, err := o.record(repo.Namespace())
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,9 @@ func (o *Owners) May(ctx context.Context, u kube.User, act kube.Act, repo meta.R
 }
 
 // covers returns nil if a permission in a namespace counts for a repository. It records the owner before a first push.
-func (o *Owners) covers(ctx context.Context, d deed, g kube.Grant, act kube.Act, repo meta.RepoName) (err error) {
+func (o *Owners) covers(
+	ctx context.Context, d ownerRecord, g kube.Grant, act kube.Act, repo meta.RepoName,
+) (err error) {
 	firstPush := act == kube.Push && g.UID != "" && o.Cluster.Serves(kube.StreamsGroup)
 	switch {
 	case d.version == 0 && !firstPush:
@@ -86,7 +88,7 @@ func (o *Owners) covers(ctx context.Context, d deed, g kube.Grant, act kube.Act,
 	case g.UID == "":
 		return kube.ErrDenied
 	case g.UID != d.Owner.UID:
-		if d, err = o.update(ctx, repo.Namespace(), automatic); err != nil {
+		if d, err = o.update(ctx, repo.Namespace(), noOverride); err != nil {
 			return err
 		}
 		if g.UID != d.Owner.UID { // the project was deleted after the review
@@ -100,7 +102,7 @@ func (o *Owners) covers(ctx context.Context, d deed, g kube.Grant, act kube.Act,
 // [*LockedError] if the repository has a former owner. Call it before anything passes between a repository and an image
 // stream, and before reading the repository: Verify may retire it.
 func (o *Owners) Verify(ctx context.Context, repo meta.RepoName) (exists bool, err error) {
-	d, err := o.deed(repo.Namespace())
+	d, err := o.record(repo.Namespace())
 	if err != nil {
 		return false, err
 	}
@@ -109,7 +111,7 @@ func (o *Owners) Verify(ctx context.Context, repo meta.RepoName) (exists bool, e
 		return true, nil
 	}
 	if err == nil && uid != "" && uid != d.Owner.UID {
-		d, err = o.update(ctx, repo.Namespace(), automatic)
+		d, err = o.update(ctx, repo.Namespace(), noOverride)
 	}
 	if err != nil {
 		return false, err
@@ -119,7 +121,7 @@ func (o *Owners) Verify(ctx context.Context, repo meta.RepoName) (exists bool, e
 
 // Lock returns a [*LockedError] if a repository is known to have a former owner. It does not ask the cluster.
 func (o *Owners) Lock(repo meta.RepoName) error {
-	d, err := o.deed(repo.Namespace())
+	d, err := o.record(repo.Namespace())
 	if err != nil {
 		return err
 	}
@@ -129,14 +131,14 @@ func (o *Owners) Lock(repo meta.RepoName) error {
 // Tenure returns a function that reports whether the recorded owner of a namespace is still the present one. If it is
 // not, whatever was read from the namespace since then may be that of the former owner.
 func (o *Owners) Tenure(namespace string) (lasts func() bool) {
-	before, _ := o.deed(namespace) // Verify reports an error
+	before, _ := o.record(namespace) // Verify reports an error
 	return func() bool {
-		now, _ := o.deed(namespace)
+		now, _ := o.record(namespace)
 		return now.Owner == before.Owner
 	}
 }
 
-func (o *Owners) lockOf(d deed, repo meta.RepoName) error {
+func (o *Owners) lockOf(d ownerRecord, repo meta.RepoName) error {
 	if len(d.Locks) == 0 {
 		return nil
 	}
@@ -150,15 +152,15 @@ func (o *Owners) lockOf(d deed, repo meta.RepoName) error {
 	return nil
 }
 
-// deed is readDeed with a cache. The caller must not change the result.
-func (o *Owners) deed(namespace string) (deed, error) {
+// record is readRecord with a cache. The caller must not change the result.
+func (o *Owners) record(namespace string) (ownerRecord, error) {
 	generation := o.Meta.ResourceGeneration()
-	if c, has := o.deeds.Get(namespace); has && c.generation == generation {
-		return c.deed, nil
+	if c, has := o.records.Get(namespace); has && c.generation == generation {
+		return c.ownerRecord, nil
 	}
-	d, err := readDeed(o.Meta.DB, namespace)
+	d, err := readRecord(o.Meta.DB, namespace)
 	if err == nil {
-		o.deeds.Add(namespace, cachedDeed{d, generation})
+		o.records.Add(namespace, cachedRecord{d, generation})
 	}
 	return d, err
 }

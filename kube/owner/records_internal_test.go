@@ -7,6 +7,6 @@ import (
 )
 
 func TestRecordsAreFrozen(t *testing.T) {
-	recordtest.Frozen(t, deedKind)
+	recordtest.Frozen(t, recordKind)
 	recordtest.Frozen(t, begunKind)
 }

@@ -15,22 +15,22 @@ import (
 const (
 	// actor is the actor of automatic moves.
 	actor = "system:projects"
-	// updatesMax is how often an update is tried while other nodes change the same deed.
+	// updatesMax is how often an update is tried while other nodes change the same record.
 	updatesMax = 5
 )
 
 // ErrUnrecorded wraps the cause if the cluster cannot be asked for an owner, or if the metadata cannot be changed.
 var ErrUnrecorded = errors.New("cannot record the owner of the namespace")
 
-// A ruling may replace the recorded owner of a repository. present is zero if the namespace does not exist.
-type ruling func(recorded, present project) project
+// An ownerOverride may replace the recorded owner of a repository. present is zero if the namespace does not exist.
+type ownerOverride func(recorded, present project) project
 
-// automatic is the ruling that changes nothing.
-func automatic(recorded, _ project) project { return recorded }
+// noOverride is the ownerOverride that changes nothing.
+func noOverride(recorded, _ project) project { return recorded }
 
-// update makes the deed of a namespace match the cluster, and returns it. It retires or locks the repositories of
+// update makes the record of a namespace match the cluster, and returns it. It retires or locks the repositories of
 // former owners. Any node may call it at any time, and an interrupted update is finished by the next one.
-func (o *Owners) update(ctx context.Context, namespace string, rule ruling) (d deed, err error) {
+func (o *Owners) update(ctx context.Context, namespace string, rule ownerOverride) (d ownerRecord, err error) {
 	for range updatesMax {
 		if d, err = o.tryUpdate(ctx, namespace, rule); !errors.Is(err, meta.ErrConflict) {
 			break
@@ -42,17 +42,17 @@ func (o *Owners) update(ctx context.Context, namespace string, rule ruling) (d d
 	return d, nil
 }
 
-func (o *Owners) tryUpdate(ctx context.Context, namespace string, rule ruling) (deed, error) {
+func (o *Owners) tryUpdate(ctx context.Context, namespace string, rule ownerOverride) (ownerRecord, error) {
 	if err := o.Confirm(ctx); err != nil {
-		return deed{}, err
+		return ownerRecord{}, err
 	}
-	// The order of these reads matters. A project can push only after the deed names it. So the list has none of its
+	// The order of these reads matters. A project can push only after the record names it. So the list has none of its
 	// repositories unless old names it, and present is never older than old.
 	repos, err := o.repositories(namespace)
 	if err != nil {
-		return deed{}, err
+		return ownerRecord{}, err
 	}
-	old, err := readDeed(o.Meta.DB, namespace)
+	old, err := readRecord(o.Meta.DB, namespace)
 	if err != nil {
 		return old, err
 	}
@@ -60,7 +60,7 @@ func (o *Owners) tryUpdate(ctx context.Context, namespace string, rule ruling) (
 	if err != nil {
 		return old, err
 	}
-	next := deed{Owner: old.Owner, version: old.version}
+	next := ownerRecord{Owner: old.Owner, version: old.version}
 	if present.UID != "" {
 		next.Owner = present
 	}
@@ -85,12 +85,12 @@ func (o *Owners) tryUpdate(ctx context.Context, namespace string, rule ruling) (
 	return next, o.Returned(ctx)
 }
 
-// store replaces a deed, unless it is unchanged.
-func (o *Owners) store(ctx context.Context, namespace string, old, next deed) error {
+// store replaces a record, unless it is unchanged.
+func (o *Owners) store(ctx context.Context, namespace string, old, next ownerRecord) error {
 	if reflect.DeepEqual(old, next) {
 		return nil
 	}
-	err := deedKind.Replace(ctx, o.Meta, meta.Resource{Name: namespace, Version: old.version}, next)
+	err := recordKind.Replace(ctx, o.Meta, meta.Resource{Name: namespace, Version: old.version}, next)
 	if err == nil && len(next.Locks) > 0 && next.Owner != old.Owner {
 		o.Log.WarnContext(ctx, "repositories locked, because they are older than their project", "namespace", namespace)
 	}

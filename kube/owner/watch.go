@@ -25,12 +25,12 @@ const (
 	gatherFor = 200 * time.Millisecond
 	// beginAgain is the pause after a failure to give the existing repositories an owner.
 	beginAgain = 5 * time.Second
-	// tidyEvery is how often locks, and the deeds of deleted projects, are checked again.
+	// tidyEvery is how often locks, and the records of deleted projects, are checked again.
 	tidyEvery = 10 * time.Minute
 )
 
-// A watch updates the deeds of namespaces that change or get a repository.
-type watch struct {
+// A namespaceWatcher updates the records of namespaces that change or get a repository.
+type namespaceWatcher struct {
 	*Owners
 	uids *kube.Informer[string]
 	due  *kube.Queue[string]
@@ -49,7 +49,7 @@ func (o *Owners) Run(ctx context.Context) error {
 				return
 			}
 		}
-		w := &watch{Owners: o}
+		w := &namespaceWatcher{Owners: o}
 		w.due = kube.NewQueue(o.Cluster, w.check)
 		w.uids = kube.NewInformer(o.Cluster, namespaces(),
 			func(o *unstructured.Unstructured) string { return string(o.GetUID()) },
@@ -104,7 +104,7 @@ func namespacesOf(repos []meta.Numbered) map[string]bool {
 }
 
 // followRepositories queues the namespace of each repository, until ctx ends.
-func (w *watch) followRepositories(ctx context.Context) {
+func (w *namespaceWatcher) followRepositories(ctx context.Context) {
 	for last := uint32(0); wait.For(ctx, gatherFor); {
 		changed := w.Meta.Changed()
 		repos, err := w.Meta.RepositoriesAfter(last)
@@ -124,13 +124,13 @@ func (w *watch) followRepositories(ctx context.Context) {
 	}
 }
 
-// check updates the deed of a namespace, or deletes it if nothing is left. It asks the cluster only if that is due.
-func (w *watch) check(ctx context.Context, namespace string) error {
+// check updates the record of a namespace, or deletes it if nothing is left. It asks the cluster only if that is due.
+func (w *namespaceWatcher) check(ctx context.Context, namespace string) error {
 	repos, err := w.repositories(namespace)
 	if err != nil {
 		return err
 	}
-	d, err := readDeed(w.Meta.DB, namespace)
+	d, err := readRecord(w.Meta.DB, namespace)
 	if err != nil {
 		return err
 	}
@@ -139,11 +139,11 @@ func (w *watch) check(ctx context.Context, namespace string) error {
 	case d.version == 0 && len(repos) == 0, exists && uid == d.Owner.UID && len(d.Locks) == 0:
 		return nil
 	case !exists && len(repos) == 0:
-		return deedKind.Delete(ctx, w.Meta, "", namespace)
+		return recordKind.Delete(ctx, w.Meta, "", namespace)
 	}
 	w.due.AddAfter(namespace, tidyEvery)
 	if exists || d.Owner.UID == "" { // the watch may not show a new project yet
-		_, err = w.update(ctx, namespace, automatic)
+		_, err = w.update(ctx, namespace, noOverride)
 	}
 	return err
 }

@@ -65,19 +65,19 @@ func (o object) always() bool {
 	return o.whole.Metadata.Annotations[key] == "*" || o.template.Metadata.Annotations[key] == "*"
 }
 
-// A slot is a container and its place in the spec of a pod.
-type slot struct {
+// A containerSlot is a container and its place in the spec of a pod.
+type containerSlot struct {
 	container
 	list   string
 	index  int
 	always bool // see [Tag]
 }
 
-func (o object) slots() (all []slot) {
+func (o object) slots() (all []containerSlot) {
 	always := o.always()
 	add := func(list string, containers []container) {
 		for i, c := range containers {
-			all = append(all, slot{c, list, i, always})
+			all = append(all, containerSlot{c, list, i, always})
 		}
 	}
 	add("initContainers", o.template.Spec.InitContainers)
@@ -87,7 +87,7 @@ func (o object) slots() (all []slot) {
 }
 
 // changed returns the containers whose images must be looked up after an update.
-func (o object) changed(old object) (all []slot) {
+func (o object) changed(old object) (all []containerSlot) {
 	if o.always() != old.always() {
 		return o.slots()
 	}

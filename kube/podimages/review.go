@@ -41,8 +41,8 @@ type response struct {
 	Warnings  []string `json:"warnings,omitempty"`
 }
 
-// A change is an operation of a JSON patch.
-type change struct {
+// A patchOperation is an operation of a JSON patch.
+type patchOperation struct {
 	Op    string `json:"op"`
 	Path  string `json:"path"`
 	Value string `json:"value"`
@@ -61,7 +61,7 @@ func Review(ctx context.Context, body []byte, resolve Resolver) (any, error) {
 		return nil, apierrors.NewBadRequest(err.Error())
 	}
 	out := &response{UID: r.Request.UID, Allowed: true}
-	var changes []change
+	var changes []patchOperation
 	images := map[Tag]string{}
 	for _, s := range slots {
 		t, ok := tagOf(s.Image, r.Request.Namespace, s.always)
@@ -77,7 +77,7 @@ func Review(ctx context.Context, body []byte, resolve Resolver) (any, error) {
 		}
 		if image != "" {
 			at := fmt.Sprintf("%s/spec/%s/%d/image", path, s.list, s.index)
-			changes = append(changes, change{Op: "replace", Path: at, Value: image})
+			changes = append(changes, patchOperation{Op: "replace", Path: at, Value: image})
 		}
 	}
 	if len(changes) > 0 {
@@ -107,7 +107,7 @@ func (out *response) lookUp(ctx context.Context, resolve Resolver, t Tag, name s
 }
 
 // slots returns the containers whose images must be looked up, and the path of their pod template as a JSON pointer.
-func (r *request) slots() (all []slot, path string, err error) {
+func (r *request) slots() (all []containerSlot, path string, err error) {
 	fields, known := templates()[r.Resource.Group+"/"+r.Resource.Resource]
 	debug := r.SubResource == "ephemeralcontainers" // kubectl debug
 	update := r.Operation == "UPDATE"

@@ -19,7 +19,7 @@ func configKind() Kind {
 	return Kind{
 		Name: ConfigKind, Group: "imageregistry.operator.openshift.io", Version: "v1",
 		Plural: "configs", Short: "config.imageregistry",
-		form: formOf(form[*registryv1.Config]{
+		funcs: kindFuncsOf(kindFuncs[*registryv1.Config]{
 			fields: configFields, validate: validateConfig, initial: defaultConfig, references: configReferences,
 			secretPath: "spec.httpSecret", hide: hideConfig, unhide: unhideConfig,
 		}),

@@ -9,7 +9,7 @@
 // zone.go is the smallest example.
 //
 //  1. Write a file with the name of the kind, the Go type of its objects, and a function that returns its [Kind]. The
-//     Kind has the short names, and a form with the fields, the validation and the references to Secrets and
+//     Kind has the short names, and a kindFuncs with the fields, the validation and the references to Secrets and
 //     ConfigMaps. SwaggerDoc methods of the types have the text for skerry explain.
 //  2. Add that function to the table in kind.go. If the kind has fields that limit something, list them in
 //     emptylimits.go.

@@ -14,8 +14,8 @@ const (
 	textWidth = 80
 )
 
-// documented is a type that describes its fields by their JSON names. The key "" describes the type itself.
-type documented interface{ SwaggerDoc() map[string]string }
+// swaggerDocumenter is a type that describes its fields by their JSON names. The key "" describes the type itself.
+type swaggerDocumenter interface{ SwaggerDoc() map[string]string }
 
 // Explain returns the description of a kind or a field, and the effect of the field in this registry. An example of a
 // path is config.imageregistry.spec.readOnly.
@@ -127,7 +127,7 @@ func (k Kind) verdictOn(path string) string {
 
 // docOf returns the description of a field of t, or of a type that t embeds.
 func docOf(t reflect.Type, name string) string {
-	if d, ok := reflect.Zero(t).Interface().(documented); ok {
+	if d, ok := reflect.Zero(t).Interface().(swaggerDocumenter); ok {
 		if text := d.SwaggerDoc()[name]; text != "" {
 			return text
 		}

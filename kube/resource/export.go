@@ -23,8 +23,8 @@ func Export(doc []byte, reveal bool) ([]byte, error) {
 	if scanner, is := o.(*ScannerObject); is {
 		scanner.Spec.Node = ""
 	}
-	if !reveal && k.form.hide != nil {
-		k.form.hide(o)
+	if !reveal && k.funcs.hide != nil {
+		k.funcs.hide(o)
 	}
 	if doc, err = encode(o); err != nil {
 		return nil, err

@@ -41,10 +41,10 @@ const (
 
 // Fields returns the verdicts on all fields of spec and status. A test compares them with the Go type.
 func (k Kind) Fields() []Field {
-	if k.form.fields == nil {
+	if k.funcs.fields == nil {
 		return nil
 	}
-	return k.form.fields()
+	return k.funcs.fields()
 }
 
 // fields returns the same verdict for several paths below a prefix. White space separates the paths.

@@ -21,7 +21,7 @@ const ImageKind = "Image"
 func imageKind() Kind {
 	return Kind{
 		Name: ImageKind, Group: "config.openshift.io", Version: "v1", Plural: "images", Short: "image.config",
-		form: formOf(form[*configv1.Image]{
+		funcs: kindFuncsOf(kindFuncs[*configv1.Image]{
 			fields: imageFields, validate: validateImage, mistakes: imageMistakes, initial: defaultImage,
 			references: imageReferences,
 		}),

@@ -33,7 +33,7 @@ type Kind struct {
 	// Topic is set if the status of an object is the list of its problems; see [Kind.WithProblems].
 	Topic problem.Topic
 
-	form *form[metav1.Object]
+	funcs *kindFuncs[metav1.Object]
 }
 
 // kinds returns the table of all kinds. The caller must not change it.
@@ -137,8 +137,8 @@ func (k Kind) Path() string {
 // Default returns the object that applies until a user applies another one. It returns an error if the kind is not
 // [Kind.Single]. The caller must set ephemeral if the data directory is in memory.
 func (k Kind) Default(ephemeral bool) ([]byte, error) {
-	if k.form.initial == nil {
+	if k.funcs.initial == nil {
 		return nil, fmt.Errorf("there is no %s by default", k.Short)
 	}
-	return k.form.initial(ephemeral)
+	return k.funcs.initial(ephemeral)
 }

@@ -26,7 +26,7 @@ func TestEachRowIsComplete(t *testing.T) {
 		if _, ok := k.empty().(metav1.ObjectMetaAccessor); !ok {
 			t.Errorf("%s does not embed ObjectMeta", k.Name)
 		}
-		k.form.validate(k.empty(), new(problems)) // panics if the row has no validation
+		k.funcs.validate(k.empty(), new(problems)) // panics if the row has no validation
 		doc, err := k.Default(false)
 		if (err == nil) != k.Single() {
 			t.Errorf("%s: default: %v; exactly the single kinds must have one", k.Name, err)
@@ -34,7 +34,7 @@ func TestEachRowIsComplete(t *testing.T) {
 		if d, err := Decode(doc); k.Single() && (err != nil || d.Kind != k) {
 			t.Errorf("%s: the default is a %s: %v", k.Name, d.Kind.Name, err)
 		}
-		spec := fieldsOf(k.form.object)["spec"]
+		spec := fieldsOf(k.funcs.object)["spec"]
 		if spec == nil || spec.Kind() != reflect.Struct {
 			continue
 		}

@@ -35,7 +35,7 @@ func ldapKind() Kind {
 		Name: LDAPKind, Group: "skerry.dev", Version: "v1", Plural: "ldapidentityproviders", Short: "ldap", Alias: "ldap",
 		Many:  true,
 		Topic: problem.Logins,
-		form: formOf(form[*LDAPObject]{
+		funcs: kindFuncsOf(kindFuncs[*LDAPObject]{
 			fields: ldapFields, validate: validateLDAP, mistakes: func(*LDAPObject, *problems) {}, warn: ldapWarnings,
 			references: ldapReferences,
 		}),

@@ -17,7 +17,7 @@ func limitRangeKind() Kind {
 	return Kind{
 		Name: LimitRangeKind, Version: "v1", Plural: "limitranges", Short: "limitrange", Alias: "limits",
 		Many: true, Namespaced: true,
-		form: formOf(form[*corev1.LimitRange]{
+		funcs: kindFuncsOf(kindFuncs[*corev1.LimitRange]{
 			fields: limitRangeFields, validate: validateLimitRange,
 		}),
 	}

@@ -18,7 +18,7 @@ func digestMirrorKind() Kind {
 	return Kind{
 		Name: DigestMirrorKind, Group: "config.openshift.io", Version: "v1",
 		Plural: "imagedigestmirrorsets", Short: "imagedigestmirrorset", Alias: "idms", Many: true,
-		form: formOf(form[*configv1.ImageDigestMirrorSet]{
+		funcs: kindFuncsOf(kindFuncs[*configv1.ImageDigestMirrorSet]{
 			fields:   mirrorFields("spec.imageDigestMirrors[]."),
 			validate: eachDigestMirror(validateMirrors), mistakes: eachDigestMirror(mirrorMistakes),
 		}),
@@ -32,7 +32,7 @@ func tagMirrorKind() Kind {
 	return Kind{
 		Name: TagMirrorKind, Group: "config.openshift.io", Version: "v1",
 		Plural: "imagetagmirrorsets", Short: "imagetagmirrorset", Alias: "itms", Many: true,
-		form: formOf(form[*configv1.ImageTagMirrorSet]{
+		funcs: kindFuncsOf(kindFuncs[*configv1.ImageTagMirrorSet]{
 			fields:   mirrorFields("spec.imageTagMirrors[]."),
 			validate: eachTagMirror(validateMirrors), mistakes: eachTagMirror(mirrorMistakes),
 		}),
@@ -94,10 +94,10 @@ func validateMirrors(p *problems, path string, rule configv1.ImageDigestMirrors)
 }
 
 // Mirrors are the rules of mirror sets. Each rule names other places that have the images of a source.
-type Mirrors []mirrored
+type Mirrors []mirrorSetRule
 
-// A mirrored is one rule of a mirror set.
-type mirrored struct {
+// A mirrorSetRule is one rule of a mirror set.
+type mirrorSetRule struct {
 	Source  string   `json:"source"` // such as quay.io, quay.io/team or *.example
 	Mirrors []string `json:"mirrors"`
 	Policy  string   `json:"mirrorSourcePolicy"`
@@ -111,9 +111,9 @@ func ReadMirrors(docs ...[]byte) (all Mirrors, err error) {
 	for _, doc := range docs {
 		var o struct {
 			Spec struct {
-				Digests []mirrored `json:"imageDigestMirrors"`
-				Old     []mirrored `json:"repositoryDigestMirrors"`
-				Tags    []mirrored `json:"imageTagMirrors"`
+				Digests []mirrorSetRule `json:"imageDigestMirrors"`
+				Old     []mirrorSetRule `json:"repositoryDigestMirrors"`
+				Tags    []mirrorSetRule `json:"imageTagMirrors"`
 			} `json:"spec"`
 		}
 		if err := json.Unmarshal(doc, &o); err != nil {
@@ -172,7 +172,7 @@ func (m Mirrors) never(called string) (never bool) {
 }
 
 // others returns the mirrors of a repository by this rule, without the repository itself.
-func (m mirrored) others(called string) (all []string) {
+func (m mirrorSetRule) others(called string) (all []string) {
 	rest, fits := m.cut(called)
 	for _, to := range m.Mirrors {
 		if fits && naming.Name(to+rest) != called {
@@ -183,7 +183,7 @@ func (m mirrored) others(called string) (all []string) {
 }
 
 // cut removes the source from the beginning of a repository name, and reports whether the source matches.
-func (m mirrored) cut(repository string) (rest string, fits bool) {
+func (m mirrorSetRule) cut(repository string) (rest string, fits bool) {
 	if domain, glob := strings.CutPrefix(m.Source, "*"); glob {
 		host, path, _ := strings.Cut(repository, "/")
 		return "/" + path, strings.HasSuffix(host, domain)

@@ -13,7 +13,7 @@ import (
 // accepts it for the kinds of OpenShift, because the other rules of a Kubernetes cluster's object must come into force.
 func (d Document) Mistakes() error {
 	var p problems
-	if mistakes := d.Kind.form.mistakes; mistakes != nil {
+	if mistakes := d.Kind.funcs.mistakes; mistakes != nil {
 		mistakes(d.object, &p)
 	}
 	return p.err()
@@ -39,7 +39,7 @@ func checkPlace(place string) error {
 // WithMistakes returns a stored document with an annotation that names its rules that can match nothing. It also names
 // the patterns that may be meant as a namespace, if exists reports that there is no repository of that name.
 func WithMistakes(k Kind, doc []byte, exists func(meta.RepoName) bool) ([]byte, error) {
-	if k.form.mistakes == nil {
+	if k.funcs.mistakes == nil {
 		return doc, nil
 	}
 	o := k.empty()
@@ -47,9 +47,9 @@ func WithMistakes(k Kind, doc []byte, exists func(meta.RepoName) bool) ([]byte, 
 		return nil, fmt.Errorf("read stored %s: %w", k.Name, err)
 	}
 	var p problems
-	k.form.mistakes(o, &p)
-	if k.form.warn != nil {
-		k.form.warn(o, &p, exists)
+	k.funcs.mistakes(o, &p)
+	if k.funcs.warn != nil {
+		k.funcs.warn(o, &p, exists)
 	}
 	if p.err() == nil {
 		return doc, nil

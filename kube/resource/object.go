@@ -106,7 +106,7 @@ type Document struct {
 // the path of its field. For an unknown field it suggests the most similar known field.
 func Decode(doc []byte) (Document, error) {
 	doc = plain.Text(doc)
-	parts, err := objects(doc, reader{math.MaxInt, (*plain.Tally).Typed})
+	parts, err := objects(doc, documentReader{math.MaxInt, (*plain.Tally).Typed})
 	if errors.Is(err, plain.ErrLimit) || errors.As(err, new(*plain.Typo)) {
 		return Document{}, err
 	} else if len(parts) > 1 {
@@ -154,10 +154,10 @@ func (o Object) decode(doc []byte, read func(doc []byte, v any, p *problems) err
 	if k.Namespaced {
 		d.Name = d.object.GetNamespace() + "/" + d.Name
 	}
-	if k.form.complete != nil {
-		k.form.complete(d.object)
+	if k.funcs.complete != nil {
+		k.funcs.complete(d.object)
 	}
-	k.form.validate(d.object, &p)
+	k.funcs.validate(d.object, &p)
 	return d, p.err()
 }
 

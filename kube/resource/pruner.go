@@ -21,7 +21,7 @@ func prunerKind() Kind {
 	return Kind{
 		Name: PrunerKind, Group: "imageregistry.operator.openshift.io", Version: "v1",
 		Plural: "imagepruners", Short: "imagepruner",
-		form: formOf(form[*registryv1.ImagePruner]{
+		funcs: kindFuncsOf(kindFuncs[*registryv1.ImagePruner]{
 			fields: prunerFields, validate: validatePruner, initial: func(bool) ([]byte, error) { return DefaultPruner() },
 		}),
 	}

@@ -20,7 +20,7 @@ func quotaKind() Kind {
 	return Kind{
 		Name: QuotaKind, Group: "skerry.dev", Version: "v1",
 		Plural: "resourcequotas", Short: "resourcequota", Alias: "quota", Many: true,
-		form: formOf(form[*QuotaObject]{
+		funcs: kindFuncsOf(kindFuncs[*QuotaObject]{
 			fields: quotaFields, validate: validateQuota,
 		}),
 	}

@@ -29,7 +29,7 @@ func optionalReferences() []Reference {
 func (k Kind) Referable() bool { return k.Name == SecretKind || k.Name == ConfigMapKind }
 
 // Refers reports whether objects of the kind can have references.
-func (k Kind) Refers() bool { return k.form.references != nil }
+func (k Kind) Refers() bool { return k.funcs.references != nil }
 
 // References returns the Secrets and ConfigMaps that a JSON document of the kind uses, each once.
 func (k Kind) References(doc []byte) (all []Reference, err error) {
@@ -40,7 +40,7 @@ func (k Kind) References(doc []byte) (all []Reference, err error) {
 	if err := Unmarshal(doc, o); err != nil {
 		return nil, fmt.Errorf("read the references of a %s: %w", k.Name, err)
 	}
-	for _, r := range k.form.references(o) {
+	for _, r := range k.funcs.references(o) {
 		if r.Name != "" && !slices.Contains(all, r) {
 			all = append(all, r)
 		}

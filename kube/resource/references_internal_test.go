@@ -50,7 +50,7 @@ func TestEachFieldThatLooksLikeAReferenceIsListed(t *testing.T) {
 	}
 	listed := 0
 	for _, k := range Kinds() {
-		textPaths(k.form.object, nil, func(path []string) {
+		textPaths(k.funcs.object, nil, func(path []string) {
 			field := strings.Join(path, ".")
 			if !looksLikeOne.MatchString(field) || slices.Contains(isNone, k.Name+" "+field) {
 				return

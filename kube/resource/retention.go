@@ -19,7 +19,7 @@ func retentionKind() Kind {
 	return Kind{
 		Name: RetentionKind, Group: "skerry.dev", Version: "v1",
 		Plural: "retentionpolicies", Short: "retentionpolicy", Many: true,
-		form: formOf(form[*RetentionObject]{
+		funcs: kindFuncsOf(kindFuncs[*RetentionObject]{
 			fields: retentionFields, validate: validateRetention, mistakes: retentionMistakes, warn: retentionWarnings,
 		}),
 	}

@@ -46,7 +46,7 @@ func (d Document) Revise(old []byte, stamp Stamp) ([]byte, []Change, error) {
 			return nil, nil, fmt.Errorf("read stored object: %w", err)
 		}
 	}
-	if unhide := d.Kind.form.unhide; unhide != nil {
+	if unhide := d.Kind.funcs.unhide; unhide != nil {
 		if err := unhide(d.object, before); err != nil {
 			return nil, nil, err
 		}
@@ -60,7 +60,7 @@ func (d Document) Revise(old []byte, stamp Stamp) ([]byte, []Change, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	changes, generation, err := compare(old, next, d.Kind.form.secretPath)
+	changes, generation, err := compare(old, next, d.Kind.funcs.secretPath)
 	if err != nil || (old != nil && len(changes) == 0) {
 		return old, nil, err
 	}
@@ -205,8 +205,8 @@ func Show(doc []byte, version uint64, reveal bool) ([]byte, error) {
 	if version > 0 {
 		v.SetResourceVersion(strconv.FormatUint(version, 10))
 	}
-	if !reveal && k.form.hide != nil {
-		k.form.hide(v)
+	if !reveal && k.funcs.hide != nil {
+		k.funcs.hide(v)
 	}
 	return encode(v)
 }

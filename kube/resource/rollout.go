@@ -22,7 +22,7 @@ const RolloutKind = "Rollout"
 func rolloutKind() Kind {
 	return Kind{
 		Name: RolloutKind, Group: "skerry.dev", Version: "v1", Plural: "rollouts", Short: "rollout", Many: true,
-		form: formOf(form[*RolloutObject]{fields: rolloutFields, validate: validateRollout}),
+		funcs: kindFuncsOf(kindFuncs[*RolloutObject]{fields: rolloutFields, validate: validateRollout}),
 	}
 }
 

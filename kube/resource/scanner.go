@@ -27,7 +27,7 @@ func scannerKind() Kind {
 	return Kind{
 		Name: ScannerKind, Group: "skerry.dev", Version: "v1", Plural: "scanners", Short: "scanner", Many: true,
 		Topic: problem.Scans,
-		form: formOf(form[*ScannerObject]{
+		funcs: kindFuncsOf(kindFuncs[*ScannerObject]{
 			fields: scannerFields, validate: validateScanner, mistakes: scannerMistakes, warn: scannerWarnings,
 		}),
 	}

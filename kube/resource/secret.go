@@ -19,7 +19,7 @@ const SecretKind = "Secret"
 func secretKind() Kind {
 	return Kind{
 		Name: SecretKind, Version: "v1", Plural: "secrets", Short: "secret", Namespace: SecretNamespace,
-		form: formOf(form[*corev1.Secret]{
+		funcs: kindFuncsOf(kindFuncs[*corev1.Secret]{
 			validate: validateSecret, mistakes: secretMistakes,
 			secretPath: "data.", hide: hideSecret, unhide: unhideSecret,
 		}),
@@ -33,7 +33,7 @@ func configMapKind() Kind {
 	return Kind{
 		Name: ConfigMapKind, Version: "v1", Plural: "configmaps", Short: "configmap", Alias: "cm",
 		Namespace: ConfigMapNamespace,
-		form: formOf(form[*corev1.ConfigMap]{
+		funcs: kindFuncsOf(kindFuncs[*corev1.ConfigMap]{
 			validate: func(o *corev1.ConfigMap, p *problems) { validateKeys(o.Data, p) },
 		}),
 	}

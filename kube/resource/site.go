@@ -19,7 +19,7 @@ const SiteKind = "Site"
 func siteKind() Kind {
 	return Kind{
 		Name: SiteKind, Group: "skerry.dev", Version: "v1", Plural: "sites", Short: "site", Many: true,
-		form: formOf(form[*SiteObject]{fields: siteFields, validate: validateSite}),
+		funcs: kindFuncsOf(kindFuncs[*SiteObject]{fields: siteFields, validate: validateSite}),
 	}
 }
 

@@ -34,22 +34,22 @@ func (p Part) JSON() ([]byte, error) {
 // lists. It leaves out documents without content. An error names the line. Objects returns [plain.ErrLimit] if the
 // file is past the limits for YAML, or has too many objects.
 func Objects(file []byte) ([]Part, error) {
-	return objects(file, reader{math.MaxInt, (*plain.Tally).Explained})
+	return objects(file, documentReader{math.MaxInt, (*plain.Tally).Explained})
 }
 
 // ObjectsToApply is [Objects] for a file of configuration objects. It refuses a document without parsing if the
 // document is too large for an object and cannot be a list. It also refuses the typos of [plain.CheckTyped].
 func ObjectsToApply(file []byte) ([]Part, error) {
-	return objects(file, reader{objectBytesMax, (*plain.Tally).Typed})
+	return objects(file, documentReader{objectBytesMax, (*plain.Tally).Typed})
 }
 
-// A reader has the rules for the documents of a file.
-type reader struct {
+// A documentReader has the rules for the documents of a file.
+type documentReader struct {
 	bytesMax int // of a single object
 	check    func(*plain.Tally, []byte) error
 }
 
-func objects(file []byte, r reader) (all []Part, err error) {
+func objects(file []byte, r documentReader) (all []Part, err error) {
 	file = plain.Text(file)
 	if typo := plain.CheckUTF8(file); typo != nil {
 		return nil, typo
@@ -149,7 +149,7 @@ func marker(line []byte) (mark string, head bool) {
 }
 
 // values returns the values in a document, and adds them to the tally of the file.
-func (d document) values(tally *plain.Tally, r reader) (all []Part, err error) {
+func (d document) values(tally *plain.Tally, r documentReader) (all []Part, err error) {
 	body := d
 	for line := range bytes.Lines(d.text) {
 		mark, head := marker(line)

@@ -22,7 +22,7 @@ func updateGraphKind() Kind {
 	return Kind{
 		Name: UpdateGraphKind, Group: "skerry.dev", Version: "v1", Plural: "updategraphs", Short: "updategraph", Many: true,
 		Topic: problem.Kubernetes,
-		form: formOf(form[*UpdateGraphObject]{
+		funcs: kindFuncsOf(kindFuncs[*UpdateGraphObject]{
 			fields:   func() []Field { return fields(Honoured, "", "spec.", "repositories keys graphData") },
 			validate: validateUpdateGraph,
 		}),

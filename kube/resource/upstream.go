@@ -23,7 +23,7 @@ func upstreamKind() Kind {
 	return Kind{
 		Name: UpstreamKind, Group: "skerry.dev", Version: "v1", Plural: "upstreams", Short: "upstream", Many: true,
 		Topic: problem.Upstreams,
-		form: formOf(form[*UpstreamObject]{
+		funcs: kindFuncsOf(kindFuncs[*UpstreamObject]{
 			fields: upstreamFields, validate: validateUpstream, mistakes: upstreamMistakes,
 		}),
 	}

@@ -44,9 +44,9 @@ func Views() []Kind { return slices.Clone(views()) }
 func (k Kind) IsView() bool { return k.Group == viewGroup }
 
 func viewKind[S any](name, short, secretPath string, validate func(S, *problems)) Kind {
-	f := formOf(form[*view[S]]{validate: func(o *view[S], p *problems) { validate(o.Spec, p) }})
+	f := kindFuncsOf(kindFuncs[*view[S]]{validate: func(o *view[S], p *problems) { validate(o.Spec, p) }})
 	f.secretPath = secretPath
-	return Kind{Name: name, Group: viewGroup, Version: "v1", Plural: short + "s", Short: short, Many: true, form: f}
+	return Kind{Name: name, Group: viewGroup, Version: "v1", Plural: short + "s", Short: short, Many: true, funcs: f}
 }
 
 // A view is an object of one of [Views].
@@ -62,7 +62,7 @@ func (v *view[S]) spec() any { return v.Spec }
 // SwaggerDoc explains the object.
 func (v view[S]) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"":         any(v.Spec).(documented).SwaggerDoc()[""], // each spec is documented
+		"":         any(v.Spec).(swaggerDocumenter).SwaggerDoc()[""], // each spec is documented
 		"metadata": "the name; the registry computes the name of a RoleBinding and of a TagRule",
 	}
 }
@@ -105,7 +105,7 @@ func (k Kind) ViewChanges(old, next any) ([]Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	changes, _, err := compare(before, after, k.form.secretPath)
+	changes, _, err := compare(before, after, k.funcs.secretPath)
 	return changes, err
 }
 

@@ -21,7 +21,7 @@ const WebhookKind = "Webhook"
 func webhookKind() Kind {
 	return Kind{
 		Name: WebhookKind, Group: "skerry.dev", Version: "v1", Plural: "webhooks", Short: "webhook", Many: true,
-		form: formOf(form[*WebhookObject]{
+		funcs: kindFuncsOf(kindFuncs[*WebhookObject]{
 			fields: webhookFields, validate: validateWebhook, mistakes: webhookMistakes, warn: webhookWarnings,
 			complete: completeWebhook, references: webhookReferences,
 		}),

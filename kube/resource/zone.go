@@ -12,7 +12,7 @@ const ZoneKind = "Zone"
 func zoneKind() Kind {
 	return Kind{
 		Name: ZoneKind, Group: "skerry.dev", Version: "v1", Plural: "zones", Short: "zone", Many: true,
-		form: formOf(form[*ZoneObject]{
+		funcs: kindFuncsOf(kindFuncs[*ZoneObject]{
 			fields: zoneFields, validate: func(o *ZoneObject, p *problems) { validateLinkLimits(o.Spec.Link, p) },
 		}),
 	}

@@ -66,8 +66,8 @@ func (i item) follows(namespace string) (tag, error) {
 	return tag{namespace + "/" + name, version}, nil
 }
 
-// A slot identifies a container in the spec of a workload's pods, by its name or else by its index.
-type slot struct {
+// A containerRef identifies a container in the spec of a workload's pods, by its name or else by its index.
+type containerRef struct {
 	list  string // containers or initContainers
 	name  string
 	index int
@@ -78,12 +78,12 @@ var slotPattern = lazy.Regexp(
 	`^(containers|initContainers)\[(?:(\d{1,4})|\?\(\s*@\.name\s*==\s*["']([^"']+)["']\s*\))\]\.image$`)
 
 // slot returns the container that an item names. pod is the path of the pods' spec in the workload.
-func (i item) slot(pod string) (slot, error) {
+func (i item) slot(pod string) (containerRef, error) {
 	rest, ok := strings.CutPrefix(strings.TrimSpace(i.FieldPath), pod+".")
 	m := slotPattern().FindStringSubmatch(rest)
 	if !ok || m == nil {
-		return slot{}, fmt.Errorf(`fieldPath is %q: use %s.containers[?(@.name=="NAME")].image`, i.FieldPath, pod)
+		return containerRef{}, fmt.Errorf(`fieldPath is %q: use %s.containers[?(@.name=="NAME")].image`, i.FieldPath, pod)
 	}
 	index, _ := strconv.Atoi(m[2]) // m[2] has digits or is empty
-	return slot{list: m[1], name: m[3], index: index}, nil
+	return containerRef{list: m[1], name: m[3], index: index}, nil
 }

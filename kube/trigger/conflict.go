@@ -15,38 +15,38 @@ const (
 	conflictMost  = 10 * time.Minute
 )
 
-// conflicts remembers which images were last set in workloads, to notice when something else changes them back.
-type conflicts struct {
+// conflictTracker remembers which images were last set in workloads, to notice when something else changes them back.
+type conflictTracker struct {
 	mu    sync.Mutex // guards given
-	given map[key]given
+	given map[workloadKey]appliedImages
 }
 
-// given has the images that were last set in a workload.
-type given struct {
+// appliedImages has the images that were last set in a workload.
+type appliedImages struct {
 	containers []container
 	at         time.Time
 	again      int // how often the same images were set in short succession
 }
 
 // pause returns how long the images stay as something else has set them.
-func (g given) pause() time.Duration {
-	if g.again == 0 {
+func (i appliedImages) pause() time.Duration {
+	if i.again == 0 {
 		return 0
 	}
-	return min(conflictFirst<<min(g.again-1, 10), conflictMost)
+	return min(conflictFirst<<min(i.again-1, 10), conflictMost)
 }
 
-// undone reports whether images are the ones that were last set, and were changed back soon afterwards.
-func (g given) undone(images []container, now time.Time) bool {
-	return now.Sub(g.at) < g.pause()+conflictSoon && slices.Equal(g.containers, images)
+// reverted reports whether images are the ones that were last set, and were changed back soon afterwards.
+func (i appliedImages) reverted(images []container, now time.Time) bool {
+	return now.Sub(i.at) < i.pause()+conflictSoon && slices.Equal(i.containers, images)
 }
 
 // wait returns how long a workload must wait until images may be set.
-func (r *conflicts) wait(k key, images []container, now time.Time) time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	last := r.given[k]
-	if !last.undone(images, now) {
+func (t *conflictTracker) wait(k workloadKey, images []container, now time.Time) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	last := t.given[k]
+	if !last.reverted(images, now) {
 		return 0
 	}
 	return max(0, last.at.Add(last.pause()).Sub(now))
@@ -54,20 +54,20 @@ func (r *conflicts) wait(k key, images []container, now time.Time) time.Duration
 
 // recordImages records the images that were set in a workload. It reports whether something else seems to change them
 // back each time.
-func (r *conflicts) recordImages(k key, images []container, now time.Time) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	next := given{containers: images, at: now}
-	if last := r.given[k]; last.undone(images, now) {
+func (t *conflictTracker) recordImages(k workloadKey, images []container, now time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	next := appliedImages{containers: images, at: now}
+	if last := t.given[k]; last.reverted(images, now) {
 		next.again = last.again + 1
 	}
-	r.given[k] = next
+	t.given[k] = next
 	return next.again > 1
 }
 
 // forget must be called if a workload is deleted or no longer follows any tags.
-func (r *conflicts) forget(k key) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.given, k)
+func (t *conflictTracker) forget(k workloadKey) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.given, k)
 }

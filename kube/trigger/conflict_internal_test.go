@@ -7,7 +7,7 @@ import (
 
 // Two registries, or one and a tool that applies what is in Git, would replace pods for ever.
 func TestWhoeverIsContradictedWaitsEverLonger(t *testing.T) {
-	r, k := conflicts{given: map[key]given{}}, key{kind: kinds()[0]}
+	r, k := conflictTracker{given: map[workloadKey]appliedImages{}}, workloadKey{workloadKind: kinds()[0]}
 	mine, next := []container{{name: "app", image: "a"}}, []container{{name: "app", image: "b"}}
 	now := time.Unix(1e9, 0)
 	var sets int

@@ -33,7 +33,7 @@ type Config struct {
 // A Controller updates workloads when tags change. Only one may run for a cluster. It is safe for concurrent use.
 type Controller struct {
 	cfg Config
-	now atomic.Pointer[round] // nil while it does not run, or the cluster has its own controller
+	now atomic.Pointer[controllerRun] // nil while it does not run, or the cluster has its own controller
 }
 
 // New returns a Controller. It does nothing until [Controller.Run] is called.
@@ -42,7 +42,7 @@ func New(cfg Config) *Controller { return &Controller{cfg: cfg} }
 // Run updates workloads until ctx ends. It may be called again afterwards.
 func (c *Controller) Run(ctx context.Context) error {
 	c.cfg.Cluster.WhileMissing(ctx, openshift, func(ctx context.Context) {
-		r := newRound(c.cfg)
+		r := newControllerRun(c.cfg)
 		c.now.Store(r)
 		defer c.now.Store(nil)
 		r.run(ctx)

@@ -25,7 +25,7 @@ const (
 // rejections has the workloads that are outdated because the API server rejects their update.
 type rejections struct {
 	mu  sync.Mutex // guards all
-	all map[key]rejection
+	all map[workloadKey]rejection
 }
 
 type rejection struct {
@@ -34,21 +34,21 @@ type rejection struct {
 	reported time.Time // of the last event; zero if there is none
 }
 
-func (r *rejections) get(k key) rejection {
+func (r *rejections) get(k workloadKey) rejection {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.all[k]
 }
 
 // put returns the number of rejected workloads.
-func (r *rejections) put(k key, now rejection) int {
+func (r *rejections) put(k workloadKey, now rejection) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.all[k] = now
 	return len(r.all)
 }
 
-func (r *rejections) forget(k key) {
+func (r *rejections) forget(k workloadKey) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.all, k)
@@ -74,7 +74,7 @@ func (r *rejections) err() error {
 }
 
 // rejected handles an update that the API server has rejected. It returns cause if the queue should repeat the update.
-func (r *round) rejected(ctx context.Context, k key, w workload, cause error) error {
+func (r *controllerRun) rejected(ctx context.Context, k workloadKey, w workload, cause error) error {
 	if apierrors.IsForbidden(cause) && r.lacksPermission(ctx, k) { // admission control also responds with 403
 		r.recordRejection(ctx, k, w, rejection{denied: true, text: "the registry has no permission for triggers in " +
 			"namespace " + k.object.Namespace + "; add the namespace to the chart value triggers, bind the ClusterRole " +
@@ -86,7 +86,7 @@ func (r *round) rejected(ctx context.Context, k key, w workload, cause error) er
 }
 
 // recordRejection logs a rejection once, keeps its event alive, and schedules the next check of a missing permission.
-func (r *round) recordRejection(ctx context.Context, k key, w workload, now rejection) {
+func (r *controllerRun) recordRejection(ctx context.Context, k workloadKey, w workload, now rejection) {
 	if last := r.rejections.get(k); last.text == now.text {
 		now.reported = last.reported
 	} else {
@@ -102,7 +102,7 @@ func (r *round) recordRejection(ctx context.Context, k key, w workload, now reje
 }
 
 // lacksPermission reports whether the API server confirms that the registry may not patch a workload.
-func (r *round) lacksPermission(ctx context.Context, k key) bool {
+func (r *controllerRun) lacksPermission(ctx context.Context, k workloadKey) bool {
 	reviews := kube.Resource{Group: "authorization.k8s.io", Version: "v1", Resource: "selfsubjectaccessreviews"}
 	review, err := r.Cluster.Objects(reviews).Create(ctx, &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": reviews.GroupVersion().String(), "kind": "SelfSubjectAccessReview",

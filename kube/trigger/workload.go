@@ -11,8 +11,8 @@ import (
 	"skerry.dev/skerry/kube"
 )
 
-// A kind is a type of workloads that can follow tags.
-type kind struct {
+// A workloadKind is a type of workloads that can follow tags.
+type workloadKind struct {
 	kube.Resource
 	name  string   // the kind in objects
 	pod   []string // the path of the pods' spec
@@ -20,9 +20,9 @@ type kind struct {
 }
 
 // kinds returns all types of workloads.
-func kinds() []*kind {
+func kinds() []*workloadKind {
 	template := []string{"spec", "template", "spec"}
-	return []*kind{
+	return []*workloadKind{
 		{Resource: kube.Resource{Group: "apps", Version: "v1", Resource: "deployments"}, name: "Deployment", pod: template},
 		{Resource: kube.Resource{Group: "apps", Version: "v1", Resource: "statefulsets"}, name: "StatefulSet", pod: template},
 		{Resource: kube.Resource{Group: "apps", Version: "v1", Resource: "daemonsets"}, name: "DaemonSet", pod: template},
@@ -48,7 +48,7 @@ type container struct {
 }
 
 // read returns what this package needs of a workload. It returns the zero workload if there is no annotation.
-func (k *kind) read(o *unstructured.Unstructured) workload {
+func (k *workloadKind) read(o *unstructured.Unstructured) workload {
 	text := o.GetAnnotations()[annotationKey]
 	if text == "" || o.GetDeletionTimestamp() != nil {
 		return workload{}
@@ -71,7 +71,7 @@ func (w workload) same(other workload) bool {
 
 // containers returns the containers that follow a tag. As on OpenShift, one mistake in the annotation disables all of
 // its triggers.
-func (k *kind) containers(o *unstructured.Unstructured, annotation string) (all []container, err error) {
+func (k *workloadKind) containers(o *unstructured.Unstructured, annotation string) (all []container, err error) {
 	items, err := parse(annotation)
 	if err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func (k *kind) containers(o *unstructured.Unstructured, annotation string) (all 
 }
 
 // container returns the container that an item names, with its current image.
-func (k *kind) container(o *unstructured.Unstructured, i item) (c container, err error) {
+func (k *workloadKind) container(o *unstructured.Unstructured, i item) (c container, err error) {
 	if c.tag, err = i.follows(o.GetNamespace()); err != nil {
 		return c, err
 	}
@@ -120,7 +120,7 @@ func (k *kind) container(o *unstructured.Unstructured, i item) (c container, err
 
 // patch returns a patch that sets the images of containers. It applies only if the workload has not changed in the
 // meantime.
-func (k *kind) patch(w workload, changed []container) ([]byte, error) {
+func (k *workloadKind) patch(w workload, changed []container) ([]byte, error) {
 	lists := map[string][]map[string]string{}
 	for _, c := range changed {
 		lists[c.list] = append(lists[c.list], map[string]string{"name": c.name, "image": c.image})

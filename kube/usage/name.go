@@ -6,16 +6,16 @@ import "strings"
 // 253 bytes, a repository of 255, a port, a tag and a digest.
 const referenceMax = 1024
 
-// A name is a reference to an image, reduced to "@DIGEST" or "REPOSITORY:TAG".
+// An imageRef is a reference to an image, reduced to "@DIGEST" or "REPOSITORY:TAG".
 //
 // A name has no host, because the registry does not know all hosts that lead to it: services, routes, load balancers
 // and mirrors. So a reference to another registry also protects the image with the same name here. A name with a digest
 // has no repository either, because the digest identifies the image, and mirrors rename repositories.
-type name = string
+type imageRef = string
 
 // nameOf reduces an image reference, as in the spec of a pod, to its name. It returns "" if the reference is empty or
 // too long.
-func nameOf(reference string) name {
+func nameOf(reference string) imageRef {
 	if reference == "" || len(reference) > referenceMax {
 		return ""
 	}
@@ -32,7 +32,7 @@ func nameOf(reference string) name {
 }
 
 // Images is the set of images that the objects of a cluster refer to.
-type Images map[name]struct{}
+type Images map[imageRef]struct{}
 
 // ImagesOf returns the set for a list from [Images.Names].
 func ImagesOf(names []string) Images {

@@ -3,7 +3,7 @@ package usage
 import "strings"
 
 // built adds the builder, base and source images of a Build or a BuildConfig.
-func built(n *names, build object) {
+func built(n *imageRefCollector, build object) {
 	spec := in(build, "spec")
 	for _, strategy := range []string{"sourceStrategy", "dockerStrategy", "customStrategy"} {
 		n.addFrom(in(spec, "strategy", strategy, "from"), "")
@@ -15,7 +15,7 @@ func built(n *names, build object) {
 
 // streamed adds the source and the current image of each tag of an image stream. It adds no older images of a tag,
 // because the pruner decides how many of those to keep.
-func streamed(n *names, stream object) {
+func streamed(n *imageRefCollector, stream object) {
 	own, _ := in(stream, "metadata")["name"].(string)
 	sourced := map[string]bool{}
 	for tag := range list(in(stream, "spec"), "tags") {
@@ -38,7 +38,7 @@ func streamed(n *names, stream object) {
 
 // addFrom adds the image that an object reference of OpenShift names. own is the name of the image stream that has the
 // reference, or "". Inside a stream, a reference may consist of a tag alone.
-func (n *names) addFrom(from object, own string) {
+func (c *imageRefCollector) addFrom(from object, own string) {
 	kind, _ := from["kind"].(string)
 	text, _ := from["name"].(string)
 	if text == "" {
@@ -46,17 +46,17 @@ func (n *names) addFrom(from object, own string) {
 	}
 	namespace, _ := from["namespace"].(string)
 	if namespace == "" {
-		namespace = n.namespace
+		namespace = c.namespace
 	}
 	switch kind {
 	case "DockerImage":
-		n.add(text)
+		c.add(text)
 	case "ImageStreamTag":
 		if own != "" && !strings.Contains(text, ":") {
 			text = own + ":" + text
 		}
-		n.add(namespace + "/" + text)
+		c.add(namespace + "/" + text)
 	case "ImageStreamImage":
-		n.add(namespace + "/" + text)
+		c.add(namespace + "/" + text)
 	}
 }

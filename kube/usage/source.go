@@ -13,8 +13,8 @@ import (
 type source struct {
 	group, version, resource string
 
-	pod  string                   // the path of the pod spec, or "" if there is none
-	more func(n *names, o object) // adds the images outside the pod spec; may be nil
+	pod  string                               // the path of the pod spec, or "" if there is none
+	more func(n *imageRefCollector, o object) // adds the images outside the pod spec; may be nil
 }
 
 // An object is a decoded JSON object: a Kubernetes object, or a part of one.
@@ -50,26 +50,26 @@ func (s source) Resource() kube.Resource {
 // String returns the name of the resource with its API group, for example deployments.apps.
 func (s source) String() string { return strings.TrimSuffix(s.resource+"."+s.group, ".") }
 
-// names collects the image names of one object.
-type names struct {
+// imageRefCollector collects the image names of one object.
+type imageRefCollector struct {
 	namespace     string // of the object
 	withoutPushed bool   // see [Watch.Needed]
-	all           []name
+	all           []imageRef
 }
 
-func (n *names) add(reference any) {
+func (c *imageRefCollector) add(reference any) {
 	text, _ := reference.(string)
 	if found := nameOf(text); found != "" && !strings.Contains(found, separator) {
-		n.all = append(n.all, found)
+		c.all = append(c.all, found)
 	}
 }
 
 // named returns the image names of an object, sorted and without duplicates.
-func (s source) named(o *unstructured.Unstructured) []name { return s.collect(o, false) }
+func (s source) named(o *unstructured.Unstructured) []imageRef { return s.collect(o, false) }
 
 // collect is like named, but can leave out the tags of an image stream that have no source.
-func (s source) collect(o *unstructured.Unstructured, withoutPushed bool) []name {
-	n := names{namespace: o.GetNamespace(), withoutPushed: withoutPushed}
+func (s source) collect(o *unstructured.Unstructured, withoutPushed bool) []imageRef {
+	n := imageRefCollector{namespace: o.GetNamespace(), withoutPushed: withoutPushed}
 	if s.pod != "" {
 		eachImage(in(o.Object, strings.Split(s.pod, ".")...), n.add)
 	}
@@ -94,7 +94,7 @@ func eachImage(spec object, f func(reference any)) {
 
 // running adds the digests that a pod actually runs. They can differ from the spec, because a tag may have moved, or
 // the digest may be that of one architecture.
-func running(n *names, pod object) {
+func running(n *imageRefCollector, pod object) {
 	status := in(pod, "status")
 	for _, kind := range []string{"initContainerStatuses", "containerStatuses", "ephemeralContainerStatuses"} {
 		for c := range list(status, kind) {

@@ -26,21 +26,21 @@ var errBegun = errors.New("its objects are being listed")
 // concurrent use.
 type Watch struct {
 	cluster *kube.Cluster
-	now     atomic.Pointer[[]follower] // nil unless Run is running
+	now     atomic.Pointer[[]sourceWatcher] // nil unless Run is running
 
 	mu        sync.Mutex // guards the fields below; held while images are counted
 	count     int
 	countNext time.Time
 }
 
-// A follower lists and watches the objects of one source.
-type follower struct {
+// A sourceWatcher lists and watches the objects of one source.
+type sourceWatcher struct {
 	source
-	*kube.Informer[uses]
+	*kube.Informer[objectImages]
 }
 
-// uses is the part of an object that a Watch keeps.
-type uses struct {
+// objectImages is the part of an object that a Watch keeps.
+type objectImages struct {
 	names  unique.Handle[string] // joined by separator, and interned, so that pods of one workload share them
 	needed unique.Handle[string] // the part of names that counts for [Watch.Needed]
 	// over is the creation time of a pod that has ended, in Unix seconds, and 0 for all other objects. Such a pod protects
@@ -57,10 +57,10 @@ func NewWatch(c *kube.Cluster) *Watch { return &Watch{cluster: c} }
 // call is outdated.
 func (w *Watch) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	var all []follower
+	var all []sourceWatcher
 	for _, s := range sources() {
 		i := kube.NewInformer(w.cluster, s.Resource(), s.keep, nil)
-		all = append(all, follower{s, i})
+		all = append(all, sourceWatcher{s, i})
 		g.Go(func() error { return i.Run(ctx) })
 	}
 	w.now.Store(&all)
@@ -68,8 +68,8 @@ func (w *Watch) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-func (s source) keep(o *unstructured.Unstructured) uses {
-	u := uses{names: unique.Make(strings.Join(s.named(o), separator))}
+func (s source) keep(o *unstructured.Unstructured) objectImages {
+	u := objectImages{names: unique.Make(strings.Join(s.named(o), separator))}
 	u.needed = u.names
 	if s.resource == "imagestreams" {
 		u.needed = unique.Make(strings.Join(s.collect(o, true), separator))
@@ -84,23 +84,23 @@ func (s source) keep(o *unstructured.Unstructured) uses {
 // Until all objects have been listed once, it returns [ErrUnknown] with the reason. If a watch fails later, Images
 // returns the last known images, and the failure as stale. The cluster may then use more images than those.
 func (w *Watch) Images(since time.Time) (all Images, stale, err error) {
-	return w.images(since, func(u uses) unique.Handle[string] { return u.names })
+	return w.images(since, func(u objectImages) unique.Handle[string] { return u.names })
 }
 
 // Needed is like [Watch.Images], but ignores the tags of image streams that have no source. Such a tag only repeats
 // a tag of the registry, so it would keep each image that has a tag.
 func (w *Watch) Needed(since time.Time) (all Images, stale, err error) {
-	return w.images(since, func(u uses) unique.Handle[string] { return u.needed })
+	return w.images(since, func(u objectImages) unique.Handle[string] { return u.needed })
 }
 
-func (w *Watch) images(since time.Time, of func(uses) unique.Handle[string]) (all Images, stale, err error) {
+func (w *Watch) images(since time.Time, of func(objectImages) unique.Handle[string]) (all Images, stale, err error) {
 	followers, stale, err := w.known()
 	if err != nil {
 		return nil, nil, err
 	}
 	distinct := map[unique.Handle[string]]struct{}{}
 	for _, f := range followers {
-		f.Each(func(_ kube.Name, u uses) {
+		f.Each(func(_ kube.Name, u objectImages) {
 			if u.over == 0 || u.over > since.Unix() {
 				distinct[of(u)] = struct{}{}
 			}
@@ -141,7 +141,7 @@ func (w *Watch) Count() (n int, stale, err error) {
 
 // known returns the followers if each of them has listed its objects once. Otherwise it returns [ErrUnknown]. stale is
 // not nil if the objects may be outdated.
-func (w *Watch) known() (all []follower, stale, err error) {
+func (w *Watch) known() (all []sourceWatcher, stale, err error) {
 	now := w.now.Load()
 	if now == nil {
 		return nil, nil, fmt.Errorf("%w: %w", ErrUnknown, errBegun)

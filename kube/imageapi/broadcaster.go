@@ -52,56 +52,56 @@ func (e event) object() runtime.Object {
 	return e.stream
 }
 
-// A hub gives the changes of streams to all watchers. Each event is made once.
-type hub struct {
+// A broadcaster gives the changes of streams to all watchers. Each event is made once.
+type broadcaster struct {
 	mu       sync.Mutex // guards the rest
 	at       uint64     // the watchers have all events up to this index
 	watchers map[*watcher]struct{}
 	begun    chan struct{} // has a signal if there may be a first watcher
 }
 
-func newHub() *hub {
-	return &hub{watchers: map[*watcher]struct{}{}, begun: make(chan struct{}, 1)}
+func newBroadcaster() *broadcaster {
+	return &broadcaster{watchers: map[*watcher]struct{}{}, begun: make(chan struct{}, 1)}
 }
 
 // add adds a watcher. It gets all events after index last, or a later one.
-func (h *hub) add(w *watcher, last uint64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if len(h.watchers) == 0 {
-		h.at = last
+func (b *broadcaster) add(w *watcher, last uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.watchers) == 0 {
+		b.at = last
 	}
-	h.watchers[w] = struct{}{}
+	b.watchers[w] = struct{}{}
 	select {
-	case h.begun <- struct{}{}:
+	case b.begun <- struct{}{}:
 	default: // a signal is waiting already
 	}
 }
 
-func (h *hub) remove(w *watcher) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	delete(h.watchers, w)
+func (b *broadcaster) remove(w *watcher) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.watchers, w)
 }
 
 // position returns the index up to which the watchers have all events, and the number of watchers.
-func (h *hub) position() (at uint64, watchers int) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.at, len(h.watchers)
+func (b *broadcaster) position() (at uint64, watchers int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.at, len(b.watchers)
 }
 
 // cost returns how much CPU it costs to send a round of events to all watchers.
-func (h *hub) cost(round []event) (sum time.Duration) {
+func (b *broadcaster) cost(round []event) (sum time.Duration) {
 	if len(round) == 0 {
 		return 0
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	for _, e := range round {
 		sum += time.Duration(e.size) * makeCost
 	}
-	for w := range h.watchers {
+	for w := range b.watchers {
 		sum += w.cost(round)
 	}
 	return sum
@@ -109,37 +109,37 @@ func (h *hub) cost(round []event) (sum time.Duration) {
 
 // send gives a round of events to all watchers. It ends watchers that are too slow. Their clients continue with a new
 // watch.
-func (h *hub) send(round []event, last uint64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.at = last
+func (b *broadcaster) send(round []event, last uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.at = last
 	if len(round) == 0 {
 		return
 	}
 	for i := range round {
 		round[i].shared = &apiserver.Shared{Object: round[i].stream}
 	}
-	for w := range h.watchers {
+	for w := range b.watchers {
 		select {
 		case w.rounds <- round:
 		default:
-			h.end(w)
+			b.end(w)
 		}
 	}
 }
 
 // endAll ends all watchers, because events were lost.
-func (h *hub) endAll() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for w := range h.watchers {
-		h.end(w)
+func (b *broadcaster) endAll() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for w := range b.watchers {
+		b.end(w)
 	}
 }
 
-func (h *hub) end(w *watcher) {
+func (b *broadcaster) end(w *watcher) {
 	close(w.rounds)
-	delete(h.watchers, w)
+	delete(b.watchers, w)
 }
 
 // follow sends the changes of streams to the watchers until ctx ends.
@@ -147,11 +147,11 @@ func (a *API) follow(ctx context.Context) error {
 	var sent time.Time // the last round with events
 	for ctx.Err() == nil {
 		changed := a.Meta.Changed()
-		at, watchers := a.hub.position()
+		at, watchers := a.broadcaster.position()
 		if watchers == 0 {
 			select {
 			case <-ctx.Done():
-			case <-a.hub.begun:
+			case <-a.broadcaster.begun:
 			}
 			continue
 		}
@@ -162,17 +162,17 @@ func (a *API) follow(ctx context.Context) error {
 		}
 		if err != nil {
 			a.Log.WarnContext(ctx, "watches of image streams end", "err", err)
-			a.hub.endAll()
+			a.broadcaster.endAll()
 			continue
 		}
 		if len(round) > 0 {
-			if rest := time.Until(sent.Add(min(a.hub.cost(round)*restFor, restMax))); rest > 0 {
+			if rest := time.Until(sent.Add(min(a.broadcaster.cost(round)*restFor, restMax))); rest > 0 {
 				wait.For(ctx, rest)
 				continue // with the changes that were made meanwhile
 			}
 			sent = time.Now()
 		}
-		a.hub.send(round, last)
+		a.broadcaster.send(round, last)
 		select {
 		case <-ctx.Done():
 		case <-changed:
@@ -185,14 +185,14 @@ func (a *API) follow(ctx context.Context) error {
 // events returns an event for each stream that has changed, in the order of the last changes. The streams may be newer
 // than the changes.
 func (a *API) events(changes []meta.StreamChange) ([]event, error) {
-	type summary struct {
+	type changeSummary struct {
 		last  uint64
 		isNew bool
 	}
-	by := map[meta.RepoName]summary{}
+	by := map[meta.RepoName]changeSummary{}
 	for _, c := range changes {
 		first, seen := by[c.Repo]
-		by[c.Repo] = summary{c.Index, !seen && c.New || first.isNew}
+		by[c.Repo] = changeSummary{c.Index, !seen && c.New || first.isNew}
 	}
 	all := make([]event, 0, len(by))
 	for repo, c := range by {

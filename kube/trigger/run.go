@@ -24,46 +24,49 @@ const (
 	restMost  = 2 * time.Second
 )
 
-// A round is one run of the Controller. It starts with the current state of the cluster and the registry, and leaves no
-// state behind.
-type round struct {
+// A controllerRun is one run of the Controller. It starts with the current state of the cluster and the registry, and
+// leaves no state behind.
+type controllerRun struct {
 	Config
-	kinds      []*kind
-	queue      *kube.Queue[key]
-	conflicts  conflicts
+	kinds      []*workloadKind
+	queue      *kube.Queue[workloadKey]
+	conflicts  conflictTracker
 	rejections rejections
 
 	mu    sync.Mutex // guards named; held while the named tags are checked
-	named map[tag]*followed
+	named map[tag]*followedTag
 }
 
-// A key identifies a workload.
-type key struct {
-	*kind
+// A workloadKey identifies a workload.
+type workloadKey struct {
+	*workloadKind
 	object kube.Name
 }
 
-// followed is a tag that workloads follow.
-type followed struct {
+// followedTag is a tag that workloads follow.
+type followedTag struct {
 	digest string // as of the last check
-	by     map[key]struct{}
+	by     map[workloadKey]struct{}
 }
 
-// newRound returns a round that has not started yet.
-func newRound(cfg Config) *round {
-	r := &round{Config: cfg, kinds: kinds(), named: map[tag]*followed{}, conflicts: conflicts{given: map[key]given{}}}
-	r.rejections.all = map[key]rejection{}
+// newControllerRun returns a controllerRun that has not started yet.
+func newControllerRun(cfg Config) *controllerRun {
+	r := &controllerRun{
+		Config: cfg, kinds: kinds(), named: map[tag]*followedTag{},
+		conflicts: conflictTracker{given: map[workloadKey]appliedImages{}},
+	}
+	r.rejections.all = map[workloadKey]rejection{}
 	r.queue = kube.NewQueue(cfg.Cluster, r.update)
 	for _, k := range r.kinds {
 		k.known = kube.NewInformer(cfg.Cluster, k.Resource, k.read, func(c kube.Change[workload]) {
-			r.changed(key{k, c.Name}, c.Before, c.Now)
+			r.changed(workloadKey{k, c.Name}, c.Before, c.Now)
 		}).Only(workload.triggered)
 	}
 	return r
 }
 
 // run updates workloads until ctx ends.
-func (r *round) run(ctx context.Context) {
+func (r *controllerRun) run(ctx context.Context) {
 	var all sync.WaitGroup
 	for _, k := range r.kinds {
 		all.Go(func() { _ = k.known.Run(ctx) }) // returns when ctx ends, always without an error
@@ -74,7 +77,7 @@ func (r *round) run(ctx context.Context) {
 }
 
 // changed records which tags a workload follows, and queues the workload.
-func (r *round) changed(k key, before, now *workload) {
+func (r *controllerRun) changed(k workloadKey, before, now *workload) {
 	if before != nil && now != nil && before.same(*now) {
 		return // in most cases, only the status has changed
 	}
@@ -98,7 +101,7 @@ func (r *round) changed(k key, before, now *workload) {
 	for _, c := range now.containers {
 		f := r.named[c.tag]
 		if f == nil {
-			f = &followed{by: map[key]struct{}{}}
+			f = &followedTag{by: map[workloadKey]struct{}{}}
 			r.named[c.tag] = f
 		}
 		f.by[k] = struct{}{}
@@ -107,7 +110,7 @@ func (r *round) changed(k key, before, now *workload) {
 }
 
 // watchTags queues workloads whose tags change, until ctx ends.
-func (r *round) watchTags(ctx context.Context) {
+func (r *controllerRun) watchTags(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed, began := r.Tags.Changed(), time.Now() // before the check, so that no change is missed in between
 		r.queueOutdated()
@@ -125,7 +128,7 @@ func (r *round) watchTags(ctx context.Context) {
 }
 
 // queueOutdated queues the workloads whose tags have changed since the last check.
-func (r *round) queueOutdated() {
+func (r *controllerRun) queueOutdated() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for t, f := range r.named {
@@ -141,7 +144,7 @@ func (r *round) queueOutdated() {
 }
 
 // update sets the images of a workload to those that its tags name.
-func (r *round) update(ctx context.Context, k key) error {
+func (r *controllerRun) update(ctx context.Context, k workloadKey) error {
 	w, ok := k.known.Get(k.object)
 	if !ok {
 		r.rejections.forget(k)
@@ -199,7 +202,7 @@ const contested = "something else keeps changing its images back, so they are se
 	"take the image out of what that applies, or set paused in annotation " + annotationKey
 
 // outdated returns the containers whose images are not those that their tags name, with the new images.
-func (r *round) outdated(w workload) (all []container, err error) {
+func (r *controllerRun) outdated(w workload) (all []container, err error) {
 	hosts, err := r.Hosts()
 	if err != nil || len(hosts) == 0 {
 		return nil, err

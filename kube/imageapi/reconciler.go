@@ -21,31 +21,31 @@ const (
 	importEvery = 15 * time.Minute
 	// importsMax is how many streams import images at the same time.
 	importsMax = 4
-	// keeperActor is the actor of changes that follow from the spec of a stream.
-	keeperActor = meta.ActorStream
+	// reconcilerActor is the actor of changes that follow from the spec of a stream.
+	reconcilerActor = meta.ActorStream
 )
 
-// A keeper makes the tags of repositories follow the specs of their streams: it imports images, and moves tags that
-// track another tag. Only the leader has one. It belongs to one goroutine.
-type keeper struct {
+// A specReconciler makes the tags of repositories follow the specs of their streams: it imports images, and moves tags
+// that track another tag. Only the leader has one. It belongs to one goroutine.
+type specReconciler struct {
 	*API
 	due  map[meta.RepoName]map[string]time.Time // when tags are to be imported
 	busy map[meta.RepoName]bool                 // whose images are imported now
 	done chan meta.RepoName
 	now  func() time.Time
 
-	mu  sync.Mutex     // guards had
-	had map[string]had // the results of imports, by tag and source
+	mu  sync.Mutex               // guards had
+	had map[string]importDigests // the results of imports, by tag and source
 }
 
-// had is the result of an import: the digest in the other registry, and that of the image here.
-type had struct{ there, here digest.Digest }
+// importDigests is the result of an import: the digest in the other registry, and that of the image here.
+type importDigests struct{ remote, local digest.Digest }
 
-// keep runs a keeper until ctx ends.
-func (a *API) keep(ctx context.Context) error {
-	k := &keeper{
+// reconcileSpecs runs a specReconciler until ctx ends.
+func (a *API) reconcileSpecs(ctx context.Context) error {
+	k := &specReconciler{
 		API: a, due: map[meta.RepoName]map[string]time.Time{}, busy: map[meta.RepoName]bool{},
-		done: make(chan meta.RepoName, importsMax), now: time.Now, had: map[string]had{},
+		done: make(chan meta.RepoName, importsMax), now: time.Now, had: map[string]importDigests{},
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(importsMax)
@@ -82,8 +82,8 @@ func (a *API) keep(ctx context.Context) error {
 }
 
 // changedSince returns the streams that have changed after a log index, or all that have a spec if that is not known.
-func (k *keeper) changedSince(at uint64) (repos []meta.RepoName, last uint64, err error) {
-	changes, last, err := k.Meta.StreamChanges(at)
+func (r *specReconciler) changedSince(at uint64) (repos []meta.RepoName, last uint64, err error) {
+	changes, last, err := r.Meta.StreamChanges(at)
 	if at != 0 && err == nil {
 		for _, c := range changes {
 			repos = append(repos, c.Repo)
@@ -91,7 +91,7 @@ func (k *keeper) changedSince(at uint64) (repos []meta.RepoName, last uint64, er
 		slices.Sort(repos)
 		return slices.Compact(repos), last, nil
 	}
-	objects, err := k.Meta.Resources(meta.StreamKind)
+	objects, err := r.Meta.Resources(meta.StreamKind)
 	for _, o := range objects {
 		repos = append(repos, meta.RepoName(o.Name))
 	}
@@ -99,15 +99,15 @@ func (k *keeper) changedSince(at uint64) (repos []meta.RepoName, last uint64, er
 }
 
 // syncStream moves the tags of a stream that track another tag, and notes when the others are to be imported.
-func (k *keeper) syncStream(ctx context.Context, repo meta.RepoName) {
-	before := k.due[repo]
-	delete(k.due, repo)
-	if _, err := k.Meta.Resource(meta.StreamKind, "", string(repo)); err != nil { // without an object, there is no spec
+func (r *specReconciler) syncStream(ctx context.Context, repo meta.RepoName) {
+	before := r.due[repo]
+	delete(r.due, repo)
+	if _, err := r.Meta.Resource(meta.StreamKind, "", string(repo)); err != nil { // without an object, there is no spec
 		return
 	}
-	s, _, err := k.current(repo)
+	s, _, err := r.current(repo)
 	if err != nil { // look again at the next change
-		k.due[repo] = before
+		r.due[repo] = before
 		return
 	}
 	if s == nil {
@@ -118,15 +118,15 @@ func (k *keeper) syncStream(ctx context.Context, repo meta.RepoName) {
 		switch {
 		case t.From == nil || t.Reference:
 		case t.From.Kind == kindStreamTag:
-			k.track(ctx, s, t)
+			r.track(ctx, s, t)
 		case t.From.Kind == kindDockerImage:
-			if next, again := k.next(s, t, before[t.Name]); again {
+			if next, again := r.next(s, t, before[t.Name]); again {
 				due[t.Name] = next
 			}
 		}
 	}
 	if len(due) > 0 {
-		k.due[repo] = due
+		r.due[repo] = due
 	}
 }
 
@@ -147,43 +147,43 @@ func progress(s *imagev1.ImageStream, tag string) (generation int64, failed bool
 }
 
 // track moves a tag to the image of the tag that it tracks, if that has changed last.
-func (k *keeper) track(ctx context.Context, s *imagev1.ImageStream, t imagev1.TagReference) {
+func (r *specReconciler) track(ctx context.Context, s *imagev1.ImageStream, t imagev1.TagReference) {
 	repo, name := sourceOf(s, &t)
 	source, now := latest(s, name), latest(s, t.Name)
 	if repo != repository(s.Namespace, s.Name) || source == nil ||
 		now != nil && (now.Image == source.Image || !source.Created.After(now.Created.Time)) {
 		return
 	}
-	err := k.Meta.FollowTag(ctx, meta.FollowTag{
-		Repo: repo, Tag: meta.Tag(t.Name), Digest: digest.Digest(source.Image), Actor: keeperActor, Limited: true,
+	err := r.Meta.FollowTag(ctx, meta.FollowTag{
+		Repo: repo, Tag: meta.Tag(t.Name), Digest: digest.Digest(source.Image), Actor: reconcilerActor, Limited: true,
 	})
 	if err != nil {
-		k.Log.WarnContext(ctx, "tag does not follow another one", "repo", repo, "tag", t.Name, "source", name, "err", err)
+		r.Log.WarnContext(ctx, "tag does not follow another one", "repo", repo, "tag", t.Name, "source", name, "err", err)
 	}
 }
 
 // next returns when a tag is to be imported. again is false if it need not be imported any more. planned is the
 // result of the last call, or zero.
-func (k *keeper) next(
+func (r *specReconciler) next(
 	s *imagev1.ImageStream, t imagev1.TagReference, planned time.Time,
 ) (next time.Time, again bool) {
 	reached, failed := progress(s, t.Name)
 	if t.Generation != nil && *t.Generation > reached {
-		return k.now(), true
+		return r.now(), true
 	}
 	fixed := strings.Contains(t.From.Name, "@")
 	if planned.IsZero() {
-		planned = k.now().Add(importEvery)
+		planned = r.now().Add(importEvery)
 	}
 	return planned, failed || t.ImportPolicy.Scheduled && !fixed
 }
 
 // startImports starts the imports that are due. It returns how long it takes until the next one is due.
-func (k *keeper) startImports(ctx context.Context, g *errgroup.Group) time.Duration {
-	now := k.now()
+func (r *specReconciler) startImports(ctx context.Context, g *errgroup.Group) time.Duration {
+	now := r.now()
 	first := now.Add(importEvery)
-	for repo, tags := range k.due {
-		if k.busy[repo] {
+	for repo, tags := range r.due {
+		if r.busy[repo] {
 			continue
 		}
 		var names []string
@@ -199,17 +199,17 @@ func (k *keeper) startImports(ctx context.Context, g *errgroup.Group) time.Durat
 		}
 		slices.Sort(names)
 		started := g.TryGo(func() error {
-			k.importTags(ctx, repo, names)
+			r.importTags(ctx, repo, names)
 			select {
-			case k.done <- repo:
+			case r.done <- repo:
 			case <-ctx.Done():
 			}
 			return nil
 		})
-		if !started { // the end of a running import wakes the keeper
+		if !started { // the end of a running import wakes the specReconciler
 			continue
 		}
-		k.busy[repo] = true
+		r.busy[repo] = true
 		for _, name := range names {
 			tags[name] = now.Add(importEvery)
 		}
@@ -218,18 +218,18 @@ func (k *keeper) startImports(ctx context.Context, g *errgroup.Group) time.Durat
 }
 
 // importTags imports tags of a stream from where its spec says.
-func (k *keeper) importTags(ctx context.Context, repo meta.RepoName, names []string) {
-	s, _, err := k.current(repo)
+func (r *specReconciler) importTags(ctx context.Context, repo meta.RepoName, names []string) {
+	s, _, err := r.current(repo)
 	if err != nil || s == nil {
 		return
 	}
-	var all []*imported
+	var all []*tagImport
 	for _, name := range names {
 		t := specTag(s, name)
 		if t == nil || t.From == nil || t.From.Kind != kindDockerImage {
 			continue
 		}
-		if w := k.importTag(ctx, s, t); w != nil {
+		if w := r.importTag(ctx, s, t); w != nil {
 			all = append(all, w)
 		}
 		if ctx.Err() != nil {
@@ -239,35 +239,35 @@ func (k *keeper) importTags(ctx context.Context, repo meta.RepoName, names []str
 	if len(all) == 0 {
 		return
 	}
-	if _, err := k.record(ctx, repo, all); err != nil {
-		k.Log.WarnContext(ctx, "results of imports not stored", "repo", repo, "err", err)
+	if _, err := r.record(ctx, repo, all); err != nil {
+		r.Log.WarnContext(ctx, "results of imports not stored", "repo", repo, "err", err)
 	}
 }
 
 // importTag imports one tag. It returns nil if nothing has changed since the last import.
-func (k *keeper) importTag(ctx context.Context, s *imagev1.ImageStream, t *imagev1.TagReference) *imported {
+func (r *specReconciler) importTag(ctx context.Context, s *imagev1.ImageStream, t *imagev1.TagReference) *tagImport {
 	repo := repository(s.Namespace, s.Name)
 	source := string(repo) + ":" + t.Name + " " + t.From.Name
 	reached, failed := progress(s, t.Name)
-	there, err := k.Upstreams.Digest(ctx, t.From.Name)
+	there, err := r.Upstreams.Digest(ctx, t.From.Name)
 	if now := latest(s, t.Name); err == nil && !failed && now != nil &&
 		t.Generation != nil && reached >= *t.Generation {
-		k.mu.Lock()
-		last := k.had[source]
-		k.mu.Unlock()
-		if last == (had{there, digest.Digest(now.Image)}) {
+		r.mu.Lock()
+		last := r.had[source]
+		r.mu.Unlock()
+		if last == (importDigests{there, digest.Digest(now.Image)}) {
 			return nil
 		}
 	}
-	w := &imported{
+	w := &tagImport{
 		tag: t.Name, from: t.From.Name, policy: t.ImportPolicy, reference: t.ReferencePolicy, generation: t.Generation,
 		status: new(imagev1.ImageImportStatus),
 	}
-	*w.status = k.fetch(ctx, repo, w, true, keeperActor)
+	*w.status = r.fetch(ctx, repo, w, true, reconcilerActor)
 	if i := w.status.Image; i != nil {
-		k.mu.Lock()
-		k.had[source] = had{there, digest.Digest(i.Name)}
-		k.mu.Unlock()
+		r.mu.Lock()
+		r.had[source] = importDigests{there, digest.Digest(i.Name)}
+		r.mu.Unlock()
 	}
 	return w
 }

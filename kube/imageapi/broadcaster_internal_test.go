@@ -12,7 +12,7 @@ import (
 func TestTheCostOfARound(t *testing.T) {
 	t.Parallel()
 	cost := func(size int, namespaces ...string) time.Duration {
-		h := newHub()
+		h := newBroadcaster()
 		for _, n := range namespaces {
 			h.add(&watcher{namespace: n, rounds: make(chan []event, 1)}, 0)
 		}

@@ -8,9 +8,9 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A form is the part of a [Kind] that depends on the Go type of its objects. P is a pointer to that type. Only validate
-// is required.
-type form[P metav1.Object] struct {
+// A kindFuncs is the part of a [Kind] that depends on the Go type of its objects. P is a pointer to that type. Only
+// validate is required.
+type kindFuncs[P metav1.Object] struct {
 	// fields returns the verdict on each field.
 	fields func() []Field
 	// complete sets fields that follow from other fields, before an object is stored. Stored objects stay as they are.
@@ -31,13 +31,13 @@ type form[P metav1.Object] struct {
 	hide       func(P)                 // replaces the values with [Hidden]
 	unhide     func(o, stored P) error // replaces [Hidden] in o with the stored values
 
-	object reflect.Type // the type that P points to; set by formOf
+	object reflect.Type // the type that P points to; set by kindFuncsOf
 }
 
-// formOf returns f for objects of any type, so that one table can have all kinds. The functions of the result must be
-// called with objects from [Kind.empty].
-func formOf[P metav1.Object](f form[P]) *form[metav1.Object] {
-	all := &form[metav1.Object]{
+// kindFuncsOf returns f for objects of any type, so that one table can have all kinds. The functions of the result must
+// be called with objects from [Kind.empty].
+func kindFuncsOf[P metav1.Object](f kindFuncs[P]) *kindFuncs[metav1.Object] {
+	all := &kindFuncs[metav1.Object]{
 		fields: f.fields, initial: f.initial, secretPath: f.secretPath, object: reflect.TypeFor[P]().Elem(),
 		validate: func(o metav1.Object, p *problems) { f.validate(o.(P), p) },
 	}
@@ -61,4 +61,4 @@ func formOf[P metav1.Object](f form[P]) *form[metav1.Object] {
 }
 
 // empty returns a new object of the kind.
-func (k Kind) empty() metav1.Object { return reflect.New(k.form.object).Interface().(metav1.Object) }
+func (k Kind) empty() metav1.Object { return reflect.New(k.funcs.object).Interface().(metav1.Object) }

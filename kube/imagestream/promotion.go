@@ -23,8 +23,8 @@ import (
 //   - The default service account of the stream's namespace may pull from there.
 
 const (
-	// giversMax is how many streams are read to trace one image through a chain of promotions.
-	giversMax = 8
+	// tracedStreamsMax is how many streams are read to trace one image through a chain of promotions.
+	tracedStreamsMax = 8
 	// prefixMin is the length from which a shortened digest identifies one image, in hexadecimal digits.
 	prefixMin = 7
 )
@@ -64,8 +64,9 @@ func (p promotion) names(d digest.Digest) bool {
 	return len(prefix) >= prefixMin && strings.HasPrefix(d.Encoded(), prefix)
 }
 
-// giver returns [Found.Giver] for an image that a stream lists. visited has the streams that were searched already.
-func (s Streams) giver(
+// sourceRepo returns [Found.Giver] for an image that a stream lists. visited has the streams that were searched
+// already.
+func (s Streams) sourceRepo(
 	ctx context.Context, live *imagev1.ImageStream, d digest.Digest, visited map[meta.RepoName]bool,
 ) (meta.RepoName, error) {
 	visited[repoOf(live)] = true
@@ -80,14 +81,14 @@ func (s Streams) giver(
 		if !is || visited[p.from] {
 			continue
 		}
-		gave, err := s.gave(ctx, live, t.Name, p, d)
+		gave, err := s.promotedBy(ctx, live, t.Name, p, d)
 		if err != nil {
 			return "", err
 		}
 		if !gave {
 			continue
 		}
-		if giver, err := s.through(ctx, gift{from: p.from, digest: d}, visited); giver != "" || err != nil {
+		if giver, err := s.tracePromotion(ctx, promotedImage{from: p.from, digest: d}, visited); giver != "" || err != nil {
 			return giver, err
 		}
 	}
@@ -97,9 +98,9 @@ func (s Streams) giver(
 	return s.pullable(ctx, live.Namespace, d)
 }
 
-// gave reports whether the promotion of a tag has brought the image d. For an ImageStreamTag, the API server copies the
-// source's item with its time, and gives it the generation of the promotion.
-func (s Streams) gave(
+// promotedBy reports whether the promotion of a tag has brought the image d. For an ImageStreamTag, the API server
+// copies the source's item with its time, and gives it the generation of the promotion.
+func (s Streams) promotedBy(
 	ctx context.Context, live *imagev1.ImageStream, tag string, p promotion, d digest.Digest,
 ) (bool, error) {
 	if p.tag == "" {
@@ -133,16 +134,18 @@ func (s Streams) gave(
 	return gave, nil
 }
 
-// A gift is an image that was promoted from another stream.
-type gift struct {
+// A promotedImage is an image that was promoted from another stream.
+type promotedImage struct {
 	from    meta.RepoName
 	digest  digest.Digest
 	watched bool // the watch has shown the promotion itself
 }
 
-// through returns the repository that has a promoted image: its source, or the giver of that source. It returns "" if
-// there is none.
-func (s Streams) through(ctx context.Context, g gift, visited map[meta.RepoName]bool) (meta.RepoName, error) {
+// tracePromotion returns the repository that has a promoted image: its source, or the sourceRepo of that source. It
+// returns "" if there is none.
+func (s Streams) tracePromotion(
+	ctx context.Context, g promotedImage, visited map[meta.RepoName]bool,
+) (meta.RepoName, error) {
 	switch exists, err := s.Owners.Verify(ctx, g.from); {
 	case owner.IsLocked(err):
 		return "", nil
@@ -156,14 +159,14 @@ func (s Streams) through(ctx context.Context, g gift, visited map[meta.RepoName]
 	} else if has {
 		return g.from, nil
 	}
-	if len(visited) >= giversMax {
+	if len(visited) >= tracedStreamsMax {
 		return "", nil
 	}
 	source, err := readOrEmpty(ctx, s.Cluster, g.from)
 	if err != nil || !lists(source, g.digest) {
 		return "", err
 	}
-	return s.giver(ctx, source, g.digest, visited)
+	return s.sourceRepo(ctx, source, g.digest, visited)
 }
 
 // pullable returns a repository with the image d that the pods of a namespace can read, or "".
@@ -197,16 +200,16 @@ func (s Streams) pullable(ctx context.Context, namespace string, d digest.Digest
 	return "", nil
 }
 
-// A presence is how near an image is to a repository.
-type presence uint8
+// An imagePresence is how near an image is to a repository.
+type imagePresence uint8
 
 const (
-	nowhere   presence = iota
-	elsewhere          // another repository may have it
+	nowhere   imagePresence = iota
+	elsewhere               // another repository may have it
 	here
 )
 
-func (s Streams) presenceOf(repo meta.RepoName, d digest.Digest) (presence, error) {
+func (s Streams) presenceOf(repo meta.RepoName, d digest.Digest) (imagePresence, error) {
 	if known, err := s.Meta.KnowsManifest(d); !known || err != nil {
 		return nowhere, err
 	}
