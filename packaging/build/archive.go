@@ -13,7 +13,7 @@ import (
 )
 
 // imageArchive writes the OCI layout of the image as one file, which podman load and skopeo read.
-func (j job) imageArchive() error {
+func (j buildJob) imageArchive() error {
 	f, err := os.Create(j.artifact("image.tar"))
 	if err != nil {
 		return err
@@ -22,7 +22,7 @@ func (j job) imageArchive() error {
 }
 
 // chart writes the Helm chart with the files that helm package would take. That command records the current time.
-func (j job) chart() error {
+func (j buildJob) chart() error {
 	dir := j.source("packaging/helm")
 	ignore, err := os.ReadFile(filepath.Join(dir, ".helmignore"))
 	if err != nil {
@@ -38,7 +38,7 @@ func (j job) chart() error {
 
 // archive writes a tar archive with the files below dir, under the name top. It follows links, and leaves out the paths
 // in without.
-func (j job) archive(to io.Writer, dir, top string, without []string) error {
+func (j buildJob) archive(to io.Writer, dir, top string, without []string) error {
 	w := tar.NewWriter(to)
 	for todo := []string{"."}; len(todo) > 0; todo = todo[1:] {
 		name := todo[0]

@@ -17,7 +17,7 @@ import (
 )
 
 // compile builds the binary for each architecture. It then runs the binary for this machine to generate the documents.
-func (j job) compile(ctx context.Context) error {
+func (j buildJob) compile(ctx context.Context) error {
 	archs := slices.Clone(j.archs)
 	if !slices.Contains(archs, runtime.GOARCH) {
 		archs = append(archs, runtime.GOARCH)
@@ -37,7 +37,7 @@ func (j job) compile(ctx context.Context) error {
 		ldflags += fmt.Sprint(linked, "committed=", j.time.Unix())
 	}
 	for _, arch := range archs {
-		out, err := filepath.Abs(j.staged("skerry-" + arch))
+		out, err := filepath.Abs(j.stagePath("skerry-" + arch))
 		if err != nil {
 			return err
 		}
@@ -55,7 +55,7 @@ func (j job) compile(ctx context.Context) error {
 
 // documents runs the program to generate the manual page, the example configuration, the completion scripts and the
 // licenses. It also prepares the changelogs.
-func (j job) documents(ctx context.Context) error {
+func (j buildJob) documents(ctx context.Context) error {
 	for name, args := range map[string][]string{
 		"skerry.1":    {"man", "--date", j.time.Format(time.DateOnly)},
 		"skerry.yaml": {"config", "example", "--data", "/var/lib/skerry"},
@@ -64,41 +64,41 @@ func (j job) documents(ctx context.Context) error {
 		"skerry.fish": {"completion", "fish"},
 		licensesFile:  {"licenses"},
 	} {
-		cmd := exec.CommandContext(ctx, j.staged("skerry-"+runtime.GOARCH), args...)
+		cmd := exec.CommandContext(ctx, j.stagePath("skerry-"+runtime.GOARCH), args...)
 		cmd.Env = []string{"PATH=" + os.Getenv("PATH")} // no SKERRY_ variable may change the output
 		cmd.Stderr = os.Stderr
 		out, err := cmd.Output()
 		if err != nil {
 			return fmt.Errorf("skerry %v: %w", args, err)
 		}
-		if err := os.WriteFile(j.staged(name), out, 0o600); err != nil {
+		if err := os.WriteFile(j.stagePath(name), out, 0o600); err != nil {
 			return err
 		}
 	}
 	return errors.Join(
-		j.compress(j.staged("skerry.1"), "skerry.1.gz"),
+		j.compress(j.stagePath("skerry.1"), "skerry.1.gz"),
 		j.compress(j.source("CHANGELOG.md"), "CHANGELOG.md.gz"),
 		j.debianChangelog())
 }
 
 // debianChangelog writes a changelog in the format that Debian requires.
-func (j job) debianChangelog() error {
+func (j buildJob) debianChangelog() error {
 	const form = "skerry (%s) stable; urgency=medium\n\n  * See CHANGELOG.md.gz for what has changed.\n\n -- %s  %s\n"
 	text := fmt.Sprintf(form, j.version, j.maintainer, j.time.Format(time.RFC1123Z))
-	if err := os.WriteFile(j.staged("changelog"), []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(j.stagePath("changelog"), []byte(text), 0o600); err != nil {
 		return err
 	}
-	return j.compress(j.staged("changelog"), "changelog.gz")
+	return j.compress(j.stagePath("changelog"), "changelog.gz")
 }
 
 // compress writes a gzip copy of a file. The header has no name and no time, so that the build is reproducible.
-func (j job) compress(from, to string) error {
+func (j buildJob) compress(from, to string) error {
 	in, err := os.Open(from)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	out, err := os.Create(j.staged(to))
+	out, err := os.Create(j.stagePath(to))
 	if err != nil {
 		return err
 	}

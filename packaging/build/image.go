@@ -27,7 +27,7 @@ const (
 )
 
 // image writes an OCI layout with one index, which has an image for each architecture. It replaces an existing layout.
-func (j job) image() error {
+func (j buildJob) image() error {
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
 	for _, arch := range j.archs {
 		img, err := j.imageFor(arch)
@@ -56,7 +56,7 @@ func (j job) image() error {
 	return path.AppendIndex(index, layout.WithAnnotations(map[string]string{"org.opencontainers.image.ref.name": tag}))
 }
 
-func (j job) labels() map[string]string {
+func (j buildJob) labels() map[string]string {
 	labels := map[string]string{
 		"org.opencontainers.image.title":       "Skerry",
 		"org.opencontainers.image.description": summary,
@@ -74,7 +74,7 @@ func (j job) labels() map[string]string {
 	return labels
 }
 
-func (j job) imageFor(arch string) (v1.Image, error) {
+func (j buildJob) imageFor(arch string) (v1.Image, error) {
 	archive, err := j.rootFS(arch)
 	if err != nil {
 		return nil, err
@@ -123,12 +123,12 @@ func authorities() []byte {
 
 // rootFS returns the file system of the image as a tar archive. It has a user, the data directory, the root CAs, the
 // binary and its licenses.
-func (j job) rootFS(arch string) ([]byte, error) {
-	binary, err := os.ReadFile(j.staged("skerry-" + arch))
+func (j buildJob) rootFS(arch string) ([]byte, error) {
+	binary, err := os.ReadFile(j.stagePath("skerry-" + arch))
 	if err != nil {
 		return nil, err
 	}
-	licenses, err := os.ReadFile(j.staged(licensesFile))
+	licenses, err := os.ReadFile(j.stagePath(licensesFile))
 	if err != nil {
 		return nil, err
 	}

@@ -27,9 +27,9 @@ func TestTheImageHasTheLicenses(t *testing.T) {
 // fileOfImage returns a file of an image. Each staged file has its own name as its content.
 func fileOfImage(t *testing.T, path string) []byte {
 	t.Helper()
-	j := job{stage: t.TempDir()}
+	j := buildJob{stage: t.TempDir()}
 	for _, name := range []string{"skerry-amd64", licensesFile} {
-		if err := os.WriteFile(j.staged(name), []byte(name), 0o600); err != nil {
+		if err := os.WriteFile(j.stagePath(name), []byte(name), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}

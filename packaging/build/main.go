@@ -24,8 +24,8 @@ func main() {
 	}
 }
 
-// A job has the parameters of one run of the command.
-type job struct {
+// A buildJob has the parameters of one run of the command.
+type buildJob struct {
 	publisher
 
 	root    string // the directory of the sources
@@ -49,7 +49,7 @@ func run(ctx context.Context, args []string) (err error) {
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	j := job{root: *root, out: *out, key: *key, archs: strings.Split(*archs, ",")}
+	j := buildJob{root: *root, out: *out, key: *key, archs: strings.Split(*archs, ",")}
 	if j.publisher, err = newPublisher(*homepage, *maintainer); err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func run(ctx context.Context, args []string) (err error) {
 }
 
 // pickTime returns the time in SOURCE_DATE_EPOCH, or else the time of the commit, or else the Unix epoch.
-func (j job) pickTime(ctx context.Context) (time.Time, error) {
+func (j buildJob) pickTime(ctx context.Context) (time.Time, error) {
 	text := os.Getenv("SOURCE_DATE_EPOCH")
 	if text == "" {
 		var err error
@@ -100,7 +100,7 @@ func (j job) pickTime(ctx context.Context) (time.Time, error) {
 	return time.Unix(sec, 0).UTC(), nil
 }
 
-func (j job) git(ctx context.Context, args ...string) (string, error) {
+func (j buildJob) git(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "git", args...)
 	cmd.Dir = j.root
 	out, err := cmd.Output()
@@ -108,7 +108,7 @@ func (j job) git(ctx context.Context, args ...string) (string, error) {
 }
 
 // source returns the path of a file in the sources.
-func (j job) source(path string) string { return filepath.Join(j.root, path) }
+func (j buildJob) source(path string) string { return filepath.Join(j.root, path) }
 
-// staged returns the path of an intermediate file.
-func (j job) staged(name string) string { return filepath.Join(j.stage, name) }
+// stagePath returns the path of an intermediate file.
+func (j buildJob) stagePath(name string) string { return filepath.Join(j.stage, name) }

@@ -11,7 +11,7 @@ import (
 
 // manual returns the files that the manual consists of, and those that it links to. Packages have them at the
 // same places below /usr/share/doc/skerry as the repository, so that the links work in both.
-func (j job) manual(doc func(from, to string) *files.Content) (all files.Contents, err error) {
+func (j buildJob) manual(doc func(from, to string) *files.Content) (all files.Contents, err error) {
 	const home = "/usr/share/doc/skerry/"
 	for _, part := range []string{
 		"README.md", "SECURITY.md", "appliance/doc",

@@ -24,7 +24,7 @@ acknowledged are kept: through kill -9, power loss and full disks.`
 )
 
 // packages writes a deb and an rpm for each architecture.
-func (j job) packages(ctx context.Context) error {
+func (j buildJob) packages(ctx context.Context) error {
 	if err := os.MkdirAll(j.out, 0o755); err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func pack(format string, info *nfpm.Info, path string) error {
 }
 
 // info returns the metadata and the contents of the package for a format and an architecture.
-func (j job) info(format, arch string) (*nfpm.Info, error) {
+func (j buildJob) info(format, arch string) (*nfpm.Info, error) {
 	contents, err := j.contents(arch, format)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (j job) info(format, arch string) (*nfpm.Info, error) {
 		Maintainer: j.maintainer, Homepage: j.homepage, License: license,
 		Description: summary + "\n" + description,
 		Overridables: nfpm.Overridables{
-			Contents: append(contents, j.own(format)...),
+			Contents: append(contents, j.formatFiles(format)...),
 			Umask:    0o022,
 		},
 	}
@@ -108,9 +108,9 @@ func (j job) info(format, arch string) (*nfpm.Info, error) {
 }
 
 // contents returns the files that packages of both formats have.
-func (j job) contents(arch, format string) (files.Contents, error) {
+func (j buildJob) contents(arch, format string) (files.Contents, error) {
 	const share = "/usr/share/"
-	config := j.file(j.staged("skerry.yaml"), "/etc/skerry/skerry.yaml", 0o644)
+	config := j.file(j.stagePath("skerry.yaml"), "/etc/skerry/skerry.yaml", 0o644)
 	config.Type = files.TypeConfigNoReplace
 	doc := func(from, to string) *files.Content {
 		c := j.file(from, to, 0o644)
@@ -121,43 +121,43 @@ func (j job) contents(arch, format string) (files.Contents, error) {
 	}
 	manual, err := j.manual(doc)
 	return append(manual,
-		j.file(j.staged("skerry-"+arch), "/usr/bin/skerry", 0o755),
+		j.file(j.stagePath("skerry-"+arch), "/usr/bin/skerry", 0o755),
 		&files.Content{Destination: "/etc/skerry", Type: files.TypeDir, FileInfo: &files.ContentFileInfo{Mode: 0o755}},
 		config,
 		j.file(j.source("packaging/systemd/skerry.service"), "/usr/lib/systemd/system/skerry.service", 0o644),
 		j.file(j.source("packaging/systemd/sysusers.conf"), "/usr/lib/sysusers.d/skerry.conf", 0o644),
 		j.file(j.source("packaging/systemd/tmpfiles.conf"), "/usr/lib/tmpfiles.d/skerry.conf", 0o644),
-		doc(j.staged("skerry.1.gz"), share+"man/man1/skerry.1.gz"),
-		j.file(j.staged("skerry.bash"), share+"bash-completion/completions/skerry", 0o644),
-		j.file(j.staged("skerry.fish"), share+"fish/vendor_completions.d/skerry.fish", 0o644),
-		doc(j.staged("CHANGELOG.md.gz"), share+"doc/skerry/CHANGELOG.md.gz"),
+		doc(j.stagePath("skerry.1.gz"), share+"man/man1/skerry.1.gz"),
+		j.file(j.stagePath("skerry.bash"), share+"bash-completion/completions/skerry", 0o644),
+		j.file(j.stagePath("skerry.fish"), share+"fish/vendor_completions.d/skerry.fish", 0o644),
+		doc(j.stagePath("CHANGELOG.md.gz"), share+"doc/skerry/CHANGELOG.md.gz"),
 	), err
 }
 
-// own returns the files that are specific to one format.
-func (j job) own(format string) files.Contents {
+// formatFiles returns the files that are specific to one format.
+func (j buildJob) formatFiles(format string) files.Contents {
 	const share = "/usr/share/"
 	if format == "rpm" {
 		license := j.file(j.source("LICENSE"), share+"licenses/skerry/LICENSE", 0o644)
 		license.Type = files.TypeRPMLicense
-		others := j.file(j.staged(licensesFile), share+"licenses/skerry/"+licensesFile, 0o644)
+		others := j.file(j.stagePath(licensesFile), share+"licenses/skerry/"+licensesFile, 0o644)
 		others.Type = files.TypeRPMLicense
 		return files.Contents{
-			j.file(j.staged("skerry.zsh"), share+"zsh/site-functions/_skerry", 0o644),
+			j.file(j.stagePath("skerry.zsh"), share+"zsh/site-functions/_skerry", 0o644),
 			license, others,
 		}
 	}
 	return files.Contents{
-		j.file(j.staged("skerry.zsh"), share+"zsh/vendor-completions/_skerry", 0o644),
-		j.file(j.staged("changelog.gz"), share+"doc/skerry/changelog.gz", 0o644),
+		j.file(j.stagePath("skerry.zsh"), share+"zsh/vendor-completions/_skerry", 0o644),
+		j.file(j.stagePath("changelog.gz"), share+"doc/skerry/changelog.gz", 0o644),
 		j.file(j.source("packaging/deb/copyright"), share+"doc/skerry/copyright", 0o644),
-		j.file(j.staged(licensesFile), share+"doc/skerry/"+licensesFile, 0o644),
+		j.file(j.stagePath(licensesFile), share+"doc/skerry/"+licensesFile, 0o644),
 		j.file(j.source("packaging/deb/lintian-overrides"), share+"lintian/overrides/skerry", 0o644),
 	}
 }
 
 // file describes a file of a package, with the owner root and the timestamp of the job.
-func (j job) file(from, to string, mode fs.FileMode) *files.Content {
+func (j buildJob) file(from, to string, mode fs.FileMode) *files.Content {
 	return &files.Content{
 		Source: from, Destination: to,
 		FileInfo: &files.ContentFileInfo{Owner: "root", Group: "root", Mode: mode, MTime: j.time},

@@ -23,7 +23,7 @@ func TestTheImageNamesOnlyAGivenPublisher(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		labels := job{publisher: p}.labels()
+		labels := buildJob{publisher: p}.labels()
 		got := publisher{labels["org.opencontainers.image.url"], labels["org.opencontainers.image.authors"]}
 		if got != given {
 			t.Errorf("the labels name %q, want %q", got, given)

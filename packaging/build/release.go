@@ -16,7 +16,7 @@ const (
 )
 
 // release writes all files of a release, their checksums, and the signature of the checksums if there is a key.
-func (j job) release(ctx context.Context) error {
+func (j buildJob) release(ctx context.Context) error {
 	if err := j.packages(ctx); err != nil {
 		return err
 	}
@@ -32,14 +32,14 @@ func (j job) release(ctx context.Context) error {
 }
 
 // artifact returns the path of the file of the release whose name ends with suffix.
-func (j job) artifact(suffix string) string {
+func (j buildJob) artifact(suffix string) string {
 	return filepath.Join(j.out, "skerry_"+j.version+"_"+suffix)
 }
 
 // programs writes the plain binary for each architecture.
-func (j job) programs() error {
+func (j buildJob) programs() error {
 	for _, arch := range j.archs {
-		binary, err := os.ReadFile(j.staged("skerry-" + arch))
+		binary, err := os.ReadFile(j.stagePath("skerry-" + arch))
 		if err != nil {
 			return err
 		}
@@ -51,8 +51,8 @@ func (j job) programs() error {
 }
 
 // licenses writes the licenses of all that the programs contain.
-func (j job) licenses() error {
-	text, err := os.ReadFile(j.staged(licensesFile))
+func (j buildJob) licenses() error {
+	text, err := os.ReadFile(j.stagePath(licensesFile))
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (j job) licenses() error {
 }
 
 // sums writes the checksums of the files of this version, in the format of sha256sum.
-func (j job) sums() error {
+func (j buildJob) sums() error {
 	entries, err := os.ReadDir(j.out)
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func (j job) sums() error {
 }
 
 // sign writes the signature of the checksums. It runs openssl, which can ask for the passphrase of the key.
-func (j job) sign(ctx context.Context) error {
+func (j buildJob) sign(ctx context.Context) error {
 	sums := filepath.Join(j.out, sumsFile)
 	cmd := exec.CommandContext(ctx, "openssl", "dgst", "-sha256", "-sign", j.key, sums)
 	cmd.Stdin, cmd.Stderr = os.Stdin, os.Stderr

@@ -52,9 +52,9 @@ type dependency struct {
 }
 
 // boms writes a bill of materials for the program of each architecture.
-func (j job) boms() error {
+func (j buildJob) boms() error {
 	for _, arch := range j.archs {
-		info, err := buildinfo.ReadFile(j.staged("skerry-" + arch))
+		info, err := buildinfo.ReadFile(j.stagePath("skerry-" + arch))
 		if err != nil {
 			return err
 		}

@@ -20,10 +20,10 @@ func TestBillOfMaterials(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j := job{
+	j := buildJob{
 		out: t.TempDir(), stage: t.TempDir(), version: "1.2.3+5.gabc", archs: []string{"amd64"}, time: time.Unix(0, 0).UTC(),
 	}
-	if err := os.Symlink(program, j.staged("skerry-amd64")); err != nil {
+	if err := os.Symlink(program, j.stagePath("skerry-amd64")); err != nil {
 		t.Fatal(err)
 	}
 	if err := j.boms(); err != nil {

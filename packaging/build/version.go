@@ -10,7 +10,7 @@ import (
 
 // pickVersion returns the version asked, or else a version derived from git. The result has a form that deb and rpm
 // sort in the same order: 1.2.3~rc.1, 1.2.3, 1.2.3+5.gabcdef, 1.2.4.
-func (j job) pickVersion(ctx context.Context, asked string) (string, error) {
+func (j buildJob) pickVersion(ctx context.Context, asked string) (string, error) {
 	if asked == "" {
 		asked = j.describe(ctx)
 	}
@@ -23,8 +23,8 @@ func (j job) pickVersion(ctx context.Context, asked string) (string, error) {
 
 // describe returns the last tag with the number of commits since. Without a tag, it returns the version in the sources
 // with the number of all commits.
-func (j job) describe(ctx context.Context) string {
-	version := j.number()
+func (j buildJob) describe(ctx context.Context) string {
+	version := j.sourceVersion()
 	count, err := j.git(ctx, "rev-list", "--count", "HEAD")
 	if err != nil {
 		return version // the sources are not a git checkout
@@ -46,8 +46,8 @@ func (j job) describe(ctx context.Context) string {
 	return version
 }
 
-// number returns the version in the sources, or 0.0.0 if they have none.
-func (j job) number() string {
+// sourceVersion returns the version in the sources, or 0.0.0 if they have none.
+func (j buildJob) sourceVersion() string {
 	source, err := os.ReadFile(j.source("appliance/build/version.go"))
 	if err != nil {
 		return "0.0.0"
@@ -61,7 +61,7 @@ func (j job) number() string {
 
 // stamp returns the version that the program reports. That is the version of the packages, with the commit appended
 // unless the version has it already.
-func (j job) stamp(ctx context.Context) string {
+func (j buildJob) stamp(ctx context.Context) string {
 	commit, err := j.git(ctx, "rev-parse", "--short=12", "HEAD")
 	if err != nil || strings.Contains(j.version, commit) {
 		return j.version

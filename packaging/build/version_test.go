@@ -14,12 +14,12 @@ func TestVersionsAreOnesThatPackagesMayHave(t *testing.T) {
 	for asked, want := range map[string]string{
 		"v1.2.3": "1.2.3", "1.3.0-rc.1": "1.3.0~rc.1", "1.3.0~rc.1": "1.3.0~rc.1", "1.2.3+5.gabc": "1.2.3+5.gabc",
 	} {
-		if got, err := (job{}).pickVersion(t.Context(), asked); got != want || err != nil {
+		if got, err := (buildJob{}).pickVersion(t.Context(), asked); got != want || err != nil {
 			t.Errorf("%s became %q, %v, want %s", asked, got, err, want)
 		}
 	}
 	for _, bad := range []string{"latest", "1.2.3 4", "1:2", "1.2-a-b", "1.2.3/4", "-1"} {
-		if got, err := (job{}).pickVersion(t.Context(), bad); err == nil {
+		if got, err := (buildJob{}).pickVersion(t.Context(), bad); err == nil {
 			t.Errorf("%q became %s", bad, got)
 		}
 	}
@@ -28,7 +28,7 @@ func TestVersionsAreOnesThatPackagesMayHave(t *testing.T) {
 // A history of commits and tags gives versions that dpkg and rpm put into the
 // order in which they were made.
 func TestVersionsOfAHistoryRise(t *testing.T) {
-	j := job{root: t.TempDir()}
+	j := buildJob{root: t.TempDir()}
 	git := func(args ...string) {
 		t.Helper()
 		args = append([]string{"-c", "user.name=n", "-c", "user.email=e@example.com"}, args...)
@@ -76,8 +76,8 @@ func TestVersionsOfAHistoryRise(t *testing.T) {
 
 // Packages of a clone without tags have the version that the program itself has.
 func TestVersionOfTheSources(t *testing.T) {
-	j := job{root: "../.."}
-	if v := j.number(); !regexp.MustCompile(`^[1-9][0-9]*\.[0-9]+\.[0-9]+$`).MatchString(v) {
+	j := buildJob{root: "../.."}
+	if v := j.sourceVersion(); !regexp.MustCompile(`^[1-9][0-9]*\.[0-9]+\.[0-9]+$`).MatchString(v) {
 		t.Errorf("the sources have version %q", v)
 	}
 	if v, err := j.pickVersion(t.Context(), ""); err != nil || strings.HasPrefix(v, "0.") {
